@@ -149,7 +149,9 @@ compile(const struct tsi_formula *formula, size_t slot)
         atomic_fetch_or(&users, FULL);
         return NULL;
     }
-    struct tsi_routine *const made = tsi_routine_new(formula, &is_forbidden);
+    const int vector_bytes =
+        strcmp(tsi_kernel()->isa, "avx512") == 0 ? TSI_X86_AVX512 : TSI_X86_AVX2;
+    struct tsi_routine *const made = tsi_routine_new(formula, vector_bytes, &is_forbidden);
     const struct tsi_routine *found = NULL;
     if (is_forbidden) {
         mode = TSI_CODEGEN_OFF;
@@ -183,5 +185,5 @@ tsi_codegen_find(const struct tsi_formula *formula, int64_t elements)
     if (routine == NULL && (is_forced || add_work(formula, hash, elements))) {
         routine = compile(formula, slot);
     }
-    return routine != NULL && routine->has_code ? routine : NULL;
+    return routine != NULL && routine->code != NULL ? routine : NULL;
 }

@@ -114,11 +114,11 @@ bool
 tsi_formula_is_profitable(const struct tsi_formula *formula)
 {
     const size_t lane_bytes = (size_t)tsi_formula_lane_bytes(formula);
-    int gain = -4;
+    int gain = 4 * formula->copies_saved - 4;
     for (int i = 0; i < formula->count; i++) {
         const struct tsi_formula_term *const term = &formula->terms[i];
         const bool is_bool = term->dtype == TESS_BOOL && lane_bytes > 1;
-        if (term->kind == TSI_FORMULA_SCALAR) {
+        if (term->kind == TSI_FORMULA_SCALAR || term->kind == TSI_FORMULA_CONSTANT) {
             gain += 1;
         } else if (term->kind < TSI_FORMULA_SCALAR) {
             gain -= is_bool ? 1 : 0;

@@ -16,11 +16,15 @@
 enum { TSI_FORMULA_TERMS_MAX = 256 };
 
 enum tsi_formula_kind {
-    TSI_FORMULA_SPAN,   // an input with a value for each element
-    TSI_FORMULA_STREAM, // a span that is probably not in the cache
-    TSI_FORMULA_SCALAR, // an input with one value for all elements
+    TSI_FORMULA_SPAN,     // an input with a value for each element
+    TSI_FORMULA_STREAM,   // a span that is probably not in the cache
+    TSI_FORMULA_SCALAR,   // an input with one value for each row
+    TSI_FORMULA_CONSTANT, // an input with one value for all rows
     TSI_FORMULA_MAP,
     TSI_FORMULA_CAST,
+    // Shortens each row of in[0] with the map ADD, MINIMUM or MAXIMUM (routine.h). Only the last
+    // term can be a fold. Its type has at least 4 bytes, and a sum of floats has 8.
+    TSI_FORMULA_FOLD,
 };
 
 // Terms are compared as bytes, so unused fields must be zero.
@@ -37,6 +41,7 @@ struct tsi_formula_term {
 // may have the address of an input that no later term reads, unless its elements are larger.
 struct tsi_formula {
     int count;
+    int copies_saved; // of inputs that kernels could not read in place; it does not affect the code
     struct tsi_formula_term terms[TSI_FORMULA_TERMS_MAX];
 };
 

@@ -4,11 +4,15 @@
 // copies are independent, so they hide the latency of a long chain. Uniform values have one copy.
 //
 // When no register is free, the value whose next use is furthest away gives up its register. It is
-// spilled unless it is in memory already, as inputs are.
+// spilled unless it is in memory already, as inputs are. Vector registers and mask registers are
+// allocated separately. The accumulators of a fold, one for each copy, keep the last registers.
 
 #include "engine/codegen/loop.h"
 
-enum { NEVER = INT16_MAX, NONE = -1, LINE_BYTES = 64, PREFETCH_BYTES = 768 };
+enum { NEVER = INT16_MAX, NONE = -1 };
+
+// Enough for the registers of a tile program, and for temporary values.
+enum { SLOTS_MAX = TSI_X86_SPILL_BYTES / TSI_LOOP_VECTORS_MAX / TSI_X86_AVX512 };
 
 enum { INSTRUCTIONS_PER_SPILL = 16 };
 
@@ -31,12 +35,14 @@ struct writer {
     const struct tsi_body *body;
     int lanes;
     int copies;
+    bool is_tail;
+    bool is_folding;
     int now;
-    unsigned pinned; // the registers that the current instruction reads
+    uint64_t pinned; // the registers that the current instruction reads
     int instruction_count;
     int spill_count;
     bool has_failed;
-    bool is_slot_used[TSI_LOOP_SLOTS_MAX];
+    bool is_slot_used[SLOTS_MAX];
     struct register_state registers[TSI_X86_REGISTERS];
     struct value_state *values;
 };
@@ -46,8 +52,24 @@ emit(struct writer *writer, struct tsi_x86_instruction instruction)
 {
     writer->instruction_count++;
     if (writer->x86 != NULL) {
-        (void)tsi_x86_emit(writer->x86, &instruction);
+        tsi_x86_emit(writer->x86, &instruction);
     }
+}
+
+// Whether a value belongs to the ending that this loop has.
+static bool
+is_written(const struct writer *writer, int value)
+{
+    return writer->is_folding ? value != writer->body->accumulator - 1
+                              : value < writer->body->accumulator;
+}
+
+// The number of vector registers that can be allocated, which is also the first accumulator.
+static int
+count_vector_registers(const struct writer *writer)
+{
+    return (writer->body->vector_bytes == TSI_X86_AVX512 ? 32 : 16) -
+           (writer->is_folding ? writer->copies : 0);
 }
 
 static void
@@ -59,6 +81,9 @@ find_uses(struct writer *writer)
             .first_use = NEVER, .in_register = {NONE, NONE, NONE, NONE}, .slot = NONE};
     }
     for (int i = body->count - 1; i > 0; i--) {
+        if (!is_written(writer, i)) {
+            continue;
+        }
         for (int k = 0; k < 3; k++) {
             writer->values[i].next_use[k] = writer->values[body->values[i].in[k]].first_use;
         }
@@ -76,11 +101,12 @@ make_move(const struct writer *writer, int code, int value, int copy, int number
     struct tsi_x86_instruction move = {
         .code = (uint8_t)code, .out = (uint8_t)number, .a = (uint8_t)number, .b = of->place};
     if (of->place.space == TSI_X86_REGISTER) {
-        move.immediate = TSI_X86_VECTOR_BYTES;
+        move.immediate = (uint16_t)writer->body->vector_bytes;
         move.b.space = TSI_X86_SPILLS;
-        move.b.offset_bytes = writer->values[value].slot * writer->copies * TSI_X86_VECTOR_BYTES;
+        move.b.offset_bytes = writer->values[value].slot * writer->copies * move.immediate;
     } else {
-        move.immediate = (uint8_t)(of->immediate * (of->is_uniform ? 1 : writer->lanes));
+        move.immediate = (uint16_t)(of->immediate * (of->is_uniform ? 1 : writer->lanes));
+        move.is_tail = writer->is_tail && !of->is_uniform;
     }
     move.b.offset_bytes += copy * move.immediate;
     return move;
@@ -96,7 +122,7 @@ is_in_memory(const struct writer *writer, const struct register_state *held)
 static int16_t
 take_slot(struct writer *writer)
 {
-    for (int slot = 0; slot < TSI_LOOP_SLOTS_MAX; slot++) {
+    for (int slot = 0; slot < SLOTS_MAX; slot++) {
         if (!writer->is_slot_used[slot]) {
             writer->is_slot_used[slot] = true;
             return (int16_t)slot;
@@ -124,16 +150,20 @@ evict(struct writer *writer, int number)
 
 // A value that needs no store counts as four times as far away.
 static int
-free_register(struct writer *writer)
+free_register(struct writer *writer, bool is_mask)
 {
-    int best = 0;
+    const int first = is_mask ? TSI_X86_MASK_FIRST : 0;
+    const int end = !is_mask          ? count_vector_registers(writer)
+                    : writer->is_tail ? TSI_X86_MASK_TAIL
+                                      : TSI_X86_REGISTERS;
+    int best = first;
     int best_distance = -1;
-    for (int number = 0; number < TSI_X86_REGISTERS; number++) {
+    for (int number = first; number < end; number++) {
         if (writer->registers[number].next_use == NEVER || writer->registers[number].value == 0) {
             return number;
         }
     }
-    for (int number = 0; number < TSI_X86_REGISTERS; number++) {
+    for (int number = first; number < end; number++) {
         const struct register_state *const held = &writer->registers[number];
         const int distance = ((held->next_use - writer->now) * writer->copies + held->copy) *
                              (is_in_memory(writer, held) ? 4 : 1);
@@ -149,7 +179,7 @@ free_register(struct writer *writer)
 static uint8_t
 assign_register(struct writer *writer, int value, int copy, int next_use)
 {
-    const int number = free_register(writer);
+    const int number = free_register(writer, writer->body->values[value].is_mask);
     writer->registers[number] = (struct register_state){value, copy, next_use};
     writer->values[value].in_register[copy] = (int16_t)number;
     return (uint8_t)number;
@@ -174,7 +204,7 @@ load_operand(struct writer *writer, int value, int copy)
         number = assign_register(writer, value, copy, writer->now);
         emit(writer, make_move(writer, TSI_X86_LOAD, value, copy, number));
     }
-    writer->pinned |= 1U << number;
+    writer->pinned |= UINT64_C(1) << number;
     return (uint8_t)number;
 }
 
@@ -182,8 +212,9 @@ load_operand(struct writer *writer, int value, int copy)
 static struct tsi_x86_place
 place_operand(struct writer *writer, int value, int copy)
 {
-    if (writer->lanes == writer->body->lanes && !writer->body->values[value].is_uniform &&
-        find_register(writer, value, copy) == NONE) {
+    const struct tsi_body_value *const of = &writer->body->values[value];
+    if (writer->lanes == writer->body->lanes && !writer->is_tail && !of->is_uniform &&
+        !of->is_mask && find_register(writer, value, copy) == NONE) {
         return make_move(writer, TSI_X86_LOAD, value, copy, 0).b;
     }
     return (struct tsi_x86_place){.number = load_operand(writer, value, copy)};
@@ -208,6 +239,9 @@ write_copy(struct writer *writer, int copy, bool is_last)
     }
     if (value->code == TSI_X86_STORE) {
         instruction = make_move(writer, TSI_X86_STORE, writer->now, copy, instruction.a);
+    } else if (value->code == TSI_BODY_ACCUMULATE) {
+        instruction.code = TSI_X86_MOVE;
+        instruction.out = (uint8_t)(count_vector_registers(writer) + copy);
     } else {
         instruction.out = assign_register(writer, writer->now, copy, state->first_use);
     }
@@ -218,10 +252,10 @@ static void
 write_prefetches(struct writer *writer, const struct tsi_body_value *value)
 {
     const int bytes = writer->copies * writer->lanes * value->immediate;
-    for (int offset = 0; offset < bytes && writer->copies > 1; offset += LINE_BYTES) {
-        struct tsi_x86_instruction prefetch = {.code = TSI_X86_PREFETCH, .b = value->place};
-        prefetch.b.offset_bytes = PREFETCH_BYTES + offset;
-        emit(writer, prefetch);
+    if (writer->lanes == writer->body->lanes) {
+        emit(writer, (struct tsi_x86_instruction){.code = TSI_X86_PREFETCH,
+                                                  .immediate = (uint16_t)bytes,
+                                                  .b = value->place});
     }
 }
 
@@ -248,8 +282,16 @@ write_body(struct writer *writer)
     find_uses(writer);
     for (writer->now = 1; writer->now < writer->body->count; writer->now++) {
         const struct tsi_body_value *const value = &writer->body->values[writer->now];
+        if (!is_written(writer, writer->now)) {
+            continue;
+        }
         if (value->code == TSI_X86_PREFETCH) {
             write_prefetches(writer, value);
+        } else if (value->code == TSI_BODY_ACCUMULATOR) {
+            for (int copy = 0; copy < writer->copies; copy++) {
+                values[writer->now].in_register[copy] =
+                    (int16_t)(count_vector_registers(writer) + copy);
+            }
         } else if (value->code != TSI_X86_LOAD) {
             write_copies(writer, value);
         }
@@ -272,14 +314,48 @@ tsi_loop_choose_vectors(const struct tsi_body *body)
     return 2;
 }
 
+static bool
+write_between(struct writer *writer, int begin, int end)
+{
+    const uint16_t elements = (uint16_t)(writer->lanes * writer->copies);
+    emit(writer, (struct tsi_x86_instruction){.code = (uint8_t)begin, .immediate = elements});
+    write_body(writer);
+    emit(writer, (struct tsi_x86_instruction){.code = (uint8_t)end, .immediate = elements});
+    return !writer->has_failed;
+}
+
 bool
-tsi_loop_write(struct tsi_x86 *x86, const struct tsi_body *body, int elements, size_t *offset)
+tsi_loop_write(struct tsi_x86 *x86, const struct tsi_body *body, int elements)
 {
     const int lanes = elements < body->lanes ? elements : body->lanes;
     struct writer writer = {.x86 = x86, .body = body, .lanes = lanes, .copies = elements / lanes};
-    *offset = tsi_x86_emit(x86, &(struct tsi_x86_instruction){.code = TSI_X86_BEGIN});
-    write_body(&writer);
-    emit(&writer,
-         (struct tsi_x86_instruction){.code = TSI_X86_END, .immediate = (uint8_t)elements});
-    return !writer.has_failed;
+    return write_between(&writer, TSI_X86_BEGIN, TSI_X86_END);
+}
+
+bool
+tsi_loop_write_fold(struct tsi_x86 *x86, const struct tsi_body *body, int elements)
+{
+    struct writer writer = {.x86 = x86,
+                            .body = body,
+                            .lanes = body->lanes,
+                            .copies = elements / body->lanes,
+                            .is_folding = true};
+    const int first = count_vector_registers(&writer);
+    const int start = body->values[body->accumulator].in[1];
+    for (int copy = 0; copy < writer.copies; copy++) {
+        emit(&writer, make_move(&writer, TSI_X86_LOAD, start, 0, first + copy));
+    }
+    const bool fits = write_between(&writer, TSI_X86_BEGIN, TSI_X86_END);
+    for (int copy = 0; copy < writer.copies; copy++) {
+        emit(&writer, make_move(&writer, TSI_X86_STORE, body->accumulator, copy, first + copy));
+    }
+    return fits;
+}
+
+bool
+tsi_loop_write_tail(struct tsi_x86 *x86, const struct tsi_body *body)
+{
+    struct writer writer = {
+        .x86 = x86, .body = body, .lanes = body->lanes, .copies = 1, .is_tail = true};
+    return write_between(&writer, TSI_X86_BEGIN_TAIL, TSI_X86_END_TAIL);
 }

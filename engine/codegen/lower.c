@@ -5,6 +5,8 @@
 
 #include "engine/codegen/lower.h"
 
+#include <math.h>
+
 #include "engine/base/check.h"
 
 // The immediate of a shuffle that moves elements 0 and 2 to the front.
@@ -13,8 +15,9 @@ enum { EVEN_ELEMENTS = 0x08 };
 struct tsi_lower
 tsi_lower_for(struct tsi_body *body, tess_dtype dtype)
 {
-    const bool is_half = body->lanes == 4 && dtype != TESS_BOOL && tess_dtype_bytes(dtype) < 8;
-    const int bytes = is_half ? 4 : TSI_X86_VECTOR_BYTES / body->lanes;
+    const int lane_bytes = body->vector_bytes / body->lanes;
+    const bool is_half = lane_bytes == 8 && dtype != TESS_BOOL && tess_dtype_bytes(dtype) < 8;
+    const int bytes = is_half ? 4 : lane_bytes;
     return (struct tsi_lower){body, dtype, TSI_LOWER_8 + __builtin_ctz((unsigned)bytes), is_half};
 }
 
@@ -29,6 +32,14 @@ append(struct tsi_body *body, struct tsi_body_value value)
     return body->count++;
 }
 
+static bool
+makes_mask(int code)
+{
+    return code == TSI_X86_FCOMPARE_32 || code == TSI_X86_FCOMPARE_64 ||
+           (code >= TSI_X86_COMPARE_8 && code <= TSI_X86_COMPARE_UNSIGNED_64) ||
+           (code >= TSI_X86_TEST_BYTES && code <= TSI_X86_MASK_NOT);
+}
+
 int
 tsi_lower_emit(struct tsi_lower to, int code, int a, int b, int c, int immediate)
 {
@@ -37,6 +48,7 @@ tsi_lower_emit(struct tsi_lower to, int code, int a, int b, int c, int immediate
         .code = (uint8_t)code,
         .immediate = (uint8_t)immediate,
         .is_half = to.is_half,
+        .is_mask = tsi_lower_is_wide(to) && makes_mask(code),
         .is_uniform = values[a].is_uniform && values[b].is_uniform && values[c].is_uniform,
         .in = {(int16_t)a, (int16_t)b, (int16_t)c},
     };
@@ -76,6 +88,9 @@ int
 tsi_lower_low_halves(struct tsi_body *body, int x)
 {
     const struct tsi_lower to = tsi_lower_for(body, TESS_I64);
+    if (tsi_lower_is_wide(to)) {
+        return tsi_lower_binary(to, TSI_X86_I64_TO_I32, x, x);
+    }
     const int pairs = tsi_lower_emit(to, TSI_X86_SHUFFLE, 0, x, 0, EVEN_ELEMENTS);
     return tsi_lower_emit(to, TSI_X86_PERMUTE, 0, pairs, 0, EVEN_ELEMENTS);
 }
@@ -85,13 +100,13 @@ access_argument(struct tsi_body *body, int code, const struct tsi_formula_term *
                 int stored)
 {
     const uint8_t bytes = (uint8_t)tess_dtype_bytes((tess_dtype)term->dtype);
-    const bool is_scalar = term->kind == TSI_FORMULA_SCALAR;
+    const bool is_scalar = term->kind == TSI_FORMULA_SCALAR || term->kind == TSI_FORMULA_CONSTANT;
     const struct tsi_body_value value = {
         .code = (uint8_t)code,
         .immediate = bytes,
         .is_uniform = is_scalar,
         .in = {(int16_t)stored},
-        .place = {TSI_X86_ARGUMENT, (uint8_t)argument, is_scalar ? 0 : bytes, 0},
+        .place = {TSI_X86_ARGUMENT, is_scalar ? 0 : bytes, (uint16_t)argument, 0},
     };
     return append(body, value);
 }
@@ -104,6 +119,9 @@ lower_input(struct tsi_body *body, const struct tsi_formula_term *term, int argu
         access_argument(body, TSI_X86_PREFETCH, term, argument, 0);
     }
     int x = access_argument(body, TSI_X86_LOAD, term, argument, 0);
+    if (to.dtype == TESS_BOOL && tsi_lower_is_wide(to)) {
+        return tsi_lower_binary(to, TSI_X86_TEST_BYTES, x, x);
+    }
     const bool is_extended = tsi_lower_bits(to) > 8 * (int)tess_dtype_bytes(to.dtype);
     switch (is_extended ? term->dtype : TESS_NONE) {
     case TESS_BOOL:
@@ -129,6 +147,11 @@ static int
 pack_mask(struct tsi_body *body, int mask)
 {
     const struct tsi_lower to = tsi_lower_for(body, TESS_BOOL);
+    if (tsi_lower_is_wide(to)) {
+        const struct tsi_lower bytes = {body, TESS_U8, TSI_LOWER_8, body->lanes <= 32};
+        return tsi_lower_map(bytes, TSI_OP_WHERE, mask, tsi_lower_literal(bytes, 1),
+                             tsi_lower_literal(bytes, 0));
+    }
     int x = tsi_lower_binary(to, TSI_X86_AND, mask, tsi_lower_literal(to, 1));
     if (to.size == TSI_LOWER_8) {
         return x;
@@ -145,6 +168,9 @@ pack_mask(struct tsi_body *body, int mask)
 static int
 convert_long(struct tsi_lower to, int x, bool is_signed)
 {
+    if (tsi_lower_is_wide(to)) {
+        return tsi_lower_unary(to, is_signed ? TSI_X86_I64_TO_F64 : TSI_X86_U64_TO_F64, x);
+    }
     const uint64_t upper = UINT64_C(0x4530000000000000) | (is_signed ? UINT64_C(1) << 31 : 0);
     int high = tsi_lower_binary(to, TSI_X86_RIGHT_64, x, tsi_lower_literal(to, 32));
     high = tsi_lower_binary(to, TSI_X86_XOR, high, tsi_lower_literal(to, upper));
@@ -174,7 +200,10 @@ cast_to_double(struct tsi_lower to, tess_dtype from, int x)
 static int
 truncate_double(struct tsi_lower from, int x)
 {
-    x = tsi_lower_binary(from, TSI_X86_AND_NOT, tsi_lower_map(from, TSI_OP_ISNAN, x, 0, 0), x);
+    const int is_nan = tsi_lower_map(from, TSI_OP_ISNAN, x, 0, 0);
+    x = tsi_lower_is_wide(from)
+            ? tsi_lower_map(from, TSI_OP_WHERE, is_nan, tsi_lower_literal(from, 0), x)
+            : tsi_lower_binary(from, TSI_X86_AND_NOT, is_nan, x);
     x = tsi_lower_binary(from, TSI_X86_FMIN_64, x, tsi_lower_number(from, INT32_MAX));
     return tsi_lower_unary(from, TSI_X86_F64_TO_I32, x); // gives INT32_MIN on overflow
 }
@@ -187,6 +216,10 @@ lower_cast(struct tsi_lower from, struct tsi_lower to, int x)
     }
     if (to.dtype == TESS_BOOL) {
         return tsi_lower_map(from, TSI_OP_NOT_EQUAL, x, tsi_lower_literal(from, 0), 0);
+    }
+    if (from.dtype == TESS_BOOL && tsi_lower_is_wide(to)) {
+        return tsi_lower_map(to, TSI_OP_WHERE, x, tsi_lower_number(to, 1),
+                             tsi_lower_literal(to, 0));
     }
     if (from.dtype == TESS_BOOL) {
         x = to.is_half ? tsi_lower_low_halves(to.body, x) : x;
@@ -210,12 +243,32 @@ lower_cast(struct tsi_lower from, struct tsi_lower to, int x)
                                : tsi_lower_map(to, TSI_OP_POSITIVE, x, 0, 0);
 }
 
+// A conversion to an integer saturates, so the infinities give the extremes of any type.
+static void
+lower_fold(struct tsi_body *body, const struct tsi_formula_term *term, int argument, int x)
+{
+    const struct tsi_lower to = tsi_lower_for(body, (tess_dtype)term->dtype);
+    const enum tsi_op op = (enum tsi_op)term->op;
+    const int start = tsi_lower_number(to, op == TSI_OP_ADD       ? 0
+                                           : op == TSI_OP_MINIMUM ? INFINITY
+                                                                  : -INFINITY);
+    access_argument(body, TSI_X86_STORE, term, argument, x);
+    const struct tsi_body_value accumulator = {
+        .code = TSI_BODY_ACCUMULATOR,
+        .immediate = (uint8_t)tess_dtype_bytes(to.dtype),
+        .in = {0, (int16_t)start},
+        .place = {TSI_X86_ARGUMENT, 0, (uint16_t)(argument + 1), 0}};
+    body->accumulator = append(body, accumulator);
+    tsi_lower_unary(to, TSI_BODY_ACCUMULATE, tsi_lower_map(to, op, body->accumulator, x, 0));
+}
+
 bool
-tsi_lower_formula(const struct tsi_formula *formula, struct tsi_body *body)
+tsi_lower_formula(const struct tsi_formula *formula, int vector_bytes, struct tsi_body *body)
 {
     int value_of[TSI_FORMULA_TERMS_MAX] = {0};
     int arguments = 0;
-    body->lanes = TSI_X86_VECTOR_BYTES / tsi_formula_lane_bytes(formula);
+    body->vector_bytes = vector_bytes;
+    body->lanes = vector_bytes / tsi_formula_lane_bytes(formula);
     body->values[0] = (struct tsi_body_value){.is_uniform = true};
     body->count = 1;
     body->literal_count = 0;
@@ -228,6 +281,10 @@ tsi_lower_formula(const struct tsi_formula *formula, struct tsi_body *body)
         }
         const struct tsi_lower from = tsi_lower_for(body, (tess_dtype)term->from);
         const int x = value_of[term->in[0]];
+        if (term->kind == TSI_FORMULA_FOLD) {
+            lower_fold(body, term, arguments, x);
+            return !body->is_too_long;
+        }
         value_of[i] = term->kind == TSI_FORMULA_CAST
                           ? lower_cast(from, tsi_lower_for(body, (tess_dtype)term->dtype), x)
                           : tsi_lower_map(from, (enum tsi_op)term->op, x, value_of[term->in[1]],
@@ -238,5 +295,6 @@ tsi_lower_formula(const struct tsi_formula *formula, struct tsi_body *body)
             access_argument(body, TSI_X86_STORE, term, arguments++, stored);
         }
     }
+    body->accumulator = body->count;
     return !body->is_too_long;
 }

@@ -10,20 +10,30 @@
 
 enum { TSI_BODY_VALUES_MAX = 6 * TSI_FORMULA_TERMS_MAX, TSI_BODY_LITERALS_MAX = 32 };
 
+// Values that are not instructions of the processor.
+enum {
+    TSI_BODY_ACCUMULATOR = TSI_X86_END_ROWS + 1, // operand `b` is the literal that it starts with
+    TSI_BODY_ACCUMULATE,                         // makes operand `b` the new accumulator
+};
+
 // An instruction and its result. A LOAD only says where a value is; it is loaded when it is needed.
 struct tsi_body_value {
     uint8_t code;
     uint8_t immediate; // for a LOAD, a STORE or a PREFETCH, the bytes of an element
     bool is_half;
+    bool is_mask;               // it is in a mask register
     bool is_uniform;            // it is the same for all elements
     int16_t in[3];              // the operands a, b and c; 0 if unused
     struct tsi_x86_place place; // of a LOAD, a STORE or a PREFETCH
 };
 
-// Value 0 stands for an unused operand.
+// Value 0 stands for an unused operand. A body with a fold has two endings: the STORE before the
+// accumulator, or the values from the accumulator on.
 struct tsi_body {
+    int vector_bytes;
     int lanes; // the elements in a vector
     int count;
+    int accumulator; // `count` if there is none
     int literal_count;
     bool is_too_long;
     uint64_t literals[TSI_BODY_LITERALS_MAX];
@@ -31,12 +41,13 @@ struct tsi_body {
 };
 
 // Selects the instructions for a formula. Returns false if there are too many.
-bool tsi_lower_formula(const struct tsi_formula *formula, struct tsi_body *body);
+bool tsi_lower_formula(const struct tsi_formula *formula, int vector_bytes, struct tsi_body *body);
 
 // The remaining declarations are shared by lower.c and lower_map.c.
 
-// Appends instructions for values of one type. Elements of 4 bytes fill half a register if a vector
-// has four lanes. A boolean is a mask that fills its lane.
+// Appends instructions for values of one type. Elements of 4 bytes fill half a register if the
+// lanes have 8. A boolean is a mask that fills its lane in AVX2, and a bit of a mask register in
+// AVX-512.
 struct tsi_lower {
     struct tsi_body *body;
     tess_dtype dtype;
@@ -52,13 +63,19 @@ tsi_lower_bits(struct tsi_lower to)
     return 8 << (to.size - TSI_LOWER_8);
 }
 
+static inline bool
+tsi_lower_is_wide(struct tsi_lower to)
+{
+    return to.body->vector_bytes == TSI_X86_AVX512;
+}
+
 struct tsi_lower tsi_lower_for(struct tsi_body *body, tess_dtype dtype);
 
 // These return the number of the resulting value.
 int tsi_lower_emit(struct tsi_lower to, int code, int a, int b, int c, int immediate);
 int tsi_lower_literal(struct tsi_lower to, uint64_t bits);
 int tsi_lower_number(struct tsi_lower to, double number);
-int tsi_lower_low_halves(struct tsi_body *body, int x); // of four lanes of 8 bytes
+int tsi_lower_low_halves(struct tsi_body *body, int x); // of lanes of 8 bytes
 int tsi_lower_map(struct tsi_lower to, enum tsi_op op, int x, int y, int z);
 
 static inline int

@@ -10,6 +10,7 @@
 
 // The immediates of comparisons and of rounding.
 enum { EQUAL = 0, UNORDERED = 3, NOT_EQUAL = 4, LESS = 17, LESS_EQUAL = 18 };
+enum { INTEGER_LESS = 1, INTEGER_LESS_EQUAL };
 enum { TO_NEAREST = 8, DOWNWARD, UPWARD, TOWARD_ZERO };
 
 static int
@@ -21,7 +22,8 @@ emit_sized(struct tsi_lower to, int code_32, int x, int y)
 static int
 blend(struct tsi_lower to, int mask, int if_set, int if_clear)
 {
-    return tsi_lower_emit(to, TSI_X86_BLEND_32 + to.size, if_clear, if_set, mask, 0);
+    const int code_32 = tsi_lower_is_wide(to) ? TSI_X86_SELECT_32 : TSI_X86_BLEND_32;
+    return tsi_lower_emit(to, code_32 + to.size, if_clear, if_set, mask, 0);
 }
 
 static int
@@ -75,7 +77,8 @@ test_floats(struct tsi_lower to, enum tsi_op op, int x, int y)
 static int
 round_float(struct tsi_lower to, int x, int direction)
 {
-    return tsi_lower_emit(to, TSI_X86_FROUND_32 + to.size, 0, x, 0, direction);
+    const int code_32 = tsi_lower_is_wide(to) ? TSI_X86_FROUND_WIDE_32 : TSI_X86_FROUND_32;
+    return tsi_lower_emit(to, code_32 + to.size, 0, x, 0, direction);
 }
 
 static int
@@ -124,25 +127,27 @@ map_floats(struct tsi_lower to, enum tsi_op op, int x, int y)
 static int
 map_bits(struct tsi_lower to, enum tsi_op op, int x, int y)
 {
+    const bool is_mask = to.body->values[x].is_mask;
     switch (op) {
     case TSI_OP_MULTIPLY:
     case TSI_OP_MINIMUM:
     case TSI_OP_LOGICAL_AND:
     case TSI_OP_BITWISE_AND:
-        return tsi_lower_binary(to, TSI_X86_AND, x, y);
+        return tsi_lower_binary(to, is_mask ? TSI_X86_MASK_AND : TSI_X86_AND, x, y);
     case TSI_OP_ADD:
     case TSI_OP_MAXIMUM:
     case TSI_OP_LOGICAL_OR:
     case TSI_OP_BITWISE_OR:
-        return tsi_lower_binary(to, TSI_X86_OR, x, y);
+        return tsi_lower_binary(to, is_mask ? TSI_X86_MASK_OR : TSI_X86_OR, x, y);
     case TSI_OP_NOT_EQUAL:
     case TSI_OP_LOGICAL_XOR:
     case TSI_OP_BITWISE_XOR:
-        return tsi_lower_binary(to, TSI_X86_XOR, x, y);
+        return tsi_lower_binary(to, is_mask ? TSI_X86_MASK_XOR : TSI_X86_XOR, x, y);
     case TSI_OP_EQUAL:
-        return emit_sized(to, TSI_X86_EQUAL_32, x, y);
+        return is_mask ? tsi_lower_binary(to, TSI_X86_MASK_EQUAL, x, y)
+                       : emit_sized(to, TSI_X86_EQUAL_32, x, y);
     default:
-        return invert(to, x);
+        return is_mask ? tsi_lower_unary(to, TSI_X86_MASK_NOT, x) : invert(to, x);
     }
 }
 
@@ -249,14 +254,47 @@ map_integers(struct tsi_lower to, enum tsi_op op, int x, int y)
     }
 }
 
+// AVX-512 has one instruction for much that takes several in AVX2.
+static int
+map_wide_integers(struct tsi_lower to, enum tsi_op op, int x, int y)
+{
+    const bool is_signed = tsi_dtype_kind(to.dtype) == TSI_KIND_SIGNED;
+    const int compare = (is_signed ? TSI_X86_COMPARE_32 : TSI_X86_COMPARE_UNSIGNED_32) + to.size;
+    switch (op) {
+    case TSI_OP_EQUAL:
+        return tsi_lower_emit(to, compare, x, y, 0, EQUAL);
+    case TSI_OP_NOT_EQUAL:
+        return tsi_lower_emit(to, compare, x, y, 0, NOT_EQUAL);
+    case TSI_OP_LESS:
+        return tsi_lower_emit(to, compare, x, y, 0, INTEGER_LESS);
+    case TSI_OP_LESS_EQUAL:
+        return tsi_lower_emit(to, compare, x, y, 0, INTEGER_LESS_EQUAL);
+    case TSI_OP_MINIMUM:
+        return emit_sized(to, is_signed ? TSI_X86_MIN_32 : TSI_X86_MIN_UNSIGNED_32, x, y);
+    case TSI_OP_MAXIMUM:
+        return emit_sized(to, is_signed ? TSI_X86_MAX_32 : TSI_X86_MAX_UNSIGNED_32, x, y);
+    case TSI_OP_ABS:
+        return is_signed ? tsi_lower_unary(to, TSI_X86_ABS_32 + to.size, x) : copy(to, x);
+    case TSI_OP_BITWISE_RIGHT_SHIFT:
+        return emit_sized(to, is_signed ? TSI_X86_RIGHT_SIGNED_32 : TSI_X86_RIGHT_32, x, y);
+    default:
+        return op == TSI_OP_MULTIPLY && to.size == TSI_LOWER_64
+                   ? tsi_lower_binary(to, TSI_X86_MUL_64, x, y)
+                   : map_integers(to, op, x, y);
+    }
+}
+
 static int
 map_by_kind(struct tsi_lower to, enum tsi_op op, int x, int y)
 {
     if (to.dtype == TESS_BOOL) {
         return map_bits(to, op, x, y);
     }
-    const int result = tsi_dtype_kind(to.dtype) == TSI_KIND_FLOAT ? map_floats(to, op, x, y)
-                                                                  : map_integers(to, op, x, y);
+    const bool is_float = tsi_dtype_kind(to.dtype) == TSI_KIND_FLOAT;
+    if (tsi_lower_is_wide(to)) {
+        return is_float ? map_floats(to, op, x, y) : map_wide_integers(to, op, x, y);
+    }
+    const int result = is_float ? map_floats(to, op, x, y) : map_integers(to, op, x, y);
     if (to.is_half && tsi_op_row(op)->result == TSI_RESULT_BOOL) {
         return tsi_lower_unary(tsi_lower_for(to.body, TESS_BOOL), TSI_X86_I32_TO_I64, result);
     }
@@ -270,7 +308,8 @@ tsi_lower_map(struct tsi_lower to, enum tsi_op op, int x, int y, int z)
     case TSI_OP_POSITIVE:
         return copy(to, x);
     case TSI_OP_WHERE:
-        return blend(to, to.is_half ? tsi_lower_low_halves(to.body, x) : x, y, z);
+        return blend(
+            to, to.is_half && !tsi_lower_is_wide(to) ? tsi_lower_low_halves(to.body, x) : x, y, z);
     case TSI_OP_SQUARE:
         return map_by_kind(to, TSI_OP_MULTIPLY, x, x);
     case TSI_OP_CLIP:

@@ -14,32 +14,93 @@
 enum { PAGE_BYTES = 4096, CODE_BYTES_MAX = 128 << 10 };
 
 _Static_assert(sizeof(struct tsi_routine) <= PAGE_BYTES, "the data of a routine fit in one page");
+_Static_assert(TSI_X86_ARGUMENTS_MAX == TSI_FORMULA_TERMS_MAX + 1, "a fold has two arguments");
+
+static void
+emit(struct tsi_x86 *x86, int code, int argument)
+{
+    tsi_x86_emit(
+        x86, &(struct tsi_x86_instruction){.code = (uint8_t)code, .b.number = (uint16_t)argument});
+}
+
+// Spans come first, since they gain most from the few registers that hold addresses.
+static void
+bind_arguments(struct tsi_x86 *x86, const struct tsi_formula *formula)
+{
+    for (int pass = 0; pass < 2; pass++) {
+        int argument = 0;
+        for (int i = 0; i < formula->count; i++) {
+            const struct tsi_formula_term *const term = &formula->terms[i];
+            const int count = term->kind == TSI_FORMULA_FOLD
+                                  ? 2
+                                  : term->kind < TSI_FORMULA_MAP || term->is_output;
+            for (int k = 0; k < count; k++, argument++) {
+                if (term->kind != TSI_FORMULA_CONSTANT &&
+                    (term->kind == TSI_FORMULA_SCALAR) == (pass == 1)) {
+                    emit(x86, TSI_X86_BIND, argument);
+                }
+            }
+        }
+    }
+}
 
 static bool
-write_loops(struct tsi_x86 *x86, void *context)
+write_main_loop(struct tsi_x86 *x86, const struct tsi_body *body, struct tsi_routine *routine)
+{
+    const struct tsi_formula_term *const last = &routine->formula.terms[routine->formula.count - 1];
+    if (last->kind != TSI_FORMULA_FOLD) {
+        return tsi_loop_write(x86, body, tsi_loop_choose_vectors(body) * body->lanes);
+    }
+    routine->fold_lanes = last->op == TSI_OP_ADD && last->dtype == TESS_F64
+                              ? TSI_ROUTINE_SUM_LANES
+                              : TSI_LOOP_VECTORS_MAX * body->lanes;
+    return tsi_loop_write_fold(x86, body, routine->fold_lanes);
+}
+
+// What is left of a row after its whole vectors.
+static bool
+write_rest(struct tsi_x86 *x86, const struct tsi_body *body)
+{
+    if (body->vector_bytes == TSI_X86_AVX512) {
+        return tsi_loop_write_tail(x86, body);
+    }
+    emit(x86, TSI_X86_REPEAT_LAST, 0);
+    return (body->lanes <= 8 || tsi_loop_write(x86, body, 4)) && tsi_loop_write(x86, body, 1);
+}
+
+static bool
+write_code(struct tsi_x86 *x86, void *context)
 {
     struct tsi_routine *const routine = context;
     struct tsi_body body;
-    if (!tsi_lower_formula(&routine->formula, &body)) {
+    if (!tsi_lower_formula(&routine->formula, routine->vector_bytes, &body)) {
         return false;
     }
     memcpy(routine->literals, body.literals, (size_t)body.literal_count * sizeof *body.literals);
-    routine->elements[0] = tsi_loop_choose_vectors(&body) * body.lanes;
-    routine->elements[1] = body.lanes;
-    routine->elements[2] = body.lanes > 8 ? 4 : 1;
-    routine->elements[3] = 1;
-    for (int i = 0; i < TSI_ROUTINE_LOOPS && (i == 0 || routine->elements[i - 1] > 1); i++) {
-        size_t offset = 0;
-        if (!tsi_loop_write(x86, &body, routine->elements[i], &offset)) {
-            return false;
-        }
-        routine->loops[i] = (tsi_x86_loop *)((uintptr_t)routine + PAGE_BYTES + offset);
+    routine->lanes = body.lanes;
+    emit(x86, TSI_X86_ENTER, 0);
+    bind_arguments(x86, &routine->formula);
+    emit(x86, TSI_X86_BEGIN_ROWS, 0);
+    const bool fits = write_main_loop(x86, &body, routine) &&
+                      tsi_loop_write(x86, &body, body.lanes) && write_rest(x86, &body);
+    emit(x86, TSI_X86_END_ROWS, 0);
+    return fits;
+}
+
+// A lone stream is prefetched further ahead, to keep as many requests under way as several do.
+static int
+choose_ahead(const struct tsi_formula *formula)
+{
+    enum { LONE_BYTES = 3072, BYTES = 768 };
+    int streams = 0;
+    for (int i = 0; i < formula->count; i++) {
+        streams += formula->terms[i].kind == TSI_FORMULA_STREAM;
     }
-    return true;
+    return streams == 1 ? LONE_BYTES : BYTES;
 }
 
 struct tsi_routine *
-tsi_routine_new(const struct tsi_formula *formula, bool *is_forbidden)
+tsi_routine_new(const struct tsi_formula *formula, int vector_bytes, bool *is_forbidden)
 {
     struct tsi_routine *const routine =
         mmap(NULL, PAGE_BYTES + CODE_BYTES_MAX, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
@@ -50,12 +111,14 @@ tsi_routine_new(const struct tsi_formula *formula, bool *is_forbidden)
     unsigned char *const code = (unsigned char *)routine + PAGE_BYTES;
     routine->formula.count = formula->count;
     memcpy(routine->formula.terms, formula->terms, (size_t)formula->count * sizeof *formula->terms);
-    const size_t used = tsi_x86_assemble(code, CODE_BYTES_MAX, write_loops, routine);
+    routine->vector_bytes = vector_bytes;
+    routine->ahead_bytes = choose_ahead(formula);
+    const size_t used = tsi_x86_assemble(code, CODE_BYTES_MAX, vector_bytes, write_code, routine);
     const size_t kept = (used + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
     const bool is_trimmed = munmap(code + kept, CODE_BYTES_MAX - kept) == 0;
     routine->mapped_bytes = PAGE_BYTES + (is_trimmed ? kept : CODE_BYTES_MAX);
-    routine->has_code = used > 0;
-    if (routine->has_code && mprotect(code, kept, PROT_READ | PROT_EXEC) != 0) {
+    routine->code = used > 0 ? (tsi_x86_function *)(uintptr_t)code : NULL;
+    if (used > 0 && mprotect(code, kept, PROT_READ | PROT_EXEC) != 0) {
         *is_forbidden = errno != ENOMEM;
         tsi_routine_free(routine);
         return NULL;
@@ -71,32 +134,28 @@ tsi_routine_free(struct tsi_routine *routine)
     }
 }
 
+// The first argument takes the rest of a row, at the indices that these elements have in the row.
+// It overwrites the accumulators of a row that is too short for them.
 void
-tsi_routine_run(const struct tsi_routine *routine, int64_t count, const void *const *arguments)
+tsi_routine_place_fold(const struct tsi_routine *routine, const struct tsi_routine_box *box,
+                       void *out, struct tsi_x86_argument *arguments)
 {
-    _Alignas(TSI_X86_VECTOR_BYTES) unsigned char spills[TSI_LOOP_SPILL_BYTES];
-    int64_t done = 0;
-    for (int i = 0; i < TSI_ROUTINE_LOOPS && done < count; i++) {
-        // A division takes as long as a short row does, and only the first loop needs one.
-        const int left = (int)(count - done);
-        const int step = routine->elements[i];
-        const int64_t end = count - (i == 0 ? left % step : left & (step - 1));
-        if (end > done) {
-            routine->loops[i](done, end, arguments, routine->literals, spills);
-            done = end;
-        }
-    }
+    const struct tsi_formula_term *const fold = &routine->formula.terms[routine->formula.count - 1];
+    const int64_t bytes = (int64_t)tess_dtype_bytes((tess_dtype)fold->dtype);
+    const int64_t row_bytes = tsi_routine_folded_columns(routine, box->columns) * bytes;
+    const uintptr_t rest = (uintptr_t)out - (uintptr_t)(box->columns * bytes - row_bytes);
+    arguments[0] = tsi_routine_argument(box, (const void *)rest, row_bytes, box->rows * row_bytes);
+    arguments[1] = tsi_routine_argument(box, out, row_bytes, box->rows * row_bytes);
 }
 
 void
-tsi_routine_run_apart(const struct tsi_routine *routine, int64_t count,
-                      const void *const *arguments)
+tsi_routine_run(const struct tsi_routine *routine, const struct tsi_routine_box *box,
+                const struct tsi_x86_argument *arguments)
 {
-    _Alignas(TSI_X86_VECTOR_BYTES) unsigned char spills[TSI_LOOP_SPILL_BYTES];
-    const int lanes = routine->elements[1];
-    const int64_t rest = count > lanes ? count & (lanes - 1) : 0;
-    tsi_routine_run(routine, count - rest, arguments);
-    if (rest > 0) {
-        routine->loops[1](count - lanes, count, arguments, routine->literals, spills);
-    }
+    struct tsi_x86_frame frame;
+    frame.planes = box->planes;
+    frame.rows = box->rows;
+    frame.last_vector = box->is_apart ? box->columns - routine->lanes : -1;
+    frame.tail_mask = (UINT64_C(1) << (box->columns & (routine->lanes - 1))) - 1;
+    routine->code(&frame, box->columns, arguments, routine->literals);
 }

@@ -94,16 +94,13 @@ begin_tiles(struct tsi_folding *folding, void *memory)
                                     : tsi_tile_drawn_fold(run, &folding->fold, &folding->is_over);
     }
     if (status == TESS_OK && !folding->is_over) {
-        status = tsi_pipeline_make_open(run, &folding->tiling, views, &folding->pipeline);
+        status = tsi_pipeline_make_folding(run, &folding->fold, views, &folding->pipeline);
     }
     if (status != TESS_OK || folding->is_over) {
         return status;
     }
     tsi_pipeline_ready(&folding->pipeline);
-    if (folding->pipeline.is_open) {
-        tsi_pipeline_begin_terms(&folding->pipeline, &folding->terms);
-    }
-    if (!folding->pipeline.is_open || !folding->terms.is_stream) {
+    if (!folding->pipeline.is_stream) {
         // A tile with an accumulator for each element gives its fold twice as much to read.
         const bool is_one_row =
             count_band(folding, folding->tiling.block) == folding->tiling.elements;
@@ -145,22 +142,6 @@ begin(struct tsi_folding *folding, struct tsi_run *run)
     }
 }
 
-static inline __attribute__((always_inline)) void
-fold_tile(struct tsi_folding *folding)
-{
-    struct tsi_pipeline *const pipeline = &folding->pipeline;
-    const struct tsi_tile_at *const at = &folding->at;
-    const void *made = tsi_pipeline_run(pipeline, at, NULL);
-    if (pipeline->is_open) {
-        tsi_pipeline_terms(pipeline, at, &folding->terms);
-        if (tsi_tile_fold_terms(&folding->fold, at, &folding->terms)) {
-            return;
-        }
-        made = tsi_pipeline_close(pipeline, at);
-    }
-    tsi_tile_fold_take(&folding->fold, at, made);
-}
-
 static int64_t
 count_tiles_of_band(const struct tsi_folding *folding)
 {
@@ -189,7 +170,7 @@ sweep_bands(struct tsi_folding *folding)
             if (folding->status != TESS_OK) {
                 return;
             }
-            fold_tile(folding);
+            tsi_pipeline_fold(&folding->pipeline, &folding->at);
             goes_on = tsi_tiling_next(&folding->tiling, &folding->at);
         }
         fold->kernel->finish(band, out, (const void *const *)fold->planes, op->tile.reduce.folded,
@@ -213,7 +194,7 @@ sweep(struct tsi_folding *folding)
         if (folding->status != TESS_OK) {
             return;
         }
-        fold_tile(folding);
+        tsi_pipeline_fold(&folding->pipeline, &folding->at);
     } while (tsi_tiling_next(&folding->tiling, &folding->at));
 }
 

@@ -16,7 +16,6 @@ struct tsi_folding {
     struct tsi_tile_at at;
     struct tsi_tile_fold fold;
     struct tsi_pipeline pipeline;
-    struct tsi_tile_terms terms; // of an open pipeline
 };
 
 // What a sweep needs of these too: where the accumulators of a reduction lie, in its output or in

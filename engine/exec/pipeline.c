@@ -10,7 +10,7 @@
 // - The last step may write straight to the sink's memory.
 // - Generated code keeps most values in the processor's registers (pipeline_compile.c).
 // - A load may leave several rows where they are (pipeline_calls.c, pipeline_load.c).
-// - A fold may do the last steps (pipeline_open.c).
+// - Generated code may also do most of a reduction (pipeline_fold.c).
 // - A value that does not vary along a short last axis is computed once (pipeline_thin.c).
 //
 // All other steps use the register that the planner gave them.
@@ -218,7 +218,6 @@ begin_pipeline(struct tsi_run *run, const struct tsi_tiling *tiling,
         .step_count = tile->instruction_count,
         .dtype = tsi_pipeline_dtype(tile, tile->instruction_count - 1),
         .split = -1,
-        .product = {-1, -1},
     };
     status = tsi_pipeline_find_thin(run, views, pipeline);
     if (status == TESS_OK) {
@@ -290,13 +289,18 @@ tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tiling,
 }
 
 tess_status
-tsi_pipeline_make_open(struct tsi_run *run, const struct tsi_tiling *tiling,
-                       const struct tsi_operand *views, struct tsi_pipeline *pipeline)
+tsi_pipeline_make_folding(struct tsi_run *run, struct tsi_tile_fold *fold,
+                          const struct tsi_operand *views, struct tsi_pipeline *pipeline)
 {
-    const tess_status status = begin_pipeline(run, tiling, views, false, pipeline);
+    const tess_status status = begin_pipeline(run, fold->tiling, views, false, pipeline);
     if (status != TESS_OK) {
         return status;
     }
-    tsi_pipeline_open(run, pipeline);
+    const struct tsi_step *const last = &pipeline->steps[pipeline->count - 1];
+    pipeline->fold = fold;
+    if (last->code == TSI_TILE_LOAD && fold->rows != NULL) {
+        pipeline->folding = TSI_PIPELINE_IN_PLACE;
+        pipeline->is_stream = tsi_pipeline_is_span(fold->tiling, last);
+    }
     return finish_pipeline(run, pipeline);
 }

@@ -22,6 +22,14 @@ struct tsi_pipeline_streams {
     const struct tsi_step *loads[TSI_PIPELINE_STREAMS_MAX];
 };
 
+// What a pipeline leaves to its reduction (pipeline_fold.c).
+enum tsi_pipeline_folding {
+    TSI_PIPELINE_UNFOLDED,  // the tile
+    TSI_PIPELINE_IN_PLACE,  // the rows of a load, where they are
+    TSI_PIPELINE_SHORTENED, // short rows with the same results
+    TSI_PIPELINE_ADDED,     // nothing
+};
+
 struct tsi_pipeline {
     const struct tsi_tiling *tiling;
     struct tsi_step *steps;
@@ -35,15 +43,10 @@ struct tsi_pipeline {
     // Values that lie in rows with a step have the axes of the box from `split` on in their
     // columns; −1 if there are none.
     int split;
-    bool is_cached; // the caller may set this if the inputs need no prefetching
-    // An open pipeline leaves its last step, a sum of multiples of the values of `term`, to a fold;
-    // −1: only one. The terms may be squared instead. `product` has the steps that would have
-    // multiplied them, or −1.
-    bool is_open;
-    bool has_squares;
-    int term[2];
-    double scale[2];
-    int product[2];
+    bool is_cached;             // the caller may set this if the inputs need no prefetching
+    struct tsi_tile_fold *fold; // the reduction that takes the tiles, or NULL
+    enum tsi_pipeline_folding folding;
+    bool is_stream; // that reduction reads the spans of an input in place, and prefetches them
     struct tsi_pipeline_streams streams;
 };
 
@@ -61,9 +64,10 @@ tess_status tsi_pipeline_make(struct tsi_run *run, const struct tsi_tiling *tili
                               const struct tsi_operand *views, bool is_direct,
                               struct tsi_pipeline *pipeline);
 
-// The same for a reduction, which does the last steps itself if it can: see pipeline_open.c.
-tess_status tsi_pipeline_make_open(struct tsi_run *run, const struct tsi_tiling *tiling,
-                                   const struct tsi_operand *views, struct tsi_pipeline *pipeline);
+// The same for a reduction, whose accumulators are in place.
+tess_status tsi_pipeline_make_folding(struct tsi_run *run, struct tsi_tile_fold *fold,
+                                      const struct tsi_operand *views,
+                                      struct tsi_pipeline *pipeline);
 
 // Omits the copies of values that no later step overwrites. Call it before tsi_pipeline_ready().
 void tsi_pipeline_omit_copies(struct tsi_pipeline *pipeline);
@@ -76,18 +80,11 @@ void tsi_pipeline_ready(struct tsi_pipeline *pipeline);
 void tsi_pipeline_find_streams(struct tsi_pipeline *pipeline, int later_parts);
 
 // Computes the tile at `at` and returns its elements, which stay until the next call. `out` is for
-// a direct pipeline, else NULL. An open pipeline does all but its last step and returns NULL.
+// a direct pipeline, else NULL.
 const void *tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at,
                              void *out);
 
-// What is the same of the terms of all tiles of an open pipeline that is ready.
-void tsi_pipeline_begin_terms(const struct tsi_pipeline *pipeline, struct tsi_tile_terms *terms);
-
-// What is left to a fold after tsi_pipeline_run() of an open pipeline.
-void tsi_pipeline_terms(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at,
-                        struct tsi_tile_terms *terms);
-
-// Does the last step after tsi_pipeline_run() of an open pipeline and returns the elements.
-const void *tsi_pipeline_close(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at);
+// Computes the tile at `at`, and folds it into the accumulators of the pipeline's reduction.
+void tsi_pipeline_fold(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at);
 
 #endif

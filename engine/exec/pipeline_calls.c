@@ -33,8 +33,8 @@ tsi_pipeline_is_span(const struct tsi_tiling *tiling, const struct tsi_step *ste
            is_aligned(tiling, step);
 }
 
-// Elements of the rows of `step` in a whole tile, if it is an aligned load of rows that are dense
-// or repeat one element; otherwise 0.
+// Elements of the rows of `step` in a whole tile, if it is an aligned load of dense rows;
+// otherwise 0.
 static int64_t
 columns_of(const struct tsi_tiling *tiling, const struct tsi_step *step)
 {
@@ -44,8 +44,7 @@ columns_of(const struct tsi_tiling *tiling, const struct tsi_step *step)
         reach->ndim != 2) {
         return 0;
     }
-    const bool is_dense = reach->step[1] == step->bytes && !step->is_kept;
-    if ((!is_dense && reach->step[1] != 0) || !is_aligned(tiling, step)) {
+    if (reach->step[1] != step->bytes || step->is_kept || !is_aligned(tiling, step)) {
         return 0;
     }
     for (int k = reach->first[1]; k < tiling->box_ndim; k++) {
@@ -57,14 +56,15 @@ columns_of(const struct tsi_tiling *tiling, const struct tsi_step *step)
 void
 tsi_pipeline_keep_rows(struct tsi_pipeline *pipeline)
 {
-    const int end = pipeline->is_open ? pipeline->count : pipeline->count - 1;
+    const int end =
+        pipeline->folding == TSI_PIPELINE_IN_PLACE ? pipeline->count : pipeline->count - 1;
     // A long program would lose more at the ends of short rows than a copy costs.
     const int columns_min = pipeline->count > ROW_MIN ? pipeline->count : ROW_MIN;
     for (int i = 0; i < end; i++) {
         struct tsi_step *const step = &pipeline->steps[i];
         if (columns_of(pipeline->tiling, step) >= columns_min &&
             (pipeline->split < 0 || pipeline->split == step->reach.first[1])) {
-            step->is_rows = step->reach.step[1] != 0;
+            step->is_rows = true;
             pipeline->split = step->reach.first[1];
         }
     }

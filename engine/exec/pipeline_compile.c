@@ -5,27 +5,22 @@
 //
 // The call takes the place of the segment's last step. Loads, joins and sources within the segment
 // therefore happen before all of its arithmetic, and get registers of their own. Constants, and
-// loads that do not vary within a tile or a row, are read as scalars and are not expanded to tiles.
+// loads whose rows are dense or repeat one element, are read where they are and not expanded to
+// tiles.
 
 #include "engine/codegen/codegen.h"
-#include "engine/exec/pipeline_step.h"
+#include "engine/exec/pipeline_segment.h"
 
-enum argument_kind { INPUT, OUTPUT, CONSTANT, SCALAR };
-
-struct tsi_segment {
-    const struct tsi_routine *routine;
-    int count;
-    struct argument {
-        struct tsi_step *step;
-        enum argument_kind kind;
-    } arguments[];
-};
+// The shortest rows of a routine, if they consist of whole vectors and otherwise.
+enum { EVEN_COLUMNS_MIN = 8, COLUMNS_MIN = 16 };
 
 struct draft {
     int first;
     int end;
     struct tsi_formula formula;
     int step_of[TSI_FORMULA_TERMS_MAX]; // for each term
+    enum tsi_segment_kind kind_of[TSI_FORMULA_TERMS_MAX];
+    uint32_t cuts; // that the inputs so far need
 };
 
 bool
@@ -50,23 +45,58 @@ is_compilable(const struct tsi_tile *tile, const struct tsi_pipeline *pipeline, 
 {
     const struct tsi_step *const step = &pipeline->steps[index];
     struct tsi_formula_term term;
-    return (step->code == TSI_TILE_MAP || step->code == TSI_TILE_CAST) && !step->is_absorbed &&
+    return (step->code == TSI_TILE_MAP || step->code == TSI_TILE_CAST) &&
            tsi_pipeline_make_term(&tile->instructions[index], width, &term);
 }
 
 static bool
-is_scalar(const struct tsi_pipeline *pipeline, const struct tsi_step *step)
+is_same_in_tiles(const struct tsi_tiling *tiling, const int64_t *step)
+{
+    bool is = true;
+    for (int i = 0; i < tiling->ndim; i++) {
+        is = is && (tiling->block[i] == tiling->size[i] || step[tiling->axis[i]] == 0);
+    }
+    return is;
+}
+
+// Whether the routine should read a load where it is. Spans and rows are left there anyway.
+static bool
+is_for_view(const struct tsi_pipeline *pipeline, const struct tsi_step *step, uint32_t cuts)
 {
     const struct tsi_reach *const reach = &step->reach;
-    if (step->code != TSI_TILE_LOAD) {
-        return step->code == TSI_TILE_CONST;
-    }
-    if (step->piece != NULL || step->view->swapped) {
+    if (step->code != TSI_TILE_LOAD || step->piece != NULL || step->view->swapped ||
+        step->is_rows || reach->ndim == 0) {
         return false;
     }
-    return reach->ndim == 1 ? reach->step[0] == 0
-                            : reach->ndim == 2 && reach->step[1] == 0 && !step->is_thin &&
-                                  reach->first[1] == pipeline->split;
+    const int64_t column_step = reach->step[reach->ndim - 1];
+    if (reach->ndim == 1) {
+        return column_step == 0;
+    }
+    // A register that is filled only once costs nothing, and allows longer rows.
+    if (step->is_thin || (column_step != 0 && column_step != step->bytes) ||
+        is_same_in_tiles(pipeline->tiling, step->step)) {
+        return false;
+    }
+    cuts |= tsi_segment_cuts(reach) | (pipeline->split > 0 ? UINT32_C(1) << pipeline->split : 0);
+    const int64_t columns = tsi_segment_columns(pipeline->tiling, cuts);
+    // A long program would lose more at the ends of short rows than a copy costs.
+    return __builtin_popcount(cuts) <= TSI_SEGMENT_CUTS_MAX && columns >= pipeline->count &&
+           columns >= (columns % EVEN_COLUMNS_MIN == 0 ? EVEN_COLUMNS_MIN : COLUMNS_MIN);
+}
+
+static enum tsi_formula_kind
+choose_kind(const struct tsi_step *step, bool is_view)
+{
+    const struct tsi_reach *const reach = &step->reach;
+    if (is_view && reach->step[reach->ndim - 1] == 0) {
+        return reach->ndim == 1 ? TSI_FORMULA_CONSTANT : TSI_FORMULA_SCALAR;
+    }
+    const bool is_stream = step->code == TSI_TILE_JOIN || step->is_rows ||
+                           (step->code == TSI_TILE_LOAD && !step->is_kept && reach->ndim == 1 &&
+                            reach->step[0] == step->bytes);
+    return step->code == TSI_TILE_CONST ? TSI_FORMULA_CONSTANT
+           : is_stream                  ? TSI_FORMULA_STREAM
+                                        : TSI_FORMULA_SPAN;
 }
 
 static void
@@ -76,6 +106,7 @@ add_term(struct tsi_pipeline *pipeline, struct draft *draft, int index,
     term.dtype = pipeline->steps[index].dtype;
     pipeline->steps[index].term = (uint8_t)draft->formula.count;
     draft->step_of[draft->formula.count] = index;
+    draft->kind_of[draft->formula.count] = TSI_SEGMENT_VALUE;
     draft->formula.terms[draft->formula.count++] = term;
 }
 
@@ -85,12 +116,13 @@ find_term(struct tsi_pipeline *pipeline, struct draft *draft, int index)
 {
     const struct tsi_step *const step = &pipeline->steps[index];
     if (step->term >= draft->formula.count || draft->step_of[step->term] != index) {
-        const bool is_stream = step->code == TSI_TILE_JOIN ||
-                               (step->code == TSI_TILE_LOAD && !step->is_kept &&
-                                step->reach.ndim == 1 && step->reach.step[0] == step->bytes);
-        struct tsi_formula_term term = {.kind = is_stream ? TSI_FORMULA_STREAM : TSI_FORMULA_SPAN};
-        term.kind = is_scalar(pipeline, step) ? TSI_FORMULA_SCALAR : term.kind;
-        add_term(pipeline, draft, index, term);
+        const bool is_view = is_for_view(pipeline, step, draft->cuts);
+        add_term(pipeline, draft, index,
+                 (struct tsi_formula_term){.kind = (uint8_t)choose_kind(step, is_view)});
+        draft->kind_of[step->term] = is_view                        ? TSI_SEGMENT_VIEW
+                                     : step->code == TSI_TILE_CONST ? TSI_SEGMENT_CONSTANT
+                                                                    : TSI_SEGMENT_VALUE;
+        draft->cuts |= is_view || step->is_rows ? tsi_segment_cuts(&step->reach) : 0;
     }
     return step->term;
 }
@@ -126,10 +158,12 @@ draft_segment(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, struct
     int terms = 0;
     int width = 0;
     draft->formula.count = 0;
+    draft->formula.copies_saved = 0;
+    draft->cuts = 0;
     draft->end = draft->first + 1;
     for (int i = draft->first; i < pipeline->count; i++) {
         const struct tsi_step *const step = &pipeline->steps[i];
-        if (step->in[0] < 0 || step->is_absorbed) {
+        if (step->in[0] < 0) {
             continue;
         }
         if (draft->formula.count + 4 > TSI_FORMULA_TERMS_MAX || step->is_thin != is_thin ||
@@ -161,28 +195,34 @@ find_outputs(const struct tsi_pipeline *pipeline, struct draft *draft)
         struct tsi_formula_term *const term = &draft->formula.terms[i];
         const bool is_input = term->kind < TSI_FORMULA_MAP;
         term->is_output = !is_input && pipeline->steps[draft->step_of[i]].last_use >= draft->end;
+        draft->formula.copies_saved +=
+            draft->kind_of[i] == TSI_SEGMENT_VIEW && term->kind != TSI_FORMULA_CONSTANT;
         arguments += is_input || term->is_output ? 1 : 0;
     }
     return arguments;
 }
 
+// Takes over the first `terms` of the formula, which are those of steps.
 static void
-adopt_segment(struct tsi_pipeline *pipeline, const struct draft *draft, struct tsi_segment *segment)
+adopt_segment(struct tsi_pipeline *pipeline, const struct draft *draft, int terms,
+              struct tsi_segment *segment)
 {
-    for (int i = 0; i < draft->formula.count; i++) {
+    segment->column_axis = tsi_segment_last_cut(draft->cuts);
+    segment->row_axis = tsi_segment_last_cut(draft->cuts & ~(UINT32_C(1) << segment->column_axis));
+    for (int i = 0; i < terms; i++) {
         const struct tsi_formula_term *const term = &draft->formula.terms[i];
         struct tsi_step *const step = &pipeline->steps[draft->step_of[i]];
-        if (term->kind == TSI_FORMULA_SCALAR) {
-            segment->arguments[segment->count++] =
-                (struct argument){step, step->code == TSI_TILE_CONST ? CONSTANT : SCALAR};
-        } else if (term->kind < TSI_FORMULA_MAP || term->is_output) {
-            segment->arguments[segment->count++] =
-                (struct argument){step, term->is_output ? OUTPUT : INPUT};
+        step->is_compiled = step->is_compiled || term->kind >= TSI_FORMULA_MAP;
+        if (term->kind >= TSI_FORMULA_MAP && !term->is_output) {
+            continue;
+        }
+        segment->arguments[segment->count++] =
+            (struct tsi_segment_argument){step, draft->kind_of[i]};
+        if (draft->kind_of[i] == TSI_SEGMENT_VALUE) {
             step->is_stored = true;
             // A wider output must not overwrite it.
             step->is_apart = step->is_apart || (step->in[0] < 0 && step->bytes < 8);
         }
-        step->is_compiled = step->is_compiled || term->kind >= TSI_FORMULA_MAP;
     }
     for (int i = draft->first; i < draft->end; i++) {
         pipeline->steps[i].is_apart = pipeline->steps[i].in[0] < 0;
@@ -190,89 +230,52 @@ adopt_segment(struct tsi_pipeline *pipeline, const struct draft *draft, struct t
     pipeline->steps[draft->end - 1].segment = segment;
 }
 
+// Replaces the steps of a draft by a segment, if there is a routine for it.
+static tess_status
+compile_draft(struct tsi_run *run, struct tsi_pipeline *pipeline, struct draft *draft)
+{
+    const size_t arguments = find_outputs(pipeline, draft);
+    const int terms = draft->formula.count;
+    if (arguments == 0) {
+        return TESS_OK;
+    }
+    const enum tsi_pipeline_folding folding =
+        pipeline->fold != NULL && draft->end == pipeline->count
+            ? tsi_pipeline_draft_fold(run, pipeline, &draft->formula, &draft->cuts)
+            : TSI_PIPELINE_UNFOLDED;
+    const struct tsi_routine *const routine = tsi_codegen_find(&draft->formula, run->elements);
+    if (routine == NULL) {
+        return TESS_OK;
+    }
+    void *memory = NULL;
+    const tess_status status = tsi_run_take(
+        run, sizeof(struct tsi_segment) + (arguments + 1) * sizeof(struct tsi_segment_argument),
+        &memory);
+    if (status != TESS_OK) {
+        return status;
+    }
+    *(struct tsi_segment *)memory = (struct tsi_segment){.routine = routine};
+    adopt_segment(pipeline, draft, terms, memory);
+    return folding == TSI_PIPELINE_UNFOLDED
+               ? TESS_OK
+               : tsi_pipeline_adopt_fold(run, pipeline, folding, memory);
+}
+
 tess_status
 tsi_pipeline_compile(struct tsi_run *run, struct tsi_pipeline *pipeline)
 {
     struct draft draft;
+    tess_status status = TESS_OK;
     if (!tsi_codegen_is_wanted(run->elements)) {
         return TESS_OK;
     }
-    for (draft.first = 0; draft.first < pipeline->count; draft.first = draft.end) {
-        if (!is_compilable(&run->op->tile, pipeline, draft.first, &(int){0})) {
-            draft.end = draft.first + 1;
-            continue;
+    for (draft.first = 0; draft.first < pipeline->count && status == TESS_OK;
+         draft.first = draft.end) {
+        draft.end = draft.first + 1;
+        if (is_compilable(&run->op->tile, pipeline, draft.first, &(int){0})) {
+            draft_segment(&run->op->tile, pipeline, &draft);
+            status = compile_draft(run, pipeline, &draft);
         }
-        draft_segment(&run->op->tile, pipeline, &draft);
-        const size_t arguments = find_outputs(pipeline, &draft);
-        const struct tsi_routine *const routine =
-            arguments > 0 ? tsi_codegen_find(&draft.formula, run->elements) : NULL;
-        if (routine == NULL) {
-            continue;
-        }
-        void *memory = NULL;
-        const tess_status status = tsi_run_take(
-            run, sizeof(struct tsi_segment) + arguments * sizeof(struct argument), &memory);
-        if (status != TESS_OK) {
-            return status;
-        }
-        *(struct tsi_segment *)memory = (struct tsi_segment){.routine = routine};
-        adopt_segment(pipeline, &draft, memory);
     }
-    return TESS_OK;
-}
-
-static bool
-has_row_step(const struct argument *argument)
-{
-    return argument->kind == SCALAR ? argument->step->reach.ndim == 2 : argument->step->in_rows;
-}
-
-static __attribute__((noinline)) void
-run_rows(const struct tsi_segment *segment, int64_t rows, int64_t columns, const void **addresses)
-{
-    int64_t row_step[TSI_FORMULA_TERMS_MAX];
-    const int count = segment->count;
-    for (int k = 0; k < count; k++) {
-        const struct argument *const argument = &segment->arguments[k];
-        const int64_t dense = argument->kind >= CONSTANT ? 0 : columns * argument->step->bytes;
-        row_step[k] = has_row_step(argument) ? argument->step->reach.step[0] : dense;
-    }
-    for (int64_t i = 0; i < rows; i++) {
-        for (int k = 0; k < count; k++) {
-            const struct tsi_step *const step = segment->arguments[k].step;
-            addresses[k] = (const unsigned char *)addresses[k] + (i > 0 ? row_step[k] : 0);
-            if (step->in_rows && step->ahead != 0 && (i == 0 || row_step[k] != 0)) {
-                tsi_kernel_prefetch(addresses[k], step->ahead, columns * step->bytes);
-            }
-        }
-        tsi_routine_run(segment->routine, columns, addresses);
-    }
-}
-
-void
-tsi_pipeline_run_segment(const struct tsi_pipeline *pipeline, const struct tsi_tile_at *at,
-                         const struct tsi_segment *segment, void *out)
-{
-    const void *addresses[TSI_FORMULA_TERMS_MAX];
-    bool has_rows = false;
-    for (int k = 0; k < segment->count; k++) {
-        const struct argument *const argument = &segment->arguments[k];
-        const struct tsi_step *const step = argument->step;
-        if (argument->kind == CONSTANT) {
-            addresses[k] = &step->constant;
-            continue;
-        }
-        if (argument->kind == SCALAR) {
-            addresses[k] = step->view->data + tsi_tiling_offset(pipeline->tiling, at, step->step);
-        } else {
-            addresses[k] = step->is_direct ? out : step->value;
-        }
-        has_rows = has_rows || has_row_step(argument);
-    }
-    if (has_rows) {
-        const int64_t rows = tsi_pipeline_rows(pipeline, at);
-        run_rows(segment, rows, at->elements / rows, addresses);
-    } else {
-        tsi_routine_run(segment->routine, at->elements, addresses);
-    }
+    return status;
 }

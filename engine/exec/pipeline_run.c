@@ -177,8 +177,5 @@ tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, vo
             tsi_pipeline_do(pipeline, call, at, out);
         }
     }
-    if (pipeline->count == 0 || pipeline->is_open) {
-        return NULL;
-    }
-    return pipeline->steps[pipeline->count - 1].value;
+    return pipeline->count == 0 ? NULL : pipeline->steps[pipeline->count - 1].value;
 }

@@ -35,11 +35,24 @@ tsi_tile_fold_count(const struct tsi_run *run)
     return count;
 }
 
-static bool
-is_folded(const struct tsi_tile_fold *fold, int axis)
+// Sets the kernels that take tiles of this type.
+static void
+choose_takers(const struct tsi_run *run, struct tsi_tile_fold *fold, tess_dtype dtype)
 {
-    const int box = fold->tiling->box[fold->reach.first[axis]];
-    return (fold->axes >> fold->tiling->axis[box] & 1) != 0;
+    const uint8_t reduction = run->op->tile.reduce.reduction;
+    const bool is_sum = reduction == TSI_REDUCE_SUM || reduction == TSI_REDUCE_MEAN;
+    fold->taker = &run->kernel->reduction[reduction][dtype];
+    fold->rows = is_sum && run->kernel->sum[dtype].down != NULL ? &run->kernel->sum[dtype] : NULL;
+    fold->element_bytes = (int64_t)tess_dtype_bytes(dtype);
+    fold->has_call = false;
+}
+
+void
+tsi_tile_fold_shorten(const struct tsi_run *run, struct tsi_tile_fold *fold, tess_dtype dtype,
+                      int lanes)
+{
+    choose_takers(run, fold, dtype);
+    fold->lanes = lanes;
 }
 
 tess_status
@@ -53,12 +66,11 @@ tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *m
     int64_t step[TESS_NDIM_MAX];
     int64_t count = 1;
     fold->kernel = &run->kernel->reduction[reduce->reduction][reduce->dtype];
-    fold->linear = &run->kernel->linear[reduce->dtype];
+    choose_takers(run, fold, (tess_dtype)reduce->dtype);
     fold->tiling = tiling;
     fold->axes = reduce->axes;
-    fold->element_bytes = (int64_t)tess_dtype_bytes((tess_dtype)reduce->dtype);
     fold->first = 0;
-    fold->has_call = false;
+    fold->lanes = 0;
     if (fold->kernel->down == NULL || fold->kernel->across == NULL) {
         return tsi_run_internal(run, "there is no such reduction");
     }
@@ -76,7 +88,7 @@ tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *m
         tsi_reach_make(tiling, step, reduce->axes, &fold->reach);
     }
     if (tiling != NULL && fold->reach.ndim > 1) {
-        const size_t bytes = (size_t)(tiling->elements * fold->element_bytes);
+        const size_t bytes = (size_t)tiling->elements * sizeof(uint64_t);
         const tess_status status = tsi_run_take(run, bytes, &fold->turned);
         if (status != TESS_OK) {
             return status;
@@ -118,7 +130,7 @@ fold_turned(const struct tsi_tile_fold *fold, const struct tsi_tile_call *call,
                         bytes, x, bytes, call->columns * bytes);
         x = fold->turned;
     }
-    fold_rows(fold, call->is_across ? fold->kernel->down : fold->kernel->across, call->columns,
+    fold_rows(fold, call->is_across ? fold->taker->down : fold->taker->across, call->columns,
               call->rows, x, acc, &turned);
 }
 
@@ -129,15 +141,15 @@ find_rows(const struct tsi_tile_fold *fold, const struct tsi_tile_at *at,
     const struct tsi_reach *const reach = &fold->reach;
     const int last = reach->ndim - 1;
     *call = (struct tsi_tile_call){
-        .kernel = fold->kernel->across, .rows = 1, .columns = 1, .is_across = true};
+        .kernel = fold->taker->across, .rows = 1, .columns = 1, .is_across = true};
     if (last < 0) {
         return;
     }
     call->columns = tsi_reach_size(fold->tiling, reach, at, last);
     call->outer = (uint8_t)last;
-    if (is_folded(fold, last)) {
+    if (tsi_tile_fold_is_folded(fold, last)) {
         call->column_step = reach->step[last];
-        if (last > 0 && !is_folded(fold, last - 1) && reach->step[last - 1] == 1) {
+        if (last > 0 && !tsi_tile_fold_is_folded(fold, last - 1) && reach->step[last - 1] == 1) {
             call->rows = tsi_reach_size(fold->tiling, reach, at, last - 1);
             call->outer = (uint8_t)(last - 1);
         }
@@ -145,8 +157,8 @@ find_rows(const struct tsi_tile_fold *fold, const struct tsi_tile_at *at,
         return;
     }
     call->is_across = false;
-    call->kernel = fold->kernel->down;
-    if (last > 0 && is_folded(fold, last - 1)) {
+    call->kernel = fold->taker->down;
+    if (last > 0 && tsi_tile_fold_is_folded(fold, last - 1)) {
         call->rows = tsi_reach_size(fold->tiling, reach, at, last - 1);
         call->row_step = reach->step[last - 1];
         call->is_turned = call->columns <= FEW_COLUMNS && call->rows >= TSI_TILING_MANY_ROWS;
@@ -159,9 +171,12 @@ find_call(struct tsi_tile_fold *fold, const struct tsi_tile_at *at)
 {
     struct tsi_tile_call *const call = &fold->call;
     find_rows(fold, at, call);
+    if (fold->lanes > 0 && call->columns > fold->lanes) {
+        call->columns = fold->lanes + call->columns % fold->lanes;
+    }
     call->column_bytes = call->columns * fold->element_bytes;
-    if (call->outer == 0 && !call->is_turned) {
-        call->linear = call->is_across ? fold->linear->across : fold->linear->down;
+    if (call->outer == 0 && !call->is_turned && fold->rows != NULL) {
+        call->in_place = call->is_across ? fold->rows->across : fold->rows->down;
     }
     fold->has_call = true;
     fold->call_shape = at->shape;
@@ -176,12 +191,30 @@ call_for(struct tsi_tile_fold *fold, const struct tsi_tile_at *at)
     return &fold->call;
 }
 
+bool
+tsi_tile_fold_rows(struct tsi_tile_fold *fold, const struct tsi_tile_at *at,
+                   struct tsi_kernel_rows rows, int split)
+{
+    const struct tsi_tile_call *const call = call_for(fold, at);
+    const struct tsi_reach *const reach = &fold->reach;
+    if (call->in_place == NULL || (split >= 0 && (reach->ndim != 2 || reach->first[1] != split))) {
+        return false;
+    }
+    rows.step = split >= 0 ? rows.step : call->column_bytes;
+    call->in_place(call->rows, call->columns, &rows, tsi_tile_fold_sums(fold, at));
+    return true;
+}
+
 void
 tsi_tile_fold_take(struct tsi_tile_fold *fold, const struct tsi_tile_at *at, const void *x)
 {
     const struct tsi_reach *const reach = &fold->reach;
     int64_t size[TESS_NDIM_MAX];
     int64_t place[TESS_NDIM_MAX];
+    if (fold->rows != NULL &&
+        tsi_tile_fold_rows(fold, at, (struct tsi_kernel_rows){.data = x}, -1)) {
+        return;
+    }
     const struct tsi_tile_call call = *call_for(fold, at);
     for (int i = 0; i < call.outer; i++) {
         size[i] = tsi_reach_size(fold->tiling, reach, at, i);
@@ -204,7 +237,7 @@ tsi_tile_fold_take(struct tsi_tile_fold *fold, const struct tsi_tile_at *at, con
         from += taken;
         int i = call.outer - 1;
         for (; i >= 0; i--) {
-            int64_t *const moved = is_folded(fold, i) ? &index.first : &acc;
+            int64_t *const moved = tsi_tile_fold_is_folded(fold, i) ? &index.first : &acc;
             *moved += reach->step[i];
             if (++place[i] < size[i]) {
                 break;
@@ -216,37 +249,4 @@ tsi_tile_fold_take(struct tsi_tile_fold *fold, const struct tsi_tile_at *at, con
             return;
         }
     }
-}
-
-// Places terms of which some may have rows; false if no kernel takes such rows.
-static bool
-place_rows(const struct tsi_tile_fold *fold, struct tsi_tile_terms *terms)
-{
-    const struct tsi_reach *const reach = &fold->reach;
-    const bool has_rows = terms->has_rows[0] || terms->has_rows[1];
-    for (int k = 0; k < 2; k++) {
-        if (!terms->has_rows[k]) {
-            terms->term[k].step = fold->call.column_bytes;
-        }
-    }
-    return !has_rows || (reach->ndim == 2 && reach->first[1] == terms->split);
-}
-
-bool
-tsi_tile_fold_terms(struct tsi_tile_fold *fold, const struct tsi_tile_at *at,
-                    struct tsi_tile_terms *terms)
-{
-    const struct tsi_tile_call *const call = call_for(fold, at);
-    if (call->linear == NULL) {
-        return false;
-    }
-    if (terms->split < 0) {
-        terms->term[0].step = call->column_bytes;
-        terms->term[1].step = call->column_bytes;
-    } else if (!place_rows(fold, terms)) {
-        return false;
-    }
-    call->linear(call->rows, call->columns, terms->term,
-                 (double *)fold->planes[0] + tsi_tiling_offset(fold->tiling, at, fold->acc_step));
-    return true;
 }

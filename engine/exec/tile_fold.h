@@ -12,7 +12,7 @@
 // reach are looped over.
 struct tsi_tile_call {
     tsi_kernel_fold *kernel;
-    tsi_kernel_fold_linear *linear; // of terms; NULL if these cannot be taken so
+    tsi_kernel_fold_rows *in_place; // NULL unless one call of it can take the tile
     int64_t rows;
     int64_t columns;
     int64_t column_bytes; // of all columns
@@ -25,7 +25,9 @@ struct tsi_tile_call {
 
 struct tsi_tile_fold {
     const struct tsi_kernel_reduction *kernel;
-    const struct tsi_kernel_linear *linear; // for sums and means
+    const struct tsi_kernel_reduction *taker; // of tiles, which differs if they are shortened
+    const struct tsi_kernel_sum *rows;        // NULL but for sums and means of floats
+    int64_t lanes;                            // to which rows are shortened; 0 if they are not
     const struct tsi_tiling *tiling;
     uint32_t axes; // that are folded
     int64_t element_bytes;
@@ -54,19 +56,30 @@ tess_status tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *til
 // Folds the tile at `at`, whose elements are at `x`.
 void tsi_tile_fold_take(struct tsi_tile_fold *fold, const struct tsi_tile_at *at, const void *x);
 
-// A tile that is not made: the sum of its terms, of which the second may have no data. The step of
-// a term without rows is not filled in: it is one dense span. Rows have the axes of the box from
-// `split` on in their columns.
-struct tsi_tile_terms {
-    struct tsi_kernel_term term[2];
-    const void *const *value[2]; // what becomes the data of a term; NULL: it does not change
-    bool has_rows[2];
-    bool is_stream; // the only term is one span of an input
-    int split;
-};
+// The same for a tile of floats that lies in `rows`, whose columns have the axes of the box from
+// `split` on, or that is dense if `split` is −1. Returns false, and does nothing, if no kernel
+// takes it as it lies.
+bool tsi_tile_fold_rows(struct tsi_tile_fold *fold, const struct tsi_tile_at *at,
+                        struct tsi_kernel_rows rows, int split);
 
-// Folds the tile at `at` from its terms. False if it has to be made first; nothing is folded then.
-bool tsi_tile_fold_terms(struct tsi_tile_fold *fold, const struct tsi_tile_at *at,
-                         struct tsi_tile_terms *terms);
+// From now on, the rows of tiles come shortened to `lanes` accumulators of type `dtype` and the
+// elements that are left over (engine/codegen/routine.h).
+void tsi_tile_fold_shorten(const struct tsi_run *run, struct tsi_tile_fold *fold, tess_dtype dtype,
+                           int lanes);
+
+// Whether axis `axis` of the reach is folded.
+static inline bool
+tsi_tile_fold_is_folded(const struct tsi_tile_fold *fold, int axis)
+{
+    const int box = fold->tiling->box[fold->reach.first[axis]];
+    return (fold->axes >> fold->tiling->axis[box] & 1) != 0;
+}
+
+// The first accumulator of the tile at `at`, in a sum or mean of floats.
+static inline double *
+tsi_tile_fold_sums(const struct tsi_tile_fold *fold, const struct tsi_tile_at *at)
+{
+    return (double *)fold->planes[0] + tsi_tiling_offset(fold->tiling, at, fold->acc_step);
+}
 
 #endif

@@ -30,7 +30,7 @@ static bool
 is_sum_of_chunks(const struct tsi_run *run, const struct tsi_operand *views)
 {
     const struct tsi_tile_reduce *const reduce = &run->op->tile.reduce;
-    bool is = is_load_or_product(run->op) && run->kernel->linear[reduce->dtype].down != NULL &&
+    bool is = is_load_or_product(run->op) && run->kernel->sum[reduce->dtype].down != NULL &&
               (reduce->reduction == TSI_REDUCE_SUM || reduce->reduction == TSI_REDUCE_MEAN);
     for (int i = 0; i < run->op->input_count && is; i++) {
         is = views[i].data != NULL && !views[i].swapped &&
@@ -93,7 +93,7 @@ tsi_tile_rows_fold(struct tsi_run *run, struct tsi_tile_fold *fold, const struct
     const int axis = fold->tiling->axis[0];
     const struct tsi_operand *const weights = find_weights(run, fold->tiling, views);
     const struct tsi_operand *const view = find_rows(views, weights);
-    struct tsi_kernel_term terms[2] = {{.step = view->stride[axis], .scale = 1}};
+    struct tsi_kernel_rows part = {.step = view->stride[axis]};
     for (int64_t column = 0; column < fold->accumulators; column += COLUMNS_MAX) {
         const int64_t columns = tsi_number_smaller(fold->accumulators - column, COLUMNS_MAX);
         void *const planes[TSI_ACC_PLANES_MAX] = {(double *)memory + column};
@@ -103,12 +103,12 @@ tsi_tile_rows_fold(struct tsi_run *run, struct tsi_tile_fold *fold, const struct
             if (status != TESS_OK) {
                 return status;
             }
-            terms[0].data = view->data + row * terms[0].step + column * fold->element_bytes;
+            part.data = view->data + row * part.step + column * fold->element_bytes;
             if (weights != NULL) {
-                terms[0].scale_step = weights->stride[axis];
-                terms[0].row_scales = weights->data + row * terms[0].scale_step;
+                part.scale_step = weights->stride[axis];
+                part.scales = weights->data + row * part.scale_step;
             }
-            fold->linear->down(tsi_number_smaller(rows - row, ROWS_MAX), columns, terms, planes[0]);
+            fold->rows->down(tsi_number_smaller(rows - row, ROWS_MAX), columns, &part, planes[0]);
         }
     }
     return TESS_OK;

@@ -14,7 +14,7 @@
 enum {
     // A pipeline is faster for shorter rows, which it gathers, and prefetches if they are not
     // cached.
-    CACHED_COLUMNS_MIN = 32,
+    CACHED_COLUMNS_MIN = 16,
     COLUMNS_MIN = 256,
     FEW_ROWS = 64,
     // The elements between two checks for cancellation.
@@ -24,14 +24,14 @@ enum {
 struct whole {
     struct tsi_formula formula;
     int count; // of the arguments
-    const void *addresses[TSI_FORMULA_TERMS_MAX];
+    struct tsi_x86_argument arguments[TSI_FORMULA_TERMS_MAX];
     const int64_t *strides[TSI_FORMULA_TERMS_MAX];
 };
 
 static void
 add_argument(struct whole *whole, const void *address, const int64_t *stride)
 {
-    whole->addresses[whole->count] = address;
+    whole->arguments[whole->count].address = address;
     whole->strides[whole->count++] = stride;
 }
 
@@ -53,7 +53,11 @@ add_input(const struct tsi_run *run, const struct tsi_operand *views,
         return false;
     }
     const int64_t step = whole->strides[whole->count - 1][run->op->loop.ndim - 1];
-    term->kind = step == 0 ? TSI_FORMULA_SCALAR : term->kind;
+    bool is_constant = true;
+    for (int a = 0; a < run->op->loop.ndim; a++) {
+        is_constant = is_constant && whole->strides[whole->count - 1][a] == 0;
+    }
+    term->kind = is_constant ? TSI_FORMULA_CONSTANT : step == 0 ? TSI_FORMULA_SCALAR : term->kind;
     return step == bytes || step == 0;
 }
 
@@ -64,6 +68,7 @@ draft_formula(const struct tsi_run *run, const struct tsi_operand *views, bool i
     const struct tsi_tile *const tile = &run->op->tile;
     uint8_t writer[TSI_TILE_REGISTERS_MAX] = {0};
     whole->formula.count = tile->instruction_count;
+    whole->formula.copies_saved = 0;
     whole->count = 0;
     int width = 0;
     for (int i = 0; i < tile->instruction_count; i++) {
@@ -108,30 +113,54 @@ static void
 advance(struct whole *whole, int axis, int64_t indices)
 {
     for (int k = 0; k < whole->count && indices != 0; k++) {
-        whole->addresses[k] =
-            (const unsigned char *)whole->addresses[k] + indices * whole->strides[k][axis];
+        whole->arguments[k].address =
+            (const unsigned char *)whole->arguments[k].address + indices * whole->strides[k][axis];
     }
 }
 
+// Computes `rows` along `axis`, or one row if that is −1, from the current addresses on.
 static tess_status
-run_rows(const struct tsi_run *run, const struct tsi_routine *routine, struct whole *whole,
-         int outer, int64_t columns)
+run_plane(const struct tsi_run *run, const struct tsi_routine *routine, struct whole *whole,
+          int axis, int64_t columns)
 {
     const int last = run->op->loop.ndim - 1;
-    int64_t at[TESS_NDIM_MAX] = {0};
-    int64_t column = 0;
-    tess_status status;
-    while ((status = tsi_run_check(run)) == TESS_OK) {
-        tsi_routine_run_apart(routine, tsi_number_smaller(columns - column, SPAN_MAX),
-                              whole->addresses);
-        if (columns - column > SPAN_MAX) {
-            column += SPAN_MAX;
-            advance(whole, last, SPAN_MAX);
-            continue;
+    const int64_t rows = axis < 0 ? 1 : run->size[axis];
+    const int64_t batch = columns > SPAN_MAX / 2 ? 1 : SPAN_MAX / columns;
+    struct tsi_routine_box box = {.planes = 1, .is_apart = true};
+    for (int k = 0; k < whole->count; k++) {
+        whole->arguments[k] = tsi_routine_argument(&box, whole->arguments[k].address,
+                                                   axis < 0 ? 0 : whole->strides[k][axis], 0);
+        whole->arguments[k].ahead = routine->ahead_bytes;
+    }
+    for (int64_t row = 0, column = 0;;) {
+        const tess_status status = tsi_run_check(run);
+        if (status != TESS_OK) {
+            return status;
         }
-        advance(whole, last, -column);
-        column = 0;
-        int axis = outer - 1;
+        box.rows = tsi_number_smaller(rows - row, batch);
+        box.columns = tsi_number_smaller(columns - column, SPAN_MAX);
+        tsi_routine_run(routine, &box, whole->arguments);
+        const int64_t next = columns - column > SPAN_MAX ? column + SPAN_MAX : 0;
+        advance(whole, last, next - column);
+        column = next;
+        if (column == 0 && row + box.rows == rows) {
+            advance(whole, axis, -row);
+            return TESS_OK;
+        }
+        advance(whole, axis, column == 0 ? box.rows : 0);
+        row += column == 0 ? box.rows : 0;
+    }
+}
+
+// The last of the `outer` axes has the rows of a plane.
+static tess_status
+run_planes(const struct tsi_run *run, const struct tsi_routine *routine, struct whole *whole,
+           int outer, int64_t columns)
+{
+    int64_t at[TESS_NDIM_MAX] = {0};
+    tess_status status;
+    while ((status = run_plane(run, routine, whole, outer - 1, columns)) == TESS_OK) {
+        int axis = outer - 2;
         for (; axis >= 0 && ++at[axis] == run->size[axis]; axis--) {
             advance(whole, axis, 1 - at[axis]);
             at[axis] = 0;
@@ -172,5 +201,5 @@ tsi_tile_whole_store(const struct tsi_run *run, const struct tsi_operand *views,
     }
     const struct tsi_routine *const routine = tsi_codegen_find(&whole.formula, elements);
     *is_done = routine != NULL;
-    return routine != NULL ? run_rows(run, routine, &whole, outer, columns) : TESS_OK;
+    return routine != NULL ? run_planes(run, routine, &whole, outer, columns) : TESS_OK;
 }

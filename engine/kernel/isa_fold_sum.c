@@ -7,6 +7,7 @@
 // the same on every instruction set: down, each column by itself from top to bottom; across,
 // element t of a row goes to virtual lane t mod 16, and the lanes are folded in halves.
 
+#include <math.h>
 #include <string.h>
 
 #include "engine/kernel/isa.h"
@@ -293,6 +294,14 @@ finish_integer(int64_t count, void *out, const void *const *planes, double folde
     }
 }
 
+// Which of several NaNs a sum keeps depends on the order of each addition's operands, which the
+// compiler chooses. All NaNs therefore become the same one.
+static inline double
+settle_nan(double x)
+{
+    return x != x ? (double)NAN : x;
+}
+
 #define FINISH(suffix, T)                                                                          \
     static void finish_##suffix(int64_t count, void *out, const void *const *planes,               \
                                 double folded, double ddof)                                        \
@@ -302,7 +311,7 @@ finish_integer(int64_t count, void *out, const void *const *planes, double folde
         (void)folded;                                                                              \
         (void)ddof;                                                                                \
         for (int64_t i = 0; i < count; i++) {                                                      \
-            r[i] = (T)acc[i];                                                                      \
+            r[i] = (T)settle_nan(acc[i]);                                                          \
         }                                                                                          \
     }                                                                                              \
     static void finish_mean_##suffix(int64_t count, void *out, const void *const *planes,          \
@@ -312,7 +321,7 @@ finish_integer(int64_t count, void *out, const void *const *planes, double folde
         const double *acc = planes[0];                                                             \
         (void)ddof;                                                                                \
         for (int64_t i = 0; i < count; i++) {                                                      \
-            r[i] = (T)(acc[i] / folded);                                                           \
+            r[i] = (T)settle_nan(acc[i] / folded);                                                 \
         }                                                                                          \
     }
 

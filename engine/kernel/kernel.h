@@ -75,27 +75,22 @@ struct tsi_kernel_reduction {
 
 // Rows of floats, each dense and aligned to its elements; `step` is their distance in bytes. What
 // lies `ahead` bytes further on is needed next, and is prefetched meanwhile; 0 for nothing.
-struct tsi_kernel_term {
+struct tsi_kernel_rows {
     const void *data;
     int64_t step;
     int64_t ahead;
-    double scale;
-    bool is_square; // each element by itself, instead of by the scale
-    // If not NULL, each row has its own scale, of the elements' type. Only `down` uses these, and
-    // only of the first term.
-    const void *row_scales;
+    // If not NULL, `down` multiplies each row by its own scale, of the elements' type.
+    const void *scales;
     int64_t scale_step; // in bytes
 };
 
-// Folds sums of terms[0]·scale + terms[1]·scale, or of the first alone if the second has no data,
-// into the accumulators of a sum or mean; either no term is a square, or all are. The bits are
-// those of the products, of their sum, and of the sum's fold.
-typedef void tsi_kernel_fold_linear(int64_t rows, int64_t columns,
-                                    const struct tsi_kernel_term *terms, double *acc);
+// Adds such rows to the accumulators of a sum or mean, with the bits of its tsi_kernel_fold.
+typedef void tsi_kernel_fold_rows(int64_t rows, int64_t columns, const struct tsi_kernel_rows *x,
+                                  double *acc);
 
-struct tsi_kernel_linear {
-    tsi_kernel_fold_linear *down;
-    tsi_kernel_fold_linear *across;
+struct tsi_kernel_sum {
+    tsi_kernel_fold_rows *down;
+    tsi_kernel_fold_rows *across;
 };
 
 // The most columns of a call of a tsi_kernel_fold_drawn.
@@ -137,8 +132,8 @@ struct tsi_kernel_table {
     tsi_kernel_cast *cast[TESS_DTYPE_COUNT][TESS_DTYPE_COUNT]; // [from][to]
     tsi_kernel_source *source[TSI_SOURCE_COUNT][TESS_DTYPE_COUNT];
     struct tsi_kernel_reduction reduction[TSI_REDUCE_COUNT][TESS_DTYPE_COUNT];
-    struct tsi_kernel_linear linear[TESS_DTYPE_COUNT]; // NULL but for floats
-    tsi_kernel_fold_drawn *drawn[TSI_SOURCE_COUNT];    // NULL but for normals and uniforms
+    struct tsi_kernel_sum sum[TESS_DTYPE_COUNT];    // NULL but for floats
+    tsi_kernel_fold_drawn *drawn[TSI_SOURCE_COUNT]; // NULL but for normals and uniforms
     tsi_kernel_product *product[TESS_DTYPE_COUNT];
     tsi_kernel_transpose *transpose[4]; // of elements of 1, 2, 4, 8 bytes
     tsi_kernel_narrow *narrow[4];       // likewise

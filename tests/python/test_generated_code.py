@@ -58,8 +58,60 @@ def print_digests():
     print(drawn.mean(axis=0).compute().tobytes().hex())
 
 
-def run_with(**variables):
-    code = "import test_generated_code as t; t.print_digests()"
+SHAPES = [(5003,), (2063,), (79,), (9, 64), (7, 333), (3, 2100), (70, 16), (66, 35), (5, 8, 16)]
+SHAPES += [(3, 4, 97), (2, 3, 4, 80), (130, 70)]
+FORMULAS = [
+    lambda x, y, z: x * y,
+    lambda x, y, z: 2 * x - 3 * y,
+    lambda x, y, z: abs(x - y),
+    lambda x, y, z: (x - z) ** 2,
+    lambda x, y, z: x * x + y * y,
+    lambda x, y, z: -x * (y * 0),
+    lambda x, y, z: da.where(x > y, x, z) + y,
+    lambda x, y, z: da.sign(x) * y + z,
+    lambda x, y, z: (x > y) & (z != 1),
+    lambda x, y, z: x != y + 1000,
+    lambda x, y, z: x == y + 1000,
+]
+
+
+def draw_operand(rng, shape, dtype, specials):
+    """Return a dense, sliced, transposed or broadcast array."""
+    form = rng.integers(6)
+    own = [1 if form >= 4 and rng.integers(2) else n for n in shape]
+    own[-1] += 3 * (form == 2)
+    data = rng.normal(size=own[::-1] if form == 3 else own) * 50
+    if dtype[0] == "f":
+        data.flat[rng.integers(data.size, size=len(specials))] = specials
+    x = da.from_array((abs(data) if dtype[0] == "u" else data).astype(dtype), chunks=-1)
+    return x.T if form == 3 else x[..., 2:-1] if form == 2 else x
+
+
+def print_reductions(seeds=1200):
+    for seed in range(seeds):
+        rng = np.random.default_rng(seed)
+        shape = SHAPES[rng.integers(len(SHAPES))]
+        dtype = rng.choice(["f8", "f8", "f8", "f4", "f4", "i8", "u8", "i4", "u4", "i2", "u1"])
+        specials = rng.choice([np.nan, -np.nan, np.inf, -np.inf, 0.0, -0.0], rng.choice([0, 0, 4]))
+        operands = [draw_operand(rng, shape, dtype, specials) for _ in range(3)]
+        formula = FORMULAS[rng.integers(len(FORMULAS) - 2 * (dtype == "u1"))]
+        value = formula(*operands)
+        name = rng.choice(["sum", "sum", "mean", "max", "min", "any", "all"])
+        axes = tuple(a for a in range(len(shape)) if rng.integers(3))
+        result = getattr(value, name)(axis=axes).compute()
+        with np.errstate(all="ignore"):
+            elements = value.compute()
+            wide = {"dtype": "f8"} if name in ("sum", "mean") and result.dtype.kind == "f" else {}
+            expected = getattr(elements, name)(axis=axes, **wide)
+        if wide:
+            np.testing.assert_allclose(result, expected, rtol=1e-5, atol=1e-6, err_msg=str(seed))
+        else:
+            np.testing.assert_array_equal(result, expected, err_msg=str(seed))
+        print(f"{seed}:{hashlib.sha256(result.tobytes()).hexdigest()[:16]}")
+
+
+def run_with(function="print_digests", **variables):
+    code = f"import test_generated_code as t; t.{function}()"
     path = os.pathsep.join([str(Path(__file__).parent), *sys.path])
     environment = os.environ | variables | {"PYTHONPATH": path}
     return subprocess.check_output([sys.executable, "-c", code], env=environment).split()
@@ -89,3 +141,10 @@ def test_reductions_over_pairs_of_points(count, width, dtype):
     arrays = [da.from_array(values, (25, -1, -1)) for values in data]
     for result, expected in zip(reduce(*arrays), reduce(*data), strict=True):
         np.testing.assert_array_equal(result.compute(), expected)
+
+
+@pytest.mark.thorough
+def test_reductions_in_generated_code_have_the_bits_of_the_kernels():
+    plain = run_with("print_reductions", TESSERA_CODEGEN="off")
+    for isa in ("avx2", "avx512"):
+        assert run_with("print_reductions", TESSERA_CODEGEN="always", TESSERA_ISA=isa) == plain

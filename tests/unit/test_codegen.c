@@ -49,7 +49,7 @@ enable(void)
 static const struct tsi_routine *
 find(int number, int64_t elements)
 {
-    struct tsi_formula formula = {STEPS + 1, {{.kind = TSI_FORMULA_SPAN, .dtype = TESS_F64}}};
+    struct tsi_formula formula = {STEPS + 1, 0, {{.kind = TSI_FORMULA_SPAN, .dtype = TESS_F64}}};
     for (int i = 0; i < STEPS; i++) {
         const uint8_t op = (number >> i & 1) != 0 ? TSI_OP_MULTIPLY : TSI_OP_ADD;
         formula.terms[i + 1] = (struct tsi_formula_term){
@@ -68,7 +68,9 @@ computes(const struct tsi_routine *routine, int number, int count)
         x[i] = i + 1;
     }
     if (is_right) {
-        tsi_routine_run(routine, count, (const void *[]){x, x});
+        const struct tsi_routine_box box = {.planes = 1, .rows = 1, .columns = count};
+        const struct tsi_x86_argument argument = tsi_routine_argument(&box, x, 0, 0);
+        tsi_routine_run(routine, &box, (struct tsi_x86_argument[]){argument, argument});
     }
     for (int i = 0; i < ELEMENTS; i++) {
         double expected = i + 1;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tile programs give the same bits with generated code as with the kernels.
+// Tile programs give the same bits with generated code as with the kernels. Each test has a
+// process of its own, in which it chooses the instruction set.
 
 #include <criterion/criterion.h>
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/memory.h"
@@ -130,12 +132,12 @@ has_same_bits(struct trial *t)
     return is_same;
 }
 
-// With `is_wide`, a cast of float64 comes first, so that a vector has four lanes for all types.
+// With `is_wide`, a cast of float64 comes first, so that all types have lanes of 8 bytes.
 static void
 check_instruction(int code, int op, tess_dtype from, tess_dtype dtype, bool is_wide)
 {
     const tess_dtype first = op == TSI_OP_WHERE ? TESS_BOOL : from;
-    const struct tsi_grid loop = {.ndim = 1, .axis = {tsi_axis_regular(3000, 127)}};
+    const struct tsi_grid loop = {.ndim = 1, .axis = {tsi_axis_regular(3000, 383)}};
     struct trial t = {.random = {(uint64_t)op}};
     exec_case_init(&t.c, 1);
     begin_program(&t, &loop, (tess_dtype[]){first, from, from, TESS_F64, TESS_BOOL, TESS_BOOL},
@@ -159,7 +161,8 @@ is_compiled(int op, tess_dtype dtype)
            tsi_formula_has_map((enum tsi_op)op, dtype);
 }
 
-Test(exec_compiled, each_operation_and_cast_agrees_with_its_kernel_on_edge_cases)
+static void
+check_instructions(void)
 {
     for (tess_dtype dtype = TESS_BOOL; dtype <= TESS_F64; dtype++) {
         for (int op = 0; op < TSI_OP_COUNT; op++) {
@@ -214,18 +217,27 @@ append_selection(struct trial *t, int registers, tess_dtype dtype)
     }
 }
 
+static struct tsi_grid
+draw_loop(struct trial *t)
+{
+    static const int64_t shapes[][3] = {{1, 1, 2100}, {1, 30, 70}, {1, 400, 2}, {1, 300, 3},
+                                        {1, 3, 701},  {1, 5, 5},   {9, 8, 16},  {3, 5, 41}};
+    const int64_t *const shape = shapes[pick(t, 8)];
+    struct tsi_grid loop = {.ndim = shape[0] > 1 ? 3 : 2};
+    for (int i = 0; i < loop.ndim; i++) {
+        const int64_t size = shape[3 - loop.ndim + i];
+        loop.axis[i] = tsi_axis_regular(size, pick(t, 3) == 0 ? size / 2 + 1 : 0);
+    }
+    return loop;
+}
+
 static void
 check_random_program(uint64_t seed, int registers, int length)
 {
-    static const int64_t shapes[][2] = {{1, 2100}, {30, 70}, {400, 2}, {300, 3}, {3, 701}, {5, 5}};
     struct trial t = {.random = {seed}};
     tess_dtype dtypes[INPUTS] = {TESS_F32};
-    struct tsi_grid loop = {.ndim = 2};
+    const struct tsi_grid loop = draw_loop(&t);
     exec_case_init(&t.c, seed);
-    for (int i = 0; i < 2; i++) {
-        const int64_t size = shapes[seed % 6][i];
-        loop.axis[i] = tsi_axis_regular(size, pick(&t, 3) == 0 ? size / 2 + 1 : 0);
-    }
     const tess_dtype usual = pick(&t, 2) == 0 ? TESS_F32 : TESS_F64;
     static const tess_dtype narrow[] = {TESS_BOOL, TESS_I8, TESS_U8, TESS_I16, TESS_U16};
     const int narrow_count = (const int[]){0, 0, 0, 3, 5}[pick(&t, 5)];
@@ -256,18 +268,57 @@ check_random_program(uint64_t seed, int registers, int length)
     cr_assert(has_same_bits(&t), "seed %llu", (unsigned long long)seed);
 }
 
-Test(exec_compiled, short_random_programs_agree_with_the_kernels_on_random_views)
+static void
+check_short_programs(void)
 {
     for (int seed = 0; seed < 1500; seed++) {
         check_random_program((uint64_t)seed, 2 + seed % 5, 8 + seed % 31);
     }
 }
 
-Test(exec_compiled, the_longest_programs_agree_with_the_kernels_when_values_are_spilled)
+static void
+check_long_programs(void)
 {
     for (int seed = 0; seed < 150; seed++) {
         const int registers = 60 - seed % 47;
         check_random_program((uint64_t)seed, registers,
                              TSI_TILE_INSTRUCTIONS_MAX + 2 - 4 * registers);
     }
+}
+
+// A processor without the instruction set uses its best one.
+Test(exec_compiled, each_operation_and_cast_agrees_with_its_kernel_in_avx2)
+{
+    setenv("TESSERA_ISA", "avx2", 1);
+    check_instructions();
+}
+
+Test(exec_compiled, each_operation_and_cast_agrees_with_its_kernel_in_avx512)
+{
+    setenv("TESSERA_ISA", "avx512", 1);
+    check_instructions();
+}
+
+Test(exec_compiled, short_random_programs_agree_with_the_kernels_on_random_views_in_avx2)
+{
+    setenv("TESSERA_ISA", "avx2", 1);
+    check_short_programs();
+}
+
+Test(exec_compiled, short_random_programs_agree_with_the_kernels_on_random_views_in_avx512)
+{
+    setenv("TESSERA_ISA", "avx512", 1);
+    check_short_programs();
+}
+
+Test(exec_compiled, the_longest_programs_agree_with_the_kernels_despite_spills_in_avx2)
+{
+    setenv("TESSERA_ISA", "avx2", 1);
+    check_long_programs();
+}
+
+Test(exec_compiled, the_longest_programs_agree_with_the_kernels_despite_spills_in_avx512)
+{
+    setenv("TESSERA_ISA", "avx512", 1);
+    check_long_programs();
 }
