@@ -71,7 +71,7 @@ raise_to(struct tsi_rewrite *rewrite, const struct tess_array *x, struct tess_ar
 static bool
 is_constant(const struct tess_array *x)
 {
-    return x->kind == TSI_NODE_CONST && !x->kept;
+    return x->kind == TSI_NODE_CONST && !x->kept && !tsi_rewrite_is_placeholder(x->constant);
 }
 
 static struct tess_array *

@@ -15,6 +15,17 @@
 #include "engine/graph/call_words.h"
 #include "engine/graph/order.h"
 
+// While a part of a loop is planned, a constant that changes between iterations is a *placeholder*:
+// these bits plus a 32-bit number. They are a signalling NaN, so no arithmetic gives them. A pass
+// may move a placeholder, but must not use its value.
+#define TSI_PLACEHOLDER UINT64_C(0x7FF4E55E00000000)
+
+static inline bool
+tsi_rewrite_is_placeholder(struct tsi_scalar scalar)
+{
+    return scalar.bits >> 32 == TSI_PLACEHOLDER >> 32;
+}
+
 struct tsi_rewrite {
     struct tess_array **roots;
     int root_count;

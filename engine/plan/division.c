@@ -16,6 +16,7 @@ enum {
     LENGTH_MIN = 1024,           // nodes of a segment
     LENGTH_MAX = 4 * LENGTH_MIN, // unless it cannot end earlier
     SHARED_DEPTH_MAX = 8,        // so that no segment repeats a long chain of views
+    SHALLOW_MAX = 32,            // operations between a node and the leaves
     SMALL_ELEMENTS = 1 << 16,    // whose computation costs no more than its planning
     CARRIED_BYTES_MAX = 64 << 20,
     // Added to the bytes of each array, which also limits their number.
@@ -221,20 +222,52 @@ divide(struct tsi_division *division, const struct tsi_order *order,
     return has_memory;
 }
 
-// If a later root depends on every step of an earlier one, as a mean over time does, all those
-// steps would be carried. Listing the later root first puts each step next to its reader.
-static bool
-divide_from_last_root(struct tsi_division *division, struct tess_array *const *roots, int count)
+// Lists in `deep` the nodes of `first` that are far from the leaves, by their distance, and returns
+// their number. `depths` and `starts` have a zero for each node and one more.
+static uint32_t
+sort_by_depth(const struct tsi_division *first, uint32_t *depths, uint32_t *starts,
+              struct tess_array **deep)
 {
-    struct tess_array **reversed = tsi_calloc((size_t)count, sizeof(struct tess_array *));
-    struct tsi_order order = {0};
-    for (int i = 0; i < count && reversed != NULL; i++) {
-        reversed[i] = roots[count - 1 - i];
+    for (uint32_t i = 0; i < first->count; i++) {
+        const struct tsi_division_node *node = &first->nodes[i];
+        for (uint32_t k = 0; k < node->operand_count; k++) {
+            const uint32_t below = depths[first->operands.items[node->first_operand + k]];
+            depths[i] = below < depths[i] ? depths[i] : below + 1;
+        }
+        starts[depths[i] + 1] += depths[i] > SHALLOW_MAX && node->shared_depth == 0;
     }
-    const bool has_memory = reversed != NULL && tsi_order_list(&order, reversed, count) &&
-                            divide(division, &order, roots, count);
+    for (uint32_t depth = 0; depth < first->count; depth++) {
+        starts[depth + 1] += starts[depth];
+    }
+    for (uint32_t i = 0; i < first->count; i++) {
+        if (depths[i] > SHALLOW_MAX && first->nodes[i].shared_depth == 0) {
+            deep[starts[depths[i]]++] = first->nodes[i].array;
+        }
+    }
+    return starts[first->count];
+}
+
+// A traversal from the roots may list the inputs of all steps of a loop before its first step, or
+// all steps before what is recorded of each. All those arrays would be carried. In the order of
+// their depth, the nodes of a step stay together, and shallow ones come just before their readers.
+static bool
+divide_by_depth(struct tsi_division *division, const struct tsi_division *first,
+                struct tess_array *const *roots, int count)
+{
+    const size_t size = (size_t)first->count + 1;
+    uint32_t *numbers = tsi_calloc(2 * size, sizeof *numbers);
+    struct tess_array **listed = tsi_calloc(size + (size_t)count, sizeof(struct tess_array *));
+    struct tsi_order order = {0};
+    bool has_memory = numbers != NULL && listed != NULL;
+    if (has_memory) {
+        const uint32_t deep = sort_by_depth(first, numbers, numbers + size, listed);
+        memcpy(listed + deep, roots, (size_t)count * sizeof(struct tess_array *));
+        has_memory = tsi_order_list(&order, listed, (int)deep + count) &&
+                     divide(division, &order, roots, count);
+    }
     tsi_order_fini(&order);
-    tsi_free(reversed);
+    tsi_free(listed);
+    tsi_free(numbers);
     return has_memory;
 }
 
@@ -249,11 +282,11 @@ tsi_division_init(struct tsi_division *division, struct tsi_order *order,
     if (!divide(division, order, roots, count)) {
         return false;
     }
-    if (count == 1 || division->ends.count >= division->count / LENGTH_MAX) {
+    if (division->ends.count >= division->count / LENGTH_MAX) {
         return true;
     }
     struct tsi_division other = {0};
-    const bool has_memory = divide_from_last_root(&other, roots, count);
+    const bool has_memory = divide_by_depth(&other, division, roots, count);
     if (other.ends.count > division->ends.count) {
         const struct tsi_division first = *division;
         *division = other;

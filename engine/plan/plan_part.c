@@ -442,6 +442,18 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
                : tsi_plan_nomem(parting->builder);
 }
 
+// Whether no task can touch more than `most` bytes, even if it read whole arrays.
+static bool
+are_all_small(const struct tsi_plan_builder *builder, uint64_t most)
+{
+    bool are = true;
+    for (size_t i = 0; i < builder->ops.count && are; i++) {
+        const uint64_t elements = (uint64_t)tsi_grid_element_count(&builder->ops.items[i].array);
+        are = elements <= most / TSI_OP_INPUTS_MAX / sizeof(double);
+    }
+    return are;
+}
+
 tess_status
 tsi_plan_part(struct tsi_plan_builder *builder, const struct tsi_plan_parts *parts, uint16_t *ops,
               int count)
@@ -449,7 +461,7 @@ tsi_plan_part(struct tsi_plan_builder *builder, const struct tsi_plan_parts *par
     struct parting parting = {
         .builder = builder, .given = parts, .whole_bytes = parts->whole_bytes};
     tess_status status = TESS_OK;
-    if (parts->whole_bytes == UINT64_MAX || builder->ops.count == 0) {
+    if (parts->whole_bytes == UINT64_MAX || are_all_small(builder, parts->whole_bytes)) {
         return TESS_OK;
     }
     parting.place = tsi_calloc(builder->ops.count, sizeof *parting.place);

@@ -4,7 +4,8 @@
 //
 // Each segment is optimized, planned and fused while its nodes are in the cache. Its operations are
 // then a *pattern* for later segments that equal it, so the iterations of a loop share their
-// planning, and also the memory of their tile programs and stages.
+// planning, and also the memory of their tile programs and stages. Constants that change from one
+// iteration to the next are placeholders in the pattern, and are filled in for each segment.
 
 #include "engine/graph/owner.h"
 #include "engine/optimize/optimize.h"
@@ -15,6 +16,7 @@ enum { PATTERNS_MAX = 16 };
 
 struct pattern {
     struct tsi_segment segment;
+    bool has_placeholders;
     struct tsi_plan_builder builder; // only its operations and leaves
     uint16_t *output_ops;
 };
@@ -49,11 +51,15 @@ plan_pattern(struct linker *linker, struct pattern *pattern, const struct tsi_pl
     struct tess_array **roots = tsi_calloc(count, sizeof(struct tess_array *));
     struct tsi_plan_target *targets = tsi_calloc(count, sizeof *targets);
     pattern->output_ops = tsi_calloc(count, sizeof *pattern->output_ops);
-    const bool has_memory = roots != NULL && targets != NULL && pattern->output_ops != NULL &&
-                            tsi_segment_build(linker->division, &pattern->segment, roots) &&
-                            tsi_order_list(&builder->order, roots, (int)count);
+    const bool has_memory =
+        roots != NULL && targets != NULL && pattern->output_ops != NULL &&
+        tsi_segment_build(linker->division, &pattern->segment, wanted != NULL, roots) &&
+        tsi_order_list(&builder->order, roots, (int)count);
     for (size_t i = 0; i < count && has_memory; i++) {
         targets[i] = wanted != NULL ? wanted[i] : (struct tsi_plan_target){.mode = TSI_TARGET_KEEP};
+    }
+    for (size_t i = 0; i < pattern->segment.members.count; i++) {
+        pattern->has_placeholders |= pattern->segment.members.items[i].varies;
     }
     builder->program->target_count = 0;
     const tess_status status = has_memory
@@ -150,7 +156,15 @@ link_segment(struct linker *linker, const struct pattern *pattern,
     if (places == NULL) {
         return tsi_plan_nomem(linker->builder);
     }
-    const tess_status status = link_ops(linker, pattern, segment, places);
+    const size_t first = linker->builder->ops.count;
+    tess_status status = link_ops(linker, pattern, segment, places);
+    for (size_t i = first;
+         i < linker->builder->ops.count && pattern->has_placeholders && status == TESS_OK; i++) {
+        if (!tsi_segment_fill(linker->division, segment, &program->arena,
+                              &linker->builder->ops.items[i])) {
+            status = tsi_plan_nomem(linker->builder);
+        }
+    }
     for (size_t i = 0; i < segment->outputs.count; i++) {
         const uint32_t node = segment->members.items[segment->outputs.items[i]].node;
         *(target_ops != NULL ? &target_ops[i] : &linker->carried_ops[node]) =
@@ -163,15 +177,24 @@ link_segment(struct linker *linker, const struct pattern *pattern,
     return status;
 }
 
+// The pattern that `segment` fits. If there is none but one with other constants, these vary in
+// `segment` from now on, so that it becomes a pattern for all their values.
 static const struct pattern *
-find_pattern(const struct linker *linker, const struct tsi_segment *segment)
+find_pattern(const struct linker *linker, struct tsi_segment *segment)
 {
+    const struct pattern *similar = NULL;
     for (size_t age = 1; age <= PATTERNS_MAX && age <= linker->pattern_count; age++) {
         const struct pattern *pattern =
             &linker->patterns[(linker->pattern_count - age) % PATTERNS_MAX];
-        if (tsi_segment_equal(linker->division, &pattern->segment, segment)) {
+        const enum tsi_segment_difference difference =
+            tsi_segment_compare(linker->division, &pattern->segment, segment);
+        if (difference == TSI_SEGMENT_FITS) {
             return pattern;
         }
+        similar = similar == NULL && difference == TSI_SEGMENT_OTHER_CONSTANTS ? pattern : similar;
+    }
+    if (similar != NULL) {
+        tsi_segment_generalize(linker->division, &similar->segment, segment);
     }
     return NULL;
 }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lists, compares and copies segments. The traversal has no recursion, since a segment may be a
-// chain of any length.
+// Lists and compares segments. The traversal has no recursion, since a segment may be a chain
+// of any length.
 
 #include "engine/plan/segment.h"
 
 #include "engine/graph/intern.h"
+#include "engine/optimize/rewrite.h"
+#include "engine/program/bands.h"
 
 struct visit {
     uint32_t node;
@@ -31,7 +33,7 @@ append(struct listing *listing, uint32_t index, bool is_carried)
             return false;
         }
     }
-    const struct tsi_segment_member member = {index, is_carried};
+    const struct tsi_segment_member member = {.node = index, .is_carried = is_carried};
     if (!tsi_vec_push(&segment->members, member)) {
         return false;
     }
@@ -124,77 +126,123 @@ do_same_work(const struct tess_array *a, const struct tess_array *b)
            (inputs == a->operand_count || a->operand[inputs] == b->operand[inputs]);
 }
 
-bool
-tsi_segment_equal(const struct tsi_division *division, const struct tsi_segment *a,
-                  const struct tsi_segment *b)
+static bool
+is_float_constant(const struct tess_array *x)
 {
-    bool is = a->members.count == b->members.count && a->operands.count == b->operands.count &&
-              a->outputs.count == b->outputs.count &&
-              are_same_numbers(a->operands.items, b->operands.items, a->operands.count) &&
-              are_same_numbers(a->outputs.items, b->outputs.items, a->outputs.count);
-    for (size_t i = 0; i < a->members.count && is; i++) {
-        const struct tsi_segment_member *p = &a->members.items[i];
-        const struct tsi_segment_member *q = &b->members.items[i];
-        const struct tess_array *x = division->nodes[p->node].array;
-        const struct tess_array *y = division->nodes[q->node].array;
-        is = p->is_carried == q->is_carried &&
-             (p->is_carried ? x->dtype == y->dtype && tsi_grid_equal(&x->grid, &y->grid)
-                            : do_same_work(x, y));
-    }
-    return is;
+    return x->kind == TSI_NODE_CONST && !x->kept && tsi_dtype_kind(x->dtype) == TSI_KIND_FLOAT;
 }
 
 static struct tess_array *
-make_carried(const struct tess_array *x, size_t member)
+array_of(const struct tsi_division *division, const struct tsi_segment *segment, size_t member)
 {
-    const struct tess_array draft = {.name = x->name,
-                                     .kind = TSI_NODE_CARRIED,
-                                     .dtype = x->dtype,
-                                     .grid = x->grid,
-                                     .token = member};
-    return tsi_node_make_for(x, &draft);
+    return division->nodes[segment->members.items[member].node].array;
 }
 
-// `x` on the copies of its inputs, whose members `numbers` lists.
-static struct tess_array *
-make_copy(struct tess_array *x, const uint32_t *numbers, struct tess_array *const *copies)
+enum tsi_segment_difference
+tsi_segment_compare(const struct tsi_division *division, const struct tsi_segment *planned,
+                    const struct tsi_segment *segment)
 {
-    struct tess_array *operands[TSI_NODE_OPERANDS_MAX];
-    bool differs = false;
-    for (int k = 0; k < x->operand_count; k++) {
-        operands[k] = k < tsi_node_input_count(x) ? copies[numbers[k]] : x->operand[k];
-        differs = differs || operands[k] != x->operand[k];
+    const struct tsi_segment *a = planned;
+    const struct tsi_segment *b = segment;
+    bool is_alike = a->members.count == b->members.count &&
+                    a->operands.count == b->operands.count &&
+                    a->outputs.count == b->outputs.count &&
+                    are_same_numbers(a->operands.items, b->operands.items, a->operands.count) &&
+                    are_same_numbers(a->outputs.items, b->outputs.items, a->outputs.count);
+    bool fits = true;
+    for (size_t i = 0; i < a->members.count && is_alike; i++) {
+        const struct tsi_segment_member *member = &a->members.items[i];
+        const struct tess_array *x = array_of(division, a, i);
+        const struct tess_array *y = array_of(division, b, i);
+        const bool are_constants = x != y && is_float_constant(x) && is_float_constant(y);
+        is_alike = member->is_carried == b->members.items[i].is_carried &&
+                   (member->is_carried || are_constants
+                        ? x->dtype == y->dtype && tsi_grid_equal(&x->grid, &y->grid)
+                        : do_same_work(x, y));
+        fits = fits && (!are_constants || member->varies || x->constant.bits == y->constant.bits);
     }
-    if (!differs) {
-        return x;
-    }
-    struct tess_array draft = *x;
-    draft.operand = operands;
-    return tsi_node_make_for(x, &draft);
+    return !is_alike ? TSI_SEGMENT_OTHER_WORK
+           : fits    ? TSI_SEGMENT_FITS
+                     : TSI_SEGMENT_OTHER_CONSTANTS;
 }
 
-bool
-tsi_segment_build(const struct tsi_division *division, const struct tsi_segment *segment,
-                  struct tess_array **outputs)
+// Whether only element-wise operations read the constants that vary, and whether no other constant
+// could be mistaken for them. A power is planned by its exponent.
+static bool
+may_vary(const struct tsi_division *division, const struct tsi_segment *segment)
 {
-    struct tess_array **copies = tsi_calloc(segment->members.count, sizeof(struct tess_array *));
-    bool has_memory = copies != NULL;
-    for (size_t i = 0, used = 0; i < segment->members.count && has_memory; i++) {
+    bool may = true;
+    for (size_t i = 0, used = 0; i < segment->members.count && may; i++) {
         const struct tsi_segment_member *member = &segment->members.items[i];
-        const struct tsi_division_node *node = &division->nodes[member->node];
-        if (member->is_carried) {
-            copies[i] = make_carried(node->array, i);
-        } else if (node->operand_count == 0) {
-            copies[i] = node->array;
-        } else {
-            copies[i] = make_copy(node->array, &segment->operands.items[used], copies);
-            used += node->operand_count;
+        const struct tess_array *x = array_of(division, segment, i);
+        const int count = member->is_carried ? 0 : division->nodes[member->node].operand_count;
+        for (int k = 0; k < count; k++, used++) {
+            may = may && (!segment->members.items[segment->operands.items[used]].varies ||
+                          (x->kind == TSI_NODE_MAP && (x->op != TSI_OP_POWER || k == 0)));
         }
-        has_memory = copies[i]->status == TESS_OK;
+        const uint64_t magnitude = x->kind == TSI_NODE_CONST ? x->constant.bits << 1 >> 1 : 0;
+        may = may && !tsi_rewrite_is_placeholder((struct tsi_scalar){magnitude});
     }
-    for (size_t i = 0; i < segment->outputs.count && has_memory; i++) {
-        outputs[i] = copies[segment->outputs.items[i]];
+    return may;
+}
+
+void
+tsi_segment_generalize(const struct tsi_division *division, const struct tsi_segment *planned,
+                       struct tsi_segment *segment)
+{
+    for (size_t i = 0; i < segment->members.count; i++) {
+        const struct tess_array *x = array_of(division, planned, i);
+        segment->members.items[i].varies =
+            planned->members.items[i].varies ||
+            (is_float_constant(x) &&
+             x->constant.bits != array_of(division, segment, i)->constant.bits);
     }
-    tsi_free(copies);
-    return has_memory;
+    const bool may = may_vary(division, segment);
+    for (size_t i = 0; i < segment->members.count && !may; i++) {
+        segment->members.items[i].varies = false;
+    }
+}
+
+static bool
+has_placeholder(const struct tsi_chunk_op *op)
+{
+    bool has = false;
+    for (int i = 0; i < op->tile.constant_count && !has; i++) {
+        has = tsi_rewrite_is_placeholder(op->tile.constants[i]);
+    }
+    for (int i = 0; op->fused != NULL && i < op->fused->inner.op_count && !has; i++) {
+        has = has_placeholder(&op->fused->inner.ops[i]);
+    }
+    return has;
+}
+
+bool
+tsi_segment_fill(const struct tsi_division *division, const struct tsi_segment *segment,
+                 struct tsi_arena *arena, struct tsi_chunk_op *op)
+{
+    if (!has_placeholder(op)) {
+        return true;
+    }
+    if (op->fused != NULL) {
+        const size_t count = (size_t)op->fused->inner.op_count;
+        struct tsi_chunk_op *stages =
+            tsi_arena_copy(arena, op->fused->inner.ops, count * sizeof *stages);
+        op->fused = stages != NULL ? tsi_arena_copy(arena, op->fused, sizeof *op->fused) : NULL;
+        bool has_memory = op->fused != NULL;
+        for (size_t i = 0; i < count && has_memory; i++) {
+            op->fused->inner.ops = stages;
+            has_memory = tsi_segment_fill(division, segment, arena, &stages[i]);
+        }
+        return has_memory && tsi_bands_make(arena, op) == TESS_OK; // which refer to the stages
+    }
+    const size_t count = (size_t)op->tile.constant_count;
+    struct tsi_scalar *constants =
+        tsi_arena_copy(arena, op->tile.constants, count * sizeof *constants);
+    for (size_t i = 0; i < count && constants != NULL; i++) {
+        if (tsi_rewrite_is_placeholder(constants[i])) {
+            constants[i] = array_of(division, segment, (uint32_t)constants[i].bits)->constant;
+        }
+    }
+    op->tile.constants = constants;
+    return constants != NULL;
 }

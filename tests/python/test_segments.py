@@ -3,6 +3,7 @@
 
 import collections
 import inspect
+import re
 
 import numpy as np
 import pytest
@@ -82,6 +83,46 @@ def through_views(xp, a, b):
 
 
 LOOPS = [shuffle, forced, nested, alternating, averaged, with_numpy_operands, through_views]
+
+
+@pytest.mark.parametrize("dtype", ["f4", "f8", "c16"])
+@pytest.mark.parametrize("rows", [9, 3000])
+def test_constants_may_change_with_each_step(dtype, rows):
+    def drifting(xp, a, b):
+        a = a.copy()
+        for step in range(STEPS // 2):
+            rate = 1 / (step + 2) if step > 100 else 0.25
+            a[1:-1] = 0.5 * (a[:-2] + a[2:]) + rate * b[1:-1]
+            a = xp.where(b.real < step / STEPS, a, 2.0 ** (step % 5) - a) / 2.0 ** (step % 3)
+        return (a,)
+
+    a = np.random.default_rng(0).random((rows, 7)).astype(dtype)
+    x, y = da.from_array(a, (rows // 2, 7)), da.from_array(1 - a, (rows // 2, 7))
+    check(drifting, a, 1 - a, x, y)
+
+
+def test_changing_exponents_and_filled_arrays_are_planned_with_their_values():
+    def powers(xp, a, b):
+        for step in range(STEPS):
+            a = (a + b) ** (2.0 if step % 300 < 150 else 1.0) % 1
+            b = xp.concatenate([b[1:], xp.full((1, 7), step / STEPS)])
+        return a, b
+
+    check(powers, GRID, 1 - GRID, da.from_array(GRID, 4), da.from_array(1 - GRID, 4))
+
+
+@pytest.mark.usefixtures("untranslated")
+def test_small_arrays_are_one_chunk_except_for_functions_and_results():
+    a, x = GRID, da.from_array(GRID, (2, 7))
+    for step in range(STEPS * 2):
+        a, x = a - 0.01 * (a - a.mean(axis=0)), x - 0.01 * (x - x.mean(axis=0))
+        if step == STEPS:
+            a = np.concatenate([a[i : i + 2][::-1] for i in range(0, 9, 2)])
+            x = x.map_blocks(np.flipud, dtype=x.dtype)
+    assert int(re.search(r"(\d+) tasks;", x.explain())[1]) < 3 * STEPS * 2
+    kept = x.persist()
+    for i in range(5):
+        np.testing.assert_allclose(kept.blocks[i].compute(), a[2 * i : 2 * i + 2], rtol=1e-12)
 
 
 def check(loop, a, b, x, y):
