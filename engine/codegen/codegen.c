@@ -109,7 +109,7 @@ hash_formula(const struct tsi_formula *formula)
         memcpy(&word, &formula->terms[i], sizeof word);
         hash = tsi_hash_add(hash, word);
     }
-    return tsi_hash_add(hash, 0) % SLOTS;
+    return tsi_hash_add(hash, (uint64_t)formula->columns) % SLOTS;
 }
 
 // Advances `*slot` to the formula's routine and returns that, or to an empty slot and returns NULL.
@@ -120,6 +120,7 @@ probe(const struct tsi_formula *formula, size_t *slot)
     for (;; *slot = (*slot + 1) % SLOTS) {
         const struct tsi_routine *const routine = routines[*slot];
         if (routine == NULL || (routine->formula.count == formula->count &&
+                                routine->formula.columns == formula->columns &&
                                 memcmp(routine->formula.terms, formula->terms, bytes) == 0)) {
             return routine;
         }

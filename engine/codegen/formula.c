@@ -100,6 +100,16 @@ tsi_formula_lane_bytes(const struct tsi_formula *formula)
     return (int)bytes;
 }
 
+void
+tsi_formula_fix_columns(struct tsi_formula *formula, int64_t columns)
+{
+    enum { TERMS_MAX = 32, ROW_BYTES_MAX = 512 };
+    const bool is_short = formula->count <= TERMS_MAX &&
+                          formula->terms[formula->count - 1].kind != TSI_FORMULA_FOLD &&
+                          columns <= ROW_BYTES_MAX / tsi_formula_lane_bytes(formula);
+    formula->columns = is_short ? (int)columns : 0;
+}
+
 // If it does not, a kernel has twice as many elements in a vector.
 static bool
 fills_lanes(const struct tsi_formula_term *term, size_t lane_bytes)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A formula is a list of element-wise operations for which one loop is generated. It contains no
-// constants, sizes or addresses, so all tasks with the same operations share its code.
+// constants or addresses, and no size but that of short rows, so all tasks with the same operations
+// share its code.
 
 #ifndef TSI_CODEGEN_FORMULA_H
 #define TSI_CODEGEN_FORMULA_H
@@ -41,6 +42,7 @@ struct tsi_formula_term {
 // may have the address of an input that no later term reads, unless its elements are larger.
 struct tsi_formula {
     int count;
+    int columns;      // of every row; 0 if they may be any
     int copies_saved; // of inputs that kernels could not read in place; it does not affect the code
     struct tsi_formula_term terms[TSI_FORMULA_TERMS_MAX];
 };
@@ -56,6 +58,10 @@ bool tsi_formula_admit(int *width, tess_dtype from, tess_dtype to);
 
 // The bytes that each element has in a vector register, which are those of the largest type.
 int tsi_formula_lane_bytes(const struct tsi_formula *formula);
+
+// Tells a complete formula that all rows have this length. Short ones get code without loops, whose
+// jumps would take longer than the arithmetic.
+void tsi_formula_fix_columns(struct tsi_formula *formula, int64_t columns);
 
 // Whether one loop is expected to be faster than a kernel for each operation.
 bool tsi_formula_is_profitable(const struct tsi_formula *formula);

@@ -324,22 +324,35 @@ write_between(struct writer *writer, int begin, int end)
     return !writer->has_failed;
 }
 
+static struct writer
+make_writer(struct tsi_x86 *x86, const struct tsi_body *body, int elements)
+{
+    const int lanes = elements < body->lanes ? elements : body->lanes;
+    return (struct writer){.x86 = x86, .body = body, .lanes = lanes, .copies = elements / lanes};
+}
+
 bool
 tsi_loop_write(struct tsi_x86 *x86, const struct tsi_body *body, int elements)
 {
-    const int lanes = elements < body->lanes ? elements : body->lanes;
-    struct writer writer = {.x86 = x86, .body = body, .lanes = lanes, .copies = elements / lanes};
+    struct writer writer = make_writer(x86, body, elements);
     return write_between(&writer, TSI_X86_BEGIN, TSI_X86_END);
+}
+
+bool
+tsi_loop_write_once(struct tsi_x86 *x86, const struct tsi_body *body, int elements)
+{
+    struct writer writer = make_writer(x86, body, elements);
+    write_body(&writer);
+    emit(&writer,
+         (struct tsi_x86_instruction){.code = TSI_X86_SKIP, .immediate = (uint16_t)elements});
+    return !writer.has_failed;
 }
 
 bool
 tsi_loop_write_fold(struct tsi_x86 *x86, const struct tsi_body *body, int elements)
 {
-    struct writer writer = {.x86 = x86,
-                            .body = body,
-                            .lanes = body->lanes,
-                            .copies = elements / body->lanes,
-                            .is_folding = true};
+    struct writer writer = make_writer(x86, body, elements);
+    writer.is_folding = true;
     const int first = count_vector_registers(&writer);
     const int start = body->values[body->accumulator].in[1];
     for (int copy = 0; copy < writer.copies; copy++) {
@@ -355,7 +368,7 @@ tsi_loop_write_fold(struct tsi_x86 *x86, const struct tsi_body *body, int elemen
 bool
 tsi_loop_write_tail(struct tsi_x86 *x86, const struct tsi_body *body)
 {
-    struct writer writer = {
-        .x86 = x86, .body = body, .lanes = body->lanes, .copies = 1, .is_tail = true};
+    struct writer writer = make_writer(x86, body, body->lanes);
+    writer.is_tail = true;
     return write_between(&writer, TSI_X86_BEGIN_TAIL, TSI_X86_END_TAIL);
 }

@@ -69,6 +69,24 @@ write_rest(struct tsi_x86 *x86, const struct tsi_body *body)
 }
 
 static bool
+write_short_row(struct tsi_x86 *x86, const struct tsi_body *body, int columns)
+{
+    const int most = tsi_loop_choose_vectors(body) * body->lanes;
+    bool fits = true;
+    while (columns > 0 && fits) {
+        const int whole = columns - columns % body->lanes;
+        if (whole == 0 && body->vector_bytes == TSI_X86_AVX512) {
+            return tsi_loop_write_tail(x86, body);
+        }
+        const int rest = columns >= 4 && body->lanes > 8 ? 4 : 1;
+        const int elements = whole == 0 ? rest : whole < most ? whole : most;
+        fits = tsi_loop_write_once(x86, body, elements);
+        columns -= elements;
+    }
+    return fits;
+}
+
+static bool
 write_code(struct tsi_x86 *x86, void *context)
 {
     struct tsi_routine *const routine = context;
@@ -81,8 +99,10 @@ write_code(struct tsi_x86 *x86, void *context)
     emit(x86, TSI_X86_ENTER, 0);
     bind_arguments(x86, &routine->formula);
     emit(x86, TSI_X86_BEGIN_ROWS, 0);
-    const bool fits = write_main_loop(x86, &body, routine) &&
-                      tsi_loop_write(x86, &body, body.lanes) && write_rest(x86, &body);
+    const bool fits = routine->formula.columns > 0
+                          ? write_short_row(x86, &body, routine->formula.columns)
+                          : write_main_loop(x86, &body, routine) &&
+                                tsi_loop_write(x86, &body, body.lanes) && write_rest(x86, &body);
     emit(x86, TSI_X86_END_ROWS, 0);
     return fits;
 }
@@ -110,6 +130,7 @@ tsi_routine_new(const struct tsi_formula *formula, int vector_bytes, bool *is_fo
     }
     unsigned char *const code = (unsigned char *)routine + PAGE_BYTES;
     routine->formula.count = formula->count;
+    routine->formula.columns = formula->columns;
     memcpy(routine->formula.terms, formula->terms, (size_t)formula->count * sizeof *formula->terms);
     routine->vector_bytes = vector_bytes;
     routine->ahead_bytes = choose_ahead(formula);

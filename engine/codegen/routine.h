@@ -43,7 +43,7 @@ static inline struct tsi_x86_argument
 tsi_routine_argument(const struct tsi_routine_box *box, const void *address, int64_t row_step,
                      int64_t plane_step)
 {
-    return (struct tsi_x86_argument){address, row_step, plane_step - (box->rows - 1) * row_step, 0};
+    return (struct tsi_x86_argument){address, row_step, plane_step - box->rows * row_step, 0};
 }
 
 // A fold puts element t of a row into accumulator t mod `fold_lanes`, for as long as all of them

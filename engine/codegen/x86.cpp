@@ -6,7 +6,9 @@
 //     rdi  the index       r9   the rows left     rax  the last address that was read from memory
 //
 // The first arguments that are bound get the other general registers, and the rest move in the
-// frame. The code calls nothing. Jumps do not use Xbyak's labels, which allocate memory.
+// frame. Registers that are left over hold the row steps of the last ones, so that the address of a
+// store does not wait for a load in each row. The code calls nothing. Jumps do not use Xbyak's
+// labels, which allocate memory.
 
 extern "C" {
 #include "engine/codegen/x86.h"
@@ -44,7 +46,9 @@ struct tsi_x86 : Xbyak::CodeGenerator {
                  const Operand &least_b);
     size_t jump_forward(condition when);
     void land(size_t jump);
+    Reg64 take_register();
     void bind(int argument);
+    void begin_rows();
     void advance(size_t step_offset);
     void end_rows();
     void control(const tsi_x86_instruction &in);
@@ -58,6 +62,7 @@ struct tsi_x86 : Xbyak::CodeGenerator {
     size_t loop_exit = 0;
     int argument_in_rax = -1;
     int bound_count = 0;
+    int taken_count = 0; // of `held_in`
     int bound[TSI_X86_ARGUMENTS_MAX] = {};
     int rank[TSI_X86_ARGUMENTS_MAX] = {}; // 1 + its place in `bound`, or 0
 };
@@ -232,13 +237,20 @@ tsi_x86::land(size_t jump)
     }
 }
 
+Reg64
+tsi_x86::take_register()
+{
+    const Reg64 taken(held_in[taken_count]);
+    if (taken_count++ >= SCRATCH_COUNT) {
+        push(taken);
+    }
+    return taken;
+}
+
 void
 tsi_x86::bind(int argument)
 {
-    const Reg64 holder = bound_count < HELD_MAX ? Reg64(held_in[bound_count]) : rax;
-    if (bound_count >= SCRATCH_COUNT && bound_count < HELD_MAX) {
-        push(holder);
-    }
+    const Reg64 holder = bound_count < HELD_MAX ? take_register() : rax;
     mov(holder, ARGUMENT(argument, 0));
     if (bound_count >= HELD_MAX) {
         mov(ADDRESS(argument), rax);
@@ -248,10 +260,25 @@ tsi_x86::bind(int argument)
 }
 
 void
+tsi_x86::begin_rows()
+{
+    for (int i = bound_count - 1; i >= 0 && taken_count < HELD_MAX; i--) {
+        mov(take_register(), ARGUMENT(bound[i], offsetof(tsi_x86_argument, row_step)));
+    }
+    plane_start = getCurr();
+    mov(r9, FRAME(rows));
+    row_start = getCurr();
+    xor_(edi, edi);
+}
+
+void
 tsi_x86::advance(size_t step_offset)
 {
     for (int i = 0; i < bound_count; i++) {
-        if (i < HELD_MAX) {
+        const int step_in = 2 * bound_count - 1 - i;
+        if (step_offset == offsetof(tsi_x86_argument, row_step) && step_in < taken_count) {
+            add(Reg64(held_in[i]), Reg64(held_in[step_in]));
+        } else if (i < HELD_MAX) {
             add(Reg64(held_in[i]), ARGUMENT(bound[i], step_offset));
         } else {
             mov(rax, ARGUMENT(bound[i], step_offset));
@@ -263,17 +290,15 @@ tsi_x86::advance(size_t step_offset)
 void
 tsi_x86::end_rows()
 {
-    sub(r9, 1);
-    const size_t after_rows = jump_forward(IF_ZERO);
     advance(offsetof(tsi_x86_argument, row_step));
-    jmp(row_start);
-    land(after_rows);
+    sub(r9, 1);
+    jnz(row_start);
     sub(FRAME(planes), 1);
     const size_t after_planes = jump_forward(IF_ZERO);
     advance(offsetof(tsi_x86_argument, plane_step));
     jmp(plane_start);
     land(after_planes);
-    for (int i = (bound_count < HELD_MAX ? bound_count : HELD_MAX) - 1; i >= SCRATCH_COUNT; i--) {
+    for (int i = taken_count - 1; i >= SCRATCH_COUNT; i--) {
         pop(Reg64(held_in[i]));
     }
     vzeroupper();
@@ -291,10 +316,7 @@ tsi_x86::control(const tsi_x86_instruction &in)
     case TSI_X86_BIND:
         return bind(in.b.number);
     case TSI_X86_BEGIN_ROWS:
-        plane_start = getCurr();
-        mov(r9, FRAME(rows));
-        row_start = getCurr();
-        return xor_(edi, edi);
+        return begin_rows();
     case TSI_X86_BEGIN:
         lea(rax, ptr[rdi + in.immediate]);
         cmp(rax, rsi);
@@ -317,6 +339,8 @@ tsi_x86::control(const tsi_x86_instruction &in)
         land(if_done);
         return land(if_forbidden);
     }
+    case TSI_X86_SKIP:
+        return add(rdi, in.immediate);
     case TSI_X86_BEGIN_TAIL:
         cmp(rdi, rsi);
         loop_exit = jump_forward(IF_NOT_LESS);

@@ -23,7 +23,7 @@ enum { TSI_X86_ARGUMENTS_MAX = 257, TSI_X86_SPILL_BYTES = 20 << 10 };
 struct tsi_x86_argument {
     const void *address;
     int64_t row_step;
-    int64_t plane_step; // from the last row of a plane to the first row of the next
+    int64_t plane_step; // from the row after the last one of a plane to the next plane
     int64_t ahead;      // of what is prefetched
 };
 
@@ -57,6 +57,7 @@ enum tsi_x86_code {
     TSI_X86_BEGIN,       // of a loop that runs while the row has `immediate` more elements
     TSI_X86_END,         // adds `immediate` to the index
     TSI_X86_REPEAT_LAST, // runs that loop once more, if the row has a rest
+    TSI_X86_SKIP,        // adds `immediate` to the index
     TSI_X86_BEGIN_TAIL,  // of code that runs once, if the row has a rest
     TSI_X86_END_TAIL,
     TSI_X86_END_ROWS, // goes on to the next row and plane, and returns after the last

@@ -63,3 +63,52 @@ tsi_bundle_join(const struct tsi_buf *buf)
     }
     return joined;
 }
+
+const void *
+tsi_bundle_find(const struct tsi_exec_chunk *input, const struct tsi_chunk_op *op, int64_t chunk,
+                int result)
+{
+    struct tsi_buf *const *const parts = tsi_bundle_parts(input->own);
+    return parts != NULL
+               ? parts[result]->data
+               : (const unsigned char *)input->data + tsi_chunk_op_result_offset(op, result, chunk);
+}
+
+static unsigned char *
+add_part(const struct tsi_run *run, int result, size_t bytes)
+{
+    struct tsi_buf **const made = run->task->made;
+    *made = *made != NULL ? *made : tsi_bundle_new(run->op, run->task->chunk);
+    struct tsi_buf *const part = *made != NULL ? tsi_buf_new(bytes) : NULL;
+    if (part == NULL) {
+        return NULL;
+    }
+    tsi_bundle_parts(*made)[result] = part;
+    return part->data;
+}
+
+// The padding between results and between planes travels too, so it is cleared.
+tess_status
+tsi_bundle_place(const struct tsi_run *run, int result, const struct tsi_chunk_op *alone,
+                 void **out)
+{
+    const struct tsi_exec_task *const task = run->task;
+    const size_t bytes = tsi_chunk_op_bytes(alone, task->chunk);
+    const size_t used = alone->is_planes ? 0 : bytes;
+    size_t end = bytes;
+    unsigned char *start = NULL;
+    if (task->made != NULL) {
+        start = add_part(run, result, bytes);
+    } else {
+        const size_t offset = tsi_chunk_op_result_offset(run->op, result, task->chunk);
+        start = (unsigned char *)task->out + offset;
+        end = tsi_chunk_op_result_offset(run->op, result + 1, task->chunk) - offset;
+    }
+    if (start == NULL) {
+        return tsi_error_set(run->error, TESS_ENOMEM, "out of memory for a chunk of %zu bytes",
+                             bytes);
+    }
+    memset(start + used, 0, end - used);
+    *out = start;
+    return TESS_OK;
+}

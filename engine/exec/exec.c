@@ -220,7 +220,7 @@ tsi_exec_find_made(const struct tsi_exec_task *task)
     }
     struct tsi_buf *const *const parts = tsi_bundle_parts(task->chunks[0].own);
     if (parts != NULL) {
-        return parts[op->call.arguments.integers[0]];
+        return op->work == TSI_WORK_CALL ? parts[op->call.arguments.integers[0]] : NULL;
     }
     if (tsi_run_is_only_load(op) ? !keeps_order(&op->inputs[0].map, &op->loop)
                                  : !leaves_lone_chunk(op)) {

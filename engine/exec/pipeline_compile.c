@@ -72,9 +72,10 @@ is_for_view(const struct tsi_pipeline *pipeline, const struct tsi_step *step, ui
     if (reach->ndim == 1) {
         return column_step == 0;
     }
-    // A register that is filled only once costs nothing, and allows longer rows.
+    // A register that is filled only once costs less than shorter rows.
     if (step->is_thin || (column_step != 0 && column_step != step->bytes) ||
-        is_same_in_tiles(pipeline->tiling, step->step)) {
+        (is_same_in_tiles(pipeline->tiling, step->step) &&
+         (tsi_segment_cuts(reach) & ~cuts) != 0)) {
         return false;
     }
     cuts |= tsi_segment_cuts(reach) | (pipeline->split > 0 ? UINT32_C(1) << pipeline->split : 0);
@@ -85,13 +86,14 @@ is_for_view(const struct tsi_pipeline *pipeline, const struct tsi_step *step, ui
 }
 
 static enum tsi_formula_kind
-choose_kind(const struct tsi_step *step, bool is_view)
+choose_kind(const struct tsi_tiling *tiling, const struct tsi_step *step, bool is_view)
 {
     const struct tsi_reach *const reach = &step->reach;
     if (is_view && reach->step[reach->ndim - 1] == 0) {
         return reach->ndim == 1 ? TSI_FORMULA_CONSTANT : TSI_FORMULA_SCALAR;
     }
     const bool is_stream = step->code == TSI_TILE_JOIN || step->is_rows ||
+                           (is_view && !is_same_in_tiles(tiling, step->step)) ||
                            (step->code == TSI_TILE_LOAD && !step->is_kept && reach->ndim == 1 &&
                             reach->step[0] == step->bytes);
     return step->code == TSI_TILE_CONST ? TSI_FORMULA_CONSTANT
@@ -118,7 +120,8 @@ find_term(struct tsi_pipeline *pipeline, struct draft *draft, int index)
     if (step->term >= draft->formula.count || draft->step_of[step->term] != index) {
         const bool is_view = is_for_view(pipeline, step, draft->cuts);
         add_term(pipeline, draft, index,
-                 (struct tsi_formula_term){.kind = (uint8_t)choose_kind(step, is_view)});
+                 (struct tsi_formula_term){
+                     .kind = (uint8_t)choose_kind(pipeline->tiling, step, is_view)});
         draft->kind_of[step->term] = is_view                        ? TSI_SEGMENT_VIEW
                                      : step->code == TSI_TILE_CONST ? TSI_SEGMENT_CONSTANT
                                                                     : TSI_SEGMENT_VALUE;
@@ -230,6 +233,17 @@ adopt_segment(struct tsi_pipeline *pipeline, const struct draft *draft, int term
     pipeline->steps[draft->end - 1].segment = segment;
 }
 
+// The columns of a routine with several rows, if all tiles have the same; otherwise 0.
+static int64_t
+find_fixed_columns(const struct tsi_tiling *tiling, uint32_t cuts)
+{
+    bool is_fixed = cuts != 0;
+    for (int k = tsi_segment_last_cut(cuts); k < tiling->box_ndim; k++) {
+        is_fixed = is_fixed && tiling->block[tiling->box[k]] == tiling->size[tiling->box[k]];
+    }
+    return is_fixed ? tsi_segment_columns(tiling, cuts) : 0;
+}
+
 // Replaces the steps of a draft by a segment, if there is a routine for it.
 static tess_status
 compile_draft(struct tsi_run *run, struct tsi_pipeline *pipeline, struct draft *draft)
@@ -241,8 +255,9 @@ compile_draft(struct tsi_run *run, struct tsi_pipeline *pipeline, struct draft *
     }
     const enum tsi_pipeline_folding folding =
         pipeline->fold != NULL && draft->end == pipeline->count
-            ? tsi_pipeline_draft_fold(run, pipeline, &draft->formula, &draft->cuts)
+            ? tsi_pipeline_draft_fold(pipeline, &draft->formula, &draft->cuts)
             : TSI_PIPELINE_UNFOLDED;
+    tsi_formula_fix_columns(&draft->formula, find_fixed_columns(pipeline->tiling, draft->cuts));
     const struct tsi_routine *const routine = tsi_codegen_find(&draft->formula, run->elements);
     if (routine == NULL) {
         return TESS_OK;

@@ -21,8 +21,11 @@ enum {
 
 // Of zeros with both signs, the first one is the extreme, and lanes cannot tell which that was.
 static bool
-has_one_zero(const struct tsi_formula_term *term)
+has_one_zero(const struct tsi_formula *formula, const struct tsi_formula_term *term)
 {
+    while (term->kind == TSI_FORMULA_CAST && term->from == term->dtype) {
+        term = &formula->terms[term->in[0]];
+    }
     return tsi_dtype_kind((tess_dtype)term->dtype) != TSI_KIND_FLOAT ||
            (term->kind == TSI_FORMULA_MAP &&
             (term->op == TSI_OP_ABS || term->op == TSI_OP_SQUARE ||
@@ -48,7 +51,7 @@ choose_dtype(enum tsi_reduction reduction, const struct tsi_formula *formula)
         return dtype == TESS_BOOL ? of_count : TESS_NONE;
     case TSI_REDUCE_MIN:
     case TSI_REDUCE_MAX:
-        return dtype != TESS_BOOL && has_one_zero(last) ? dtype : TESS_NONE;
+        return dtype != TESS_BOOL && has_one_zero(formula, last) ? dtype : TESS_NONE;
     default:
         return TESS_NONE;
     }
@@ -89,17 +92,17 @@ choose_folding(const struct tsi_pipeline *pipeline, uint32_t cuts, uint32_t own_
 }
 
 enum tsi_pipeline_folding
-tsi_pipeline_draft_fold(const struct tsi_run *run, const struct tsi_pipeline *pipeline,
-                        struct tsi_formula *formula, uint32_t *cuts)
+tsi_pipeline_draft_fold(const struct tsi_pipeline *pipeline, struct tsi_formula *formula,
+                        uint32_t *cuts)
 {
-    const enum tsi_reduction reduction = (enum tsi_reduction)run->op->tile.reduce.reduction;
+    const enum tsi_reduction reduction = (enum tsi_reduction)pipeline->fold->reduce->reduction;
     const struct tsi_reach *const reach = &pipeline->fold->reach;
     const uint8_t dtype = (uint8_t)choose_dtype(reduction, formula);
     const uint8_t op = choose_op(reduction);
     uint8_t value = (uint8_t)(formula->count - 1);
     const uint8_t from = formula->terms[value].dtype;
     if (dtype == TESS_NONE || reach->ndim == 0 || formula->count > TERMS_MAX ||
-        tsi_formula_lane_bytes(formula) < 4 || from != run->op->tile.reduce.dtype ||
+        tsi_formula_lane_bytes(formula) < 4 || from != pipeline->fold->reduce->dtype ||
         (from != TESS_BOOL && tess_dtype_bytes((tess_dtype)from) < 4)) {
         return TSI_PIPELINE_UNFOLDED;
     }

@@ -62,6 +62,7 @@ tsi_pipeline_run_segment(const struct tsi_pipeline *pipeline, const struct tsi_t
         } else if (kind == TSI_SEGMENT_VIEW) {
             const int64_t offset = tsi_tiling_offset(pipeline->tiling, at, step->step);
             arguments[k] = place_load(pipeline, segment, &box, step, step->view->data + offset);
+            arguments[k].ahead = tsi_tiling_ahead(pipeline->tiling, at, step->step);
         } else if (kind == TSI_SEGMENT_SUMS) {
             arguments[k] = place_dense(&box, tsi_tile_fold_sums(pipeline->fold, at), 0);
         } else {

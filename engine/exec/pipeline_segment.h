@@ -61,8 +61,7 @@ tsi_segment_columns(const struct tsi_tiling *tiling, uint32_t cuts)
 
 // Appends the terms that fold the last term of a formula, which is the pipeline's result, and adds
 // the cut that they need. Returns what they do. Nothing changes if that is TSI_PIPELINE_UNFOLDED.
-enum tsi_pipeline_folding tsi_pipeline_draft_fold(const struct tsi_run *run,
-                                                  const struct tsi_pipeline *pipeline,
+enum tsi_pipeline_folding tsi_pipeline_draft_fold(const struct tsi_pipeline *pipeline,
                                                   struct tsi_formula *formula, uint32_t *cuts);
 
 // Adds the arguments of those terms to their segment, and lets the reduction expect their result.

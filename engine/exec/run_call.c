@@ -195,11 +195,7 @@ pick(struct tsi_run *run)
     if (task->chunk_count != 1) {
         return tsi_run_internal(run, "a chunk that it reads is missing");
     }
-    struct tsi_buf *const *const parts = tsi_bundle_parts(task->chunks[0].own);
-    const unsigned char *const all = task->chunks[0].data;
-    memcpy(task->out,
-           parts != NULL ? parts[result]->data
-                         : all + tsi_chunk_op_result_offset(source, result, task->chunk),
+    memcpy(task->out, tsi_bundle_find(&task->chunks[0], source, task->chunk, result),
            tsi_chunk_op_bytes(run->op, task->chunk));
     return TESS_OK;
 }
@@ -222,7 +218,9 @@ tsi_run_call_takes_strides(const struct tsi_chunk_op *op)
 bool
 tsi_exec_hands_over(const struct tsi_chunk_op *op, size_t bytes)
 {
-    return bytes >= TSI_HANDOVER_BYTES_MIN && !checks_calls && tsi_handover_is_used(op);
+    return bytes >= TSI_HANDOVER_BYTES_MIN &&
+           (op->work == TSI_WORK_CALL ? !checks_calls && tsi_handover_is_used(op)
+                                      : op->result_count > 0);
 }
 
 static tess_status

@@ -8,6 +8,7 @@
 #include "engine/base/number.h"
 #include "engine/exec/banding.h"
 #include "engine/exec/box.h"
+#include "engine/exec/bundle.h"
 #include "engine/exec/folding.h"
 
 // An output stage, as if it were a task by itself.
@@ -41,9 +42,8 @@ list_chunks(const struct tsi_run *run, struct tsi_fused_source source, struct ts
             }
             const bool is_own = input->op == run->op->inputs[source.input].op;
             if (is_own && list->chunks != NULL) {
-                const unsigned char *data = task->chunks[next].data;
                 list->chunks[list->count] = (struct tsi_band_chunk){
-                    chunk, data + tsi_chunk_op_result_offset(from, source.result, chunk),
+                    chunk, tsi_bundle_find(&task->chunks[next], from, chunk, source.result),
                     task->chunks[next].strides};
             }
             list->count += is_own;
@@ -150,20 +150,20 @@ begin_output(const struct tsi_banding *banding, int result, struct output *outpu
     const int64_t chunk = outer->task->chunk;
     const struct tsi_chunk_op *op = &banding->fused->inner.ops[banding->fused->outputs[result]];
     struct tsi_run *run = &output->run;
-    unsigned char *out = outer->task->out;
-    const size_t offset = tsi_chunk_op_result_offset(outer->op, result, chunk);
+    void *out = outer->task->out;
+    const tess_status status =
+        outer->op->result_count > 0 ? tsi_bundle_place(outer, result, op, &out) : TESS_OK;
+    if (status != TESS_OK) {
+        return status;
+    }
     output->index = banding->fused->outputs[result];
     output->sink.data = NULL;
     output->task = banding->task;
-    output->memory = output->task.out = out + offset;
+    output->memory = output->task.out = out;
     *run = banding->run;
     run->task = &output->task;
     run->op = op;
     run->elements = tsi_grid_box(&op->loop, chunk, run->start, run->size);
-    if (outer->op->result_count > 0) { // the padding of a result travels too
-        const size_t used = offset + (op->is_planes ? 0 : tsi_chunk_op_bytes(op, chunk));
-        memset(out + used, 0, tsi_chunk_op_result_offset(outer->op, result + 1, chunk) - used);
-    }
     if (op->work == TSI_WORK_MATMUL) {
         return begin_product(output);
     }

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "engine/exec/bundle.h"
 #include "engine/exec/folding.h"
 #include "engine/exec/pipeline_step.h"
 #include "engine/program/sweep.h"
@@ -15,6 +16,8 @@ struct member {
     struct tsi_exec_task task;
     struct tsi_run run;
     struct tsi_tile_fold fold;
+    struct tsi_step *step; // whose value it takes
+    bool is_direct;        // that step stores straight into the result
 };
 
 static tess_status
@@ -24,61 +27,117 @@ begin_member(const struct tsi_run *run, const struct tsi_tiling *tiling, int res
     void *memory = NULL;
     tsi_sweep_member(run->op, result, &member->op);
     member->task = *run->task;
-    member->task.out = (unsigned char *)run->task->out +
-                       tsi_chunk_op_result_offset(run->op, result, run->task->chunk);
-    // The padding of a result travels too, so it is cleared.
-    const bool is_stored = run->op->tile.taps[result].is_stored;
-    unsigned char *const end = (unsigned char *)run->task->out +
-                               tsi_chunk_op_result_offset(run->op, result + 1, run->task->chunk);
-    unsigned char *const rest = (unsigned char *)member->task.out +
-                                (is_stored ? tsi_chunk_op_bytes(&member->op, run->task->chunk) : 0);
-    memset(rest, 0, (size_t)(end - rest));
-    if (is_stored) {
-        return TESS_OK;
+    tess_status status = tsi_bundle_place(run, result, &member->op, &member->task.out);
+    if (status != TESS_OK || run->op->tile.taps[result].is_stored) {
+        return status;
     }
     member->run = *run;
     member->run.op = &member->op;
     member->run.task = &member->task;
-    const tess_status status = tsi_folding_place(&member->run, &memory);
+    status = tsi_folding_place(&member->run, &memory);
     return status != TESS_OK ? status
                              : tsi_tile_fold_make(&member->run, tiling, memory, &member->fold);
 }
 
+// The first result that stores the value of instruction `value`, or −1.
+static int
+find_store(const struct tsi_tile *tile, int value)
+{
+    for (int i = 0; i < tile->tap_count; i++) {
+        if (tile->taps[i].value == value && tile->taps[i].is_stored) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+// The reduction that the pipeline can do by itself, since nothing else needs the last value.
+static struct tsi_tile_fold *
+find_last_fold(const struct tsi_tile *tile, struct member *members)
+{
+    int found = -1;
+    int count = 0;
+    for (int i = 0; i < tile->tap_count; i++) {
+        if (tile->taps[i].value == tile->instruction_count - 1) {
+            found = i;
+            count++;
+        }
+    }
+    return count == 1 && !tile->taps[found].is_stored ? &members[found].fold : NULL;
+}
+
+static tess_status
+make_pipeline(struct tsi_run *run, const struct tsi_tiling *tiling, struct member *members,
+              struct tsi_pipeline *pipeline)
+{
+    const struct tsi_tile *const tile = &run->op->tile;
+    struct tsi_tile_fold *const fold = find_last_fold(tile, members);
+    const bool is_direct = find_store(tile, tile->instruction_count - 1) >= 0;
+    struct tsi_operand *views = NULL;
+    tess_status status = tsi_pieces_bind(run, &views);
+    if (status == TESS_OK) {
+        status = fold != NULL ? tsi_pipeline_make_folding(run, fold, views, pipeline)
+                              : tsi_pipeline_make(run, tiling, views, is_direct, pipeline);
+    }
+    if (status != TESS_OK) {
+        return status;
+    }
+    tsi_pipeline_omit_copies(pipeline);
+    tsi_pipeline_ready(pipeline);
+    tsi_pipeline_find_streams(pipeline, 1);
+    for (int i = 0; i < tile->tap_count; i++) {
+        struct tsi_step *const step = &pipeline->steps[tile->taps[i].value];
+        members[i].step = step;
+        members[i].is_direct =
+            find_store(tile, tile->taps[i].value) == i &&
+            (step->is_direct || (step->is_compiled && !step->is_thin && step->use_count == 0));
+    }
+    return TESS_OK;
+}
+
 // The tiles of a sweep are consecutive spans of its chunk.
 static void
-take_tile(struct member *member, const struct tsi_tile_at *at, const void *elements)
+take_tile(const struct tsi_pipeline *pipeline, struct member *member, const struct tsi_tile_at *at)
 {
     if (member->op.tile.sink == TSI_SINK_REDUCE) {
-        tsi_tile_fold_take(&member->fold, at, elements);
+        if (&member->fold != pipeline->fold) {
+            tsi_tile_fold_take(&member->fold, at, member->step->value);
+        }
         return;
     }
-    const size_t bytes = (size_t)at->elements * tess_dtype_bytes((tess_dtype)member->op.dtype);
-    memcpy(member->task.out, elements, bytes);
+    const size_t bytes = (size_t)at->elements * member->step->bytes;
+    if (!member->is_direct) {
+        memcpy(member->task.out, member->step->value, bytes);
+    }
     member->task.out = (unsigned char *)member->task.out + bytes;
 }
 
 static tess_status
 fold_tiles(struct tsi_run *run, const struct tsi_tiling *tiling, struct member *members)
 {
-    const struct tsi_tile *const tile = &run->op->tile;
-    struct tsi_operand *views = NULL;
+    const int count = run->op->tile.tap_count;
     struct tsi_pipeline pipeline;
     struct tsi_tile_at at;
-    tess_status status = tsi_pieces_bind(run, &views);
-    if (status == TESS_OK) {
-        status = tsi_pipeline_make(run, tiling, views, false, &pipeline);
-    }
+    tess_status status = make_pipeline(run, tiling, members, &pipeline);
     if (status != TESS_OK) {
         return status;
     }
-    tsi_pipeline_omit_copies(&pipeline);
-    tsi_pipeline_ready(&pipeline);
-    tsi_pipeline_find_streams(&pipeline, 1);
     tsi_tiling_first(tiling, 0, &at);
     do {
-        (void)tsi_pipeline_run(&pipeline, &at, NULL);
-        for (int i = 0; i < tile->tap_count; i++) {
-            take_tile(&members[i], &at, pipeline.steps[tile->taps[i].value].value);
+        void *out = NULL;
+        for (int i = 0; i < count; i++) {
+            if (members[i].is_direct) {
+                members[i].step->value = members[i].task.out;
+                out = members[i].step->is_direct ? members[i].task.out : out;
+            }
+        }
+        if (pipeline.fold != NULL) {
+            tsi_pipeline_fold(&pipeline, &at);
+        } else {
+            (void)tsi_pipeline_run(&pipeline, &at, out);
+        }
+        for (int i = 0; i < count; i++) {
+            take_tile(&pipeline, &members[i], &at);
         }
         status = tsi_run_check(run);
     } while (status == TESS_OK && tsi_tiling_next(tiling, &at));

@@ -39,7 +39,7 @@ tsi_tile_fold_count(const struct tsi_run *run)
 static void
 choose_takers(const struct tsi_run *run, struct tsi_tile_fold *fold, tess_dtype dtype)
 {
-    const uint8_t reduction = run->op->tile.reduce.reduction;
+    const uint8_t reduction = fold->reduce->reduction;
     const bool is_sum = reduction == TSI_REDUCE_SUM || reduction == TSI_REDUCE_MEAN;
     fold->taker = &run->kernel->reduction[reduction][dtype];
     fold->rows = is_sum && run->kernel->sum[dtype].down != NULL ? &run->kernel->sum[dtype] : NULL;
@@ -65,6 +65,7 @@ tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *m
         tsi_acc_layout((enum tsi_reduction)reduce->reduction, (tess_dtype)reduce->dtype);
     int64_t step[TESS_NDIM_MAX];
     int64_t count = 1;
+    fold->reduce = reduce;
     fold->kernel = &run->kernel->reduction[reduce->reduction][reduce->dtype];
     choose_takers(run, fold, (tess_dtype)reduce->dtype);
     fold->tiling = tiling;

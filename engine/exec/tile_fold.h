@@ -24,6 +24,7 @@ struct tsi_tile_call {
 };
 
 struct tsi_tile_fold {
+    const struct tsi_tile_reduce *reduce;
     const struct tsi_kernel_reduction *kernel;
     const struct tsi_kernel_reduction *taker; // of tiles, which differs if they are shortened
     const struct tsi_kernel_sum *rows;        // NULL but for sums and means of floats

@@ -199,6 +199,7 @@ tsi_tile_whole_store(const struct tsi_run *run, const struct tsi_operand *views,
         run->elements > FEW_ROWS * columns) {
         return TESS_OK;
     }
+    tsi_formula_fix_columns(&whole.formula, run->elements > FEW_ROWS * columns ? columns : 0);
     const struct tsi_routine *const routine = tsi_codegen_find(&whole.formula, elements);
     *is_done = routine != NULL;
     return routine != NULL ? run_planes(run, routine, &whole, outer, columns) : TESS_OK;

@@ -258,7 +258,9 @@ fuse(struct tsi_plan_builder *builder, const struct tess_session *session, uint1
         int number;
         tess_status (*run)(struct tsi_plan_builder *, const struct tess_session *, uint16_t *, int,
                            bool *);
-    } passes[] = {{TSI_PASS_chains, tsi_plan_chains}, {TSI_PASS_bands, tsi_plan_bands}};
+    } passes[] = {{TSI_PASS_chains, tsi_plan_chains},
+                  {TSI_PASS_bands, tsi_plan_bands},
+                  {TSI_PASS_chains, tsi_plan_chain_folds}};
     tess_status status = TESS_OK;
     for (size_t i = 0; i < sizeof passes / sizeof *passes && status == TESS_OK; i++) {
         const size_t computed = builder->ops.count - builder->foreign.count - builder->kept.count;

@@ -134,6 +134,9 @@ tess_status tsi_plan_chains(struct tsi_plan_builder *builder, const struct tess_
                             uint16_t *ops, int count, bool *has_changed);
 tess_status tsi_plan_bands(struct tsi_plan_builder *builder, const struct tess_session *session,
                            uint16_t *ops, int count, bool *has_changed);
+tess_status tsi_plan_chain_folds(struct tsi_plan_builder *builder,
+                                 const struct tess_session *session, uint16_t *ops, int count,
+                                 bool *has_changed);
 
 // plan_cut.c: whether the TILE `op` for `array` reads only memory of the caller's that is in this
 // process, so that a task may read any number of chunks at no cost.

@@ -3,6 +3,10 @@
 // The pass `chains` merges tile programs that read each other's results element by element, such as
 // the iterations of a loop. A task then takes each tile through all of them, and stores only the
 // arrays that something else needs. No bit changes, so the pass may depend on the workers' memory.
+//
+// After `bands`, it also merges what is left of an array and its reductions, such as the state of a
+// loop and its norm. That saves only one read of the array, so it pays only if picking the array
+// copies nothing (engine/exec/bundle.h), and if a chunk would not stay in the cache anyway.
 
 #include "engine/plan/plan_flow.h"
 #include "engine/plan/plan_merger.h"
@@ -12,11 +16,13 @@ enum {
     // Each of several results is copied once more when it is picked, so a chain must save this many
     // arrays for each.
     SAVED_PER_RESULT = 2,
+    FOLDED_BYTES_MIN = 512 << 10, // of a chunk that is merged with its reductions
 };
 
 struct chains {
     struct tsi_flow flow;
     uint64_t room_bytes;
+    bool is_for_folds;
     int appended; // the positions before this one are in the new operations
     struct tsi_merger merge;
     // For each member of the current chain:
@@ -50,6 +56,31 @@ find_link(const void *context, int index, int input)
     return is_linked && may_be_member(builder, op) && may_be_member(builder, source) &&
                    (tsi_tile_joined(&op->tile) >> input & 1) == 0
                ? TSI_LINK_FLOW
+               : TSI_LINK_NONE;
+}
+
+// Whether an array may be stored by the task that reduces it. One that is delivered is better
+// stored straight into the caller's memory.
+static bool
+suits_fold(const struct tsi_plan_builder *builder, int index)
+{
+    const struct tsi_chunk_op *op = &builder->ops.items[index];
+    bool suits = op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_STORE &&
+                 op->tile.instruction_count > 1 && tsi_chunk_op_bytes_max(op) >= FOLDED_BYTES_MIN;
+    for (int i = 0; i < builder->program->target_count && suits; i++) {
+        const struct tsi_target *target = &builder->program->targets[i];
+        suits = target->op != index || target->mode != TSI_TARGET_DELIVER;
+    }
+    return suits && tsi_plan_is_in_order(builder, op);
+}
+
+static enum tsi_link
+find_fold_link(const void *context, int index, int input)
+{
+    const struct tsi_plan_builder *builder = context;
+    const struct tsi_chunk_op *op = &builder->ops.items[index];
+    return op->tile.sink == TSI_SINK_REDUCE && suits_fold(builder, op->inputs[input].op)
+               ? find_link(context, index, input)
                : TSI_LINK_NONE;
 }
 
@@ -87,8 +118,10 @@ grow(struct chains *chains, int first)
         }
         live[results++] = last;
         const bool is_plain = results == 1 && tsi_flow_at(flow, last)->tile.sink == TSI_SINK_STORE;
-        chains->may_end[count - 1] =
-            is_plain || (results <= TESS_RESULTS_MAX && count >= (SAVED_PER_RESULT + 1) * results);
+        const bool pays = chains->is_for_folds
+                              ? tsi_flow_at(flow, last)->tile.sink == TSI_SINK_REDUCE
+                              : is_plain || count >= (SAVED_PER_RESULT + 1) * results;
+        chains->may_end[count - 1] = pays && results <= TESS_RESULTS_MAX;
     }
     return count;
 }
@@ -160,9 +193,9 @@ merge_from(struct chains *chains, int first)
     return true;
 }
 
-tess_status
-tsi_plan_chains(struct tsi_plan_builder *builder, const struct tess_session *session, uint16_t *ops,
-                int count, bool *has_changed)
+static tess_status
+merge_all(struct tsi_plan_builder *builder, const struct tess_session *session, bool is_for_folds,
+          uint16_t *ops, int count, bool *has_changed)
 {
     struct chains *chains = tsi_alloc(sizeof *chains);
     if (chains == NULL) {
@@ -170,8 +203,10 @@ tsi_plan_chains(struct tsi_plan_builder *builder, const struct tess_session *ses
     }
     struct tsi_flow *flow = &chains->flow;
     chains->room_bytes = tsi_flow_room_bytes(session);
+    chains->is_for_folds = is_for_folds;
     chains->appended = 0;
-    bool in_memory = tsi_flow_init(flow, builder, find_link, builder);
+    bool in_memory =
+        tsi_flow_init(flow, builder, is_for_folds ? find_fold_link : find_link, builder);
     for (int i = 0; i + 1 < flow->count && in_memory; i++) {
         if (i >= chains->appended && flow->order[i].component == flow->order[i + 1].component) {
             in_memory = merge_from(chains, i);
@@ -185,4 +220,24 @@ tsi_plan_chains(struct tsi_plan_builder *builder, const struct tess_session *ses
     tsi_flow_fini(flow);
     tsi_free(chains);
     return in_memory ? TESS_OK : tsi_plan_nomem(builder);
+}
+
+tess_status
+tsi_plan_chains(struct tsi_plan_builder *builder, const struct tess_session *session, uint16_t *ops,
+                int count, bool *has_changed)
+{
+    return merge_all(builder, session, false, ops, count, has_changed);
+}
+
+tess_status
+tsi_plan_chain_folds(struct tsi_plan_builder *builder, const struct tess_session *session,
+                     uint16_t *ops, int count, bool *has_changed)
+{
+    bool has_link = false;
+    for (size_t i = 0; i < builder->ops.count && session->is_local && !has_link; i++) {
+        for (int k = 0; k < builder->ops.items[i].input_count && !has_link; k++) {
+            has_link = find_fold_link(builder, (int)i, k) != TSI_LINK_NONE;
+        }
+    }
+    return has_link ? merge_all(builder, session, true, ops, count, has_changed) : TESS_OK;
 }

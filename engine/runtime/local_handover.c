@@ -57,10 +57,10 @@ void
 tsi_local_hand_over(struct tsi_local_job *job, struct tsi_attempt_slot *slot, const tsi_key *keys)
 {
     const struct tsi_chunk_op *op = &job->plan.program->ops[slot->op];
+    slot->hands_over = tsi_exec_hands_over(op, slot->output_bytes);
     if (!tsi_handover_is_used(op)) {
         return;
     }
-    slot->hands_over = tsi_exec_hands_over(op, slot->output_bytes);
     for (size_t i = 0; i < slot->input_count; i++) {
         struct tsi_exec_chunk *input = &slot->inputs[i];
         input->is_spare = input->own != NULL && input->own->bytes >= TSI_HANDOVER_BYTES_MIN &&

@@ -151,6 +151,41 @@ def test_many_sweeps_keep_their_own_results():
     assert list(da.compute(*got)) == wanted
 
 
+def store_and_reduce(x, y):
+    """Yield arrays, each followed by reductions that read it."""
+    new = x - y * 3
+    yield new, (new * new).sum()
+    yield new, abs(new - x).max(), new.min(axis=0)
+    yield new, new.sum(), new.std(axis=1)
+    new = da.roll(x, 1, 1) * y
+    yield new, (new > 7).sum(axis=1)
+    new = da.sign(x - y)
+    yield new, new.mean()
+
+
+@pytest.mark.parametrize("dtype", ["f4", "f8", "i4"])
+def test_one_task_stores_a_persisted_chunk_and_reduces_it(dtype):
+    a = (np.tile(GRID[:701], 2)[:, 1:] * 99).astype(dtype)
+    x, y = (da.from_array(values, (400, -1)) for values in (a, a[::-1].copy()))
+    for arrays in store_and_reduce(x, y):
+        merged = [one.compute() for one in tessera.persist(*arrays)]
+        with tessera.config.set({"optimization.disable": ["chains"]}):
+            separate = [one.compute() for one in tessera.persist(*arrays)]
+        assert [one.tobytes() for one in merged] == [one.tobytes() for one in separate]
+    np.testing.assert_array_equal(merged[0], np.sign(a - a[::-1]))
+
+
+def test_an_array_that_is_needed_later_is_reduced_by_the_task_that_stores_it():
+    x = da.from_array(np.tile(GRID, 2), (400, -1))
+    heavy = da.arctan2(da.sin(x), da.exp(x)) ** x
+    result = heavy.cumsum(axis=1) - heavy.mean()
+    assert "sweep" in result.explain()
+    assert "sweep" not in repr(tessera.visualize(heavy, heavy.mean(), filename=None))
+    with tessera.config.set({"optimization.disable": ["chains"]}):
+        separate = result.compute()
+    np.testing.assert_array_equal(result.compute(), separate)
+
+
 def test_a_long_chain_stores_only_its_state_between_programs():
     x = oscillate(da, da.from_array(GRID[:8], 100), 200)
     assert kinds(x).count("tile") <= 3

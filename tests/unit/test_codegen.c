@@ -49,7 +49,8 @@ enable(void)
 static const struct tsi_routine *
 find(int number, int64_t elements)
 {
-    struct tsi_formula formula = {STEPS + 1, 0, {{.kind = TSI_FORMULA_SPAN, .dtype = TESS_F64}}};
+    struct tsi_formula formula = {.count = STEPS + 1,
+                                  .terms = {{.kind = TSI_FORMULA_SPAN, .dtype = TESS_F64}}};
     for (int i = 0; i < STEPS; i++) {
         const uint8_t op = (number >> i & 1) != 0 ? TSI_OP_MULTIPLY : TSI_OP_ADD;
         formula.terms[i + 1] = (struct tsi_formula_term){
