@@ -103,3 +103,10 @@ tsi_extents_give(struct tsi_extents *extents, uint64_t offset, uint64_t bytes)
         extents->parts.count++;
     }
 }
+
+void
+tsi_extents_give_end(struct tsi_extents *extents, uint64_t offset, uint64_t bytes)
+{
+    tsi_extents_give(extents, offset, bytes);
+    extents->taken++;
+}

@@ -36,4 +36,7 @@ bool tsi_extents_take(struct tsi_extents *extents, uint64_t bytes, uint64_t *off
 // Gives back what was taken.
 void tsi_extents_give(struct tsi_extents *extents, uint64_t offset, uint64_t bytes);
 
+// Gives back the end of what was taken, from `offset` on. The rest stays taken.
+void tsi_extents_give_end(struct tsi_extents *extents, uint64_t offset, uint64_t bytes);
+
 #endif

@@ -93,6 +93,20 @@ tsi_kept_take(struct tsi_kept *kept, size_t bytes)
     return block != NULL ? remove_block(kept, block) : NULL;
 }
 
+size_t
+tsi_kept_find_size(const struct tsi_kept *kept, size_t least, size_t most)
+{
+    enum { LOOKED_AT_MAX = 256 };
+    size_t found = 0;
+    const struct tsi_kept_block *block = kept->newest;
+    for (int i = 0; i < LOOKED_AT_MAX && block != NULL; i++, block = block->older) {
+        if (block->bytes >= least && block->bytes <= most) {
+            found = most = block->bytes;
+        }
+    }
+    return found;
+}
+
 bool
 tsi_kept_was_evicted(const struct tsi_kept *kept, size_t bytes)
 {

@@ -34,6 +34,9 @@ bool tsi_kept_has(const struct tsi_kept *kept, size_t bytes);
 // The block of exactly `bytes` that came last; NULL if there is none.
 void *tsi_kept_take(struct tsi_kept *kept, size_t bytes);
 
+// The least size from `least` to `most` among the blocks that came last; 0 if there is none.
+size_t tsi_kept_find_size(const struct tsi_kept *kept, size_t least, size_t most);
+
 // Whether a block has been kept for at least `age_ns`.
 bool tsi_kept_has_older(const struct tsi_kept *kept, uint64_t age_ns);
 

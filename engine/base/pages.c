@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A fresh page costs a page fault and its zeroing, which for large chunks is more than the work on
-// them. Freed blocks are therefore kept for the next one of the same size; the oldest go first when
-// there are too many bytes of them, or when what the process expects to take is used up. Fresh
+// them. Freed blocks are therefore kept for the next one of about their size; the oldest go first
+// when there are too many bytes of them, or when what the process expects to take is used up. Fresh
 // blocks come from pages_fresh.c.
 //
 // Pages of other processes' files that stay mapped are the first to be given up: a page fault for
@@ -213,6 +213,27 @@ wait_for_room(uint64_t bytes)
     }
 }
 
+// A kept block that is at most half as large again, cut to `block` bytes; NULL if there is none.
+// Arrays that shrink from one step of a loop to the next would otherwise never find their size. The
+// mutex is held, but not all the time.
+static void *
+take_larger(size_t block)
+{
+    const size_t most = tsi_pages_fresh_is_small(block) ? TSI_PAGES_SHARED_MIN - 1 : SIZE_MAX;
+    const size_t larger =
+        tsi_kept_find_size(&kept, block, tsi_number_smaller_u64(block + block / 2, most));
+    void *pages = larger > 0 ? tsi_kept_take(&kept, larger) : NULL;
+    if (pages != NULL) {
+        leaving_bytes += larger;
+        pthread_mutex_unlock(&mutex);
+        tsi_pages_fresh_shorten(pages, larger, block);
+        pthread_mutex_lock(&mutex);
+        leaving_bytes -= larger;
+        tell_returned();
+    }
+    return pages;
+}
+
 void *
 tsi_pages_take(size_t bytes)
 {
@@ -220,6 +241,7 @@ tsi_pages_take(size_t bytes)
     const size_t block = tsi_pages_fresh_block_bytes(bytes);
     pthread_mutex_lock(&mutex);
     void *pages = tsi_kept_take(&kept, block);
+    pages = pages != NULL ? pages : take_larger(block);
     if (pages == NULL) {
         drop_held(block);
         while (is_beyond(whole) && drop_something()) {

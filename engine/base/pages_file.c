@@ -92,14 +92,26 @@ offset_of(const void *pages)
                       atomic_load_explicit(&base, memory_order_relaxed));
 }
 
-void
-tsi_pages_file_give(const void *pages, size_t bytes)
+static void
+give(const void *pages, size_t bytes, bool is_end)
 {
     (void)fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)offset_of(pages),
                     (off_t)bytes);
     pthread_mutex_lock(&mutex);
-    tsi_extents_give(&extents, offset_of(pages), bytes);
+    (is_end ? tsi_extents_give_end : tsi_extents_give)(&extents, offset_of(pages), bytes);
     pthread_mutex_unlock(&mutex);
+}
+
+void
+tsi_pages_file_give(const void *pages, size_t bytes)
+{
+    give(pages, bytes, false);
+}
+
+void
+tsi_pages_file_give_end(const void *end, size_t bytes)
+{
+    give(end, bytes, true);
 }
 
 // A file that nobody can make smaller, with its first step filled with zeros, and mapped.

@@ -25,6 +25,9 @@ void *tsi_pages_file_take(size_t bytes);
 // Gives the memory of a block to the system, and its place back to the file.
 void tsi_pages_file_give(const void *pages, size_t bytes);
 
+// Gives back the last `bytes` of a block, which begin at `end`.
+void tsi_pages_file_give_end(const void *end, size_t bytes);
+
 // The child of a fork has no file: the parent's is not mapped there.
 void tsi_pages_file_fork(enum tsi_fork side);
 

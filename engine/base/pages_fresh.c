@@ -53,6 +53,19 @@ tsi_pages_fresh_give(void *pages, size_t block_bytes)
     }
 }
 
+void
+tsi_pages_fresh_shorten(void *pages, size_t block_bytes, size_t smaller_bytes)
+{
+    unsigned char *end = (unsigned char *)pages + smaller_bytes;
+    if (tsi_pages_fresh_is_small(block_bytes)) {
+        tsi_segments_give_end(end, block_bytes - smaller_bytes);
+    } else if (tsi_pages_file_has(pages)) {
+        tsi_pages_file_give_end(end, block_bytes - smaller_bytes);
+    } else {
+        munmap(end, block_bytes - smaller_bytes);
+    }
+}
+
 static void *
 map_private(size_t bytes)
 {

@@ -27,4 +27,7 @@ void *tsi_pages_fresh_take(size_t block_bytes, size_t filled_bytes);
 // Gives the memory back to the system.
 void tsi_pages_fresh_give(void *pages, size_t block_bytes);
 
+// Makes a block of `block_bytes` one of `smaller_bytes`. Both must be small, or neither.
+void tsi_pages_fresh_shorten(void *pages, size_t block_bytes, size_t smaller_bytes);
+
 #endif

@@ -50,6 +50,12 @@ place_of(const void *pages)
 }
 
 static struct segment *
+segment_of(const void *pages)
+{
+    return (struct segment *)(uintptr_t)*tsi_map_get(&by_place, place_of(pages));
+}
+
+static struct segment *
 add_segment(void)
 {
     struct segment *segment = tsi_calloc(1, sizeof *segment);
@@ -127,8 +133,7 @@ tsi_segments_give(void *pages, size_t bytes)
     const size_t whole = whole_pages(bytes);
     tsi_drop_pages(pages, whole);
     pthread_mutex_lock(&mutex);
-    const uint64_t *found = tsi_map_get(&by_place, place_of(pages));
-    struct segment *segment = (struct segment *)(uintptr_t)*found;
+    struct segment *segment = segment_of(pages);
     tsi_extents_give(&segment->free, (uint64_t)((unsigned char *)pages - segment->base), whole);
     segment->taken_bytes -= whole;
     const bool is_over = segment->taken_bytes == 0 && segments.count > 1;
@@ -139,6 +144,17 @@ tsi_segments_give(void *pages, size_t bytes)
     if (is_over) {
         free_segment(segment);
     }
+}
+
+void
+tsi_segments_give_end(void *end, size_t bytes)
+{
+    tsi_drop_pages(end, bytes);
+    pthread_mutex_lock(&mutex);
+    struct segment *segment = segment_of(end);
+    tsi_extents_give_end(&segment->free, (uint64_t)((unsigned char *)end - segment->base), bytes);
+    segment->taken_bytes -= bytes;
+    pthread_mutex_unlock(&mutex);
 }
 
 void

@@ -19,6 +19,9 @@
 void *tsi_segments_take(size_t bytes);
 void tsi_segments_give(void *pages, size_t bytes);
 
+// Gives back the last `bytes` of a block, which begin at `end`. Both are multiples of a page.
+void tsi_segments_give_end(void *end, size_t bytes);
+
 void tsi_segments_fork(enum tsi_fork side);
 
 #endif

@@ -66,6 +66,25 @@ Test(pages, what_is_kept_and_what_is_taken_stay_below_what_is_expected)
     tsi_pages_expect(-(int64_t)(4 * MIB));
 }
 
+Test(pages, a_kept_block_is_shortened_for_a_somewhat_smaller_one)
+{
+    for (size_t bytes = MIB / 2; bytes <= 8 * MIB; bytes *= 16) {
+        unsigned char *pages = tsi_pages_take(bytes);
+        memset(pages, 1, bytes);
+        tsi_pages_give(pages, bytes);
+
+        unsigned char *far_smaller = tsi_pages_take(bytes / 2);
+        unsigned char *smaller = tsi_pages_take(bytes / 4 * 3);
+
+        cr_assert(far_smaller != pages && smaller == pages);
+        cr_assert_eq(smaller[bytes / 4 * 3 - 1], 1);
+        tsi_pages_give(far_smaller, bytes / 2);
+        tsi_pages_give(smaller, bytes / 4 * 3);
+        cr_assert_eq(tsi_pages_kept_bytes(), bytes / 4 * 5);
+        tsi_pages_trim();
+    }
+}
+
 Test(pages, more_is_kept_during_a_compute_but_raises_no_peak)
 {
     void *blocks[4];
