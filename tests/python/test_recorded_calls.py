@@ -10,6 +10,7 @@ import tessera
 import tessera.array as da
 from chunk_functions import every_other_row, odd
 from places import Source
+from tessera.array._functions import stand_ins
 from tessera.array._functions.layouts import declared_chunks, declared_shape
 from tessera.distributed import Client
 
@@ -230,3 +231,41 @@ def test_the_scheduler_of_the_compute_also_finds_the_size(call):
     )
     same(call(x[x > 9]).compute(scheduler="synchronous"), call(LINE[LINE > 9]))
     assert threads == {threading.current_thread()}
+
+
+def test_a_loop_makes_the_trials_of_each_form_once(monkeypatch):
+    def loop(xp, z, steps):
+        c, seen = z / 3, xp.zeros(len(z), "u1")
+        index = xp.arange(len(z))
+        for step in range(steps):
+            z = z * z
+            xp.add(z, c, z)
+            alive = abs(z) < 2 + step / 10
+            seen[index[~alive]] = step
+            z, c, index = z[alive], c[alive], index[alive]
+        return z, seen, index
+
+    trials = []
+    trial = stand_ins._trial
+    monkeypatch.setattr(stand_ins, "_trial", lambda *args: trials.append(0) or trial(*args))
+    a = np.linspace(-2, 2, 101)
+    loop(da, da.from_array(a, 40), 4)
+    trials.clear()
+    results = loop(da, da.from_array(a, 40), 12)
+    assert not trials
+    for got, wanted in zip(da.compute(*results), loop(np, a, 12), strict=True):
+        np.testing.assert_array_equal(got, wanted, strict=True)
+
+
+def test_calls_that_differ_in_a_dtype_or_an_unusual_number_have_their_own_trials():
+    a = np.arange(10)
+    for dtype in ("i8", "u1", "f4", "?"):
+        x = da.from_array(a.astype(dtype), 4)
+        pending, kept = x[x > 0][1:], a.astype(dtype)[a > 0][1:]
+        for operate in (lambda v: v * 3, lambda v: v * 3.0, lambda v: v**2, lambda v: v[None, :2]):
+            made, wanted = operate(pending), operate(kept)
+            assert made.dtype == wanted.dtype
+            np.testing.assert_array_equal(made.compute(), wanted, strict=True)
+        if dtype == "u1":
+            with pytest.raises(OverflowError):
+                pending * 300

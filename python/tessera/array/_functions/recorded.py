@@ -25,6 +25,7 @@ from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
 from tessera._serialize.tokens import given_name, key_of, with_name
 from tessera._util import scoped
 from tessera._util.nested import leaves, mapped
+from tessera.array._functions.forms import Known, form_of, recall, remember
 from tessera.array._functions.layouts import (
     Layout,
     Output,
@@ -161,6 +162,18 @@ def _takes_unknown_axes_whole(x: Any, key: list[Any]) -> bool:
     return all(axis.is_known or part == slice(None) for axis, part in pairs)
 
 
+def _as_known(call: Call, known: Known, arrays: Sequence[Any]) -> Any:
+    """Return the result of a call whose trials have been made before."""
+    call.changed = known.changed
+    x = call.placeholders(known.layouts)[-1]
+    if not known.changed:
+        x._is_fortran = known.is_fortran
+        return x
+    target = arrays[known.changed[0]]
+    _core.replace(target, x)
+    return target if known.returns else None
+
+
 def recorded(
     name: str, tried: Callable[..., Any], replay: Callable[..., Any], args: Any, options: Any
 ) -> Any:
@@ -172,7 +185,11 @@ def recorded(
     if is_dry_run() or not all(map(is_expression, arrays)):
         raise ComputeNeeded
     call = Call(replay, args, options)
+    form = None if options else form_of(name, args, arrays)
+    if (known := recall(form)) is not None:
+        return _as_known(call, known, arrays)
     outcome = inferred(partial(call.through, tried), arrays, _keeps_chunks(name, args))
+    remember(form, outcome)
     call.changed = outcome.changed
     made = iter(call.placeholders(outcome.layouts))
     targets = {id(outcome.operands[i]): arrays[i] for i in call.changed}
