@@ -5,8 +5,8 @@
 #ifndef TSI_PROGRAM_CALL_H
 #define TSI_PROGRAM_CALL_H
 
+#include "engine/base/packer.h"
 #include "engine/program/budget.h"
-#include "engine/program/packer.h"
 #include "engine/program/program.h"
 
 // What pieces of a workspace may be rounded up by, all together.

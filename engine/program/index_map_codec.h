@@ -5,8 +5,8 @@
 #ifndef TSI_PROGRAM_INDEX_MAP_CODEC_H
 #define TSI_PROGRAM_INDEX_MAP_CODEC_H
 
+#include "engine/base/packer.h"
 #include "engine/program/index_map.h"
-#include "engine/program/packer.h"
 
 // Writes a valid map; the reader has to know its source.
 void tsi_index_map_put(struct tsi_packer *out, const struct tsi_index_map *map);

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/packer.h"
 #include "engine/base/vec.h"
 #include "engine/program/bands.h"
 #include "engine/program/budget.h"
@@ -20,7 +21,6 @@
 #include "engine/program/call.h"
 #include "engine/program/codec_format.h"
 #include "engine/program/index_map_codec.h"
-#include "engine/program/packer.h"
 #include "engine/program/tile_codec.h"
 
 // What a program may take: a multiple of the number of its bytes, but no less and no more than

@@ -16,13 +16,13 @@
 
 #include "engine/base/map.h"
 #include "engine/base/memory.h"
+#include "engine/base/packer.h"
 #include "engine/base/vec.h"
 #include "engine/program/builtin.h"
 #include "engine/program/call.h"
 #include "engine/program/codec_format.h"
 #include "engine/program/fused.h"
 #include "engine/program/index_map_codec.h"
-#include "engine/program/packer.h"
 #include "engine/program/tile_codec.h"
 
 struct encoder {

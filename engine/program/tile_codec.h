@@ -5,8 +5,8 @@
 #ifndef TSI_PROGRAM_TILE_CODEC_H
 #define TSI_PROGRAM_TILE_CODEC_H
 
+#include "engine/base/packer.h"
 #include "engine/program/budget.h"
-#include "engine/program/packer.h"
 #include "engine/program/tile.h"
 
 // Writes the valid tile program of an operation whose loop has `ndim` axes.

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
-#include "engine/program/packer.h"
+#include "engine/base/packer.h"
 
 static const uint64_t numbers[] = {
     0,

@@ -7,8 +7,8 @@
 // little-endian. Writer and reader remember their first failure, so that a caller may put or take
 // many things and ask once.
 
-#ifndef TSI_PROGRAM_PACKER_H
-#define TSI_PROGRAM_PACKER_H
+#ifndef TSI_BASE_PACKER_H
+#define TSI_BASE_PACKER_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -3,7 +3,7 @@
 // Packing of numbers. A reader that failed is at its end and stays there, so loops over what it
 // says end too. Each number has one spelling: a last byte that adds nothing is refused.
 
-#include "engine/program/packer.h"
+#include "engine/base/packer.h"
 
 #include <string.h>
 
