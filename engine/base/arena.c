@@ -59,6 +59,22 @@ tsi_arena_reset(struct tsi_arena *arena)
     arena->bytes = kept->capacity;
 }
 
+void
+tsi_arena_adopt(struct tsi_arena *arena, struct tsi_arena *other)
+{
+    if (other->blocks == NULL) {
+        return;
+    }
+    struct tsi_arena_block *last = other->blocks;
+    while (last->next != NULL) {
+        last = last->next;
+    }
+    last->next = arena->blocks;
+    other->bytes += arena->bytes;
+    *arena = *other;
+    tsi_arena_init(other);
+}
+
 static struct tsi_arena_block *
 new_block(struct tsi_arena *arena, size_t capacity)
 {

@@ -4,14 +4,17 @@
 // expression may be a chain of any length, so there is no recursion.
 //
 // A persisted array is copied by value where its expression is forgotten or may give other values.
-// A call that was planned for the embedded session may be replaced by a substitute.
+// So is a cut with a long history. Other cuts, and some calls that were planned for the embedded
+// session, are replaced by substitutes.
 
 #include <stdatomic.h>
+#include <string.h>
 
 #include "engine/base/map.h"
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
 #include "engine/graph/create.h"
+#include "engine/graph/history.h"
 #include "engine/graph/node.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
@@ -83,6 +86,9 @@ find_hindrance(const struct copying *copying, const struct tess_array *node)
     case TSI_NODE_FORGOTTEN:
         return "the values of a persisted array cannot be moved, and its expression is no longer "
                "available";
+    case TSI_NODE_CUT:
+        return "the state of a long loop cannot be moved, and its expression is no longer "
+               "available";
     case TSI_NODE_MEMORY:
         return node->memory.lease != NULL && !node->memory.lease->is_own && copying->keep == NULL
                    ? "it reads the caller's memory, and no owner of that memory was given"
@@ -141,10 +147,12 @@ copy_node(const struct copying *copying, const struct tess_array *node)
 static bool
 moves_by_value(const struct copying *copying, const struct tess_array *node)
 {
-    return !copying->only_reads && node->kept && tsi_dtype_is_real((int)node->dtype) &&
-           node->session->read_kept != NULL && node->kind != TSI_NODE_ATTACHED &&
+    const bool is_persisted =
+        node->kept && tsi_dtype_is_real((int)node->dtype) && node->kind != TSI_NODE_ATTACHED &&
+        (copying->is_forgotten || (node->may_change && node->session->is_local));
+    return !copying->only_reads && node->session->read_kept != NULL &&
            tess_array_bytes(node) <= VALUES_BYTES_MAX &&
-           (copying->is_forgotten || (node->may_change && node->session->is_local));
+           (is_persisted || (node->kind == TSI_NODE_CUT && !tsi_history_is_short(node)));
 }
 
 // An array in memory with the elements of the persisted `node`; NULL if they cannot be read.
@@ -163,6 +171,7 @@ copy_values(const struct copying *copying, struct tess_array *node)
         .site = node->site,
         .kind = TSI_NODE_MEMORY,
         .dtype = node->dtype,
+        .is_constant = true,
         .grid = node->grid,
         .memory = {.data = (const unsigned char *)values->elements, .lease = &lease}};
     tsi_create_steps(&held.grid, (int64_t)tess_dtype_bytes(held.dtype), held.memory.stride);
@@ -172,11 +181,30 @@ copy_values(const struct copying *copying, struct tess_array *node)
     return copy;
 }
 
+static bool
+can_unfold(const struct tess_array *node)
+{
+    return node->kind == TSI_NODE_CUT && node->cut.history->is_complete;
+}
+
+// An owned array of the same session that is copied in place of `node`; NULL if there is none.
+static struct tess_array *
+make_substitute(const struct copying *copying, struct tess_array *node)
+{
+    if (can_unfold(node)) {
+        tsi_owner_begin(node->session);
+        return tsi_owner_give(tsi_history_unfold(node, node->session, NULL, NULL));
+    }
+    return node->kind == TSI_NODE_CALL && node->session->substitute != NULL
+               ? node->session->substitute(node, copying->session)
+               : NULL;
+}
+
 // What is copied in place of `node`, which is usually `node` itself.
 static struct tess_array *
 find_substitute(struct copying *copying, struct tess_array *node, bool *in_memory)
 {
-    if (copying->only_reads || node->kind != TSI_NODE_CALL || node->session->substitute == NULL) {
+    if (copying->only_reads) {
         return node;
     }
     const uint64_t key = (uint64_t)(uintptr_t)node;
@@ -184,17 +212,42 @@ find_substitute(struct copying *copying, struct tess_array *node, bool *in_memor
     if (found != NULL) {
         return copying->held.items[*found];
     }
-    struct tess_array *other = node->session->substitute(node, copying->session);
+    struct tess_array *other = make_substitute(copying, node);
     if (other == NULL) {
         return node;
     }
-    if (!tsi_vec_push(&copying->held, other)) {
+    if (other->status == TESS_ENOMEM || !tsi_vec_push(&copying->held, other)) {
         tess_array_free(other);
         *in_memory = false;
         return node;
     }
     *in_memory = tsi_map_put(&copying->substitutes, key, copying->held.count - 1);
     return other;
+}
+
+static struct tess_array *copy_all(struct copying *copying, struct tess_array *x);
+
+static struct tess_array *
+copy_input(void *context, const struct tsi_history_input *input, const struct tess_array *model)
+{
+    struct copying *outer = context;
+    struct copying inner = *outer;
+    (void)model;
+    memset(&inner.waiting, 0, sizeof inner.waiting);
+    struct tess_array *copy = copy_all(&inner, input->node);
+    tsi_vec_fini(&inner.waiting);
+    outer->copies = inner.copies;
+    return copy;
+}
+
+// The copy of a node whose operands are not copied; NULL if they are.
+static struct tess_array *
+copy_whole(struct copying *copying, struct tess_array *node)
+{
+    if (copying->only_reads && can_unfold(node)) {
+        return tsi_history_unfold(node, copying->session, copy_input, copying);
+    }
+    return moves_by_value(copying, node) ? copy_values(copying, node) : NULL;
 }
 
 // The copy of `x`, or the failed array of the first node that could not be copied.
@@ -212,7 +265,7 @@ copy_all(struct copying *copying, struct tess_array *x)
         }
         copy = find_copy(copying, node);
         if (copy == NULL) {
-            copy = moves_by_value(copying, node) ? copy_values(copying, node) : NULL;
+            copy = copy_whole(copying, node);
             struct tess_array *other =
                 copy == NULL ? find_substitute(copying, node, &in_memory) : node;
             copy = other != node ? find_copy(copying, other) : copy;

@@ -22,7 +22,7 @@ struct visitor {
 static bool
 can_be_described(const struct tess_array *node)
 {
-    return !node->kept && node->kind != TSI_NODE_FORGOTTEN &&
+    return !node->kept && node->kind != TSI_NODE_FORGOTTEN && node->kind != TSI_NODE_CUT &&
            (node->kind != TSI_NODE_MEMORY || tsi_walk_lender(node) != NULL);
 }
 

@@ -166,6 +166,7 @@ put_parameters(struct description *row, const struct tess_array *node)
     case TSI_NODE_CAST:
     case TSI_NODE_MATMUL:
     case TSI_NODE_FORGOTTEN:
+    case TSI_NODE_CUT:
         break;
     }
 }

@@ -14,6 +14,7 @@
 #include "engine/graph/create.h"
 #include "engine/graph/owner.h"
 #include "tessera/create.h"
+#include "tessera/expression.h"
 
 // Fills the strides of `memory`, given ones or those of C order. False if an element would lie
 // farther away than addresses reach.
@@ -121,6 +122,20 @@ tess_array *(tess_from_memory)(tess_session *session, const void *data, tess_dty
 {
     return tsi_owner_give(
         tsi_cast_truth(make_array(session, data, dtype, &shape, strides, &chunks, NULL)));
+}
+
+void
+tess_array_set_constant(tess_array *x)
+{
+    if (tess_array_status(x) != TESS_OK) {
+        return;
+    }
+    while (tsi_node_input_count(x) == 1 && x->kind != TSI_NODE_CALL) {
+        x = x->operand[0]; // complex numbers, 16-bit floats and booleans
+    }
+    if (x->kind == TSI_NODE_MEMORY && x->memory.lease != NULL) {
+        x->is_constant = true;
+    }
 }
 
 tess_array *(tess_from_memory_with)(tess_session *session, const void *data, tess_dtype dtype,

@@ -177,7 +177,8 @@ tsi_node_bad(struct tess_array *const *operands, int count, const char *name)
             return failed;
         }
     }
-    return tsi_node_bad_session(session, name);
+    struct tess_array *failed = tsi_node_bad_session(session, name);
+    return failed != NULL ? failed : tsi_iteration_begin(session, name);
 }
 
 // Sizes of 0 count as 1: then strides fit int64 too, and so does every part of the array.
@@ -326,7 +327,10 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     node->id = session->next_id;
     node->serial = atomic_fetch_add_explicit(&next_serial, 1, memory_order_relaxed);
     node->kept = false;
+    node->is_cached = false;
     node->kept_job = 0;
+    node->marks = (struct tsi_node_marks){.built_in = session->iterations.round,
+                                          .used_in = session->iterations.round};
     node->takes = false;
     node->is_listed = false;
     node->winds = winds(node);
@@ -368,7 +372,11 @@ tsi_node_make(struct tess_session *session, const struct tess_array *draft)
     }
     if (draft->dtype < TESS_DTYPE_COUNT || draft->kind == TSI_NODE_VIEW ||
         draft->kind == TSI_NODE_SELECTION) {
-        return make(session, draft, tsi_site_now());
+        struct tess_array *node = make(session, draft, tsi_site_now());
+        if (node->status == TESS_OK) {
+            tsi_iteration_note(node);
+        }
+        return node;
     }
     return tsi_complex_is(draft) ? tsi_complex_make(session, draft) : tsi_half_make(session, draft);
 }
@@ -380,9 +388,21 @@ tsi_node_make_for(const struct tess_array *origin, const struct tess_array *draf
 }
 
 struct tess_array *
+tsi_node_make_unique(struct tess_session *session, const struct tess_array *draft, const char *site)
+{
+    struct tess_array *node = new_node(session, draft, site);
+    if (node == NULL) {
+        return tsi_node_fail(session, TESS_ENOMEM, draft->name, "out of memory");
+    }
+    enlist(node);
+    tsi_owner_link(node);
+    session->next_id++;
+    return node;
+}
+
+struct tess_array *
 tsi_node_alias(struct tess_array *x)
 {
-    struct tess_session *session = x->session;
     const struct tess_array draft = {.name = "persist",
                                      .kind = TSI_NODE_VIEW,
                                      .dtype = x->dtype,
@@ -390,14 +410,7 @@ tsi_node_alias(struct tess_array *x)
                                      .operand_count = 1,
                                      .operand = &x,
                                      .view = tsi_view_identity(x->grid.ndim)};
-    struct tess_array *node = new_node(session, &draft, tsi_site_now());
-    if (node == NULL) {
-        return tsi_node_fail(session, TESS_ENOMEM, draft.name, "out of memory");
-    }
-    enlist(node);
-    tsi_owner_link(node);
-    session->next_id++;
-    return node;
+    return tsi_node_make_unique(x->session, &draft, tsi_site_now());
 }
 
 void

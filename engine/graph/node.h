@@ -37,6 +37,7 @@
 #include "engine/base/grid.h"
 #include "engine/base/op.h"
 #include "engine/base/source.h"
+#include "engine/base/vec.h"
 #include "engine/storage/npy/npy.h"
 #include "tessera/array.h"
 
@@ -56,6 +57,7 @@ enum tsi_node_kind {
     TSI_NODE_FORGOTTEN, // kept chunks of which it is not known any more what they were made of
     TSI_NODE_JOIN,      // parts that are read where they are; only the optimizer makes it
     TSI_NODE_CARRIED,   // the result of an earlier segment of a plan; only the planner makes it
+    TSI_NODE_CUT,       // the state of a loop, whose expression is in its history (cut.h)
 };
 
 // Element i of the node has the index first + Σ step[axis]·i[axis] for the source (source.h).
@@ -110,6 +112,31 @@ struct tsi_node_call {
     int input_count;
 };
 
+struct tsi_node_cut {
+    struct tsi_history *history; // NULL if it cannot be computed
+    int output;                  // its number there
+    int source_count;
+    struct tsi_stamp **stamps; // one for each operand
+    // While it is cached: the digest of the stamps when it was computed, the last plan that read
+    // it, and its neighbours among the cached cuts.
+    uint64_t digest;
+    uint64_t read_by;
+    struct tess_array *newer;
+    struct tess_array *older;
+};
+
+// What is known about the place of a node in the loops of the program (iteration.h).
+struct tsi_node_marks {
+    uint64_t step; // a hash of its source line and operation
+    uint64_t role;
+    uint32_t built_in; // a round
+    uint32_t used_in;  // the last round in which it was built or was an operand
+    uint32_t generation;
+    bool is_in_loop;
+    bool is_reread; // it was an operand in two later rounds
+    bool is_listed;
+};
+
 // What a kept node would be made again from (engine/runtime/checkpoint.c).
 struct tsi_node_lineage {
     uint64_t generation; // jobs on the longest way down, its own among them
@@ -151,19 +178,22 @@ struct tess_array {
         struct tsi_node_reduce reduce;
         struct tsi_node_join join;
         struct tsi_node_call call;
+        struct tsi_node_cut cut;
         struct {
             int axis;
             const struct tsi_selection_rules *rules;
         } selection;
     };
-    // While it is `kept`: the job that made its chunks, and the task of chunk 0. transport.c relies
-    // on the first one following the union.
+    // While it is kept or cached: the job that made its chunks, and the task of chunk 0.
+    // transport.c relies on the first one following the union.
     uint64_t kept_job;
     uint32_t kept_base;
     bool is_borrowed;             // it came as a value, and is given back when nobody has it
     uint64_t kept_token;          // by which other sessions know that job
     struct tess_array *kept_next; // in the ring of the nodes whose chunks that job keeps
     struct tsi_node_lineage lineage;
+
+    struct tsi_node_marks marks;
 
     // Of owner.c and intern.c.
     struct tsi_node_burden burden;
@@ -196,16 +226,20 @@ struct tess_array {
     bool may_change;
     bool has_functions;   // it is made of a call that has inputs and a tied array, or is one
     bool kept;            // a backend keeps its chunks
+    bool is_cached;       // CUT: a backend keeps its chunks for as long as that is convenient
+    bool is_constant;     // MEMORY: nobody changes it
     uint32_t order_index; // in the order that listed it last (order.h)
     int operand_count;
-    struct tess_array *const *operand; // behind the node; of a draft, anywhere
+    struct tess_array *const *operand; // behind the node; of a draft or a cut, anywhere
 };
+
+typedef TSI_VEC(struct tess_array *) tsi_node_list;
 
 // Whether workers hold the chunks of `x` by the time that a task needs them.
 static inline bool
 tsi_node_has_chunks(const struct tess_array *x)
 {
-    return x->kept || x->kind == TSI_NODE_CARRIED;
+    return x->kept || x->kind == TSI_NODE_CARRIED || x->kind == TSI_NODE_CUT;
 }
 
 // Whether `x` is read where it is: memory, a file, or persisted chunks.
@@ -277,6 +311,10 @@ struct tess_array *tsi_node_make(struct tess_session *session, const struct tess
 // The same for a node that stands for `origin`, whose place it has.
 struct tess_array *tsi_node_make_for(const struct tess_array *origin,
                                      const struct tess_array *draft);
+
+// The same for a node that equals no other.
+struct tess_array *tsi_node_make_unique(struct tess_session *session,
+                                        const struct tess_array *draft, const char *site);
 
 // A view of all of `x`, which has a real dtype, that equals no other node: it can be kept while `x`
 // is not.

@@ -38,8 +38,11 @@ static void
 forget_chunks(struct tess_array *node)
 {
     struct tess_session *session = node->session;
-    const bool had_chunks = has_chunks(node);
+    const bool had_chunks = has_chunks(node) || node->is_cached;
     node->kept = false;
+    if (node->is_cached) {
+        tsi_cut_set_cached(node, false);
+    }
     if (!had_chunks) {
         return;
     }
@@ -77,7 +80,7 @@ update(struct tess_array *node)
         node = changed;
         changed = node->next_changed;
         node->is_listed = false;
-        if (node->kept && !is_wanted(node) && !is_attached(node)) {
+        if ((node->kept || node->is_cached) && !is_wanted(node) && !is_attached(node)) {
             forget_chunks(node);
         }
         const bool takes = is_wanted(node) && !has_chunks(node);
@@ -108,21 +111,36 @@ delist(struct tess_array *node)
     }
 }
 
+void
+tsi_owner_drop(struct tess_array *x, bool is_owner, struct tess_array **gone)
+{
+    if (gone == NULL) {
+        return;
+    }
+    if (!is_owner) {
+        x->users--;
+    } else if (--x->owners == 0) {
+        update(x);
+    }
+    if (!is_needed(x)) {
+        delist(x);
+        x->next = *gone;
+        *gone = x;
+    }
+}
+
 // Takes the operands from a node, which takes none of them any more; those that nobody needs go to
 // the front of `gone`.
 static void
 drop_operands(struct tess_array *node, struct tess_array **gone)
 {
     for (int i = 0; i < node->operand_count; i++) {
-        struct tess_array *operand = node->operand[i];
-        operand->users--;
-        if (!is_needed(operand)) {
-            delist(operand);
-            operand->next = *gone;
-            *gone = operand;
-        }
+        tsi_owner_drop(node->operand[i], false, gone);
     }
     node->operand_count = 0;
+    if (node->kind == TSI_NODE_CUT) {
+        tsi_cut_fini(node, gone);
+    }
 }
 
 static void
@@ -164,6 +182,13 @@ tell_lenders(struct tess_session *session)
         lease->release(lease->user);
         tsi_free(lease);
     }
+}
+
+void
+tsi_owner_free_gone(struct tess_session *session, struct tess_array *gone)
+{
+    free_listed(session, gone);
+    tell_lenders(session);
 }
 
 void
@@ -222,6 +247,15 @@ tsi_owner_hold(struct tess_array *x)
     }
 }
 
+void
+tsi_owner_unhold(struct tess_array *x)
+{
+    struct tess_session *session = x->session;
+    x->owners--;
+    lose_reason(x);
+    tell_lenders(session);
+}
+
 static void
 add_owner(struct tess_array *x)
 {
@@ -268,18 +302,29 @@ tsi_owner_link(struct tess_array *node)
 }
 
 void
-tsi_owner_relink(struct tess_array *node, struct tess_array *operand)
+tsi_owner_replace(struct tess_array *node, struct tess_array *const *operands, int count)
 {
-    operand->users++;
-    operand->takers += node->takes;
-    update(operand);
+    for (int i = 0; i < count; i++) {
+        operands[i]->users++;
+        operands[i]->takers += node->takes;
+        update(operands[i]);
+    }
     while (node->operand_count > 0) {
         struct tess_array *old = node->operand[--node->operand_count];
         old->users--;
         old->takers -= node->takes;
         lose_reason(old);
     }
-    tsi_node_operands(node)[node->operand_count++] = operand;
+    node->operand = operands;
+    node->operand_count = count;
+}
+
+void
+tsi_owner_relink(struct tess_array *node, struct tess_array *operand)
+{
+    tsi_owner_replace(node, &operand, 1);
+    tsi_node_operands(node)[0] = operand;
+    node->operand = tsi_node_operands(node);
 }
 
 void
@@ -305,12 +350,12 @@ tess_array_free(tess_array *x)
     if (x == NULL || x->session == NULL || x->owners == 0 || x->session->status == TESS_ECLOSED) {
         return;
     }
-    struct tess_session *session = x->session;
-    session->frees_kept = session->frees_kept || tsi_half_stored(x)->kept_job != 0;
+    const struct tess_array *stored = tsi_half_stored(x);
+    if (stored->kind == TSI_NODE_CUT ? stored->kept : stored->kept_job != 0) {
+        x->session->frees_kept = true;
+    }
     tsi_scope_forget(x);
-    x->owners--;
-    lose_reason(x);
-    tell_lenders(session);
+    tsi_owner_unhold(x);
 }
 
 static void
@@ -323,8 +368,26 @@ forget_origin(struct tess_array *x)
     x->steps = 1;
     x->burden = (struct tsi_node_burden){0};
     x->winds = false;
-    free_listed(x->session, gone);
-    tell_lenders(x->session);
+    tsi_owner_free_gone(x->session, gone);
+}
+
+static void
+join_ring(struct tess_array *x, uint64_t job, uint32_t base, struct tess_array *sibling)
+{
+    x->kept_job = job;
+    x->kept_base = base;
+    x->kept_next = x;
+    if (sibling != NULL) {
+        x->kept_next = sibling->kept_next;
+        sibling->kept_next = x;
+    }
+}
+
+void
+tsi_owner_cache(struct tess_array *cut, uint64_t job, uint32_t base, struct tess_array *sibling)
+{
+    join_ring(cut, job, base, sibling);
+    tsi_cut_set_cached(cut, true);
 }
 
 void
@@ -338,15 +401,9 @@ tsi_owner_keep_beside(struct tess_array *x, uint64_t job, uint32_t base, struct 
         return; // it was attached to once more
     }
     x->steps += x->kept_job == 0 ? 1 : 0;
-    x->kept_job = job;
-    x->kept_base = base;
     x->kept = true;
     named->kept = true;
-    x->kept_next = x;
-    if (sibling != NULL) {
-        x->kept_next = tsi_half_stored(sibling)->kept_next;
-        tsi_half_stored(sibling)->kept_next = x;
-    }
+    join_ring(x, job, base, sibling != NULL ? tsi_half_stored(sibling) : NULL);
     if (x->may_change) {
         tsi_intern_remove(x->session, x);
     }
@@ -399,6 +456,9 @@ tsi_owner_end(struct tess_session *session)
     while (session->nodes != NULL) {
         struct tess_array *node = session->nodes;
         session->nodes = node->next;
+        if (node->kind == TSI_NODE_CUT) {
+            tsi_cut_fini(node, NULL);
+        }
         tsi_node_free(node);
     }
 }

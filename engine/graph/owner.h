@@ -29,6 +29,9 @@ struct tess_array *tsi_owner_give(struct tess_array *x);
 // and nothing is freed.
 void tsi_owner_hold(struct tess_array *x);
 
+// Undoes tsi_owner_hold().
+void tsi_owner_unhold(struct tess_array *x);
+
 // tsi_owner_give() for a call with `count` results of one session. If one of them failed, all are
 // that failed array afterwards, whose status is returned.
 tess_status tsi_owner_give_all(struct tess_array **results, int64_t count);
@@ -44,6 +47,15 @@ void tsi_owner_link(struct tess_array *node);
 
 // `operand` is the only one of `node` from now on.
 void tsi_owner_relink(struct tess_array *node, struct tess_array *operand);
+
+// The same for any operands, whose list must last as long as the node has them.
+void tsi_owner_replace(struct tess_array *node, struct tess_array *const *operands, int count);
+
+// Takes an owner or a user from `x` without freeing anything yet. If nobody needs it any more, it
+// goes to the front of `*gone`, a list that starts as NULL and ends in tsi_owner_free_gone(). With
+// `gone` NULL the session is being closed, and `x` is not touched.
+void tsi_owner_drop(struct tess_array *x, bool is_owner, struct tess_array **gone);
+void tsi_owner_free_gone(struct tess_session *session, struct tess_array *gone);
 
 // One compute more or less reads the memory of `x`. Who lent it is told at once, on this thread,
 // when the last reader has left and nothing is made of it any more.
@@ -64,6 +76,10 @@ void tsi_owner_release(struct tess_array *x);
 // The same where the job keeps the chunks of `sibling` too, unless that is NULL.
 void tsi_owner_keep_beside(struct tess_array *x, uint64_t job, uint32_t base,
                            struct tess_array *sibling);
+
+// The same for the chunks of a cut, which has none. tsi_owner_release() gives them back.
+void tsi_owner_cache(struct tess_array *cut, uint64_t job, uint32_t base,
+                     struct tess_array *sibling);
 
 // The kept `x` was made of `bytes` of leased memory that nothing kept before was made of. What it
 // was made of is forgotten once more than TSI_OWNER_BURDEN_STEPS such arrays, each made of the one

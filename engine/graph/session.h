@@ -12,6 +12,8 @@
 #include "engine/base/error.h"
 #include "engine/base/map.h"
 #include "engine/graph/cells.h"
+#include "engine/graph/cut.h"
+#include "engine/graph/iteration.h"
 #include "engine/graph/scope.h"
 #include "engine/graph/texts.h"
 #include "tessera/apply.h"
@@ -36,6 +38,10 @@ struct tess_session {
     struct tsi_scopes scopes;    // that are open
     struct tsi_builder *builder; // of the innermost operation that is being built
     const char *operation;       // the name of the outermost one, which errors show; or NULL
+    struct tsi_iterations iterations;
+    struct tsi_cuts cuts;
+    // Cuts and computes the state of loops that have gone on without a compute.
+    tess_status (*cut_loops)(struct tess_session *session);
     // Memory that nobody reads any more, and of which nobody was told yet.
     struct tsi_node_lease *leases;
     // Gives the chunks of a kept node back to the backend: all of its job, or those of the one

@@ -24,7 +24,7 @@ tess_session_ship(tess_session *session, tess_pack *pack, void *user)
 static struct tess_array *
 find_result(const struct tsi_shipping *shipping, struct tess_array *node)
 {
-    if (node->kept || node->operand_count == 0 || !node->may_change) {
+    if (tsi_node_is_leaf(node) || node->operand_count == 0 || !node->may_change) {
         return node;
     }
     const uint64_t *found = tsi_map_get(&shipping->results, (uint64_t)(uintptr_t)node);

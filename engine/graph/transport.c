@@ -12,6 +12,7 @@
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
 #include "engine/graph/call_words.h"
+#include "engine/graph/history.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
 #include "engine/graph/walk.h"
@@ -38,8 +39,6 @@ struct record {
 enum { RECORD_WORDS = sizeof(struct record) / sizeof(int64_t) };
 _Static_assert(sizeof(struct record) % sizeof(int64_t) == 0, "a record is whole words");
 
-typedef TSI_VEC(struct tess_array *) node_list;
-
 static int64_t
 fingerprint(void)
 {
@@ -52,14 +51,16 @@ static bool
 is_source(const struct tess_array *node)
 {
     return node->kept || node->kind == TSI_NODE_MEMORY || node->kind == TSI_NODE_ATTACHED ||
-           node->kind == TSI_NODE_FORGOTTEN;
+           node->kind == TSI_NODE_FORGOTTEN || node->kind == TSI_NODE_CUT;
 }
 
 struct writer {
     TSI_VEC(int64_t) words;
-    node_list waiting;
-    node_list sources;
-    struct tsi_map numbers; // of the nodes that are written
+    tsi_node_list waiting;
+    tsi_node_list sources;
+    tsi_node_list unfolded; // the owned expressions of cuts
+    struct tsi_map numbers; // of the nodes that are written, and of cuts in place of those
+    uint64_t record_count;
     bool has_memory;
 };
 
@@ -124,7 +125,23 @@ write_node(struct writer *out, struct tess_array *node)
     }
     add(out, tail, tail_bytes);
     out->has_memory = out->has_memory && (!record.is_source || tsi_vec_push(&out->sources, node)) &&
-                      tsi_map_put(&out->numbers, (uint64_t)(uintptr_t)node, out->numbers.count);
+                      tsi_map_put(&out->numbers, (uint64_t)(uintptr_t)node, out->record_count++);
+}
+
+// A cut waits until its expression has been written, and then gets the number of that.
+static void
+write_cut(struct writer *out, struct tess_array *cut)
+{
+    tsi_owner_begin(cut->session);
+    struct tess_array *same = tsi_owner_give(tsi_history_unfold(cut, cut->session, NULL, NULL));
+    const uint64_t *number = number_of(out, same);
+    if (same->status != TESS_OK || !tsi_vec_push(&out->unfolded, same)) {
+        tess_array_free(same);
+        out->has_memory = false;
+    } else {
+        out->has_memory = number != NULL ? tsi_map_put(&out->numbers, (uintptr_t)cut, *number)
+                                         : tsi_vec_push(&out->waiting, same);
+    }
 }
 
 // An expression may be a chain of any length, so there is no recursion.
@@ -141,6 +158,10 @@ write_all(struct writer *out, struct tess_array *x)
         }
         if (number_of(out, node) != NULL) {
             out->waiting.count--;
+            continue;
+        }
+        if (tsi_cut_is(node) && tsi_history_is_short(node)) {
+            write_cut(out, node);
             continue;
         }
         for (int i = 0; !is_source(node) && i < node->operand_count; i++) {
@@ -172,6 +193,10 @@ tess_expression_write(tess_array *x, void (*put)(void *context, const int64_t *w
             source(context, tsi_owner_give(node), tsi_walk_lender(node));
         }
     }
+    while (out.unfolded.count > 0) {
+        tess_array_free(tsi_vec_pop(&out.unfolded));
+    }
+    tsi_vec_fini(&out.unfolded);
     tsi_vec_fini(&out.words);
     tsi_vec_fini(&out.waiting);
     tsi_vec_fini(&out.sources);
@@ -182,7 +207,7 @@ tess_expression_write(tess_array *x, void (*put)(void *context, const int64_t *w
 struct reader {
     struct tess_session *session;
     int64_t *words; // a copy, at the next record
-    node_list nodes;
+    tsi_node_list nodes;
     struct tess_array *const *sources;
     int64_t source_count;
     int sources_used;

@@ -81,7 +81,10 @@ tsi_builder_end_all(struct tsi_builder *builder, tess_array **results, int64_t c
     tsi_owner_sweep(session);
     tess_scope_end(session);
     session->builder = builder->outer;
-    session->operation = builder->outer != NULL ? session->operation : NULL;
+    if (builder->outer == NULL) {
+        session->operation = NULL;
+        tsi_cut_free_retired(session);
+    }
     return failed != NULL ? refused : status;
 }
 

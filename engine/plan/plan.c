@@ -63,6 +63,46 @@ tsi_plan_set_inputs(struct tsi_plan_builder *builder, int op, const struct tsi_i
     return target->inputs != NULL || count == 0 ? TESS_OK : tsi_plan_nomem(builder);
 }
 
+tess_status
+tsi_plan_append_renumbered(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op,
+                           const uint16_t *places)
+{
+    const int number = (int)builder->ops.count;
+    tess_status status = tsi_plan_append(builder, op);
+    if (status == TESS_OK) {
+        status = tsi_plan_set_inputs(builder, number, op->inputs, op->input_count);
+    }
+    for (int k = 0; k < op->input_count && status == TESS_OK; k++) {
+        builder->ops.items[number].inputs[k].op = places[op->inputs[k].op];
+    }
+    return status;
+}
+
+// What a KEPT operation says of a node that has chunks.
+static struct tsi_work_kept
+name_chunks(const struct tess_array *array)
+{
+    if (array->kept) {
+        return (struct tsi_work_kept){.job = array->kept_job, .base = array->kept_base};
+    }
+    return array->kind == TSI_NODE_CUT
+               ? (struct tsi_work_kept){.job = TSI_PLAN_CUT_JOB | (uintptr_t)array}
+               : (struct tsi_work_kept){.job = TSI_PLAN_CARRIED_JOB,
+                                        .base = (uint32_t)array->token};
+}
+
+struct tess_array *
+tsi_plan_find_kept(struct tess_array *const *kept, size_t count, const struct tsi_chunk_op *op)
+{
+    for (size_t i = 0; op->work == TSI_WORK_KEPT && i < count; i++) {
+        const struct tsi_work_kept name = name_chunks(kept[i]);
+        if (name.job == op->kept.job && name.base == op->kept.base) {
+            return kept[i];
+        }
+    }
+    return NULL;
+}
+
 static tess_status
 emit_file(struct tsi_plan_builder *builder, const struct tess_array *array, int *op)
 {
@@ -92,12 +132,10 @@ tsi_plan_leaf(struct tsi_plan_builder *builder, struct tess_array *array, int *o
         if (status != TESS_OK) {
             return status;
         }
-        builder->ops.items[*op].kept =
-            array->kept ? (struct tsi_work_kept){.job = array->kept_job, .base = array->kept_base}
-                        : (struct tsi_work_kept){.job = TSI_PLAN_CARRIED_JOB,
-                                                 .base = (uint32_t)array->token};
-        return !array->kept || tsi_vec_push(&builder->kept, array) ? TESS_OK
-                                                                   : tsi_plan_nomem(builder);
+        builder->ops.items[*op].kept = name_chunks(array);
+        return array->kind == TSI_NODE_CARRIED || tsi_vec_push(&builder->kept, array)
+                   ? TESS_OK
+                   : tsi_plan_nomem(builder);
     }
     if (array->kind == TSI_NODE_FORGOTTEN) {
         return tsi_error_set(builder->error, TESS_EINVAL,
@@ -149,7 +187,7 @@ emit_nodes(struct tsi_plan_builder *builder)
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < builder->nodes.count && status == TESS_OK; i++) {
             struct tsi_plan_node *node = &builder->nodes.items[i];
-            if (node->chosen && tsi_node_is_leaf(node->array) == (pass == 0)) {
+            if (node->chosen && !node->is_idle && tsi_node_is_leaf(node->array) == (pass == 0)) {
                 status = emit_node(builder, node);
             }
         }
@@ -172,15 +210,15 @@ emit_target(struct tsi_plan_builder *builder, const struct tsi_plan_target *targ
     return TESS_OK;
 }
 
-static bool
-is_target_already(const struct tsi_program *program, int op)
+static const struct tsi_target *
+find_target(const struct tsi_program *program, int op)
 {
     for (int i = 0; i < program->target_count; i++) {
         if (program->targets[i].op == op) {
-            return true;
+            return &program->targets[i];
         }
     }
-    return false;
+    return NULL;
 }
 
 // The operation of an equal target before target `i`, or −1.
@@ -189,7 +227,7 @@ same_target_before(const struct tsi_plan_target *targets, int i, const uint16_t 
 {
     for (int k = 0; k < i; k++) {
         if (targets[k].array == targets[i].array && targets[k].mode == targets[i].mode &&
-            targets[i].mode != TSI_TARGET_RUN) {
+            targets[i].mode != TSI_TARGET_RUN && !targets[k].is_idle) {
             return ops[k];
         }
     }
@@ -217,8 +255,15 @@ emit_targets(struct tsi_plan_builder *builder, const struct tsi_plan_target *tar
         return tsi_plan_nomem(builder);
     }
     for (int i = 0; i < count; i++) {
+        if (targets[i].is_idle) {
+            continue;
+        }
         int op = same_target_before(targets, i, target_ops);
         tess_status status = op >= 0 ? TESS_OK : emit_target(builder, &targets[i], &op);
+        const struct tsi_target *other = status == TESS_OK ? find_target(program, op) : NULL;
+        if (other != NULL && other->mode != targets[i].mode) { // an operation has only one mode
+            status = tsi_plan_region(builder, targets[i].array, &targets[i].array->grid, &op);
+        }
         if (status == TESS_OK && is_only_delivered(builder, &targets[i], op)) {
             status = tsi_plan_cut_result(builder, targets[i].array, &op);
         }
@@ -226,17 +271,19 @@ emit_targets(struct tsi_plan_builder *builder, const struct tsi_plan_target *tar
             return status;
         }
         target_ops[i] = (uint16_t)op;
-        if (!is_target_already(program, op)) {
+        if (find_target(program, op) == NULL) {
             program->targets[program->target_count++] =
                 (struct tsi_target){.op = (uint16_t)op, .mode = (uint8_t)targets[i].mode};
         }
     }
+    for (int i = 0; i < count; i++) { // later passes renumber all of these
+        target_ops[i] = targets[i].is_idle ? program->targets[0].op : target_ops[i];
+    }
     return TESS_OK;
 }
 
-// Moves the operations into the program, which owns them from here on.
-static tess_status
-finish_program(struct tsi_plan_builder *builder)
+tess_status
+tsi_plan_finish_program(struct tsi_plan_builder *builder)
 {
     struct tsi_program *program = builder->program;
     program->ops = tsi_arena_copy(&program->arena, builder->ops.items,
@@ -354,7 +401,7 @@ build(struct tsi_plan_builder *builder, const struct tsi_plan_target *targets, i
     if (status == TESS_OK && count > 0) {
         status = add_moves(builder, targets[0].array->session, target_ops, count);
     }
-    return status != TESS_OK ? status : finish_program(builder);
+    return status != TESS_OK ? status : tsi_plan_finish_program(builder);
 }
 
 void

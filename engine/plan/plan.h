@@ -14,6 +14,9 @@ struct tsi_plan_target {
     enum tsi_target_mode mode;
     const char *path;      // TSI_TARGET_RUN: write it to this NPY file,
     const char *temporary; // under this name until it is whole
+    // The other targets are planned as if this one were wanted, but it gets no operations. Not all
+    // targets may be idle.
+    bool is_idle;
 };
 
 // A program and what the runtime must know beside it.
@@ -25,7 +28,8 @@ struct tsi_plan {
     // memory.
     struct tess_array **foreign;
     int foreign_count;
-    // The kept nodes that it reads. They are there until the session frees an array.
+    // The kept nodes and the cuts that it reads. They are there until the session frees an array. A
+    // plan with cuts must be linked (linker.h).
     struct tess_array **kept;
     int kept_count;
     uint32_t passes; // of the optimizer that changed the expressions

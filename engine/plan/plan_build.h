@@ -22,6 +22,9 @@
 // A CARRIED node is planned as a KEPT operation of this job, which no compute has.
 #define TSI_PLAN_CARRIED_JOB 0
 
+// A cut is planned as a KEPT operation whose job is this bit and the address of its node.
+#define TSI_PLAN_CUT_JOB (UINT64_C(1) << 63)
+
 // One node of the order.
 struct tsi_plan_node {
     struct tess_array *array;
@@ -29,6 +32,7 @@ struct tsi_plan_node {
     int32_t operand[TSI_OP_INPUTS_MAX]; // places of its operands in the order
     bool is_target;                     // delivered or kept
     bool is_written;                    // to a file, by a tile program of its own
+    bool is_idle;                       // only idle targets depend on it
     bool chosen;                        // an array of its own
     int32_t op;                         // its operation in the program once there is one, else −1
     uint32_t weight;                    // instructions at most, if it is computed in place
@@ -52,6 +56,17 @@ tess_status tsi_plan_nomem(struct tsi_plan_builder *builder);
 tess_status tsi_plan_too_long(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op);
 struct tsi_plan_node *tsi_plan_node(struct tsi_plan_builder *builder,
                                     const struct tess_array *array);
+
+// plan.c: appends a copy of `op`, whose input i becomes operation `places[i]`.
+tess_status tsi_plan_append_renumbered(struct tsi_plan_builder *builder,
+                                       const struct tsi_chunk_op *op, const uint16_t *places);
+
+// plan.c: the node among `kept` that `op` reads; NULL if there is none.
+struct tess_array *tsi_plan_find_kept(struct tess_array *const *kept, size_t count,
+                                      const struct tsi_chunk_op *op);
+
+// plan.c: moves the operations into the program, and numbers and validates it.
+tess_status tsi_plan_finish_program(struct tsi_plan_builder *builder);
 
 // plan.c: optimizes the expression of `roots`, which the builder's order lists, and emits and fuses
 // its operations. The new roots become the arrays of `targets`. Adds the passes that changed

@@ -80,13 +80,7 @@ find_leaf(const struct pattern *pattern, const struct tsi_chunk_op *op)
     if (op->work == TSI_WORK_FOREIGN) {
         return pattern->builder.foreign.items[op->foreign.array];
     }
-    for (size_t i = 0; op->work == TSI_WORK_KEPT && i < pattern->builder.kept.count; i++) {
-        struct tess_array *node = pattern->builder.kept.items[i];
-        if (node->kept_job == op->kept.job && node->kept_base == op->kept.base) {
-            return node;
-        }
-    }
-    return NULL;
+    return tsi_plan_find_kept(pattern->builder.kept.items, pattern->builder.kept.count, op);
 }
 
 // The optimizer may have made the node, which must survive the planning of later segments.
@@ -111,21 +105,6 @@ link_leaf(struct linker *linker, struct tess_array *leaf, uint16_t *place)
     return TESS_OK;
 }
 
-// Appends a copy of `op`. `places` has the builder's operation for each earlier one of the pattern.
-static tess_status
-link_copy(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op, const uint16_t *places)
-{
-    const int number = (int)builder->ops.count;
-    tess_status status = tsi_plan_append(builder, op);
-    if (status == TESS_OK) {
-        status = tsi_plan_set_inputs(builder, number, op->inputs, op->input_count);
-    }
-    for (int k = 0; k < op->input_count && status == TESS_OK; k++) {
-        builder->ops.items[number].inputs[k].op = places[op->inputs[k].op];
-    }
-    return status;
-}
-
 // Appends the operations of `pattern` for `segment`, and fills `places` with their numbers.
 static tess_status
 link_ops(struct linker *linker, const struct pattern *pattern, const struct tsi_segment *segment,
@@ -141,7 +120,7 @@ link_ops(struct linker *linker, const struct pattern *pattern, const struct tsi_
         struct tess_array *leaf = find_leaf(pattern, op);
         places[i] = (uint16_t)linker->builder->ops.count;
         status = leaf != NULL ? link_leaf(linker, leaf, &places[i])
-                              : link_copy(linker->builder, op, places);
+                              : tsi_plan_append_renumbered(linker->builder, op, places);
     }
     return status;
 }

@@ -16,6 +16,7 @@
 #include "engine/base/log.h"
 #include "engine/base/memory.h"
 #include "engine/base/saturate.h"
+#include "engine/plan/linker.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/scatter.h"
 #include "engine/runtime/stash.h"
@@ -49,7 +50,7 @@ op_bytes(const struct tsi_chunk_op *op)
 
 // Saves the kept chunks that `x` stands for. `*has_room` is false if it is the stash that failed.
 static tess_status
-save(struct tess_array *x, bool *has_room, struct tsi_error *error)
+save(struct tess_array *x, bool waits, bool *has_room, struct tsi_error *error)
 {
     struct tess_future *future = tsi_future_new(x->session, 1);
     const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_DELIVER};
@@ -59,6 +60,7 @@ save(struct tess_array *x, bool *has_room, struct tsi_error *error)
     }
     tess_status status = tsi_plan_make(&target, 1, &future->plan, error);
     if (status == TESS_OK) {
+        tsi_linker_resolve(&future->plan);
         const struct tsi_chunk_op *op = &future->plan.program->ops[future->plan.target_ops[0]];
         future->checkpoint = tsi_stash_new(x->session->backend->room, op, x->kept_base, error);
         *has_room = future->checkpoint != NULL;
@@ -68,10 +70,12 @@ save(struct tess_array *x, bool *has_room, struct tsi_error *error)
         future->checkpoint_job = x->kept_job;
         future->reported = true; // it is no compute of which a report tells
         tsi_compute_start(future);
+    }
+    if (status == TESS_OK && waits) {
         status = tsi_future_finish(future, -1);
         *error = future->error;
     }
-    if (status == TESS_OK && tsi_stash_status(future->checkpoint) != TESS_OK) {
+    if (status == TESS_OK && waits && tsi_stash_status(future->checkpoint) != TESS_OK) {
         *has_room = false;
         status = tsi_error_set(error, TESS_EIO, "%s", tsi_stash_error(future->checkpoint));
     }
@@ -91,12 +95,12 @@ is_heavy(const struct tess_array *x, int part)
 
 // Without room the lineage stays, and the next try comes when it has grown as much again.
 static tess_status
-save_input(struct tess_array *x)
+save_input(struct tess_array *x, bool waits)
 {
     struct tsi_error error = {.status = TESS_OK};
     bool has_room = true;
-    const tess_status status = save(x, &has_room, &error);
-    if (status != TESS_OK && has_room) {
+    const tess_status status = save(x, waits, &has_room, &error);
+    if (status != TESS_OK && has_room && waits) {
         return tsi_compute_fail(x->session, status, "persist", error.text);
     }
     if (!has_room) {
@@ -111,7 +115,7 @@ save_input(struct tess_array *x)
 
 // Snapshots are counted along the longest chain: another input may be old, or new in every step.
 tess_status
-tsi_checkpoint_inputs(struct tess_future *future, struct tsi_node_lineage *lineage)
+tsi_checkpoint_inputs(struct tess_future *future, bool waits, struct tsi_node_lineage *lineage)
 {
     const struct tsi_plan *plan = &future->plan;
     bool is_due = false;
@@ -121,7 +125,7 @@ tsi_checkpoint_inputs(struct tess_future *future, struct tsi_node_lineage *linea
     *lineage = (struct tsi_node_lineage){.since = future->session->stashed_bytes};
     for (int i = 0; i < plan->kept_count; i++) {
         struct tess_array *x = plan->kept[i];
-        const tess_status status = is_due && is_heavy(x, 2) ? save_input(x) : TESS_OK;
+        const tess_status status = is_due && is_heavy(x, 2) ? save_input(x, waits) : TESS_OK;
         if (status != TESS_OK) {
             return status;
         }
@@ -169,7 +173,7 @@ tsi_checkpoint_results(const struct tess_future *future, struct tsi_error *error
                                     .kept_job = future->job,
                                     .kept_base = op->task_base};
         bool has_room = true;
-        status = save(&result, &has_room, error);
+        status = save(&result, true, &has_room, error);
     }
     return status;
 }

@@ -16,8 +16,10 @@
 
 // Saves the kept inputs of a persist that is planned, as far as they are due, and gives the
 // lineage of its results. Fails, with the session's error set, as a compute does; a checkpoint
-// that has no room is no failure.
-tess_status tsi_checkpoint_inputs(struct tess_future *future, struct tsi_node_lineage *lineage);
+// that has no room is no failure. Unless it `waits`, the checkpoints are only started, and their
+// failures go unnoticed.
+tess_status tsi_checkpoint_inputs(struct tess_future *future, bool waits,
+                                  struct tsi_node_lineage *lineage);
 
 // Whether a planned persist makes much less than it reads of the caller's memory. Then it is better
 // to save its results than to take snapshots.

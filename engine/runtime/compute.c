@@ -20,9 +20,9 @@
 #include "engine/base/site.h"
 #include "engine/base/text.h"
 #include "engine/graph/half.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/history.h"
 #include "engine/runtime/compute.h"
-#include "engine/runtime/expanded.h"
+#include "engine/runtime/planning.h"
 #include "engine/storage/npy/npy_pairs.h"
 #include "tessera/selection.h"
 
@@ -128,28 +128,23 @@ tsi_compute_note_crew(struct tess_session *session, struct tsi_estimate_crew cre
     session->between_bytes = between < TSI_BETWEEN_BYTES ? between : TSI_BETWEEN_BYTES;
 }
 
-void
-tsi_compute_note_room(struct tess_session *session)
-{
-    tsi_compute_note_crew(session, session->backend->crew(session->backend));
-}
-
+// Gives `future` the plan and the job of cuts. Without targets, it may get neither.
 static tess_status
-plan_and_hold(const struct tsi_plan_target *targets, int count, struct tess_future *future,
-              struct tsi_error *error)
+plan_and_hold(struct tess_future *future, enum tsi_purpose purpose,
+              const struct tsi_plan_target *targets, struct tsi_error *error)
 {
-    struct tess_session *session = future->session;
-    struct tsi_expanded expanded = {0};
-    const bool ships = session->pack != NULL && !session->is_local;
-    tess_status status = tsi_expanded_init(&expanded, targets, count, ships, error);
+    struct tsi_planning planning = {future->session, purpose, .error = error};
+    tess_status status = tsi_planning_run(&planning, targets, future->target_count);
     if (status == TESS_OK) {
-        status = tsi_plan_make_fresh(expanded.targets, count, &future->plan, error);
-        if (status == TESS_OK && !tsi_future_hold(future)) {
-            status = tsi_error_set(error, TESS_ENOMEM, "out of memory");
-        }
-        tsi_owner_sweep(session);
+        future->plan = planning.plan;
+        planning.plan = (struct tsi_plan){0};
+        status = tsi_future_hold(future) ? TESS_OK : tsi_planning_nomem(&planning);
     }
-    tsi_expanded_fini(&expanded);
+    if (status == TESS_OK && planning.job != NULL) {
+        tsi_cut_job_attach(planning.job, future);
+        planning.job = NULL;
+    }
+    tsi_planning_fini(&planning);
     return status;
 }
 
@@ -170,8 +165,8 @@ tess_dry_run_end(void)
 }
 
 tess_status
-tsi_compute_plan(const char *call, const struct tsi_plan_target *targets, int count,
-                 struct tess_future **future)
+tsi_compute_plan(const char *call, enum tsi_purpose purpose, const struct tsi_plan_target *targets,
+                 int count, struct tess_future **future)
 {
     struct tess_session *session = targets[0].array->session;
     if (dry_run != DRY_RUN_OFF) {
@@ -183,8 +178,7 @@ tsi_compute_plan(const char *call, const struct tsi_plan_target *targets, int co
     if (fresh == NULL) {
         return tsi_compute_fail(session, TESS_ENOMEM, call, "out of memory");
     }
-    tsi_compute_note_room(session);
-    const tess_status status = plan_and_hold(targets, count, fresh, &error);
+    const tess_status status = plan_and_hold(fresh, purpose, targets, &error);
     if (status != TESS_OK) {
         tsi_future_drop(fresh);
         return tsi_compute_fail(session, status, call, error.text);
@@ -207,7 +201,7 @@ static tess_status
 start(const char *call, const struct tsi_plan_target *targets, int count,
       const struct tsi_future_output *outputs, bool is_awaited, struct tess_future **future)
 {
-    const tess_status status = tsi_compute_plan(call, targets, count, future);
+    const tess_status status = tsi_compute_plan(call, TSI_PURPOSE_COMPUTE, targets, count, future);
     if (status != TESS_OK) {
         return status;
     }
@@ -216,8 +210,29 @@ start(const char *call, const struct tsi_plan_target *targets, int count,
     }
     tsi_future_link_targets(*future);
     (*future)->is_awaited = is_awaited && targets[0].array->session->options.on_progress == NULL;
-    tsi_compute_start(*future);
+    tsi_cut_job_start(*future);
     return TESS_OK;
+}
+
+tess_status
+tsi_compute_cut_loops(struct tess_session *session)
+{
+    struct tess_future *future = dry_run == DRY_RUN_OFF ? tsi_future_new(session, 0) : NULL;
+    struct tsi_error error = {.status = TESS_OK};
+    if (future == NULL) {
+        return TESS_OK;
+    }
+    tess_status status = plan_and_hold(future, TSI_PURPOSE_COMPUTE, NULL, &error);
+    if (status == TESS_OK && future->plan.program != NULL) {
+        future->reported = true;
+        tsi_cut_job_start(future);
+        status = tsi_future_finish(future, -1);
+    }
+    if (future->cut_job != NULL && future->cut_job->history->is_complete) {
+        tsi_cut_job_commit(future->cut_job);
+    }
+    tsi_future_drop(future);
+    return status;
 }
 
 static tess_status

@@ -7,6 +7,7 @@
 #define TSI_RUNTIME_COMPUTE_H
 
 #include "engine/runtime/backend.h"
+#include "engine/runtime/purpose.h"
 
 // Records a failure with the place of the call; returns `status`.
 tess_status tsi_compute_fail(struct tess_session *session, tess_status status, const char *call,
@@ -29,14 +30,17 @@ tess_status tsi_compute_persist_alone(struct tess_array *x);
 void tsi_compute_doubt_buffers(struct tess_array *const *arrays, const size_t *bytes, int count);
 
 // A future with the plan of the targets, without outputs and not started.
-tess_status tsi_compute_plan(const char *call, const struct tsi_plan_target *targets, int count,
+tess_status tsi_compute_plan(const char *call, enum tsi_purpose purpose,
+                             const struct tsi_plan_target *targets, int count,
                              struct tess_future **future);
+
+// The `cut_loops` of a session. Only an interruption matters to its caller: after any other
+// failure, the compute that needs the arrays tries again.
+tess_status tsi_compute_cut_loops(struct tess_session *session);
 void tsi_compute_start(struct tess_future *future);
 
 // Tells the planner how much one task may read only to write longer spans of a file, and how much
-// of chunks that it uses in part: parts of the memory.
-void tsi_compute_note_room(struct tess_session *session);
-// The same for other workers than the session's own.
+// of chunks that it uses in part: parts of the memory of these workers.
 void tsi_compute_note_crew(struct tess_session *session, struct tsi_estimate_crew crew);
 
 #endif

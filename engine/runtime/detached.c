@@ -81,7 +81,7 @@ tess_status(tess_detach)(tess_array *x, char id[TESS_DETACHED_ID_BYTES])
                                 "without it needs a scheduler");
     }
     const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_KEEP};
-    status = tsi_compute_plan("detach", &target, 1, &future);
+    status = tsi_compute_plan("detach", TSI_PURPOSE_DETACH, &target, 1, &future);
     if (status != TESS_OK || future == NULL) {
         return status;
     }

@@ -22,28 +22,33 @@ expands(const struct tsi_plan_target *targets, int count)
 }
 
 tess_status
-tsi_expanded_init(struct tsi_expanded *expanded, const struct tsi_plan_target *targets, int count,
-                  bool ships, struct tsi_error *error)
+tsi_expanded_init(struct tsi_expanded *expanded, struct tsi_plan_target *targets, int count,
+                  struct tsi_error *error)
 {
     const bool has_functions = expands(targets, count);
-    expanded->targets = targets;
-    if (!has_functions && !ships) {
-        return TESS_OK;
-    }
-    struct tsi_plan_target *copies = tsi_calloc((size_t)count, sizeof *copies);
-    if (copies == NULL) {
-        return tsi_error_set(error, TESS_ENOMEM, "out of memory");
-    }
-    expanded->targets = expanded->copies = copies;
     tess_status status = TESS_OK;
-    for (int i = 0; i < count && status == TESS_OK; i++) {
-        copies[i] = targets[i];
-        status = has_functions ? tsi_expand(&expanded->expansion, &copies[i].array, error) : status;
-        expanded->passes |= (uint32_t)(copies[i].array != targets[i].array) << TSI_PASS_functions;
+    for (int i = 0; i < count && has_functions && status == TESS_OK; i++) {
+        const struct tess_array *before = targets[i].array;
+        status = tsi_expand(&expanded->expansion, &targets[i].array, error);
+        expanded->passes |= (uint32_t)(targets[i].array != before) << TSI_PASS_functions;
     }
-    for (int i = 0; i < count && ships && status == TESS_OK; i++) {
-        status = tsi_ship(&expanded->shipping, &copies[i].array, error);
+    return status;
+}
+
+tess_status
+tsi_expanded_ship(struct tsi_expanded *expanded, const struct tsi_plan_target **targets, int count,
+                  struct tsi_error *error)
+{
+    tsi_free(expanded->shipped);
+    expanded->shipped = tsi_calloc((size_t)count, sizeof *expanded->shipped);
+    tess_status status =
+        expanded->shipped != NULL ? TESS_OK : tsi_error_set(error, TESS_ENOMEM, "out of memory");
+    for (int i = 0; i < count && expanded->shipped != NULL && status == TESS_OK; i++) {
+        expanded->shipped[i] = (*targets)[i];
+        status = tsi_ship(&expanded->shipping, &expanded->shipped[i].array, error);
     }
+    tsi_map_clear(&expanded->shipping.results); // its nodes may be freed before the next call
+    *targets = expanded->shipped;
     return status;
 }
 
@@ -52,5 +57,5 @@ tsi_expanded_fini(struct tsi_expanded *expanded)
 {
     tsi_ship_fini(&expanded->shipping);
     tsi_expansion_fini(&expanded->expansion);
-    tsi_free(expanded->copies);
+    tsi_free(expanded->shipped);
 }

@@ -11,17 +11,20 @@
 
 // Start with all zero.
 struct tsi_expanded {
-    const struct tsi_plan_target *targets; // to plan
-    uint32_t passes;                       // "functions", if a function has become an expression
-    struct tsi_plan_target *copies;
+    uint32_t passes; // "functions", if a function has become an expression
+    struct tsi_plan_target *shipped;
     struct tsi_expansion expansion;
     struct tsi_shipping shipping;
 };
 
-// Applies tess_session_expand() and then, if the plan is for a cluster's workers,
-// tess_session_ship().
-tess_status tsi_expanded_init(struct tsi_expanded *expanded, const struct tsi_plan_target *targets,
-                              int count, bool ships, struct tsi_error *error);
+// Applies tess_session_expand() to the arrays of `targets`.
+tess_status tsi_expanded_init(struct tsi_expanded *expanded, struct tsi_plan_target *targets,
+                              int count, struct tsi_error *error);
+
+// Replaces `*targets` by a list to which tess_session_ship() has been applied. That list lasts
+// until the next call.
+tess_status tsi_expanded_ship(struct tsi_expanded *expanded, const struct tsi_plan_target **targets,
+                              int count, struct tsi_error *error);
 
 // A plan that was made of the targets must hold their memory by now, or have ended.
 void tsi_expanded_fini(struct tsi_expanded *expanded);

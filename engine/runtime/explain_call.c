@@ -7,7 +7,7 @@
 #include "engine/plan/explain.h"
 #include "engine/program/codec.h"
 #include "engine/runtime/compute.h"
-#include "engine/runtime/expanded.h"
+#include "engine/runtime/planning.h"
 
 static void
 add_passes(uint32_t passes, struct tsi_text *text)
@@ -24,28 +24,26 @@ describe(const struct tsi_plan_target *targets, int count, tess_explain_format f
          struct tsi_text *text)
 {
     struct tess_session *session = targets[0].array->session;
-    struct tsi_expanded expanded = {0};
-    struct tsi_plan plan = {0};
     struct tsi_error error = {.status = TESS_OK};
+    struct tsi_planning planning = {session, TSI_PURPOSE_EXPLAIN, .error = &error};
+    const struct tsi_plan *plan = &planning.plan;
     unsigned char *bytes = NULL;
     size_t byte_count = 0;
-    tsi_compute_note_room(session);
-    if (tsi_expanded_init(&expanded, targets, count, false, &error) == TESS_OK &&
-        tsi_plan_make(expanded.targets, count, &plan, &error) == TESS_OK &&
-        tsi_program_encode(plan.program, &bytes, &byte_count, &error) == TESS_OK) {
+    if (tsi_planning_run(&planning, targets, count) == TESS_OK &&
+        tsi_program_encode(plan->program, &bytes, &byte_count, &error) == TESS_OK) {
         const struct tsi_estimate_crew crew = session->backend->crew(session->backend);
         if (format == TESS_EXPLAIN_DOT) {
-            tsi_explain_dot(plan.program, &crew, plan.target_ops, count, text);
+            tsi_explain_dot(plan->program, &crew, plan->target_ops, count, text);
         } else {
-            add_passes(expanded.passes | plan.passes, text);
-            tsi_explain(plan.program, &crew, byte_count, text);
+            add_passes(plan->passes, text);
+            tsi_planning_explain(&planning, text);
+            tsi_explain(plan->program, &crew, byte_count, text);
         }
     } else {
         tsi_text_add(text, "explain: %s", error.text);
     }
     tsi_free(bytes);
-    tsi_plan_fini(&plan);
-    tsi_expanded_fini(&expanded);
+    tsi_planning_fini(&planning);
 }
 
 const char *

@@ -24,6 +24,7 @@
 #include "engine/base/thread.h"
 #include "engine/graph/owner.h"
 #include "engine/runtime/backend.h"
+#include "engine/runtime/cut_job.h"
 #include "engine/runtime/outputs.h"
 #include "engine/runtime/scatter.h"
 #include "engine/runtime/stash.h"
@@ -157,6 +158,7 @@ let_go(struct tess_future *future)
 void
 tsi_future_drop(struct tess_future *future)
 {
+    tsi_cut_job_end(future);
     let_go(future);
     delist(future);
     tsi_future_unref(future);
@@ -167,6 +169,7 @@ tsi_future_orphan_all(struct tess_session *session)
 {
     while (session->futures != NULL) {
         session->futures->foreign_count = 0; // all arrays go with the session
+        tsi_cut_job_end(session->futures);
         delist(session->futures);
     }
 }

@@ -58,6 +58,7 @@ struct tess_future {
     // Of a checkpoint: where its target goes, and the job that keeps those chunks.
     struct tsi_stash *checkpoint;
     uint64_t checkpoint_job;
+    struct tsi_cut_job *cut_job; // the user thread's; NULL if it has nothing to do with cuts
     int event_fd;
     bool reported; // its failure has been recorded in the session
 

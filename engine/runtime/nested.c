@@ -6,6 +6,7 @@
 
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
+#include "engine/graph/history.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
 #include "engine/runtime/backend.h"
@@ -27,10 +28,12 @@ tess_session_has_thread(const tess_session *session)
     return backend != NULL && backend->has_thread != NULL && backend->has_thread(backend);
 }
 
+// A cut that cannot be computed again counts as persisted.
 static bool
 has_chunks(const struct tess_array *x)
 {
-    return x->kept && tsi_dtype_is_real((int)x->dtype);
+    return (x->kept && tsi_dtype_is_real((int)x->dtype)) ||
+           (x->is_cached && !x->cut.history->is_complete);
 }
 
 tess_status

@@ -118,7 +118,7 @@ run_remote(struct tess_future *future, enum cover cover, struct tsi_node_lineage
 {
     struct tess_session *session = future->session;
     struct tsi_error error = {.status = TESS_ECANCELLED, .text = "cancelled"};
-    tess_status status = tsi_checkpoint_inputs(future, lineage);
+    tess_status status = tsi_checkpoint_inputs(future, true, lineage);
     if (status != TESS_OK) {
         return status;
     }
@@ -148,7 +148,7 @@ static tess_status
 run(const struct tsi_plan_target *targets, struct keeper *keepers, int count, enum cover cover)
 {
     struct tess_future *future = NULL;
-    tess_status status = tsi_compute_plan("persist", targets, count, &future);
+    tess_status status = tsi_compute_plan("persist", TSI_PURPOSE_PERSIST, targets, count, &future);
     if (status != TESS_OK) {
         return status;
     }

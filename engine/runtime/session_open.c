@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
-#include "engine/runtime/backend.h"
+#include "engine/runtime/compute.h"
 #include "engine/runtime/forked.h"
 #include "engine/runtime/outputs.h"
 #include "engine/task/caller.h"
@@ -38,7 +38,9 @@ read_kept(struct tess_array *x, void *out, size_t bytes)
 {
     enum { CLUSTER_WAIT_MS = 5000 };
     struct tess_session *session = x->session;
+    session->iterations.pauses++; // the caller is traversing the expression
     tess_future *future = (tess_submit)(&x, &out, &bytes, 1);
+    session->iterations.pauses--;
     const tess_status status = tess_future_wait(future, session->is_local ? -1 : CLUSTER_WAIT_MS);
     tess_future_free(future);
     if (status == TESS_RUNNING) {
@@ -72,6 +74,7 @@ open_backend(struct tess_session *session, const char *where)
     session->forget = forget;
     session->forget_part = forget_part;
     session->read_kept = read_kept;
+    session->cut_loops = tsi_compute_cut_loops;
 }
 
 tess_session *

@@ -8,7 +8,7 @@
 #include "engine/program/needed.h"
 #include "engine/program/user.h"
 #include "engine/runtime/compute.h"
-#include "engine/runtime/expanded.h"
+#include "engine/runtime/planning.h"
 #include "tessera/expression.h"
 
 struct walk {
@@ -121,11 +121,11 @@ plan_arrays(const char *name, tess_array *const *arrays, int count, struct tsi_p
         targets[i] = (struct tsi_plan_target){.array = arrays[i], .mode = TSI_TARGET_DELIVER};
     }
     struct tsi_error error = {.status = TESS_OK};
-    tsi_compute_note_room(arrays[0]->session);
-    struct tsi_expanded expanded = {0};
-    status = tsi_expanded_init(&expanded, targets, count, false, &error);
-    status = status == TESS_OK ? tsi_plan_make(expanded.targets, count, plan, &error) : status;
-    tsi_expanded_fini(&expanded);
+    struct tsi_planning planning = {arrays[0]->session, TSI_PURPOSE_INSPECT, .error = &error};
+    status = tsi_planning_run(&planning, targets, count);
+    *plan = planning.plan;
+    planning.plan = (struct tsi_plan){0};
+    tsi_planning_fini(&planning);
     tsi_free(targets);
     return status;
 }

@@ -19,6 +19,10 @@
 extern "C" {
 #endif
 
+// Declares that the memory of `x`, a result of tess_from_memory_with(), will never change. A loop
+// that is built on it then does not check it for changes. Does nothing for other arrays.
+TESS_API void tess_array_set_constant(tess_array *x);
+
 // Calls `visit` once for each step that computing `x` would take, starting with the last. `words`
 // contains the id of the step, the number of its operands, their ids, and then a description. A
 // session never reuses an id. Steps with equal descriptions and equal operands produce equal

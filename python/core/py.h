@@ -24,7 +24,9 @@
 struct tsi_py_session {
     PyObject_HEAD tess_session *session; // NULL once it is closed
     PyThread_type_lock lock;
-    PyThread_type_lock pause;    // free while the thread that has `lock` only waits (py_nested.c)
+    PyThread_type_lock pause; // free while the thread that has `lock` only waits (py_nested.c)
+    PyThreadState *waiter;    // that thread, and whether it had the GIL
+    PyGILState_STATE waiter_gil;
     int generation;              // of processes: each fork() begins one
     bool is_inner;               // it was opened for a function on chunks
     bool is_foreign;             // it was opened by a parent process
@@ -132,8 +134,8 @@ const struct tsi_py_array *tsi_py_find_in(const struct tsi_py_array *handle,
 // meanwhile. Returns false with an exception set if that fails.
 bool tsi_py_make_twin(struct tsi_py_array *handle, struct tsi_py_session *home);
 
-// For tess_session_on_wait(), whose `user` is the session of the extension. The GIL must be free
-// when the pause ends.
+// For tess_session_on_wait(), whose `user` is the session of the extension. The GIL is free during
+// the pause.
 void tsi_py_pause(void *user, int is_waiting);
 
 // Gets access to a session whose thread may be waiting for this one, for the calls that

@@ -99,9 +99,10 @@ from_buffer(PyObject *module, PyObject *args)
     PyObject *object = NULL;
     tess_dtype dtype = TESS_NONE;
     tess_chunks chunks;
+    int is_constant = 0;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&OO&O&:from_buffer", tsi_py_home, &home, &object, tsi_py_dtype,
-                          &dtype, tsi_py_chunks, &chunks)) {
+    if (!PyArg_ParseTuple(args, "O&OO&O&|p:from_buffer", tsi_py_home, &home, &object, tsi_py_dtype,
+                          &dtype, tsi_py_chunks, &chunks, &is_constant)) {
         return NULL;
     }
     struct buffer *buffer = borrow(object);
@@ -119,8 +120,12 @@ from_buffer(PyObject *module, PyObject *args)
         tsi_py_give_back();
         return NULL;
     }
-    return tsi_py_made(home, (tess_from_memory_with)(home->session, buffer->view.buf, dtype, shape,
-                                                     strides, chunks, release, buffer));
+    tess_array *made = (tess_from_memory_with)(home->session, buffer->view.buf, dtype, shape,
+                                               strides, chunks, release, buffer);
+    if (is_constant != 0) {
+        tess_array_set_constant(made);
+    }
+    return tsi_py_made(home, made);
 }
 
 // The objects that were found. No object of Python may be made while the session is locked.
@@ -299,6 +304,7 @@ PyMethodDef tsi_py_lend_methods[] = {
     {"steps", steps, METH_O,
      "steps(x, /)\n--\n\nThe steps of an expression as words, and the objects that they read."},
     {"from_buffer", from_buffer, METH_VARARGS,
-     "from_buffer(session, data, dtype, chunks, /)\n--\n\nThe memory of `data`, not copied."},
+     "from_buffer(session, data, dtype, chunks, is_constant=False, /)\n--\n\n"
+     "The memory of `data`, not copied."},
     {NULL, NULL, 0, NULL},
 };

@@ -19,17 +19,22 @@
 // The pause that this thread has taken. Its own waits in that session must not end or begin one.
 static _Thread_local PyThread_type_lock taken_pause;
 
+// Any operation may wait for the state of a long loop, so the thread may still have the GIL here.
 void
 tsi_py_pause(void *user, int is_waiting)
 {
-    const struct tsi_py_session *home = user;
+    struct tsi_py_session *home = user;
     if (home->pause == taken_pause) {
         return;
     }
     if (is_waiting != 0) {
         PyThread_release_lock(home->pause);
+        home->waiter_gil = PyGILState_Ensure();
+        home->waiter = PyEval_SaveThread();
     } else {
         PyThread_acquire_lock(home->pause, WAIT_LOCK);
+        PyEval_RestoreThread(home->waiter);
+        PyGILState_Release(home->waiter_gil);
     }
 }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The optimizer passes that a thread has switched off. Threads share a session, so the session
-// takes on the choice of each thread that locks it.
+// takes on the choice of each thread that locks it. Cuts also happen outside computes, so the
+// settings can switch them off for all threads.
 
 #include <string.h>
 
@@ -9,15 +10,19 @@
 
 // Names with a space after each; "* " stands for all passes.
 static _Thread_local char disabled[TSI_PY_TEXT_MAX];
+static bool forbids_cuts;
 
 tess_status
 tsi_py_apply_passes(struct tsi_py_session *home)
 {
-    if (disabled[0] == '\0' && !home->has_disabled_passes) {
+    if (disabled[0] == '\0' && !forbids_cuts && !home->has_disabled_passes) {
         return TESS_OK;
     }
-    home->has_disabled_passes = disabled[0] != '\0';
+    home->has_disabled_passes = disabled[0] != '\0' || forbids_cuts;
     tess_status status = tess_session_optimize(home->session, NULL, 1);
+    if (status == TESS_OK && forbids_cuts) {
+        status = tess_session_optimize(home->session, "cuts", 0);
+    }
     for (const char *rest = disabled; status == TESS_OK && strchr(rest, ' ') != NULL;) {
         char name[sizeof disabled];
         const size_t length = strcspn(rest, " ");
@@ -68,7 +73,17 @@ disable_passes(PyObject *module, PyObject *args)
     return PyUnicode_FromString(before);
 }
 
+static PyObject *
+allow_cuts(PyObject *module, PyObject *allowed)
+{
+    (void)module;
+    forbids_cuts = allowed != Py_True;
+    Py_RETURN_NONE;
+}
+
 PyMethodDef tsi_py_optimize_methods[] = {
+    {"allow_cuts", allow_cuts, METH_O,
+     "allow_cuts(allowed, /)\n--\n\nSwitches the pass \"cuts\" on or off for all threads."},
     {"disable_passes", disable_passes, METH_VARARGS,
      "disable_passes(session, names, /)\n--\n\n"
      "Sets the optimizer passes that are off for this thread, and returns the earlier setting."},

@@ -244,7 +244,7 @@ build(const struct kind *kind, const struct call *call)
     }
     tess_array_free(made);
     tsi_py_leave(home);
-    Py_RETURN_NONE;
+    return PyErr_Occurred() != NULL ? NULL : Py_NewRef(Py_None); // it may have been interrupted
 }
 
 // `self` is the tuple (kind, row, scalars).

@@ -155,5 +155,4 @@ class set:
         pass
 
     def __exit__(self, *unused: object) -> None:
-        _settings.assigned.clear()
-        _settings.assigned.update(self._before)
+        _settings.restore(self._before)

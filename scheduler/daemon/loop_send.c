@@ -203,15 +203,19 @@ static bool
 is_small(const struct tsi_program *program)
 {
     const uint64_t bytes_max = 65536;
+    const int ops_max = 256; // since this is asked for every message that frees chunks
     uint64_t bytes = 0;
-    for (int i = 0; program != NULL && i < program->op_count; i++) {
+    if (program == NULL || program->op_count > ops_max) {
+        return false;
+    }
+    for (int i = 0; i < program->op_count; i++) {
         const uint64_t chunk = tsi_chunk_op_bytes_max(&program->ops[i]);
         if (chunk > bytes_max || program->ops[i].task_count > bytes_max) {
             return false;
         }
         bytes += chunk * program->ops[i].task_count;
     }
-    return program != NULL && bytes <= bytes_max;
+    return bytes <= bytes_max;
 }
 
 static bool

@@ -12,6 +12,7 @@ import os
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from tessera import _core
 from tessera._runtime import settings_known as known
 from tessera._runtime import settings_sources as sources
 from tessera._util.warnings import warn
@@ -30,11 +31,26 @@ def plain(key: str) -> str:
     return key.replace("__", ".").replace("_", "-")
 
 
+def _tell_engine() -> None:
+    """Pass on the setting that applies while expressions are built, and not only to computes."""
+    names = (get if _loaded else assigned.get)("optimization.disable")
+    listed = names if isinstance(names, list | tuple | set | frozenset) else [names]
+    _core.allow_cuts("cuts" not in listed and "*" not in listed)
+
+
+def restore(earlier: Mapping[str, Any]) -> None:
+    """Replace what has been assigned."""
+    assigned.clear()
+    assigned.update(earlier)
+    _tell_engine()
+
+
 def load() -> None:
     """Read the files and variables again."""
     errors: list[str] = []
     tree = sources.collect(**origin, on_error=None if is_for_dask else errors.append)
     _loaded[:] = [tree]
+    _tell_engine()
     for error in errors:
         warn_once(error)
     _warn_of_unused(
@@ -95,6 +111,7 @@ def assign(settings: Mapping[str, Any]) -> dict[str, Any]:
     for name in [name for name in assigned if name.startswith(prefixes)]:
         del assigned[name]
     assigned.update(given)
+    _tell_engine()
     return given
 
 

@@ -303,9 +303,15 @@ def private(copy: Any) -> Any:
     return copy
 
 
+def is_private(x: Any) -> bool:
+    """Whether a NumPy array is a view of memory that was given to `private`."""
+    return id(_owner_of(x)) in _private
+
+
 def _key_of_lender(lender: Any) -> bytes:
-    if not isinstance(lender, np.ndarray) or id(owner := _owner_of(lender)) in _private:
+    if not isinstance(lender, np.ndarray) or is_private(lender):
         return _of_lender(lender)
+    owner = _owner_of(lender)
     start = lender.ctypes.data - owner.ctypes.data
     return repr((serial_of(owner), start, lender.dtype, lender.shape, lender.strides)).encode()
 

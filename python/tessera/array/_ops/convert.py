@@ -13,7 +13,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import Masked, has_grid, lazy_variables
 from tessera._runtime.sessions import current
-from tessera._serialize.tokens import private, with_name
+from tessera._serialize.tokens import is_private, private, with_name
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.adapt import MaskError, has_mask, refusal
 from tessera.array._base.chunk_types import (
@@ -226,8 +226,10 @@ def from_array(
     if is_encoded(data.dtype):
         raw = as_stored(data)
         whole = (*chunking, -1)[: raw.ndim]
-        return encoded(_core.from_buffer(current(), raw, raw.dtype.name, whole), data.dtype)
-    made: Array = _core.from_buffer(current(), data, dtype_name(data.dtype), chunking)
+        stored = _core.from_buffer(current(), raw, raw.dtype.name, whole, is_private(raw))
+        return encoded(stored, data.dtype)
+    kind = dtype_name(data.dtype)
+    made: Array = _core.from_buffer(current(), data, kind, chunking, is_private(data))
     return made if meta is None else with_chunks_like(made, meta)
 
 

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Views have no marks of their own. A view of a kept array costs nothing, so the array below the
+// view is the one that is carried and cut.
+
+#include "engine/graph/iteration.h"
+
+#include "engine/base/hash.h"
+#include "engine/base/site.h"
+#include "engine/graph/cut.h"
+#include "engine/graph/owner.h"
+#include "engine/graph/session.h"
+
+enum {
+    VIEWS_MAX = 64,      // that are looked through
+    TABLE_MAX = 1 << 12, // entries, after which a table starts again
+    ROLE_ROUNDS = 64,    // for which a role is remembered
+    LISTED_ROUNDS = 4,   // for which an array stays in the list
+    GENERATION_SURE = 8, // from which an array is in a loop, whichever lines built it
+    ROUND_OPERATIONS = 1 << 12,
+    // A program that never computes has its loops cut shortly after every fourth round. By then it
+    // has shown which arrays it carries.
+    CUT_OPERATIONS = 4 * ROUND_OPERATIONS + ROUND_OPERATIONS / 4,
+};
+
+void
+tsi_iterations_fini(struct tsi_iterations *iterations)
+{
+    tsi_map_fini(&iterations->steps);
+    tsi_map_fini(&iterations->roles);
+    tsi_vec_fini(&iterations->listed);
+}
+
+struct tess_array *
+tsi_iteration_base(struct tess_array *x)
+{
+    for (int depth = 0; depth < VIEWS_MAX && x->kind == TSI_NODE_VIEW && !x->kept; depth++) {
+        x = x->operand[0];
+    }
+    return x;
+}
+
+// Without memory, a loop is recognized later or not at all.
+static void
+put(struct tsi_map *table, uint64_t key, uint64_t value)
+{
+    if (table->count >= TABLE_MAX) {
+        tsi_map_clear(table);
+    }
+    (void)tsi_map_put(table, key, value);
+}
+
+static void
+list(struct tess_array *x)
+{
+    struct tsi_iterations *iterations = &x->session->iterations;
+    const struct tsi_iteration_entry entry = {x, iterations->round};
+    if (!x->marks.is_listed && x->kind != TSI_NODE_CUT &&
+        iterations->listed.count < TSI_ITERATION_LISTED_MAX &&
+        tsi_vec_push(&iterations->listed, entry)) {
+        x->marks.is_listed = true;
+        tsi_owner_hold(x);
+    }
+}
+
+static bool
+is_computed(const struct tess_array *x)
+{
+    return x->kind == TSI_NODE_CUT ? !x->kept : tsi_node_input_count(x) > 0;
+}
+
+// Notes the first use of `x` in this round, which is later than its own.
+static void
+carry(struct tess_array *x)
+{
+    struct tsi_iterations *iterations = &x->session->iterations;
+    struct tsi_node_marks *marks = &x->marks;
+    marks->is_reread = marks->used_in != marks->built_in;
+    marks->used_in = iterations->round;
+    if (!is_computed(x)) {
+        return;
+    }
+    const uint64_t *least = tsi_map_get(&iterations->steps, marks->step);
+    if (least == NULL || *least > marks->generation) {
+        put(&iterations->steps, marks->step, marks->generation);
+    } else if (*least < marks->generation) {
+        marks->is_in_loop = true;
+    }
+    marks->is_in_loop = marks->is_in_loop || marks->generation >= GENERATION_SURE;
+    if (!marks->is_reread) {
+        put(&iterations->roles, marks->role, iterations->round);
+    }
+    if (marks->is_in_loop) {
+        list(x);
+    }
+}
+
+// The library keeps each site at one address, and only equality of these hashes matters.
+static uint64_t
+hash_step(const struct tess_array *node)
+{
+    const uint64_t operation = node->kind == TSI_NODE_MAP      ? (uint64_t)node->op
+                               : node->kind == TSI_NODE_REDUCE ? (uint64_t)node->reduce.reduction
+                                                               : 0;
+    return tsi_hash_add(tsi_hash_add(1, (uintptr_t)tsi_site_now()), operation << 8 | node->kind);
+}
+
+static bool
+is_expected(const struct tess_array *node)
+{
+    const struct tsi_iterations *iterations = &node->session->iterations;
+    const uint64_t *round = tsi_map_get(&iterations->roles, node->marks.role);
+    return round != NULL && iterations->round - (uint32_t)*round < ROLE_ROUNDS;
+}
+
+void
+tsi_iteration_note(struct tess_array *node)
+{
+    const struct tsi_iterations *iterations = &node->session->iterations;
+    if (iterations->pauses > 0 || node->kind == TSI_NODE_VIEW) {
+        return;
+    }
+    const uint32_t round = iterations->round;
+    struct tsi_node_marks marks = {.step = hash_step(node), .built_in = round, .used_in = round};
+    marks.role = marks.step;
+    for (int i = 0; i < tsi_node_input_count(node); i++) {
+        struct tess_array *x = tsi_iteration_base(node->operand[i]);
+        const bool is_carried = x->marks.built_in != round;
+        if (x->marks.used_in != round) {
+            carry(x);
+        }
+        marks.role = tsi_hash_add(marks.role, is_carried ? 0 : x->marks.role);
+        if (is_computed(x)) {
+            const uint32_t generation = x->marks.generation + is_carried;
+            marks.generation = generation > marks.generation ? generation : marks.generation;
+            marks.is_in_loop = marks.is_in_loop || x->marks.is_in_loop;
+        }
+    }
+    marks.is_listed = node->marks.is_listed;
+    node->marks = marks;
+    if (marks.is_in_loop && node->kind != TSI_NODE_SELECTION && is_expected(node)) {
+        list(node);
+    }
+}
+
+bool
+tsi_iteration_is_reread(const struct tess_array *x)
+{
+    return x->marks.is_reread && x->session->iterations.round - x->marks.used_in < LISTED_ROUNDS;
+}
+
+bool
+tsi_iteration_is_superseded(const struct tsi_iterations *iterations, size_t entry)
+{
+    const struct tsi_iteration_entry *old = &iterations->listed.items[entry];
+    for (size_t i = iterations->listed.count; iterations->listed.items[--i].round != old->round;) {
+        if (iterations->listed.items[i].array->marks.step == old->array->marks.step) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void
+tsi_iteration_end_round(struct tess_session *session)
+{
+    struct tsi_iterations *iterations = &session->iterations;
+    struct tess_array *dropped[TSI_ITERATION_LISTED_MAX];
+    size_t dropped_count = 0;
+    size_t count = 0;
+    iterations->round++;
+    for (size_t i = 0; i < iterations->listed.count; i++) {
+        const struct tsi_iteration_entry entry = iterations->listed.items[i];
+        if (entry.array->marks.is_listed && iterations->round - entry.round < LISTED_ROUNDS &&
+            !tsi_iteration_is_superseded(iterations, i)) {
+            iterations->listed.items[count++] = entry;
+        } else {
+            entry.array->marks.is_listed = false;
+            dropped[dropped_count++] = entry.array;
+        }
+    }
+    iterations->listed.count = count;
+    while (dropped_count > 0) {
+        tsi_owner_unhold(dropped[--dropped_count]);
+    }
+}
+
+struct tess_array *
+tsi_iteration_begin(struct tess_session *session, const char *name)
+{
+    struct tsi_iterations *iterations = &session->iterations;
+    if (session->builder != NULL || iterations->pauses > 0) {
+        return NULL;
+    }
+    if (++iterations->operations % ROUND_OPERATIONS == 0) {
+        tsi_cut_free_retired(session);
+        tsi_iteration_end_round(session);
+    }
+    if (iterations->operations < CUT_OPERATIONS) {
+        return NULL;
+    }
+    iterations->operations = 0;
+    return session->cut_loops != NULL && session->cut_loops(session) == TESS_ECANCELLED
+               ? tsi_node_fail(session, TESS_ECANCELLED, name, "cancelled")
+               : NULL;
+}

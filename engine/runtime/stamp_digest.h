@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Finds out whether the sources behind a cut have changed.
+
+#ifndef TSI_RUNTIME_STAMP_DIGEST_H
+#define TSI_RUNTIME_STAMP_DIGEST_H
+
+#include "engine/graph/stamp.h"
+
+// Returns a digest of the present state of the stamps' sources. Each is examined once for each
+// plan. Sets `*is_doubtful` if one of them may change without a change of the digest.
+uint64_t tsi_stamp_digest(struct tsi_stamp *const *stamps, int count, bool *is_doubtful);
+
+#endif

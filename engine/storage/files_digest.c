@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Each file is opened, because a network file system may otherwise answer from its cache. A file
+// that has just been changed can change again within the same tick of its clock, so its state is
+// doubtful until that tick has certainly passed.
+
+#include "engine/storage/files_digest.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/base/checksum.h"
+#include "engine/base/clock.h"
+#include "engine/base/excerpt.h"
+#include "engine/storage/flat.h"
+#include "engine/storage/layout.h"
+
+#define TICK_NS (20 * TSI_MILLISECOND)
+#define COARSE_TICK_NS (2 * TSI_SECOND) // of file systems whose times are whole seconds
+
+// The keys of chunks have a directory for each axis.
+enum { DEPTH_MAX = TESS_NDIM_MAX + 4 };
+
+// The sum does not depend on the order in which a directory lists its files.
+static void
+add_state(struct tsi_files_digest *digest, const char *name, const struct stat *info)
+{
+    const uint64_t changed_ns =
+        (uint64_t)info->st_ctim.tv_sec * TSI_SECOND + (uint64_t)info->st_ctim.tv_nsec;
+    const uint64_t words[] = {
+        tsi_checksum(name, strlen(name)), info->st_dev, info->st_ino,
+        (uint64_t)info->st_size,          changed_ns,   (uint64_t)info->st_mtim.tv_sec,
+        (uint64_t)info->st_mtim.tv_nsec};
+    const uint64_t tick_ns = info->st_ctim.tv_nsec != 0 ? TICK_NS : COARSE_TICK_NS;
+    digest->value += tsi_checksum(words, sizeof words);
+    digest->is_doubtful = digest->is_doubtful || tsi_clock_wall_ns() < changed_ns + tick_ns;
+}
+
+static void
+add_entry(struct tsi_files_digest *digest, int parent, const char *name, int depth)
+{
+    struct stat info;
+    const bool may_add = depth <= DEPTH_MAX && digest->file_count < TSI_FILES_DIGEST_COUNT_MAX;
+    const int fd =
+        may_add ? openat(parent, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY) : -1;
+    const bool is_known = fd >= 0 && fstat(fd, &info) == 0;
+    DIR *directory = is_known && S_ISDIR(info.st_mode) ? fdopendir(fd) : NULL;
+    digest->file_count += may_add;
+    if (is_known && S_ISREG(info.st_mode)) {
+        add_state(digest, name, &info);
+    } else if (directory == NULL) {
+        digest->is_doubtful = true;
+    }
+    if (directory == NULL) {
+        if (fd >= 0) {
+            close(fd);
+        }
+        return;
+    }
+    add_state(digest, name, &info);
+    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
+            add_entry(digest, fd, entry->d_name, depth + 1);
+        }
+    }
+    closedir(directory);
+}
+
+void
+tsi_files_digest_add(struct tsi_files_digest *digest, const char *path)
+{
+    add_entry(digest, AT_FDCWD, path, 0);
+}
+
+static void
+add_flat(struct tsi_files_digest *digest, struct tsi_recipe *recipe)
+{
+    struct tsi_flat flat = {0};
+    tsi_flat_pass(recipe, &flat);
+    digest->is_doubtful = digest->is_doubtful || flat.is_remote;
+    for (int64_t i = 0; i < flat.file_count && !flat.is_remote && !recipe->has_failed; i++) {
+        struct tsi_flat_file file = {0};
+        tsi_flat_pass_file(recipe, flat.shape.ndim, &file);
+        tsi_files_digest_add(digest, file.path);
+    }
+}
+
+// An array that the HDF5 library decodes may be virtual, and then lies in other files.
+static void
+add_chunks(struct tsi_files_digest *digest, struct tsi_recipe *recipe)
+{
+    struct tsi_layout layout = {0};
+    char path[2 * TSI_PATH_MAX];
+    tsi_layout_pass(recipe, &layout);
+    if (recipe->has_failed || layout.is_for_library ||
+        tsi_backend_of(&layout.location)->is_remote) {
+        digest->is_doubtful = true;
+        return;
+    }
+    const bool is_directory = layout.location.backend == TSI_BACKEND_DIRECTORY;
+    snprintf(path, sizeof path, "%s%s%s", layout.location.path, is_directory ? "/" : "",
+             is_directory ? layout.name : "");
+    tsi_files_digest_add(digest, path);
+}
+
+void
+tsi_files_digest_add_read(struct tsi_files_digest *digest, const char *function,
+                          const tess_arguments *arguments)
+{
+    struct tsi_recipe recipe = {.source = arguments};
+    recipe.at = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
+    (strcmp(function, TSI_EXCERPT_PREFIX "flat") == 0 ? add_flat : add_chunks)(digest, &recipe);
+    digest->is_doubtful = digest->is_doubtful || recipe.has_failed;
+}
