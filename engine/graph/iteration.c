@@ -17,10 +17,12 @@ enum {
     ROLE_ROUNDS = 64,    // for which a role is remembered
     LISTED_ROUNDS = 4,   // for which an array stays in the list
     GENERATION_SURE = 8, // from which an array is in a loop, whichever lines built it
-    ROUND_OPERATIONS = 1 << 12,
-    // A program that never computes has its loops cut shortly after every fourth round. By then it
-    // has shown which arrays it carries.
-    CUT_OPERATIONS = 4 * ROUND_OPERATIONS + ROUND_OPERATIONS / 4,
+    // A program that does not compute ends two rounds after so many operations. Soon afterwards it
+    // has shown which arrays it carries, and these are cut.
+    FIRST_ROUND_OPERATIONS = 14 << 10,
+    SECOND_ROUND_OPERATIONS = 16 << 10,
+    CUT_OPERATIONS = 17 << 10,
+    SETTLED_OPERATIONS = 256, // after which the operation that was under way then has ended
 };
 
 void
@@ -69,6 +71,14 @@ is_computed(const struct tess_array *x)
     return x->kind == TSI_NODE_CUT ? !x->kept : tsi_node_input_count(x) > 0;
 }
 
+// Whether something that was learned in `round` applies to the loop of `x`.
+static bool
+is_known_to(const struct tess_array *x, uint32_t round)
+{
+    const uint32_t now = x->session->iterations.round;
+    return now - round < now - x->marks.begun_in;
+}
+
 // Notes the first use of `x` in this round, which is later than its own.
 static void
 carry(struct tess_array *x)
@@ -80,13 +90,14 @@ carry(struct tess_array *x)
     if (!is_computed(x)) {
         return;
     }
-    const uint64_t *least = tsi_map_get(&iterations->steps, marks->step);
-    if (least == NULL || *least > marks->generation) {
-        put(&iterations->steps, marks->step, marks->generation);
-    } else if (*least < marks->generation) {
+    const uint64_t *first = tsi_map_get(&iterations->steps, marks->step);
+    if (first == NULL || !is_known_to(x, (uint32_t)(*first >> 32))) {
+        put(&iterations->steps, marks->step, (uint64_t)iterations->round << 32 | marks->generation);
+    } else if ((uint32_t)*first < marks->generation) {
         marks->is_in_loop = true;
     }
-    marks->is_in_loop = marks->is_in_loop || marks->generation >= GENERATION_SURE;
+    const uint32_t sure = iterations->operations >= SECOND_ROUND_OPERATIONS ? 1 : GENERATION_SURE;
+    marks->is_in_loop = marks->is_in_loop || marks->generation >= sure;
     if (!marks->is_reread) {
         put(&iterations->roles, marks->role, iterations->round);
     }
@@ -110,7 +121,8 @@ is_expected(const struct tess_array *node)
 {
     const struct tsi_iterations *iterations = &node->session->iterations;
     const uint64_t *round = tsi_map_get(&iterations->roles, node->marks.role);
-    return round != NULL && iterations->round - (uint32_t)*round < ROLE_ROUNDS;
+    return round != NULL && iterations->round - (uint32_t)*round < ROLE_ROUNDS &&
+           is_known_to(node, (uint32_t)*round);
 }
 
 void
@@ -121,7 +133,8 @@ tsi_iteration_note(struct tess_array *node)
         return;
     }
     const uint32_t round = iterations->round;
-    struct tsi_node_marks marks = {.step = hash_step(node), .built_in = round, .used_in = round};
+    struct tsi_node_marks marks = {
+        .step = hash_step(node), .built_in = round, .used_in = round, .begun_in = round};
     marks.role = marks.step;
     for (int i = 0; i < tsi_node_input_count(node); i++) {
         struct tess_array *x = tsi_iteration_base(node->operand[i]);
@@ -132,7 +145,10 @@ tsi_iteration_note(struct tess_array *node)
         marks.role = tsi_hash_add(marks.role, is_carried ? 0 : x->marks.role);
         if (is_computed(x)) {
             const uint32_t generation = x->marks.generation + is_carried;
-            marks.generation = generation > marks.generation ? generation : marks.generation;
+            if (generation > marks.generation) {
+                marks.generation = generation;
+                marks.begun_in = x->marks.begun_in;
+            }
             marks.is_in_loop = marks.is_in_loop || x->marks.is_in_loop;
         }
     }
@@ -192,14 +208,19 @@ tsi_iteration_begin(struct tess_session *session, const char *name)
     if (session->builder != NULL || iterations->pauses > 0) {
         return NULL;
     }
-    if (++iterations->operations % ROUND_OPERATIONS == 0) {
-        tsi_cut_free_retired(session);
+    const uint32_t operations = ++iterations->operations;
+    if (operations == FIRST_ROUND_OPERATIONS || operations == SECOND_ROUND_OPERATIONS) {
         tsi_iteration_end_round(session);
     }
-    if (iterations->operations < CUT_OPERATIONS) {
+    if (operations == SETTLED_OPERATIONS) {
+        tsi_cut_free_retired(session);
+    }
+    iterations->listed_operations =
+        iterations->listed.count > 0 ? iterations->listed_operations + 1 : 0;
+    if (operations < CUT_OPERATIONS && iterations->listed_operations < 2 * CUT_OPERATIONS) {
         return NULL;
     }
-    iterations->operations = 0;
+    iterations->operations = iterations->listed_operations = 0;
     return session->cut_loops != NULL && session->cut_loops(session) == TESS_ECANCELLED
                ? tsi_node_fail(session, TESS_ECANCELLED, name, "cancelled")
                : NULL;

@@ -14,7 +14,8 @@
 //
 // These marks decide where expressions are cut, which can change last bits. They must therefore not
 // depend on when the program frees its arrays. For that reason, building an array that still exists
-// resets its marks, and the list holds its arrays as an owner does.
+// resets its marks, and the list holds its arrays as an owner does. What was learned before a loop
+// began is ignored, so that a loop is cut in the same places each time it runs.
 
 #ifndef TSI_GRAPH_ITERATION_H
 #define TSI_GRAPH_ITERATION_H
@@ -33,9 +34,11 @@ struct tsi_iteration_entry {
 // All zero is a session that has built nothing.
 struct tsi_iterations {
     uint32_t round;
-    uint32_t operations;  // since the last cuts were made
-    int pauses;           // while it is positive, the library builds and computes for itself
-    struct tsi_map steps; // for each line and operation, the least generation that was carried
+    uint32_t operations;        // since the last compute
+    uint32_t listed_operations; // since the list was last empty, or cuts were made
+    int pauses;                 // while it is positive, the library builds and computes for itself
+    struct tsi_map
+        steps; // for each line and operation, the round and generation of its first carry
     struct tsi_map roles; // for each role, the last round in which it was carried
     TSI_VEC(struct tsi_iteration_entry) listed;
 };

@@ -330,7 +330,8 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     node->is_cached = false;
     node->kept_job = 0;
     node->marks = (struct tsi_node_marks){.built_in = session->iterations.round,
-                                          .used_in = session->iterations.round};
+                                          .used_in = session->iterations.round,
+                                          .begun_in = session->iterations.round};
     node->takes = false;
     node->is_listed = false;
     node->winds = winds(node);

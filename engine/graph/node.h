@@ -132,6 +132,7 @@ struct tsi_node_marks {
     uint32_t built_in; // a round
     uint32_t used_in;  // the last round in which it was built or was an operand
     uint32_t generation;
+    uint32_t begun_in; // the round that built its generation 0
     bool is_in_loop;
     bool is_reread; // it was an operand in two later rounds
     bool is_listed;

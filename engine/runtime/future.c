@@ -26,7 +26,6 @@
 #include "engine/runtime/backend.h"
 #include "engine/runtime/cut_job.h"
 #include "engine/runtime/outputs.h"
-#include "engine/runtime/scatter.h"
 #include "engine/runtime/stash.h"
 
 #define PROGRESS_INTERVAL_NS (100 * TSI_MILLISECOND)
@@ -294,90 +293,6 @@ tsi_future_set_costs(struct tess_future *future, const struct tsi_job_costs *cos
     tsi_free(future->worker_reports);
     future->worker_reports = copy;
     pthread_mutex_unlock(&future->lock);
-}
-
-void
-tsi_future_link_targets(struct tess_future *future)
-{
-    enum { SEARCHED_MAX = 16 };
-    if (future->target_count <= SEARCHED_MAX) {
-        return;
-    }
-    const int op_count = future->plan.program->op_count;
-    int *links = tsi_calloc((size_t)op_count + (size_t)future->target_count, sizeof *links);
-    if (links == NULL) {
-        return;
-    }
-    for (int op = 0; op < op_count; op++) {
-        links[op] = -1;
-    }
-    for (int i = future->target_count - 1; i >= 0; i--) {
-        links[op_count + i] = links[future->plan.target_ops[i]];
-        links[future->plan.target_ops[i]] = i;
-    }
-    future->target_links = links;
-}
-
-// Returns the next target of `op` after `last`, which is −1 at first; −1 if there is none.
-static int
-next_target(const struct tess_future *future, int op, int last)
-{
-    if (future->target_links != NULL) {
-        return future->target_links[last < 0 ? op : future->plan.program->op_count + last];
-    }
-    for (int i = last + 1; i < future->target_count; i++) {
-        if (future->plan.target_ops[i] == op) {
-            return i;
-        }
-    }
-    return -1;
-}
-
-bool
-tsi_future_has_target(const struct tess_future *future, int op)
-{
-    return next_target(future, op, -1) >= 0;
-}
-
-// Where chunks that `op` makes may be written in place; NULL if nowhere, or to several outputs.
-static void *
-find_output(const struct tess_future *future, int op)
-{
-    void *found = NULL;
-    for (int i = next_target(future, op, -1); i >= 0; i = next_target(future, op, i)) {
-        if (future->outputs[i].out != NULL) {
-            if (found != NULL || (future->cares != NULL && future->cares[i].comes_whole)) {
-                return NULL;
-            }
-            found = future->outputs[i].out;
-        }
-    }
-    return found;
-}
-
-void *
-tsi_future_place(const struct tess_future *future, int op)
-{
-    const struct tsi_chunk_op *source = &future->plan.program->ops[op];
-    void *out = find_output(future, op);
-    return (uintptr_t)out % tess_dtype_bytes((tess_dtype)source->dtype) == 0 ? out : NULL;
-}
-
-bool
-tsi_future_deliver(struct tess_future *future, int op, int64_t chunk, const void *data,
-                   size_t bytes, struct tsi_helper *helper)
-{
-    const struct tsi_chunk_op *source = &future->plan.program->ops[op];
-    if (bytes != tsi_chunk_op_bytes(source, chunk)) {
-        return false;
-    }
-    for (int i = next_target(future, op, -1); i >= 0; i = next_target(future, op, i)) {
-        if (future->outputs[i].out != NULL) {
-            tsi_scatter_chunk(&source->array, chunk, tess_dtype_bytes((tess_dtype)source->dtype),
-                              data, future->outputs[i].out, helper);
-        }
-    }
-    return true;
 }
 
 static struct tess_progress

@@ -250,7 +250,7 @@ tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *ta
                     i < planning->choice.cut_count;
          i++) {
         planning->job->cuts.items[i]->marks.is_listed = false;
-        iterations->operations = 0;
+        iterations->listed_operations = 0;
     }
     return status;
 }
@@ -266,6 +266,7 @@ tsi_planning_fini(struct tsi_planning *planning)
     }
     tsi_expanded_fini(&planning->expanded);
     if (planning->purpose == TSI_PURPOSE_COMPUTE) {
+        planning->session->iterations.operations = 0;
         tsi_iteration_end_round(planning->session);
     }
     planning->session->iterations.pauses--;

@@ -134,9 +134,13 @@ const struct tsi_py_array *tsi_py_find_in(const struct tsi_py_array *handle,
 // meanwhile. Returns false with an exception set if that fails.
 bool tsi_py_make_twin(struct tsi_py_array *handle, struct tsi_py_session *home);
 
-// For tess_session_on_wait(), whose `user` is the session of the extension. The GIL is free during
-// the pause.
-void tsi_py_pause(void *user, int is_waiting);
+// Begins or ends a pause, in which other threads may visit the session. The GIL must be free when
+// the pause ends.
+void tsi_py_pause(const struct tsi_py_session *home, bool is_paused);
+
+// For tess_session_on_wait(), whose `user` is the session of the extension. The wait is a pause
+// without the GIL.
+void tsi_py_on_wait(void *user, int is_waiting);
 
 // Gets access to a session whose thread may be waiting for this one, for the calls that
 // tess_session_on_wait() lists. Returns the lock to give to tsi_py_end_visit(), or NULL with an

@@ -19,20 +19,33 @@
 // The pause that this thread has taken. Its own waits in that session must not end or begin one.
 static _Thread_local PyThread_type_lock taken_pause;
 
+void
+tsi_py_pause(const struct tsi_py_session *home, bool is_paused)
+{
+    if (home->pause == taken_pause) {
+        return;
+    }
+    if (is_paused) {
+        PyThread_release_lock(home->pause);
+    } else {
+        PyThread_acquire_lock(home->pause, WAIT_LOCK);
+    }
+}
+
 // Any operation may wait for the state of a long loop, so the thread may still have the GIL here.
 void
-tsi_py_pause(void *user, int is_waiting)
+tsi_py_on_wait(void *user, int is_waiting)
 {
     struct tsi_py_session *home = user;
     if (home->pause == taken_pause) {
         return;
     }
     if (is_waiting != 0) {
-        PyThread_release_lock(home->pause);
         home->waiter_gil = PyGILState_Ensure();
         home->waiter = PyEval_SaveThread();
-    } else {
-        PyThread_acquire_lock(home->pause, WAIT_LOCK);
+    }
+    tsi_py_pause(home, is_waiting != 0);
+    if (is_waiting == 0) {
         PyEval_RestoreThread(home->waiter);
         PyGILState_Release(home->waiter_gil);
     }

@@ -65,5 +65,5 @@ def run(seed, xp, *, keep=lambda x: x, between=lambda step: None):
         arrays = {name: xp.from_array(one, chunks=chunks) for name, one in arrays.items()}
     scope = {"xp": xp, "np": np, "k": keep, "between": between, "looks": [], "seen": 0.0}
     scope |= arrays | {"SIDE": SIDE}
-    exec(compile(source(seed), f"loop-{seed}", "exec"), scope)  # noqa: S102
+    exec(compile(source(seed), f"loop-{seed}", "exec"), scope)
     return np.concatenate([scope["looks"], *(np.asarray(scope[name]).ravel() for name in NAMES)])

@@ -18,7 +18,7 @@ from tessera import _core
 from tessera._runtime import sessions
 from tessera.distributed import Client
 
-DTYPES = "bool int8 uint16 int32 uint64 float16 float32 float64 complex64 complex128".split()
+DTYPES = ["?", "i1", "u2", "i4", "u8", "f2", "f4", "f8", "c8", "c16"]
 
 
 def same(ours, wanted):
@@ -169,6 +169,16 @@ def test_a_look_at_one_element_does_not_compute_a_huge_array():
         x = x + 1
         assert x[3, 4] == step + 2
     assert not cuts(x[3, 4])
+
+
+def test_a_loop_that_computes_only_other_arrays_is_cut():
+    x, other = da.zeros(6, chunks=4), da.ones(3).sum()
+    for step in range(40_000):
+        x = x + 1
+        if step % 500 == 0:
+            float(other)
+    assert cuts(x, "was kept")
+    same(x, np.full(6, 40_000.0))
 
 
 def test_the_pass_can_be_switched_off():

@@ -16,9 +16,9 @@ ARRAY_BYTES = 8 * random_loops.SIDE**2
 
 
 def embedded(seed, threads=2, memory=0, **options):
-    with contextlib.closing(_core.Session("embedded", threads, memory)) as session:
-        with sessions.using(session):
-            return random_loops.run(seed, da, **options)
+    session = _core.Session("embedded", threads, memory)
+    with contextlib.closing(session), sessions.using(session):
+        return random_loops.run(seed, da, **options)
 
 
 def assert_same_bits(ours, wanted, seed):
@@ -35,6 +35,7 @@ def test_loops_agree_with_numpy_and_have_the_same_bits_however_they_run(rounds):
         garbage.clear()
         for arrays in (8, 14):  # too few for the whole state, and for its old copies
             assert_same_bits(embedded(seed, 1, arrays * ARRAY_BYTES), wanted, seed)
+        assert_same_bits(random_loops.run(seed, da), wanted, seed)  # after other loops
         with tessera.config.set({"optimization.disable": ["cuts"]}):
             changed_by_cuts += embedded(seed).tobytes() != wanted.tobytes()
     assert changed_by_cuts > 0  # otherwise these loops could not show a difference

@@ -345,7 +345,7 @@ def test_passes_are_switched_off_by_name_or_all_at_once():
     assert (passes(x, optimize_graph=False), read(optimize_graph=False)) == ([], 160)
     with tessera.config.set({"optimization.disable": ["slices"]}):
         assert (passes(x), read()) == (["constants"], 160)
-    refused = pytest.raises(ValueError, match=r'no pass "slice"; the passes are functions, ')
+    refused = pytest.raises(ValueError, match=r'no pass "slice"; the passes are cuts, functions, ')
     with tessera.config.set({"optimization.disable": "slice"}), refused:
         x.compute()
     assert (passes(x), read()) == (["constants", "slices"], 8)
