@@ -22,6 +22,9 @@
 // Below this many elements, another operation costs more than any repetition.
 #define REPEATED_ELEMENTS_MIN 32768
 
+// The elements of a mask that may have to wait for the last of its readers.
+#define SHARED_MASK_MAX (1 << 24)
+
 // Where a node is computed in place: in the tile program of node `root`, below VIEW `view` (−1:
 // none). Different views of one node are different elements, so they are computed each for itself.
 struct instance {
@@ -212,6 +215,19 @@ is_shared_by_calls(const struct tsi_plan_builder *builder, int32_t place,
            tsi_order_sole_user(&builder->order, base->array) == node->array;
 }
 
+// A mask takes little memory, so all the arrays that it selects from read the same one.
+static bool
+is_shared_mask(const struct tsi_plan_builder *builder, int32_t place, const struct instances *set)
+{
+    const struct tess_array *x = builder->nodes.items[place].array;
+    bool is_read_by_call = false;
+    for (int i = 0; i < set->count; i++) {
+        is_read_by_call = is_read_by_call || set->items[i].root == place;
+    }
+    return is_read_by_call && x->kind == TSI_NODE_MAP && x->dtype == TESS_BOOL &&
+           builder->order.entries.items[place].uses > 1 && tsi_node_count(x) <= SHARED_MASK_MAX;
+}
+
 tess_status
 tsi_plan_choose(struct tsi_plan_builder *builder)
 {
@@ -230,7 +246,8 @@ tsi_plan_choose(struct tsi_plan_builder *builder)
             add_instance(builder, &sets[i], (struct instance){(int32_t)i, -1});
         }
         if (!node->chosen && (is_cheaper_kept(builder, node, &sets[i]) ||
-                              is_shared_by_calls(builder, (int32_t)i, &sets[i]))) {
+                              is_shared_by_calls(builder, (int32_t)i, &sets[i]) ||
+                              is_shared_mask(builder, (int32_t)i, &sets[i]))) {
             node->chosen = true;
         }
         hand_down(builder, node, (int32_t)i, sets);

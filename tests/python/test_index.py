@@ -138,3 +138,29 @@ def test_a_chunk_index_out_of_bounds_is_described_as_by_numpy(index):
         np.empty((2, 3))[:, index]
     with pytest.raises(IndexError, match=str(expected.value)):
         da.ones((4, 6), chunks=2).blocks[:, index]
+
+
+@pytest.mark.parametrize("dtype", ["u1", "f2", "f8", "c16"])
+@pytest.mark.parametrize("chunks", [-1, (7, 13)])
+def test_a_chain_of_assignments_by_indices_is_applied_in_order(dtype, chunks):
+    rng = np.random.default_rng(0)
+    a = rng.integers(0, 99, (30, 40)).astype(dtype)
+    x, early = da.from_array(a.copy(), chunks), None
+    for step in range(45):
+        rows, columns = (rng.permutation(size)[:3] for size in (3, 40))
+        values = np.arange(step, step + 3).astype(dtype)
+        lazy = (
+            (rows, columns) if step // 10 % 2 else (da.asarray(rows) + 0, da.asarray(columns) + 0)
+        )
+        if step in (20, 21):
+            x[:, lazy[1]] = a[:, columns] = values
+        else:
+            x[lazy] = a[rows, columns] = values
+        early = (x.copy(), a.copy()) if step == 5 else early
+    assert "scatters" in x.explain()
+    for got, wanted in zip(da.compute(x, early[0]), (a, early[1]), strict=True):
+        np.testing.assert_array_equal(got, wanted, strict=True)
+    x[da.asarray([30]) + 0, [0]] = 1
+    x[da.asarray([0]) + 0, [0]] = 1
+    with pytest.raises(IndexError, match="index 30 is out of bounds"):
+        x.compute()

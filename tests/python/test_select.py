@@ -153,3 +153,11 @@ def test_a_mask_that_changes_after_its_count_fails_the_compute(now):
     for stale in (selected, indices, x):
         with pytest.raises(ValueError, match=f"{now} elements are selected where 500 were"):
             stale.compute()
+
+
+def test_arrays_that_one_mask_selects_from_share_it():
+    x, y = da.arange(1000, chunks=100), da.arange(1000.0, chunks=100)
+    mask = x > 10
+    total = x[mask].compute_chunk_sizes() + y[mask].compute_chunk_sizes()
+    assert total.explain().count("greater") == 1
+    same(total, np.arange(22.0, 2000, 2))

@@ -112,10 +112,10 @@ copy_blocks(struct line line, const void *indices, tess_dtype dtype, bool writes
 }
 
 static tess_status
-copy_named(tess_task *task, const tess_box *ordered_box, const tess_box *named_box, bool writes)
+copy_named(tess_task *task, const tess_box *indices, const tess_box *ordered_box,
+           const tess_box *named_box, bool writes)
 {
     const int axis = tsi_function_axis(task);
-    const tess_box *indices = &task->inputs[1];
     const bool is_each = indices->ndim > 1;
     const bool is_narrow = !is_each && indices->dtype >= TESS_I8 && indices->dtype <= TESS_U64;
     struct tsi_rows ordered;
@@ -161,20 +161,25 @@ tsi_rule_gather(const void *parameters, const struct tsi_grid *const *inputs,
 tess_status
 tsi_function_gather(tess_task *task)
 {
-    return copy_named(task, &task->results[0], &task->inputs[0], false);
+    return copy_named(task, &task->inputs[1], &task->results[0], &task->inputs[0], false);
 }
 
-// Inputs: elements, indices, the values that replace what these name.
+// Inputs: elements, and then pairs of indices and the values that replace what these name, which
+// are assigned in turn.
 tess_status
 tsi_function_scatter(tess_task *task)
 {
     const tess_box *old = &task->inputs[0];
     const tess_box *result = &task->results[0];
-    if (old->dtype != result->dtype || old->count != result->count) {
+    if (old->dtype != result->dtype || old->count != result->count || task->input_count % 2 == 0) {
         return tsi_function_refuse(task);
     }
     memcpy(result->data, old->data, (size_t)old->count * tess_dtype_bytes(old->dtype));
-    return copy_named(task, &task->inputs[2], result, true);
+    tess_status status = TESS_OK;
+    for (int i = 1; i < task->input_count && status == TESS_OK; i += 2) {
+        status = copy_named(task, &task->inputs[i], &task->inputs[i + 1], result, true);
+    }
+    return status;
 }
 
 static void
