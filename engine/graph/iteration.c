@@ -202,21 +202,22 @@ tsi_iteration_end_round(struct tess_session *session)
 }
 
 struct tess_array *
-tsi_iteration_begin(struct tess_session *session, const char *name)
+tsi_iteration_begin(struct tess_session *session, const char *name, uint32_t weight)
 {
     struct tsi_iterations *iterations = &session->iterations;
     if (session->builder != NULL || iterations->pauses > 0) {
         return NULL;
     }
-    const uint32_t operations = ++iterations->operations;
-    if (operations == FIRST_ROUND_OPERATIONS || operations == SECOND_ROUND_OPERATIONS) {
+    const uint32_t operations = iterations->operations += weight;
+    if (operations - FIRST_ROUND_OPERATIONS < weight ||
+        operations - SECOND_ROUND_OPERATIONS < weight) {
         tsi_iteration_end_round(session);
     }
-    if (operations == SETTLED_OPERATIONS) {
+    if (operations - SETTLED_OPERATIONS < weight) {
         tsi_cut_free_retired(session);
     }
     iterations->listed_operations =
-        iterations->listed.count > 0 ? iterations->listed_operations + 1 : 0;
+        iterations->listed.count > 0 ? iterations->listed_operations + weight : 0;
     if (operations < CUT_OPERATIONS && iterations->listed_operations < 2 * CUT_OPERATIONS) {
         return NULL;
     }

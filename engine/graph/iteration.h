@@ -49,10 +49,11 @@ void tsi_iterations_fini(struct tsi_iterations *iterations);
 // Marks a node that the program has just built, or built again.
 void tsi_iteration_note(struct tess_array *node);
 
-// Counts an operation that the program begins. If the program has gone on for long without a
-// compute, this cuts and computes the state of its loops. Returns a failed array if that was
-// interrupted, and otherwise NULL.
-struct tess_array *tsi_iteration_begin(struct tess_session *session, const char *name);
+// Counts an operation that the program begins, by the `weight` that its plan typically has. If the
+// program has gone on for long without a compute, this cuts and computes the state of its loops.
+// Returns a failed array if that was interrupted, and otherwise NULL.
+struct tess_array *tsi_iteration_begin(struct tess_session *session, const char *name,
+                                       uint32_t weight);
 
 // Begins the next round, and drops the arrays that are cut or have been listed for too long.
 void tsi_iteration_end_round(struct tess_session *session);

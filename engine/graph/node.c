@@ -178,7 +178,7 @@ tsi_node_bad(struct tess_array *const *operands, int count, const char *name)
         }
     }
     struct tess_array *failed = tsi_node_bad_session(session, name);
-    return failed != NULL ? failed : tsi_iteration_begin(session, name);
+    return failed != NULL ? failed : tsi_iteration_begin(session, name, 1);
 }
 
 // Sizes of 0 count as 1: then strides fit int64 too, and so does every part of the array.

@@ -47,7 +47,9 @@ bool
 tsi_builder_begin(struct tsi_builder *builder, tess_array *const *operands, int64_t count,
                   const char *name)
 {
+    enum { FURTHER_WEIGHT = 3 }; // a built operation has several steps
     tess_array *bad = bad_list(NULL, operands, count, name);
+    bad = bad != NULL ? bad : tsi_iteration_begin(operands[0]->session, name, FURTHER_WEIGHT);
     return begin(builder, bad == NULL ? operands[0]->session : NULL, bad, name);
 }
 

@@ -225,6 +225,14 @@ bool tsi_chunk_op_has_output(const struct tsi_chunk_op *op);
 // Whether the chunks of some target stay after the job.
 bool tsi_program_keeps(const struct tsi_program *program);
 
+// How many steps of a lineage the program counts as. The memory of a lineage is bounded by its
+// steps, so a long program is several.
+static inline uint32_t
+tsi_program_lineage_steps(const struct tsi_program *program)
+{
+    return 1 + (uint32_t)program->op_count / 128;
+}
+
 // Returns the first operation that reads a file or a store, or calls a function that is not the
 // library's; `op_count` if there is none. From there on, operations might give other elements if
 // they ran again on the same inputs.

@@ -135,7 +135,7 @@ tsi_checkpoint_inputs(struct tess_future *future, bool waits, struct tsi_node_li
             lineage->since = x->lineage.since;
         }
     }
-    lineage->depth++;
+    lineage->depth += tsi_program_lineage_steps(plan->program);
     lineage->generation++;
     return TESS_OK;
 }

@@ -10,8 +10,8 @@
 
 #include "engine/runtime/backend.h"
 
-// An array is saved before it is made the input of a persist if so many jobs lie between it and
-// the last checkpoint.
+// An array is saved before it is made the input of a persist if so many steps
+// (tsi_program_lineage_steps()) lie between it and the last checkpoint.
 #define TSI_CHECKPOINT_DEPTH 128
 
 // Saves the kept inputs of a persist that is planned, as far as they are due, and gives the

@@ -192,7 +192,7 @@ is_idle_lineage(const struct tsi_sched *sched, const struct tsi_sched_job *job)
     return is_idle;
 }
 
-// Gives up the oldest resting job of a client that has too many.
+// Gives up the oldest resting job of a client that has too many, or too long ones.
 static void
 keep_bound(struct tsi_sched *sched, uint32_t client)
 {
@@ -203,7 +203,7 @@ keep_bound(struct tsi_sched *sched, uint32_t client)
     for (size_t i = 0; most > 0 && i < sched->jobs.count; i++) {
         const struct tsi_sched_job *job = sched->jobs.items[i];
         if (is_present(job) && job->client == client && is_idle_lineage(sched, job)) {
-            count++;
+            count += tsi_program_lineage_steps(job->program);
             oldest = oldest == NULL || job->id < oldest->id ? job : oldest;
         }
     }

@@ -11,8 +11,8 @@
 //
 // Nobody may be there to save published arrays, so the commons have at most
 // TSI_SCHED_COMMONS_LINEAGE_MAX resting jobs, and each other client the configuration's
-// `lineage_max`. The oldest go first. A lost chunk that was made from one that is gone ends its job
-// with TESS_ELOST.
+// `lineage_max`. A long program counts as several jobs. The oldest go first. A lost chunk that was
+// made from one that is gone ends its job with TESS_ELOST.
 
 #ifndef TSI_SCHED_LINEAGE_H
 #define TSI_SCHED_LINEAGE_H
