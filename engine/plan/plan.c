@@ -22,7 +22,7 @@ tsi_plan_too_long(struct tsi_plan_builder *builder, const struct tsi_chunk_op *o
 {
     return tsi_error_set(builder->error, TESS_ELIMIT,
                          "%s: the expression needs more than %d chunk operations; persist "
-                         "intermediate results, such as the state of a loop every 1,000 steps",
+                         "intermediate results",
                          op->label, TSI_PROGRAM_OPS_MAX);
 }
 

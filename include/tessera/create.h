@@ -68,7 +68,8 @@ TESS_API tess_array *tess_eye(tess_session *session, int64_t rows, int64_t colum
 // The memory must stay valid and unchanged until the last computation that reads it has ended. You
 // may reuse it once no such computation is running, and the array and all arrays derived from it
 // have been freed or will not be computed again. If you change the contents, call this function
-// again to create a new array. A persisted array no longer needs the memory, unless it is released
+// again to create a new array. The operations of a long loop may read the memory while they are
+// built (docs/guide/loops.md). A persisted array no longer needs the memory, unless it is released
 // and recomputed.
 TESS_API tess_array *tess_from_memory(tess_session *session, const void *data, tess_dtype dtype,
                                       tess_shape shape, const int64_t *strides, tess_chunks chunks);

@@ -195,9 +195,10 @@ def test_sums_in_a_long_loop_have_the_same_bits_on_a_cluster(takes):
 @pytest.mark.thorough
 def test_a_loop_may_have_more_steps_than_a_plan_has_operations():
     a, x = np.arange(9), da.arange(9)
-    for array in (a, x):
-        for _ in range(33_000):
-            array[1:] = array[:-1] + array[1:]
+    with tessera.config.set({"optimization.disable": ["cuts"]}):
+        for array in (a, x):
+            for _ in range(33_000):
+                array[1:] = array[:-1] + array[1:]
     np.testing.assert_array_equal(x[5:6].compute(), a[5:6])
     without = tessera.config.set({"optimization.disable": ["segments"]})
     with without, pytest.raises(Exception, match="65535 chunk operations; persist"):

@@ -257,6 +257,7 @@ eval_node(const struct tess_array *x, struct test_value *const operands[3], int6
     case TSI_NODE_SELECTION:
     case TSI_NODE_JOIN:
     case TSI_NODE_CARRIED:
+    case TSI_NODE_CUT:
     case TSI_NODE_ATTACHED:
     case TSI_NODE_FORGOTTEN:
         return false; // what it is, only the backend knows
