@@ -269,3 +269,23 @@ def test_calls_that_differ_in_a_dtype_or_an_unusual_number_have_their_own_trials
         if dtype == "u1":
             with pytest.raises(OverflowError):
                 pending * 300
+
+
+def test_a_chain_of_calls_keeps_only_the_arrays_that_can_be_asked_for():
+    def chain():
+        steps = [da.arange(40, chunks=7)]
+        for step in range(12):
+            steps.append(steps[-1][steps[-1] != step] + 0)
+        return steps
+
+    steps = chain()
+    calls = [x._origin.step for x in steps[2:]]
+    middle, last, unmade = steps[6].copy(), steps[-1], steps[8][::2]
+    del steps
+    same(last.compute(), np.arange(12, 40))
+    assert [i + 2 for i, call in enumerate(calls) if call.made] == [6, 8, 12]
+    assert last.name != middle.name
+    for x in (middle, pickle.loads(pickle.dumps(middle))):
+        same(x.compute(), np.arange(6, 40))
+    for x in (pickle.loads(pickle.dumps(unmade)), unmade):
+        same(x.compute(), np.arange(8, 40, 2))

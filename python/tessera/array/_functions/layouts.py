@@ -40,6 +40,7 @@ class Step:
     arrays: Sequence[Any] = ()
     layouts: Sequence[Layout] = ()  # of the outputs, if they are placeholders
     made: list[Any] | None = None  # the outputs, if they are the same for all computes
+    is_final = False  # it is made, and its `arrays` serve only for its token
     token: str | None = None
     depth = 0  # the number of operations since the last function
 
@@ -58,6 +59,7 @@ class Output(NamedTuple):
 
     step: Step
     number: int
+    claim: Any = None  # on the outputs of a recorded call, which last as long as it does
 
     @property
     def layout(self) -> Layout:

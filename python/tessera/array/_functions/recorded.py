@@ -30,6 +30,7 @@ from tessera.array._functions.layouts import (
     Layout,
     Output,
     Step,
+    is_pending,
     layout_of,
     placeholder,
     with_layout,
@@ -68,6 +69,25 @@ def _counted(x: Any) -> Any:
 
 class _Slot(int):
     """The position of an array among those of a call."""
+
+
+class _Claim:
+    """Frees the outputs of a call when nothing can ask for them any more.
+
+    All placeholders of the call share it, except those in calls that will not be made again. A
+    chain of calls therefore keeps only its current arrays, and not those of all earlier steps.
+    """
+
+    def __init__(self, call: Call) -> None:
+        self._call = call
+
+    def __del__(self) -> None:
+        if self._call.is_final and self._call.made is not None:
+            self._call.made.clear()
+
+
+def _without_claim(x: Any) -> Any:
+    return placeholder(x._origin._replace(claim=None)) if is_pending(x) else x
 
 
 class Call(Step):
@@ -129,10 +149,17 @@ class Call(Step):
         outputs = zip(sized, self.layouts, strict=True)
         return [with_layout(x, layout) if is_expression(x) else x for x, layout in outputs]
 
+    def keep(self, made: list[Any]) -> None:
+        """Take the outputs that hold for all computes."""
+        self.made = made
+        if all(is_expression(x) and x._origin is None for x in made):
+            self.is_final = True
+            self.arrays = list(map(_without_claim, self.arrays))
+
     def placeholders(self, layouts: list[Layout]) -> list[Any]:
         """Declare the outputs, and return a placeholder for each."""
-        self.layouts = layouts
-        return [placeholder(Output(self, i)) for i in range(len(layouts))]
+        self.layouts, claim = layouts, _Claim(self)
+        return [placeholder(Output(self, i, claim)) for i in range(len(layouts))]
 
 
 def _distinct_arrays(given: Any) -> list[Any]:

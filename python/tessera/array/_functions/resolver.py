@@ -108,14 +108,15 @@ class Resolver:
         while stack:
             if (step := stack.pop()) in self._outputs:
                 continue
-            needed = step.arrays if (made := step.made) is None else made
+            arrays = step.arrays  # read first, since another thread may make the call
+            needed = arrays if (made := step.made) is None else made
             missing = [one for one in _steps_of(needed) if one not in self._outputs]
             if not missing and made is None:
                 made = self._outputs_of(step, how)
                 missing = [one for one in _steps_of(made or ()) if one not in self._outputs]
             if missing:
                 stack += [step, *missing]
-            elif made is None or made is UNCHANGED:
+            elif made is None or made is UNCHANGED or (step.is_final and made is step.made):
                 self._outputs[step] = made
             else:
                 real = list(map(self._latest, made))
@@ -142,6 +143,8 @@ class Resolver:
             with inheriting(how):
                 if (made := make(step, inputs, how)) is None:
                     return None
+            if step.is_final:  # which has to be able to free its outputs
+                return made  # type: ignore[no-any-return]
             self._made[step] = [identity, inputs], made
         return self._made[step][1]
 
@@ -161,8 +164,8 @@ class Resolver:
 
     def _called(self, call: Call, inputs: list[Any], how: Scheduling) -> list[Any] | None:
         if self._volatile.isdisjoint(_steps_of(call.arrays)) and not _calls_python(inputs, how):
-            call.made = call.replay(inputs, may_compute=True)
-            return call.made
+            call.keep(made := call.replay(inputs, may_compute=True))
+            return made
         return self._without_second_runs(call, inputs, how)
 
     def _without_second_runs(
@@ -294,7 +297,8 @@ class Resolver:
     def keep_sizes(self) -> None:
         """Let all later computes use the arrays that placeholders stood for in this one."""
         for step, (_, made) in self._made.items():
-            if type(step) is Call or (type(step) is Function and not step.is_sized):
+            is_open = type(step) is Call and not step.is_final
+            if is_open or (type(step) is Function and not step.is_sized):
                 step.made = made
 
     def knows(self, error: UndeclaredError) -> bool:
