@@ -21,6 +21,7 @@ from tessera._graph.collections import has_grid, is_expression
 from tessera._graph.plan import run_routine
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
+from tessera._runtime import sessions
 from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
 from tessera._serialize.tokens import given_name, key_of, with_name
 from tessera._util import scoped
@@ -87,7 +88,11 @@ class _Claim:
 
 
 def _without_claim(x: Any) -> Any:
-    return placeholder(x._origin._replace(claim=None)) if is_pending(x) else x
+    """Return a handle that has only the token of a placeholder. Other arrays stay."""
+    if not is_pending(x):
+        return x
+    nothing = _core.full(sessions.current(), (), (), "bool", 0)
+    return _core.annotated(nothing, None, False, Output(x._origin.step, x._origin.number), True)
 
 
 class Call(Step):
