@@ -132,6 +132,8 @@ tsi_formula_is_profitable(const struct tsi_formula *formula)
             gain += 1;
         } else if (term->kind < TSI_FORMULA_SCALAR) {
             gain -= is_bool ? 1 : 0;
+            // Unlike a kernel, the loop prefetches, and keeps memory busy beyond its own end.
+            gain += term->kind == TSI_FORMULA_STREAM && formula->is_reduced ? 1 : 0;
         } else {
             const bool is_copy = term->kind == TSI_FORMULA_CAST && term->from == term->dtype;
             const int saved = is_copy ? 0 : fills_lanes(term, lane_bytes) ? 4 : 2;

@@ -42,8 +42,10 @@ struct tsi_formula_term {
 // may have the address of an input that no later term reads, unless its elements are larger.
 struct tsi_formula {
     int count;
-    int columns;      // of every row; 0 if they may be any
-    int copies_saved; // of inputs that kernels could not read in place; it does not affect the code
+    int columns; // of every row; 0 if they may be any
+    // These two affect only whether the formula is profitable.
+    int copies_saved; // of inputs that kernels could not read in place
+    bool is_reduced;  // a reduction takes its result
     struct tsi_formula_term terms[TSI_FORMULA_TERMS_MAX];
 };
 

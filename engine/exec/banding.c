@@ -11,6 +11,7 @@
 
 #include "engine/base/number.h"
 #include "engine/exec/box.h"
+#include "engine/exec/tile_fold.h"
 
 struct band {
     struct tsi_banding *banding;
@@ -128,6 +129,24 @@ bind_inputs(const struct band *band, uint64_t present)
     return is_bound;
 }
 
+// Reduces the rows of the current box, and copies the results to `out`.
+static tess_status
+fold_rows(struct tsi_banding *banding, void *out, const int64_t *stride)
+{
+    struct tsi_run *run = &banding->run;
+    const int kept = __builtin_ctz(run->op->tile.reduce.axes);
+    const size_t bytes = tess_dtype_bytes((tess_dtype)run->op->dtype);
+    int64_t dense[TESS_NDIM_MAX];
+    tess_status status =
+        tsi_run_take(run, (size_t)tsi_tile_fold_count(run) * bytes, &banding->task.out);
+    status = status == TESS_OK ? tsi_run_reduce_views(run, banding->views) : status;
+    if (status == TESS_OK) {
+        tsi_box_strides(kept, run->size, bytes, dense);
+        tsi_box_copy(kept, run->size, bytes, out, stride, banding->task.out, dense);
+    }
+    return status;
+}
+
 static tess_status
 compute_box(const struct band *band, uint64_t present)
 {
@@ -165,7 +184,8 @@ compute_box(const struct band *band, uint64_t present)
     const tess_status status =
         band->op->work == TSI_WORK_MATMUL
             ? tsi_run_matmul_views(run, views, stage->buffer < 0 ? &band->sink->product : &rows)
-            : tsi_run_store_views(run, views, out, stride, false);
+        : stage->folds_rows ? fold_rows(banding, out, stride)
+                            : tsi_run_store_views(run, views, out, stride, false);
     tsi_scratch_rewind(run->scratch, mark);
     return status;
 }

@@ -37,7 +37,7 @@ static inline unsigned char *
 tsi_banding_address(const struct tsi_banding *banding, int index, const int64_t *position)
 {
     const struct tsi_band_stage *stage = &banding->bands->stages[index];
-    const int ndim = tsi_bands_shape(&banding->fused->inner.ops[index])->ndim;
+    const int ndim = tsi_bands_shape(banding->fused, index)->ndim;
     int64_t offset = 0;
     for (int a = 0; a < ndim; a++) {
         offset += (position[a] - banding->origin[a] - stage->first[a]) * stage->stride[a];

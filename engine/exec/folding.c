@@ -75,14 +75,10 @@ goes_in_order(const struct tsi_folding *folding)
 }
 
 static tess_status
-begin_tiles(struct tsi_folding *folding, void *memory)
+begin_tiles(struct tsi_folding *folding, const struct tsi_operand *views, void *memory)
 {
     struct tsi_run *const run = folding->run;
-    struct tsi_operand *views = NULL;
-    tess_status status = tsi_pieces_bind(run, &views);
-    if (status != TESS_OK) {
-        return status;
-    }
+    tess_status status;
     if (!folding->is_banded && tsi_tile_rows_are(run, &folding->tiling, views)) {
         folding->is_over = true;
         status = tsi_tile_fold_make(run, &folding->tiling, NULL, &folding->fold);
@@ -126,7 +122,7 @@ tsi_folding_place(struct tsi_run *run, void **memory)
 }
 
 static void
-begin(struct tsi_folding *folding, struct tsi_run *run)
+begin(struct tsi_folding *folding, struct tsi_run *run, const struct tsi_operand *views)
 {
     void *memory = NULL;
     folding->run = run;
@@ -138,7 +134,7 @@ begin(struct tsi_folding *folding, struct tsi_run *run)
     folding->status = folding->is_banded ? TESS_OK : tsi_folding_place(run, &memory);
     if (folding->status == TESS_OK) {
         folding->status = folding->is_over ? tsi_tile_fold_make(run, NULL, memory, &folding->fold)
-                                           : begin_tiles(folding, memory);
+                                           : begin_tiles(folding, views, memory);
     }
 }
 
@@ -210,11 +206,19 @@ tsi_folding_finish(struct tsi_run *run, const struct tsi_tile_fold *fold)
 }
 
 tess_status
-tsi_run_reduce(struct tsi_run *run)
+tsi_run_reduce_views(struct tsi_run *run, const struct tsi_operand *views)
 {
     struct tsi_folding folding;
-    begin(&folding, run);
+    begin(&folding, run, views);
     sweep(&folding);
     return folding.status != TESS_OK || folding.is_banded ? folding.status
                                                           : tsi_folding_finish(run, &folding.fold);
+}
+
+tess_status
+tsi_run_reduce(struct tsi_run *run)
+{
+    struct tsi_operand *views = NULL;
+    const tess_status status = run->elements > 0 ? tsi_pieces_bind(run, &views) : TESS_OK;
+    return status == TESS_OK ? tsi_run_reduce_views(run, views) : status;
 }

@@ -253,10 +253,10 @@ compile_draft(struct tsi_run *run, struct tsi_pipeline *pipeline, struct draft *
     if (arguments == 0) {
         return TESS_OK;
     }
+    draft->formula.is_reduced = pipeline->fold != NULL && draft->end == pipeline->count;
     const enum tsi_pipeline_folding folding =
-        pipeline->fold != NULL && draft->end == pipeline->count
-            ? tsi_pipeline_draft_fold(pipeline, &draft->formula, &draft->cuts)
-            : TSI_PIPELINE_UNFOLDED;
+        draft->formula.is_reduced ? tsi_pipeline_draft_fold(pipeline, &draft->formula, &draft->cuts)
+                                  : TSI_PIPELINE_UNFOLDED;
     tsi_formula_fix_columns(&draft->formula, find_fixed_columns(pipeline->tiling, draft->cuts));
     const struct tsi_routine *const routine = tsi_codegen_find(&draft->formula, run->elements);
     if (routine == NULL) {

@@ -45,6 +45,9 @@ struct tsi_operand;
 tess_status tsi_run_store_views(struct tsi_run *run, const struct tsi_operand *views, void *out,
                                 const int64_t *strides, bool is_output);
 
+// The same for a tile program that reduces. Its results go to the task's output.
+tess_status tsi_run_reduce_views(struct tsi_run *run, const struct tsi_operand *views);
+
 // Whether the call `op` can write a result that has gaps.
 bool tsi_run_call_takes_strides(const struct tsi_chunk_op *op);
 

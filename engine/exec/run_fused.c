@@ -167,18 +167,21 @@ begin_output(const struct tsi_banding *banding, int result, struct output *outpu
     if (op->work == TSI_WORK_MATMUL) {
         return begin_product(output);
     }
-    if (op->tile.sink == TSI_SINK_REDUCE) {
+    if (tsi_bands_folds_tiles(banding->fused, output->index)) {
         return begin_reduction(banding, output);
+    }
+    for (int a = 0; a < op->loop.ndim && op->tile.sink == TSI_SINK_REDUCE; a++) {
+        run->size[a] = (op->tile.reduce.axes >> a & 1) != 0 ? 1 : run->size[a];
     }
     begin_store(banding, output);
     return TESS_OK;
 }
 
 static tess_status
-finish_output(struct output *output)
+finish_output(const struct tsi_fused *fused, struct output *output)
 {
     struct tsi_run *run = &output->run;
-    if (run->op->tile.sink == TSI_SINK_REDUCE) {
+    if (tsi_bands_folds_tiles(fused, output->index)) {
         return tsi_folding_finish(run, &output->fold);
     }
     if (output->memory != output->task.out) {
@@ -271,7 +274,7 @@ run_round(struct tsi_banding *banding, struct output *output)
         const struct tsi_band_stage *stage = &banding->bands->stages[i];
         status = tsi_banding_compute(banding, i, stage->is_output ? &output->sink : NULL);
         if (status == TESS_OK && stage->is_output && stage->buffer >= 0 && is_in_chunk) {
-            if (fused->inner.ops[i].tile.sink == TSI_SINK_REDUCE) {
+            if (tsi_bands_folds_tiles(fused, i)) {
                 fold_band(banding, output);
             } else if (output->sink.data == NULL) {
                 store_band(banding, output);
@@ -344,7 +347,7 @@ tsi_run_fused(struct tsi_run *run)
     status = status == TESS_OK ? take_memory(run, &banding) : status;
     status = status == TESS_OK ? run_rounds(&banding, outputs) : status;
     for (int i = 0; i < fused->output_count && status == TESS_OK; i++) {
-        status = finish_output(&outputs[i]);
+        status = finish_output(fused, &outputs[i]);
     }
     return status;
 }

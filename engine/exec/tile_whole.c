@@ -69,6 +69,7 @@ draft_formula(const struct tsi_run *run, const struct tsi_operand *views, bool i
     uint8_t writer[TSI_TILE_REGISTERS_MAX] = {0};
     whole->formula.count = tile->instruction_count;
     whole->formula.copies_saved = 0;
+    whole->formula.is_reduced = false;
     whole->count = 0;
     int width = 0;
     for (int i = 0; i < tile->instruction_count; i++) {

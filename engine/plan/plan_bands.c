@@ -70,8 +70,12 @@ find_link(const void *context, int index, int k)
     if (!fusion->entries[index].may_be_stage) {
         return TSI_LINK_NONE;
     }
+    // Thin tiles are folded much faster by themselves than from the buffer of a stage.
+    const bool folds_thin_tiles = op->tile.sink == TSI_SINK_REDUCE &&
+                                  tsi_chunk_op_may_be_thin(op) && !tsi_fused_may_fold_rows(op);
     const bool has_bands =
-        fusion->entries[input->op].may_be_stage && !tsi_fused_accumulates(source);
+        fusion->entries[input->op].may_be_stage &&
+        (!tsi_fused_accumulates(source) || (tsi_fused_may_fold_rows(source) && !folds_thin_tiles));
     if (op->work == TSI_WORK_MATMUL) {
         const bool is_along =
             input->map.ndim > 0 && input->map.axis[0].axis == tsi_fused_product_axis(op);

@@ -176,6 +176,35 @@ count_computed(const struct tess_array *view)
     return (double)tsi_node_count(view) / (is_thin ? (double)view->grid.axis[last].size : 1);
 }
 
+// Whether a node reduces only the last axes of its operand, which are not divided. It can then be
+// fused with what comes before and after it (plan_bands.c).
+static bool
+folds_rows(const struct tess_array *array)
+{
+    if (array->kind != TSI_NODE_REDUCE || array->reduce.axes == 0 ||
+        (array->reduce.axes & 1) != 0) {
+        return false;
+    }
+    const struct tsi_grid *grid = &array->operand[0]->grid;
+    bool does = true;
+    for (int a = __builtin_ctz(array->reduce.axes); a < grid->ndim; a++) {
+        does = does && (array->reduce.axes >> a & 1) != 0 && grid->axis[a].count == 1;
+    }
+    return does;
+}
+
+// Whether two tile programs compute a node as it is, and the first is a reduction of rows, as in
+// a softmax. Keeping the node then costs only a pass through the cache.
+static bool
+is_normalized(const struct tsi_plan_builder *builder, const struct instances *set)
+{
+    if (set->count != 2 || set->items[0].view >= 0 || set->items[1].view >= 0) {
+        return false;
+    }
+    const int32_t first = set->items[set->items[0].root > set->items[1].root].root;
+    return folds_rows(builder->nodes.items[first].array);
+}
+
 static bool
 is_cheaper_kept(const struct tsi_plan_builder *builder, const struct tsi_plan_node *node,
                 const struct instances *set)
@@ -193,6 +222,10 @@ is_cheaper_kept(const struct tsi_plan_builder *builder, const struct tsi_plan_no
     }
     if (computed < REPEATED_ELEMENTS_MIN && is_in_one) {
         return false;
+    }
+    if (own >= REPEATED_ELEMENTS_MIN && is_normalized(builder, set) &&
+        tsi_op_row(node->array->op)->flops > FLOPS_AGAIN_IN_ONE_MAX) {
+        return true;
     }
     return node->flops * (computed - own) >
            own * (is_in_one ? FLOPS_AGAIN_IN_ONE_MAX : FLOPS_AGAIN_MAX);

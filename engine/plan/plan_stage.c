@@ -198,8 +198,27 @@ choose_band_axis(const struct tsi_grid *loop)
     return is_flat ? -1 : first;
 }
 
+// The elements of a chunk that pass through the cache. Folding rows keeps none but the results, and
+// may repeat those of its inputs, as pairwise distances do.
+static int64_t
+count_cached(const struct tsi_stages *stages, const struct tsi_flow *flow,
+             const struct tsi_chunk_op *op)
+{
+    const int64_t all = tsi_grid_chunk_elements_max(&op->loop);
+    if (!tsi_fused_may_fold_rows(op)) {
+        return all;
+    }
+    int64_t most = tsi_grid_chunk_elements_max(&op->array);
+    for (int k = 0; k < op->input_count; k++) {
+        const struct tsi_chunk_op *source =
+            &flow->builder->ops.items[tsi_stages_origin(stages, &op->inputs[k])];
+        most = tsi_number_larger(most, tsi_grid_chunk_elements_max(&source->array));
+    }
+    return tsi_number_smaller(most, all);
+}
+
 static void
-choose_bands(struct tsi_stages *stages)
+choose_bands(struct tsi_stages *stages, const struct tsi_flow *flow)
 {
     struct tsi_fused *fused = &stages->fused;
     int64_t elements = 1;
@@ -208,7 +227,7 @@ choose_bands(struct tsi_stages *stages)
     int64_t instructions = 0;
     for (int i = 1; i < fused->inner.op_count; i++) {
         const struct tsi_chunk_op *op = &stages->ops[i];
-        elements = tsi_number_larger(elements, tsi_grid_chunk_elements_max(&op->loop));
+        elements = tsi_number_larger(elements, count_cached(stages, flow, op));
         bytes = tsi_number_larger(bytes, (int64_t)tess_dtype_bytes((tess_dtype)op->dtype));
         instructions += op->tile.instruction_count;
         if (op->work == TSI_WORK_MATMUL) {
@@ -283,7 +302,7 @@ tsi_stages_fill(struct tsi_stages *stages, const struct tsi_flow *flow, int firs
         (struct tsi_fused){.inner = {.op_count = end - stages->first + 1, .ops = stages->ops},
                            .source_count = 1,
                            .bands = &stages->bands};
-    choose_bands(stages);
+    choose_bands(stages, flow);
     divide_among_threads(stages);
     return tsi_bands_find_halos(&stages->loop, &stages->fused, &stages->bands);
 }

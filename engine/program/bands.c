@@ -39,8 +39,9 @@ may_take_over(const struct tsi_fused *fused, int index, int k)
     const struct tsi_band_stage *host = &fused->bands->stages[index];
     const struct tsi_band_stage *guest = &fused->bands->stages[input->op];
     const int band = fused->band_axis;
-    bool may = source->work == TSI_WORK_TILE && source->dtype == op->tile.instructions[0].dtype &&
-               guest->last_reader == index && input->map.ndim == op->loop.ndim &&
+    bool may = source->work == TSI_WORK_TILE && !guest->folds_rows &&
+               source->dtype == op->tile.instructions[0].dtype && guest->last_reader == index &&
+               input->map.ndim == op->loop.ndim &&
                (band < 0 || guest->tail == host->high[band] + host->shift[k][band]);
     for (int i = 0; i < op->input_count; i++) {
         may = may && (i == k || op->inputs[i].op != input->op);
@@ -61,7 +62,7 @@ find_guest(const struct tsi_fused *fused, int index)
     const struct tsi_chunk_op *op = &fused->inner.ops[index];
     struct tsi_band_stage *stages = fused->bands->stages;
     stages[index].guest = stages[index].host = stages[index].buffer = -1;
-    for (int k = 0; k < op->input_count && only_copies(op); k++) {
+    for (int k = 0; k < op->input_count && stages[index].body == NULL; k++) {
         const struct tsi_chunk_op *source = &fused->inner.ops[op->inputs[k].op];
         if (2 * tsi_grid_element_count(&source->array) >= tsi_grid_element_count(&op->loop)) {
             if (may_take_over(fused, index, k)) {
@@ -95,9 +96,9 @@ place_anew(const struct tsi_chunk_op *op, int index)
     struct tsi_band_stage *stages = fused->bands->stages;
     struct tsi_band_stage *stage = &stages[index];
     const struct tsi_chunk_op *own = &fused->inner.ops[index];
-    const int ndim = tsi_bands_shape(own)->ndim;
+    const int ndim = tsi_bands_shape(fused, index)->ndim;
     const int64_t element_bytes = (int64_t)tess_dtype_bytes(
-        (tess_dtype)(own->tile.sink == TSI_SINK_REDUCE ? own->tile.reduce.dtype : own->dtype));
+        (tess_dtype)(tsi_bands_folds_tiles(fused, index) ? own->tile.reduce.dtype : own->dtype));
     int64_t bytes = element_bytes;
     for (int a = ndim - 1; a >= 0; a--) {
         const bool is_tied = (fused->bands->tied >> a & 1) != 0;
@@ -156,7 +157,7 @@ place(const struct tsi_chunk_op *op, int index)
     struct tsi_band_buffer *buffer = &fused->bands->buffers[stage->buffer];
     buffer->busy_until = stage->last_reader;
     if (band >= 0) {
-        stage->tail -= own->tile.sink == TSI_SINK_REDUCE ? count_tile_rows(own, band) : 0;
+        stage->tail -= tsi_bands_folds_tiles(fused, index) ? count_tile_rows(own, band) : 0;
         stage->first[band] = stage->high[band] + buffer->carry;
         stage->stride[band] = buffer->row_bytes;
         buffer->carry = tsi_number_smaller(buffer->carry + stage->high[band] - stage->tail,
@@ -169,8 +170,9 @@ static bool
 make_body(struct tsi_arena *arena, const struct tsi_chunk_op *op, struct tsi_band_stage *stage)
 {
     const struct tsi_tile *tile = &op->tile;
-    stage->body = only_copies(op) ? NULL : op;
-    if (stage->body == NULL || (tile->sink == TSI_SINK_STORE && tsi_tile_joined(tile) == 0)) {
+    stage->body = only_copies(op) && !stage->folds_rows ? NULL : op;
+    if (stage->body == NULL || stage->folds_rows ||
+        (tile->sink == TSI_SINK_STORE && tsi_tile_joined(tile) == 0)) {
         return true;
     }
     struct tsi_chunk_op *body = tsi_arena_copy(arena, op, sizeof *op);
@@ -225,6 +227,7 @@ allocate(struct tsi_arena *arena, struct tsi_fused *fused)
     if (bands == NULL) {
         return false;
     }
+    bands->has_sources = true;
     bands->stages = tsi_arena_alloc(arena, count * sizeof *bands->stages);
     bands->buffers = tsi_arena_alloc(arena, count * sizeof *bands->buffers);
     bool in_memory = bands->stages != NULL && bands->buffers != NULL;
@@ -232,7 +235,7 @@ allocate(struct tsi_arena *arena, struct tsi_fused *fused)
         const struct tsi_chunk_op *op = &fused->inner.ops[i];
         struct tsi_band_stage *stage = &bands->stages[i];
         stage->shift = tsi_arena_alloc(arena, (size_t)op->input_count * sizeof *stage->shift);
-        in_memory = stage->shift != NULL && make_body(arena, op, stage);
+        in_memory = stage->shift != NULL;
     }
     return in_memory;
 }
@@ -251,6 +254,9 @@ tsi_bands_make(struct tsi_arena *arena, const struct tsi_chunk_op *op)
         return TESS_EPROTOCOL;
     }
     for (int i = fused->source_count; i < fused->inner.op_count; i++) {
+        if (!make_body(arena, &fused->inner.ops[i], &fused->bands->stages[i])) {
+            return TESS_ENOMEM;
+        }
         find_guest(fused, i);
     }
     for (int i = fused->source_count; i < fused->inner.op_count; i++) {

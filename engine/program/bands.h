@@ -19,8 +19,9 @@
 struct tsi_band_stage {
     bool is_output;
     bool is_needed;
-    bool is_unfit; // a reader breaks the rules
-    int row_axis;  // the loop axis for tied axis 0
+    bool is_unfit;   // a reader breaks the rules
+    bool folds_rows; // it reduces each band by itself, and keeps the results as a stage that stores
+    int row_axis;    // the loop axis for tied axis 0
     int last_reader;
     int64_t low[TSI_FUSED_AXES_MAX];
     int64_t high[TSI_FUSED_AXES_MAX];
@@ -35,8 +36,8 @@ struct tsi_band_stage {
     // is the old F on the band axis, L on the other tied axes, and 0 on the rest.
     int64_t first[TESS_NDIM_MAX];
     int64_t stride[TESS_NDIM_MAX];
-    // Of a TILE: the program that stores its values, with a LOAD in place of each JOIN. NULL if the
-    // stage only copies.
+    // Of a TILE: the program that stores its values, with a LOAD in place of each JOIN, or that
+    // folds its rows. NULL if the stage only copies.
     const struct tsi_chunk_op *body;
 };
 
@@ -50,7 +51,8 @@ struct tsi_band_buffer {
 };
 
 struct tsi_bands {
-    uint32_t tied; // one bit for each axis
+    bool has_sources; // they are described; while the planner looks for stages, they are not
+    uint32_t tied;    // one bit for each axis
     uint32_t periodic;
     int64_t period[TSI_FUSED_AXES_MAX];
     struct tsi_band_stage *stages; // by operation of the inner program
@@ -71,9 +73,11 @@ tsi_bands_tie(const struct tsi_bands *bands, int stage, int axis)
 
 // The shape of the values that a stage keeps in its buffer.
 static inline const struct tsi_grid *
-tsi_bands_shape(const struct tsi_chunk_op *stage)
+tsi_bands_shape(const struct tsi_fused *fused, int stage)
 {
-    return stage->work == TSI_WORK_MATMUL ? &stage->array : &stage->loop;
+    const struct tsi_chunk_op *op = &fused->inner.ops[stage];
+    return op->work == TSI_WORK_MATMUL || fused->bands->stages[stage].folds_rows ? &op->array
+                                                                                 : &op->loop;
 }
 
 // Whether two axes have the same chunks, except that the last ones may differ a little in size.
@@ -81,16 +85,24 @@ bool tsi_bands_share_borders(const struct tsi_axis *a, const struct tsi_axis *b)
 
 // Finds the halos of the stages, from the last one backwards, for as long as they keep the rules.
 // Returns the first stage that it has reached. Of each entry of `bands->stages`, the caller has set
-// `is_output` and `shift`, and zeroed the rest. The sources are not looked at.
+// `is_output` and `shift`, and zeroed the rest. Only the chunks of the sources are looked at.
 int tsi_bands_find_halos(const struct tsi_grid *loop, const struct tsi_fused *fused,
                          struct tsi_bands *bands);
 
-// The most positions that a task computes along loop axis `axis` of a stage, skipped ones included.
+// The most positions that a task keeps along loop axis `axis` of a stage, skipped ones included.
 int64_t tsi_bands_extent(const struct tsi_grid *loop, const struct tsi_fused *fused, int stage,
                          int axis);
 
 // Sets `op->fused->bands` of an operation whose stages are valid. Fails with TESS_EPROTOCOL if they
 // do not fit together, and with TESS_ENOMEM.
 tess_status tsi_bands_make(struct tsi_arena *arena, const struct tsi_chunk_op *op);
+
+// Whether a stage keeps the elements that it reduces, to fold them tile by tile.
+static inline bool
+tsi_bands_folds_tiles(const struct tsi_fused *fused, int stage)
+{
+    return fused->inner.ops[stage].tile.sink == TSI_SINK_REDUCE &&
+           !fused->bands->stages[stage].folds_rows;
+}
 
 #endif

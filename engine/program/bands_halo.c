@@ -56,6 +56,24 @@ is_chunked_as_loop(const struct tsi_grid *loop, const struct tsi_bands *bands, i
     return is;
 }
 
+// Neither bands nor the chunks of sources may divide the rows.
+static bool
+folds_rows(const struct tsi_fused *fused, const struct tsi_bands *bands,
+           const struct tsi_chunk_op *op)
+{
+    const uint32_t folded = op->tile.reduce.axes;
+    bool does = tsi_fused_may_fold_rows(op) && (bands->tied & folded) == 0;
+    for (int k = 0; k < op->input_count && does && bands->has_sources; k++) {
+        const struct tsi_input *input = &op->inputs[k];
+        for (int a = 0; a < input->map.ndim && input->op < fused->source_count && does; a++) {
+            const int axis = input->map.axis[a].axis;
+            does = axis < 0 || (folded >> axis & 1) == 0 ||
+                   fused->inner.ops[input->op].array.axis[a].count == 1;
+        }
+    }
+    return does;
+}
+
 static bool
 keeps_rules(const struct tsi_grid *loop, const struct tsi_fused *fused,
             const struct tsi_bands *bands, int index)
@@ -65,10 +83,10 @@ keeps_rules(const struct tsi_grid *loop, const struct tsi_fused *fused,
     const bool is_product = op->work == TSI_WORK_MATMUL;
     bool keeps = stage->is_needed && !stage->is_unfit &&
                  bands->tied >> (is_product ? 1 : op->loop.ndim) == 0 &&
-                 (stage->last_reader == index || !tsi_fused_accumulates(op)) &&
+                 (stage->last_reader == index || stage->folds_rows || !tsi_fused_accumulates(op)) &&
                  (!is_product || (stage->low[0] == 0 && stage->high[0] == 0));
     // A reduction takes its tiles in C order, so its bands must come in that order.
-    for (int a = 0; a < fused->band_axis && keeps && op->tile.sink == TSI_SINK_REDUCE; a++) {
+    for (int a = 0; a < fused->band_axis && keeps && tsi_bands_folds_tiles(fused, index); a++) {
         keeps = tsi_axis_chunk_size_max(&op->loop.axis[a]) == 1;
     }
     return keeps &&
@@ -134,6 +152,7 @@ tsi_bands_find_halos(const struct tsi_grid *loop, const struct tsi_fused *fused,
         const struct tsi_chunk_op *op = &fused->inner.ops[i];
         struct tsi_band_stage *stage = &bands->stages[i];
         stage->is_needed = stage->is_output;
+        stage->folds_rows = folds_rows(fused, bands, op);
         stage->last_reader = i;
         stage->row_axis = op->work == TSI_WORK_MATMUL ? tsi_fused_product_axis(op) : 0;
         for (int a = 0; a < op->loop.ndim && stage->is_output; a++) {
@@ -160,6 +179,10 @@ tsi_bands_extent(const struct tsi_grid *loop, const struct tsi_fused *fused, int
 {
     const struct tsi_band_stage *halo = &fused->bands->stages[stage];
     const int tie = tsi_bands_tie(fused->bands, stage, axis);
-    return tie < 0 ? fused->inner.ops[stage].loop.axis[axis].size
+    const struct tsi_chunk_op *op = &fused->inner.ops[stage];
+    if (halo->folds_rows && (op->tile.reduce.axes >> axis & 1) != 0) {
+        return 1;
+    }
+    return tie < 0 ? op->loop.axis[axis].size
                    : tsi_axis_chunk_size_max(&loop->axis[tie]) + halo->high[tie] - halo->low[tie];
 }

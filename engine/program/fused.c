@@ -40,6 +40,40 @@ tsi_fused_accumulates(const struct tsi_chunk_op *stage)
                                           : stage->tile.sink == TSI_SINK_REDUCE;
 }
 
+// Rows that are shorter than this are folded by another kernel if a tile has several of them
+// (engine/exec/tile_fold.c). The two kernels agree for these reductions.
+static bool
+is_same_in_any_tiles(const struct tsi_tile_reduce *reduce, int64_t row)
+{
+    enum { LONG_ROW = 16 };
+    const enum tsi_reduction reduction = (enum tsi_reduction)reduce->reduction;
+    const bool is_extreme = reduction == TSI_REDUCE_MIN || reduction == TSI_REDUCE_MAX;
+    return row >= LONG_ROW || reduction == TSI_REDUCE_SUM || reduction == TSI_REDUCE_MEAN ||
+           reduction == TSI_REDUCE_ANY || reduction == TSI_REDUCE_ALL ||
+           reduction == TSI_REDUCE_ARGMIN || reduction == TSI_REDUCE_ARGMAX ||
+           (is_extreme && tsi_dtype_kind((tess_dtype)reduce->dtype) != TSI_KIND_FLOAT);
+}
+
+bool
+tsi_fused_may_fold_rows(const struct tsi_chunk_op *stage)
+{
+    const struct tsi_tile_reduce *reduce = &stage->tile.reduce;
+    if (stage->work != TSI_WORK_TILE || stage->tile.sink != TSI_SINK_REDUCE || !reduce->finish ||
+        reduce->axes == 0 || tsi_tile_joined(&stage->tile) != 0) {
+        return false;
+    }
+    const int kept = __builtin_ctz(reduce->axes);
+    int64_t row = 1;
+    bool may = kept > 0 && kept <= stage->array.ndim && stage->array.ndim <= stage->loop.ndim;
+    for (int a = 0; a < stage->loop.ndim && may; a++) {
+        const struct tsi_axis *axis = &stage->loop.axis[a];
+        may = a < kept ? tsi_axis_equal(axis, &stage->array.axis[a])
+                       : (reduce->axes >> a & 1) != 0 && axis->count == 1;
+        row *= a < kept ? 1 : axis->size;
+    }
+    return may && is_same_in_any_tiles(reduce, row);
+}
+
 bool
 tsi_fused_describe_sources(const struct tsi_chunk_op *ops, const struct tsi_chunk_op *op)
 {

@@ -8,7 +8,7 @@
 // program. Each stage is a valid operation without empty axes, of one of these kinds:
 //
 //     a TILE that stores; the inputs of its JOINs may overlap, and then the first one counts
-//     a TILE that reduces
+//     a TILE that reduces; other stages may read it only if it folds whole rows of untied axes
 //     a MATMUL of a matrix and a vector
 //
 // The loop of the fused operation has no empty chunks. Its axes with several chunks, and the band
@@ -58,8 +58,11 @@ int tsi_fused_product_axis(const struct tsi_chunk_op *stage);
 // Whether `op` is of a kind that can be a stage.
 bool tsi_fused_is_stage(const struct tsi_chunk_op *op);
 
-// Whether a stage has its result only after the last band. No other stage may read it then.
+// Whether a stage has its result only after the last band, unless it folds rows.
 bool tsi_fused_accumulates(const struct tsi_chunk_op *stage);
+
+// Whether a stage reduces its last axes completely, and has the same bits in bands of the others.
+bool tsi_fused_may_fold_rows(const struct tsi_chunk_op *stage);
 
 // Fills in the inner operations for the sources of `op`, whose inputs are among `ops`. Returns
 // false if a source is not an array of elements that is held in chunks.

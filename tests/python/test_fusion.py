@@ -151,6 +151,41 @@ def test_many_sweeps_keep_their_own_results():
     assert list(da.compute(*got)) == wanted
 
 
+def softmax(xp, a, axis=-1):
+    e = xp.exp(a - a.max(axis, keepdims=True))
+    return e / e.sum(axis, keepdims=True)
+
+
+def nearest(xp, a):
+    return ((a[:, None, :16] - a[None, :12, :16]) ** 2).sum(axis=2).argmin(axis=1)
+
+
+def test_reductions_of_rows_are_fused_with_their_readers():
+    a = np.tile(GRID, (30, 1))[:, :20]
+    x = da.from_array(a, (12000, -1))
+    for function in (softmax, nearest):
+        assert kinds(function(da, x)) == ["fused"]
+        np.testing.assert_allclose(function(da, x).compute(), function(np, a), 1e-14)
+    assert "4 stages" in softmax(da, x).explain()  # so the exponentials are computed once
+
+
+@pytest.mark.parametrize("name", ["sum", "mean", "prod", "var", "max", "nanmax", "argmin", "any"])
+@pytest.mark.parametrize("row", [(1,), (3,), (11,), (16,), (70,), (2500,), (3, 5), (40, 70)])
+def test_fused_reductions_of_rows_keep_their_bits(name, row):
+    rows = 2 * (2**17 // np.prod(row)) + 1
+    a = np.random.default_rng(1).normal(size=(rows, *row))
+    a.flat[::1001] = np.resize([np.nan, -np.nan, 0, -0.0, np.inf], a.flat[::1001].shape)
+    axis = tuple(range(1, a.ndim)) if name != "argmin" else -1
+    for chunks in [(rows // 2, *row), (rows // 2, *row[:-1], row[-1] // 2 + 1)]:
+        x = da.from_array(a, chunks).rechunk((rows // 2, *row))
+        reduced = getattr(da, name)(x * 2, axis=axis, keepdims=True)
+        results = x - reduced, reduced
+        fused = [one.tobytes() for one in da.compute(*results)]
+        with tessera.config.set({"optimization.disable": ["bands"]}):
+            is_same = fused == [one.tobytes() for one in da.compute(*results)]
+        assert is_same, chunks
+
+
 def store_and_reduce(x, y):
     """Yield arrays, each followed by reductions that read it."""
     new = x - y * 3

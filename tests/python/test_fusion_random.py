@@ -118,6 +118,20 @@ class Loop:
         self.extras.append(getattr(values.astype("f4") if u.dtype == "f2" else values, name)(axis))
         return u
 
+    def normalize(self, u, v, axis):
+        """Use a reduction of the last axes at once, as a softmax does."""
+        axes = tuple(range(max(axis, 1) if u.ndim > 1 else 0, u.ndim))
+        values = self.pick([u, self.mix(u, v)])
+        if self.dtype.kind != "c" and self.rng.random() < 0.5:
+            name = self.pick(["max", "min"])
+        else:
+            name, values = self.pick(["sum", "any", "all"]), (values.real > 0.5).astype("u1")
+        rows = getattr(values, name)(axes, keepdims=True)
+        if self.dtype.kind == "f" and self.dtype != "f2":
+            spread = getattr(self.mix(u, v), self.pick(["sum", "mean", "var"]))(axes)
+            self.extras += [spread * 2, spread, spread.max()][: self.rng.integers(4)]
+        return self.mix(v, (rows % 2 if name == "sum" else rows).astype(self.dtype))
+
     def products(self, u, v, axis):
         if u.ndim == 2 and self.dtype != "f2":
             column = u @ self.source(self.shape[1], -1)
@@ -127,7 +141,7 @@ class Loop:
 
     STEPS = (
         *(stencil, stencil, stencil, boundary, roll, roll, pad, stagger),
-        *(broadcast, flip, reduce, products),
+        *(broadcast, flip, reduce, normalize, normalize, products),
     )
 
     def run(self):
