@@ -296,11 +296,7 @@ tsi_pipeline_make_folding(struct tsi_run *run, struct tsi_tile_fold *fold,
     if (status != TESS_OK) {
         return status;
     }
-    const struct tsi_step *const last = &pipeline->steps[pipeline->count - 1];
     pipeline->fold = fold;
-    if (last->code == TSI_TILE_LOAD && fold->rows != NULL) {
-        pipeline->folding = TSI_PIPELINE_IN_PLACE;
-        pipeline->is_stream = tsi_pipeline_is_span(fold->tiling, last);
-    }
+    tsi_pipeline_find_in_place(&run->op->tile, pipeline);
     return finish_pipeline(run, pipeline);
 }

@@ -25,7 +25,7 @@ struct tsi_pipeline_streams {
 // What a pipeline leaves to its reduction (pipeline_fold.c).
 enum tsi_pipeline_folding {
     TSI_PIPELINE_UNFOLDED,  // the tile
-    TSI_PIPELINE_IN_PLACE,  // the rows of a load, where they are
+    TSI_PIPELINE_IN_PLACE,  // the rows of a load, where they are, and their squares or multiples
     TSI_PIPELINE_SHORTENED, // short rows with the same results
     TSI_PIPELINE_ADDED,     // nothing
 };
@@ -46,6 +46,8 @@ struct tsi_pipeline {
     bool is_cached;             // the caller may set this if the inputs need no prefetching
     struct tsi_tile_fold *fold; // the reduction that takes the tiles, or NULL
     enum tsi_pipeline_folding folding;
+    struct tsi_step *load;       // that it takes in place
+    struct tsi_kernel_rows rows; // of that load, as far as they are the same in all tiles
     bool is_stream; // that reduction reads the spans of an input in place, and prefetches them
     struct tsi_pipeline_streams streams;
 };

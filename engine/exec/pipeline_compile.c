@@ -281,7 +281,7 @@ tsi_pipeline_compile(struct tsi_run *run, struct tsi_pipeline *pipeline)
 {
     struct draft draft;
     tess_status status = TESS_OK;
-    if (!tsi_codegen_is_wanted(run->elements)) {
+    if (pipeline->folding == TSI_PIPELINE_IN_PLACE || !tsi_codegen_is_wanted(run->elements)) {
         return TESS_OK;
     }
     for (draft.first = 0; draft.first < pipeline->count && status == TESS_OK;

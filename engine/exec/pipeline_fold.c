@@ -7,6 +7,9 @@
 //   left over. The reduction's kernel takes these as if they were the row. For a sum of floats they
 //   are the kernel's own 16 lanes, so the order of additions is the same.
 // - Down rows, it adds each row of floats to the accumulators, as the kernel would.
+//
+// A sum of floats that only loads them needs no code: a kernel reads them in place. Across rows, it
+// can also square or scale them (engine/kernel/isa_fold_rows.c).
 
 #include "engine/base/number.h"
 #include "engine/exec/pipeline_segment.h"
@@ -157,24 +160,69 @@ tsi_pipeline_adopt_fold(struct tsi_run *run, struct tsi_pipeline *pipeline,
     return tsi_run_take(run, (size_t)elements * sizeof(uint64_t), &last->buffer);
 }
 
-// A sum of floats takes the rows of a load where they are.
-static void
-fold_load(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at, struct tsi_step *load)
+// Returns the step of which the last one is a square or a multiple, or else the last one.
+static struct tsi_step *
+find_factor(const struct tsi_tile *tile, struct tsi_pipeline *pipeline)
 {
+    const int last = pipeline->count - 1;
+    const int *const in = pipeline->steps[last].in;
+    const bool is_product = tsi_pipeline_is_map(tile, last, TSI_OP_MULTIPLY);
+    if (last == 1 && (is_product || tsi_pipeline_is_map(tile, last, TSI_OP_SQUARE))) {
+        pipeline->rows.is_square = true;
+        return &pipeline->steps[0];
+    }
+    for (int k = 0; k < 2 && last == 2 && is_product; k++) {
+        if (pipeline->steps[in[k]].code == TSI_TILE_CONST) {
+            pipeline->rows.factor =
+                tsi_scalar_to_f64(pipeline->dtype, pipeline->steps[in[k]].constant);
+            return &pipeline->steps[in[1 - k]];
+        }
+    }
+    return &pipeline->steps[last];
+}
+
+void
+tsi_pipeline_find_in_place(const struct tsi_tile *tile, struct tsi_pipeline *pipeline)
+{
+    const struct tsi_tile_fold *const fold = pipeline->fold;
+    struct tsi_step *const last = &pipeline->steps[pipeline->count - 1];
+    if (fold->rows == NULL) {
+        return;
+    }
+    const bool is_across =
+        fold->reach.ndim == 0 || tsi_tile_fold_is_folded(fold, fold->reach.ndim - 1);
+    pipeline->rows.factor = 1;
+    struct tsi_step *const load = is_across ? find_factor(tile, pipeline) : last;
+    if (load->code == TSI_TILE_LOAD) {
+        pipeline->folding = TSI_PIPELINE_IN_PLACE;
+        pipeline->load = load;
+        pipeline->is_stream = tsi_pipeline_is_span(pipeline->tiling, load);
+        last->is_absorbed = last != load;
+    }
+}
+
+// A tile that the kernel cannot take in place is computed after all.
+static void
+fold_in_place(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at)
+{
+    const struct tsi_step *const load = pipeline->load;
+    struct tsi_step *const last = &pipeline->steps[pipeline->count - 1];
     const bool has_rows = load->in_rows && tsi_pipeline_rows(pipeline, at) > 1;
-    const struct tsi_kernel_rows rows = {
-        .data = load->value,
-        .step = load->reach.step[0],
-        .ahead = pipeline->is_stream ? tsi_tiling_ahead(pipeline->tiling, at, load->step)
+    struct tsi_kernel_rows rows = pipeline->rows;
+    rows.data = load->value;
+    rows.step = has_rows ? load->reach.step[0] : 0;
+    rows.ahead = pipeline->is_stream ? tsi_tiling_ahead(pipeline->tiling, at, load->step)
                  : load->in_rows     ? load->ahead
-                                     : 0};
+                                     : 0;
     if (tsi_tile_fold_rows(pipeline->fold, at, rows, has_rows ? pipeline->split : -1)) {
         return;
     }
-    if (has_rows) {
+    if (last != load) {
+        tsi_pipeline_step(pipeline, at, last, NULL);
+    } else if (has_rows) {
         tsi_pipeline_copy(pipeline->tiling, at, load, load->value, load->buffer);
     }
-    tsi_tile_fold_take(pipeline->fold, at, has_rows ? load->buffer : load->value);
+    tsi_tile_fold_take(pipeline->fold, at, last == load && has_rows ? load->buffer : last->value);
 }
 
 void
@@ -182,7 +230,7 @@ tsi_pipeline_fold(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at)
 {
     const void *const made = tsi_pipeline_run(pipeline, at, NULL);
     if (pipeline->folding == TSI_PIPELINE_IN_PLACE) {
-        fold_load(pipeline, at, &pipeline->steps[pipeline->count - 1]);
+        fold_in_place(pipeline, at);
     } else if (pipeline->folding != TSI_PIPELINE_ADDED) {
         tsi_tile_fold_take(pipeline->fold, at, made);
     }

@@ -26,7 +26,7 @@ struct tsi_step {
     bool is_thin;     // it has one element for all indices of the last axis
     bool is_kept;     // in a register of its own that may still hold the value of an earlier tile
     bool is_filled;   // it does
-    bool is_absorbed; // a copy that is omitted
+    bool is_absorbed; // a copy that is omitted, or a product that the reduction does
     bool is_compiled; // a segment does its work
     bool is_stored;   // its value is needed as a tile in memory
     bool is_apart;    // it must not use the planner's register
@@ -162,6 +162,9 @@ void tsi_pipeline_widen(const struct tsi_pipeline *pipeline, struct tsi_step *st
 // Copies a tile's elements from `data` to the dense span `out`.
 void tsi_pipeline_copy(const struct tsi_tiling *tiling, const struct tsi_tile_at *at,
                        const struct tsi_step *step, const unsigned char *data, void *out);
+
+// Leaves the whole program to the pipeline's reduction, if that can read its load in place.
+void tsi_pipeline_find_in_place(const struct tsi_tile *tile, struct tsi_pipeline *pipeline);
 
 // Chooses the split, and the loads that leave their rows where they are.
 void tsi_pipeline_keep_rows(struct tsi_pipeline *pipeline);

@@ -213,7 +213,7 @@ tsi_tile_fold_take(struct tsi_tile_fold *fold, const struct tsi_tile_at *at, con
     int64_t size[TESS_NDIM_MAX];
     int64_t place[TESS_NDIM_MAX];
     if (fold->rows != NULL &&
-        tsi_tile_fold_rows(fold, at, (struct tsi_kernel_rows){.data = x}, -1)) {
+        tsi_tile_fold_rows(fold, at, (struct tsi_kernel_rows){.data = x, .factor = 1}, -1)) {
         return;
     }
     const struct tsi_tile_call call = *call_for(fold, at);

@@ -2,6 +2,8 @@
 //
 // Sums of floats that are read where they are, in rows that may lie apart, and in the order of
 // isa_fold_sum.c. The rows that come next are prefetched meanwhile, so memory is never idle.
+// Squares and multiples are computed on the way, which for short rows is faster than generated
+// code.
 
 #include "engine/kernel/isa.h"
 
@@ -82,6 +84,12 @@ in_quarters(int64_t t, int64_t count)
     return (int64_t)(turn % 4 * ((uint64_t)count / 4) + turn / 4 * LANES);
 }
 
+// What becomes of each element. It is constant where it can be, so each form has its own loops.
+struct form {
+    bool is_square;
+    double factor;
+};
+
 #define ROWS(NAME, suffix, T, U)                                                                   \
     typedef T vector_##suffix __attribute__((vector_size(TSI_VECTOR_F64 * sizeof(T))));            \
     ALWAYS const T *row_##suffix(const struct tsi_kernel_rows *x, int64_t row)                     \
@@ -94,24 +102,30 @@ in_quarters(int64_t t, int64_t count)
             __builtin_prefetch((const void *)((uintptr_t)(now + k) + (uintptr_t)ahead), 0, 3);     \
         }                                                                                          \
     }                                                                                              \
-    ALWAYS tsi_vector_f64 load_##suffix(const T *x)                                                \
+    ALWAYS double value_##suffix(T x, struct form form)                                            \
+    {                                                                                              \
+        return (double)(x * (form.is_square ? x : (T)form.factor));                                \
+    }                                                                                              \
+    ALWAYS tsi_vector_f64 load_##suffix(const T *x, struct form form)                              \
     {                                                                                              \
         vector_##suffix value;                                                                     \
         __builtin_memcpy(&value, x, sizeof(value));                                                \
+        value = form.is_square ? value * value : value * (T)form.factor;                           \
         return __builtin_convertvector(value, tsi_vector_f64);                                     \
     }                                                                                              \
-    ALWAYS void add_lanes_##suffix(tsi_vector_f64 *acc, const T *x)                                \
+    ALWAYS void add_lanes_##suffix(tsi_vector_f64 *acc, const T *x, struct form form)              \
     {                                                                                              \
         for (int k = 0; k < LANE_VECTORS; k++) {                                                   \
-            acc[k] = acc[k] + load_##suffix(x + k * TSI_VECTOR_F64);                               \
+            acc[k] = acc[k] + load_##suffix(x + k * TSI_VECTOR_F64, form);                         \
         }                                                                                          \
     }                                                                                              \
-    ALWAYS double finish_##suffix(tsi_vector_f64 *acc, const T *x, int64_t t, int64_t count)       \
+    ALWAYS double finish_##suffix(tsi_vector_f64 *acc, const T *x, int64_t t, int64_t count,       \
+                                  struct form form)                                                \
     {                                                                                              \
         double last[LANES];                                                                        \
         if (t < count) {                                                                           \
             for (int l = 0; l < LANES; l++) {                                                      \
-                last[l] = t + l < count ? (double)x[t + l] : 0.0;                                  \
+                last[l] = t + l < count ? value_##suffix(x[t + l], form) : 0.0;                    \
             }                                                                                      \
             for (int k = 0; k < LANE_VECTORS; k++) {                                               \
                 acc[k] = acc[k] + tsi_isa_load_f64(last + k * TSI_VECTOR_F64);                     \
@@ -119,13 +133,13 @@ in_quarters(int64_t t, int64_t count)
         }                                                                                          \
         return fold_lanes(acc);                                                                    \
     }                                                                                              \
-    ALWAYS double span_##suffix(int64_t count, const T *x, int64_t ahead)                          \
+    ALWAYS double span_##suffix(int64_t count, const T *x, int64_t ahead, struct form form)        \
     {                                                                                              \
         tsi_vector_f64 acc[LANE_VECTORS] = {{0}};                                                  \
         if (count < LANES) {                                                                       \
             double folded = 0.0;                                                                   \
             for (int64_t t = 0; t < count; t++) {                                                  \
-                folded = folded + (double)x[t];                                                    \
+                folded = folded + value_##suffix(x[t], form);                                      \
             }                                                                                      \
             return folded;                                                                         \
         }                                                                                          \
@@ -136,23 +150,25 @@ in_quarters(int64_t t, int64_t count)
             if (ahead != 0) {                                                                      \
                 prefetch_##suffix(x + (is_quartered ? in_quarters(t, count) : t), ahead);          \
             }                                                                                      \
-            add_lanes_##suffix(acc, x + t);                                                        \
+            add_lanes_##suffix(acc, x + t, form);                                                  \
         }                                                                                          \
-        return finish_##suffix(acc, x, t, count);                                                  \
+        return finish_##suffix(acc, x, t, count, form);                                            \
     }                                                                                              \
-    ALWAYS void twins_##suffix(int64_t count, const T *x, const T *y, double *sums)                \
+    ALWAYS void twins_##suffix(int64_t count, const T *x, const T *y, double *sums,                \
+                               struct form form)                                                   \
     {                                                                                              \
         tsi_vector_f64 first[LANE_VECTORS] = {{0}};                                                \
         tsi_vector_f64 second[LANE_VECTORS] = {{0}};                                               \
         int64_t t = 0;                                                                             \
         for (; t + LANES <= count; t += LANES) {                                                   \
-            add_lanes_##suffix(first, x + t);                                                      \
-            add_lanes_##suffix(second, y + t);                                                     \
+            add_lanes_##suffix(first, x + t, form);                                                \
+            add_lanes_##suffix(second, y + t, form);                                               \
         }                                                                                          \
-        sums[0] = sums[0] + finish_##suffix(first, x, t, count);                                   \
-        sums[1] = sums[1] + finish_##suffix(second, y, t, count);                                  \
+        sums[0] = sums[0] + finish_##suffix(first, x, t, count, form);                             \
+        sums[1] = sums[1] + finish_##suffix(second, y, t, count, form);                            \
     }                                                                                              \
-    ALWAYS tsi_vector_f64 brief_row_##suffix(int64_t count, const T *x, int64_t ahead)             \
+    ALWAYS tsi_vector_f64 brief_row_##suffix(int64_t count, const T *x, int64_t ahead,             \
+                                             struct form form)                                     \
     {                                                                                              \
         tsi_vector_f64 acc[LANE_VECTORS];                                                          \
         int64_t t = LANES;                                                                         \
@@ -160,10 +176,10 @@ in_quarters(int64_t t, int64_t count)
             prefetch_##suffix(x + at, ahead);                                                      \
         }                                                                                          \
         for (int k = 0; k < LANE_VECTORS; k++) {                                                   \
-            acc[k] = load_##suffix(x + k * TSI_VECTOR_F64);                                        \
+            acc[k] = load_##suffix(x + k * TSI_VECTOR_F64, form);                                  \
         }                                                                                          \
         for (; t + LANES <= count; t += LANES) {                                                   \
-            add_lanes_##suffix(acc, x + t);                                                        \
+            add_lanes_##suffix(acc, x + t, form);                                                  \
         }                                                                                          \
         if (t == count) {                                                                          \
             return fold_vectors(acc);                                                              \
@@ -173,13 +189,13 @@ in_quarters(int64_t t, int64_t count)
             tsi_vector_i64 mask;                                                                   \
             __builtin_memcpy(&mask, end_masks + LANES - (count - t) + k * TSI_VECTOR_F64,          \
                              sizeof mask);                                                         \
-            acc[k] += (tsi_vector_f64)(mask &                                                      \
-                                       (tsi_vector_i64)load_##suffix(x + t + k * TSI_VECTOR_F64)); \
+            acc[k] += (tsi_vector_f64)(mask & (tsi_vector_i64)load_##suffix(                       \
+                                                  x + t + k * TSI_VECTOR_F64, form));              \
         }                                                                                          \
         return fold_vectors(acc);                                                                  \
     }                                                                                              \
     ALWAYS int64_t brief_rows_##suffix(int64_t rows, int64_t columns, struct tsi_kernel_rows x,    \
-                                       int64_t ahead, double *acc)                                 \
+                                       int64_t ahead, double *acc, struct form form)               \
     {                                                                                              \
         const bool are_adjacent = x.step == columns * (int64_t)sizeof(T);                          \
         const int64_t end = columns % LANES == 0 ? rows : are_adjacent ? rows - 1 : 0;             \
@@ -188,40 +204,51 @@ in_quarters(int64_t t, int64_t count)
             tsi_vector_f64 sums[TSI_VECTOR_F64];                                                   \
             TSI_UNROLL                                                                             \
             for (int k = 0; k < TSI_VECTOR_F64; k++) {                                             \
-                sums[k] = brief_row_##suffix(columns, row_##suffix(&x, i + k), ahead);             \
+                sums[k] = brief_row_##suffix(columns, row_##suffix(&x, i + k), ahead, form);       \
             }                                                                                      \
             tsi_isa_store_f64(acc + i, tsi_isa_load_f64(acc + i) + fold_together(sums));           \
         }                                                                                          \
         return i;                                                                                  \
     }                                                                                              \
     ALWAYS void across_of_##suffix(int64_t rows, int64_t columns, const struct tsi_kernel_rows *x, \
-                                   int64_t ahead, double *acc)                                     \
+                                   int64_t ahead, double *acc, struct form form)                   \
     {                                                                                              \
         const bool has_twins =                                                                     \
             ahead != 0 && columns <= BLOCK && columns >= TWIN_BYTES / (int64_t)sizeof(T);          \
         int64_t i = 0;                                                                             \
         if (columns == LANES) {                                                                    \
-            i = brief_rows_##suffix(rows, LANES, *x, ahead, acc);                                  \
+            i = brief_rows_##suffix(rows, LANES, *x, ahead, acc, form);                            \
         } else if (columns > LANES && columns <= BRIEF) {                                          \
-            i = brief_rows_##suffix(rows, columns, *x, ahead, acc);                                \
+            i = brief_rows_##suffix(rows, columns, *x, ahead, acc, form);                          \
         }                                                                                          \
         for (; has_twins && i + 2 <= rows; i += 2) {                                               \
-            twins_##suffix(columns, row_##suffix(x, i), row_##suffix(x, i + 1), acc + i);          \
+            twins_##suffix(columns, row_##suffix(x, i), row_##suffix(x, i + 1), acc + i, form);    \
         }                                                                                          \
         for (; i < rows; i++) {                                                                    \
             for (int64_t j = 0; j < columns; j += BLOCK) {                                         \
                 const int64_t now = columns - j < BLOCK ? columns - j : BLOCK;                     \
-                acc[i] = acc[i] + span_##suffix(now, row_##suffix(x, i) + j, ahead);               \
+                acc[i] = acc[i] + span_##suffix(now, row_##suffix(x, i) + j, ahead, form);         \
             }                                                                                      \
+        }                                                                                          \
+    }                                                                                              \
+    ALWAYS void across_as_##suffix(int64_t rows, int64_t columns, const struct tsi_kernel_rows *x, \
+                                   double *acc, struct form form)                                  \
+    {                                                                                              \
+        if (x->ahead != 0) {                                                                       \
+            across_of_##suffix(rows, columns, x, x->ahead, acc, form);                             \
+        } else {                                                                                   \
+            across_of_##suffix(rows, columns, x, 0, acc, form);                                    \
         }                                                                                          \
     }                                                                                              \
     static void across_##suffix(int64_t rows, int64_t columns, const struct tsi_kernel_rows *x,    \
                                 double *acc)                                                       \
     {                                                                                              \
-        if (x->ahead != 0) {                                                                       \
-            across_of_##suffix(rows, columns, x, x->ahead, acc);                                   \
+        if (x->is_square) {                                                                        \
+            across_as_##suffix(rows, columns, x, acc, (struct form){true, 1});                     \
+        } else if (x->factor != 1) {                                                               \
+            across_as_##suffix(rows, columns, x, acc, (struct form){false, x->factor});            \
         } else {                                                                                   \
-            across_of_##suffix(rows, columns, x, 0, acc);                                          \
+            across_as_##suffix(rows, columns, x, acc, (struct form){false, 1});                    \
         }                                                                                          \
     }                                                                                              \
     ALWAYS T scale_##suffix(const struct tsi_kernel_rows *x, int64_t row, bool is_scaled)          \

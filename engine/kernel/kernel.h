@@ -79,12 +79,16 @@ struct tsi_kernel_rows {
     const void *data;
     int64_t step;
     int64_t ahead;
+    // `across` takes the squares of the elements, or else their products with `factor`.
+    bool is_square;
+    double factor;
     // If not NULL, `down` multiplies each row by its own scale, of the elements' type.
     const void *scales;
     int64_t scale_step; // in bytes
 };
 
-// Adds such rows to the accumulators of a sum or mean, with the bits of its tsi_kernel_fold.
+// Adds such rows to the accumulators of a sum or mean, with the bits of the products and of its
+// tsi_kernel_fold.
 typedef void tsi_kernel_fold_rows(int64_t rows, int64_t columns, const struct tsi_kernel_rows *x,
                                   double *acc);
 

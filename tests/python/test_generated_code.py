@@ -62,6 +62,8 @@ SHAPES = [(5003,), (2063,), (79,), (9, 64), (7, 333), (3, 2100), (70, 16), (66, 
 SHAPES += [(3, 4, 97), (2, 3, 4, 80), (130, 70)]
 FORMULAS = [
     lambda x, y, z: x * y,
+    lambda x, y, z: x * x,
+    lambda x, y, z: 3 * x,
     lambda x, y, z: 2 * x - 3 * y,
     lambda x, y, z: abs(x - y),
     lambda x, y, z: (x - z) ** 2,

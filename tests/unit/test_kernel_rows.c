@@ -30,28 +30,32 @@ fold_stored(const struct tsi_kernel_table *table, tess_dtype dtype, const struct
     const struct tsi_fold_index index = {0};
     const size_t bytes = tess_dtype_bytes(dtype);
     for (int64_t i = 0; i < shape->rows; i++) {
-        struct tsi_scalar scale = tsi_scalar_from_f64(dtype, 1);
+        struct tsi_scalar scale = tsi_scalar_from_f64(dtype, x->factor);
         if (x->scales != NULL) {
             memcpy(&scale, (const char *)x->scales + i * x->scale_step, bytes);
         }
         tsi_kernel_fill(shape->columns, row, bytes, scale);
-        table->map[TSI_OP_MULTIPLY][dtype](shape->columns, row, (const char *)x->data + i * x->step,
-                                           row, NULL);
+        const void *const data = (const char *)x->data + i * x->step;
+        table->map[TSI_OP_MULTIPLY][dtype](shape->columns, row, data, x->is_square ? data : row,
+                                           NULL);
         void *planes[1] = {is_down ? acc : acc + i};
         (is_down ? sum->down : sum->across)(1, shape->columns, row, planes, &index);
     }
 }
 
-// With `has_more`, rows are scaled if they are folded down, and prefetched otherwise.
+// With `has_more`, rows are scaled if they are folded down, and prefetched otherwise. Across rows,
+// forms 1 and 2 take squares and multiples.
 static void
 check_form(const struct tsi_kernel_table *table, tess_dtype dtype, const struct shape *shape,
-           bool is_down, bool has_more)
+           bool is_down, bool has_more, int form)
 {
     const int64_t bytes = (int64_t)tess_dtype_bytes(dtype);
     const int64_t kept = is_down ? shape->columns : shape->rows;
     const struct tsi_kernel_rows x = {.data = (const char *)memory[0] + bytes,
                                       .step = (shape->columns + shape->gap) * bytes,
                                       .ahead = has_more ? INT64_C(1) << 40 : 0,
+                                      .is_square = !is_down && form == 1,
+                                      .factor = !is_down && form == 2 ? -0.75 : 1,
                                       .scales = has_more && is_down ? memory[1] : NULL,
                                       .scale_step = 3 * bytes};
     for (int64_t i = 0; i < kept; i++) {
@@ -72,8 +76,8 @@ check_form(const struct tsi_kernel_table *table, tess_dtype dtype, const struct 
 static void
 check_shape(const struct tsi_kernel_table *table, tess_dtype dtype, const struct shape *shape)
 {
-    for (int which = 0; which < 4; which++) {
-        check_form(table, dtype, shape, (which & 1) != 0, (which & 2) != 0);
+    for (int which = 0; which < 12; which++) {
+        check_form(table, dtype, shape, (which & 1) != 0, (which & 2) != 0, which / 4);
     }
 }
 
