@@ -124,7 +124,9 @@ make_link(struct tsi_rewrite *rewrite, const struct tsi_order_entry *entry)
     if (link != NULL) {
         *link = draft;
         struct link *before = link_of(rewrite, draft.node->operand[0]);
-        *(before != NULL ? &before->next : &draft.next) = link;
+        if (before != NULL) {
+            before->next = link;
+        }
     }
     return link;
 }

@@ -118,3 +118,35 @@ Test(api_optimize, running_out_of_memory_is_an_error_and_leaves_the_session_usab
     free(out);
     tess_session_close(session);
 }
+
+Test(api_optimize, loops_that_assign_survive_running_out_of_memory)
+{
+    enum { STEPS = 12 };
+    tess_session *session = open_embedded(1);
+    tess_array *x = tess_ones(session, TESS_SHAPE(ROWS, 3), TESS_CHUNKS(ROWS / 2, 3), TESS_F64);
+    for (int i = 1; i <= STEPS; i++) {
+        tess_array *row =
+            tess_sum(tess_slice(x, TESS_INDEX(TESS_RANGE(i - 1, i + 1, 1))), TESS_AXIS(0));
+        x = tess_assign(x, TESS_INDEX(TESS_AT(i)), row);
+        x = tess_assign(x, TESS_INDEX(TESS_AT(i), TESS_AT(2)), tess_scalar(session, 0));
+    }
+    for (int i = 0; i < 3; i++) {
+        tess_array *index = tess_full_int(session, TESS_SHAPE(1), TESS_CHUNKS_NONE, TESS_I64, i);
+        x = tess_put(x, index, tess_scalar(session, -i), 0);
+    }
+
+    const char *text = "";
+    for (int64_t n = 0; strstr(text, "tasks;") == NULL; n++) {
+        tsi_memory_fail_after(n);
+        text = tess_explain(x);
+        tsi_memory_fail_after(-1);
+        cr_assert(strstr(text, "tasks;") != NULL || strstr(text, "memory") != NULL, "%s", text);
+    }
+
+    cr_assert(strstr(text, "recurrences") != NULL && strstr(text, "scatters") != NULL, "%.200s",
+              text);
+    double *out = compute(x);
+    cr_assert(out[3 * 2] == -2 && out[3 * STEPS] == STEPS + 1 && out[3 * STEPS + 2] == 0);
+    free(out);
+    tess_session_close(session);
+}
