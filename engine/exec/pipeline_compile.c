@@ -14,6 +14,9 @@
 // The shortest rows of a routine, if they consist of whole vectors and otherwise.
 enum { EVEN_COLUMNS_MIN = 8, COLUMNS_MIN = 16 };
 
+// The terms that one step can add: itself, and three operands that have two of their own.
+enum { STEP_TERMS_MAX = 10 };
+
 struct draft {
     int first;
     int end;
@@ -130,6 +133,36 @@ find_term(struct tsi_pipeline *pipeline, struct draft *draft, int index)
     return step->term;
 }
 
+// Whether step `index`, which an earlier segment left to a kernel, can wait for its only user, as
+// the first square in sin(x)² + cos(x)² can. It must work in place, so that its operand is kept.
+static bool
+can_wait(const struct tsi_tile *tile, const struct tsi_pipeline *pipeline, int index, int user)
+{
+    const struct tsi_step *const step = &pipeline->steps[index];
+    bool can = step->code == TSI_TILE_MAP && !step->is_compiled && step->use_count == 1 &&
+               step->last_use == user && !step->is_thin && step->in[2] < 0 &&
+               tsi_dtype_kind((tess_dtype)step->dtype) == TSI_KIND_FLOAT &&
+               is_compilable(tile, pipeline, index, &(int){0});
+    for (int k = 0; k < 2 && can && step->in[k] >= 0; k++) {
+        const struct tsi_step *const from = &pipeline->steps[step->in[k]];
+        can = from->code == TSI_TILE_CONST ||
+              (from->code == TSI_TILE_MAP && from->overwritten_at == index);
+    }
+    return can;
+}
+
+static void
+add_waiting(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, struct draft *draft,
+            int index)
+{
+    struct tsi_formula_term term;
+    (void)tsi_pipeline_make_term(&tile->instructions[index], &(int){0}, &term);
+    for (int k = 0; k < 2 && pipeline->steps[index].in[k] >= 0; k++) {
+        term.in[k] = find_term(pipeline, draft, pipeline->steps[index].in[k]);
+    }
+    add_term(pipeline, draft, index, term);
+}
+
 // Adds step `index`. `input_bytes` records the size of the input in each of the planner's
 // registers.
 static void
@@ -142,6 +175,9 @@ add_step(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, struct draf
     (void)tsi_pipeline_make_term(instruction, &(int){0}, &term);
     for (int k = 0; k < 3 && step->in[k] >= 0; k++) {
         const struct tsi_step *const from = &pipeline->steps[step->in[k]];
+        if (step->in[k] < draft->first && can_wait(tile, pipeline, step->in[k], index)) {
+            add_waiting(tile, pipeline, draft, step->in[k]);
+        }
         term.in[k] = find_term(pipeline, draft, step->in[k]);
         if (from->in[0] >= 0 && step->in[k] < draft->first) {
             input_bytes[instruction->in[k]] = from->bytes;
@@ -169,8 +205,8 @@ draft_segment(const struct tsi_tile *tile, struct tsi_pipeline *pipeline, struct
         if (step->in[0] < 0) {
             continue;
         }
-        if (draft->formula.count + 4 > TSI_FORMULA_TERMS_MAX || step->is_thin != is_thin ||
-            !is_compilable(tile, pipeline, i, &width)) {
+        if (draft->formula.count + STEP_TERMS_MAX > TSI_FORMULA_TERMS_MAX ||
+            step->is_thin != is_thin || !is_compilable(tile, pipeline, i, &width)) {
             break;
         }
         add_step(tile, pipeline, draft, i, input_bytes);

@@ -63,6 +63,7 @@ SHAPES += [(3, 4, 97), (2, 3, 4, 80), (130, 70)]
 FORMULAS = [
     lambda x, y, z: x * y,
     lambda x, y, z: x * x,
+    lambda x, y, z: da.sign(x) ** 2 + 3 * da.sign(y) - da.sign(z) * 5,
     lambda x, y, z: 3 * x,
     lambda x, y, z: 2 * x - 3 * y,
     lambda x, y, z: abs(x - y),
