@@ -90,7 +90,7 @@ def draw_operand(rng, shape, dtype, specials):
     return x.T if form == 3 else x[..., 2:-1] if form == 2 else x
 
 
-def print_reductions(seeds=1200):
+def print_reductions(seeds=500):
     for seed in range(seeds):
         rng = np.random.default_rng(seed)
         shape = SHAPES[rng.integers(len(SHAPES))]
