@@ -99,8 +99,10 @@ copy_node(struct tsi_rewrite *rewrite, struct tess_array *x, struct tess_array *
     }
     const bool is_merged = merges && x->kind != TSI_NODE_CALL;
     const struct tsi_grid grid = is_merged ? merged_grid(x) : x->grid;
-    if (x->kind == TSI_NODE_VIEW && !x->kept && (is_merged || inputs[0] != x->operand[0])) {
-        return tsi_rewrite_view(rewrite, x, inputs[0], &x->view, &grid);
+    if (x->kind == TSI_NODE_VIEW && !x->kept) {
+        return is_merged || inputs[0] != x->operand[0]
+                   ? tsi_rewrite_view(rewrite, x, inputs[0], &x->view, &grid)
+                   : x;
     }
     bool differs = is_merged;
     for (int k = 0; k < tsi_node_input_count(x); k++) {

@@ -122,13 +122,14 @@ import tessera.array as da
 rng = np.random.default_rng(0)
 shares = np.repeat([0, 1, 0.03, 0.5, 0.97, 1, 0.5], [130, 200, 300, 300, 300, 128, 71])
 mask = rng.random(len(shares)) < shares
-lazy = da.from_array(mask, 700) != 0
+chunks = (100, 700, 600, 29)
+lazy = da.from_array(mask, (chunks,)) != 0
 for dtype in ["?", "u1", "i2", "f2", "f4", "f8", "c8", "c16"]:
     for before, behind in [((), ()), ((2,), ()), ((), (3,))]:
         a = rng.integers(0, 200, (*before, len(mask), *behind)).astype(dtype)
         a = a + 1j * a[::-1] if a.dtype.kind == "c" else a
         key = (slice(None),) * len(before)
-        x = da.from_array(a.copy(), 700)
+        x = da.from_array(a.copy(), (*before, chunks, *behind))
         np.testing.assert_array_equal(x[(*key, lazy)].compute(), a[(*key, mask)], strict=True)
         x[(*key, lazy)] = a[(*key, mask)] = np.flip(a[(*key, mask)])
         np.testing.assert_array_equal(x.compute(), a, strict=True)

@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#include "engine/function/rows.h"
 #include "engine/kernel/isa.h"
 #include "engine/ops/indexing/mask_kernel.h"
 
@@ -187,43 +186,89 @@ pack_rows(unsigned char *packed, int64_t count, const unsigned char *all, const 
     return count == 0;
 }
 
-static bool
-pack(unsigned char *packed, int64_t count, const unsigned char *all, const unsigned char *mask,
-     int64_t length, int64_t bytes)
+// A mask that is shorter than a block is read once for all lines.
+TSI_ROWS_LOOP bool
+pack_lines(struct tsi_rows packed, struct tsi_rows all, const unsigned char *mask, int64_t bytes)
 {
-    return TSI_ROWS_BY_BYTES(pack_rows, bytes, packed, count, all, mask, length);
+    const bool is_short = all.length < BLOCK;
+    const uint64_t bits = is_short ? read_bits(mask, all.length) : 0;
+    bool fits = !is_short || count_bits(bits) == packed.length;
+    for (int64_t o = 0; o < all.outer && fits; o++) {
+        if (is_short) {
+            pack_bits(packed.data, all.data, bits, bytes);
+        } else {
+            fits = pack_rows(packed.data, packed.length, all.data, mask, all.length, bytes);
+        }
+        packed.data += packed.length * bytes;
+        all.data += all.length * bytes;
+    }
+    return fits;
+}
+
+static bool
+pack(const struct tsi_rows *packed, const struct tsi_rows *all, const unsigned char *mask)
+{
+    return TSI_ROWS_BY_BYTES(pack_lines, all->bytes, *packed, *all, mask);
+}
+
+TSI_ROWS_LOOP void
+unpack_bits(unsigned char *out, const unsigned char *packed, uint64_t bits, int64_t bytes)
+{
+    for (; bits != 0; bits &= bits - 1, packed += bytes) {
+        memcpy(out + __builtin_ctzll(bits) * bytes, packed, (size_t)bytes);
+    }
 }
 
 TSI_ROWS_LOOP bool
 unpack_rows(unsigned char *out, const unsigned char *packed, int64_t count,
             const unsigned char *all, const unsigned char *mask, int64_t length, int64_t bytes)
 {
-    for (int64_t k = 0, done = 0; k < length; k += BLOCK) {
+    for (int64_t k = 0; k < length; k += BLOCK) {
         const int64_t rows = length - k < BLOCK ? length - k : BLOCK;
-        uint64_t bits = read_bits(mask + k, rows);
+        const uint64_t bits = read_bits(mask + k, rows);
         const int64_t chosen = count_bits(bits);
         if (chosen > count) {
             return false;
         }
+        if (rows < BLOCK ||
+            !unpack_vectors(out + k * bytes, packed, all + k * bytes, bits, bytes)) {
+            memcpy(out + k * bytes, all + k * bytes, (size_t)(rows * bytes));
+            unpack_bits(out + k * bytes, packed, bits, bytes);
+        }
+        packed += chosen * bytes;
         count -= chosen;
-        if (rows == BLOCK && chosen > 0 &&
-            unpack_vectors(out + k * bytes, packed + done * bytes, all + k * bytes, bits, bytes)) {
-            done += chosen;
-            continue;
-        }
-        memcpy(out + k * bytes, all + k * bytes, (size_t)(rows * bytes));
-        for (; bits != 0; bits &= bits - 1, done++) {
-            memcpy(out + (k + __builtin_ctzll(bits)) * bytes, packed + done * bytes, (size_t)bytes);
-        }
     }
     return count == 0;
 }
 
-static bool
-unpack(unsigned char *out, const unsigned char *packed, int64_t count, const unsigned char *all,
-       const unsigned char *mask, int64_t length, int64_t bytes)
+TSI_ROWS_LOOP bool
+unpack_lines(unsigned char *out, struct tsi_rows packed, struct tsi_rows all,
+             const unsigned char *mask, int64_t bytes)
 {
-    return TSI_ROWS_BY_BYTES(unpack_rows, bytes, out, packed, count, all, mask, length);
+    const bool is_short = all.length < BLOCK || packed.length == 0;
+    const uint64_t bits = is_short ? read_bits(mask, all.length) : 0;
+    bool fits = !is_short || count_chosen(mask, all.length) == packed.length;
+    if (is_short) {
+        memcpy(out, all.data, (size_t)(all.outer * all.length * bytes));
+    }
+    for (int64_t o = 0; o < all.outer && fits && packed.length > 0; o++) {
+        if (is_short) {
+            unpack_bits(out, packed.data, bits, bytes);
+        } else {
+            fits = unpack_rows(out, packed.data, packed.length, all.data, mask, all.length, bytes);
+        }
+        packed.data += packed.length * bytes;
+        all.data += all.length * bytes;
+        out += all.length * bytes;
+    }
+    return fits;
+}
+
+static bool
+unpack(const struct tsi_rows *out, const struct tsi_rows *packed, const struct tsi_rows *all,
+       const unsigned char *mask)
+{
+    return TSI_ROWS_BY_BYTES(unpack_lines, all->bytes, out->data, *packed, *all, mask);
 }
 
 static bool

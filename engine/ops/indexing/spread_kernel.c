@@ -122,17 +122,14 @@ tsi_function_spread(tess_task *task)
         list->count != in.length) {
         return tsi_function_refuse(task);
     }
-    const bool is_mask = list->dtype == TESS_BOOL;
-    const tess_status status = is_mask ? TESS_OK : check_total(task, list, out.length);
-    const struct tsi_mask_loops *loops = mask_loops();
+    if (list->dtype == TESS_BOOL) {
+        return mask_loops()->pack(&out, &in, list->data) ? TESS_OK
+                                                         : fail_changed(task, list, out.length);
+    }
+    const tess_status status = check_total(task, list, out.length);
     for (int64_t o = 0; status == TESS_OK && o < out.outer; o++) {
-        unsigned char *to = tsi_rows_at(&out, o, 0);
-        const unsigned char *from = tsi_rows_at(&in, o, 0);
-        if (!is_mask) {
-            TSI_ROWS_BY_BYTES(repeat_rows, in.bytes, to, out.length, from, list->data);
-        } else if (!loops->pack(to, out.length, from, list->data, in.length, in.bytes)) {
-            return fail_changed(task, list, out.length);
-        }
+        TSI_ROWS_BY_BYTES(repeat_rows, in.bytes, tsi_rows_at(&out, o, 0), out.length,
+                          tsi_rows_at(&in, o, 0), list->data);
     }
     return status;
 }
@@ -151,13 +148,7 @@ tsi_function_replace(tess_task *task)
         mask->count != old.length || out.length != old.length) {
         return tsi_function_refuse(task);
     }
-    const struct tsi_mask_loops *loops = mask_loops();
-    for (int64_t o = 0; o < out.outer; o++) {
-        const unsigned char *packed = values.length > 0 ? tsi_rows_at(&values, o, 0) : NULL;
-        if (!loops->unpack(tsi_rows_at(&out, o, 0), packed, values.length, tsi_rows_at(&old, o, 0),
-                           mask->data, old.length, old.bytes)) {
-            return fail_changed(task, mask, values.length);
-        }
-    }
-    return TESS_OK;
+    return mask_loops()->unpack(&out, &values, &old, mask->data)
+               ? TESS_OK
+               : fail_changed(task, mask, values.length);
 }

@@ -37,7 +37,7 @@ _known: dict[Hashable, Known] = {}
 def _form_of_argument(arg: Any, arrays: Sequence[Any], is_operand: bool) -> Hashable:
     """Raises TypeError for an argument that has no form."""
     if isinstance(arg, _core.Array):
-        if not is_operand and arg._is_counted and arg.dtype != bool:
+        if not is_operand and arg._is_counted and arg.dtype_name != "bool":
             raise TypeError  # the library may read its elements
         return next(i for i, x in enumerate(arrays) if x is arg)
     if type(arg) is tuple:
@@ -45,7 +45,7 @@ def _form_of_argument(arg: Any, arrays: Sequence[Any], is_operand: bool) -> Hash
     if type(arg) is slice:
         return slice, _form_of_argument((arg.start, arg.stop, arg.step), (), False)
     if type(arg) in (int, float) and is_operand and 0 <= arg <= ORDINARY_MAX:
-        return type(arg)
+        return (type(arg),)
     if type(arg) in (bool, int, float, complex) or arg is None or arg is Ellipsis:
         return type(arg), arg
     raise TypeError
