@@ -93,23 +93,37 @@ find_uses(struct writer *writer)
     }
 }
 
-// The load or store that moves a copy of a value between memory and register `number`.
+// The load or store that moves a copy of a value between its own place and register `number`.
 static struct tsi_x86_instruction
-make_move(const struct writer *writer, int code, int value, int copy, int number)
+make_access(const struct writer *writer, int code, int value, int copy, int number)
 {
     const struct tsi_body_value *const of = &writer->body->values[value];
     struct tsi_x86_instruction move = {
-        .code = (uint8_t)code, .out = (uint8_t)number, .a = (uint8_t)number, .b = of->place};
-    if (of->place.space == TSI_X86_REGISTER) {
-        move.immediate = (uint16_t)writer->body->vector_bytes;
-        move.b.space = TSI_X86_SPILLS;
-        move.b.offset_bytes = writer->values[value].slot * writer->copies * move.immediate;
-    } else {
-        move.immediate = (uint16_t)(of->immediate * (of->is_uniform ? 1 : writer->lanes));
-        move.is_tail = writer->is_tail && !of->is_uniform;
-    }
+        .code = (uint8_t)code,
+        .is_tail = writer->is_tail && !of->is_uniform,
+        .out = (uint8_t)number,
+        .a = (uint8_t)number,
+        .immediate = (uint16_t)(of->immediate * (of->is_uniform ? 1 : writer->lanes)),
+        .b = of->place};
     move.b.offset_bytes += copy * move.immediate;
     return move;
+}
+
+// The same for any value. One without a place is in its slot.
+static struct tsi_x86_instruction
+make_move(const struct writer *writer, int code, int value, int copy, int number)
+{
+    if (writer->body->values[value].place.space != TSI_X86_REGISTER) {
+        return make_access(writer, code, value, copy, number);
+    }
+    const int bytes = writer->body->vector_bytes;
+    const int position = writer->values[value].slot * writer->copies + copy;
+    return (struct tsi_x86_instruction){
+        .code = (uint8_t)code,
+        .out = (uint8_t)number,
+        .a = (uint8_t)number,
+        .immediate = (uint16_t)bytes,
+        .b = {.space = TSI_X86_SPILLS, .offset_bytes = position * bytes}};
 }
 
 static bool
@@ -356,11 +370,11 @@ tsi_loop_write_fold(struct tsi_x86 *x86, const struct tsi_body *body, int elemen
     const int first = count_vector_registers(&writer);
     const int start = body->values[body->accumulator].in[1];
     for (int copy = 0; copy < writer.copies; copy++) {
-        emit(&writer, make_move(&writer, TSI_X86_LOAD, start, 0, first + copy));
+        emit(&writer, make_access(&writer, TSI_X86_LOAD, start, 0, first + copy));
     }
     const bool fits = write_between(&writer, TSI_X86_BEGIN, TSI_X86_END);
     for (int copy = 0; copy < writer.copies; copy++) {
-        emit(&writer, make_move(&writer, TSI_X86_STORE, body->accumulator, copy, first + copy));
+        emit(&writer, make_access(&writer, TSI_X86_STORE, body->accumulator, copy, first + copy));
     }
     return fits;
 }

@@ -51,9 +51,9 @@ find_store(const struct tsi_tile *tile, int value)
     return -1;
 }
 
-// The reduction that the pipeline can do by itself, since nothing else needs the last value.
-static struct tsi_tile_fold *
-find_last_fold(const struct tsi_tile *tile, struct member *members)
+// The reduction that the pipeline can do by itself, since nothing else needs the last value; or −1.
+static int
+find_last_fold(const struct tsi_tile *tile)
 {
     int found = -1;
     int count = 0;
@@ -63,7 +63,7 @@ find_last_fold(const struct tsi_tile *tile, struct member *members)
             count++;
         }
     }
-    return count == 1 && !tile->taps[found].is_stored ? &members[found].fold : NULL;
+    return count == 1 && !tile->taps[found].is_stored ? found : -1;
 }
 
 static tess_status
@@ -71,13 +71,14 @@ make_pipeline(struct tsi_run *run, const struct tsi_tiling *tiling, struct membe
               struct tsi_pipeline *pipeline)
 {
     const struct tsi_tile *const tile = &run->op->tile;
-    struct tsi_tile_fold *const fold = find_last_fold(tile, members);
+    const int folded = find_last_fold(tile);
     const bool is_direct = find_store(tile, tile->instruction_count - 1) >= 0;
     struct tsi_operand *views = NULL;
     tess_status status = tsi_pieces_bind(run, &views);
     if (status == TESS_OK) {
-        status = fold != NULL ? tsi_pipeline_make_folding(run, fold, views, pipeline)
-                              : tsi_pipeline_make(run, tiling, views, is_direct, pipeline);
+        status = folded >= 0
+                     ? tsi_pipeline_make_folding(run, &members[folded].fold, views, pipeline)
+                     : tsi_pipeline_make(run, tiling, views, is_direct, pipeline);
     }
     if (status != TESS_OK) {
         return status;
