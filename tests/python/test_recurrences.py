@@ -14,7 +14,9 @@ ROWS = 40
 
 
 def is_rewritten(*arrays):
-    return "passes: recurrences" in repr(tessera.visualize(*arrays, filename=None))
+    return bool(
+        re.search(r"passes: [a-z, ]*recurrences", repr(tessera.visualize(*arrays, filename=None)))
+    )
 
 
 def forward(xp, a, b):

@@ -18,7 +18,9 @@ GRID = np.random.default_rng(0).random((9, 7))
 
 
 def is_divided(*arrays):
-    return "passes: segments" in repr(tessera.visualize(*arrays, filename=None))
+    return bool(
+        re.search(r"passes: [a-z, ]*segments", repr(tessera.visualize(*arrays, filename=None)))
+    )
 
 
 def shuffle(xp, a, b):
