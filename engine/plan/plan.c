@@ -296,6 +296,23 @@ tsi_plan_finish_program(struct tsi_plan_builder *builder)
     return status != TESS_OK ? status : tsi_program_validate(program, builder->error);
 }
 
+// Whether most operations compute short rows of a recurrence. All of these are results, so looking
+// for ways to fuse them takes longer than it saves.
+static bool
+is_mostly_rows(const struct tsi_plan_builder *builder)
+{
+    enum { ROW_ELEMENTS_MAX = 1 << 15 };
+    size_t rows = 0;
+    for (size_t i = 0; i < builder->nodes.count; i++) {
+        const struct tsi_plan_node *node = &builder->nodes.items[i];
+        if (node->chosen && !tsi_node_is_leaf(node->array) && node->array->kind == TSI_NODE_CAST) {
+            rows +=
+                tsi_node_is_stored(node->array) && tsi_node_count(node->array) <= ROW_ELEMENTS_MAX;
+        }
+    }
+    return rows > builder->ops.count / 4 * 3;
+}
+
 // Runs the planner's passes, and adds those that changed something to `*applied`.
 static tess_status
 fuse(struct tsi_plan_builder *builder, const struct tess_session *session, uint16_t *target_ops,
@@ -343,7 +360,7 @@ tsi_plan_expression(struct tsi_plan_builder *builder, struct tsi_plan_target *ta
     if (status == TESS_OK) {
         status = emit_targets(builder, targets, count, target_ops);
     }
-    if (status == TESS_OK && count > 0) {
+    if (status == TESS_OK && count > 0 && !is_mostly_rows(builder)) {
         status = fuse(builder, roots[0]->session, target_ops, count, passes);
     }
     return status;
