@@ -34,6 +34,8 @@ LOOKS = [
     "float(np.asarray({x})[1, 2])",
     "float(np.asarray(k({x}.T * {y}).sum(axis=0))[4])",
     "len(k({x}[k({x} > 0.4321)])) / SIDE",
+    "(len(k({x}[(mask := {z} > 0.4321)])) + len(k(k({y} + 1)[mask]))) / SIDE",
+    "(len(k(a[{z} > 0.4321])) + len(k(b[{z} > 0.4321]))) / SIDE",
     "float(fixed.sum())",
 ]
 WHEN = ["True", "True", "step % 3 == 0", "step * step % 7 < 3"]

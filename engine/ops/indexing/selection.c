@@ -46,20 +46,41 @@ find_counted(struct tsi_builder *builder, const tess_array *list, const tess_arr
     return NULL;
 }
 
-// An axis with the rows that each chunk of `list` takes. `selection` is what is counted, or NULL.
 static struct tsi_axis
-count_rows(struct tsi_builder *builder, tess_array *list, const tess_array *selection)
+compute_rows(struct tsi_builder *builder, tess_array *list)
 {
-    const struct tsi_axis *known =
-        selection != NULL ? find_counted(builder, list, selection) : NULL;
-    if (known != NULL) {
-        return *known;
-    }
     tess_array *counts = tsi_step_map((struct tsi_step){TSI_RUN(count_spread, 0)}, list);
     // Memory and files that are named from now on may have other contents than were counted.
     builder->session->epoch++;
     return tsi_builder_chunks(builder, tsi_builder_compute(builder, counts),
                               list->grid.axis[0].count);
+}
+
+// An axis with the rows that each chunk of `list` takes. `selection` is what is counted, or NULL.
+//
+// Whether an earlier count is found depends on when arrays are freed, and the rounds and cuts of a
+// loop must not (iteration.h). A count therefore ends a round exactly if its mask is new.
+static struct tsi_axis
+count_rows(struct tsi_builder *builder, tess_array *list, const tess_array *selection)
+{
+    if (selection == NULL) {
+        return compute_rows(builder, list);
+    }
+    struct tsi_iterations *iterations = &builder->session->iterations;
+    const struct tsi_node_marks marks = tsi_iteration_base(selection->operand[1])->marks;
+    const bool is_new = marks.built_in == iterations->round && iterations->pauses == 0;
+    if (is_new && marks.is_in_loop) {
+        return compute_rows(builder, list);
+    }
+    const struct tsi_axis *known = find_counted(builder, list, selection);
+    iterations->pauses++;
+    const struct tsi_axis rows = known != NULL ? *known : compute_rows(builder, list);
+    iterations->pauses--;
+    if (is_new) {
+        iterations->operations = 0;
+        tsi_iteration_end_round(builder->session);
+    }
+    return rows;
 }
 
 // Each of the `count` rows of the result looks for the one that it repeats.
