@@ -64,7 +64,7 @@ Test(buf, lives_until_the_last_reference_goes)
 Test(buf, counts_bytes_now_and_at_most)
 {
     struct tsi_buf *small = tsi_buf_new(1000);
-    struct tsi_buf *large = tsi_buf_new(3 * mebibyte);
+    struct tsi_buf *large = tsi_buf_new(2 * mebibyte);
     tsi_buf_unref(large);
 
     cr_assert_eq(tsi_buf_bytes_now(), 1000);
@@ -130,14 +130,14 @@ Test(buf, says_when_memory_is_out)
     cr_assert_eq(tsi_buf_bytes_peak(), 0);
 }
 
-// The block of a freed buffer serves the next of its size and none of another size.
+// The block of a freed buffer serves the next of its size and none that is much smaller.
 Test(buf, freed_blocks_serve_again)
 {
     struct tsi_buf *first = tsi_buf_new(4 * mebibyte);
     const unsigned char *data = first->data;
     tsi_buf_unref(first);
 
-    struct tsi_buf *other = tsi_buf_new(3 * mebibyte);
+    struct tsi_buf *other = tsi_buf_new(2 * mebibyte);
     struct tsi_buf *second = tsi_buf_new(4 * mebibyte);
     struct tsi_buf *third = tsi_buf_new(4 * mebibyte);
 

@@ -84,7 +84,7 @@ Test(page_watch, a_later_watch_does_not_hide_a_write)
 Test(page_watch, shared_memory_is_refused)
 {
     unsigned char *memory = map(NULL, MAP_SHARED);
-    cr_assert_null(watch(memory));
+    cr_assert(watch(memory) == NULL);
     munmap(memory, BYTES);
 }
 
