@@ -4,11 +4,13 @@
 
 #include "engine/graph/cut.h"
 
+#include "engine/graph/half.h"
 #include "engine/graph/history.h"
 #include "engine/graph/intern.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
 #include "engine/graph/stamp.h"
+#include "tessera/expression.h"
 
 static void
 enter_history(struct tess_array *cut, struct tsi_history *history, int output)
@@ -93,7 +95,7 @@ void
 tsi_cut_set_cached(struct tess_array *cut, bool is_cached)
 {
     struct tsi_cuts *cuts = &cut->session->cuts;
-    cut->is_cached = is_cached;
+    __atomic_store_n(&cut->is_cached, is_cached, __ATOMIC_RELAXED);
     if (is_cached) {
         cuts->cached_bytes += tess_array_bytes(cut);
         link_newest(cut);
@@ -101,6 +103,13 @@ tsi_cut_set_cached(struct tess_array *cut, bool is_cached)
         cuts->cached_bytes -= tess_array_bytes(cut);
         unlink_cached(cut);
     }
+}
+
+bool
+tess_array_is_cached(tess_array *x)
+{
+    return tess_array_status(x) == TESS_OK &&
+           __atomic_load_n(&tsi_iteration_base(tsi_half_stored(x))->is_cached, __ATOMIC_RELAXED);
 }
 
 void

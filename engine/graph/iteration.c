@@ -5,6 +5,8 @@
 
 #include "engine/graph/iteration.h"
 
+#include <string.h>
+
 #include "engine/base/hash.h"
 #include "engine/base/site.h"
 #include "engine/graph/cut.h"
@@ -12,6 +14,7 @@
 #include "engine/graph/session.h"
 
 enum {
+    STEP_BITS = 32,      // of the set of steps in the marks
     VIEWS_MAX = 64,      // that are looked through
     TABLE_MAX = 1 << 12, // entries, after which a table starts again
     ROLE_ROUNDS = 64,    // for which a role is remembered
@@ -52,6 +55,23 @@ put(struct tsi_map *table, uint64_t key, uint64_t value)
     (void)tsi_map_put(table, key, value);
 }
 
+// Moves the entry of `x` to this round. The entries are in the order of their rounds.
+static void
+renew(struct tess_array *x)
+{
+    struct tsi_iterations *iterations = &x->session->iterations;
+    struct tsi_iteration_entry *entries = iterations->listed.items;
+    bool is_found = false;
+    for (size_t i = 0; i < iterations->listed.count; i++) {
+        is_found = is_found || entries[i].array == x;
+        if (is_found) {
+            entries[i] = i + 1 < iterations->listed.count
+                             ? entries[i + 1]
+                             : (struct tsi_iteration_entry){x, iterations->round};
+        }
+    }
+}
+
 static void
 list(struct tess_array *x)
 {
@@ -79,6 +99,12 @@ is_known_to(const struct tess_array *x, uint32_t round)
     return now - round < now - x->marks.begun_in;
 }
 
+static uint32_t
+bit_of(const struct tsi_node_marks *marks)
+{
+    return UINT32_C(1) << marks->step % STEP_BITS;
+}
+
 // Notes the first use of `x` in this round, which is later than its own.
 static void
 carry(struct tess_array *x)
@@ -93,7 +119,9 @@ carry(struct tess_array *x)
     const uint64_t *first = tsi_map_get(&iterations->steps, marks->step);
     if (first == NULL || !is_known_to(x, (uint32_t)(*first >> 32))) {
         put(&iterations->steps, marks->step, (uint64_t)iterations->round << 32 | marks->generation);
-    } else if ((uint32_t)*first < marks->generation) {
+    } else if ((uint32_t)*first + ((marks->inputs & bit_of(marks)) == 0) < marks->generation) {
+        // Unless the step reads its own result, one more generation may only mean that a constant
+        // operand was new the first time.
         marks->is_in_loop = true;
     }
     const uint32_t sure = iterations->operations >= SECOND_ROUND_OPERATIONS ? 1 : GENERATION_SURE;
@@ -101,19 +129,30 @@ carry(struct tess_array *x)
     if (!marks->is_reread) {
         put(&iterations->roles, marks->role, iterations->round);
     }
-    if (marks->is_in_loop) {
+    // A compute may have left it uncut because it did not need it yet. Its successor must not take
+    // its place now, or no array of the loop would ever be cut.
+    if (marks->is_listed && !marks->is_reread) {
+        renew(x);
+    } else if (marks->is_in_loop) {
         list(x);
     }
 }
 
-// The library keeps each site at one address, and only equality of these hashes matters.
+// The library keeps each site at one address. Only equality of these hashes matters, except for the
+// bits that bit_of() uses, which must be the same in every run.
 static uint64_t
 hash_step(const struct tess_array *node)
 {
     const uint64_t operation = node->kind == TSI_NODE_MAP      ? (uint64_t)node->op
                                : node->kind == TSI_NODE_REDUCE ? (uint64_t)node->reduce.reduction
                                                                : 0;
-    return tsi_hash_add(tsi_hash_add(1, (uintptr_t)tsi_site_now()), operation << 8 | node->kind);
+    const char *site = tsi_site_now();
+    const char *line = site != NULL ? strrchr(site, ':') : NULL;
+    uint64_t stable = tsi_hash_add(1, operation << 8 | node->kind);
+    for (; line != NULL && *line != '\0'; line++) {
+        stable = tsi_hash_add(stable, (unsigned char)*line);
+    }
+    return tsi_hash_add(stable, (uintptr_t)site) * STEP_BITS + stable % STEP_BITS;
 }
 
 static bool
@@ -144,6 +183,7 @@ tsi_iteration_note(struct tess_array *node)
         }
         marks.role = tsi_hash_add(marks.role, is_carried ? 0 : x->marks.role);
         if (is_computed(x)) {
+            marks.inputs |= is_carried ? bit_of(&x->marks) : x->marks.inputs;
             const uint32_t generation = x->marks.generation + is_carried;
             if (generation > marks.generation) {
                 marks.generation = generation;

@@ -5,7 +5,7 @@
 // Each compute ends a *round*, and so does a long run of operations without a compute. An array is
 // *carried* if it is an operand in a later round than the one that built it. Its *generation*
 // counts how often that has happened on the longest way down its expression. A loop is recognized
-// when one source line yields carried arrays of different generations, and everything that is
+// when one source line yields carried arrays of growing generations, and everything that is
 // built from such an array is *in a loop*.
 //
 // The *role* of an array is a hash of the operations that built it within its round. If an array

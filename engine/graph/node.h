@@ -129,6 +129,7 @@ struct tsi_node_cut {
 struct tsi_node_marks {
     uint64_t step; // a hash of its source line and operation
     uint64_t role;
+    uint32_t inputs;   // a bit for the step of each carried array that it is built from
     uint32_t built_in; // a round
     uint32_t used_in;  // the last round in which it was built or was an operand
     uint32_t generation;

@@ -21,11 +21,14 @@ enum {
     ELEMENTS_PER_SQUARED_GENERATION = 1 << 16,
     ELEMENTS_WITHOUT_COMPUTE = 1 << 24,
     INVARIANT_BYTES_MAX = 256 << 20,
+    SUMMARY_ELEMENTS_MAX = 256,
+    SUMMARIZED_ELEMENTS_MIN = 1 << 13,
 };
 
 struct finding {
-    bool is_needed; // the results depend on most of its elements
-    bool is_risky;  // computing it could fail or have effects that the results do not have
+    bool is_needed;  // the results depend on most of its elements
+    bool is_risky;   // computing it could fail or have effects that the results do not have
+    bool is_summary; // it is small, and so is every array between it and a result
     const struct tess_array *obstacle;
 };
 
@@ -125,6 +128,10 @@ find_needed(struct survey *survey)
     }
     for (size_t i = survey->own_count; i-- > 0;) {
         const struct tess_array *x = survey->order.entries.items[i].array;
+        // A call computes its chunk as a whole.
+        if (x->kind == TSI_NODE_CALL && tsi_grid_chunk_count(&x->grid) == 1) {
+            survey->findings.items[i].is_needed = true;
+        }
         if (!survey->findings.items[i].is_needed) {
             continue;
         }
@@ -180,6 +187,33 @@ add_invariants(struct survey *survey)
     return has_memory;
 }
 
+// Programs collect the losses and residuals that they look at. Unless these are cut, each holds the
+// whole state that it was reduced from.
+static bool
+add_summaries(struct survey *survey)
+{
+    bool has_memory = true;
+    for (int i = 0; i < survey->target_count; i++) {
+        finding_of(survey, survey->choice->arrays.items[i])->is_summary = true;
+    }
+    for (size_t i = survey->own_count; i-- > 0 && has_memory;) {
+        struct tess_array *x = survey->order.entries.items[i].array;
+        const struct finding finding = survey->findings.items[i];
+        if (!finding.is_summary || !finding.is_needed || tsi_node_count(x) > SUMMARY_ELEMENTS_MAX) {
+            continue;
+        }
+        bool reads_much = false;
+        for (int k = 0; k < tsi_node_input_count(x); k++) {
+            finding_of(survey, x->operand[k])->is_summary = true;
+            reads_much = reads_much || tsi_node_count(x->operand[k]) >= SUMMARIZED_ELEMENTS_MIN;
+        }
+        if (reads_much && x->marks.is_in_loop && !x->marks.is_listed && is_cuttable(x)) {
+            has_memory = add(survey, x);
+        }
+    }
+    return has_memory;
+}
+
 // Memory without a lease is only known to exist if the targets read it. Notes such memory for a
 // node of the targets, and returns whether any other node reads more.
 static bool
@@ -209,7 +243,7 @@ is_risky(struct survey *survey, struct tess_array *x, bool is_own)
         return is_call && !is_own_function(x);
     }
     if (is_call) {
-        return !cannot_fail(x) && !(is_own && tsi_grid_chunk_count(&x->grid) == 1);
+        return !cannot_fail(x);
     }
     return reads_other_memory(survey, x, is_own) || (x->kind == TSI_NODE_FILE && !is_own);
 }
@@ -275,7 +309,7 @@ tsi_cut_choose(struct tess_session *session, const struct tsi_plan_target *targe
         find_needed(&survey);
     }
     has_memory = has_memory && add_listed(&survey, &session->iterations) &&
-                 add_invariants(&survey) && list_nodes(&survey);
+                 add_invariants(&survey) && add_summaries(&survey) && list_nodes(&survey);
     if (has_memory && choice->arrays.count > (size_t)count) {
         find_risks(&survey);
         drop_risky(&survey);

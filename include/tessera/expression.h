@@ -23,6 +23,10 @@ extern "C" {
 // that is built on it then does not check it for changes. Does nothing for other arrays.
 TESS_API void tess_array_set_constant(tess_array *x);
 
+// Whether `x` is the state of a loop, or a view of one, whose chunks an earlier compute has kept.
+// Everything that it was built from has then been computed without an error.
+TESS_API bool tess_array_is_cached(tess_array *x);
+
 // Calls `visit` once for each step that computing `x` would take, starting with the last. `words`
 // contains the id of the step, the number of its operands, their ids, and then a description. A
 // session never reuses an id. Steps with equal descriptions and equal operands produce equal

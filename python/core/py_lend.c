@@ -298,7 +298,21 @@ steps(PyObject *module, PyObject *handle)
     return both;
 }
 
+static PyObject *
+is_cached(PyObject *module, PyObject *handle)
+{
+    struct tsi_py_array *x = NULL;
+    (void)module;
+    if (!tsi_py_bare_handle(handle, &x)) {
+        return NULL;
+    }
+    const bool is_open = x->home != NULL && x->home->session != NULL;
+    return PyBool_FromLong(is_open && !x->is_pending && tess_array_is_cached(x->array));
+}
+
 PyMethodDef tsi_py_lend_methods[] = {
+    {"is_cached", is_cached, METH_O,
+     "is_cached(x, /)\n--\n\nWhether a loop has kept the chunks of an expression."},
     {"lenders", lenders, METH_VARARGS,
      "lenders(session, arrays, /)\n--\n\nThe objects whose memory a compute of the arrays reads."},
     {"steps", steps, METH_O,

@@ -153,6 +153,53 @@ def test_work_that_may_fail_is_left_until_it_is_asked_for():
     assert total == 6
 
 
+@pytest.mark.parametrize(
+    "update",
+    [
+        lambda xp, w: w[xp.asarray([2, 0, 1])] + 1,
+        lambda xp, w: xp.linalg.solve(xp.eye(3) * 2, w + 1),
+        lambda xp, w: abs(xp.linalg.qr(w[:, None] + 1)[0][:, 0]),
+    ],
+)
+def test_a_loop_may_look_at_its_old_state_after_an_update_that_may_fail(update):
+    w, wanted, sizes = da.arange(3.0), np.arange(3.0), []
+    for _ in range(20):
+        loss, w, wanted = w.sum(), update(da, w), update(np, wanted)
+        sizes.append(operations(loss))
+        float(loss)
+    assert sizes[-1] == sizes[8]
+    np.testing.assert_allclose(w.compute(), wanted)
+
+
+def test_a_value_that_was_looked_at_does_not_hold_its_state(anywhere):
+    x, roots = da.ones(10**4, chunks=3000), []
+    for _ in range(12):
+        x = x + 1
+        roots.append(da.sqrt(x.mean()))
+        assert roots[-1] > 0
+    assert ["mean at" in line for line in cuts(roots[8])] == [True]
+    same(da.stack(roots), np.sqrt(np.arange(2.0, 14)))
+
+
+@pytest.mark.usefixtures("untranslated")
+def test_a_loop_forgets_the_origins_of_its_earlier_states():
+    x, steps = da.ones(12, chunks=4), []
+    for _ in range(20):
+        x = (x + 1).map_blocks(np.negative, dtype=float)
+        steps.append(weakref.ref(x._origin.step))
+        float(x.sum())
+    assert sum(step() is not None for step in steps) < 4
+    same(x, np.ones(12))
+
+
+def test_repeated_looks_at_arrays_without_a_state_keep_their_plans():
+    x = da.arange(1000.0, chunks=300) * 2
+    for shift in range(12):
+        y = x - shift
+        assert y.min() == -shift and y.max() == 1998 - shift
+    assert not cuts(y.sum())
+
+
 def test_a_program_without_a_loop_keeps_its_plans():
     x = da.random.default_rng(0).random((10**5, 10**5), chunks=1000) + 1
     float(x[0, 0])

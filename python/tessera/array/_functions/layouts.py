@@ -49,6 +49,9 @@ class Step:
         """The delayed values among its arguments."""
         return ()
 
+    def forget_confirmed(self) -> None:
+        """Drop the origins of those `arrays` whose declarations an earlier compute has confirmed."""
+
     def hashed(self) -> str:
         """Return a token of the call. Those of its pending arrays are known."""
         raise NotImplementedError

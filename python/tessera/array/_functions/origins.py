@@ -65,6 +65,15 @@ def is_recorded(x: Any) -> bool:
     return isinstance(x, _core.Array) and x._origin is not None
 
 
+def _is_confirmed(x: Any) -> bool:
+    """Whether a loop has kept `x`. Its origin would hold all earlier states, and be visited again."""
+    return is_recorded(x) and x._backing is None and _core.is_cached(x)
+
+
+def _unless_confirmed(x: Any) -> Any:
+    return with_origin(x, None) if _is_confirmed(x) else x
+
+
 class Function(Step):
     """A kernel that was applied to arrays. Its outputs are the `arrays_of` its results.
 
@@ -105,6 +114,9 @@ class Function(Step):
         assert self.make_grids is not None
         return self.make_grids()
 
+    def forget_confirmed(self) -> None:
+        self.arrays = list(map(_unless_confirmed, self.arrays))
+
     def hashed(self) -> str:
         return key_of(self.build, self.kernel, self.arrays, repr(self.results))
 
@@ -143,6 +155,11 @@ class Operation(Step):
     @cached_property
     def arrays(self) -> list[Any]:  # type: ignore[override]
         return arrays_in(self._args)
+
+    def forget_confirmed(self) -> None:
+        if any(map(_is_confirmed, self.arrays)):
+            self._args = _changed(_unless_confirmed, self._args)
+            self.arrays = arrays_in(self._args)
 
     def replay(self, arrays: Sequence[Any], *, may_compute: bool) -> list[Any]:
         """Return the result for other arrays in a list, or raise ComputeNeeded."""

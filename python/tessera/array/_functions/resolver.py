@@ -108,6 +108,7 @@ class Resolver:
         while stack:
             if (step := stack.pop()) in self._outputs:
                 continue
+            step.forget_confirmed()
             arrays = step.arrays  # read first, since another thread may make the call
             needed = arrays if (made := step.made) is None else made
             missing = [one for one in _steps_of(needed) if one not in self._outputs]
