@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "engine/base/check.h"
 #include "engine/base/excerpt.h"
 #include "engine/base/number.h"
 #include "engine/base/page_watch.h"
@@ -172,6 +173,7 @@ add_source(struct search *search, struct tess_array *node, const struct tsi_cut_
                            tsi_map_put(&search->places, node->id, place))) {
         return NULL;
     }
+    TSI_CHECK(search->sources.items != NULL);
     tsi_cut_set_add_all(&search->sources.items[place].readers, readers);
     return &search->sources.items[place];
 }

@@ -100,7 +100,10 @@ tsi_linker_add(struct tsi_linker *linker, struct tsi_plan *part, int target_coun
     struct tsi_plan_builder *builder = &linker->builder;
     struct tsi_program *program = part->program;
     uint16_t *places = tsi_calloc((size_t)program->op_count + 1, sizeof *places);
-    tess_status status = places != NULL ? TESS_OK : tsi_plan_nomem(builder);
+    if (places == NULL) {
+        return tsi_plan_nomem(builder);
+    }
+    tess_status status = TESS_OK;
     for (int i = 0; i < program->op_count && status == TESS_OK; i++) {
         struct tess_array *leaf = find_leaf(part, &program->ops[i]);
         int op = (int)builder->ops.count;

@@ -64,7 +64,7 @@ Test(buf, lives_until_the_last_reference_goes)
 Test(buf, counts_bytes_now_and_at_most)
 {
     struct tsi_buf *small = tsi_buf_new(1000);
-    struct tsi_buf *large = tsi_buf_new(2 * mebibyte);
+    struct tsi_buf *large = tsi_buf_new(3 * mebibyte);
     tsi_buf_unref(large);
 
     cr_assert_eq(tsi_buf_bytes_now(), 1000);
