@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A fixture that runs a test embedded and on a cluster, and a source that counts its reads."""
+"""Clusters and their limits for tests, and a source that counts its reads."""
 
 import contextlib
+import os
 
 import chunk_functions
 import pytest
@@ -41,3 +42,8 @@ class Source:
 
     def __setitem__(self, key, value):
         self.data[key] = value
+
+
+def worker_limit(byte_count):
+    """Return a memory limit that leaves a worker as much room under a sanitizer as without one."""
+    return byte_count + (160 << 20) * bool(os.environ.get("TESSERA_SANITIZED"))

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 import tessera
 import tessera.array as da
+from places import worker_limit
 from tessera.distributed import Client
 
 GRID = np.random.default_rng(0).random((800, 400))
@@ -285,5 +286,6 @@ def test_a_worker_with_little_memory_gives_the_same_bits():
 
     assert "fused" in kinds(total())
     wanted = total().compute()
-    with Client(n_workers=1, threads_per_worker=1, memory_limit="48MB", dashboard_address=None):
+    limit = worker_limit(48_000_000)
+    with Client(n_workers=1, threads_per_worker=1, memory_limit=limit, dashboard_address=None):
         assert total().compute() == wanted

@@ -14,6 +14,7 @@ import weakref
 import numpy as np
 import pytest
 import tessera.array as da
+from places import worker_limit
 from tessera import _core
 from tessera._runtime import sessions
 from tessera.diagnostics import ProgressBar
@@ -203,7 +204,7 @@ def test_large_operands_fit_small_workers():
     x = da.from_array(data, (1, 100_000, 2))
     built_before = x[:, rows], x[:, da.from_array(rows, 999) + 0] + 1, x.vindex[:, rows, columns]
     wanted = data[:, rows], data[:, rows] + 1, data[:, rows, columns].T
-    small = LocalCluster(n_workers=1, threads_per_worker=1, memory_limit="80MiB")
+    small = LocalCluster(n_workers=1, threads_per_worker=1, memory_limit=worker_limit(80 << 20))
     with small, Client(small) as client:
         client.wait_for_workers(1)  # until then, a plan does not know how much a worker may use
         for taken, values in zip(built_before, wanted, strict=True):
