@@ -201,8 +201,8 @@ def test_a_loop_may_have_more_steps_than_a_plan_has_operations():
         for array in (a, x):
             for _ in range(33_000):
                 array[1:] = array[:-1] + array[1:]
-    np.testing.assert_array_equal(x[5:6].compute(), a[5:6])
-    without = tessera.config.set({"optimization.disable": ["segments"]})
+        np.testing.assert_array_equal(x[5:6].compute(), a[5:6])
+    without = tessera.config.set({"optimization.disable": ["segments", "cuts"]})
     with without, pytest.raises(Exception, match="65535 chunk operations; persist"):
         x.compute()
 
