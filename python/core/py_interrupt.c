@@ -122,3 +122,17 @@ tsi_py_interrupt_leave(struct tsi_py_interruptible *one)
         PyThreadState_SetAsyncExc(one->thread, NULL); // it may not have been delivered
     }
 }
+
+// Python 3.13 and later may block the threads that still run at its exit. Earlier releases end
+// them.
+bool
+tsi_py_interrupt_has_frozen(void)
+{
+    if (Py_IsInitialized() || Py_Version < 0x030D0000) {
+        return false;
+    }
+    pthread_mutex_lock(&lock);
+    const bool is_running = !LIST_EMPTY(&running);
+    pthread_mutex_unlock(&lock);
+    return is_running;
+}

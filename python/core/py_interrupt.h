@@ -25,4 +25,7 @@ void tsi_py_interrupt_init(void);
 void tsi_py_interrupt_enter(struct tsi_py_interruptible *one, const tess_task *task);
 void tsi_py_interrupt_leave(struct tsi_py_interruptible *one);
 
+// Whether the exit of Python has stopped a function for good. Its thread cannot be joined.
+bool tsi_py_interrupt_has_frozen(void);
+
 #endif

@@ -3,6 +3,7 @@
 // Sessions and their locks.
 
 #include "python/core/py.h"
+#include "python/core/py_interrupt.h"
 
 PyTypeObject *tsi_py_session_type;
 
@@ -147,7 +148,7 @@ close_session(struct tsi_py_session *home)
     const bool is_ours = tsi_py_is_usable(home);
     home->session = NULL;
     home->left_count = 0;
-    if (is_ours) {
+    if (is_ours && !tsi_py_interrupt_has_frozen()) {
         Py_BEGIN_ALLOW_THREADS tess_session_close(session);
         Py_END_ALLOW_THREADS
     }
