@@ -257,6 +257,22 @@ tsi_history_is_too_large(const struct tsi_history *history, bool has_sources)
                (has_sources ? CONSTANT_BYTES_WITH_SOURCES_MAX : CONSTANT_BYTES_MAX);
 }
 
+void
+tsi_history_restart(struct tsi_history *history)
+{
+    for (int i = 0; i < history->input_count; i++) {
+        struct tsi_history_input *input = &history->inputs[i];
+        struct tsi_history *before = input->history;
+        if (before != NULL && !before->is_complete) {
+            *input =
+                (struct tsi_history_input){.is_owned = true, .node = before->cuts[input->output]};
+            tsi_owner_hold(input->node);
+            before->refs--; // the cut has another reference
+        }
+    }
+    history->is_complete = true;
+}
+
 bool
 tsi_history_is_short(const struct tess_array *cut)
 {
@@ -270,7 +286,7 @@ drop_inputs(struct tsi_history *history, struct tsi_history **unused, struct tes
     for (int i = 0; i < history->input_count; i++) {
         struct tsi_history *before = history->inputs[i].history;
         if (before == NULL) {
-            tsi_owner_drop(history->inputs[i].node, false, gone);
+            tsi_owner_drop(history->inputs[i].node, history->inputs[i].is_owned, gone);
         } else if (--before->refs == 0) {
             before->next_gone = *unused;
             *unused = before;

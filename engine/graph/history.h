@@ -16,6 +16,7 @@
 struct tsi_history_input {
     struct tsi_history *history;
     int output;
+    bool is_owned; // the node is a cut, which keeps its chunks only while it has an owner
     struct tess_array *node;
 };
 
@@ -48,6 +49,10 @@ struct tsi_history *tsi_history_new(const struct tsi_cut_reach *reach, const boo
 // Whether the history should not be complete. `has_sources` says that something behind it can
 // change, so that it may be needed even though its cuts have their chunks.
 bool tsi_history_is_too_large(const struct tsi_history *history, bool has_sources);
+
+// Makes a new history complete. It then starts from the cuts that it read and that cannot be
+// computed again, and holds their chunks.
+void tsi_history_restart(struct tsi_history *history);
 
 // `gone` is as for tsi_owner_drop().
 void tsi_history_drop_record(struct tsi_history *history, struct tess_array **gone);

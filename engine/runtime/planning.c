@@ -11,6 +11,7 @@
 #include "engine/graph/owner.h"
 #include "engine/optimize/optimize.h"
 #include "engine/runtime/compute.h"
+#include "engine/runtime/stamp_digest.h"
 
 // The room that is assumed for a cluster whose workers have not joined yet.
 #define UNKNOWN_ROOM_BYTES ((uint64_t)1 << 30)
@@ -112,13 +113,29 @@ record(struct tsi_planning *planning)
     return has_memory;
 }
 
-// Returns the number of targets that are not idle in `*active`.
+static bool
+has_doubtful_source(const struct tsi_planning *planning)
+{
+    const struct tsi_cut_sources *sources = planning->job->sources;
+    bool is_doubtful = false;
+    for (int i = 0; i < planning->choice.cut_count; i++) {
+        (void)tsi_stamp_digest(sources[i].stamps, sources[i].count, &is_doubtful);
+    }
+    return is_doubtful;
+}
+
+// Returns the number of targets that are not idle in `*active`. Cuts whose sources may change
+// unnoticed are computed again by every plan, so they need a complete history.
 static tess_status
 choose_kept(struct tsi_planning *planning, int *active)
 {
     struct tsi_cut_job *job = planning->job;
     tess_status status = TESS_OK;
     *active = planning->own_count;
+    if (planning->choice.cut_count > 0 && !job->history->is_complete &&
+        has_doubtful_source(planning)) {
+        tsi_history_restart(job->history);
+    }
     for (int i = 0; i < planning->choice.cut_count && status == TESS_OK; i++) {
         struct tsi_cut_keep *keep = NULL;
         status = tsi_planning_keep(planning, job->cuts.items[i], job->history,

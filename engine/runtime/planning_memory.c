@@ -35,7 +35,7 @@ tsi_planning_keep(struct tsi_planning *planning, struct tess_array *x,
     bool is_doubtful = false;
     const struct tsi_cut_keep entry = {x, .digest =
                                               tsi_stamp_digest(stamps, stamp_count, &is_doubtful)};
-    if (is_doubtful && !is_forced) {
+    if (is_doubtful) {
         return TESS_OK;
     }
     if (!tsi_cut_job_hold(job, x) || !tsi_vec_push(&job->keeps, entry)) {

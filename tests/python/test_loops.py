@@ -432,3 +432,17 @@ def test_a_change_behind_a_forgotten_history_raises():
         ValueError, match=r"has changed, and the loop that made add at .*test_loops"
     ):
         x.compute()
+
+
+@pytest.mark.thorough
+def test_a_source_that_cannot_be_checked_may_join_a_loop_with_a_forgotten_history(tmp_path):
+    x = da.zeros(1 << 20)
+    for _ in range(16):
+        x = x + np.ones(1 << 20)
+        float(x.max())
+    mapped = np.memmap(tmp_path / "large", np.int64, "w+", shape=(129, 1 << 20))
+    for _ in range(2):
+        x = x + da.from_array(mapped, (1, 1 << 20)).max()
+        assert x.max() == 16
+    mapped[100, 5] = 1
+    same(x, np.full(1 << 20, 18.0))
