@@ -19,6 +19,13 @@ make_spans(const struct tsi_tiling *tiling, const struct tsi_tile_at *at,
         size[i] = tsi_reach_size(tiling, reach, at, i);
     }
     unsigned char *to = out;
+    if (inner == 1 && reach->step[0] == 0) { // all rows are equal
+        const int64_t row_bytes = columns * step->bytes;
+        step->source(columns, to, (struct tsi_kernel_index){first, stride}, step->params);
+        tsi_kernel_copy(size[0] - 1, columns, step->bytes, to + row_bytes, row_bytes, step->bytes,
+                        to, 0, step->bytes);
+        return;
+    }
     for (;;) {
         step->source(columns, to, (struct tsi_kernel_index){first, stride}, step->params);
         to += columns * step->bytes;

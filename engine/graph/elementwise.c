@@ -171,8 +171,7 @@ static struct tess_array *
 cast(struct tess_array *x, tess_dtype dtype)
 {
     if (tsi_selection_is(x)) {
-        return tsi_selection_of(cast(x->operand[0], dtype), x->operand[1], x->selection.axis,
-                                x->selection.rules);
+        return tsi_selection_of(cast(x->operand[0], dtype), x->operand[1], x->selection);
     }
     struct tess_array *bad = tsi_node_bad(&x, 1, "cast");
     if (bad != NULL) {

@@ -12,6 +12,7 @@
 #include "engine/graph/cut.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
+#include "tessera/expression.h"
 
 enum {
     STEP_BITS = 32,      // of the set of steps in the marks
@@ -197,6 +198,29 @@ tsi_iteration_note(struct tess_array *node)
     if (marks.is_in_loop && node->kind != TSI_NODE_SELECTION && is_expected(node)) {
         list(node);
     }
+}
+
+void
+tsi_iteration_list(struct tess_array *x)
+{
+    x = tsi_iteration_base(x);
+    if (x->session->iterations.pauses == 0 && x->marks.is_in_loop) {
+        list(x);
+    }
+}
+
+void
+tsi_iteration_declare(struct tess_array *x)
+{
+    x = tsi_iteration_base(x);
+    x->marks.is_in_loop |= x->session->iterations.pauses == 0 && is_computed(x);
+    tsi_iteration_list(x);
+}
+
+bool
+tess_array_is_in_loop(tess_array *x)
+{
+    return tess_array_status(x) == TESS_OK && tsi_iteration_base(x)->marks.is_in_loop;
 }
 
 bool

@@ -49,6 +49,12 @@ void tsi_iterations_fini(struct tsi_iterations *iterations);
 // Marks a node that the program has just built, or built again.
 void tsi_iteration_note(struct tess_array *node);
 
+// Lets the next compute cut `x` if that is in a loop, although no later round may use it.
+void tsi_iteration_list(struct tess_array *x);
+
+// The same for an array that is known to be the state of a loop before any compute has shown that.
+void tsi_iteration_declare(struct tess_array *x);
+
 // Counts an operation that the program begins, by the `weight` that its plan typically has. If the
 // program has gone on for long without a compute, this cuts and computes the state of its loops.
 // Returns a failed array if that was interrupted, and otherwise NULL.

@@ -145,16 +145,16 @@ check_shapes(struct tess_array *const operands[2], struct tess_array *const matr
     const struct tsi_grid *x = &matrices[0]->grid;
     const struct tsi_grid *y = &matrices[1]->grid;
     struct tsi_error error;
-    tsi_broadcast_text(text, operands, 2);
     const int64_t left = x->axis[x->ndim - 1].size;
     const int64_t right = y->axis[y->ndim - 2].size;
     if (left != right) {
         return tsi_node_fail(session, TESS_ESHAPE, "matmul",
-                             "%s: inner sizes %" PRId64 " and %" PRId64 " differ", text, left,
-                             right);
+                             "%s: inner sizes %" PRId64 " and %" PRId64 " differ",
+                             tsi_broadcast_text(text, operands, 2), left, right);
     }
     if (tsi_broadcast_grid(matrices, 2, MATRIX_AXES, batch, &error) != TESS_OK) {
-        return tsi_node_fail(session, TESS_ESHAPE, "matmul", "%s: %s", text, error.text);
+        return tsi_node_fail(session, TESS_ESHAPE, "matmul", "%s: %s",
+                             tsi_broadcast_text(text, operands, 2), error.text);
     }
     for (int i = 0; i < batch->ndim; i++) {
         if (batch->axis[i].size == 1) {

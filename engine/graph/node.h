@@ -112,6 +112,12 @@ struct tsi_node_call {
     int input_count;
 };
 
+struct tsi_node_selection {
+    int axis;
+    int merged; // masks of earlier selections that are part of its own
+    const struct tsi_selection_rules *rules;
+};
+
 struct tsi_node_cut {
     struct tsi_history *history; // NULL if it cannot be computed
     int output;                  // its number there
@@ -181,10 +187,7 @@ struct tess_array {
         struct tsi_node_join join;
         struct tsi_node_call call;
         struct tsi_node_cut cut;
-        struct {
-            int axis;
-            const struct tsi_selection_rules *rules;
-        } selection;
+        struct tsi_node_selection selection;
     };
     // While it is kept or cached: the job that made its chunks, and the task of chunk 0.
     // transport.c relies on the first one following the union.

@@ -11,9 +11,9 @@
 #include "tessera/selection.h"
 
 struct tess_array *
-tsi_selection_of(struct tess_array *all, struct tess_array *mask, int axis,
-                 const struct tsi_selection_rules *rules)
+tsi_selection_of(struct tess_array *all, struct tess_array *mask, struct tsi_node_selection how)
 {
+    const int axis = how.axis;
     if (all->status != TESS_OK || mask->status != TESS_OK) {
         return all->status != TESS_OK ? all : mask;
     }
@@ -24,7 +24,7 @@ tsi_selection_of(struct tess_array *all, struct tess_array *mask, int axis,
         .grid = {.ndim = all->grid.ndim - mask->grid.ndim + 1},
         .operand_count = 2,
         .operand = (struct tess_array *[]){all, mask},
-        .selection = {axis, rules},
+        .selection = how,
     };
     for (int a = 0; a < draft.grid.ndim; a++) {
         const int64_t size =
@@ -120,6 +120,5 @@ tsi_selection_map(enum tsi_op op, struct tess_array *const *operands)
         return NULL;
     }
     tsi_owner_begin(model->session);
-    return tsi_selection_of(tsi_complex_apply(op, all), model->operand[1], model->selection.axis,
-                            model->selection.rules);
+    return tsi_selection_of(tsi_complex_apply(op, all), model->operand[1], model->selection);
 }

@@ -20,9 +20,9 @@ struct tsi_selection_rules {
                                  double ddof);
 };
 
-// The selection of `all`, whose axes from `axis` on `mask` fits. Failed arrays are handed on.
-struct tess_array *tsi_selection_of(struct tess_array *all, struct tess_array *mask, int axis,
-                                    const struct tsi_selection_rules *rules);
+// The selection of `all`, whose axes from `how.axis` on `mask` fits. Failed arrays are handed on.
+struct tess_array *tsi_selection_of(struct tess_array *all, struct tess_array *mask,
+                                    struct tsi_node_selection how);
 
 // Whether `x`, which may be NULL, is a SELECTION of a session that can be used.
 bool tsi_selection_is(const struct tess_array *x);

@@ -240,8 +240,10 @@ choose_bands(struct tsi_stages *stages, const struct tsi_flow *flow)
     if (fused->band_axis >= 0) {
         const int64_t row =
             elements / tsi_axis_chunk_size_max(&stages->loop.axis[fused->band_axis]);
+        // A product reads its matrix in place, so its band needs no buffer.
         const int64_t growth = tsi_number_smaller(
-            1 + instructions / BAND_INSTRUCTIONS / (fused->inner.op_count - 1), BAND_GROWTH_MAX);
+            1 + (multiple > 1) + instructions / BAND_INSTRUCTIONS / (fused->inner.op_count - 1),
+            BAND_GROWTH_MAX);
         fused->band_rows =
             tsi_number_larger(growth * BAND_BYTES / bytes / row / multiple, 1) * multiple;
     }

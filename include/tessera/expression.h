@@ -27,6 +27,9 @@ TESS_API void tess_array_set_constant(tess_array *x);
 // Everything that it was built from has then been computed without an error.
 TESS_API bool tess_array_is_cached(tess_array *x);
 
+// Whether `x` is built from the state of a loop that has been computed in earlier iterations.
+TESS_API bool tess_array_is_in_loop(tess_array *x);
+
 // Calls `visit` once for each step that computing `x` would take, starting with the last. `words`
 // contains the id of the step, the number of its operands, their ids, and then a description. A
 // session never reuses an id. Steps with equal descriptions and equal operands produce equal

@@ -310,9 +310,26 @@ is_cached(PyObject *module, PyObject *handle)
     return PyBool_FromLong(is_open && !x->is_pending && tess_array_is_cached(x->array));
 }
 
+static PyObject *
+is_in_loop(PyObject *module, PyObject *handle)
+{
+    struct tsi_py_array *x = NULL;
+    (void)module;
+    struct tsi_py_session *home =
+        tsi_py_bare_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : NULL;
+    if (home == NULL) {
+        return NULL;
+    }
+    const bool is = tess_array_is_in_loop(tsi_py_joined(x));
+    tsi_py_leave(home);
+    return PyBool_FromLong(is);
+}
+
 PyMethodDef tsi_py_lend_methods[] = {
     {"is_cached", is_cached, METH_O,
      "is_cached(x, /)\n--\n\nWhether a loop has kept the chunks of an expression."},
+    {"is_in_loop", is_in_loop, METH_O,
+     "is_in_loop(x, /)\n--\n\nWhether an expression is built from the state of a loop."},
     {"lenders", lenders, METH_VARARGS,
      "lenders(session, arrays, /)\n--\n\nThe objects whose memory a compute of the arrays reads."},
     {"steps", steps, METH_O,

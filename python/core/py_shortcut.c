@@ -189,6 +189,23 @@ build_roll(const struct call *call, tess_session *session)
     return (tess_roll)(array_at(call, 0), call->shift, call->axis);
 }
 
+static bool
+read_transpose(struct call *call)
+{
+    return take_array(call, 0);
+}
+
+static tess_array *
+build_transpose(const struct call *call, tess_session *session)
+{
+    tess_order order = {.ndim = tess_array_ndim(array_at(call, 0))};
+    (void)session;
+    for (int a = 0; a < order.ndim; a++) {
+        order.axis[a] = order.ndim - 1 - a;
+    }
+    return (tess_transpose)(array_at(call, 0), order);
+}
+
 // A kind of shortcut is either one routine with a name, or a table in which names are found.
 static const struct kind {
     const char *name;
@@ -203,6 +220,7 @@ static const struct kind {
     {"matmul", NULL, read_product, build_matmul},
     {"dot", NULL, read_product, build_dot},
     {"roll", NULL, read_roll, build_roll},
+    {"transpose", NULL, read_transpose, build_transpose},
 };
 
 enum { KIND_COUNT = sizeof kinds / sizeof kinds[0] };

@@ -446,3 +446,60 @@ def test_a_source_that_cannot_be_checked_may_join_a_loop_with_a_forgotten_histor
         assert x.max() == 16
     mapped[100, 5] = 1
     same(x, np.full(1 << 20, 18.0))
+
+
+def escape(xp, c, steps, has_ended=lambda z: False):
+    """Drop elements as they pass a limit, and note when each did."""
+    z, where, times = c, xp.arange(len(c)), xp.zeros(len(c), dtype=int)
+    for step in range(steps):
+        if has_ended(z):
+            break
+        z = (3 * z + c) % 1009
+        is_done = z > 990
+        times[where[is_done]] = step + 1
+        z, c, where = z[~is_done], c[~is_done], where[~is_done]
+    return times
+
+
+@pytest.mark.parametrize(
+    "has_ended", [lambda z: False, lambda z: len(z) == 0, lambda z: not (z >= 0).any()]
+)
+def test_a_loop_may_store_the_elements_that_it_drops(has_ended, anywhere):
+    c = np.arange(3000) ** 2 % 1009
+    same(escape(da, da.from_array(c, 700), 14, has_ended), escape(np, c, 14))
+
+
+def test_dropped_elements_do_not_hold_the_states_of_their_iterations():
+    times = escape(da, da.arange(30_000, chunks=7000) ** 2 % 1009, 25, lambda z: len(z) == 0)
+    assert not times._is_pending
+    large = [line for line in cuts(times, "was kept") if re.search(r", \d{3}\.\d KiB", line)]
+    assert len(cuts(times, "was kept")) > 15 and len(large) < 6
+
+
+@pytest.mark.usefixtures("untranslated")
+def test_a_loop_that_drops_elements_runs_a_function_only_when_it_computes():
+    calls = []
+
+    def grow(block):
+        calls.append(block.shape)
+        return block + 1
+
+    x = da.arange(60, chunks=20)
+    for _ in range(8):
+        x = x + 1
+        float(x.sum())
+    y = x.map_blocks(grow, meta=np.empty(0, int))
+    chosen = y[y % 2 == 0][::2]
+    assert not calls
+    same(chosen, np.arange(10, 69, 4))
+    assert len(calls) == 3
+
+
+@pytest.mark.parametrize("step", [lambda x: x - x.min() + 1, lambda x: x[::-1] - x.max() + x])
+def test_a_loop_that_fits_without_cuts_also_fits_with_them(step):
+    with limited(8 << 20):
+        x, wanted = da.arange(4 << 20, chunks=1 << 15), np.arange(4 << 20)
+        for _ in range(6):
+            x, wanted = step(x), step(wanted)
+            assert x.sum() == wanted.sum()
+            assert "on disk" not in (x + 1).sum().explain()

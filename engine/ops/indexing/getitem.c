@@ -7,6 +7,7 @@
 #include "engine/graph/broadcast.h"
 #include "engine/graph/selection.h"
 #include "engine/ops/builder.h"
+#include "engine/ops/indexing/compress.h"
 #include "engine/ops/indexing/points.h"
 
 enum { ENTRIES_MAX = 2 * TESS_NDIM_MAX };
@@ -226,12 +227,26 @@ report_bounds(struct tsi_builder *builder, tess_array *x, const struct key *key,
     return result;
 }
 
+// Whether the key is nothing but a mask that was selected together with `x`, and needs no count.
+static bool
+is_mask_of_selection(const tess_array *x, const tess_indices *indices, tess_array *const *arrays,
+                     int count)
+{
+    return indices->count == 1 && indices->index[0].kind == TESS_INDEX_ARRAY &&
+           indices->index[0].start == 0 && arrays != NULL && count == 1 &&
+           tsi_compress_may_merge(x, arrays[0], 0);
+}
+
 tess_array *(tess_getitem)(tess_array *x, tess_indices indices, tess_array *const *arrays,
                            int count, tess_points_order order)
 {
     struct tsi_builder builder;
     struct key key = {0};
     tess_array *points[TESS_NDIM_MAX];
+    if ((unsigned)order <= TESS_POINTS_IN_PLACE &&
+        is_mask_of_selection(x, &indices, arrays, count)) {
+        return (tess_compress)(x, arrays[0], 0);
+    }
     const bool ok = begin(&builder, "getitem", x, &indices, arrays, count, x);
     tess_array *part = ok ? prepare(&builder, x, &indices, arrays, order, &key) : builder.failed;
     if (!tsi_builder_ok(&builder, part) || key.count == 0) {

@@ -16,12 +16,18 @@
 #include "engine/graph/walk.h"
 #include "engine/ops/builder.h"
 #include "engine/ops/elementwise/require.h"
+#include "engine/ops/indexing/compress.h"
 #include "engine/ops/manipulation/reshape.h"
 
 #define PINNED_BYTES_MAX ((size_t)256 << 20)
 
 // A chunk whose rows are repeated may become so many times as large as is usual.
 enum { GROWTH_MAX = 4 };
+
+enum {
+    MERGED_MAX = 3,
+    SLIGHT_PART = 4, // of its elements, below which a selection of a loop is cut
+};
 
 // What `list` was counted to for an array that is still there; NULL if there is none. If the source
 // of the list may change, only a count that is newer than `selection` will do.
@@ -186,15 +192,22 @@ count_selection(const tess_array *x)
     }
     tess_array *operands[] = {x->operand[0], x->operand[1]};
     pin_operands(&builder, operands);
+    for (int i = 0; i < 2 && x->selection.merged == MERGED_MAX; i++) {
+        tsi_iteration_declare(operands[i]); // only loops select so often
+    }
     tess_array *mask = operands[1];
     tess_array *line = tsi_reshape_merge(&builder, operands[0], x->selection.axis, mask->grid.ndim);
     const int axis =
         mask->grid.ndim == operands[0]->grid.ndim ? find_indexed_axis(operands[0]) : -1;
-    if (axis >= 0 && tsi_builder_ok(&builder, line)) {
-        return tsi_builder_end(&builder, select_indices(&builder, line, mask, axis, x));
+    tess_array *made = axis >= 0 && tsi_builder_ok(&builder, line)
+                           ? select_indices(&builder, line, mask, axis, x)
+                           : spread(&builder, line, tess_ravel(mask), x->selection.axis, x);
+    // A loop stores or collects its finished elements, which would hold its whole state.
+    if (tsi_builder_ok(&builder, made) &&
+        tsi_node_count(made) < tsi_node_count(line) / SLIGHT_PART) {
+        tsi_iteration_list(made);
     }
-    return tsi_builder_end(&builder,
-                           spread(&builder, line, tess_ravel(mask), x->selection.axis, x));
+    return tsi_builder_end(&builder, made);
 }
 
 // `x` with `count` axes of one element in the place of `dropped` such, from `axis` on.
@@ -284,11 +297,40 @@ check_mask(struct tsi_builder *builder, tess_array *x, tess_array *mask, int *ax
     return fits;
 }
 
-TSI_BUILD(compress, tess_array *x, tess_array *mask, int axis)
+// The elements that the first mask has dropped are computed until the next count, so only a few
+// masks are merged.
+bool
+tsi_compress_may_merge(const tess_array *x, const tess_array *mask, int axis)
 {
-    return check_mask(builder, x, mask, &axis)
-               ? tsi_selection_of(x, tess_cast(mask, TESS_BOOL), axis, &rules)
-               : NULL;
+    bool has_function = false;
+    return tsi_selection_is(x) && tsi_selection_is(mask) && mask->operand[1] == x->operand[1] &&
+           mask->grid.ndim == 1 && mask->dtype == TESS_BOOL && axis == x->selection.axis &&
+           x->selection.merged < MERGED_MAX &&
+           tsi_walk_nodes(mask->operand, 2, note_user_function, &has_function) && !has_function;
+}
+
+static tess_array *
+merge_masks(tess_array *x, const tess_array *mask)
+{
+    struct tsi_builder builder;
+    struct tsi_node_selection how = x->selection;
+    how.merged++;
+    const bool ok = tsi_builder_begin(&builder, x->operand, 2, "compress");
+    tess_array *both = ok ? tess_logical_and(x->operand[1], mask->operand[0]) : NULL;
+    return tsi_builder_end(&builder, ok ? tsi_selection_of(x->operand[0], both, how) : NULL);
+}
+
+tess_array *(tess_compress)(tess_array *x, tess_array *mask, int axis)
+{
+    if (tsi_compress_may_merge(x, mask, axis)) {
+        return merge_masks(x, mask);
+    }
+    struct tsi_builder builder;
+    const bool ok = tsi_builder_begin(&builder, (tess_array *[]){x, mask}, 2, "compress") &&
+                    check_mask(&builder, x, mask, &axis);
+    const struct tsi_node_selection how = {axis, .rules = &rules};
+    return tsi_builder_end(&builder,
+                           ok ? tsi_selection_of(x, tess_cast(mask, TESS_BOOL), how) : NULL);
 }
 
 // A value for each place: they are dealt out by what each chunk was counted to. `part` is the

@@ -25,9 +25,10 @@ SCALARS: dict[type, str] = {np.dtype(code).type: np.dtype(code).name for code in
 
 # These functions do more than apply their row of a table.
 COMPOSED = {"clip", "nanstd", "nanvar", "round"}
+ROUTINES = ("assign", "dot", "matmul", "roll", "slice", "transpose")
 
 BY_NAME: dict[str, Callable[..., Array | None]] = {
     name: _core.shortcut(name, SCALARS)
-    for name in (*_core.ELEMENTWISE, *_core.REDUCTIONS, "assign", "dot", "matmul", "roll", "slice")
+    for name in (*_core.ELEMENTWISE, *_core.REDUCTIONS, *ROUTINES)
     if name not in COMPOSED
 }

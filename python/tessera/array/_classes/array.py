@@ -21,6 +21,7 @@ from tessera._serialize import tokens
 from tessera._util import hooks, policy
 from tessera._util.warnings import PACKAGE
 from tessera.array import overlap
+from tessera.array._base import shortcuts
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.chunk_types import is_foreign, is_scipy
 from tessera.array._base.dtypes import dtype_of
@@ -308,7 +309,8 @@ class Array(_core.Array):
         >>> da.ones((2, 3)).T.shape
         (3, 2)
         """
-        return self.transpose()
+        made = shortcuts.BY_NAME["transpose"](self)
+        return self.transpose() if made is None else made
 
     @property
     def mT(self) -> Array:

@@ -56,8 +56,11 @@ def _apply_unsized(
     call, plain_name = partial(function, *args, **options), name.removeprefix("Array.")
     if not recorded.may_record(name, args, options):
         return call()
-    with contextlib.suppress(ComputeNeeded):
-        return dry_run(call)
+    if not recorded.must_wait(plain_name, args, options):
+        with contextlib.suppress(ComputeNeeded):
+            return dry_run(call)
+    if recorded.count_in_loop([*args, *options.values()]):
+        return dispatch(name, function, args, options)
     with contextlib.suppress(ComputeNeeded):
         replay = partial(_dispatched, name, function)
         return recorded.recorded(plain_name, RULES.get(name, function), replay, args, options)

@@ -18,14 +18,17 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import has_grid, is_expression
+from tessera._graph.evaluation import resolve
+from tessera._graph.expressions import handles_of
 from tessera._graph.plan import run_routine
+from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._runtime import sessions
 from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
 from tessera._serialize.tokens import given_name, key_of, with_name
 from tessera._util import scoped
-from tessera._util.nested import leaves, mapped
+from tessera._util.nested import SCALARS, leaves, mapped
 from tessera.array._functions.forms import Known, form_of, recall, remember
 from tessera.array._functions.layouts import (
     Layout,
@@ -68,6 +71,37 @@ def _counted(x: Any) -> Any:
     return x
 
 
+def _calls_no_python(x: Any) -> bool:
+    """Whether the engine alone can compute `x`, after the calls that it waits for have been made."""
+    waiting, seen = [x], set()
+    while waiting:
+        if not is_expression(x := waiting.pop()):
+            return False
+        if x._origin is None:
+            if handles_of([x], Scheduling(x.session)):
+                return False
+        elif type(step := x._origin.step) is not Call or step.has_function or step.calls:
+            return False
+        elif step not in seen:
+            seen.add(step)
+            waiting += step.arrays
+    return True
+
+
+def count_in_loop(args: Sequence[Any]) -> bool:
+    """Find the sizes among `args` now, if one of them is in a loop that computes anyway.
+
+    Recording the call would hold the state of this iteration. Returns whether all sizes are known.
+    """
+    arrays = _distinct_arrays(args)
+    unsized = [x for x in arrays if not x._is_counted]
+    is_due = any(is_expression(x) and not x._is_pending and _core.is_in_loop(x) for x in arrays)
+    if not unsized or not is_due or not all(map(_calls_no_python, unsized)):
+        return False
+    resolve(*unsized)
+    return all(_counted(x)._is_counted for x in unsized)
+
+
 class _Slot(int):
     """The position of an array among those of a call."""
 
@@ -98,19 +132,24 @@ def _without_claim(x: Any) -> Any:
 class Call(Step):
     """A call with its arguments as they were when it was recorded."""
 
+    has_function = True  # among its arguments; a call from an old pickle does not say
+
     def __init__(self, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> None:
         given = [*args, *options.values()]
         arrays = _distinct_arrays(given)
         slots = {id(x): _Slot(i) for i, x in enumerate(arrays)}
         # NumPy operands are copied, but a function on chunks may write to its arguments.
-        has_function = any(callable(arg) and not isinstance(arg, type) for arg in given)
+        self.has_function = any(callable(arg) and not isinstance(arg, type) for arg in given)
 
         def kept(leaf: Any) -> Any:
-            is_operand = isinstance(leaf, np.ndarray) and not has_function
+            is_operand = isinstance(leaf, np.ndarray) and not self.has_function
             return leaf.copy("K") if is_operand else slots.get(id(leaf), leaf)
 
         self.function, self.keywords = function, list(options)
-        self.given = [Captured(mapped(kept, arg)) for arg in given]
+        self.given = [
+            Captured(slots[id(arg)], True) if id(arg) in slots else Captured(mapped(kept, arg))
+            for arg in given
+        ]
         self.arrays = [x.copy("K") for x in arrays]
         self.changed: list[int] = []  # the arrays that it changes in place
 
@@ -124,9 +163,13 @@ class Call(Step):
 
     def through(self, function: Callable[..., Any], arrays: Sequence[Any]) -> Any:
         """Pass the arguments to `function`, with `arrays` in place of the recorded ones."""
-        with contextlib.ExitStack() as stack:
-            lent = [stack.enter_context(arg.lent()) for arg in self.given]
-            given = mapped(lambda leaf: arrays[leaf] if type(leaf) is _Slot else leaf, lent)
+        given = [arg.snapshot for arg in self.given]
+        if all(type(arg) is _Slot or type(arg) in SCALARS for arg in given):
+            given = [arrays[arg] if type(arg) is _Slot else arg for arg in given]
+        else:
+            with contextlib.ExitStack() as stack:
+                lent = [stack.enter_context(arg.lent()) for arg in self.given]
+                given = mapped(lambda leaf: arrays[leaf] if type(leaf) is _Slot else leaf, lent)
         count = len(given) - len(self.keywords)
         return function(*given[:count], **dict(zip(self.keywords, given[count:], strict=True)))
 
@@ -249,3 +292,8 @@ def may_record(name: str, args: Any, options: dict[str, Any]) -> bool:
     is_repeatable = not any(isinstance(arg, Iterator) for arg in (*args, *options.values()))
     writes = name.removeprefix("Array.").startswith("to_")  # which needs the real arrays, once
     return is_repeatable and not (writes or _thread.is_replaying or is_dry_run())
+
+
+def must_wait(name: str, args: Any, options: dict[str, Any]) -> bool:
+    """Whether a dry run is pointless, because the call reads the elements of a placeholder."""
+    return name in _core.ELEMENTWISE and not options and any(map(is_pending, args))
