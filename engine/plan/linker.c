@@ -34,9 +34,10 @@ tsi_linker_resolve(struct tsi_plan *plan)
 }
 
 tess_status
-tsi_linker_init(struct tsi_linker *linker, struct tsi_error *error)
+tsi_linker_init(struct tsi_linker *linker, uint64_t large_bytes, struct tsi_error *error)
 {
-    *linker = (struct tsi_linker){.builder = {.program = tsi_program_new(), .error = error}};
+    *linker = (struct tsi_linker){.builder = {.program = tsi_program_new(), .error = error},
+                                  .recompute = {large_bytes}};
     return linker->builder.program != NULL ? TESS_OK : tsi_plan_nomem(&linker->builder);
 }
 
@@ -49,6 +50,7 @@ tsi_linker_fini(struct tsi_linker *linker)
     tsi_plan_builder_fini(&linker->builder);
     tsi_vec_fini(&linker->targets);
     tsi_map_fini(&linker->ops);
+    tsi_recompute_fini(&linker->recompute);
 }
 
 tess_status
@@ -106,9 +108,10 @@ tsi_linker_add(struct tsi_linker *linker, struct tsi_plan *part, int target_coun
     tess_status status = TESS_OK;
     for (int i = 0; i < program->op_count && status == TESS_OK; i++) {
         struct tess_array *leaf = find_leaf(part, &program->ops[i]);
-        int op = (int)builder->ops.count;
+        int op = 0;
         status = leaf != NULL ? link_leaf(linker, leaf, &op)
-                              : tsi_plan_append_renumbered(builder, &program->ops[i], places);
+                              : tsi_recompute_append(&linker->recompute, builder, &program->ops[i],
+                                                     places, &op);
         places[i] = (uint16_t)op;
     }
     for (int i = 0; i < target_count && status == TESS_OK; i++) {

@@ -10,7 +10,8 @@
 // Casting a selection gives another selection, as does an element-wise operation with scalars or
 // with selections by the same mask. The sum, product, mean, variance, standard deviation, minimum,
 // maximum, any and all over the selected axis skip the unselected elements without needing the
-// size. The minimum or maximum of an empty selection then fails during the computation.
+// size. The minimum or maximum of an empty selection then fails during the computation. Selecting
+// again with a boolean selection by the same mask needs no size either, up to three times in a row.
 //
 // Every other call, including a query of the shape or the chunks, *settles* the selection: it
 // computes the mask once to count the elements. From then on, the selection is an ordinary array.

@@ -220,3 +220,76 @@ Test(api_loops, running_out_of_memory_is_an_error_and_leaves_the_loop_usable)
     }
     tess_session_close(s);
 }
+
+Test(api_loops, an_array_tells_whether_it_is_in_a_loop_and_has_been_kept)
+{
+    const int64_t memory[COUNT] = {5};
+    tess_session *s = open_embedded(2);
+    tess_array *x = iterate(s, memory, 1);
+    cr_assert(!tess_array_is_in_loop(x) && !tess_array_is_cached(x));
+    x = iterate(s, memory, 9);
+    cr_assert(tess_array_is_in_loop(x) && tess_array_is_cached(x));
+    advance(&x, 9);
+    cr_assert(tess_array_is_in_loop(x) && !tess_array_is_cached(x));
+    cr_assert(!tess_array_is_in_loop(NULL) && !tess_array_is_cached(NULL));
+    tess_session_close(s);
+}
+
+static void
+release_nothing(void *user)
+{
+    (void)user;
+}
+
+// Breaking the promise shows that the memory is not read again.
+Test(api_loops, memory_that_is_declared_constant_is_not_checked)
+{
+    int64_t memory[COUNT] = {5};
+    tess_session *s = open_embedded(2);
+    tess_array *x = tess_from_memory_with(s, memory, TESS_I64, TESS_SHAPE(COUNT), NULL,
+                                          TESS_CHUNKS(4), release_nothing, NULL);
+    tess_array_set_constant(x);
+    for (int step = 0; step < 9; step++) {
+        advance(&x, step);
+        (void)sum_of(x);
+    }
+    const int64_t before = expected_sum(memory, 9);
+    memory[3] = 1;
+    cr_assert_eq(sum_of(x), before);
+    tess_session_close(s);
+}
+
+Test(api_loops, a_loop_may_drop_elements_without_asking_for_sizes)
+{
+    int64_t memory[COUNT] = {90, 3, 41, 7, 12, 66, 1, 25, 58, 19};
+    tess_session *s = open_embedded(2);
+    tess_array *x = numbers(s, memory);
+    for (int64_t limit = 0; limit < 30; limit += 2) {
+        x = tess_compress(x, tess_greater(x, tess_scalar_int(s, limit)), 0);
+        cr_assert(!tess_array_is_settled(x));
+    }
+    cr_assert_eq(sum_of(x), 90 + 41 + 66 + 58);
+    cr_assert_eq(tess_array_shape(x).size[0], 4);
+    tess_session_close(s);
+}
+
+Test(api_loops, a_loop_that_is_too_long_to_be_repeated_fails_after_a_change)
+{
+    enum { STEPS = 70000 };
+    int64_t memory[COUNT] = {5};
+    int64_t sum = 0;
+    tess_session *s = open_embedded(2);
+    tess_array *x = numbers(s, memory);
+    for (int step = 0; step < STEPS; step++) {
+        tess_array *total = tess_sum(x, TESS_AXES_ALL);
+        tess_array *next = tess_bitwise_xor(x, total);
+        tess_array_free(total);
+        tess_array_free(x);
+        x = next;
+    }
+    cr_assert_eq(try_sum(x, &sum), TESS_OK);
+    memory[3] = 1;
+    cr_assert_eq(try_sum(x, &sum), TESS_ELIMIT);
+    cr_assert_neq(strstr(tess_session_error(s), "its sources have changed"), NULL);
+    tess_session_close(s);
+}

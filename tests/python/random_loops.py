@@ -37,8 +37,16 @@ LOOKS = [
     "(len(k({x}[(mask := {z} > 0.4321)])) + len(k(k({y} + 1)[mask]))) / SIDE",
     "(len(k(a[{z} > 0.4321])) + len(k(b[{z} > 0.4321]))) / SIDE",
     "float(fixed.sum())",
+    "len((v := k({x}[k({y} > 0.3)]))[k(v < 0.6)][::2]) / SIDE",
+    "float(thinned(k({x}).ravel(), k).sum())",
 ]
 WHEN = ["True", "True", "step % 3 == 0", "step * step % 7 < 3"]
+
+
+def thinned(x, keep):
+    for limit in range(6):
+        x = keep(x[keep(x > 0.05 * limit + 0.0123)] * 1.01)
+    return x
 
 
 def source(seed):
@@ -66,6 +74,6 @@ def run(seed, xp, *, keep=lambda x: x, between=lambda step: None):
         chunks = random.Random(seed).choice([(32, 256), (128, 64), ((1, 100, 155), 70)])
         arrays = {name: xp.from_array(one, chunks=chunks) for name, one in arrays.items()}
     scope = {"xp": xp, "np": np, "k": keep, "between": between, "looks": [], "seen": 0.0}
-    scope |= arrays | {"SIDE": SIDE}
+    scope |= arrays | {"SIDE": SIDE, "thinned": thinned}
     exec(compile(source(seed), f"loop-{seed}", "exec"), scope)
     return np.concatenate([scope["looks"], *(np.asarray(scope[name]).ravel() for name in NAMES)])

@@ -495,11 +495,10 @@ def test_a_loop_that_drops_elements_runs_a_function_only_when_it_computes():
     assert len(calls) == 3
 
 
-@pytest.mark.parametrize("step", [lambda x: x - x.min() + 1, lambda x: x[::-1] - x.max() + x])
-def test_a_loop_that_fits_without_cuts_also_fits_with_them(step):
+def test_a_state_that_is_larger_than_memory_is_not_stored_between_two_passes():
     with limited(8 << 20):
         x, wanted = da.arange(4 << 20, chunks=1 << 15), np.arange(4 << 20)
         for _ in range(6):
-            x, wanted = step(x), step(wanted)
+            x, wanted = (one - one.mean() // 2 for one in (x, wanted))
             assert x.sum() == wanted.sum()
             assert "on disk" not in (x + 1).sum().explain()

@@ -162,3 +162,35 @@ def test_arrays_that_one_mask_selects_from_share_it():
     total = x[mask].compute_chunk_sizes() + y[mask].compute_chunk_sizes()
     assert total.explain().count("greater") == 1
     same(total, np.arange(22.0, 2000, 2))
+
+
+def narrowed(x, depth):
+    for divisor in range(2, 2 + depth):
+        x = x[x % divisor != 1] * 3 + 1
+    return x
+
+
+@pytest.mark.parametrize("depth", [2, 4, 5, 11])
+def test_selections_of_selections_are_numpys(depth, anywhere):
+    a = np.arange(35 * 9).reshape(35, 9) ** 2 % 1009
+    x = narrowed(da.from_array(a, ((1, 0, 20, 14), 4)), depth)
+    assert x.sum() == narrowed(a, depth).sum()
+    same(x, narrowed(a, depth))
+
+
+@pytest.mark.parametrize("dtype", DTYPES)
+def test_a_selected_mask_selects_rows_without_a_count(dtype):
+    a, keys = (np.arange(69).reshape(23, 3) % 7).astype(dtype), np.arange(23) * 5 % 11
+    x, lazy = da.from_array(a, (5, 2)), da.from_array(keys, 7)
+    rows = x[lazy > 2][lazy[lazy > 2] % 2 == 0]
+    assert not rows._is_pending and not rows._is_counted
+    same(rows, a[keys > 2][keys[keys > 2] % 2 == 0])
+
+
+def test_masks_of_other_selections_are_matched_by_position():
+    a = np.arange(12)
+    x = da.from_array(a, 5)
+    same(x[x < 6][x[x >= 6] % 3 == 0], a[a < 6][a[a >= 6] % 3 == 0])
+    same(x[x > 3][x[x > 3] % 3], a[a > 3][a[a > 3] % 3])
+    with pytest.raises(IndexError):
+        x[x < 5][x[x >= 5] > 7].compute()

@@ -92,6 +92,7 @@ def test_common_operations_run_almost_no_python():
         lambda: np.max(x, 0),
         lambda: da.roll(x, -1, axis=1),
         lambda: y @ y,
+        lambda: x.T,
     ]
     assert [names for names in map(functions_run_by, calls) if len(names) > 3] == []
 
@@ -163,6 +164,14 @@ def test_rolls_and_products_agree():
             np.testing.assert_array_equal(made.compute(), np.roll(x.compute(), shift, axis))
     for x, y, function in itertools.product(arrays, arrays, [da.dot, np.matmul, da.Array.dot]):
         by_both(function, x, y)
+
+
+@pytest.mark.parametrize("dtype", DTYPES)
+def test_transposes_agree(dtype):
+    for key, function in itertools.product([..., 0, (0, 0, 0)], [da.transpose, lambda x: x.T]):
+        made = by_both(function, array(dtype)[key])
+        np.testing.assert_array_equal(made.compute(), VALUES.astype(dtype)[key].T, strict=True)
+    by_both(da.transpose, array(dtype), (1, 0, 2))
 
 
 def test_special_arrays_are_left_to_python():
