@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/compare.h"
 #include "engine/base/number.h"
 #include "engine/graph/view.h"
 #include "engine/optimize/slices.h"
@@ -77,13 +78,6 @@ count_by_chunk(struct tsi_rewrite *rewrite, const struct take *take, const struc
     return axis_of_sizes(rewrite, take->count, sizes, used);
 }
 
-static int
-compare_indices(const void *a, const void *b)
-{
-    return (*(const int64_t *)a > *(const int64_t *)b) -
-           (*(const int64_t *)a < *(const int64_t *)b);
-}
-
 // The axis of an input of `x` that has the indices of `axis`; −1 if it has none.
 static int
 input_axis(const struct tess_array *x, int input, int axis)
@@ -140,11 +134,11 @@ read_take(struct tsi_rewrite *rewrite, const struct tess_array *x)
     *take = (struct take){x, axis, count, indices, is_sorted ? NULL : indices + count, *line};
     memcpy(indices, list.integers, (size_t)count * sizeof *indices);
     if (!is_sorted) {
-        qsort(indices, (size_t)count, sizeof *indices, compare_indices);
+        qsort(indices, (size_t)count, sizeof *indices, tsi_compare_i64);
     }
     for (int64_t k = 0; k < count && !is_sorted; k++) {
         const int64_t *found =
-            bsearch(&list.integers[k], indices, (size_t)count, sizeof *indices, compare_indices);
+            bsearch(&list.integers[k], indices, (size_t)count, sizeof *indices, tsi_compare_i64);
         take->ranks[k] = found - indices;
     }
     take->chunks = count_by_chunk(rewrite, take, line, false);

@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "engine/base/compare.h"
 #include "engine/base/number.h"
 #include "engine/graph/view.h"
 #include "engine/optimize/join_calls.h"
@@ -171,14 +172,6 @@ choose_axis(const struct link *link, uint32_t axes)
     return best;
 }
 
-static int
-compare_borders(const void *first, const void *second)
-{
-    const int64_t a = *(const int64_t *)first;
-    const int64_t b = *(const int64_t *)second;
-    return (a > b) - (a < b);
-}
-
 // The strip that has `index`.
 static int64_t
 find_strip(const struct run *run, int64_t index)
@@ -207,7 +200,7 @@ find_strips(struct run *run, const struct link *first)
         run->borders[count++] = span.start;
         run->borders[count++] = span.end;
     }
-    qsort(run->borders, count, sizeof *run->borders, compare_borders);
+    qsort(run->borders, count, sizeof *run->borders, tsi_compare_i64);
     for (size_t i = 1; i < count; i++) {
         run->strip_count += run->borders[i] != run->borders[run->strip_count];
         run->borders[run->strip_count] = run->borders[i];

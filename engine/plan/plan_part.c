@@ -22,6 +22,7 @@
 #include <string.h>
 
 #include "engine/base/check.h"
+#include "engine/base/compare.h"
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
@@ -100,21 +101,13 @@ measure_input(const struct tsi_grid *loop, const struct tsi_chunk_op *source,
     return touched;
 }
 
-static int
-compare_bounds(const void *a, const void *b)
-{
-    const int64_t x = *(const int64_t *)a;
-    const int64_t y = *(const int64_t *)b;
-    return (x > y) - (x < y);
-}
-
 // Sizes of the chunks between `count` boundaries in any order, in their place; how many there are.
 static int64_t
 bounds_to_sizes(int64_t *bounds, int64_t count, int64_t size)
 {
     int64_t sizes = 0;
     int64_t last = 0;
-    qsort(bounds, (size_t)count, sizeof *bounds, compare_bounds);
+    qsort(bounds, (size_t)count, sizeof *bounds, tsi_compare_i64);
     for (int64_t i = 0; i < count; i++) {
         if (bounds[i] > last && bounds[i] <= size) {
             const int64_t next = bounds[i];
