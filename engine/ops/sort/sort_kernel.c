@@ -245,12 +245,20 @@ room_for_least(const tess_task *task, int64_t words)
     return words_of_workspace(2 * (2 * last_sizes(task->results, 1) + SPARE * words));
 }
 
+// Whether `count` words of records certainly have none that is less than `bar`, which may be NULL.
+static bool
+has_none_less(const uint64_t *records, int64_t count, int64_t words, const uint64_t *bar)
+{
+    return bar != NULL && words == 1 && tsi_keys()->range(records, count).least >= *bar;
+}
+
 // Gathers in `room` what is less than the last of the best so far, and sorts when that is full.
 // The line has `count` records from element `first` of the box on.
 static void
 find_least(const tess_box *box, int64_t first, int64_t count, int64_t flags, struct tsi_records out,
            struct tsi_records room)
 {
+    enum { GROUP = 64 }; // records that are ruled out together
     const int64_t words = out.words;
     const int64_t step = TSI_ORDINAL_TILE / words;
     uint64_t *scratch = line_at(room, 1).data;
@@ -262,10 +270,16 @@ find_least(const tess_box *box, int64_t first, int64_t count, int64_t flags, str
         const int64_t size = tsi_number_smaller(step, count - at) * words;
         tsi_ordinal_read(box, first + at * words, size, flags, tile, 1);
         tsi_ordinal_prefetch(box, first + at * words + size);
-        if (bar != NULL && words == 1 && tsi_keys()->range(tile, size).least >= *bar) {
+        if (has_none_less(tile, size, words, bar)) {
             continue;
         }
         for (const uint64_t *record = tile; record < tile + size; record += words) {
+            const int64_t done = record - tile;
+            if (done % GROUP == 0 && done + GROUP <= size &&
+                has_none_less(record, GROUP, words, bar)) {
+                record += GROUP - 1;
+                continue;
+            }
             if (bar != NULL && !tsi_records_less(record, bar, words)) {
                 continue;
             }
