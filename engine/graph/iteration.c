@@ -9,6 +9,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/site.h"
+#include "engine/graph/call_words.h"
 #include "engine/graph/cut.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
@@ -26,6 +27,7 @@ enum {
     FIRST_ROUND_OPERATIONS = 14 << 10,
     SECOND_ROUND_OPERATIONS = 16 << 10,
     CUT_OPERATIONS = 17 << 10,
+    POSTPONED_COMPUTES = 64,  // each of which has to look at the expression of an uncut array
     SETTLED_OPERATIONS = 256, // after which the operation that was under way then has ended
 };
 
@@ -139,6 +141,15 @@ carry(struct tess_array *x)
     }
 }
 
+static uint64_t
+hash_text(uint64_t hash, const char *text)
+{
+    for (; text != NULL && *text != '\0'; text++) {
+        hash = tsi_hash_add(hash, (unsigned char)*text);
+    }
+    return hash;
+}
+
 // The library keeps each site at one address. Only equality of these hashes matters, except for the
 // bits that bit_of() uses, which must be the same in every run.
 static uint64_t
@@ -149,10 +160,9 @@ hash_step(const struct tess_array *node)
                                                                : 0;
     const char *site = tsi_site_now();
     const char *line = site != NULL ? strrchr(site, ':') : NULL;
-    uint64_t stable = tsi_hash_add(1, operation << 8 | node->kind);
-    for (; line != NULL && *line != '\0'; line++) {
-        stable = tsi_hash_add(stable, (unsigned char)*line);
-    }
+    const char *function = node->kind == TSI_NODE_CALL ? tsi_call_words_function(node) : NULL;
+    const uint64_t stable =
+        hash_text(hash_text(tsi_hash_add(1, operation << 8 | node->kind), line), function);
     return tsi_hash_add(stable, (uintptr_t)site) * STEP_BITS + stable % STEP_BITS;
 }
 
@@ -242,6 +252,17 @@ tsi_iteration_is_superseded(const struct tsi_iterations *iterations, size_t entr
 }
 
 void
+tsi_iteration_note_compute(struct tsi_iterations *iterations, bool has_cut, bool has_postponed)
+{
+    iterations->listed_operations = has_cut ? 0 : iterations->listed_operations;
+    if (has_postponed) {
+        const bool is_series = iterations->round - iterations->postponed_in < LISTED_ROUNDS;
+        iterations->postponed_count = is_series ? iterations->postponed_count + 1 : 1;
+        iterations->postponed_in = iterations->round;
+    }
+}
+
+void
 tsi_iteration_end_round(struct tess_session *session)
 {
     struct tsi_iterations *iterations = &session->iterations;
@@ -282,10 +303,10 @@ tsi_iteration_begin(struct tess_session *session, const char *name, uint32_t wei
     }
     iterations->listed_operations =
         iterations->listed.count > 0 ? iterations->listed_operations + weight : 0;
-    if (operations < CUT_OPERATIONS && iterations->listed_operations < 2 * CUT_OPERATIONS) {
+    if (operations < CUT_OPERATIONS && iterations->listed_operations < 2 * CUT_OPERATIONS &&
+        iterations->postponed_count < POSTPONED_COMPUTES) {
         return NULL;
     }
-    iterations->operations = iterations->listed_operations = 0;
     return session->cut_loops != NULL && session->cut_loops(session) == TESS_ECANCELLED
                ? tsi_node_fail(session, TESS_ECANCELLED, name, "cancelled")
                : NULL;

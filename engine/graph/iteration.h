@@ -36,6 +36,8 @@ struct tsi_iterations {
     uint32_t round;
     uint32_t operations;        // since the last compute
     uint32_t listed_operations; // since the list was last empty, or cuts were made
+    uint32_t postponed_count;   // of recent computes that have left out an array that could fail
+    uint32_t postponed_in;      // the round of the last one
     int pauses;                 // while it is positive, the library builds and computes for itself
     struct tsi_map
         steps; // for each line and operation, the round and generation of its first carry
@@ -60,6 +62,11 @@ void tsi_iteration_declare(struct tess_array *x);
 // Returns a failed array if that was interrupted, and otherwise NULL.
 struct tess_array *tsi_iteration_begin(struct tess_session *session, const char *name,
                                        uint32_t weight);
+
+// Notes whether a compute has made cuts, and whether it has left out arrays that could fail. After
+// many such computes, tsi_iteration_begin() cuts those in a compute whose failure is not reported.
+void tsi_iteration_note_compute(struct tsi_iterations *iterations, bool has_cut,
+                                bool has_postponed);
 
 // Begins the next round, and drops the arrays that are cut or have been listed for too long.
 void tsi_iteration_end_round(struct tess_session *session);

@@ -220,8 +220,9 @@ tsi_compute_cut_loops(struct tess_session *session)
     struct tess_future *future = dry_run == DRY_RUN_OFF ? tsi_future_new(session, 0) : NULL;
     struct tsi_error error = {.status = TESS_OK};
     if (future == NULL) {
-        return TESS_OK;
+        return TESS_OK; // the next operation tries again
     }
+    session->iterations.listed_operations = session->iterations.postponed_count = 0;
     tess_status status = plan_and_hold(future, TSI_PURPOSE_COMPUTE, NULL, &error);
     if (status == TESS_OK && future->plan.program != NULL) {
         future->reported = true;

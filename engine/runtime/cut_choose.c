@@ -275,6 +275,8 @@ drop_risky(const struct survey *survey)
         if (!finding->is_risky && finding->obstacle == NULL) {
             cuts[choice->cut_count++] = cuts[i];
         }
+        choice->has_postponed =
+            choice->has_postponed || (finding->is_risky && finding->obstacle == NULL);
     }
     choice->arrays.count = (size_t)survey->target_count + (size_t)choice->cut_count;
 }

@@ -10,6 +10,7 @@
 struct tsi_cut_choice {
     tsi_node_list arrays; // the stored forms of the compute's targets, and then the cuts
     int cut_count;
+    bool has_postponed; // it leaves out an array whose computation could fail
     // A source whose changes cannot be detected and that prevents a cut; NULL if there is none.
     const struct tess_array *obstacle;
 };

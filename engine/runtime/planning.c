@@ -263,11 +263,13 @@ tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *ta
         return TESS_OK;
     }
     const tess_status status = plan_targets(planning);
-    for (int i = 0; planning->purpose == TSI_PURPOSE_COMPUTE && status == TESS_OK &&
-                    i < planning->choice.cut_count;
-         i++) {
-        planning->job->cuts.items[i]->marks.is_listed = false;
-        iterations->listed_operations = 0;
+    if (planning->purpose == TSI_PURPOSE_COMPUTE && status == TESS_OK) {
+        const struct tsi_cut_choice *choice = &planning->choice;
+        for (int i = 0; i < choice->cut_count; i++) {
+            planning->job->cuts.items[i]->marks.is_listed = false;
+        }
+        tsi_iteration_note_compute(iterations, choice->cut_count > 0,
+                                   count > 0 && choice->has_postponed);
     }
     return status;
 }

@@ -87,7 +87,7 @@ main(void)
     for (int i = 0; i < JOBS; i++) {
         compute_and_leave(&cluster);
     }
-    test_log_wait("scheduler.log", "client left", JOBS, 5000);
+    test_log_wait("scheduler.log", "job ended", JOBS, 5000);
     const int count = count_ends(&tasks, &cancelled);
     test_check(count == JOBS && cancelled == 0, "the log tells of %d ends, %d of them bad", count,
                cancelled);

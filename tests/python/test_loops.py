@@ -502,3 +502,36 @@ def test_a_state_that_is_larger_than_memory_is_not_stored_between_two_passes():
             x, wanted = (one - one.mean() // 2 for one in (x, wanted))
             assert x.sum() == wanted.sum()
             assert "on disk" not in (x + 1).sum().explain()
+
+
+def test_a_result_that_no_compute_needs_is_cut_now_and_then():
+    x, where, out = (da.arange(600, chunks=150) * k for k in (1, 1, 0))
+    for step in range(300):
+        is_done = x == step
+        out[where[is_done]] = 2 * x[is_done]
+        x, where = x[~is_done], where[~is_done]
+        assert len(x) == 599 - step
+    assert operations(out) < 600
+    same(out, 2 * np.arange(600) * (np.arange(600) < 300))
+
+
+def test_an_index_out_of_bounds_in_such_a_result_fails_only_its_own_compute():
+    x, out = da.arange(4, chunks=2), da.zeros(100, int)
+    for step in range(300):
+        x = x + 1
+        out[x] = step
+        assert x.min() == step + 1
+    with pytest.raises(IndexError, match="out of bounds"):
+        out.compute()
+
+
+@pytest.mark.usefixtures("untranslated")
+def test_a_counted_selection_does_not_hold_the_results_of_earlier_functions():
+    x, steps = da.arange(40, chunks=10), []
+    for step in range(10):
+        x = x.map_blocks(np.positive, dtype=int)
+        steps.append(weakref.ref(x._origin.step))
+        x = x[x != step]
+        assert len(x) == 39 - step
+    assert sum(step() is not None for step in steps) < 3
+    same(x, np.arange(10, 40))

@@ -15,11 +15,13 @@ from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._graph.collections import arrays_of, has_grid, is_expression, tasks_of
+from tessera._graph.expressions import handles_of
+from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Calls, Deferred
 from tessera._runtime.dry_run import dry_run
 from tessera._runtime.errors import UndeclaredValueError
 from tessera._serialize.identity import serial_of
-from tessera._serialize.tokens import key_of
+from tessera._serialize.tokens import given_name, key_of, with_name
 from tessera.array._base.encoded import with_origin
 from tessera.array._functions.apply import Kernel, Result, bound_arguments
 from tessera.array._functions.layouts import (
@@ -72,6 +74,18 @@ def _is_confirmed(x: Any) -> bool:
 
 def _unless_confirmed(x: Any) -> Any:
     return with_origin(x, None) if _is_confirmed(x) else x
+
+
+def forget_settled_origin(x: Any) -> None:
+    """Drop the origin of a selection whose count has persisted the results of all its functions.
+
+    In a loop, the origin would hold the persisted results of all earlier iterations.
+    """
+    is_made = is_recorded(x) and is_expression(x) and x._is_counted
+    if is_made and not handles_of([x], Scheduling(x.session)):
+        name = given_name(x)
+        _core.replace(x, with_origin(x, None))
+        with_name(x, name)
 
 
 class Function(Step):

@@ -12,6 +12,7 @@ from tessera._graph.plan import run_routine
 from tessera._runtime.dry_run import check_may_compute
 from tessera.array._base.calls import make, number_of
 from tessera.array._base.chunks import shape_of
+from tessera.array._functions.origins import forget_settled_origin
 from tessera.array._functions.unsized import resolve
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.creation.basic import tri
@@ -35,6 +36,7 @@ def _count(x: Array) -> None:
     resolve(x)
     if not x._is_counted:
         run_routine([x], lambda: _core.routines.settle(x))
+        forget_settled_origin(x)
 
 
 def compute_chunk_sizes(x: Array) -> Array:
