@@ -111,7 +111,9 @@ function(tess_test folder source)
     list(REMOVE_DUPLICATES suites)
     list(JOIN suites "|" suites)
     tess_add_test(${name} ${folder} COMMAND ${target} --filter "@(${suites})/*")
-    set_property(TEST ${name} APPEND PROPERTY FAIL_REGULAR_EXPRESSION "Tested: 0 ")
+    if(TESSERA_SANITIZE STREQUAL "") # some files skip all their tests under a sanitizer
+        set_property(TEST ${name} APPEND PROPERTY FAIL_REGULAR_EXPRESSION "Tested: 0 ")
+    endif()
 endfunction()
 
 if(NOT TESSERA_FUZZ)
