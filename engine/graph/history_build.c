@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/check.h"
 #include "engine/base/packer.h"
 #include "engine/graph/cut.h"
 #include "engine/graph/history.h"
@@ -252,6 +253,7 @@ tsi_history_unfold(const struct tess_array *cut, struct tess_session *session,
             targets->count - (size_t)history->cut_count;
     }
     const struct tsi_history_input own = {cut->cut.history, .output = cut->cut.output};
+    TSI_CHECK(failed != NULL || targets->items != NULL);
     struct tess_array *result = failed != NULL ? failed : find_unfolded(&unfolding, &own, cut);
     tsi_vec_fini(&unfolding.histories);
     tsi_map_fini(&unfolding.firsts);

@@ -37,7 +37,7 @@ tess_status
 tsi_linker_init(struct tsi_linker *linker, uint64_t large_bytes, struct tsi_error *error)
 {
     *linker = (struct tsi_linker){.builder = {.program = tsi_program_new(), .error = error},
-                                  .recompute = {large_bytes}};
+                                  .recompute = {.large_bytes = large_bytes}};
     return linker->builder.program != NULL ? TESS_OK : tsi_plan_nomem(&linker->builder);
 }
 

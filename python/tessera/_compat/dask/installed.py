@@ -27,6 +27,9 @@ SHIMS = os.path.join(os.path.dirname(__file__), "shims")
 # The modules of dask.array import each other, which works only if this one comes first.
 CORE = "dask.array.core"
 
+# From Python 3.15 on, the argument of an import also says whether it is lazy.
+IMPORT_FLAG_BITS = 2 if sys.version_info >= (3, 15) else 0
+
 Place = tuple[str, str]  # a module and one of its names
 
 _originals: dict[str, ModuleType] = {}
@@ -75,7 +78,10 @@ def _named_steps(code: CodeType) -> Iterator[tuple[str, str]]:
         argument, name = high | low, opcode.opname[operation]
         high = argument << 8 if name == "EXTENDED_ARG" else 0
         if name in ("IMPORT_NAME", "IMPORT_FROM", "STORE_NAME", "STORE_GLOBAL"):
-            yield name, code.co_names[argument]
+            yield (
+                name,
+                code.co_names[argument >> (IMPORT_FLAG_BITS if name == "IMPORT_NAME" else 0)],
+            )
 
 
 @functools.cache
