@@ -164,6 +164,12 @@ tess_dry_run_end(void)
     return has_refused;
 }
 
+bool
+tsi_compute_is_dry(void)
+{
+    return dry_run != DRY_RUN_OFF;
+}
+
 tess_status
 tsi_compute_plan(const char *call, enum tsi_purpose purpose, const struct tsi_plan_target *targets,
                  int count, struct tess_future **future)

@@ -29,6 +29,9 @@ tess_status tsi_compute_persist_alone(struct tess_array *x);
 // of its array. The arrays are sound.
 void tsi_compute_doubt_buffers(struct tess_array *const *arrays, const size_t *bytes, int count);
 
+// Whether this thread is in a dry run, so that it cannot compute.
+bool tsi_compute_is_dry(void);
+
 // A future with the plan of the targets, without outputs and not started.
 tess_status tsi_compute_plan(const char *call, enum tsi_purpose purpose,
                              const struct tsi_plan_target *targets, int count,

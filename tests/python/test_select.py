@@ -165,8 +165,8 @@ def test_arrays_that_one_mask_selects_from_share_it():
 
 
 def narrowed(x, depth):
-    for divisor in range(2, 2 + depth):
-        x = x[x % divisor != 1] * 3 + 1
+    for step in range(depth):
+        x = (x[x % 7 != 1] * 3 + step) % 1009
     return x
 
 
@@ -174,8 +174,16 @@ def narrowed(x, depth):
 def test_selections_of_selections_are_numpys(depth, anywhere):
     a = np.arange(35 * 9).reshape(35, 9) ** 2 % 1009
     x = narrowed(da.from_array(a, ((1, 0, 20, 14), 4)), depth)
-    assert x.sum() == narrowed(a, depth).sum()
+    assert x.sum() == narrowed(a, depth).sum() > 10_000
     same(x, narrowed(a, depth))
+
+
+def test_selections_of_selections_compute_nothing_before_a_compute():
+    a = np.zeros(40, int)
+    x = narrowed(da.from_array(a, 9), 4)
+    first, second = x[x >= 0][::2], (2 * x)[::2]
+    a[:] = np.arange(40) ** 2
+    same(first + second, 3 * narrowed(a, 4)[::2])
 
 
 @pytest.mark.parametrize("dtype", DTYPES)

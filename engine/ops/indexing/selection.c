@@ -18,6 +18,7 @@
 #include "engine/ops/elementwise/require.h"
 #include "engine/ops/indexing/compress.h"
 #include "engine/ops/manipulation/reshape.h"
+#include "engine/runtime/compute.h"
 
 #define PINNED_BYTES_MAX ((size_t)256 << 20)
 
@@ -192,8 +193,11 @@ count_selection(const tess_array *x)
     }
     tess_array *operands[] = {x->operand[0], x->operand[1]};
     pin_operands(&builder, operands);
-    for (int i = 0; i < 2 && x->selection.merged == MERGED_MAX; i++) {
-        tsi_iteration_declare(operands[i]); // only loops select so often
+    // Only loops select so often. A dry run goes on only if the mask has been counted before.
+    if (x->selection.merged == MERGED_MAX &&
+        (!tsi_compute_is_dry() || tsi_iteration_base(operands[1])->marks.is_in_loop)) {
+        tsi_iteration_declare(operands[0]);
+        tsi_iteration_declare(operands[1]);
     }
     tess_array *mask = operands[1];
     tess_array *line = tsi_reshape_merge(&builder, operands[0], x->selection.axis, mask->grid.ndim);

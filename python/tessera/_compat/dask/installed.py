@@ -78,10 +78,8 @@ def _named_steps(code: CodeType) -> Iterator[tuple[str, str]]:
         argument, name = high | low, opcode.opname[operation]
         high = argument << 8 if name == "EXTENDED_ARG" else 0
         if name in ("IMPORT_NAME", "IMPORT_FROM", "STORE_NAME", "STORE_GLOBAL"):
-            yield (
-                name,
-                code.co_names[argument >> (IMPORT_FLAG_BITS if name == "IMPORT_NAME" else 0)],
-            )
+            flag_bits = IMPORT_FLAG_BITS if name == "IMPORT_NAME" else 0
+            yield name, code.co_names[argument >> flag_bits]
 
 
 @functools.cache
