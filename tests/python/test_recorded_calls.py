@@ -279,11 +279,11 @@ def test_a_chain_of_calls_keeps_only_the_arrays_that_can_be_asked_for():
         return steps
 
     steps = chain()
-    calls = [x._origin.step for x in steps[2:]]
+    calls = [x._origin.step for x in steps[5:]]
     middle, last, unmade = steps[6].copy(), steps[-1], steps[8][::2]
     del steps
     same(last.compute(), np.arange(12, 40))
-    assert [i + 2 for i, call in enumerate(calls) if call.made] == [6, 8, 12]
+    assert [i for i, call in enumerate(calls, 5) if call.made] == [6, 8, 12]
     assert last.name != middle.name
     for x in (middle, pickle.loads(pickle.dumps(middle))):
         same(x.compute(), np.arange(6, 40))
