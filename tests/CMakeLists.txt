@@ -111,9 +111,12 @@ function(tess_test folder source)
     list(REMOVE_DUPLICATES suites)
     list(JOIN suites "|" suites)
     tess_add_test(${name} ${folder} COMMAND ${target} --filter "@(${suites})/*")
-    if(TESSERA_SANITIZE STREQUAL "") # some files skip all their tests under a sanitizer
-        set_property(TEST ${name} APPEND PROPERTY FAIL_REGULAR_EXPRESSION "Tested: 0 ")
+    set(no_tests "Tested: 0 ")
+    if(NOT TESSERA_SANITIZE STREQUAL "")
+        # Some files skip all their tests under a sanitizer, and then list them after this line.
+        string(APPEND no_tests "[^\n]*\n*$")
     endif()
+    set_property(TEST ${name} APPEND PROPERTY FAIL_REGULAR_EXPRESSION "${no_tests}")
 endfunction()
 
 if(NOT TESSERA_FUZZ)
