@@ -20,8 +20,16 @@
 #define TICKS_TOGETHER 8192
 
 void
+tsi_attempts_init(struct tsi_attempts *attempts, struct tsi_files *files)
+{
+    attempts->files = files;
+    tsi_discards_init(&attempts->discards);
+}
+
+void
 tsi_attempts_fini(struct tsi_attempts *attempts)
 {
+    tsi_discards_fini(&attempts->discards);
     for (uint32_t i = 0; i < attempts->used_count; i++) {
         tsi_free(attempts->slots[i].inputs);
         tsi_buf_unref(attempts->slots[i].place); // of a run that was never begun
@@ -32,6 +40,7 @@ struct tsi_attempt_slot *
 tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_count)
 {
     struct tsi_attempt_slot *slot = &attempts->slots[run];
+    tsi_discards_publish(&attempts->discards);
     if (run >= attempts->used_count) {
         attempts->used_count = run + 1;
     }
@@ -156,10 +165,12 @@ tsi_attempts_mark_crash(void)
 }
 
 static void
-execute(struct tsi_attempt_slot *slot, struct tsi_files *files)
+execute(struct tsi_attempts *attempts, uint32_t run)
 {
+    struct tsi_attempt_slot *slot = &attempts->slots[run];
     struct tsi_exec_task task;
-    if (!prepare_task(slot, files, &task)) {
+    tsi_discards_free(&attempts->discards);
+    if (!prepare_task(slot, attempts->files, &task)) {
         return;
     }
     if (slot->mark != NULL) {
@@ -177,7 +188,7 @@ static void
 execute_in_gate(struct tsi_attempts *attempts, uint32_t run, bool is_extra)
 {
     tsi_gate_enter(attempts->gate, is_extra, &attempts->slots[run].cancelled);
-    execute(&attempts->slots[run], attempts->files);
+    execute(attempts, run);
     tsi_gate_leave();
 }
 
@@ -229,7 +240,7 @@ tsi_attempt_batch_execute(struct tsi_attempt_batch *batch, struct tsi_attempts *
     if (atomic_load_explicit(&attempts->waiting_count, memory_order_relaxed) > 0) {
         execute_in_gate(attempts, run, false);
     } else {
-        execute(&attempts->slots[run], attempts->files);
+        execute(attempts, run);
     }
     batch->runs[batch->count++] = run;
     if (tsi_clock_ticks() - batch->last_ticks >= TICKS_TOGETHER) {

@@ -15,6 +15,7 @@
 #include "engine/base/gate.h"
 #include "engine/base/limits.h"
 #include "engine/base/ring.h"
+#include "engine/exec/discards.h"
 #include "engine/exec/exec.h"
 
 enum {
@@ -53,9 +54,9 @@ struct tsi_attempt_slot {
     int64_t place_strides[TESS_NDIM_MAX];
 };
 
-// All zero but `files` is ready for use.
 struct tsi_attempts {
     struct tsi_ring ring;
+    struct tsi_discards discards;
     struct tsi_files *files;
     // While extra threads have runs (waiters.h), every task passes through the gate.
     atomic_int waiting_count;
@@ -64,6 +65,8 @@ struct tsi_attempts {
     struct tsi_attempt_slot slots[TSI_ATTEMPT_SLOTS];
 };
 
+// `attempts` must be zeroed.
+void tsi_attempts_init(struct tsi_attempts *attempts, struct tsi_files *files);
 // Frees what the slots have of their own; nothing is executed any more.
 void tsi_attempts_fini(struct tsi_attempts *attempts);
 

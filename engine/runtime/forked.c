@@ -13,6 +13,7 @@
 #include "engine/base/busy.h"
 #include "engine/base/pages.h"
 #include "engine/base/segments.h"
+#include "engine/base/team.h"
 #include "engine/base/vec.h"
 #include "engine/kernel/blas_room.h"
 #include "engine/kernel/blas_threads.h"
@@ -98,6 +99,7 @@ in_child(void)
     }
     sessions.count = 0;
     tsi_busy_forget_others();
+    tsi_team_join(NULL);
     end_fork(TSI_FORK_CHILD);
 }
 

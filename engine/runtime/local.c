@@ -65,10 +65,12 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
     future->progress.workers = 1;
     future->tally = tsi_tally_new(future->plan.program);
     future->report.program_bytes = tsi_program_encoded_bytes(future->plan.program);
+    tsi_pages_hold(1);
     pthread_mutex_lock(&local->lock);
     if (job == NULL ||
         !tsi_map_put(&local->jobs_by_token, local->next_token, (uint64_t)(uintptr_t)job)) {
         pthread_mutex_unlock(&local->lock);
+        tsi_pages_hold(-1);
         tsi_free(job);
         tsi_future_end(future, TESS_ENOMEM, "compute: out of memory");
         tsi_future_unref(future);
@@ -76,7 +78,7 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
     }
     job->token = local->next_token++;
     job->future = future;
-    tsi_pages_hold(1);
+    job->refs = 1;
     job->plan = future->plan;
     future->plan_taken = true;
     job->used_by_sched = true;
@@ -90,13 +92,11 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
     }
     tsi_local_sched_event(local, &event);
     tsi_local_move(local);
-    tsi_local_help(local, future);
-    tsi_local_wake(local, false);
     if (!local->joined && future->backend_data != NULL) {
         tsi_local_fail_job(local, job, "compute: out of memory");
-        tsi_local_pump(local);
+        tsi_local_move(local);
     }
-    pthread_mutex_unlock(&local->lock);
+    tsi_local_help_and_unlock(local, future);
 }
 
 static void
@@ -109,9 +109,8 @@ local_cancel(struct tsi_backend *backend, struct tess_future *future)
         struct tsi_sched_event event = {.kind = TSI_SCHED_JOB_CANCELLED, .peer = TSI_LOCAL_CLIENT};
         event.job.job = job->number;
         tsi_local_sched_event(local, &event);
-        tsi_local_pump(local);
     }
-    pthread_mutex_unlock(&local->lock);
+    tsi_local_pump_and_unlock(local);
 }
 
 static void
@@ -122,8 +121,7 @@ local_release(struct tsi_backend *backend, uint64_t number)
     struct tsi_sched_event event = {.kind = TSI_SCHED_JOB_RELEASED, .peer = TSI_LOCAL_CLIENT};
     event.job.job = (uint32_t)number;
     tsi_local_sched_event(local, &event);
-    tsi_local_pump(local);
-    pthread_mutex_unlock(&local->lock);
+    tsi_local_pump_and_unlock(local);
 }
 
 static void
@@ -135,8 +133,7 @@ local_release_part(struct tsi_backend *backend, uint64_t number, uint32_t base)
     event.job_amended.job = (uint32_t)number;
     event.job_amended.amendment = (struct tsi_amendment){TSI_AMEND_RELEASED, base};
     tsi_local_sched_event(local, &event);
-    tsi_local_pump(local);
-    pthread_mutex_unlock(&local->lock);
+    tsi_local_pump_and_unlock(local);
 }
 
 static tess_status
@@ -153,10 +150,10 @@ local_pin(struct tsi_backend *backend, uint64_t number, uint32_t task, struct ts
         tsi_worker_chunk_served(local->worker, key);
         status = *chunk != NULL ? TESS_OK : TESS_ENOMEM;
     } else if (tsi_worker_chunk_demand(local->worker, key)) {
-        tsi_local_pump(local);
+        tsi_local_move(local);
         status = TESS_RUNNING;
     }
-    pthread_mutex_unlock(&local->lock);
+    tsi_local_unlock(local, TSI_LOCAL_LEAVES);
     return status;
 }
 
@@ -200,7 +197,7 @@ free_jobs(struct tsi_local *local)
             tsi_future_end(job->future, TESS_ECLOSED, "compute: the session was closed");
             tsi_future_unref(job->future);
         }
-        tsi_local_free_job(job);
+        tsi_local_unref_job(job);
     }
     tsi_map_fini(&local->jobs_by_token);
     tsi_map_fini(&local->jobs_by_number);
@@ -233,7 +230,8 @@ local_free(struct tsi_local *local)
     tsi_vec_fini(&local->awaited);
     tsi_files_free(local->attempts.files);
     tsi_pages_expect(-expected_bytes(local));
-    pthread_cond_destroy(&local->work);
+    tsi_team_free(local->team);
+    pthread_mutex_destroy(&local->inbox.lock);
     pthread_mutex_destroy(&local->lock);
     tsi_free(local);
 }
@@ -244,8 +242,7 @@ join_threads(struct tsi_local *local)
     pthread_mutex_lock(&local->lock);
     local->closing = true;
     tsi_attempts_cancel(&local->attempts);
-    pthread_cond_broadcast(&local->work);
-    pthread_mutex_unlock(&local->lock);
+    tsi_local_unlock(local, TSI_LOCAL_LEAVES);
     for (int i = 0; i < local->thread_count; i++) {
         pthread_join(local->threads[i], NULL);
     }
@@ -266,7 +263,7 @@ introduce(struct tsi_local *local)
     struct tsi_sched_event event = {.kind = TSI_SCHED_CLIENT_JOINED, .peer = TSI_LOCAL_CLIENT};
     tsi_local_join_worker(local);
     tsi_local_sched_event(local, &event);
-    tsi_local_pump(local);
+    tsi_local_move(local);
     return local->joined && tsi_sched_stats(local->sched).clients == 1;
 }
 
@@ -288,14 +285,14 @@ make_cores(struct tsi_local *local, uint64_t memory_bytes)
     };
     local->sched = tsi_sched_new(&sched);
     local->worker = tsi_worker_new(&worker);
-    local->attempts.files = tsi_files_new(NULL, 0);
+    local->team = tsi_team_new(local->thread_count, tsi_local_demand, local);
     if (local->attempts.files != NULL) {
         tsi_files_are_own(local->attempts.files);
     }
     local->waiters = tsi_waiters_new(&local->attempts, local->thread_count, NULL,
                                      tsi_local_report_waiting, local);
     return local->sched != NULL && local->worker != NULL && local->attempts.files != NULL &&
-           local->waiters != NULL;
+           local->waiters != NULL && local->team != NULL;
 }
 
 // Starts the threads; if not all start, those that did are joined.
@@ -303,13 +300,11 @@ static bool
 start_threads(struct tsi_local *local, int count)
 {
     bool is_good = true;
-    pthread_mutex_lock(&local->lock); // which they wait for
     while (is_good && local->thread_count < count) {
         pthread_t *thread = &local->threads[local->thread_count];
         is_good = pthread_create(thread, NULL, tsi_local_thread, local) == 0;
         local->thread_count += is_good ? 1 : 0;
     }
-    pthread_mutex_unlock(&local->lock);
     if (!is_good) {
         join_threads(local);
     }
@@ -341,9 +336,9 @@ tsi_local_open(const struct tess_session_options *options, struct tsi_error *err
                                           .is_local = true,
                                           .close = local_close};
     pthread_mutex_init(&local->lock, NULL);
-    pthread_cond_init(&local->work, NULL);
+    pthread_mutex_init(&local->inbox.lock, NULL);
+    tsi_attempts_init(&local->attempts, tsi_files_new(NULL, 0));
     local->next_token = 1;
-    local->armed_ns = UINT64_MAX;
     local->thread_count = count;
     if (!tsi_local_spill_open(local, options) || !make_cores(local, memory_bytes)) {
         tsi_error_set(error, TESS_ENOMEM, "session: out of memory");

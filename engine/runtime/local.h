@@ -10,6 +10,7 @@
 
 #include "engine/base/buf.h"
 #include "engine/base/map.h"
+#include "engine/base/team.h"
 #include "engine/base/vec.h"
 #include "engine/exec/waiters.h"
 #include "engine/program/readers.h"
@@ -33,6 +34,11 @@ struct tsi_local_job {
     bool ends;           // when there are none, with this
     bool waits_for_pins; // to be settled then
     struct tsi_error ending;
+    // For tsi_local_unlock(). One reference is the runtime's, and one is for `ended_future`.
+    atomic_int refs;
+    struct tess_future *ended_future;
+    struct tsi_local_job *next_ended;
+    struct tsi_local_job *next_dropped;
 };
 
 // A target chunk to copy into the caller's memory.
@@ -41,6 +47,19 @@ struct tsi_local_delivery {
     uint32_t number;
     uint32_t task;
     struct tsi_buf *chunk; // a reference of its own
+    size_t bytes;          // to copy; 0 if the chunk was computed in its place
+};
+
+// A thread takes deliveries until it has this much to copy.
+#define TSI_LOCAL_DELIVERY_BYTES 65536
+
+// Finished runs that the cores have not seen yet.
+struct tsi_local_inbox {
+    pthread_mutex_t lock;
+    bool has_driver;   // a thread will report all runs that are added
+    uint64_t spent_ns; // on the runs
+    size_t count;
+    uint32_t runs[TSI_ATTEMPT_SLOTS];
 };
 
 struct tsi_local {
@@ -50,16 +69,17 @@ struct tsi_local {
 
     struct tsi_attempts attempts; // started under the lock, executed without it
     struct tsi_waiters *waiters;  // the extra threads
-    atomic_int idle;              // threads that wait for `work`; changed under the lock
+    struct tsi_team *team;
+    struct tsi_local_inbox inbox;
+    atomic_bool closing;
+    atomic_bool is_helped;           // by the session's thread
+    atomic_int shown_deliveries;     // threads that could deliver chunks
+    _Atomic(uint64_t) shown_each_ns; // `each_ns`, or UINT64_MAX while there are long runs
 
-    pthread_mutex_t lock; // of all that follows
-    pthread_cond_t work;  // something to run, to deliver or to end
-    bool closing;
-    bool is_helped;        // by the session's thread
+    pthread_mutex_t lock;  // of all that follows; tsi_local_unlock() releases it
     int long_runs;         // tasks started and not told of that are expected to take long
     uint64_t each_ns;      // how long one of the others takes, rather too much than too little
     uint64_t now_ns;       // when the clock was read last
-    uint64_t armed_ns;     // when the first of them wakes up by itself; UINT64_MAX: not known
     uint64_t memory_bytes; // that chunks may take
     uint64_t aside_bytes;  // of them, what outputs take that are put aside (outputs.c)
     uint64_t beside_steps; // likewise, what blocks take beside chunks: tsi_local_fit()
@@ -74,6 +94,9 @@ struct tsi_local {
     struct tsi_map jobs_by_number;                 // likewise
     struct tsi_local_job *last_job;                // the one that was looked up last, or NULL
     TSI_VEC(struct tsi_local_delivery) deliveries; // to take from the back
+    size_t delivery_bytes;                         // of all of them
+    struct tsi_local_job *ended_jobs;              // whose futures are to be ended
+    struct tsi_local_job *dropped_jobs;            // that are to be freed
     TSI_VEC(tsi_key) awaited;                      // targets that are being read back
     bool some_wait_for_pins;                       // jobs, to be settled when they have none
     struct tsi_stall stalls[2];                    // that each core showed last
@@ -87,17 +110,25 @@ void tsi_local_fit(struct tsi_local *local);
 
 // local_pump.c: moves actions between the cores until both have none. The lock is held.
 void tsi_local_move(struct tsi_local *local);
-// Wakes as many threads as have something to do. With `takes_part`, the caller is one of the
-// threads and looks for work next, so a chain of tasks stays on it and in its cache.
-void tsi_local_wake(struct tsi_local *local, bool takes_part);
-// Both.
-void tsi_local_pump(struct tsi_local *local);
-// Whether what waits in the ring is so little that one thread alone is done with it sooner.
-bool tsi_local_is_little(const struct tsi_local *local);
-// Threads that do not wait for work, with the session's while it helps.
-size_t tsi_local_awake(const struct tsi_local *local);
 void tsi_local_sched_event(struct tsi_local *local, struct tsi_sched_event *event);
 struct tsi_local_job *tsi_local_job(struct tsi_local *local, uint32_t number);
+
+// What the caller of tsi_local_unlock() does next.
+enum tsi_local_next {
+    TSI_LOCAL_LEAVES,  // it is not one of the threads that execute tasks
+    TSI_LOCAL_WORKS,   // it looks for work, so a chain of tasks stays on it and in its cache
+    TSI_LOCAL_IS_BUSY, // it already has more to do
+};
+
+// local_unlock.c: releases the lock, and does the work that was put off while it was held.
+void tsi_local_unlock(struct tsi_local *local, enum tsi_local_next next);
+// Moves actions and unlocks, for a caller that leaves.
+void tsi_local_pump_and_unlock(struct tsi_local *local);
+// How many threads would finish the tasks in the ring soonest; INT_MAX unless these are all short.
+int tsi_local_threads_useful(const struct tsi_local *local);
+tsi_team_demand tsi_local_demand;
+// The last reference frees the job, and what its tasks may have left of a file.
+void tsi_local_unref_job(struct tsi_local_job *job);
 
 // Ends the job with this; the first end counts. tsi_local_fail_job() also tells the scheduler's
 // core, and ends it for want of memory.
@@ -147,9 +178,6 @@ void tsi_local_join_worker(struct tsi_local *local);
 // the job, so that nothing touches the caller's memory after the end.
 void tsi_local_settle_job(struct tsi_local *local, struct tsi_local_job *job);
 
-// Frees a job that neither core knows any more, and what its tasks may have left of a file.
-void tsi_local_free_job(struct tsi_local_job *job);
-
 // The numbers by which the cores know the one worker and the one client.
 #define TSI_LOCAL_WORKER UINT32_C(1)
 #define TSI_LOCAL_CLIENT UINT32_C(2)
@@ -159,7 +187,7 @@ void *tsi_local_thread(void *argument);
 // Takes the end of a run from an extra thread. The lock is not held.
 tsi_waiters_report tsi_local_report_waiting;
 // Does what `future` needs on the session's thread, which is about to wait for it, as long as that
-// is little and no other thread is awake. The lock is held.
-void tsi_local_help(struct tsi_local *local, const struct tess_future *future);
+// is little and no other thread is awake. The lock is held, and is released.
+void tsi_local_help_and_unlock(struct tsi_local *local, const struct tess_future *future);
 
 #endif

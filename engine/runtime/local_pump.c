@@ -10,13 +10,9 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
-#include "engine/base/pages.h"
-#include "engine/exec/files.h"
 #include "engine/runtime/local.h"
 #include "engine/runtime/scatter.h"
 
-// Below this, another thread would take longer to come and to hand over what it did than it saves.
-#define LITTLE_NS 50000
 // A task that is expected to take longer than this is long.
 #define LONG_NS 20000
 // What is added to the expected time of any task (program_cost.c).
@@ -42,15 +38,6 @@ tsi_local_job(struct tsi_local *local, uint32_t number)
 }
 
 void
-tsi_local_free_job(struct tsi_local_job *job)
-{
-    tsi_files_remove_temporaries(NULL, job->plan.program);
-    tsi_readers_fini(&job->readers);
-    tsi_plan_fini(&job->plan);
-    tsi_free(job);
-}
-
-void
 tsi_local_settle_job(struct tsi_local *local, struct tsi_local_job *job)
 {
     job->waits_for_pins = atomic_load_explicit(&job->pins, memory_order_acquire) > 0;
@@ -59,18 +46,19 @@ tsi_local_settle_job(struct tsi_local *local, struct tsi_local_job *job)
         return;
     }
     if (job->ends && job->future != NULL) {
-        struct tess_future *future = job->future;
+        job->future->backend_data = NULL;
+        job->ended_future = job->future;
         job->future = NULL;
-        tsi_pages_hold(-1);
-        future->backend_data = NULL;
-        tsi_future_end(future, job->ending.status, job->ending.text);
-        tsi_future_unref(future);
+        job->refs++;
+        job->next_ended = local->ended_jobs;
+        local->ended_jobs = job;
     }
     if (!job->used_by_sched && !job->used_by_worker && job->future == NULL) {
         tsi_map_remove(&local->jobs_by_token, job->token);
         tsi_map_remove(&local->jobs_by_number, job->number);
         local->last_job = NULL;
-        tsi_local_free_job(job);
+        job->next_dropped = local->dropped_jobs;
+        local->dropped_jobs = job;
     }
 }
 
@@ -162,11 +150,13 @@ tsi_local_deliver(struct tsi_local *local, struct tsi_local_job *job, uint32_t t
         // when it is ready.
         return !tsi_worker_chunk_demand(local->worker, key) || tsi_vec_push(&local->awaited, key);
     }
-    const struct tsi_local_delivery delivery = {job, job->number, task, tsi_buf_ref(chunk)};
+    const struct tsi_local_delivery delivery = {job, job->number, task, tsi_buf_ref(chunk),
+                                                tsi_buf_is_own(chunk) ? chunk->bytes : 0};
     if (!tsi_vec_push(&local->deliveries, delivery)) {
         tsi_buf_unref(chunk);
         return false;
     }
+    local->delivery_bytes += delivery.bytes;
     return true;
 }
 
@@ -394,7 +384,7 @@ take_worker_action(struct tsi_local *local, const struct tsi_worker_action *acti
         fetch(local, action->fetch.key);
         break;
     case TSI_WORKER_RELEASE_CHUNK:
-        tsi_buf_unref(action->release_chunk.handle);
+        tsi_discards_add(&local->attempts.discards, action->release_chunk.handle);
         break;
     case TSI_WORKER_RELEASE_PROGRAM:
         release_program(local, action->release_program.program);
@@ -431,43 +421,6 @@ take_worker_action(struct tsi_local *local, const struct tsi_worker_action *acti
     }
 }
 
-size_t
-tsi_local_awake(const struct tsi_local *local)
-{
-    const int idle = atomic_load_explicit(&local->idle, memory_order_relaxed);
-    const int awake = local->thread_count - idle + (local->is_helped ? 1 : 0);
-    return (size_t)awake;
-}
-
-bool
-tsi_local_is_little(const struct tsi_local *local)
-{
-    return local->long_runs == 0 &&
-           tsi_ring_count(&local->attempts.ring) * local->each_ns < LITTLE_NS;
-}
-
-// One that is awake comes to it by itself.
-void
-tsi_local_wake(struct tsi_local *local, bool takes_part)
-{
-    const size_t tasks = tsi_ring_count(&local->attempts.ring);
-    const size_t all = tasks + local->deliveries.count;
-    const size_t work = takes_part && all > 0 ? all - 1 : all;
-    const size_t idle = (size_t)atomic_load_explicit(&local->idle, memory_order_relaxed);
-    size_t wanted = work;
-    const bool is_little = tasks > 0 && tsi_local_is_little(local);
-    if (is_little) {
-        wanted = local->deliveries.count + (tsi_local_awake(local) == 0 ? 1 : 0);
-    }
-    for (size_t i = 0; i < wanted && i < idle; i++) {
-        pthread_cond_signal(&local->work);
-    }
-    // Who waits for no time, or a later one, has to wait anew.
-    if (work == 0 && !is_little && idle > 0 && tsi_sched_deadline(local->sched) < local->armed_ns) {
-        pthread_cond_signal(&local->work);
-    }
-}
-
 void
 tsi_local_move(struct tsi_local *local)
 {
@@ -496,11 +449,4 @@ tsi_local_move(struct tsi_local *local)
     }
     tsi_local_tally_stalls(local);
     tsi_local_settle_unpinned(local);
-}
-
-void
-tsi_local_pump(struct tsi_local *local)
-{
-    tsi_local_move(local);
-    tsi_local_wake(local, false);
 }

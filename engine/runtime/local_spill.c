@@ -39,9 +39,8 @@ wake(void *context)
     if (!local->closing) {
         tsi_spill_turn(local->spill);
         deliver_awaited(local);
-        tsi_local_pump(local);
     }
-    pthread_mutex_unlock(&local->lock);
+    tsi_local_pump_and_unlock(local);
 }
 
 bool

@@ -2,33 +2,30 @@
 //
 // What a thread of the embedded runtime does: deliver result chunks, or execute tasks, or wait.
 //
-// Tasks are taken from a ring without the lock. A thread goes on to the next one while there is
-// one, and gathers how they ended; it takes the lock to report them together when enough have
-// gathered, when that took long enough, sooner when somebody waits for work, or when the ring is
-// empty. So small tasks pay a part of one turn of the cores each, and the end of a long one is told
-// at once. What is so little that another thread would only be in the way is left to one, and if
-// the session's thread would only wait for it, to that: to wake another and to be woken by it takes
-// longer than most tiny computes.
+// A thread takes tasks from a ring without the lock, and collects the finished runs. It puts them
+// into the inbox when it has enough, when that took long enough, sooner if another thread is idle,
+// or when the ring is empty. If no other thread is driving the cores, it then does so until the
+// inbox is empty. Threads therefore do not queue for the lock, and the more there are, the more
+// runs share one turn of the cores.
+//
+// A small amount of work is left to one thread. If the session's thread would only wait for it,
+// that thread does it, because two wake-ups take longer than most tiny computes.
 //
 // Threads begin with the floating point of the one that opened the session, so they set it to what
 // the standard says: the program may round otherwise, or take the smallest numbers for zero.
 
-#include <errno.h>
 #include <fenv.h>
-#include <time.h>
+#include <string.h>
 
 #include "engine/base/busy.h"
 #include "engine/base/clock.h"
 #include "engine/runtime/local.h"
 
 enum {
-    // Ends that a thread reports if nobody has the lock, and nanoseconds after which it does if
-    // somebody waits for work.
-    ENDS_ENOUGH = TSI_ATTEMPT_BATCH,
+    // The time after which a thread reports its runs if another thread is idle.
     ENDS_OLD_NS = 20000,
-    // Deliveries that are made together, and the bytes after which there are no more of them.
+    // Deliveries that are made together.
     DELIVERIES_MAX = 64,
-    DELIVERY_BYTES = 65536,
 };
 
 // Chunks of one job that are copied to its caller together.
@@ -44,12 +41,14 @@ take_deliveries(struct tsi_local *local, struct deliveries *taken)
     const uint32_t job = tsi_vec_last(&local->deliveries).number;
     size_t bytes = 0;
     taken->count = 0;
-    while (local->deliveries.count > 0 && taken->count < DELIVERIES_MAX && bytes < DELIVERY_BYTES) {
+    while (local->deliveries.count > 0 && taken->count < DELIVERIES_MAX &&
+           bytes < TSI_LOCAL_DELIVERY_BYTES) {
         const struct tsi_local_delivery *next = &tsi_vec_last(&local->deliveries);
         if (next->number != job) {
             return;
         }
-        bytes += next->chunk->bytes;
+        bytes += next->bytes;
+        local->delivery_bytes -= next->bytes;
         taken->tasks[taken->count] = next->task;
         taken->items[taken->count++] = tsi_vec_pop(&local->deliveries);
     }
@@ -62,7 +61,7 @@ copy_chunks(struct tsi_local *local, const struct deliveries *taken)
     struct tsi_local_job *job = taken->items[0].job;
     const struct tsi_program *program = job->plan.program;
     job->pins++;
-    pthread_mutex_unlock(&local->lock);
+    tsi_local_unlock(local, TSI_LOCAL_IS_BUSY);
     for (size_t i = 0; i < taken->count; i++) {
         const uint32_t task = taken->tasks[i];
         const int op = tsi_program_op_of(program, task);
@@ -92,7 +91,7 @@ deliver(struct tsi_local *local)
         tsi_local_settle_job(local, first->job);
     }
     for (size_t i = 0; i < taken.count; i++) {
-        tsi_buf_unref(taken.items[i].chunk);
+        tsi_discards_add(&local->attempts.discards, taken.items[i].chunk);
     }
     tsi_local_sched_event(local, &event);
 }
@@ -123,17 +122,46 @@ tsi_local_report_waiting(void *context, uint32_t run)
     pthread_mutex_lock(&local->lock);
     local->now_ns = tsi_clock_ns();
     report(local, run);
-    tsi_local_pump(local);
-    pthread_mutex_unlock(&local->lock);
+    tsi_local_pump_and_unlock(local);
 }
 
-// Notes how long the tasks of a batch took.
 static void
-note_duration(struct tsi_local *local, const struct tsi_attempt_batch *batch)
+report_inbox(struct tsi_local *local)
 {
-    if (batch->count > 0) {
-        const uint64_t each = (batch->last_ns - batch->first_ns) / batch->count;
-        local->each_ns = (local->each_ns * 7 + each) / 8;
+    struct tsi_local_inbox *inbox = &local->inbox;
+    uint32_t runs[TSI_ATTEMPT_SLOTS];
+    pthread_mutex_lock(&inbox->lock);
+    const size_t count = inbox->count;
+    memcpy(runs, inbox->runs, count * sizeof *runs);
+    local->each_ns = (local->each_ns * 7 + inbox->spent_ns / count) / 8;
+    inbox->spent_ns = inbox->count = 0;
+    pthread_mutex_unlock(&inbox->lock);
+    local->now_ns = tsi_clock_ns();
+    for (size_t i = 0; i < count; i++) {
+        report(local, runs[i]);
+    }
+}
+
+// Adds the runs to the inbox, and drives the cores unless another thread does.
+static void
+hand_in(struct tsi_local *local, const struct tsi_attempt_batch *batch)
+{
+    struct tsi_local_inbox *inbox = &local->inbox;
+    pthread_mutex_lock(&inbox->lock);
+    memcpy(inbox->runs + inbox->count, batch->runs, batch->count * sizeof *batch->runs);
+    inbox->count += batch->count;
+    inbox->spent_ns += batch->last_ns - batch->first_ns;
+    bool drives = !inbox->has_driver;
+    inbox->has_driver = true;
+    pthread_mutex_unlock(&inbox->lock);
+    while (drives) {
+        pthread_mutex_lock(&local->lock);
+        report_inbox(local);
+        tsi_local_move(local);
+        pthread_mutex_lock(&inbox->lock);
+        drives = inbox->has_driver = inbox->count > 0;
+        pthread_mutex_unlock(&inbox->lock);
+        tsi_local_unlock(local, drives ? TSI_LOCAL_IS_BUSY : TSI_LOCAL_WORKS);
     }
 }
 
@@ -141,80 +169,42 @@ note_duration(struct tsi_local *local, const struct tsi_attempt_batch *batch)
 static bool
 is_waited_for(struct tsi_local *local, const struct tsi_attempt_batch *batch)
 {
-    return batch->last_ns - batch->first_ns >= ENDS_OLD_NS &&
-           atomic_load_explicit(&local->idle, memory_order_relaxed) > 0;
+    return batch->last_ns - batch->first_ns >= ENDS_OLD_NS && tsi_team_idle(local->team) > 0;
 }
 
-// Executes tasks outside the lock and reports how they ended.
-static void
-execute(struct tsi_local *local)
-{
-    struct tsi_attempt_batch batch;
-    bool is_locked = false;
-    bool goes_on = true;
-    pthread_mutex_unlock(&local->lock);
-    tsi_attempt_batch_begin(&batch);
-    while (goes_on && tsi_attempt_batch_next(&batch, &local->attempts)) {
-        is_locked = batch.count >= ENDS_ENOUGH && pthread_mutex_trylock(&local->lock) == 0;
-        goes_on = !is_locked && !is_waited_for(local, &batch);
-    }
-    tsi_attempt_batch_end(&batch, &local->attempts);
-    if (!is_locked) {
-        pthread_mutex_lock(&local->lock);
-    }
-    local->now_ns = batch.last_ns;
-    note_duration(local, &batch);
-    for (size_t i = 0; i < batch.count; i++) {
-        report(local, batch.runs[i]);
-    }
-}
-
-// Waits for work, or until the scheduler's core wants to be called.
-static void
-wait_for_work(struct tsi_local *local)
-{
-    const uint64_t deadline = tsi_sched_deadline(local->sched);
-    local->idle++;
-    local->armed_ns = deadline < local->armed_ns ? deadline : local->armed_ns;
-    if (deadline == UINT64_MAX) {
-        pthread_cond_wait(&local->work, &local->lock);
-        local->idle--;
-        return;
-    }
-    const uint64_t now = tsi_clock_ns();
-    const uint64_t wall = tsi_clock_wall_ns() + (deadline > now ? deadline - now : 0);
-    const struct timespec until = {.tv_sec = (time_t)(wall / TSI_SECOND),
-                                   .tv_nsec = (long)(wall % TSI_SECOND)};
-    const int result = pthread_cond_timedwait(&local->work, &local->lock, &until);
-    local->idle--;
-    local->armed_ns = UINT64_MAX; // others may wait for less, and are woken once too often
-    if (result == ETIMEDOUT) {
-        struct tsi_sched_event event = {.kind = TSI_SCHED_TICK};
-        tsi_local_sched_event(local, &event);
-        tsi_local_pump(local);
-    }
-}
-
-// Whether there are tasks for this thread: not if they are few and tiny and another one comes.
-static bool
-has_tasks(const struct tsi_local *local)
-{
-    return tsi_ring_count(&local->attempts.ring) > 0 &&
-           (tsi_local_awake(local) == 1 || !tsi_local_is_little(local));
-}
-
-// Does some of what there is for this thread; false if there is nothing.
+// Delivers some chunks or executes some tasks; false if there were none.
 static bool
 do_some(struct tsi_local *local)
 {
-    if (local->deliveries.count > 0) {
-        deliver(local);
-    } else if (has_tasks(local)) {
-        execute(local);
-    } else {
-        return false;
+    if (local->shown_deliveries > 0) {
+        pthread_mutex_lock(&local->lock);
+        if (local->deliveries.count > 0) {
+            deliver(local);
+            tsi_local_move(local);
+        }
+        tsi_local_unlock(local, TSI_LOCAL_WORKS);
+        return true;
     }
-    return true;
+    struct tsi_attempt_batch batch;
+    tsi_discards_free(&local->attempts.discards);
+    tsi_attempt_batch_begin(&batch);
+    while (tsi_attempt_batch_next(&batch, &local->attempts) && !is_waited_for(local, &batch)) {
+    }
+    tsi_attempt_batch_end(&batch, &local->attempts);
+    if (batch.count > 0) {
+        hand_in(local, &batch);
+    }
+    return batch.count > 0;
+}
+
+static void
+tick(struct tsi_local *local)
+{
+    struct tsi_sched_event event = {.kind = TSI_SCHED_TICK};
+    pthread_mutex_lock(&local->lock);
+    tsi_local_sched_event(local, &event);
+    tsi_local_move(local);
+    tsi_local_unlock(local, TSI_LOCAL_WORKS);
 }
 
 void *
@@ -222,19 +212,17 @@ tsi_local_thread(void *argument)
 {
     struct tsi_local *local = argument;
     (void)fesetenv(FE_DFL_ENV);
-    pthread_mutex_lock(&local->lock);
+    (void)tsi_busy_set(true);
+    tsi_team_join(local->team);
     while (!local->closing) {
-        (void)tsi_busy_set(true);
-        if (do_some(local)) {
-            tsi_local_move(local);
-            tsi_local_wake(local, true);
-        } else {
-            (void)tsi_busy_set(false);
-            wait_for_work(local);
+        const int others = tsi_team_size() - tsi_team_idle(local->team) - 1;
+        if (tsi_local_demand(local, others) == 0 && !tsi_team_wait(local->team)) {
+            tick(local);
+        } else if (!local->closing) {
+            (void)do_some(local);
         }
     }
     (void)tsi_busy_set(false);
-    pthread_mutex_unlock(&local->lock);
     return NULL;
 }
 
@@ -269,29 +257,39 @@ may_help(const struct tess_future *future, const struct tsi_program *program)
            tsi_program_library_bytes(program) == 0;
 }
 
-// Whether other threads would not finish the waiting tasks sooner. They cannot share a single one.
+static bool
+are_all_idle(const struct tsi_local *local)
+{
+    return tsi_team_idle(local->team) == local->thread_count;
+}
+
+// Whether other threads would not finish the waiting tasks sooner.
 static bool
 is_best_done_alone(const struct tsi_local *local, const struct tsi_local_job *job)
 {
-    return tsi_local_is_little(local) ||
+    return tsi_local_threads_useful(local) == 1 ||
            (tsi_ring_count(&local->attempts.ring) == 1 && is_tiny(job->plan.program));
 }
 
 void
-tsi_local_help(struct tsi_local *local, const struct tess_future *future)
+tsi_local_help_and_unlock(struct tsi_local *local, const struct tess_future *future)
 {
-    const struct tsi_local_job *job = future->backend_data;
+    struct tsi_local_job *job = future->backend_data;
     fenv_t env;
-    if (job == NULL || tsi_local_awake(local) > 0 || !may_help(future, job->plan.program) ||
+    if (job == NULL || !are_all_idle(local) || !may_help(future, job->plan.program) ||
         fegetenv(&env) != 0) {
+        tsi_local_unlock(local, TSI_LOCAL_LEAVES);
         return;
     }
     (void)fesetenv(FE_DFL_ENV);
+    job->refs++;
     local->is_helped = true;
-    while (future->backend_data != NULL && tsi_local_awake(local) == 1 &&
-           is_best_done_alone(local, job) && do_some(local)) {
-        tsi_local_move(local);
+    tsi_local_unlock(local, TSI_LOCAL_WORKS);
+    while (!future->ended && are_all_idle(local) && is_best_done_alone(local, job) &&
+           do_some(local)) {
     }
     local->is_helped = false;
+    tsi_team_wake(local->team, 0);
+    tsi_local_unref_job(job);
     (void)fesetenv(&env);
 }

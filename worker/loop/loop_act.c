@@ -204,7 +204,7 @@ act(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
         fetch(loop, action);
         break;
     case TSI_WORKER_RELEASE_CHUNK:
-        tsi_buf_unref(action->release_chunk.handle);
+        tsi_discards_add(&tsi_pool_attempts(loop->pool)->discards, action->release_chunk.handle);
         break;
     case TSI_WORKER_RELEASE_PROGRAM:
         release_program(loop, action->release_program.program);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Threads take runs from a ring and gather their ends; the lock is only for handing those over and
-// for sleep. The loop is woken when a thread has gathered enough, when that took long enough, or
+// Threads take runs from a ring and gather their ends; the lock is only for handing those over.
+// The loop is woken when a thread has gathered enough, when that took long enough, or
 // when there is nothing left to execute; so a burst of small tasks costs few wake-ups, and the loop
 // reports them in few messages. A short task alone, when all threads sleep, is executed by the loop
 // itself: that saves two switches between threads, which take longer than it does.
@@ -19,7 +19,9 @@
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 #include "engine/base/pages.h"
+#include "engine/base/team.h"
 #include "engine/exec/waiters.h"
 
 // What the loop executes itself may take so long, as expected; and when it took longer than the
@@ -40,24 +42,23 @@ struct tsi_pool {
     struct tsi_waiters *waiters;
     uint64_t started_ns;   // the loop's: expected time of what was started and nobody was woken for
     uint64_t here_from_ns; // likewise: the loop executes nothing before
-    bool has_woken;        // likewise: the ring may still hold runs that threads were woken for
     struct thread threads[TSI_THREADS_MAX];
     int thread_count;
     int fd;
     void (*rest)(void);
     atomic_bool has_more;
-    atomic_int idle; // threads that wait for work; changed under the lock
+    atomic_bool closing;
+    _Atomic(uint64_t) unread; // writes to `fd`, also those under way, that the loop has not read
+    struct tsi_team *team;
 
     // By run, and the same thread's as its slot: not 0 if the checksum of the output is wanted, and
     // after the run that checksum.
     uint64_t checksums[TSI_ATTEMPT_SLOTS];
 
     pthread_mutex_t lock; // of all that follows
-    pthread_cond_t work;
     uint32_t ended[TSI_ATTEMPT_SLOTS];
     size_t ended_count;
     bool woken; // the loop has been told of what is in `ended`
-    bool closing;
 };
 
 static void
@@ -76,12 +77,15 @@ take_checksum(struct tsi_pool *pool, uint32_t run)
     }
 }
 
-// The lock is held.
+// Releases the lock, and wakes the loop unless that has been done for the runs in `ended`.
 static void
-wake_loop(struct tsi_pool *pool)
+unlock_and_tell(struct tsi_pool *pool)
 {
-    if (!pool->woken) {
-        pool->woken = true;
+    const bool tells = pool->ended_count > 0 && !pool->woken;
+    pool->woken = pool->woken || tells;
+    pool->unread += tells ? 1 : 0;
+    pthread_mutex_unlock(&pool->lock);
+    if (tells) {
         (void)!write(pool->fd, &(uint64_t){1}, sizeof(uint64_t));
     }
 }
@@ -104,8 +108,7 @@ report_waiting(void *context, uint32_t run)
     rest_if_done(pool);
     pthread_mutex_lock(&pool->lock);
     pool->ended[pool->ended_count++] = run;
-    wake_loop(pool);
-    pthread_mutex_unlock(&pool->lock);
+    unlock_and_tell(pool);
 }
 
 static void
@@ -149,19 +152,28 @@ static void
 run_some(struct tsi_pool *pool, struct thread *thread)
 {
     struct tsi_attempt_batch batch;
-    pthread_mutex_unlock(&pool->lock);
+    tsi_discards_free(&pool->attempts.discards);
     tsi_attempt_batch_begin(&batch);
     // Somebody who has nothing to do may get something when the loop hears of an end.
-    while (run_next(pool, thread, &batch) &&
-           atomic_load_explicit(&pool->idle, memory_order_relaxed) == 0) {
+    while (run_next(pool, thread, &batch) && tsi_team_idle(pool->team) == 0) {
     }
     tsi_attempt_batch_end(&batch, &pool->attempts);
-    rest_if_done(pool);
-    pthread_mutex_lock(&pool->lock);
-    add_ended(pool, &batch);
     if (batch.count > 0) {
-        wake_loop(pool);
+        rest_if_done(pool);
+        pthread_mutex_lock(&pool->lock);
+        add_ended(pool, &batch);
+        unlock_and_tell(pool);
     }
+}
+
+static int
+find_demand(void *context, int active)
+{
+    const struct tsi_pool *pool = context;
+    (void)active;
+    return pool->closing ? TSI_THREADS_MAX
+                         : (int)tsi_number_larger(tsi_ring_count(&pool->attempts.ring),
+                                                  tsi_discards_demand(&pool->attempts.discards));
 }
 
 static void *
@@ -170,17 +182,14 @@ run_tasks(void *argument)
     struct thread *thread = argument;
     struct tsi_pool *pool = thread->pool;
     tsi_pages_may_wait();
-    pthread_mutex_lock(&pool->lock);
+    tsi_team_join(pool->team);
     while (!pool->closing) {
-        if (tsi_ring_count(&pool->attempts.ring) > 0) {
+        if (find_demand(pool, 0) > 0) {
             run_some(pool, thread);
-            continue;
+        } else {
+            (void)tsi_team_wait(pool->team);
         }
-        pool->idle++;
-        pthread_cond_wait(&pool->work, &pool->lock);
-        pool->idle--;
     }
-    pthread_mutex_unlock(&pool->lock);
     return NULL;
 }
 
@@ -200,14 +209,14 @@ tsi_pool_new(int threads, struct tsi_files *files, void (*rest)(void))
         return NULL;
     }
     pthread_mutex_init(&pool->lock, NULL);
-    pthread_cond_init(&pool->work, NULL);
-    pool->attempts.files = files;
+    tsi_attempts_init(&pool->attempts, files);
+    pool->team = tsi_team_new(threads, find_demand, pool);
     pool->rest = rest;
     pool->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pool->waiters =
         tsi_waiters_new(&pool->attempts, threads, tsi_pages_may_wait, report_waiting, pool);
-    while (pool->fd >= 0 && pool->waiters != NULL && pool->thread_count < threads &&
-           add_thread(pool)) {
+    while (pool->fd >= 0 && pool->waiters != NULL && pool->team != NULL &&
+           pool->thread_count < threads && add_thread(pool)) {
         pool->thread_count++;
     }
     if (pool->thread_count < threads) {
@@ -224,10 +233,10 @@ tsi_pool_free(struct tsi_pool *pool)
         return;
     }
     tsi_attempts_cancel(&pool->attempts);
-    pthread_mutex_lock(&pool->lock);
     pool->closing = true;
-    pthread_cond_broadcast(&pool->work);
-    pthread_mutex_unlock(&pool->lock);
+    if (pool->team != NULL) {
+        tsi_team_wake(pool->team, 0);
+    }
     for (int i = 0; i < pool->thread_count; i++) {
         pthread_join(pool->threads[i].handle, NULL);
     }
@@ -239,7 +248,7 @@ tsi_pool_free(struct tsi_pool *pool)
     if (pool->fd >= 0) {
         close(pool->fd);
     }
-    pthread_cond_destroy(&pool->work);
+    tsi_team_free(pool->team);
     pthread_mutex_destroy(&pool->lock);
     tsi_free(pool);
 }
@@ -260,7 +269,6 @@ void
 tsi_pool_start(struct tsi_pool *pool, uint32_t run, uint64_t cost_ns)
 {
     const uint64_t room = UINT64_MAX - pool->started_ns;
-    pool->has_woken = pool->has_woken && tsi_ring_count(&pool->attempts.ring) > 0;
     pool->started_ns += cost_ns < room ? cost_ns : room;
     tsi_attempts_start(&pool->attempts, run);
 }
@@ -277,10 +285,8 @@ bool
 tsi_pool_run_here(struct tsi_pool *pool)
 {
     struct tsi_attempt_batch batch;
-    // A thread counts as idle until it is awake, and the run that it was woken for may be long.
     if (tsi_ring_count(&pool->attempts.ring) == 0 || pool->started_ns > HERE_NS ||
-        pool->has_woken || pool->attempts.waiting_count > 0 ||
-        atomic_load_explicit(&pool->idle, memory_order_relaxed) < pool->thread_count) {
+        pool->attempts.waiting_count > 0 || tsi_team_idle(pool->team) < pool->thread_count) {
         return false;
     }
     tsi_attempt_batch_begin(&batch);
@@ -304,28 +310,25 @@ tsi_pool_wake(struct tsi_pool *pool, bool has_more)
 {
     atomic_store_explicit(&pool->has_more, has_more, memory_order_relaxed);
     pool->started_ns = 0;
-    const uint32_t started = tsi_ring_count(&pool->attempts.ring);
-    pool->has_woken = started > 0;
-    if (started == 0) {
-        return;
+    tsi_discards_publish(&pool->attempts.discards);
+    // Busy threads may not come to the chunks for a long time.
+    if (tsi_team_idle(pool->team) == 0) {
+        tsi_discards_free(&pool->attempts.discards);
     }
-    pthread_mutex_lock(&pool->lock);
-    const int idle = pool->idle;
-    for (uint32_t i = 0; i < started && (int)i < idle; i++) {
-        pthread_cond_signal(&pool->work);
+    if (find_demand(pool, 0) > 0) {
+        tsi_team_wake(pool->team, 0);
     }
-    pthread_mutex_unlock(&pool->lock);
 }
 
 size_t
 tsi_pool_ended(struct tsi_pool *pool, uint32_t runs[TSI_ATTEMPT_SLOTS])
 {
-    uint64_t wakes;
-    pthread_mutex_lock(&pool->lock);
-    if (pool->woken) {
-        pool->woken = false;
-        (void)!read(pool->fd, &wakes, sizeof wakes);
+    uint64_t wakes = 0;
+    if (pool->unread > 0 && read(pool->fd, &wakes, sizeof wakes) > 0) {
+        pool->unread -= wakes;
     }
+    pthread_mutex_lock(&pool->lock);
+    pool->woken = false;
     const size_t count = pool->ended_count;
     memcpy(runs, pool->ended, count * sizeof runs[0]);
     pool->ended_count = 0;
@@ -343,10 +346,9 @@ tsi_pool_take_exposed(struct tsi_pool *pool)
             memcpy(pool->ended + pool->ended_count, pool->threads[i].gathered,
                    count * sizeof *pool->ended);
             pool->ended_count += count;
-            wake_loop(pool);
         }
     }
-    pthread_mutex_unlock(&pool->lock);
+    unlock_and_tell(pool);
 }
 
 size_t
