@@ -127,6 +127,19 @@ find_demand(const struct tsi_team *team, int absent)
     return team->demand(team->context, team->size - tsi_team_idle(team) - team->waking - absent);
 }
 
+int
+tsi_team_portion(void)
+{
+    if (tsi_team_size() == 1) {
+        return 1;
+    }
+    struct tsi_team *team = self->team;
+    pthread_mutex_lock(&team->lock);
+    const int tasks = team->size - tsi_team_idle(team) - team->waking + find_demand(team, 0);
+    pthread_mutex_unlock(&team->lock);
+    return tasks < team->size ? team->size / tasks : 1;
+}
+
 static struct member *
 remove_sleeper(struct tsi_team *team, struct member **link)
 {

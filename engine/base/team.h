@@ -30,6 +30,18 @@ tess_status tsi_team_for(int64_t count, tsi_team_step *step, void *context,
 // The number of threads in the calling thread's team, or 1.
 int tsi_team_size(void);
 
+// The number of threads that each task could have just now, at least 1. Divide work by this if
+// every further step has a cost of its own. It depends on timing.
+int tsi_team_portion(void);
+
+// Where part `index` of `count` nearly equal parts of `size` begins, at a multiple of `unit`. The
+// result for `count` is `size`. A part is empty only if there are more parts than units.
+static inline int64_t
+tsi_team_border(int64_t size, int64_t unit, int64_t index, int64_t count)
+{
+    return index == count ? size : (size + unit - 1) / unit * index / count * unit;
+}
+
 // The rest is for the owner of the threads.
 
 struct tsi_team;

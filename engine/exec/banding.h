@@ -16,7 +16,8 @@ struct tsi_band_chunk {
 };
 
 struct tsi_banding {
-    const struct tsi_run *outer;
+    const struct tsi_run *outer; // of the chunk, or of the part of it that one thread computes
+    bool has_more;               // parts follow this one
     const struct tsi_fused *fused;
     const struct tsi_bands *bands;
     struct tsi_exec_task task; // of the inner program

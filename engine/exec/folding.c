@@ -11,14 +11,29 @@
 #include <string.h>
 
 #include "engine/exec/pieces.h"
+#include "engine/exec/share.h"
 #include "engine/exec/tile_drawn.h"
 #include "engine/exec/tile_rows.h"
 
 enum { BANDED_RESULTS_MIN = 1 << 16, BAND_MIN = 64 };
 
+enum method { BY_TILES, BY_BANDS, BY_ROWS, AS_DRAWN };
+
+// Each section works on a copy of this.
+struct folding {
+    struct tsi_run *run;
+    const struct tsi_operand *views;
+    enum method method;
+    struct tsi_sections sections;
+    struct tsi_tiling tiling;
+    struct tsi_tile_at at;
+    struct tsi_tile_fold fold;
+    struct tsi_pipeline pipeline;
+};
+
 // The results that a tile of `count` indices goes into; 0 if they are not consecutive.
 static int64_t
-count_band(const struct tsi_folding *folding, const int64_t *count)
+count_band(const struct folding *folding, const int64_t *count)
 {
     const struct tsi_tiling *const tiling = &folding->tiling;
     int64_t band = 1;
@@ -32,7 +47,7 @@ count_band(const struct tsi_folding *folding, const int64_t *count)
 
 // Random numbers alone are folded in another order.
 static bool
-is_for_bands(const struct tsi_folding *folding)
+is_for_bands(const struct folding *folding)
 {
     const struct tsi_chunk_op *const op = folding->run->op;
     const struct tsi_tile_reduce *const reduce = &op->tile.reduce;
@@ -45,7 +60,7 @@ is_for_bands(const struct tsi_folding *folding)
 
 // Every tile finds its accumulators at the start of the planes.
 static tess_status
-place_band(struct tsi_folding *folding)
+place_band(struct folding *folding)
 {
     const struct tsi_tile_reduce *const reduce = &folding->run->op->tile.reduce;
     const struct tsi_acc_layout layout =
@@ -64,35 +79,23 @@ place_band(struct tsi_folding *folding)
 // Inputs are read fastest in their own order, which is possible if all accumulators stay in the
 // second cache meanwhile.
 static bool
-goes_in_order(const struct tsi_folding *folding)
+goes_in_order(const struct folding *folding)
 {
     enum { CACHED_BYTES_MAX = 384 << 10 };
     size_t bytes = 0;
     for (int i = 0; i < TSI_ACC_PLANES_MAX; i++) {
         bytes += folding->fold.plane_bytes[i] * (size_t)folding->fold.accumulators;
     }
-    return !folding->is_banded && folding->run->op->input_count > 0 && bytes <= CACHED_BYTES_MAX;
+    return folding->method != BY_BANDS && folding->run->op->input_count > 0 &&
+           bytes <= CACHED_BYTES_MAX;
 }
 
 static tess_status
-begin_tiles(struct tsi_folding *folding, const struct tsi_operand *views, void *memory)
+make_pipeline(struct folding *folding)
 {
-    struct tsi_run *const run = folding->run;
-    tess_status status;
-    if (!folding->is_banded && tsi_tile_rows_are(run, &folding->tiling, views)) {
-        folding->is_over = true;
-        status = tsi_tile_fold_make(run, &folding->tiling, NULL, &folding->fold);
-        return status == TESS_OK ? tsi_tile_rows_fold(run, &folding->fold, views, memory) : status;
-    }
-    status = tsi_tile_fold_make(run, &folding->tiling, memory, &folding->fold);
-    if (status == TESS_OK) {
-        status = folding->is_banded ? place_band(folding)
-                                    : tsi_tile_drawn_fold(run, &folding->fold, &folding->is_over);
-    }
-    if (status == TESS_OK && !folding->is_over) {
-        status = tsi_pipeline_make_folding(run, &folding->fold, views, &folding->pipeline);
-    }
-    if (status != TESS_OK || folding->is_over) {
+    const tess_status status =
+        tsi_pipeline_make_folding(folding->run, &folding->fold, folding->views, &folding->pipeline);
+    if (status != TESS_OK) {
         return status;
     }
     tsi_pipeline_ready(&folding->pipeline);
@@ -102,13 +105,11 @@ begin_tiles(struct tsi_folding *folding, const struct tsi_operand *views, void *
             count_band(folding, folding->tiling.block) == folding->tiling.elements;
         tsi_pipeline_find_streams(&folding->pipeline, is_one_row ? 2 : 1);
     }
-    tsi_tiling_first(&folding->tiling, goes_in_order(folding) ? 0 : run->op->tile.reduce.axes,
-                     &folding->at);
     return TESS_OK;
 }
 
-tess_status
-tsi_folding_place(struct tsi_run *run, void **memory)
+static tess_status
+place_accumulators(struct tsi_run *run, void **memory)
 {
     const struct tsi_tile_reduce *const reduce = &run->op->tile.reduce;
     if (!reduce->finish) {
@@ -121,25 +122,56 @@ tsi_folding_place(struct tsi_run *run, void **memory)
                         memory);
 }
 
-static void
-begin(struct tsi_folding *folding, struct tsi_run *run, const struct tsi_operand *views)
+tess_status
+tsi_folding_begin(struct tsi_run *run, const struct tsi_tiling *tiling, struct tsi_tile_fold *fold)
 {
     void *memory = NULL;
-    folding->run = run;
-    folding->is_over = run->elements == 0;
-    if (!folding->is_over) {
-        tsi_tiling_choose(run, &folding->tiling);
+    tess_status status = place_accumulators(run, &memory);
+    status = status == TESS_OK ? tsi_tile_fold_make(run, tiling, memory, fold) : status;
+    return status == TESS_OK ? tsi_partial_begin(run, fold, memory) : status;
+}
+
+// Chooses the method. Bands and rows start their accumulators when they come to them.
+static tess_status
+begin(struct folding *folding)
+{
+    struct tsi_run *const run = folding->run;
+    struct tsi_tile_fold *const fold = &folding->fold;
+    tsi_tiling_choose(run, &folding->tiling);
+    if (is_for_bands(folding)) {
+        folding->method = BY_BANDS;
+        return tsi_tile_fold_make(run, &folding->tiling, NULL, fold);
     }
-    folding->is_banded = !folding->is_over && is_for_bands(folding);
-    folding->status = folding->is_banded ? TESS_OK : tsi_folding_place(run, &memory);
-    if (folding->status == TESS_OK) {
-        folding->status = folding->is_over ? tsi_tile_fold_make(run, NULL, memory, &folding->fold)
-                                           : begin_tiles(folding, views, memory);
+    if (tsi_tile_rows_are(run, &folding->tiling, folding->views)) {
+        folding->method = BY_ROWS;
+        tess_status status = tsi_tile_fold_make(run, &folding->tiling, NULL, fold);
+        status = status == TESS_OK ? place_accumulators(run, &fold->planes[0]) : status;
+        return status == TESS_OK ? tsi_partial_begin(run, fold, fold->planes[0]) : status;
     }
+    const tess_status status = tsi_folding_begin(run, &folding->tiling, fold);
+    folding->method = status == TESS_OK && tsi_tile_drawn_is(run, fold) ? AS_DRAWN : BY_TILES;
+    return status;
+}
+
+// Without partial reductions, any division of the results gives the same bits.
+static struct tsi_sections
+divide(const struct folding *folding)
+{
+    const struct tsi_tile_fold *const fold = &folding->fold;
+    if (fold->partials != NULL) {
+        return fold->sections;
+    }
+    if (folding->run->elements < TSI_SHARE_ELEMENTS_MIN || folding->method == BY_ROWS ||
+        folding->method == AS_DRAWN) {
+        return (struct tsi_sections){.count = 1};
+    }
+    const bool has_strips = (fold->axes >> folding->tiling.axis[0] & 1) != 0;
+    return tsi_tiling_divide(&folding->tiling, fold->axes,
+                             (has_strips ? tsi_share_strips : tsi_share_steps)(folding->run));
 }
 
 static int64_t
-count_tiles_of_band(const struct tsi_folding *folding)
+count_tiles_of_band(const struct folding *folding)
 {
     const struct tsi_tiling *const tiling = &folding->tiling;
     int64_t tiles = 1;
@@ -151,52 +183,77 @@ count_tiles_of_band(const struct tsi_folding *folding)
     return tiles;
 }
 
-static void
-sweep_bands(struct tsi_folding *folding)
+static tess_status
+sweep_bands(struct folding *folding)
 {
     const struct tsi_chunk_op *const op = folding->run->op;
     const struct tsi_tile_fold *const fold = &folding->fold;
     const int64_t tiles = count_tiles_of_band(folding);
-    unsigned char *out = folding->run->task->out;
-    for (bool goes_on = true; goes_on;) {
+    const int64_t bytes = (int64_t)tess_dtype_bytes((tess_dtype)op->dtype);
+    int64_t step[TESS_NDIM_MAX];
+    memcpy(step, fold->acc_step, sizeof step);
+    tess_status status = place_band(folding);
+    status = status == TESS_OK ? make_pipeline(folding) : status;
+    for (bool goes_on = true; goes_on && status == TESS_OK;) {
         const int64_t band = count_band(folding, folding->at.count);
+        unsigned char *const out = (unsigned char *)folding->run->task->out +
+                                   tsi_tiling_offset(&folding->tiling, &folding->at, step) * bytes;
         fold->kernel->start(band, fold->planes);
-        for (int64_t i = 0; i < tiles; i++) {
-            folding->status = tsi_run_check(folding->run);
-            if (folding->status != TESS_OK) {
-                return;
-            }
+        for (int64_t i = 0; i < tiles && status == TESS_OK; i++) {
             tsi_pipeline_fold(&folding->pipeline, &folding->at);
             goes_on = tsi_tiling_next(&folding->tiling, &folding->at);
+            status = tsi_run_check(folding->run);
         }
         fold->kernel->finish(band, out, (const void *const *)fold->planes, op->tile.reduce.folded,
                              op->tile.reduce.ddof);
-        out += (size_t)band * tess_dtype_bytes((tess_dtype)op->dtype);
+    }
+    return status;
+}
+
+static tess_status
+sweep_tiles(struct folding *folding)
+{
+    tess_status status = make_pipeline(folding);
+    for (bool goes_on = true; goes_on && status == TESS_OK;) {
+        tsi_pipeline_fold(&folding->pipeline, &folding->at);
+        goes_on = tsi_tiling_next(&folding->tiling, &folding->at);
+        status = tsi_run_check(folding->run);
+    }
+    return status;
+}
+
+static tess_status
+sweep(struct folding *folding, int64_t section)
+{
+    tsi_tiling_first(&folding->tiling, goes_in_order(folding) ? 0 : folding->fold.axes,
+                     &folding->at);
+    tsi_tiling_limit(&folding->tiling, &folding->sections, section, &folding->at);
+    switch (folding->method) {
+    case BY_BANDS:
+        return sweep_bands(folding);
+    case BY_ROWS:
+        return tsi_tile_rows_fold(folding->run, &folding->fold, folding->views, &folding->at);
+    case AS_DRAWN:
+        return tsi_tile_drawn_fold(folding->run, &folding->fold, &folding->at);
+    default:
+        return sweep_tiles(folding);
     }
 }
 
-static void
-sweep(struct tsi_folding *folding)
+static tess_status
+sweep_section(struct tsi_run *run, void *context, int64_t section)
 {
-    if (folding->status != TESS_OK || folding->is_over) {
-        return;
-    }
-    if (folding->is_banded) {
-        sweep_bands(folding);
-        return;
-    }
-    do {
-        folding->status = tsi_run_check(folding->run);
-        if (folding->status != TESS_OK) {
-            return;
-        }
-        tsi_pipeline_fold(&folding->pipeline, &folding->at);
-    } while (tsi_tiling_next(&folding->tiling, &folding->at));
+    struct folding folding = *(const struct folding *)context;
+    folding.run = run;
+    tsi_partial_select(&folding.fold, section);
+    const tess_status status = tsi_tile_fold_detach(run, &folding.fold);
+    return status == TESS_OK ? sweep(&folding, section) : status;
 }
 
 tess_status
-tsi_folding_finish(struct tsi_run *run, const struct tsi_tile_fold *fold)
+tsi_folding_finish(struct tsi_run *run, struct tsi_tile_fold *fold)
 {
+    tsi_partial_merge(fold);
     const struct tsi_tile_reduce *const reduce = &run->op->tile.reduce;
     const struct tsi_run_results results = {(enum tsi_reduction)reduce->reduction,
                                             (tess_dtype)reduce->dtype, reduce->folded,
@@ -208,11 +265,20 @@ tsi_folding_finish(struct tsi_run *run, const struct tsi_tile_fold *fold)
 tess_status
 tsi_run_reduce_views(struct tsi_run *run, const struct tsi_operand *views)
 {
-    struct tsi_folding folding;
-    begin(&folding, run, views);
-    sweep(&folding);
-    return folding.status != TESS_OK || folding.is_banded ? folding.status
-                                                          : tsi_folding_finish(run, &folding.fold);
+    struct folding folding;
+    folding.run = run;
+    folding.views = views;
+    folding.method = BY_TILES;
+    tess_status status =
+        run->elements > 0 ? begin(&folding) : tsi_folding_begin(run, NULL, &folding.fold);
+    if (status == TESS_OK && run->elements > 0) {
+        folding.sections = divide(&folding);
+        status = folding.sections.count == 1
+                     ? sweep(&folding, 0)
+                     : tsi_share_run(run, folding.sections.count, sweep_section, &folding);
+    }
+    return status != TESS_OK || folding.method == BY_BANDS ? status
+                                                           : tsi_folding_finish(run, &folding.fold);
 }
 
 tess_status

@@ -1,26 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The reduction of one chunk on its way: what is folded so far, and what it takes to go on.
+// The beginning and the end of a chunk's reduction, for sweeps and fused operations.
 
 #ifndef TSI_EXEC_FOLDING_H
 #define TSI_EXEC_FOLDING_H
 
+#include "engine/exec/partial.h"
 #include "engine/exec/pipeline.h"
 
-struct tsi_folding {
-    struct tsi_run *run;
-    tess_status status; // not TESS_OK: nothing more is folded
-    bool is_over;       // nothing is left to be folded tile by tile
-    bool is_banded;     // there are accumulators for one tile alone
-    struct tsi_tiling tiling;
-    struct tsi_tile_at at;
-    struct tsi_tile_fold fold;
-    struct tsi_pipeline pipeline;
-};
+// Starts the accumulators, in the output or in scratch, and their sections (partial.h). `tiling` is
+// NULL for an empty chunk.
+tess_status tsi_folding_begin(struct tsi_run *run, const struct tsi_tiling *tiling,
+                              struct tsi_tile_fold *fold);
 
-// What a sweep needs of these too: where the accumulators of a reduction lie, in its output or in
-// scratch, and their way from there to results.
-tess_status tsi_folding_place(struct tsi_run *run, void **memory);
-tess_status tsi_folding_finish(struct tsi_run *run, const struct tsi_tile_fold *fold);
+// Merges the sections, and computes the results if the operation has them.
+tess_status tsi_folding_finish(struct tsi_run *run, struct tsi_tile_fold *fold);
 
 #endif

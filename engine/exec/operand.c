@@ -7,13 +7,17 @@
 
 #include "engine/exec/operand.h"
 
+#include "engine/base/number.h"
 #include "engine/exec/box.h"
 #include "engine/exec/operand_file.h"
+#include "engine/exec/share.h"
 #include "engine/exec/window.h"
 
 // Arrays of at least so many bytes are not in a cache when they are complete.
 #define NONTEMPORAL_BYTES_MIN ((int64_t)8 << 20)
 #define STREAM_SPAN_MIN ((int64_t)16 << 10)
+// The elements that a step of a shared copy takes of each chunk, on average.
+#define STEP_PIECE_MIN 1024
 
 // The next chunk of the task, NULL at the end.
 static const struct tsi_exec_chunk *
@@ -351,6 +355,25 @@ tsi_operand_pack(struct tsi_run *run, int input, int first, int second, struct t
     return TESS_OK;
 }
 
+struct copy {
+    int input;
+    size_t bytes;
+    unsigned char *out;
+    const int64_t *stride;
+    int64_t steps;
+};
+
+static tess_status
+copy_step(struct tsi_run *run, void *context, int64_t index)
+{
+    const struct copy *const copy = context;
+    int64_t first = 0;
+    const int axis = tsi_share_limit(run, index, copy->steps, &first);
+    return run->elements == 0 ? TESS_OK
+                              : gather(run, copy->input, copy->bytes,
+                                       copy->out + first * copy->stride[axis], copy->stride);
+}
+
 tess_status
 tsi_operand_copy(struct tsi_run *run, int input, void *out)
 {
@@ -366,5 +389,10 @@ tsi_operand_copy(struct tsi_run *run, int input, void *out)
         return tsi_operand_file_copy(run, source, &from->map, out, stride);
     }
     const int64_t *const wanted = run->task->out_strides;
-    return gather(run, input, bytes, out, wanted != NULL ? wanted : stride);
+    struct copy copy = {input, bytes, out, wanted != NULL ? wanted : stride, tsi_share_strips(run)};
+    // Each step looks at all chunks.
+    copy.steps = tsi_number_smaller(
+        copy.steps, run->elements / (int64_t)(run->task->chunk_count + 1) / STEP_PIECE_MIN);
+    return copy.steps <= 1 ? gather(run, input, bytes, out, copy.stride)
+                           : tsi_share_run(run, copy.steps, copy_step, &copy);
 }

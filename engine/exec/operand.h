@@ -50,7 +50,8 @@ tess_status tsi_operand_pack(struct tsi_run *run, int input, int first, int seco
                              struct tsi_operand *view);
 
 // Puts the input's elements of the whole loop chunk into `out`, in C order or with the strides of
-// the task's output, repeated where the input does not vary. Takes the place of tsi_operand_bind().
+// the task's output, repeated where the input does not vary. It must be the only input of a
+// tile program, and is not bound.
 tess_status tsi_operand_copy(struct tsi_run *run, int input, void *out);
 
 // Gives back the files that the run's views look into. Returns `status`, with which the run ended,

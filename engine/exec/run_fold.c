@@ -4,23 +4,34 @@
 // nothing; so a node of a reduction tree gives the same bits whatever made its inputs.
 
 #include "engine/base/number.h"
-#include "engine/exec/run.h"
+#include "engine/base/team.h"
+#include "engine/exec/share.h"
 
 // Accumulators that take all chunks before the next do, so that they stay in the second cache.
 #define STRIP_COUNT 16384
 
+// The accumulators of all chunks that make a step worth sharing, and the unit of its borders.
+enum { STEP_COUNT = 1 << 17, STEP_UNIT = 1024 };
+
+struct merge {
+    const struct tsi_kernel_reduction *kernel;
+    struct tsi_acc_layout layout;
+    unsigned char *memory;
+    int64_t steps;
+};
+
 static tess_status
-merge_strip(const struct tsi_run *run, const struct tsi_kernel_reduction *kernel,
-            const struct tsi_acc_layout *layout, int64_t first, unsigned char *memory)
+merge_strip(const struct tsi_run *run, const struct merge *merge, int64_t first, int64_t count)
 {
-    const int64_t count = tsi_number_smaller(run->elements - first, STRIP_COUNT);
+    const struct tsi_kernel_reduction *const kernel = merge->kernel;
+    const struct tsi_acc_layout *const layout = &merge->layout;
     size_t offset[TSI_ACC_PLANES_MAX] = {0};
     void *planes[TSI_ACC_PLANES_MAX] = {NULL};
     const void *other[TSI_ACC_PLANES_MAX] = {NULL};
     for (int k = 0; k < layout->planes; k++) {
         offset[k] = tsi_acc_offset(layout, k, run->elements) +
                     (size_t)first * tess_dtype_bytes(layout->dtype[k]);
-        planes[k] = memory + offset[k];
+        planes[k] = merge->memory + offset[k];
     }
     kernel->start(count, planes);
     for (size_t i = 0; i < run->task->chunk_count; i++) {
@@ -34,6 +45,19 @@ merge_strip(const struct tsi_run *run, const struct tsi_kernel_reduction *kernel
         kernel->merge(count, planes, other);
     }
     return TESS_OK;
+}
+
+static tess_status
+merge_step(struct tsi_run *run, void *context, int64_t index)
+{
+    const struct merge *const merge = context;
+    const int64_t end = tsi_team_border(run->elements, STEP_UNIT, index + 1, merge->steps);
+    tess_status status = tsi_run_check(run);
+    for (int64_t first = tsi_team_border(run->elements, STEP_UNIT, index, merge->steps);
+         first < end && status == TESS_OK; first += STRIP_COUNT) {
+        status = merge_strip(run, merge, first, tsi_number_smaller(end - first, STRIP_COUNT));
+    }
+    return status;
 }
 
 tess_status
@@ -59,10 +83,10 @@ tsi_run_fold(struct tsi_run *run)
         }
     }
     tsi_run_planes(&layout, count, memory, planes);
-    tess_status status = tsi_run_check(run);
-    for (int64_t first = 0; first < count && status == TESS_OK; first += STRIP_COUNT) {
-        status = merge_strip(run, kernel, &layout, first, memory);
-    }
+    struct merge merge = {
+        kernel, layout, memory,
+        tsi_number_larger(count * (int64_t)run->task->chunk_count / STEP_COUNT, 1)};
+    const tess_status status = tsi_share_run(run, merge.steps, merge_step, &merge);
     if (status != TESS_OK || run->op->is_planes) {
         return status;
     }

@@ -2,14 +2,19 @@
 //
 // Runs the rounds of a fused operation, and passes each band of an output stage to its result. A
 // reduction gets the tiles that it would have alone, in the same order, so its bits are the same.
+//
+// Idle threads take parts of the band axis, and compute the halos of these as if they were chunks.
 
 #include <string.h>
 
 #include "engine/base/number.h"
+#include "engine/base/pages.h"
+#include "engine/base/team.h"
 #include "engine/exec/banding.h"
 #include "engine/exec/box.h"
 #include "engine/exec/bundle.h"
 #include "engine/exec/folding.h"
+#include "engine/exec/share.h"
 
 // An output stage, as if it were a task by itself.
 struct output {
@@ -82,7 +87,6 @@ static tess_status
 begin_reduction(const struct tsi_banding *banding, struct output *output)
 {
     const struct tsi_tiling *tiling = &output->tiling;
-    void *accumulators = NULL;
     tsi_tiling_choose(&output->run, &output->tiling);
     if (tiling->ndim > 0 && tiling->axis[0] == banding->fused->band_axis &&
         tiling->block[0] > 1 - banding->bands->stages[output->index].tail) {
@@ -91,14 +95,9 @@ begin_reduction(const struct tsi_banding *banding, struct output *output)
     }
     tsi_tiling_first(tiling, 0, &output->at);
     output->has_tile = true;
-    tess_status status =
+    const tess_status status =
         tsi_run_take(&output->run, (size_t)tiling->elements * sizeof(uint64_t), &output->memory);
-    if (status == TESS_OK) {
-        status = tsi_folding_place(&output->run, &accumulators);
-    }
-    return status != TESS_OK
-               ? status
-               : tsi_tile_fold_make(&output->run, tiling, accumulators, &output->fold);
+    return status == TESS_OK ? tsi_folding_begin(&output->run, tiling, &output->fold) : status;
 }
 
 // The type in which a product is stored: its own, or that of its accumulators.
@@ -197,8 +196,8 @@ static int64_t
 find_end(const struct tsi_banding *banding, const struct output *output, int band)
 {
     const int64_t end = output->run.start[band] + output->run.size[band];
-    const bool is_last =
-        banding->band_end == banding->outer->start[band] + banding->outer->size[band];
+    const bool is_last = !banding->has_more && banding->band_end == banding->outer->start[band] +
+                                                                        banding->outer->size[band];
     return is_last ? end : tsi_number_smaller(end, banding->band_end);
 }
 
@@ -230,6 +229,7 @@ fold_band(const struct tsi_banding *banding, struct output *output)
         if (!is_dense) {
             tsi_box_copy(tiling->ndim, at->count, bytes, output->memory, dense, tile, stride);
         }
+        tsi_partial_follow(&output->fold, at);
         tsi_tile_fold_take(&output->fold, at, is_dense ? tile : output->memory);
     }
 }
@@ -301,6 +301,19 @@ advance_buffers(struct tsi_banding *banding)
     }
 }
 
+// The rows that a stage computes beyond its chunk, on both sides together.
+static int64_t
+widest_halo(const struct tsi_fused *fused)
+{
+    int64_t widest = 0;
+    for (int i = fused->source_count; i < fused->inner.op_count; i++) {
+        const struct tsi_band_stage *stage = &fused->bands->stages[i];
+        widest =
+            tsi_number_larger(widest, stage->high[fused->band_axis] - stage->low[fused->band_axis]);
+    }
+    return widest;
+}
+
 // The first rounds compute only halos. One round starts exactly at the start of the chunk.
 static tess_status
 run_rounds(struct tsi_banding *banding, struct output *outputs)
@@ -311,11 +324,7 @@ run_rounds(struct tsi_banding *banding, struct output *outputs)
         return run_round(banding, outputs);
     }
     const int64_t end = banding->outer->start[band] + banding->outer->size[band];
-    int64_t widest = 0;
-    for (int i = fused->source_count; i < fused->inner.op_count; i++) {
-        const struct tsi_band_stage *stage = &banding->bands->stages[i];
-        widest = tsi_number_larger(widest, stage->high[band] - stage->low[band]);
-    }
+    const int64_t widest = widest_halo(fused);
     banding->origin[band] -= (widest + fused->band_rows - 1) / fused->band_rows * fused->band_rows;
     for (;;) {
         banding->band_end = tsi_number_smaller(banding->origin[band] + fused->band_rows, end);
@@ -328,24 +337,140 @@ run_rounds(struct tsi_banding *banding, struct output *outputs)
     }
 }
 
+// Prepares `banding` for the run's box, and takes memory for its outputs.
+static tess_status
+open_banding(struct tsi_run *run, struct tsi_banding *banding, struct output **outputs)
+{
+    const struct tsi_fused *fused = run->op->fused;
+    void *memory = NULL;
+    *banding = (struct tsi_banding){
+        .outer = run, .fused = fused, .bands = fused->bands, .task = *run->task, .run = *run};
+    banding->task.program = &fused->inner;
+    banding->run.task = &banding->task;
+    memcpy(banding->origin, run->start, (size_t)run->op->loop.ndim * sizeof *run->start);
+    const tess_status status =
+        tsi_run_take(run, (size_t)fused->output_count * sizeof(struct output), &memory);
+    *outputs = memory;
+    return status;
+}
+
+struct parts {
+    const struct output *outputs; // each part works on a copy
+    int64_t count;
+    int64_t rows; // of each but the last
+};
+
+// Limits a copy of a reduction to the tiles of a part. The reduction may be a little longer or
+// shorter than the loop.
+static tess_status
+limit_reduction(struct tsi_run *run, const struct parts *parts, int64_t index,
+                struct output *output)
+{
+    const struct tsi_sections sections = {parts->count, 0, parts->rows};
+    output->has_tile = index * parts->rows < output->tiling.size[0];
+    if (output->has_tile) {
+        tsi_tiling_limit(&output->tiling, &sections, index, &output->at);
+        output->at.end[0] = index == parts->count - 1 ? output->tiling.size[0] : output->at.end[0];
+    }
+    const tess_status status =
+        tsi_run_take(run, (size_t)output->tiling.elements * sizeof(uint64_t), &output->memory);
+    return status == TESS_OK ? tsi_tile_fold_detach(run, &output->fold) : status;
+}
+
+static tess_status
+run_part(struct tsi_run *run, void *context, int64_t index)
+{
+    const struct parts *parts = context;
+    const struct tsi_fused *fused = run->op->fused;
+    const int band = fused->band_axis;
+    struct tsi_banding banding;
+    struct output *outputs = NULL;
+    run->start[band] += index * parts->rows;
+    run->size[band] = tsi_number_smaller(run->size[band] - index * parts->rows, parts->rows);
+    tess_status status = open_banding(run, &banding, &outputs);
+    banding.has_more = index < parts->count - 1;
+    for (int i = 0; i < fused->output_count && status == TESS_OK; i++) {
+        outputs[i] = parts->outputs[i];
+        if (tsi_bands_folds_tiles(fused, outputs[i].index)) {
+            status = limit_reduction(run, parts, index, &outputs[i]);
+        }
+    }
+    status = status == TESS_OK ? take_memory(run, &banding) : status;
+    return status == TESS_OK ? run_rounds(&banding, outputs) : status;
+}
+
+// The rows of which a part must have a multiple; 0 if parts would change the order of additions.
+static int64_t
+find_unit(const struct tsi_fused *fused, const struct output *outputs)
+{
+    int64_t unit = 1;
+    for (int i = fused->source_count; i < fused->inner.op_count; i++) {
+        if (fused->inner.ops[i].work == TSI_WORK_MATMUL) {
+            return 0;
+        }
+    }
+    for (int i = 0; i < fused->output_count; i++) {
+        const struct tsi_sections *sections = &outputs[i].fold.sections;
+        if (!tsi_bands_folds_tiles(fused, outputs[i].index)) {
+            continue;
+        }
+        if (sections->count == 1 || sections->axis != 0 ||
+            outputs[i].tiling.axis[0] != fused->band_axis ||
+            (unit % sections->length != 0 && sections->length % unit != 0)) {
+            return 0;
+        }
+        unit = tsi_number_larger(unit, sections->length);
+    }
+    return unit;
+}
+
+// Nothing is reserved for the buffers of helpers, so they must fit easily in what is free.
+static bool
+has_room_for_helpers(const struct tsi_bands *bands)
+{
+    const uint64_t bytes = 2 * (uint64_t)tsi_team_size() * bands->workspace_bytes;
+    return tsi_pages_bytes() + bytes <= tsi_pages_expected() + tsi_pages_kept_bytes();
+}
+
+// A part has at least the rows of its halos, which then add about half to its work.
+static struct parts
+divide(const struct tsi_run *run, const struct output *outputs)
+{
+    const struct tsi_fused *fused = run->op->fused;
+    const int64_t most = (int64_t)(fused->bands->cost_ns / TSI_TEAM_STEP_NS / 4);
+    const int64_t unit = most > 1 && fused->band_axis >= 0 ? find_unit(fused, outputs) : 0;
+    const int64_t threads = unit > 0 ? tsi_number_smaller(most, tsi_team_portion()) : 1;
+    if (threads == 1 || !has_room_for_helpers(fused->bands)) {
+        return (struct parts){.count = 1};
+    }
+    const int64_t size = run->size[fused->band_axis];
+    const int64_t least = tsi_number_larger((size - 1) / threads + 1, widest_halo(fused));
+    const int64_t rows = (least + unit - 1) / unit * unit;
+    return (struct parts){outputs, (size - 1) / rows + 1, rows};
+}
+
+static tess_status
+run_chunk(struct tsi_run *run, struct tsi_banding *banding, struct output *outputs)
+{
+    struct parts parts = divide(run, outputs);
+    if (parts.count > 1) {
+        return tsi_share_run(run, parts.count, run_part, &parts);
+    }
+    const tess_status status = take_memory(run, banding);
+    return status == TESS_OK ? run_rounds(banding, outputs) : status;
+}
+
 tess_status
 tsi_run_fused(struct tsi_run *run)
 {
     const struct tsi_fused *fused = run->op->fused;
-    struct tsi_banding banding = {
-        .outer = run, .fused = fused, .bands = fused->bands, .task = *run->task, .run = *run};
-    void *memory = NULL;
-    banding.task.program = &fused->inner;
-    banding.run.task = &banding.task;
-    memcpy(banding.origin, run->start, (size_t)run->op->loop.ndim * sizeof *run->start);
-    tess_status status =
-        tsi_run_take(run, (size_t)fused->output_count * sizeof(struct output), &memory);
-    struct output *outputs = memory;
+    struct tsi_banding banding;
+    struct output *outputs = NULL;
+    tess_status status = open_banding(run, &banding, &outputs);
     for (int i = 0; i < fused->output_count && status == TESS_OK; i++) {
         status = begin_output(&banding, i, &outputs[i]);
     }
-    status = status == TESS_OK ? take_memory(run, &banding) : status;
-    status = status == TESS_OK ? run_rounds(&banding, outputs) : status;
+    status = status == TESS_OK ? run_chunk(run, &banding, outputs) : status;
     for (int i = 0; i < fused->output_count && status == TESS_OK; i++) {
         status = finish_output(fused, &outputs[i]);
     }

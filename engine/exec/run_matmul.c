@@ -206,18 +206,16 @@ multiply_stack(struct tsi_run *run, const struct tsi_kernel_stack *stack, int64_
     enum { PIECE_ELEMENTS = 1 << 20 };
     const int64_t most = PIECE_ELEMENTS / stack->m / stack->n / (stack->k + 1) + 1;
     struct tsi_kernel_stack piece = *stack;
-    for (int64_t first = 0; first < stack->count; first += most) {
-        const tess_status status = tsi_run_check(run);
-        if (status != TESS_OK) {
-            return status;
-        }
+    tess_status status = tsi_run_check(run);
+    for (int64_t first = 0; first < stack->count && status == TESS_OK; first += most) {
         piece.count = stack->count - first < most ? stack->count - first : most;
         piece.a.data = (const char *)stack->a.data + first * stack->a_stride_bytes;
         piece.b.data = (const char *)stack->b.data + first * stack->b_stride_bytes;
         piece.c = (char *)stack->c + first * product_bytes;
-        tsi_kernel_matmul_stack(&piece);
+        status = tsi_kernel_matmul_stack(&piece, run->error);
+        status = status == TESS_OK ? tsi_run_check(run) : status;
     }
-    return TESS_OK;
+    return status;
 }
 
 // Multiplies into `out`, adding to what is there if `add`. The last batch axis is one stack.

@@ -5,9 +5,11 @@
 
 #include <string.h>
 
+#include "engine/exec/box.h"
 #include "engine/exec/bundle.h"
 #include "engine/exec/folding.h"
 #include "engine/exec/pipeline_step.h"
+#include "engine/exec/share.h"
 #include "engine/program/sweep.h"
 
 // One result, as if it were a task by itself.
@@ -20,23 +22,27 @@ struct member {
     bool is_direct;        // that step stores straight into the result
 };
 
+struct sweep {
+    struct tsi_tiling tiling;
+    struct tsi_sections sections;
+    struct tsi_operand *views;
+    struct member *members; // each section works on a copy
+};
+
 static tess_status
 begin_member(const struct tsi_run *run, const struct tsi_tiling *tiling, int result,
              struct member *member)
 {
-    void *memory = NULL;
     tsi_sweep_member(run->op, result, &member->op);
     member->task = *run->task;
-    tess_status status = tsi_bundle_place(run, result, &member->op, &member->task.out);
+    const tess_status status = tsi_bundle_place(run, result, &member->op, &member->task.out);
     if (status != TESS_OK || run->op->tile.taps[result].is_stored) {
         return status;
     }
     member->run = *run;
     member->run.op = &member->op;
     member->run.task = &member->task;
-    status = tsi_folding_place(&member->run, &memory);
-    return status != TESS_OK ? status
-                             : tsi_tile_fold_make(&member->run, tiling, memory, &member->fold);
+    return tsi_folding_begin(&member->run, tiling, &member->fold);
 }
 
 // The first result that stores the value of instruction `value`, or −1.
@@ -67,19 +73,15 @@ find_last_fold(const struct tsi_tile *tile)
 }
 
 static tess_status
-make_pipeline(struct tsi_run *run, const struct tsi_tiling *tiling, struct member *members,
+make_pipeline(struct tsi_run *run, const struct sweep *sweep, struct member *members,
               struct tsi_pipeline *pipeline)
 {
     const struct tsi_tile *const tile = &run->op->tile;
     const int folded = find_last_fold(tile);
     const bool is_direct = find_store(tile, tile->instruction_count - 1) >= 0;
-    struct tsi_operand *views = NULL;
-    tess_status status = tsi_pieces_bind(run, &views);
-    if (status == TESS_OK) {
-        status = folded >= 0
-                     ? tsi_pipeline_make_folding(run, &members[folded].fold, views, pipeline)
-                     : tsi_pipeline_make(run, tiling, views, is_direct, pipeline);
-    }
+    const tess_status status =
+        folded >= 0 ? tsi_pipeline_make_folding(run, &members[folded].fold, sweep->views, pipeline)
+                    : tsi_pipeline_make(run, &sweep->tiling, sweep->views, is_direct, pipeline);
     if (status != TESS_OK) {
         return status;
     }
@@ -96,9 +98,16 @@ make_pipeline(struct tsi_run *run, const struct tsi_tiling *tiling, struct membe
     return TESS_OK;
 }
 
-// The tiles of a sweep are consecutive spans of its chunk.
+// The tiles of a sweep are spans of its chunk. This one begins at element `first`.
+static void *
+find_place(const struct member *member, int64_t first)
+{
+    return (unsigned char *)member->task.out + first * member->step->bytes;
+}
+
 static void
-take_tile(const struct tsi_pipeline *pipeline, struct member *member, const struct tsi_tile_at *at)
+take_tile(const struct tsi_pipeline *pipeline, struct member *member, const struct tsi_tile_at *at,
+          int64_t first)
 {
     if (member->op.tile.sink == TSI_SINK_REDUCE) {
         if (&member->fold != pipeline->fold) {
@@ -108,28 +117,34 @@ take_tile(const struct tsi_pipeline *pipeline, struct member *member, const stru
     }
     const size_t bytes = (size_t)at->elements * member->step->bytes;
     if (!member->is_direct) {
-        memcpy(member->task.out, member->step->value, bytes);
+        memcpy(find_place(member, first), member->step->value, bytes);
     }
-    member->task.out = (unsigned char *)member->task.out + bytes;
 }
 
 static tess_status
-fold_tiles(struct tsi_run *run, const struct tsi_tiling *tiling, struct member *members)
+fold_tiles(struct tsi_run *run, const struct sweep *sweep, int64_t section, struct member *members)
 {
+    const struct tsi_tiling *const tiling = &sweep->tiling;
+    int64_t dense[TESS_NDIM_MAX];
     const int count = run->op->tile.tap_count;
     struct tsi_pipeline pipeline;
     struct tsi_tile_at at;
-    tess_status status = make_pipeline(run, tiling, members, &pipeline);
+    tess_status status = make_pipeline(run, sweep, members, &pipeline);
     if (status != TESS_OK) {
         return status;
     }
     tsi_tiling_first(tiling, 0, &at);
+    tsi_tiling_limit(tiling, &sweep->sections, section, &at);
+    tsi_box_strides(run->op->loop.ndim, run->size, 1, dense);
     do {
+        const int64_t first = tsi_tiling_offset(tiling, &at, dense);
         void *out = NULL;
         for (int i = 0; i < count; i++) {
             if (members[i].is_direct) {
-                members[i].step->value = members[i].task.out;
-                out = members[i].step->is_direct ? members[i].task.out : out;
+                members[i].step->value = find_place(&members[i], first);
+                out = members[i].step->is_direct ? find_place(&members[i], first) : out;
+            } else if (!run->op->tile.taps[i].is_stored) {
+                tsi_partial_follow(&members[i].fold, &at);
             }
         }
         if (pipeline.fold != NULL) {
@@ -138,11 +153,54 @@ fold_tiles(struct tsi_run *run, const struct tsi_tiling *tiling, struct member *
             (void)tsi_pipeline_run(&pipeline, &at, out);
         }
         for (int i = 0; i < count; i++) {
-            take_tile(&pipeline, &members[i], &at);
+            take_tile(&pipeline, &members[i], &at, first);
         }
         status = tsi_run_check(run);
     } while (status == TESS_OK && tsi_tiling_next(tiling, &at));
     return status;
+}
+
+static tess_status
+fold_section(struct tsi_run *run, void *context, int64_t section)
+{
+    const struct sweep *const sweep = context;
+    const struct tsi_tile *const tile = &run->op->tile;
+    void *memory = NULL;
+    tess_status status =
+        tsi_run_take(run, (size_t)tile->tap_count * sizeof(struct member), &memory);
+    struct member *const members = memory;
+    for (int i = 0; i < tile->tap_count && status == TESS_OK; i++) {
+        members[i] = sweep->members[i];
+        status = tile->taps[i].is_stored ? TESS_OK : tsi_tile_fold_detach(run, &members[i].fold);
+    }
+    return status == TESS_OK ? fold_tiles(run, sweep, section, members) : status;
+}
+
+// The longest sections of any reduction are made of whole sections of the others.
+static struct tsi_sections
+divide(const struct tsi_run *run, const struct sweep *sweep)
+{
+    const struct tsi_sections *longest = NULL;
+    for (int i = 0; i < run->op->tile.tap_count; i++) {
+        const struct tsi_sections *const own = &sweep->members[i].fold.sections;
+        if (!run->op->tile.taps[i].is_stored && (longest == NULL || own->count < longest->count)) {
+            longest = own;
+        }
+    }
+    return longest != NULL ? *longest : tsi_tiling_divide(&sweep->tiling, 0, tsi_share_steps(run));
+}
+
+static tess_status
+fold_chunk(struct tsi_run *run, struct sweep *sweep)
+{
+    const tess_status status = tsi_pieces_bind(run, &sweep->views);
+    if (status != TESS_OK) {
+        return status;
+    }
+    sweep->sections = divide(run, sweep);
+    return sweep->sections.count == 1
+               ? fold_tiles(run, sweep, 0, sweep->members)
+               : tsi_share_run(run, sweep->sections.count, fold_section, sweep);
 }
 
 tess_status
@@ -151,21 +209,22 @@ tsi_run_sweep(struct tsi_run *run)
     const int count = run->op->tile.tap_count;
     const size_t bytes = tsi_chunk_op_bytes(run->op, run->task->chunk);
     const bool has_tiles = run->elements > 0;
-    struct tsi_tiling tiling;
+    struct sweep sweep;
     void *memory = NULL;
     if (bytes == 0) {
         return TESS_OK;
     }
     if (has_tiles) {
-        tsi_tiling_choose(run, &tiling);
+        tsi_tiling_choose(run, &sweep.tiling);
     }
     tess_status status = tsi_run_take(run, (size_t)count * sizeof(struct member), &memory);
     struct member *const members = memory;
     for (int i = 0; i < count && status == TESS_OK; i++) {
-        status = begin_member(run, has_tiles ? &tiling : NULL, i, &members[i]);
+        status = begin_member(run, has_tiles ? &sweep.tiling : NULL, i, &members[i]);
     }
     if (status == TESS_OK && has_tiles) {
-        status = fold_tiles(run, &tiling, members);
+        sweep.members = members;
+        status = fold_chunk(run, &sweep);
     }
     for (int i = 0; i < count && status == TESS_OK; i++) {
         if (!run->op->tile.taps[i].is_stored) {

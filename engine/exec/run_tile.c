@@ -11,6 +11,7 @@
 #include "engine/exec/nontemporal.h"
 #include "engine/exec/pieces.h"
 #include "engine/exec/pipeline.h"
+#include "engine/exec/share.h"
 #include "engine/exec/tile_whole.h"
 #include "engine/storage/npy/npy.h"
 
@@ -30,39 +31,49 @@ tsi_run_is_only_load(const struct tsi_chunk_op *op)
     return op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_STORE && is_load(op);
 }
 
+struct store {
+    const struct tsi_operand *views;
+    unsigned char *out;
+    const int64_t *stride;
+    size_t bytes; // of an element
+    bool is_output;
+    bool is_cached;
+    struct tsi_tiling tiling;
+    struct tsi_reach reach;
+    struct tsi_sections sections;
+};
+
 // Tiles that are spans of the output are made where they go, or on their way to memory by
 // non-temporal stores.
 static tess_status
-store_spans(struct tsi_run *run, const struct tsi_tiling *tiling, struct tsi_pipeline *pipeline,
-            const int64_t *stride, size_t bytes, unsigned char *out, bool is_output)
+store_spans(struct tsi_run *run, const struct store *store, struct tsi_pipeline *pipeline,
+            struct tsi_tile_at *at)
 {
     struct tsi_nontemporal stores = {0};
-    struct tsi_tile_at at;
-    tess_status status = is_output ? tsi_nontemporal_open(run, &stores) : TESS_OK;
+    tess_status status = store->is_output ? tsi_nontemporal_open(run, &stores) : TESS_OK;
     if (status != TESS_OK) {
         return status;
     }
-    tsi_tiling_first(tiling, 0, &at);
     do {
         status = tsi_run_check(run);
         if (status != TESS_OK) {
             return status;
         }
-        unsigned char *const to = out + tsi_tiling_offset(tiling, &at, stride);
-        tsi_pipeline_run(pipeline, &at,
-                         tsi_nontemporal_place(&stores, to, (size_t)at.elements * bytes));
-    } while (tsi_tiling_next(tiling, &at));
+        unsigned char *const to = store->out + tsi_tiling_offset(&store->tiling, at, store->stride);
+        tsi_pipeline_run(pipeline, at,
+                         tsi_nontemporal_place(&stores, to, (size_t)at->elements * store->bytes));
+    } while (tsi_tiling_next(&store->tiling, at));
     tsi_nontemporal_close(&stores);
     return TESS_OK;
 }
 
 // Tiles that are several spans of the output are made in a register.
 static tess_status
-store_boxes(struct tsi_run *run, const struct tsi_tiling *tiling, struct tsi_pipeline *pipeline,
-            const struct tsi_reach *reach, const int64_t *stride, size_t bytes, unsigned char *out)
+store_boxes(struct tsi_run *run, const struct store *store, struct tsi_pipeline *pipeline,
+            struct tsi_tile_at *at)
 {
-    struct tsi_tile_at at;
-    tsi_tiling_first(tiling, 0, &at);
+    const struct tsi_tiling *const tiling = &store->tiling;
+    const struct tsi_reach *const reach = &store->reach;
     do {
         int64_t size[TESS_NDIM_MAX];
         int64_t step[TESS_NDIM_MAX];
@@ -71,54 +82,71 @@ store_boxes(struct tsi_run *run, const struct tsi_tiling *tiling, struct tsi_pip
             return status;
         }
         for (int i = 0; i < reach->ndim; i++) {
-            size[i] = tsi_reach_size(tiling, reach, &at, i);
+            size[i] = tsi_reach_size(tiling, reach, at, i);
         }
-        tsi_box_strides(reach->ndim, size, bytes, step);
-        tsi_box_copy(reach->ndim, size, bytes, out + tsi_tiling_offset(tiling, &at, stride),
-                     reach->step, tsi_pipeline_run(pipeline, &at, NULL), step);
-    } while (tsi_tiling_next(tiling, &at));
+        tsi_box_strides(reach->ndim, size, store->bytes, step);
+        tsi_box_copy(reach->ndim, size, store->bytes,
+                     store->out + tsi_tiling_offset(tiling, at, store->stride), reach->step,
+                     tsi_pipeline_run(pipeline, at, NULL), step);
+    } while (tsi_tiling_next(tiling, at));
     return TESS_OK;
+}
+
+static tess_status
+store_section(struct tsi_run *run, void *context, int64_t section)
+{
+    const struct store *const store = context;
+    const struct tsi_reach *const reach = &store->reach;
+    const bool is_span =
+        reach->ndim == 0 || (reach->ndim == 1 && reach->step[0] == (int64_t)store->bytes);
+    struct tsi_pipeline pipeline;
+    struct tsi_tile_at at;
+    const tess_status status =
+        tsi_pipeline_make(run, &store->tiling, store->views, is_span, &pipeline);
+    if (status != TESS_OK) {
+        return status;
+    }
+    tsi_pipeline_ready(&pipeline);
+    pipeline.is_cached = store->is_cached;
+    if (!store->is_cached) {
+        tsi_pipeline_find_streams(&pipeline, 0);
+    }
+    tsi_tiling_first(&store->tiling, 0, &at);
+    tsi_tiling_limit(&store->tiling, &store->sections, section, &at);
+    return is_span ? store_spans(run, store, &pipeline, &at)
+                   : store_boxes(run, store, &pipeline, &at);
 }
 
 tess_status
 tsi_run_store_views(struct tsi_run *run, const struct tsi_operand *views, void *out,
                     const int64_t *strides, bool is_output)
 {
-    struct tsi_tiling tiling;
-    struct tsi_reach reach;
-    struct tsi_pipeline pipeline;
+    struct store store;
     int64_t dense[TESS_NDIM_MAX];
     const struct tsi_tile *const tile = &run->op->tile;
-    const size_t bytes = tess_dtype_bytes(tsi_pipeline_dtype(tile, tile->instruction_count - 1));
-    tsi_box_strides(run->op->loop.ndim, run->size, bytes, dense);
-    const int64_t *const stride = strides != NULL ? strides : dense;
-    const bool is_cached =
-        !is_output || tsi_grid_element_count(&run->op->loop) <= CACHED_ELEMENTS_MAX;
-    if (is_cached || !tsi_nontemporal_pays(run->op)) {
+    const int64_t steps = is_output ? tsi_share_steps(run) : 1;
+    store.views = views;
+    store.out = out;
+    store.bytes = tess_dtype_bytes(tsi_pipeline_dtype(tile, tile->instruction_count - 1));
+    tsi_box_strides(run->op->loop.ndim, run->size, store.bytes, dense);
+    store.stride = strides != NULL ? strides : dense;
+    store.is_output = is_output;
+    store.is_cached = !is_output || tsi_grid_element_count(&run->op->loop) <= CACHED_ELEMENTS_MAX;
+    if (store.is_cached || !tsi_nontemporal_pays(run->op)) {
         bool is_done = false;
         const tess_status status =
-            tsi_tile_whole_store(run, views, out, stride, is_cached, &is_done);
+            tsi_tile_whole_store(run, views, out, store.stride, store.is_cached, steps, &is_done);
         if (is_done) {
             return status;
         }
     }
-    tsi_tiling_choose(run, &tiling);
+    tsi_tiling_choose(run, &store.tiling);
     if (strides != NULL) {
-        tsi_tiling_part_rows(&tiling);
+        tsi_tiling_part_rows(&store.tiling);
     }
-    tsi_reach_make(&tiling, stride, 0, &reach);
-    const bool is_span = reach.ndim == 0 || (reach.ndim == 1 && reach.step[0] == (int64_t)bytes);
-    const tess_status status = tsi_pipeline_make(run, &tiling, views, is_span, &pipeline);
-    if (status != TESS_OK) {
-        return status;
-    }
-    tsi_pipeline_ready(&pipeline);
-    pipeline.is_cached = is_cached;
-    if (!is_cached) {
-        tsi_pipeline_find_streams(&pipeline, 0);
-    }
-    return is_span ? store_spans(run, &tiling, &pipeline, stride, bytes, out, is_output)
-                   : store_boxes(run, &tiling, &pipeline, &reach, stride, bytes, out);
+    tsi_reach_make(&store.tiling, store.stride, 0, &store.reach);
+    store.sections = tsi_tiling_divide(&store.tiling, 0, steps);
+    return tsi_share_run(run, store.sections.count, store_section, &store);
 }
 
 // Whether the chunk is a span of elements of one source and fits in a tile.

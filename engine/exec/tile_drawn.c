@@ -13,9 +13,13 @@
 #include <string.h>
 
 #include "engine/base/number.h"
+#include "engine/base/team.h"
+#include "engine/exec/share.h"
 
 // Rows of one call, so that a task that is not wanted any more ends soon.
 #define ROWS 128
+// Strips of columns begin at multiples of this.
+#define STRIP_UNIT 128
 
 // The environment can switch these kernels off, to measure what they gain.
 static bool
@@ -63,44 +67,80 @@ take_whole(const struct tsi_tiling *tiling, struct tsi_tiling *whole)
     }
 }
 
-tess_status
-tsi_tile_drawn_fold(const struct tsi_run *run, const struct tsi_tile_fold *fold, bool *is_done)
+// The step of the source from row to row; false if the chunk does not consist of such rows.
+static bool
+find_rows(const struct tsi_tile_fold *fold, const struct tsi_tile_source *source, int64_t *step)
 {
-    const struct tsi_tile_source *const source = find_source(run);
     struct tsi_tiling whole;
     struct tsi_reach reach;
-    *is_done = false;
-    if (source == NULL || !is_enabled()) {
-        return TESS_OK;
-    }
     take_whole(fold->tiling, &whole);
     tsi_reach_make(&whole, source->step, fold->axes, &reach);
-    if (reach.ndim != 2 || reach.step[1] != 1 || !is_folded(fold, &whole, reach.first[0]) ||
-        is_folded(fold, &whole, reach.first[1])) {
-        return TESS_OK;
-    }
-    const int64_t columns = fold->accumulators;
-    if (columns <= TSI_TILE_THIN_MAX) { // these are folded in another order (tile_fold.c)
-        return TESS_OK;
-    }
-    const int64_t rows = run->elements / columns;
-    int64_t first = source->first;
-    for (int i = 0; i < run->op->loop.ndim; i++) {
-        first += source->step[i] * run->start[i];
-    }
-    for (int64_t j = 0; j < columns; j += TSI_KERNEL_DRAWN_COLUMNS) {
-        for (int64_t i = 0; i < rows; i += ROWS) {
+    *step = reach.ndim == 2 ? reach.step[0] : 0;
+    return reach.ndim == 2 && reach.step[1] == 1 && is_folded(fold, &whole, reach.first[0]) &&
+           !is_folded(fold, &whole, reach.first[1]);
+}
+
+// Few columns are folded in another order (tile_fold.c).
+bool
+tsi_tile_drawn_is(const struct tsi_run *run, const struct tsi_tile_fold *fold)
+{
+    const struct tsi_tile_source *const source = find_source(run);
+    int64_t step = 0;
+    return source != NULL && is_enabled() && find_rows(fold, source, &step) &&
+           fold->accumulators > TSI_TILE_THIN_MAX &&
+           (fold->partials == NULL || fold->sections.axis == 0);
+}
+
+struct strips {
+    const struct tsi_tile_fold *fold;
+    const struct tsi_tile_source *source;
+    int64_t first; // index of the source
+    int64_t row_step;
+    int64_t rows;
+    int64_t count;
+};
+
+static tess_status
+fold_strip(struct tsi_run *run, void *context, int64_t index)
+{
+    const struct strips *const strips = context;
+    const int64_t columns = strips->fold->accumulators;
+    const int64_t end = tsi_team_border(columns, STRIP_UNIT, index + 1, strips->count);
+    for (int64_t j = tsi_team_border(columns, STRIP_UNIT, index, strips->count); j < end;
+         j += TSI_KERNEL_DRAWN_COLUMNS) {
+        for (int64_t i = 0; i < strips->rows; i += ROWS) {
             const tess_status status = tsi_run_check(run);
             if (status != TESS_OK) {
                 return status;
             }
-            run->kernel->drawn[source->source](
-                tsi_number_smaller(ROWS, rows - i),
-                tsi_number_smaller(TSI_KERNEL_DRAWN_COLUMNS, columns - j),
-                first + i * reach.step[0] + j, reach.step[0], &source->params,
-                (double *)fold->planes[0] + j);
+            run->kernel->drawn[strips->source->source](
+                tsi_number_smaller(ROWS, strips->rows - i),
+                tsi_number_smaller(TSI_KERNEL_DRAWN_COLUMNS, end - j),
+                strips->first + i * strips->row_step + j, strips->row_step, &strips->source->params,
+                (double *)strips->fold->planes[0] + j);
         }
     }
-    *is_done = true;
     return TESS_OK;
+}
+
+tess_status
+tsi_tile_drawn_fold(struct tsi_run *run, const struct tsi_tile_fold *fold,
+                    const struct tsi_tile_at *at)
+{
+    const struct tsi_tile *const tile = &run->op->tile;
+    const struct tsi_tile_source *const source = &tile->sources[tile->instructions[0].operand];
+    const int64_t sections = fold->partials != NULL ? fold->sections.count : 1;
+    struct strips strips = {
+        .fold = fold,
+        .source = source,
+        .first = source->first + tsi_tiling_offset(fold->tiling, at, source->step),
+        .rows = run->elements / fold->accumulators / fold->tiling->size[0] *
+                (at->end[0] - at->first[0]),
+        .count = tsi_number_smaller(tsi_number_larger(tsi_share_strips(run) / sections, 1),
+                                    (fold->accumulators - 1) / STRIP_UNIT + 1)};
+    (void)find_rows(fold, source, &strips.row_step);
+    for (int i = 0; i < run->op->loop.ndim; i++) {
+        strips.first += source->step[i] * run->start[i];
+    }
+    return tsi_share_run(run, strips.count, fold_strip, &strips);
 }

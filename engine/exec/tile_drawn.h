@@ -7,9 +7,11 @@
 
 #include "engine/exec/tile_fold.h"
 
-// Folds all of the run's chunk, if its program is a sum or mean down random numbers and nothing
-// else; `*is_done` tells. If it is not, nothing was folded. The bits are those of the tiles.
-tess_status tsi_tile_drawn_fold(const struct tsi_run *run, const struct tsi_tile_fold *fold,
-                                bool *is_done);
+// Whether the run's program is a sum or mean down random numbers and nothing else.
+bool tsi_tile_drawn_is(const struct tsi_run *run, const struct tsi_tile_fold *fold);
+
+// Folds the rows of the sweep `at` of such a run. The bits are those of the tiles.
+tess_status tsi_tile_drawn_fold(struct tsi_run *run, const struct tsi_tile_fold *fold,
+                                const struct tsi_tile_at *at);
 
 #endif

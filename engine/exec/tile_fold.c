@@ -56,6 +56,14 @@ tsi_tile_fold_shorten(const struct tsi_run *run, struct tsi_tile_fold *fold, tes
 }
 
 tess_status
+tsi_tile_fold_detach(struct tsi_run *run, struct tsi_tile_fold *fold)
+{
+    return fold->tiling != NULL && fold->reach.ndim > 1
+               ? tsi_run_take(run, (size_t)fold->tiling->elements * sizeof(uint64_t), &fold->turned)
+               : TESS_OK;
+}
+
+tess_status
 tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *memory,
                    struct tsi_tile_fold *fold)
 {
@@ -85,15 +93,10 @@ tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *m
     }
     fold->accumulators = count;
     fold->turned = NULL;
+    fold->sections.count = 1;
+    fold->partials = NULL;
     if (tiling != NULL) {
         tsi_reach_make(tiling, step, reduce->axes, &fold->reach);
-    }
-    if (tiling != NULL && fold->reach.ndim > 1) {
-        const size_t bytes = (size_t)tiling->elements * sizeof(uint64_t);
-        const tess_status status = tsi_run_take(run, bytes, &fold->turned);
-        if (status != TESS_OK) {
-            return status;
-        }
     }
     for (int i = 0; i < TSI_ACC_PLANES_MAX; i++) {
         fold->plane_bytes[i] = i < layout.planes ? tess_dtype_bytes(layout.dtype[i]) : 0;
@@ -102,7 +105,7 @@ tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *m
         tsi_run_planes(&layout, count, memory, fold->planes);
         fold->kernel->start(count, fold->planes);
     }
-    return TESS_OK;
+    return tsi_tile_fold_detach(run, fold);
 }
 
 // One call of a kernel: rows × columns elements at `x`, folded into accumulators from `acc` on.

@@ -40,6 +40,12 @@ struct tsi_tile_fold {
     struct tsi_reach reach;            // acc_step of kept axes, order_step of folded ones
     void *planes[TSI_ACC_PLANES_MAX];
     size_t plane_bytes[TSI_ACC_PLANES_MAX]; // of one accumulator, 0 beyond the last plane
+    // See partial.h. The rest is defined only if there are `partials`.
+    struct tsi_sections sections;
+    void *partials;
+    void *whole;
+    size_t section_bytes;
+    int64_t selected;
     // The same for all tiles of one shape, and nearly all of them have one.
     struct tsi_tile_call call;
     bool has_call;
@@ -53,6 +59,9 @@ int64_t tsi_tile_fold_count(const struct tsi_run *run);
 // NULL for an empty chunk, which has no tiles. Without `memory` the planes are left to the caller.
 tess_status tsi_tile_fold_make(struct tsi_run *run, const struct tsi_tiling *tiling, void *memory,
                                struct tsi_tile_fold *fold);
+
+// Gives a copy of a fold its own scratch, so that another thread can use it.
+tess_status tsi_tile_fold_detach(struct tsi_run *run, struct tsi_tile_fold *fold);
 
 // Folds the tile at `at`, whose elements are at `x`.
 void tsi_tile_fold_take(struct tsi_tile_fold *fold, const struct tsi_tile_at *at, const void *x);

@@ -6,9 +6,13 @@
 #include "engine/exec/tile_rows.h"
 
 #include "engine/base/number.h"
+#include "engine/base/team.h"
+#include "engine/exec/share.h"
 
 // Their accumulators stay in the second cache.
 #define COLUMNS_MAX 16384
+// Strips begin at multiples of this.
+#define STRIP_UNIT 512
 // Between two looks at whether the task is cancelled.
 #define ROWS_MAX 32
 
@@ -84,21 +88,31 @@ tsi_tile_rows_are(const struct tsi_run *run, const struct tsi_tiling *tiling,
     return are;
 }
 
-tess_status
-tsi_tile_rows_fold(struct tsi_run *run, struct tsi_tile_fold *fold, const struct tsi_operand *views,
-                   void *memory)
+struct strips {
+    const struct tsi_tile_fold *fold;
+    const struct tsi_operand *views;
+    const struct tsi_tile_at *at;
+    int64_t count;
+};
+
+static tess_status
+fold_strip(struct tsi_run *run, void *context, int64_t index)
 {
-    fold->planes[0] = memory;
-    const int64_t rows = fold->tiling->size[0];
+    const struct strips *const strips = context;
+    const struct tsi_tile_fold *const fold = strips->fold;
+    const struct tsi_operand *const views = strips->views;
+    const int64_t first = tsi_team_border(fold->accumulators, STRIP_UNIT, index, strips->count);
+    const int64_t end = tsi_team_border(fold->accumulators, STRIP_UNIT, index + 1, strips->count);
+    const int64_t rows = strips->at->end[0];
     const int axis = fold->tiling->axis[0];
     const struct tsi_operand *const weights = find_weights(run, fold->tiling, views);
     const struct tsi_operand *const view = find_rows(views, weights);
     struct tsi_kernel_rows part = {.step = view->stride[axis]};
-    for (int64_t column = 0; column < fold->accumulators; column += COLUMNS_MAX) {
-        const int64_t columns = tsi_number_smaller(fold->accumulators - column, COLUMNS_MAX);
-        void *const planes[TSI_ACC_PLANES_MAX] = {(double *)memory + column};
+    for (int64_t column = first; column < end; column += COLUMNS_MAX) {
+        const int64_t columns = tsi_number_smaller(end - column, COLUMNS_MAX);
+        void *const planes[TSI_ACC_PLANES_MAX] = {(double *)fold->planes[0] + column};
         fold->kernel->start(columns, planes);
-        for (int64_t row = 0; row < rows; row += ROWS_MAX) {
+        for (int64_t row = strips->at->first[0]; row < rows; row += ROWS_MAX) {
             const tess_status status = tsi_run_check(run);
             if (status != TESS_OK) {
                 return status;
@@ -112,4 +126,15 @@ tsi_tile_rows_fold(struct tsi_run *run, struct tsi_tile_fold *fold, const struct
         }
     }
     return TESS_OK;
+}
+
+tess_status
+tsi_tile_rows_fold(struct tsi_run *run, const struct tsi_tile_fold *fold,
+                   const struct tsi_operand *views, const struct tsi_tile_at *at)
+{
+    const int64_t sections = fold->partials != NULL ? fold->sections.count : 1;
+    const int64_t count =
+        tsi_number_smaller(tsi_share_strips(run) / sections, fold->accumulators / STRIP_UNIT);
+    struct strips strips = {fold, views, at, tsi_number_larger(count, 1)};
+    return tsi_share_run(run, strips.count, fold_strip, &strips);
 }

@@ -13,8 +13,8 @@
 bool tsi_tile_rows_are(const struct tsi_run *run, const struct tsi_tiling *tiling,
                        const struct tsi_operand *views);
 
-// Folds all of its chunk into `memory`; `fold` was made without any.
-tess_status tsi_tile_rows_fold(struct tsi_run *run, struct tsi_tile_fold *fold,
-                               const struct tsi_operand *views, void *memory);
+// Starts the accumulators of `fold`, and adds the rows of the sweep `at` to them.
+tess_status tsi_tile_rows_fold(struct tsi_run *run, const struct tsi_tile_fold *fold,
+                               const struct tsi_operand *views, const struct tsi_tile_at *at);
 
 #endif

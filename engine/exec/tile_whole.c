@@ -10,6 +10,7 @@
 #include "engine/base/number.h"
 #include "engine/codegen/codegen.h"
 #include "engine/exec/pipeline.h"
+#include "engine/exec/share.h"
 
 enum {
     // A pipeline is faster for shorter rows, which it gathers, and prefetches if they are not
@@ -23,6 +24,8 @@ enum {
 
 struct whole {
     struct tsi_formula formula;
+    const struct tsi_routine *routine;
+    int64_t steps;
     int count; // of the arguments
     struct tsi_x86_argument arguments[TSI_FORMULA_TERMS_MAX];
     const int64_t *strides[TSI_FORMULA_TERMS_MAX];
@@ -174,9 +177,21 @@ run_planes(const struct tsi_run *run, const struct tsi_routine *routine, struct 
     return status;
 }
 
+static tess_status
+run_step(struct tsi_run *run, void *context, int64_t index)
+{
+    struct whole whole = *(const struct whole *)context;
+    int64_t first = 0;
+    int64_t columns = 0;
+    const int axis = tsi_share_limit(run, index, whole.steps, &first);
+    advance(&whole, axis, first);
+    const int outer = join_axes(run, &whole, &columns);
+    return run->elements > 0 ? run_planes(run, whole.routine, &whole, outer, columns) : TESS_OK;
+}
+
 tess_status
-tsi_tile_whole_store(const struct tsi_run *run, const struct tsi_operand *views, void *out,
-                     const int64_t *stride, bool is_cached, bool *is_done)
+tsi_tile_whole_store(struct tsi_run *run, const struct tsi_operand *views, void *out,
+                     const int64_t *stride, bool is_cached, int64_t steps, bool *is_done)
 {
     const int count = run->op->tile.instruction_count;
     const int last = run->op->loop.ndim - 1;
@@ -200,8 +215,14 @@ tsi_tile_whole_store(const struct tsi_run *run, const struct tsi_operand *views,
         run->elements > FEW_ROWS * columns) {
         return TESS_OK;
     }
-    tsi_formula_fix_columns(&whole.formula, run->elements > FEW_ROWS * columns ? columns : 0);
-    const struct tsi_routine *const routine = tsi_codegen_find(&whole.formula, elements);
-    *is_done = routine != NULL;
-    return routine != NULL ? run_planes(run, routine, &whole, outer, columns) : TESS_OK;
+    const bool is_fixed = steps == 1 && run->elements > FEW_ROWS * columns;
+    tsi_formula_fix_columns(&whole.formula, is_fixed ? columns : 0);
+    whole.routine = tsi_codegen_find(&whole.formula, elements);
+    whole.steps = steps;
+    *is_done = whole.routine != NULL;
+    if (whole.routine == NULL) {
+        return TESS_OK;
+    }
+    return steps == 1 ? run_planes(run, whole.routine, &whole, outer, columns)
+                      : tsi_share_run(run, steps, run_step, &whole);
 }

@@ -9,7 +9,9 @@
 
 // `stride` is that of `out` along the loop axes. `is_cached` says that the inputs are probably in
 // the cache. If `*is_done` comes back false, nothing was written and a pipeline has to do the work.
-tess_status tsi_tile_whole_store(const struct tsi_run *run, const struct tsi_operand *views,
-                                 void *out, const int64_t *stride, bool is_cached, bool *is_done);
+// Threads may share it in `steps` steps.
+tess_status tsi_tile_whole_store(struct tsi_run *run, const struct tsi_operand *views, void *out,
+                                 const int64_t *stride, bool is_cached, int64_t steps,
+                                 bool *is_done);
 
 #endif

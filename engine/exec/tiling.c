@@ -207,11 +207,41 @@ tsi_tiling_first(const struct tsi_tiling *tiling, uint32_t last, struct tsi_tile
         }
     }
     for (int i = 0; i < tiling->ndim; i++) {
-        at->at[i] = 0;
+        at->at[i] = at->first[i] = 0;
+        at->end[i] = tiling->size[i];
         at->count[i] = tiling->block[i];
     }
     at->elements = tiling->elements;
     at->shape = 0;
+}
+
+struct tsi_sections
+tsi_tiling_divide(const struct tsi_tiling *tiling, uint32_t excluded, int64_t most)
+{
+    enum { ENOUGH = 8 };
+    struct tsi_sections sections = {.count = 1};
+    int64_t best = 1;
+    for (int i = 0; i < tiling->ndim && best < tsi_number_smaller(most, ENOUGH); i++) {
+        const int64_t tiles = (tiling->size[i] - 1) / tiling->block[i] + 1;
+        if (tiles > best && (excluded >> tiling->axis[i] & 1) == 0) {
+            const int64_t each = (tiles - 1) / most + 1;
+            sections = (struct tsi_sections){(tiles - 1) / each + 1, i, each * tiling->block[i]};
+            best = tiles;
+        }
+    }
+    return sections;
+}
+
+void
+tsi_tiling_limit(const struct tsi_tiling *tiling, const struct tsi_sections *sections,
+                 int64_t index, struct tsi_tile_at *at)
+{
+    if (sections->count > 1) {
+        const int axis = sections->axis;
+        at->at[axis] = at->first[axis] = index * sections->length;
+        at->end[axis] = tsi_number_smaller(at->at[axis] + sections->length, tiling->size[axis]);
+        count_indices(tiling, at, axis);
+    }
 }
 
 bool
@@ -220,11 +250,11 @@ tsi_tiling_next(const struct tsi_tiling *tiling, struct tsi_tile_at *at)
     for (int k = tiling->ndim - 1; k >= 0; k--) {
         const int axis = at->order[k];
         at->at[axis] += tiling->block[axis];
-        if (at->at[axis] < tiling->size[axis]) {
+        if (at->at[axis] < at->end[axis]) {
             count_indices(tiling, at, axis);
             return true;
         }
-        at->at[axis] = 0;
+        at->at[axis] = at->first[axis];
         count_indices(tiling, at, axis);
     }
     return false;

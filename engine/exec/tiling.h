@@ -25,11 +25,20 @@ struct tsi_tiling {
     int64_t elements;       // of the largest tile
 };
 
+// A division of the tiles along one axis of the tiling. With one section, the rest is undefined.
+struct tsi_sections {
+    int64_t count;
+    int axis;
+    int64_t length; // in indices, a multiple of the axis's block
+};
+
 // Where a sweep over the tiles is.
 struct tsi_tile_at {
     int order[TESS_NDIM_MAX];     // axes of the tiling, outermost first
     int64_t at[TESS_NDIM_MAX];    // first index of the tile, relative to the loop chunk
     int64_t count[TESS_NDIM_MAX]; // indices of the tile
+    int64_t first[TESS_NDIM_MAX]; // of the sweep
+    int64_t end[TESS_NDIM_MAX];
     int64_t elements;
     uint32_t shape; // changes whenever `count` does
 };
@@ -53,6 +62,15 @@ void tsi_tiling_part_rows(struct tsi_tiling *tiling);
 // The first tile. Axes in the set `last` (loop axes, one bit each) are stepped through inside all
 // others.
 void tsi_tiling_first(const struct tsi_tiling *tiling, uint32_t last, struct tsi_tile_at *at);
+
+// Divides the tiles into at most `most` sections, along an outer axis that is not in the set
+// `excluded` of loop axes.
+struct tsi_sections tsi_tiling_divide(const struct tsi_tiling *tiling, uint32_t excluded,
+                                      int64_t most);
+
+// Limits a sweep that is at its first tile to one section.
+void tsi_tiling_limit(const struct tsi_tiling *tiling, const struct tsi_sections *sections,
+                      int64_t index, struct tsi_tile_at *at);
 
 // The next tile of the sweep, or false after the last.
 bool tsi_tiling_next(const struct tsi_tiling *tiling, struct tsi_tile_at *at);
@@ -95,10 +113,10 @@ tsi_tiling_ahead(const struct tsi_tiling *tiling, const struct tsi_tile_at *at, 
     for (int k = tiling->ndim - 1; k >= 0; k--) {
         const int i = at->order[k];
         const int64_t along = step[tiling->axis[i]];
-        if (at->at[i] + tiling->block[i] < tiling->size[i]) {
+        if (at->at[i] + tiling->block[i] < at->end[i]) {
             return ahead + tiling->block[i] * along;
         }
-        ahead -= at->at[i] * along;
+        ahead -= (at->at[i] - at->first[i]) * along;
     }
     return 0;
 }

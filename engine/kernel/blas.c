@@ -357,15 +357,7 @@ multiply_symmetric(const struct tsi_kernel_stack *one)
         ssyrk(CblasRowMajor, CblasLower, turn, n, k, 1.0F, one->a.data, (blasint)one->a.step,
               one->add ? 1.0F : 0.0F, one->c, n);
     }
-    const int64_t bytes = (int64_t)tess_dtype_bytes(one->dtype);
-    const int64_t step = n * bytes;
-    // Each split point of a binary tree over the diagonal mirrors the block between its halves.
-    for (int64_t i = 1; i < n; i++) {
-        const int64_t half = i & -i;
-        char *corner = (char *)one->c + i * (step + bytes);
-        tsi_kernel_copy(half, half < n - i ? half : n - i, (size_t)bytes, corner - half * step,
-                        step, bytes, corner - half * bytes, bytes, step);
-    }
+    tsi_kernel_matmul_mirror(one);
 }
 
 static void

@@ -33,7 +33,12 @@ struct tsi_kernel_stack {
 };
 
 typedef void tsi_kernel_stack_loop(const struct tsi_kernel_stack *stack);
-tsi_kernel_stack_loop tsi_kernel_matmul_stack;
+
+// Computes a stack, with the idle threads of the caller's team. Fails with TESS_ENOMEM.
+tess_status tsi_kernel_matmul_stack(const struct tsi_kernel_stack *stack, struct tsi_error *error);
+
+// Copies the lower triangle of one square result to the upper one.
+tsi_kernel_stack_loop tsi_kernel_matmul_mirror;
 
 // For floats, where m or n is 1.
 tsi_kernel_stack_loop tsi_isa_matmul_vector_f32_baseline, tsi_isa_matmul_vector_f32_avx2,

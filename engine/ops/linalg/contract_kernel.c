@@ -52,13 +52,13 @@ tsi_function_contract(tess_task *task)
     if (result->count % (stacked * m) != 0 || result->count / (stacked * m) != n) {
         return tsi_function_refuse(task);
     }
-    const tess_status status =
-        tsi_kernel_matmul_begin(dtype, ((struct tsi_function_task *)task)->error);
+    struct tsi_error *error = ((struct tsi_function_task *)task)->error;
+    tess_status status = tsi_kernel_matmul_begin(dtype, error);
     if (status != TESS_OK) {
         return status;
     }
     const int64_t bytes = (int64_t)tess_dtype_bytes(dtype);
-    tsi_kernel_matmul_stack(&(struct tsi_kernel_stack){
+    const struct tsi_kernel_stack stack = {
         .dtype = dtype,
         .count = stacked,
         .m = m,
@@ -69,7 +69,8 @@ tsi_function_contract(tess_task *task)
         .a_stride_bytes = m * k * bytes,
         .b_stride_bytes = k * n * bytes,
         .c = result->data,
-    });
+    };
+    status = tsi_kernel_matmul_stack(&stack, error);
     tsi_kernel_matmul_end(dtype);
-    return TESS_OK;
+    return status;
 }

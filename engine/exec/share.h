@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lets idle threads share the work of one task (engine/base/team.h).
+
+#ifndef TSI_EXEC_SHARE_H
+#define TSI_EXEC_SHARE_H
+
+#include "engine/exec/run.h"
+
+// A tile program on fewer elements is never shared.
+enum { TSI_SHARE_ELEMENTS_MIN = 1 << 16 };
+
+typedef tess_status tsi_share_step(struct tsi_run *run, void *context, int64_t index);
+
+// Calls `step` for each index below `count`. If there are several, each call gets its own copy of
+// the run, and what it takes of the scratch lasts only until it returns.
+tess_status tsi_share_run(struct tsi_run *run, int64_t count, tsi_share_step *step, void *context);
+
+// Limits the run's box to part `index` of `count` along one axis. Returns that axis, and in
+// `*first` how far the box has moved along it. The part may be empty.
+int tsi_share_limit(struct tsi_run *run, int64_t index, int64_t count, int64_t *first);
+
+// The number of steps for the run's tile program, if dividing it costs next to nothing. It depends
+// on the number of threads.
+int64_t tsi_share_steps(const struct tsi_run *run);
+
+// The same if the steps are strips of columns, which are slower to read the narrower they are.
+int64_t tsi_share_strips(const struct tsi_run *run);
+
+#endif
