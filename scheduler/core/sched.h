@@ -38,9 +38,9 @@ struct tsi_sched_config {
     uint64_t retry_pause_ns;
     // Assignments beyond its threads that a worker holds ready.
     int prefetch;
-    // A task that needs more memory than this waits for a free thread instead. One that is held
-    // ready starts before the users of the chunk that was just made, and so adds to the peak. 0: no
-    // limit, for workers that take time to reach. Records leave it out.
+    // A task whose output and workspace exceed this waits for a free thread instead. One that is
+    // held ready starts before the users of the chunk that was just made, and so adds to the peak.
+    // 0: no limit, for workers that take time to reach. Records leave it out.
     uint64_t prefetch_bytes_max;
     // How long the chunks and jobs of a client that went away are kept.
     uint64_t client_lease_ns;

@@ -176,14 +176,14 @@ may_wait(const struct tsi_sched_worker *worker, const struct tsi_sched_op *op, u
 // Whether a worker should get a task only later.
 static bool
 is_early(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
-         const struct tsi_sched_op *op, uint64_t bytes)
+         const struct tsi_sched_op *op, uint64_t bytes, uint64_t fetched_bytes)
 {
     const uint64_t most = sched->config.prefetch_bytes_max;
     if (op->waits > 0) {
         return !may_wait(worker, op, bytes);
     }
     // Beside reads from a server, a task that is held back would delay those after it.
-    return most > 0 && bytes > most && worker->waiting == 0 &&
+    return most > 0 && bytes - fetched_bytes > most && worker->waiting == 0 &&
            worker->outstanding >= (uint32_t)worker->threads;
 }
 
@@ -320,7 +320,7 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
                         list_locations(sched, worker, job, op, pick.task, &missing);
     const uint64_t bytes =
         missing.bytes + tsi_sched_job_bytes(job, op, pick.task) + job->ops[op].workspace;
-    if (listed && is_early(sched, worker, &job->ops[op], bytes)) {
+    if (listed && is_early(sched, worker, &job->ops[op], bytes, missing.bytes)) {
         worker->locations.count = location_first;
         return NOTHING;
     }

@@ -139,6 +139,8 @@ tsi_worker_job_drop(struct tsi_worker *worker, struct tsi_worker_job *job)
 // A task that is expected to take no longer than this is short: about what it costs to hand one to
 // a thread that sleeps.
 #define SHORT_NS 20000
+// Up to this time, a thread would lose too much by waiting for the core after each task.
+#define MEDIUM_NS 500000
 
 // More than any machine has, and so little that sums of it do not overflow.
 #define WORKSPACE_MAX (UINT64_C(1) << 56)
@@ -154,6 +156,12 @@ even_bytes(const struct tsi_chunk_op *op)
     return is_even ? tsi_chunk_op_bytes_max(op) : UINT64_MAX;
 }
 
+static size_t
+count_ahead(const struct tsi_chunk_op *op, uint64_t cost_ns)
+{
+    return cost_ns <= SHORT_NS ? TSI_RUNS_AHEAD : cost_ns <= MEDIUM_NS && op->work != TSI_WORK_CALL;
+}
+
 const struct tsi_worker_needs *
 tsi_worker_job_needs(struct tsi_worker_job *job, int op)
 {
@@ -164,7 +172,7 @@ tsi_worker_job_needs(struct tsi_worker_job *job, int op)
         needs->workspace = workspace < WORKSPACE_MAX ? workspace : WORKSPACE_MAX;
         needs->cost_ns = tsi_chunk_op_cost_ns(job->program, chunk_op);
         needs->even_bytes = even_bytes(chunk_op);
-        needs->is_short = needs->cost_ns <= SHORT_NS;
+        needs->ahead = count_ahead(chunk_op, needs->cost_ns);
         needs->waits = chunk_op->call.waits;
     }
     return needs;

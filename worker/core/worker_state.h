@@ -42,7 +42,7 @@ struct tsi_worker_needs {
     bool is_target;       // this and the next two are known from the start
     bool is_delivered;
     bool is_checked;
-    bool is_short;
+    size_t ahead; // the runs that may be queued for each thread with such a task; 0 if it is long
     bool waits;
 };
 

@@ -205,8 +205,8 @@ tsi_worker_task_start(struct tsi_worker *worker)
     const size_t busy = worker->run_count - worker->free_run_count - worker->waiting_count;
     const bool waits = needs->waits && worker->waiting_count < TSI_WAITS_MAX &&
                        worker->waiting_count < worker->run_count - (size_t)worker->threads;
-    const bool goes_ahead = !waits && busy >= (size_t)worker->threads;
-    if (goes_ahead && (!needs->is_short || worker->long_count > 0)) {
+    const size_t ahead = worker->long_count > 0 ? 0 : needs->ahead;
+    if (!waits && busy >= (1 + ahead) * (size_t)worker->threads) {
         return NULL;
     }
     // What left for it is released before it runs: otherwise both would be there for a moment.
@@ -227,9 +227,9 @@ tsi_worker_task_start(struct tsi_worker *worker)
     worker->runs[task->run] = task;
     worker->bytes_reserved += reserved;
     worker->bytes_counted += reserved;
-    task->is_short = needs->is_short;
+    task->is_short = needs->ahead > 0;
     task->waits = waits;
-    worker->long_count += needs->is_short || waits ? 0 : 1;
+    worker->long_count += task->is_short || waits ? 0 : 1;
     worker->waiting_count += waits ? 1 : 0;
     job->running++;
     return task;
