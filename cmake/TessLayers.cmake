@@ -127,6 +127,8 @@ function(tess_shared_library name)
         $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
     target_link_libraries(${name} PRIVATE ${libraries})
     target_link_options(${name} PRIVATE -Wl,--version-script=${script})
+    # Its background threads may outlive the last session, so dlclose() must not unmap it.
+    target_link_options(${name} PRIVATE -Wl,-z,nodelete)
     # A sanitizer's run-time library is in the program and not in the shared library.
     if(TESSERA_SANITIZE STREQUAL "" AND NOT TESSERA_FUZZ)
         target_link_options(${name} PRIVATE -Wl,-z,defs)

@@ -5,7 +5,8 @@
 // block goes through the thread's own *store* alone, which is a stack, so that what was just freed
 // is taken next.
 //
-// A slab of which all blocks are free goes back at once, but for one of each size.
+// A slab of which all blocks are free goes back at once, but for one of each size. Pages are taken
+// and given back without the lock, because that may call the system or wait for memory.
 
 #include "engine/base/blocks.h"
 
@@ -87,7 +88,7 @@ bytes_of(uint32_t size)
 }
 
 static struct tsi_slab *
-add_slab(uint32_t size)
+new_slab(uint32_t size)
 {
     struct tsi_slab *slab = tsi_pages_take(SLAB_BYTES);
     if (slab == NULL) {
@@ -96,7 +97,6 @@ add_slab(uint32_t size)
     const size_t count = (SLAB_BYTES - TSI_BLOCKS_ALIGN) / bytes_of(size);
     *slab = (struct tsi_slab){.size = size, .count = (uint32_t)count};
     atomic_fetch_add_explicit(&slab_bytes, SLAB_BYTES, memory_order_relaxed);
-    link_slab(slab);
     return slab;
 }
 
@@ -118,32 +118,44 @@ take_from(struct tsi_slab *slab)
     return &block->head;
 }
 
-// Takes up to `wanted` blocks; how many. The lock is held, as in the next two.
+// Takes up to `wanted` blocks, and returns their number. It is 0 only when memory is out.
 static uint32_t
 take_some(uint32_t size, struct tsi_block **blocks, uint32_t wanted)
 {
     uint32_t count = 0;
-    while (count < wanted) {
-        struct tsi_slab *slab = open_slabs[size] != NULL ? open_slabs[size] : add_slab(size);
+    pthread_mutex_lock(&mutex);
+    if (open_slabs[size] == NULL) {
+        pthread_mutex_unlock(&mutex);
+        struct tsi_slab *slab = new_slab(size);
         if (slab == NULL) {
-            break;
+            return 0;
         }
-        blocks[count++] = take_from(slab);
+        pthread_mutex_lock(&mutex);
+        link_slab(slab);
     }
+    while (count < wanted && open_slabs[size] != NULL) {
+        blocks[count++] = take_from(open_slabs[size]);
+    }
+    pthread_mutex_unlock(&mutex);
     return count;
 }
 
 static void
-drop_slab(struct tsi_slab *slab)
+free_slabs(struct tsi_slab *first)
 {
-    unlink_slab(slab);
-    atomic_fetch_sub_explicit(&slab_bytes, SLAB_BYTES, memory_order_relaxed);
-    tsi_pages_give(slab, SLAB_BYTES);
+    while (first != NULL) {
+        struct tsi_slab *const slab = first;
+        first = slab->next;
+        atomic_fetch_sub_explicit(&slab_bytes, SLAB_BYTES, memory_order_relaxed);
+        tsi_pages_give(slab, SLAB_BYTES);
+    }
 }
 
 static void
 give_some(struct tsi_block *const *blocks, uint32_t count)
 {
+    struct tsi_slab *empty = NULL;
+    pthread_mutex_lock(&mutex);
     for (uint32_t i = 0; i < count; i++) {
         struct tsi_slab *slab = blocks[i]->slab;
         struct free_block *block = (struct free_block *)(void *)blocks[i];
@@ -154,9 +166,13 @@ give_some(struct tsi_block *const *blocks, uint32_t count)
         }
         const bool is_only = open_slabs[slab->size] == slab && slab->next == NULL;
         if (slab->taken == 0 && !is_only) {
-            drop_slab(slab);
+            unlink_slab(slab);
+            slab->next = empty;
+            empty = slab;
         }
     }
+    pthread_mutex_unlock(&mutex);
+    free_slabs(empty);
 }
 
 // A thread ends.
@@ -164,11 +180,9 @@ static void
 free_store(void *memory)
 {
     struct store *store = memory;
-    pthread_mutex_lock(&mutex);
     for (int size = 0; size < SIZES; size++) {
         give_some(store->blocks[size], store->count[size]);
     }
-    pthread_mutex_unlock(&mutex);
     thread_store = NULL;
     tsi_free(store);
 }
@@ -205,13 +219,11 @@ tsi_blocks_take(size_t bytes)
         return store->blocks[size][--store->count[size]];
     }
     struct tsi_block *alone = NULL;
-    pthread_mutex_lock(&mutex);
     if (store != NULL) {
         store->count[size] = take_some(size, store->blocks[size], MOVED);
     } else {
         (void)take_some(size, &alone, 1);
     }
-    pthread_mutex_unlock(&mutex);
     if (store != NULL && store->count[size] > 0) {
         return store->blocks[size][--store->count[size]];
     }
@@ -223,17 +235,13 @@ tsi_blocks_give(struct tsi_block *block)
 {
     struct store *store = thread_store != NULL ? thread_store : make_store();
     if (store == NULL) {
-        pthread_mutex_lock(&mutex);
         give_some(&block, 1);
-        pthread_mutex_unlock(&mutex);
         return;
     }
     const uint32_t size = block->slab->size;
     if (store->count[size] == STORE_MAX) {
         store->count[size] -= MOVED;
-        pthread_mutex_lock(&mutex);
         give_some(store->blocks[size] + store->count[size], MOVED);
-        pthread_mutex_unlock(&mutex);
     }
     store->blocks[size][store->count[size]++] = block;
 }

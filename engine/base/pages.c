@@ -5,6 +5,9 @@
 // when there are too many bytes of them, or when what the process expects to take is used up. Fresh
 // blocks come from pages_fresh.c.
 //
+// Many threads free and take more at once than the fixed cap allows, so the cap grows with them. A
+// background thread returns that extra memory to the system when it has been unused for a second.
+//
 // Pages of other processes' files that stay mapped are the first to be given up: a page fault for
 // sixteen of them brings them back, since they are there.
 //
@@ -31,6 +34,9 @@
 #define PRIVATE_KEPT_BYTES_MAX ((uint64_t)256 << 20)
 #define SHARED_KEPT_BYTES_MAX ((uint64_t)1 << 30)
 #define HELD_BYTES_MAX ((uint64_t)1 << 30)
+#define KEPT_BYTES_PER_THREAD ((uint64_t)64 << 20)
+// The threads raise the cap to at most this fraction of what is expected.
+#define KEPT_PART 8
 // Of what is expected, the part that may be mapped pages of others.
 #define MAPPED_PART 8
 
@@ -57,6 +63,8 @@ static uint64_t expected;          // 0: no bound
 static bool has_taken;         // a block, since tsi_pages_look()
 static uint64_t busy_until_ns; // 0: the process is not busy
 static int holders;            // tsi_pages_hold()
+static int threads;            // tsi_pages_add_threads()
+static bool is_sweeping;       // a thread runs sweep()
 static bool has_tried;         // to have a file
 
 static pthread_cond_t returned; // exists while a thread is waiting
@@ -133,7 +141,7 @@ drop_something(void)
 // An eighth of a few hundred MB is less than a task frees at once. Where still less is expected,
 // the distance from the limit is worth more. The mutex is held.
 static uint64_t
-kept_bytes_usual(void)
+kept_bytes_fixed(void)
 {
     const bool keeps_more = busy_until_ns != 0 && kept_bytes_max < PRIVATE_KEPT_BYTES_MAX &&
                             expected > PRIVATE_KEPT_BYTES_MAX;
@@ -141,9 +149,43 @@ kept_bytes_usual(void)
 }
 
 static uint64_t
+kept_bytes_of_threads(void)
+{
+    return tsi_number_smaller_u64((uint64_t)threads * KEPT_BYTES_PER_THREAD, expected / KEPT_PART);
+}
+
+static uint64_t
+kept_bytes_usual(void)
+{
+    return tsi_number_larger_u64(kept_bytes_fixed(), kept_bytes_of_threads());
+}
+
+static uint64_t
 kept_bytes_allowed(void)
 {
-    return holders > 0 ? HELD_BYTES_MAX : kept_bytes_usual();
+    return holders > 0 ? tsi_number_larger_u64(HELD_BYTES_MAX, 4 * kept_bytes_of_threads())
+                       : kept_bytes_usual();
+}
+
+// Whether blocks are kept only because there are many threads. The mutex is held.
+static bool
+keeps_extra(void)
+{
+    return holders == 0 && kept.bytes > kept_bytes_fixed();
+}
+
+static void *
+sweep(void *unused)
+{
+    for (bool goes_on = true; goes_on;) {
+        sleep(1);
+        pthread_mutex_lock(&mutex);
+        while (keeps_extra() && tsi_kept_has_older(&kept, TSI_SECOND) && drop_oldest()) {
+        }
+        goes_on = is_sweeping = keeps_extra();
+        pthread_mutex_unlock(&mutex);
+    }
+    return unused;
 }
 
 // What is kept beyond the usual makes way for `fresh_bytes`. Free blocks of other sizes add to the
@@ -167,6 +209,11 @@ drop_surplus(void)
     while (is_beyond(0) && drop_something()) {
     }
     while (kept.bytes > kept_bytes_allowed() && drop_oldest()) {
+    }
+    pthread_t thread;
+    if (keeps_extra() && !is_sweeping && tsi_thread_start(&thread, sweep, NULL) == 0) {
+        (void)pthread_detach(thread);
+        is_sweeping = true;
     }
 }
 
@@ -310,6 +357,15 @@ tsi_pages_expected(void)
     const uint64_t bytes = expected;
     pthread_mutex_unlock(&mutex);
     return bytes;
+}
+
+void
+tsi_pages_add_threads(int change)
+{
+    pthread_mutex_lock(&mutex);
+    threads += change;
+    drop_surplus();
+    pthread_mutex_unlock(&mutex);
 }
 
 void
@@ -475,7 +531,7 @@ tsi_pages_share(uint64_t wanted)
     if (!has_tried) {
         has_tried = true;
         if (tsi_pages_file_open(wanted)) {
-            kept_bytes_max = tsi_number_smaller_u64(wanted / 8, SHARED_KEPT_BYTES_MAX);
+            kept_bytes_max = tsi_number_smaller_u64(wanted / KEPT_PART, SHARED_KEPT_BYTES_MAX);
             // Large ones are private.
             while (drop_oldest()) {
             }
@@ -504,6 +560,8 @@ tsi_pages_fork(enum tsi_fork side)
         kept_bytes_max = PRIVATE_KEPT_BYTES_MAX;
         waiting = 0;
         holders = 0;
+        threads = 0;
+        is_sweeping = false;
         watch_fd = -1;
     }
     tsi_pages_file_fork(side);

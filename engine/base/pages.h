@@ -48,6 +48,10 @@ void tsi_pages_expect(int64_t bytes);
 // That sum, 0: no bound.
 uint64_t tsi_pages_expected(void);
 
+// Adds to the number of threads that run tasks, or subtracts from it. The more there are, the more
+// freed blocks are kept for a short time.
+void tsi_pages_add_threads(int change);
+
 // Counts `bytes` that were taken elsewhere, or less than 0 that were given back there.
 void tsi_pages_count(int64_t bytes);
 

@@ -7,8 +7,11 @@
 // blocks at any time, and a thread unmaps all when they expire.
 //
 // A block counts its references, so that the engine can take over the memory of an array, and free
-// it without the interpreter.
+// it without the interpreter. Blocks are unmapped without the mutex, which all threads need.
 
+#include "engine/base/limits.h"
+#include "engine/base/machine.h"
+#include "engine/base/number.h"
 #include "engine/base/thread.h"
 #include "python/core/py_box.h"
 
@@ -40,8 +43,11 @@ struct header {
     atomic_int references; // to a block
 };
 
-// At most this many blocks are kept, within this fraction of the memory that the process may use.
-enum { KEPT_MAX = 8, MEMORY_FRACTION = 8 };
+// Blocks are kept within this fraction of the memory that the process may use.
+enum { MEMORY_FRACTION = 8 };
+
+// The number of kept blocks grows with the threads, each of which has a few temporary arrays.
+enum { KEPT_MIN = 8, KEPT_PER_THREAD = 4, KEPT_MAX = KEPT_PER_THREAD * TSI_THREADS_MAX };
 
 // The indices of PyDataMem_SetHandler and PyDataMem_DefaultHandler in NumPy's table.
 enum { SET_HANDLER = 304, DEFAULT_HANDLER = 306 };
@@ -59,6 +65,16 @@ static int kept_count;
 static size_t kept_bytes;
 static bool is_watched;
 
+// The threads that have taken blocks in this period between two looks, and in the one before.
+static uint64_t period = 1;
+static int users;
+static int users_before;
+
+// These are slow to read, so they are read once.
+static pthread_once_t machine_once = PTHREAD_ONCE_INIT;
+static int64_t processors;
+static size_t memory_bytes;
+
 static struct block
 remove_kept(int index)
 {
@@ -68,11 +84,15 @@ remove_kept(int index)
     return block;
 }
 
-static void
+// Returns the size of the block. The mutex is held, and released for the system call.
+static size_t
 unmap_oldest(void)
 {
     const struct block block = remove_kept(0);
+    pthread_mutex_unlock(&mutex);
     munmap(block.pages, block.bytes);
+    pthread_mutex_lock(&mutex);
+    return block.bytes;
 }
 
 static void *
@@ -87,6 +107,9 @@ watch(void *unused)
         for (int i = 0; i < kept_count; i++) {
             kept[i].is_old = true;
         }
+        users_before = users;
+        users = 0;
+        period++;
         goes_on = is_watched = kept_count > 0;
         pthread_mutex_unlock(&mutex);
     }
@@ -100,11 +123,18 @@ start_watching(void)
     return tsi_thread_start(&thread, watch, NULL) == 0 && pthread_detach(thread) == 0;
 }
 
+static void
+read_machine(void)
+{
+    processors = tsi_number_smaller(tsi_machine_processors(), TSI_THREADS_MAX);
+    memory_bytes = tsi_machine_memory_bytes();
+}
+
 static size_t
 kept_bytes_max(void)
 {
     static const int limits[] = {RLIMIT_AS, RLIMIT_DATA};
-    size_t bytes = (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)sysconf(_SC_PAGESIZE);
+    size_t bytes = memory_bytes;
     for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         struct rlimit limit;
         if (getrlimit((unsigned)limits[i], &limit) == 0 && limit.rlim_cur < bytes) {
@@ -114,27 +144,55 @@ kept_bytes_max(void)
     return bytes / MEMORY_FRACTION;
 }
 
-// Returns the smallest kept block that is large enough, shortened to `bytes`; of equal ones this
-// thread's newest, which may still be in its cache. If there is none, as many bytes are unmapped,
-// so that kept blocks do not add to the peak.
-static char *
-take_kept(size_t bytes)
+// The mutex is held.
+static void
+count_user(void)
 {
+    static _Thread_local uint64_t counted_period;
+    users += counted_period != period ? 1 : 0;
+    counted_period = period;
+}
+
+// The mutex is held.
+static int64_t
+kept_count_max(void)
+{
+    const int64_t threads = tsi_number_smaller(tsi_number_larger(users, users_before), processors);
+    return tsi_number_larger(KEPT_MIN, KEPT_PER_THREAD * threads);
+}
+
+// Returns the index of the smallest kept block that is large enough, or -1. Of equal ones it
+// prefers this thread's newest, which may still be in its cache.
+static int
+find_kept(size_t bytes)
+{
+    const pthread_t self = pthread_self();
+    size_t least = SIZE_MAX;
     int best = -1;
-    for (int i = 0; i < kept_count; i++) {
-        const bool is_own = pthread_equal(kept[i].thread, pthread_self()) != 0;
-        if (kept[i].bytes >= bytes && (best < 0 || kept[i].bytes < kept[best].bytes ||
-                                       (kept[i].bytes == kept[best].bytes && is_own))) {
+    for (int i = kept_count - 1; i >= 0 && least > bytes; i--) {
+        // Sizes differ by whole steps, so the distance only breaks ties.
+        const size_t distance = pthread_equal(kept[i].thread, self) != 0 ? 0 : 1;
+        if (kept[i].bytes >= bytes && kept[i].bytes + distance < least) {
+            least = kept[i].bytes + distance;
             best = i;
         }
     }
-    if (best < 0) {
-        for (const size_t before = kept_bytes; kept_count > 0 && before - kept_bytes < bytes;) {
-            unmap_oldest();
-        }
-        return NULL;
+    return best;
+}
+
+// Returns a kept block, shortened to `bytes`. If there is none, as many bytes are unmapped, so that
+// kept blocks do not add to the peak.
+static char *
+take_kept(size_t bytes)
+{
+    pthread_mutex_lock(&mutex);
+    count_user();
+    const int best = find_kept(bytes);
+    const struct block block = best >= 0 ? remove_kept(best) : (struct block){0};
+    for (size_t freed = 0; best < 0 && kept_count > 0 && freed < bytes;) {
+        freed += unmap_oldest();
     }
-    const struct block block = remove_kept(best);
+    pthread_mutex_unlock(&mutex);
     if (block.bytes > bytes) {
         munmap(block.pages + bytes, block.bytes - bytes);
     }
@@ -169,9 +227,7 @@ static void *
 allocate_block(size_t size, bool is_zero)
 {
     const size_t bytes = HEADER_BYTES + (size + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
-    pthread_mutex_lock(&mutex);
     char *pages = take_kept(bytes);
-    pthread_mutex_unlock(&mutex);
     if (pages == NULL) {
         pages = map_block(bytes);
     } else if (is_zero) {
@@ -217,26 +273,36 @@ allocate_zeros(void *context, size_t count, size_t item_bytes)
                                   : allocate_block(size, true);
 }
 
+// The block has at most `bytes_max`. Returns false if no thread can be started to expire it.
+static bool
+keep(struct block block, size_t bytes_max)
+{
+    block.thread = pthread_self();
+    pthread_mutex_lock(&mutex);
+    while (kept_count >= kept_count_max() || kept_bytes + block.bytes > bytes_max) {
+        unmap_oldest();
+    }
+    is_watched = is_watched || start_watching();
+    const bool is_kept = is_watched;
+    if (is_kept) {
+        kept[kept_count++] = block;
+        kept_bytes += block.bytes;
+    }
+    pthread_mutex_unlock(&mutex);
+    return is_kept;
+}
+
 static void
 release_block(struct block block)
 {
+    (void)pthread_once(&machine_once, read_machine);
     const size_t bytes_max = kept_bytes_max();
     const bool fits =
         block.bytes <= bytes_max &&
         (block.bytes < LAZY_BYTES_MIN || madvise(block.pages, block.bytes, MADV_FREE) == 0);
-    block.thread = pthread_self();
-    pthread_mutex_lock(&mutex);
-    is_watched = is_watched || (fits && start_watching());
-    if (fits && is_watched) {
-        while (kept_count == KEPT_MAX || kept_bytes + block.bytes > bytes_max) {
-            unmap_oldest();
-        }
-        kept[kept_count++] = block;
-        kept_bytes += block.bytes;
-    } else {
+    if (!fits || !keep(block, bytes_max)) {
         munmap(block.pages, block.bytes);
     }
-    pthread_mutex_unlock(&mutex);
 }
 
 static void
@@ -302,8 +368,10 @@ static void
 before_fork(void)
 {
     pthread_mutex_lock(&mutex);
+    // The mutex stays locked, or other threads could delay the fork by freeing more blocks.
     while (kept_count > 0) {
-        unmap_oldest();
+        const struct block block = remove_kept(kept_count - 1);
+        munmap(block.pages, block.bytes);
     }
 }
 

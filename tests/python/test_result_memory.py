@@ -4,11 +4,13 @@
 import os
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pytest
 import tessera.array as da
 from daemons import PATIENCE
+from tessera._runtime import memory
 
 COUNT = 3 * 2**20
 
@@ -111,3 +113,12 @@ def test_arrays_of_any_size_are_zeroed_and_resized(count):
 def test_an_impossible_array_raises():
     with pytest.raises(MemoryError):
         in_task(lambda: np.zeros(2**60, "u1"))
+
+
+def test_many_threads_never_share_a_block():
+    def work(number):
+        arrays = [np.full(2**19 + 2**15 * ((number + i) % 5), number) for i in range(3)]
+        return not np.zeros(2**19).any() and all((x == number).all() for x in arrays)
+
+    with ThreadPoolExecutor(16) as pool:
+        assert all(pool.map(lambda number: memory.reusing(work, number), range(64)))

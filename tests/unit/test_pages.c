@@ -105,6 +105,46 @@ Test(pages, more_is_kept_during_a_compute_but_raises_no_peak)
     tsi_pages_trim();
 }
 
+// Frees 1 GiB in blocks that were never touched.
+static void
+free_many(void)
+{
+    void *blocks[BLOCKS];
+    for (int i = 0; i < BLOCKS; i++) {
+        blocks[i] = tsi_pages_take(128 * MIB);
+        cr_assert(blocks[i] != NULL);
+    }
+    for (int i = 0; i < BLOCKS; i++) {
+        tsi_pages_give(blocks[i], 128 * MIB);
+    }
+}
+
+Test(pages, more_threads_keep_more_within_a_part_of_the_limit)
+{
+    void *block = tsi_pages_take(1536 * MIB);
+    tsi_pages_expect((int64_t)(4096 * MIB));
+    tsi_pages_add_threads(64);
+    tsi_pages_hold(1);
+    tsi_pages_give(block, 1536 * MIB);
+    cr_assert_eq(tsi_pages_kept_bytes(), 1536 * MIB);
+    tsi_pages_hold(-1);
+    free_many();
+    cr_assert_leq(tsi_pages_kept_bytes(), 512 * MIB);
+    tsi_pages_add_threads(-62);
+    cr_assert_eq(tsi_pages_kept_bytes(), 256 * MIB);
+}
+
+Test(pages, an_idle_process_returns_what_it_kept_for_many_threads)
+{
+    tsi_pages_expect((int64_t)(8192 * MIB));
+    tsi_pages_add_threads(64);
+    free_many();
+    for (int i = 0; i < 6 * PATIENCE_MS && tsi_pages_kept_bytes() > 256 * MIB; i++) {
+        (void)poll(NULL, 0, 1);
+    }
+    cr_assert_eq(tsi_pages_kept_bytes(), 256 * MIB);
+}
+
 Test(pages, blocks_make_way_in_a_compute_until_their_size_recurs)
 {
     void *blocks[4];
