@@ -246,6 +246,7 @@ join_threads(struct tsi_local *local)
     for (int i = 0; i < local->thread_count; i++) {
         pthread_join(local->threads[i], NULL);
     }
+    tsi_pages_add_threads(-local->thread_count);
 }
 
 static void
@@ -305,6 +306,7 @@ start_threads(struct tsi_local *local, int count)
         is_good = pthread_create(thread, NULL, tsi_local_thread, local) == 0;
         local->thread_count += is_good ? 1 : 0;
     }
+    tsi_pages_add_threads(local->thread_count);
     if (!is_good) {
         join_threads(local);
     }

@@ -135,6 +135,7 @@ tsi_room_find(struct tsi_room *room, uint64_t wanted_bytes, int threads, bool is
     const uint64_t wire = limit / 16 < WIRE_BYTES_MIN ? WIRE_BYTES_MIN : limit / 16;
     *room = (struct tsi_room){.limit_bytes = limit,
                               .most_bytes = limit,
+                              .threads = threads,
                               .is_beside_host = is_hosted && wanted_bytes != 0,
                               .wire_bytes = tsi_number_smaller_u64(wire, WIRE_BYTES_MAX)};
     room->crowd.file = room->crowd.watch = -1;
@@ -153,6 +154,7 @@ tsi_room_find(struct tsi_room *room, uint64_t wanted_bytes, int threads, bool is
     room->chunk_bytes_now = room->chunk_bytes;
     room->pages_bytes_now = room->pages_bytes;
     tsi_pages_expect((int64_t)room->pages_bytes);
+    tsi_pages_add_threads(threads);
     // Without shared memory chunks are sent; that is only slower. A host uses the same file.
     if (room->has_addresses) {
         (void)tsi_pages_share(is_hosted ? tsi_machine_chunk_bytes() : room->pages_bytes);
@@ -281,6 +283,7 @@ void
 tsi_room_leave(struct tsi_room *room)
 {
     tsi_pages_expect(-(int64_t)room->pages_bytes_now);
+    tsi_pages_add_threads(-room->threads);
     tsi_crowd_leave(&room->crowd);
 }
 

@@ -25,6 +25,7 @@ struct tsi_room {
     uint64_t beside_bytes;    // likewise, what blocks take beside chunks: tsi_room_fit()
     uint64_t outside_bytes;   // likewise, what functions and runners take: tsi_room_give_up()
     uint64_t wire_bytes;      // of the reserve: chunks that are just being received
+    int threads;              // as announced to pages.h
     bool has_addresses;       // enough to map what other processes lend
     bool is_beside_host;      // the limit is not that of the process: its program takes more
     struct tsi_crowd crowd;   // who shares the memory
