@@ -2,6 +2,9 @@
 //
 // Freed blocks of memory that wait for the next use, found by their size, and by their age. Nothing
 // is written into them: another process may read what it was lent. Whoever uses a list locks it.
+//
+// The *home* of a block is the NUMA node of its pages. It is remembered while the block is in use,
+// because the thread that frees a block may run on another node.
 
 #ifndef TSI_BASE_KEPT_H
 #define TSI_BASE_KEPT_H
@@ -17,7 +20,9 @@ struct tsi_kept_block;
 #define TSI_KEPT_EVICTED_MAX 32
 
 struct tsi_kept {
-    struct tsi_map by_bytes; // → the block of that size that came last
+    struct tsi_map by_bytes; // size and home → the newest such block
+    struct tsi_map homes;    // address → home, unless that is 0
+    int home_max;
     struct tsi_kept_block *oldest;
     struct tsi_kept_block *newest;
     uint64_t bytes;                       // of all blocks
@@ -25,14 +30,18 @@ struct tsi_kept {
     size_t evicted_count;
 };
 
+// Sets the home of a new block. Set it to 0 before the block returns to the system.
+void tsi_kept_set_home(struct tsi_kept *kept, const void *memory, int node);
+
 // Keeps a block; false when memory is out.
 bool tsi_kept_put(struct tsi_kept *kept, void *memory, size_t bytes);
 
 // Whether there is a block of exactly `bytes`.
 bool tsi_kept_has(const struct tsi_kept *kept, size_t bytes);
 
-// The block of exactly `bytes` that came last; NULL if there is none.
-void *tsi_kept_take(struct tsi_kept *kept, size_t bytes);
+// The newest block of exactly `bytes` whose home is `node`, or else one of another node, since a
+// fresh block would add to the peak. NULL if there is none.
+void *tsi_kept_take(struct tsi_kept *kept, size_t bytes, int node);
 
 // The least size from `least` to `most` among the blocks that came last; 0 if there is none.
 size_t tsi_kept_find_size(const struct tsi_kept *kept, size_t least, size_t most);

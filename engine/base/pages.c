@@ -26,6 +26,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/kept.h"
 #include "engine/base/mapped.h"
+#include "engine/base/numa.h"
 #include "engine/base/number.h"
 #include "engine/base/pages_file.h"
 #include "engine/base/pages_fresh.h"
@@ -110,6 +111,7 @@ is_short(uint64_t bytes)
 static void
 let_leave(void *pages, size_t bytes)
 {
+    tsi_kept_set_home(&kept, pages, 0);
     leaving_bytes += bytes;
     pthread_mutex_unlock(&mutex);
     tsi_pages_fresh_give(pages, bytes);
@@ -264,12 +266,12 @@ wait_for_room(uint64_t bytes)
 // Arrays that shrink from one step of a loop to the next would otherwise never find their size. The
 // mutex is held, but not all the time.
 static void *
-take_larger(size_t block)
+take_larger(size_t block, int node)
 {
     const size_t most = tsi_pages_fresh_is_small(block) ? TSI_PAGES_SHARED_MIN - 1 : SIZE_MAX;
     const size_t larger =
         tsi_kept_find_size(&kept, block, tsi_number_smaller_u64(block + block / 2, most));
-    void *pages = larger > 0 ? tsi_kept_take(&kept, larger) : NULL;
+    void *pages = larger > 0 ? tsi_kept_take(&kept, larger, node) : NULL;
     if (pages != NULL) {
         leaving_bytes += larger;
         pthread_mutex_unlock(&mutex);
@@ -286,9 +288,10 @@ tsi_pages_take(size_t bytes)
 {
     const size_t whole = tsi_pages_fresh_whole_bytes(bytes);
     const size_t block = tsi_pages_fresh_block_bytes(bytes);
+    const int node = tsi_numa_current();
     pthread_mutex_lock(&mutex);
-    void *pages = tsi_kept_take(&kept, block);
-    pages = pages != NULL ? pages : take_larger(block);
+    void *pages = tsi_kept_take(&kept, block, node);
+    pages = pages != NULL ? pages : take_larger(block, node);
     if (pages == NULL) {
         drop_held(block);
         while (is_beyond(whole) && drop_something()) {
@@ -306,6 +309,11 @@ tsi_pages_take(size_t bytes)
         pthread_mutex_lock(&mutex);
         taken_bytes -= whole;
         tell_returned();
+        pthread_mutex_unlock(&mutex);
+    } else if (node != 0) {
+        // The thread that takes a block is usually the first to touch it.
+        pthread_mutex_lock(&mutex);
+        tsi_kept_set_home(&kept, pages, node);
         pthread_mutex_unlock(&mutex);
     }
     return pages;

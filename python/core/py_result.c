@@ -11,6 +11,7 @@
 
 #include "engine/base/limits.h"
 #include "engine/base/machine.h"
+#include "engine/base/numa.h"
 #include "engine/base/number.h"
 #include "engine/base/thread.h"
 #include "python/core/py_box.h"
@@ -41,6 +42,7 @@ struct header {
     _Alignas(max_align_t) size_t block_bytes; // 0: the array is on the heap
     size_t size;
     atomic_int references; // to a block
+    int node;              // as in struct block
 };
 
 // Blocks are kept within this fraction of the memory that the process may use.
@@ -56,6 +58,7 @@ struct block {
     char *pages;
     size_t bytes;
     pthread_t thread; // that has freed it
+    int node;         // the NUMA node of the thread that mapped it
     bool is_old;      // it was already kept at the last look
 };
 
@@ -162,16 +165,18 @@ kept_count_max(void)
 }
 
 // Returns the index of the smallest kept block that is large enough, or -1. Of equal ones it
-// prefers this thread's newest, which may still be in its cache.
+// prefers those of `node`, and then this thread's newest, which may still be in its cache.
 static int
-find_kept(size_t bytes)
+find_kept(size_t bytes, int node)
 {
     const pthread_t self = pthread_self();
     size_t least = SIZE_MAX;
     int best = -1;
     for (int i = kept_count - 1; i >= 0 && least > bytes; i--) {
         // Sizes differ by whole steps, so the distance only breaks ties.
-        const size_t distance = pthread_equal(kept[i].thread, self) != 0 ? 0 : 1;
+        const size_t distance = kept[i].node != node                       ? 2
+                                : pthread_equal(kept[i].thread, self) != 0 ? 0
+                                                                           : 1;
         if (kept[i].bytes >= bytes && kept[i].bytes + distance < least) {
             least = kept[i].bytes + distance;
             best = i;
@@ -180,15 +185,16 @@ find_kept(size_t bytes)
     return best;
 }
 
-// Returns a kept block, shortened to `bytes`. If there is none, as many bytes are unmapped, so that
-// kept blocks do not add to the peak.
-static char *
+// Returns a kept block, shortened to `bytes`. If there is none, `pages` is NULL and as many bytes
+// are unmapped, so that kept blocks do not add to the peak.
+static struct block
 take_kept(size_t bytes)
 {
+    const int node = tsi_numa_current();
     pthread_mutex_lock(&mutex);
     count_user();
-    const int best = find_kept(bytes);
-    const struct block block = best >= 0 ? remove_kept(best) : (struct block){0};
+    const int best = find_kept(bytes, node);
+    const struct block block = best >= 0 ? remove_kept(best) : (struct block){.node = node};
     for (size_t freed = 0; best < 0 && kept_count > 0 && freed < bytes;) {
         freed += unmap_oldest();
     }
@@ -196,7 +202,7 @@ take_kept(size_t bytes)
     if (block.bytes > bytes) {
         munmap(block.pages + bytes, block.bytes - bytes);
     }
-    return block.pages;
+    return block;
 }
 
 static struct header *
@@ -227,7 +233,8 @@ static void *
 allocate_block(size_t size, bool is_zero)
 {
     const size_t bytes = HEADER_BYTES + (size + STEP_BYTES - 1) / STEP_BYTES * STEP_BYTES;
-    char *pages = take_kept(bytes);
+    const struct block block = take_kept(bytes);
+    char *pages = block.pages;
     if (pages == NULL) {
         pages = map_block(bytes);
     } else if (is_zero) {
@@ -236,7 +243,7 @@ allocate_block(size_t size, bool is_zero)
     if (pages == NULL) {
         return NULL;
     }
-    *header_of(pages + HEADER_BYTES) = (struct header){bytes, size, 1};
+    *header_of(pages + HEADER_BYTES) = (struct header){bytes, size, 1, block.node};
     return pages + HEADER_BYTES;
 }
 
@@ -247,7 +254,7 @@ on_heap(struct header *header, size_t size)
     if (header == NULL) {
         return NULL;
     }
-    *header = (struct header){0, size, 1};
+    *header = (struct header){0, size, 1, 0};
     return header + 1;
 }
 
@@ -310,8 +317,9 @@ drop_reference(void *data)
 {
     struct header *const header = header_of(data);
     if (atomic_fetch_sub_explicit(&header->references, 1, memory_order_acq_rel) == 1) {
-        release_block(
-            (struct block){.pages = (char *)data - HEADER_BYTES, .bytes = header->block_bytes});
+        release_block((struct block){.pages = (char *)data - HEADER_BYTES,
+                                     .bytes = header->block_bytes,
+                                     .node = header->node});
     }
 }
 

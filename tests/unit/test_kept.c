@@ -75,7 +75,7 @@ Test(kept, gives_the_last_of_a_size_and_the_oldest_of_all)
             model.bytes[model.count++] = bytes;
         } else if (what < 9) {
             const bool is_there = tsi_kept_has(&kept, bytes);
-            got = tsi_kept_take(&kept, bytes);
+            got = tsi_kept_take(&kept, bytes, 0);
             cr_assert(is_there == (got != NULL), "step %d", step);
             cr_assert(got == take(&model, bytes), "step %d", step);
         } else {
@@ -105,7 +105,30 @@ Test(kept, has_nothing_of_what_there_was_no_memory_for)
         cr_assert(!tsi_kept_put(&kept, &blocks[0], 4096));
         tsi_memory_fail_after(-1);
         size_t bytes;
-        cr_assert(tsi_kept_take(&kept, 4096) == NULL);
+        cr_assert(tsi_kept_take(&kept, 4096, 0) == NULL);
         cr_assert(tsi_kept_take_oldest(&kept, &bytes) == NULL && kept.bytes == 0);
     }
+}
+
+Test(kept, prefers_blocks_of_the_takers_node_and_remembers_their_homes)
+{
+    static const int homes[] = {0, 5, 1};
+    struct tsi_kept kept = {.bytes = 0};
+    for (int i = 0; i < 3; i++) {
+        tsi_kept_set_home(&kept, &blocks[i], homes[i]);
+    }
+    cr_assert(tsi_kept_put(&kept, &blocks[1], 4096));
+    cr_assert(tsi_kept_has(&kept, 4096) && !tsi_kept_has(&kept, 4096 + ((size_t)1 << 60)));
+    cr_assert(tsi_kept_take(&kept, 4096, 7) == &blocks[1]);
+
+    for (int i = 0; i < 3; i++) {
+        cr_assert(tsi_kept_put(&kept, &blocks[i], 4096));
+    }
+    for (int i = 0; i < 3; i++) {
+        cr_assert(tsi_kept_take(&kept, 4096, homes[i]) == &blocks[i]);
+        tsi_kept_set_home(&kept, &blocks[i], 0);
+    }
+    cr_assert(kept.bytes == 0 && kept.homes.count == 0);
+    tsi_map_fini(&kept.by_bytes);
+    tsi_map_fini(&kept.homes);
 }
