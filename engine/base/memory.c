@@ -19,7 +19,7 @@
 #endif
 
 // What is not larger is not mapped, which takes microseconds with the fault and the end of it.
-#define SMALL_BYTES 4096
+#define SMALL_BYTES (16384 - 1)
 
 static _Atomic int64_t successes_left = -1;
 

@@ -11,7 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/number.h"
+#include "engine/base/team.h"
 #include "engine/kernel/kernel.h"
+
+// The least that one thread takes of a copy, and the unit of its borders on a long axis.
+enum { STEP_BYTES = 1 << 20, STEP_UNIT = 16 };
 
 struct copy_axis {
     int64_t size;
@@ -111,14 +116,8 @@ copy_planes(int outer, const struct copy_axis *axes, size_t bytes, bool past, un
 }
 
 static void
-copy_box(int ndim, const int64_t *size, size_t bytes, bool past, void *out,
-         const int64_t *out_stride, const void *in, const int64_t *in_stride)
+copy_axes(int count, struct copy_axis *axes, size_t bytes, bool past, void *out, const void *in)
 {
-    struct copy_axis axes[TESS_NDIM_MAX];
-    const int count = merge_axes(ndim, size, out_stride, in_stride, axes);
-    if (count < 0) {
-        return;
-    }
     const int64_t dense = (int64_t)bytes;
     if (count == 0) {
         memcpy(out, in, bytes);
@@ -130,6 +129,61 @@ copy_box(int ndim, const int64_t *size, size_t bytes, bool past, void *out,
     } else {
         choose_rows(count, axes);
         copy_planes(count - 2, axes, bytes, past, out, in);
+    }
+}
+
+struct shared_copy {
+    int count;
+    const struct copy_axis *axes;
+    size_t bytes;
+    bool past;
+    unsigned char *out;
+    const unsigned char *in;
+    int64_t steps;
+};
+
+static tess_status
+copy_step(void *context, int64_t index, struct tsi_error *error)
+{
+    const struct shared_copy *const copy = context;
+    struct copy_axis axes[TESS_NDIM_MAX];
+    struct copy_axis *axis = axes;
+    (void)error;
+    memcpy(axes, copy->axes, (size_t)copy->count * sizeof *axes);
+    for (int i = 1; i < copy->count && axis->size < copy->steps; i++) {
+        axis = axes[i].size > axis->size ? &axes[i] : axis;
+    }
+    const int64_t unit = axis->size >= STEP_UNIT * copy->steps ? STEP_UNIT : 1;
+    const int64_t first = tsi_team_border(axis->size, unit, index, copy->steps);
+    axis->size = tsi_team_border(axis->size, unit, index + 1, copy->steps) - first;
+    if (axis->size > 0) {
+        copy_axes(copy->count, axes, copy->bytes, copy->past, copy->out + first * axis->out,
+                  copy->in + first * axis->in);
+    }
+    return TESS_OK;
+}
+
+static void
+copy_box(int ndim, const int64_t *size, size_t bytes, bool past, void *out,
+         const int64_t *out_stride, const void *in, const int64_t *in_stride)
+{
+    struct copy_axis axes[TESS_NDIM_MAX];
+    const int count = merge_axes(ndim, size, out_stride, in_stride, axes);
+    int64_t total = (int64_t)bytes;
+    for (int i = 0; i < count; i++) {
+        total *= axes[i].size;
+    }
+    if (count > 0 && total / STEP_BYTES > 1) {
+        struct shared_copy copy = {count,
+                                   axes,
+                                   bytes,
+                                   past,
+                                   out,
+                                   in,
+                                   tsi_number_smaller(total / STEP_BYTES, tsi_team_portion())};
+        (void)tsi_team_for(copy.steps, copy_step, &copy, NULL);
+    } else if (count >= 0) {
+        copy_axes(count, axes, bytes, past, out, in);
     }
 }
 

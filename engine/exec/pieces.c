@@ -213,12 +213,8 @@ tsi_pieces_copy_lone(const struct tsi_run *run, const struct tsi_pieces *pieces,
             return false;
         }
     }
-    const size_t bytes = (size_t)run->elements * pieces->bytes;
-    if (tsi_chunk_op_is_nontemporal(run->op)) {
-        tsi_kernel_stream(bytes, out, piece.data);
-    } else {
-        memcpy(out, piece.data, bytes);
-    }
+    (tsi_chunk_op_is_nontemporal(run->op) ? tsi_box_copy_nontemporal : tsi_box_copy)(
+        ndim, run->size, pieces->bytes, out, dense, piece.data, dense);
     return true;
 }
 

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 
+#include "engine/base/team.h"
 #include "engine/kernel/kernel.h"
 
 // Boxes of at least so many bytes are streamed, and so are all parts of a result of at least so
@@ -17,6 +18,9 @@
 
 // Between looks at whether to go on.
 #define PIECE_BYTES ((int64_t)16 << 20)
+
+// What is copied by one thread of a team.
+#define STEP_BYTES ((int64_t)2 << 20)
 
 struct box {
     int ndim;
@@ -170,6 +174,18 @@ prepare(struct box *box)
     box->streams = box->ndim > 0 && is_for_streams(box);
 }
 
+// Copies one of several boxes, and lets idle threads take half of it while it is large.
+static tess_status
+copy_halves(void *boxes, int64_t index, struct tsi_error *error)
+{
+    struct box halves[2] = {((const struct box *)boxes)[index]};
+    if (bytes_of(halves) > STEP_BYTES && cut(&halves[0], &halves[1])) {
+        return tsi_team_for(2, copy_halves, halves, error);
+    }
+    copy_planes(halves);
+    return TESS_OK;
+}
+
 static void
 copy_box(struct box *box, struct tsi_helper *helper)
 {
@@ -180,7 +196,7 @@ copy_box(struct box *box, struct tsi_helper *helper)
     if (is_shared) {
         tsi_helper_begin(helper, copy_planes, &half);
     }
-    copy_planes(box);
+    (void)copy_halves(box, 0, NULL);
     if (is_shared) {
         tsi_helper_wait(helper);
     }

@@ -13,6 +13,7 @@
 // inputs are there: with few of them to choose from, workers would take each other's. Chunks to be
 // delivered wait until the client has taken earlier ones.
 
+#include "engine/base/number.h"
 #include "scheduler/core/sched_link.h"
 #include "scheduler/core/sched_state.h"
 
@@ -47,7 +48,11 @@ reserve(const struct tsi_sched *sched)
     if (sched->tasks_done == 0) {
         of_thread = RESERVE_OF_THREAD_AT_FIRST;
     }
-    return of_thread * sched->threads;
+    // What a worker can take at once hardly grows with its threads. Activating more than that would
+    // only delay its first tasks.
+    return tsi_number_smaller_u64(of_thread * sched->threads,
+                                  2 * most * sched->worker_count +
+                                      (uint64_t)RESERVE_OF_THREAD_MIN * sched->threads);
 }
 
 // Whether the workers' memory is so full that nothing more should be begun. With many workers it is
