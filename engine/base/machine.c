@@ -139,6 +139,7 @@ tsi_machine_resident_peak_bytes(void)
 // stack and a heap.
 #define LIBRARY_ADDRESSES ((uint64_t)256 << 20)
 #define THREAD_ADDRESSES ((uint64_t)72 << 20)
+#define PACKING_ADDRESSES ((uint64_t)4 << 20) // of a thread, for large products
 #define OTHER_THREADS 2
 // Chunks get one address of so many in any case.
 #define ADDRESSES_PART 4
@@ -163,7 +164,7 @@ chunk_addresses(uint64_t left)
 {
     const uint64_t threads =
         (uint64_t)tsi_machine_threads(tsi_machine_processors(), 0) + OTHER_THREADS;
-    const uint64_t reserve = LIBRARY_ADDRESSES + threads * THREAD_ADDRESSES;
+    const uint64_t reserve = LIBRARY_ADDRESSES + threads * (THREAD_ADDRESSES + PACKING_ADDRESSES);
     const uint64_t part = left / ADDRESSES_PART;
     return left > reserve && left - reserve > part ? left - reserve : part;
 }

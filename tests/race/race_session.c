@@ -160,7 +160,7 @@ use(void *argument)
 {
     struct test_random random = {(uint64_t)(uintptr_t)argument};
     tess_session_options options = TESS_SESSION_OPTIONS_INIT;
-    options.threads = 2;
+    options.threads = argument == (void *)1 ? 64 : 2;
     tess_session *session = tess_session_open_with("embedded", &options);
     for (int round = 0; round < ROUNDS; round++) {
         check_sum(session, numbers(session));
