@@ -101,6 +101,13 @@ tsi_alloc_aligned(size_t alignment, size_t bytes)
     return aligned_alloc(alignment, rounded);
 }
 
+static void *
+map_zeros(void *hint, size_t bytes)
+{
+    void *pages = mmap(hint, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return pages == MAP_FAILED ? NULL : pages;
+}
+
 void *
 tsi_alloc_pages(size_t bytes)
 {
@@ -110,17 +117,32 @@ tsi_alloc_pages(size_t bytes)
     if (bytes <= SMALL_BYTES) {
         return calloc(1, at_least_one(bytes));
     }
-    void *pages = mmap(NULL, at_least_one(bytes), PROT_READ | PROT_WRITE,
-                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    return pages == MAP_FAILED ? NULL : pages;
+    return map_zeros(NULL, bytes);
+}
+
+// Under `ulimit -v` there may be no addresses for a range of twice the size. Mappings grow
+// downwards, so an aligned place a little below the next free one is usually free too.
+static void *
+map_aligned_below(size_t bytes)
+{
+    enum { PLACES_MAX = 64 };
+    unsigned char *pages = map_zeros(NULL, bytes);
+    for (size_t i = 0; pages != NULL && (uintptr_t)pages % bytes != 0; i++) {
+        munmap(pages, bytes);
+        pages = i < PLACES_MAX ? map_zeros(pages - (uintptr_t)pages % bytes - i * bytes, bytes) : NULL;
+    }
+    return pages;
 }
 
 void *
 tsi_alloc_aligned_pages(size_t bytes)
 {
-    unsigned char *range = tsi_alloc_pages(2 * bytes);
-    if (range == NULL) {
+    if (!tsi_memory_may_take()) {
         return NULL;
+    }
+    unsigned char *range = map_zeros(NULL, 2 * bytes);
+    if (range == NULL) {
+        return map_aligned_below(bytes);
     }
     const size_t before = -(uintptr_t)range % bytes;
     if (before > 0) {
