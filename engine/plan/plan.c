@@ -65,7 +65,7 @@ tsi_plan_set_inputs(struct tsi_plan_builder *builder, int op, const struct tsi_i
 
 tess_status
 tsi_plan_append_renumbered(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op,
-                           const uint16_t *places)
+                           const uint16_t *inputs)
 {
     const int number = (int)builder->ops.count;
     tess_status status = tsi_plan_append(builder, op);
@@ -73,7 +73,7 @@ tsi_plan_append_renumbered(struct tsi_plan_builder *builder, const struct tsi_ch
         status = tsi_plan_set_inputs(builder, number, op->inputs, op->input_count);
     }
     for (int k = 0; k < op->input_count && status == TESS_OK; k++) {
-        builder->ops.items[number].inputs[k].op = places[op->inputs[k].op];
+        builder->ops.items[number].inputs[k].op = inputs[k];
     }
     return status;
 }

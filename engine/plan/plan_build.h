@@ -57,9 +57,9 @@ tess_status tsi_plan_too_long(struct tsi_plan_builder *builder, const struct tsi
 struct tsi_plan_node *tsi_plan_node(struct tsi_plan_builder *builder,
                                     const struct tess_array *array);
 
-// plan.c: appends a copy of `op`, whose input i becomes operation `places[i]`.
+// plan.c: appends a copy of `op`, whose input k reads operation `inputs[k]`.
 tess_status tsi_plan_append_renumbered(struct tsi_plan_builder *builder,
-                                       const struct tsi_chunk_op *op, const uint16_t *places);
+                                       const struct tsi_chunk_op *op, const uint16_t *inputs);
 
 // plan.c: the node among `kept` that `op` reads; NULL if there is none.
 struct tess_array *tsi_plan_find_kept(struct tess_array *const *kept, size_t count,

@@ -118,9 +118,13 @@ link_ops(struct linker *linker, const struct pattern *pattern, const struct tsi_
             continue;
         }
         struct tess_array *leaf = find_leaf(pattern, op);
+        uint16_t inputs[TSI_OP_INPUTS_MAX];
+        for (int k = 0; k < op->input_count; k++) {
+            inputs[k] = places[op->inputs[k].op];
+        }
         places[i] = (uint16_t)linker->builder->ops.count;
         status = leaf != NULL ? link_leaf(linker, leaf, &places[i])
-                              : tsi_plan_append_renumbered(linker->builder, op, places);
+                              : tsi_plan_append_renumbered(linker->builder, op, inputs);
     }
     return status;
 }

@@ -55,12 +55,8 @@ append(struct tsi_recompute *recompute, struct tsi_plan_builder *builder,
        const struct tsi_chunk_op *op, const uint16_t *inputs, uint32_t phase, int *place)
 {
     *place = (int)builder->ops.count;
-    tess_status status = tsi_plan_append(builder, op);
-    if (status == TESS_OK) {
-        status = tsi_plan_set_inputs(builder, *place, op->inputs, op->input_count);
-    }
-    for (int k = 0; k < op->input_count && status == TESS_OK; k++) {
-        builder->ops.items[*place].inputs[k].op = inputs[k];
+    const tess_status status = tsi_plan_append_renumbered(builder, op, inputs);
+    for (int k = 0; k < op->input_count; k++) {
         recompute->ops.items[inputs[k]].is_read = true;
     }
     const struct tsi_recompute_op entry = {.phase = phase};

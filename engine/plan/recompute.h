@@ -24,7 +24,8 @@ struct tsi_recompute {
     struct tsi_map copies; // for an operation and a phase
 };
 
-// As tsi_plan_append_renumbered(), and sets `*place`. Copies of large inputs are appended first.
+// Appends a copy of `op` that reads operation `places[i]` instead of i, and sets `*place` to its
+// number. Copies of large inputs are appended first.
 tess_status tsi_recompute_append(struct tsi_recompute *recompute, struct tsi_plan_builder *builder,
                                  const struct tsi_chunk_op *op, const uint16_t *places, int *place);
 void tsi_recompute_fini(struct tsi_recompute *recompute);
