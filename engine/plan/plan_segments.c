@@ -6,6 +6,7 @@
 // then a *pattern* for later segments that equal it, so the iterations of a loop share their
 // planning, and also the memory of their tile programs and stages. Constants that change from one
 // iteration to the next are placeholders in the pattern, and are filled in for each segment.
+// Indices that change are relative to windows (segment.h), which are copied for each segment.
 
 #include "engine/graph/owner.h"
 #include "engine/optimize/optimize.h"
@@ -105,6 +106,42 @@ link_leaf(struct linker *linker, struct tess_array *leaf, uint16_t *place)
     return TESS_OK;
 }
 
+// Appends the operation that copies a window.
+static tess_status
+link_window(struct linker *linker, const struct tsi_segment_window *window, uint16_t *place)
+{
+    struct tsi_plan_builder *builder = linker->builder;
+    struct tess_array *base = linker->division->nodes[window->base].array;
+    uint16_t source = linker->carried_ops[window->base];
+    const tess_status status = tsi_node_is_leaf(base) ? link_leaf(linker, base, &source) : TESS_OK;
+    if (status != TESS_OK) {
+        return status;
+    }
+    const struct tsi_grid grid = tsi_segment_window_grid(linker->division, window);
+    struct tsi_chunk_op copy;
+    if (!tsi_plan_move(&builder->program->arena, builder->ops.items, source, &grid, &copy)) {
+        return tsi_plan_nomem(builder);
+    }
+    copy.label = "window";
+    for (int a = 0; a < grid.ndim; a++) {
+        copy.inputs[0].map.axis[a].offset = window->region.axis[a].start;
+        copy.inputs[0].map.axis[a].stride = window->region.axis[a].step;
+    }
+    *place = (uint16_t)builder->ops.count;
+    return tsi_plan_append(builder, &copy);
+}
+
+static tess_status
+link_carried(struct linker *linker, const struct tsi_segment *segment, size_t token,
+             uint16_t *place)
+{
+    if (token >= segment->members.count) {
+        return link_window(linker, &segment->windows.items[token - segment->members.count], place);
+    }
+    *place = linker->carried_ops[segment->members.items[token].node];
+    return TESS_OK;
+}
+
 // Appends the operations of `pattern` for `segment`, and fills `places` with their numbers.
 static tess_status
 link_ops(struct linker *linker, const struct pattern *pattern, const struct tsi_segment *segment,
@@ -114,7 +151,7 @@ link_ops(struct linker *linker, const struct pattern *pattern, const struct tsi_
     for (size_t i = 0; i < pattern->builder.ops.count && status == TESS_OK; i++) {
         const struct tsi_chunk_op *op = &pattern->builder.ops.items[i];
         if (op->work == TSI_WORK_KEPT && op->kept.job == TSI_PLAN_CARRIED_JOB) {
-            places[i] = linker->carried_ops[segment->members.items[op->kept.base].node];
+            status = link_carried(linker, segment, op->kept.base, &places[i]);
             continue;
         }
         struct tess_array *leaf = find_leaf(pattern, op);

@@ -93,7 +93,8 @@ tsi_segment_list(struct tsi_segment *segment, const struct tsi_division *divisio
         marks[segment->members.items[i].node] = 0;
     }
     tsi_vec_fini(&listing.stack);
-    return has_memory;
+    return has_memory &&
+           (is_last || tsi_segment_find_windows(segment, division, listing.start, end));
 }
 
 void
@@ -102,6 +103,7 @@ tsi_segment_fini(struct tsi_segment *segment)
     tsi_vec_fini(&segment->members);
     tsi_vec_fini(&segment->operands);
     tsi_vec_fini(&segment->outputs);
+    tsi_vec_fini(&segment->windows);
 }
 
 static bool
@@ -138,6 +140,24 @@ array_of(const struct tsi_division *division, const struct tsi_segment *segment,
     return division->nodes[segment->members.items[member].node].array;
 }
 
+// Whether a member reads the same part of its window in both segments. If all do, the windows have
+// the same shapes.
+static bool
+show_same_part(const struct tsi_division *division, const struct tsi_segment *a,
+               const struct tsi_segment *b, size_t member)
+{
+    const struct tess_array *x = array_of(division, a, member);
+    const struct tess_array *y = array_of(division, b, member);
+    const struct tsi_node_view first = tsi_segment_window_view(division, a, member);
+    const struct tsi_node_view second = tsi_segment_window_view(division, b, member);
+    bool do_show = x->name == y->name && x->site == y->site && tsi_grid_equal(&x->grid, &y->grid);
+    for (int i = 0; i < tsi_segment_window_of(a, member)->region.ndim && do_show; i++) {
+        do_show = first.axis[i] == second.axis[i] && first.offset[i] == second.offset[i] &&
+                  first.stride[i] == second.stride[i];
+    }
+    return do_show;
+}
+
 enum tsi_segment_difference
 tsi_segment_compare(const struct tsi_division *division, const struct tsi_segment *planned,
                     const struct tsi_segment *segment)
@@ -156,9 +176,11 @@ tsi_segment_compare(const struct tsi_division *division, const struct tsi_segmen
         const struct tess_array *y = array_of(division, b, i);
         const bool are_constants = x != y && is_float_constant(x) && is_float_constant(y);
         is_alike = member->is_carried == b->members.items[i].is_carried &&
+                   member->window == b->members.items[i].window &&
                    (member->is_carried || are_constants
                         ? x->dtype == y->dtype && tsi_grid_equal(&x->grid, &y->grid)
-                        : do_same_work(x, y));
+                    : member->window > 0 ? show_same_part(division, a, b, i)
+                                         : do_same_work(x, y));
         fits = fits && (!are_constants || member->varies || x->constant.bits == y->constant.bits);
     }
     return !is_alike ? TSI_SEGMENT_OTHER_WORK

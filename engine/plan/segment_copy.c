@@ -114,13 +114,11 @@ copy_node(struct tsi_rewrite *rewrite, struct tess_array *x, struct tess_array *
 }
 
 static struct tess_array *
-make_carried(struct tsi_rewrite *rewrite, const struct tess_array *x, size_t member)
+make_carried(struct tsi_rewrite *rewrite, const struct tess_array *x, struct tsi_grid grid,
+             size_t token)
 {
-    const struct tess_array draft = {.name = x->name,
-                                     .kind = TSI_NODE_CARRIED,
-                                     .dtype = x->dtype,
-                                     .grid = merged_grid(x),
-                                     .token = member};
+    const struct tess_array draft = {
+        .name = x->name, .kind = TSI_NODE_CARRIED, .dtype = x->dtype, .grid = grid, .token = token};
     return tsi_rewrite_node(rewrite, x, &draft);
 }
 
@@ -133,6 +131,20 @@ make_placeholder(struct tsi_rewrite *rewrite, const struct tess_array *x, size_t
                                      .grid = merged_grid(x),
                                      .constant = {TSI_PLACEHOLDER + member}};
     return tsi_rewrite_node(rewrite, x, &draft);
+}
+
+static struct tess_array *
+read_window(struct tsi_rewrite *rewrite, const struct tsi_division *division,
+            const struct tsi_segment *segment, size_t index)
+{
+    const struct tsi_segment_member *member = &segment->members.items[index];
+    const struct tess_array *x = division->nodes[member->node].array;
+    struct tess_array *window = make_carried(
+        rewrite, x, tsi_segment_window_grid(division, tsi_segment_window_of(segment, index)),
+        segment->members.count + member->window - 1);
+    const struct tsi_node_view view = tsi_segment_window_view(division, segment, index);
+    const struct tsi_grid grid = merged_grid(x);
+    return tsi_rewrite_view(rewrite, x, window, &view, &grid);
 }
 
 bool
@@ -149,9 +161,11 @@ tsi_segment_build(const struct tsi_division *division, const struct tsi_segment 
         for (int k = 0; k < node->operand_count && !member->is_carried; k++) {
             inputs[k] = copies[segment->operands.items[used++]];
         }
-        copies[i] = member->is_carried ? make_carried(&rewrite, node->array, i)
-                    : member->varies   ? make_placeholder(&rewrite, node->array, i)
-                                       : copy_node(&rewrite, node->array, inputs);
+        copies[i] = member->is_carried
+                        ? make_carried(&rewrite, node->array, merged_grid(node->array), i)
+                    : member->window > 0 ? read_window(&rewrite, division, segment, i)
+                    : member->varies     ? make_placeholder(&rewrite, node->array, i)
+                                         : copy_node(&rewrite, node->array, inputs);
     }
     for (size_t i = 0; i < segment->outputs.count && !rewrite.failed; i++) {
         const uint32_t member = segment->outputs.items[i];

@@ -127,11 +127,100 @@ def test_small_arrays_are_one_chunk_except_for_functions_and_results():
         np.testing.assert_allclose(kept.blocks[i].compute(), a[2 * i : 2 * i + 2], rtol=1e-12)
 
 
-def check(loop, a, b, x, y):
+def check(loop, a, b, x, y, is_planned_well=is_divided):
     results = loop(da, x, y)
-    assert is_divided(*results)
+    assert is_planned_well(*results)
     for got, wanted in zip(da.compute(*results), loop(np, a, b), strict=True):
         np.testing.assert_array_equal(got, wanted, strict=True)
+
+
+def has_windows(x):
+    return " window " in x.explain()
+
+
+ROWS = {
+    "forwards": lambda b, t: b[t],
+    "backwards": lambda b, t: b[-1 - t, ::-1],
+    "strided": lambda b, t: b[2 * t],
+    "neighbours": lambda b, t: b[t + 1] - b[t] + b[0],
+    "nested": lambda b, t: b.T[:, 5:][:, t][::-1],
+    "element": lambda b, t: b[t, 3],
+    "block": lambda b, t: b[t : t + 3].max(axis=0),
+    "slower": lambda b, t: b[t // 3],
+    "jump": lambda b, t: b[t + (t > 700) - (t == 1000)],
+    "turn": lambda b, t: b[abs(t - 800)],
+    "faster": lambda b, t: b[max(t, 2 * t - 700)],
+    "both ends": lambda b, t: b[t] - b[-t],
+    "columns": lambda b, t: b[t, t // 500],
+}
+
+
+@pytest.mark.parametrize("name", ROWS)
+def test_indices_may_change_with_each_step(name, anywhere):
+    def driven(xp, a, b):
+        for step in range(1500):
+            a = (3 * a + ROWS[name](b, step)) % 1009
+        return (a,)
+
+    a, b = np.arange(7), np.random.default_rng(0).integers(0, 1000, (3000, 7))
+    x, y = da.from_array(a, 4), da.from_array(b, ((1, 700, 0, 2299), (2, 5)))
+    check(driven, a, b, x, y, has_windows)
+
+
+@pytest.mark.parametrize("kind", ["memory", "persisted", "computed", "file"])
+def test_a_stencil_may_step_through_any_stored_array(kind, tmp_path):
+    def driven(xp, a, b):
+        a = a.copy()
+        for step in range(STEPS):
+            a[0] = b[0, step, 0]
+            a[1:-1] = 0.5 * (a[:-2] + a[2:]) + b[:, step] / (step + 1)
+        return (a,)
+
+    b = np.random.default_rng(0).random((8, STEPS, 9))
+    np.save(tmp_path / "b.npy", np.asfortranarray(b))
+    y = da.from_npy(tmp_path / "b.npy") if kind == "file" else da.from_array(b, (3, 333, 9))
+    y = y.persist() if kind == "persisted" else abs(-y) if kind == "computed" else y
+    a = np.ones((10, 9))
+    check(driven, a, b, da.from_array(a, 4), y, has_windows)
+
+
+@pytest.mark.sample(4)
+@pytest.mark.parametrize("dtype", ALL_DTYPES)
+def test_a_loop_may_step_through_an_array_of_every_dtype(dtype):
+    def matches(xp, a, b):
+        count = 0
+        for row in b:
+            count = (2 * count + (row == a)) % 1009
+        return (count,)
+
+    rng = np.random.default_rng(ALL_DTYPES.index(dtype))
+    a = elements(rng, (3,), dtype)
+    b = rng.choice(a, (STEPS, 3))
+    check(matches, a, b, cut(rng, a), da.from_array(b, (301, 2)), has_windows)
+
+
+def test_sums_of_rows_do_not_depend_on_which_rows_exist_already():
+    """A row that another line has built keeps its segment from sharing a plan."""
+    x = da.from_array(np.random.default_rng(0).random((120, 1500)), (23, 400)).persist()
+
+    def iterate():
+        total = 0.0
+        for step in range(1500):
+            total = -total + x[:, step].sum()
+        assert has_windows(total)
+        return total.compute()
+
+    alone = iterate()
+    _rows = [x[:, step] for step in range(0, 1500, 97)]
+    assert iterate() == alone
+
+
+def test_scattered_rows_are_not_copied():
+    x, y = da.zeros(7), da.from_array(np.ones((100_000, 7)))
+    for row in np.random.default_rng(0).permutation(100_000)[:1500].tolist():
+        x = abs(x + y[row])
+    assert is_divided(x) and not has_windows(x)
+    np.testing.assert_array_equal(x.compute(), np.full(7, 1500))
 
 
 @pytest.mark.parametrize("loop", LOOPS)
