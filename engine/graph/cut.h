@@ -17,6 +17,13 @@
 
 struct tsi_cut_sources;
 
+// How many elements each chunk of a mask selects (engine/ops/indexing/counts.c).
+struct tsi_cut_count {
+    uint64_t mask; // its serial number; 0 if there is none
+    uint64_t job;  // that made the chunks of its cut
+    TSI_VEC(int64_t) sizes;
+};
+
 // The cuts of a session. All zero is none.
 struct tsi_cuts {
     struct tess_array *newest; // of the cached cuts, in the order in which they were last read
@@ -27,6 +34,7 @@ struct tsi_cuts {
     // The former operands of cuts. The operation that was being built may still look at them.
     tsi_node_list retired;
     struct tsi_cut_job *jobs; // that have not been seen to end (engine/runtime/cut_job.h)
+    struct tsi_cut_count last_count;
 };
 
 // Turns `node` into cut `output` of `history`, and takes the contents of `sources`. Room for its

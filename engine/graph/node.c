@@ -329,6 +329,7 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     node->kept = false;
     node->is_cached = false;
     node->kept_job = 0;
+    node->counted_at = 0;
     node->marks = (struct tsi_node_marks){.built_in = session->iterations.round,
                                           .used_in = session->iterations.round,
                                           .begun_in = session->iterations.round};

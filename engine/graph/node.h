@@ -193,12 +193,13 @@ struct tess_array {
     // transport.c relies on the first one following the union.
     uint64_t kept_job;
     uint32_t kept_base;
-    bool is_borrowed;             // it came as a value, and is given back when nobody has it
+    uint32_t steps;               // kept nodes on the longest way down, itself among them
     uint64_t kept_token;          // by which other sessions know that job
     struct tess_array *kept_next; // in the ring of the nodes whose chunks that job keeps
     struct tsi_node_lineage lineage;
 
     struct tsi_node_marks marks;
+    uint64_t counted_at; // of a mask: the id of the first node after its last count, or 0
 
     // Of owner.c and intern.c.
     struct tsi_node_burden burden;
@@ -215,13 +216,12 @@ struct tess_array {
     bool is_fresh;                   // made by the call that is under way
     bool is_listed;                  // among those that changed
     bool is_cell;                    // its memory is one (cells.h)
-    uint32_t steps;                  // kept nodes on the longest way down, itself among them
 
+    tess_status status;
     uint64_t serial; // unique in the process, for tess_array_id(); no result depends on it
 
     struct tess_session *session; // NULL for the two arrays that stand for NULL and for no memory
     uint64_t id;                  // 0, 1, … in the order of making
-    tess_status status;
     enum tsi_node_kind kind;
     tess_dtype dtype;
     bool weak; // a scalar that takes the type of what it meets
@@ -232,6 +232,7 @@ struct tess_array {
     bool has_functions;   // it is made of a call that has inputs and a tied array, or is one
     bool kept;            // a backend keeps its chunks
     bool is_cached;       // CUT: a backend keeps its chunks for as long as that is convenient
+    bool is_borrowed;     // it came as a value, and is given back when nobody has it
     bool is_constant;     // MEMORY: nobody changes it
     uint32_t order_index; // in the order that listed it last (order.h)
     int operand_count;

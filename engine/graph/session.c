@@ -49,6 +49,7 @@ tsi_session_fini(struct tess_session *session)
     tsi_cells_fini(&session->cells);
     tsi_iterations_fini(&session->iterations);
     tsi_vec_fini(&session->cuts.retired);
+    tsi_vec_fini(&session->cuts.last_count.sizes);
     tsi_map_fini(&session->interned);
     tsi_map_fini(&session->bounds);
     tsi_texts_fini(&session->texts);

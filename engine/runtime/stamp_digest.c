@@ -178,3 +178,12 @@ tsi_stamp_digest(struct tsi_stamp *const *stamps, int count, bool *is_doubtful)
     }
     return digest;
 }
+
+bool
+tsi_stamp_is_current(const struct tess_array *cut)
+{
+    bool is_doubtful = false;
+    cut->session->cuts.plan_count++;
+    const uint64_t digest = tsi_stamp_digest(cut->cut.stamps, cut->cut.source_count, &is_doubtful);
+    return digest == cut->cut.digest && !is_doubtful;
+}

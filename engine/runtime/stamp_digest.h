@@ -11,4 +11,8 @@
 // plan. Sets `*is_doubtful` if one of them may change without a change of the digest.
 uint64_t tsi_stamp_digest(struct tsi_stamp *const *stamps, int count, bool *is_doubtful);
 
+// Whether the sources of a cached cut are certain to be as they were when it was computed. This is
+// for use between plans, and examines them anew.
+bool tsi_stamp_is_current(const struct tess_array *cut);
+
 #endif

@@ -16,6 +16,7 @@ import zarr
 from places import Source
 from tessera import _core
 from tessera._runtime import sessions
+from tessera.diagnostics import profile
 from tessera.distributed import Client
 
 DTYPES = ["?", "i1", "u2", "i4", "u8", "f2", "f4", "f8", "c8", "c16"]
@@ -467,6 +468,40 @@ def escape(xp, c, steps, has_ended=lambda z: False):
 def test_a_loop_may_store_the_elements_that_it_drops(has_ended, anywhere):
     c = np.arange(3000) ** 2 % 1009
     same(escape(da, da.from_array(c, 700), 14, has_ended), escape(np, c, 14))
+
+
+@pytest.mark.parametrize("shape", [(60,), (12, 5)])
+def test_a_mask_is_counted_once_until_its_source_changes(shape, anywhere):
+    def thirds(x):
+        for step in range(8):
+            x = (7 * x + step) % 1009
+            mask = x % 3 == 0
+            len(x[mask])
+            x = x + mask
+        return x, mask
+
+    start = np.arange(60).reshape(shape)
+    x, mask = thirds(da.from_array(start, 7))
+    count = thirds(start)[1].sum()
+    first = x[mask]  # which keeps the flattened mask alive
+    assert len(first) == count
+    assert x.sum() > 0
+    last_compute = str(profile())
+    assert len((-x)[mask]) == count
+    assert str(profile()) == last_compute
+    start[:] = 4
+    a, wanted = thirds(start)
+    assert len(x[mask]) == wanted.sum() != count
+    same(x[mask], a[wanted])
+
+
+def test_a_shared_count_may_be_zero():
+    x = da.from_array(np.arange(60), 7)
+    for step in range(12):
+        x = x + 1
+        mask = x > (1000 if step % 2 else 0)
+        assert [len(x[mask]), len((-x)[mask])] == [0 if step % 2 else 60] * 2
+        x = x + mask
 
 
 def test_dropped_elements_do_not_hold_the_states_of_their_iterations():

@@ -202,3 +202,16 @@ def test_masks_of_other_selections_are_matched_by_position():
     same(x[x > 3][x[x > 3] % 3], a[a > 3][a[a > 3] % 3])
     with pytest.raises(IndexError):
         x[x < 5][x[x >= 5] > 7].compute()
+
+
+def test_a_new_selection_does_not_get_an_old_count_through_another_one(anywhere):
+    a = np.arange(9)
+    x = da.from_array(a, 4)
+    mask = x > 3
+    first, second = x[mask], (x + 1)[mask]
+    assert len(first) == 5
+    a[0] = 7
+    new = (x + 2)[mask]
+    len(second)
+    assert len(new) == 6
+    np.testing.assert_array_equal(new.compute(), a[a > 3] + 2)

@@ -17,6 +17,7 @@
 #include "engine/ops/builder.h"
 #include "engine/ops/elementwise/require.h"
 #include "engine/ops/indexing/compress.h"
+#include "engine/ops/indexing/counts.h"
 #include "engine/ops/manipulation/reshape.h"
 #include "engine/runtime/compute.h"
 
@@ -29,66 +30,6 @@ enum {
     MERGED_MAX = 3,
     SLIGHT_PART = 4, // of its elements, below which a selection of a loop is cut
 };
-
-// What `list` was counted to for an array that is still there; NULL if there is none. If the source
-// of the list may change, only a count that is newer than `selection` will do.
-static const struct tsi_axis *
-find_counted(struct tsi_builder *builder, const tess_array *list, const tess_array *selection)
-{
-    struct tsi_call_words *words = tsi_builder_alloc(builder, 1, sizeof *words);
-    const tess_array *oldest = list->may_change ? selection : list;
-    for (const tess_array *x = builder->session->nodes; x != oldest && x != list && words != NULL;
-         x = x->next) {
-        if (x->kind == TSI_NODE_CALL && x->operand_count > 0 &&
-            x->operand[x->operand_count - 1] == list) {
-            tsi_call_words_take(x, words);
-            if (strcmp(words->call.function, tsi_mask_indices_descriptor.name) == 0) {
-                return &x->grid.axis[0];
-            }
-            if (strcmp(words->call.function, tsi_spread_descriptor.name) == 0) {
-                return &x->grid.axis[words->call.arguments.integers[0]];
-            }
-        }
-    }
-    return NULL;
-}
-
-static struct tsi_axis
-compute_rows(struct tsi_builder *builder, tess_array *list)
-{
-    tess_array *counts = tsi_step_map((struct tsi_step){TSI_RUN(count_spread, 0)}, list);
-    // Memory and files that are named from now on may have other contents than were counted.
-    builder->session->epoch++;
-    return tsi_builder_chunks(builder, tsi_builder_compute(builder, counts),
-                              list->grid.axis[0].count);
-}
-
-// An axis with the rows that each chunk of `list` takes. `selection` is what is counted, or NULL.
-//
-// Whether an earlier count is found depends on when arrays are freed, and the rounds and cuts of a
-// loop must not (iteration.h). A count therefore ends a round exactly if its mask is new.
-static struct tsi_axis
-count_rows(struct tsi_builder *builder, tess_array *list, const tess_array *selection)
-{
-    if (selection == NULL) {
-        return compute_rows(builder, list);
-    }
-    struct tsi_iterations *iterations = &builder->session->iterations;
-    const struct tsi_node_marks marks = tsi_iteration_base(selection->operand[1])->marks;
-    const bool is_new = marks.built_in == iterations->round && iterations->pauses == 0;
-    if (is_new && marks.is_in_loop) {
-        return compute_rows(builder, list);
-    }
-    const struct tsi_axis *known = find_counted(builder, list, selection);
-    iterations->pauses++;
-    const struct tsi_axis rows = known != NULL ? *known : compute_rows(builder, list);
-    iterations->pauses--;
-    if (is_new) {
-        iterations->operations = 0;
-        tsi_iteration_end_round(builder->session);
-    }
-    return rows;
-}
 
 // Each of the `count` rows of the result looks for the one that it repeats.
 static tess_array *
@@ -110,7 +51,7 @@ spread(struct tsi_builder *builder, tess_array *x, tess_array *list, int axis,
         return builder->failed;
     }
     struct tsi_grid grid = x->grid;
-    grid.axis[axis] = count_rows(builder, list, selection);
+    grid.axis[axis] = tsi_counts_find(builder, list, selection);
     if (tsi_grid_chunk_elements_max(&grid) / GROWTH_MAX > tsi_chunking_room(x)) {
         return spread_far(x, list, axis, grid.axis[axis].size);
     }
@@ -177,7 +118,7 @@ select_indices(struct tsi_builder *builder, const tess_array *line, tess_array *
     if (!tsi_builder_ok(builder, list)) {
         return builder->failed;
     }
-    const struct tsi_grid grid = {1, {count_rows(builder, list, selection)}};
+    const struct tsi_grid grid = {1, {tsi_counts_find(builder, list, selection)}};
     const int64_t behind = tsi_chunking_length(&mask->grid, ~tsi_chunking_axes(0, axis + 1));
     const struct tsi_step step = {TSI_RUN(mask_indices, behind, mask->grid.axis[axis].size),
                                   .grid = &grid};
@@ -353,7 +294,7 @@ assign_each(struct tsi_builder *builder, tess_array *x, const tess_array *part, 
         return builder->failed;
     }
     struct tsi_grid grid = line->grid;
-    grid.axis[axis] = count_rows(builder, list, part);
+    grid.axis[axis] = tsi_counts_find(builder, list, part);
     values = tsi_array_values(builder, values, x->dtype, tsi_grid_shape(&grid));
     if (grid.axis[axis].size > 0) {
         const struct tsi_call_input inputs[] = {tsi_call_chunks(line), tsi_step_beside(list, axis),
