@@ -15,6 +15,7 @@ enum {
     SLAB_CELLS = SLAB_BYTES / TSI_CELL_BYTES - 1, // the first cell is the slab's header
     EMPTY_SLABS_MAX = 4,                          // that are kept for later nodes
     OUTSIDE_MIN = 1024,                           // pieces in use before a slab is made
+    LINE_BYTES = 64,
 };
 
 struct free_cell {
@@ -59,6 +60,13 @@ add_slab(struct tsi_cells *cells)
     }
 }
 
+static unsigned char *
+next_cell(struct tsi_cell_slab *slab)
+{
+    return slab->free != NULL ? (unsigned char *)slab->free
+                              : (unsigned char *)slab + (slab->used + 1) * TSI_CELL_BYTES;
+}
+
 void *
 tsi_cells_take(struct tsi_cells *cells, size_t bytes, bool *is_cell)
 {
@@ -77,14 +85,16 @@ tsi_cells_take(struct tsi_cells *cells, size_t bytes, bool *is_cell)
         return NULL;
     }
     cells->empty_count -= slab->used == 0;
+    void *cell = next_cell(slab);
+    slab->free = slab->free != NULL ? slab->free->next : NULL;
     if (++slab->used == SLAB_CELLS) {
         close_slab(slab);
+        return cell;
     }
-    struct free_cell *cell = slab->free;
-    if (cell == NULL) {
-        return (unsigned char *)slab + slab->used * TSI_CELL_BYTES;
+    // The next node would otherwise wait for each line of its cell.
+    for (size_t offset = 0; offset < TSI_CELL_BYTES; offset += LINE_BYTES) {
+        __builtin_prefetch(next_cell(slab) + offset, 1, 2);
     }
-    slab->free = cell->next;
     return cell;
 }
 

@@ -12,6 +12,7 @@
 
 #include "engine/base/compare.h"
 #include "engine/base/number.h"
+#include "engine/graph/iteration.h"
 #include "engine/graph/view.h"
 #include "engine/optimize/join_calls.h"
 #include "engine/optimize/pastes.h"
@@ -375,18 +376,35 @@ rewrite_assignment(struct tsi_rewrite *rewrite, const struct link *link, struct 
     return tsi_rewrite_view(rewrite, x, read_span(rewrite, link, all), &view, &x->grid);
 }
 
+// If the pass `views` merged a row that the first step reads, it would have to copy all later
+// steps. Slices of calls are left, because the sources among them are narrowed before that pass.
+static struct tess_array *
+merge_thin_view(struct tsi_rewrite *rewrite, const struct tess_array *x)
+{
+    struct tess_array *operand = tsi_rewrite_result(rewrite, x->operand[0]);
+    return operand->kind == TSI_NODE_VIEW && tsi_iteration_base(operand)->kind != TSI_NODE_CALL &&
+                   find_view_axes(x) != 0
+               ? tsi_rewrite_view(rewrite, x, operand, &x->view, &x->grid)
+               : NULL;
+}
+
 static struct tess_array *
 rewrite_node(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
     const struct link *link =
         x->kind == TSI_NODE_CALL ? link_of(rewrite, x) : find_read(rewrite, x);
     if (link == NULL || link->run == NULL || link->run->credit < 0) {
-        return NULL;
+        return x->kind == TSI_NODE_VIEW ? merge_thin_view(rewrite, x) : NULL;
     }
     if (x->kind == TSI_NODE_CALL) {
         return rewrite_assignment(rewrite, link, x);
     }
     const struct span span = span_of_view(x, link->run->axis);
+    if (count_strips(link->run, span) == 1 &&
+        link->run->latest[find_strip(link->run, span.start)] == NULL) {
+        return tsi_rewrite_view(rewrite, x, tsi_rewrite_result(rewrite, link->run->base), &x->view,
+                                &x->grid);
+    }
     struct tsi_node_view view = x->view;
     view.offset[link->run->axis] -= span.start;
     return tsi_rewrite_view(rewrite, x, read_span(rewrite, link, span), &view, &x->grid);

@@ -183,7 +183,11 @@ emit_node(struct tsi_plan_builder *builder, struct tsi_plan_node *node)
 static tess_status
 emit_nodes(struct tsi_plan_builder *builder)
 {
-    tess_status status = TESS_OK;
+    size_t count = 0;
+    for (size_t i = 0; i < builder->nodes.count && count < TSI_PROGRAM_OPS_MAX; i++) {
+        count += builder->nodes.items[i].chosen;
+    }
+    tess_status status = tsi_vec_reserve(&builder->ops, count) ? TESS_OK : tsi_plan_nomem(builder);
     for (int pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < builder->nodes.count && status == TESS_OK; i++) {
             struct tsi_plan_node *node = &builder->nodes.items[i];
@@ -286,12 +290,14 @@ tess_status
 tsi_plan_finish_program(struct tsi_plan_builder *builder)
 {
     struct tsi_program *program = builder->program;
-    program->ops = tsi_arena_copy(&program->arena, builder->ops.items,
-                                  builder->ops.count * sizeof *builder->ops.items);
-    if (program->ops == NULL && builder->ops.count > 0) {
+    program->ops = tsi_realloc(builder->ops.items, builder->ops.count, sizeof *program->ops);
+    if (program->ops == NULL) {
         return tsi_plan_nomem(builder);
     }
+    program->owns_ops = true;
     program->op_count = (int)builder->ops.count;
+    builder->ops.items = NULL;
+    tsi_vec_fini(&builder->ops);
     const tess_status status = tsi_program_number(program, builder->error);
     return status != TESS_OK ? status : tsi_program_validate(program, builder->error);
 }

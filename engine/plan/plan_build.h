@@ -44,7 +44,7 @@ struct tsi_plan_builder {
     struct tsi_program *program;
     struct tsi_order order;
     TSI_VEC(struct tsi_plan_node) nodes; // one for each entry of the order
-    TSI_VEC(struct tsi_chunk_op) ops;    // copied into the program at the end
+    TSI_VEC(struct tsi_chunk_op) ops;    // moved into the program at the end
     TSI_VEC(struct tess_array *) foreign;
     TSI_VEC(struct tess_array *) kept;
     struct tsi_error *error;

@@ -317,8 +317,13 @@ make_label(const struct region *region, struct tsi_arena *arena)
         used += length;
         label[used++] = '+';
     }
-    label[used] = '\0';
-    return tsi_arena_printf(arena, "%s%s", label, region->root->name);
+    const size_t name_bytes = strlen(region->root->name) + 1;
+    char *whole = tsi_arena_alloc(arena, used + name_bytes);
+    if (whole != NULL) {
+        memcpy(whole, label, used);
+        memcpy(whole + used, region->root->name, name_bytes);
+    }
+    return whole;
 }
 
 static tess_status

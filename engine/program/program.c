@@ -30,6 +30,7 @@ void
 tsi_program_free(struct tsi_program *program)
 {
     if (program != NULL) {
+        tsi_free(program->owns_ops ? program->ops : NULL);
         tsi_arena_fini(&program->arena);
         tsi_free(program);
     }

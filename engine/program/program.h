@@ -180,7 +180,8 @@ struct tsi_target {
 };
 
 struct tsi_program {
-    struct tsi_arena arena; // owns all of it
+    struct tsi_arena arena; // owns all of it, except for `ops` if `owns_ops` is set
+    bool owns_ops;          // as a separate allocation
     int op_count;
     struct tsi_chunk_op *ops;
     int target_count;

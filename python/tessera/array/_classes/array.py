@@ -413,7 +413,7 @@ class Array(_core.Array):
                 kinds = str, getattr(sys.modules.get("cftime"), "datetime", str)
                 if not self.ndim and any(hasattr(kind, name) for kind in kinds):  # as in x[0].year
                     return getattr(self.compute(), name)
-            raise attribute_error("an array", name, dir(type(self)))
+            raise attribute_error("an array", name, () if name[:1] == "_" else dir(type(self)))
 
     def __repr__(self) -> str:
         return display.text(self)
