@@ -33,7 +33,7 @@ char *tsi_strdup(const char *text);
 // `alignment` is a power of two; the memory is freed with tsi_free().
 void *tsi_alloc_aligned(size_t alignment, size_t bytes);
 
-// `bytes` of zeros that cost nothing until they are touched, if they are more than a page; those
+// `bytes` of zeros that cost nothing until they are touched, if they are 16 KiB or more; those
 // are whole pages. Freed with tsi_free_pages(pages, bytes).
 void *tsi_alloc_pages(size_t bytes);
 // The same at a multiple of `bytes`, which is a power of two and larger than a page.

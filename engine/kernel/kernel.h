@@ -190,10 +190,4 @@ void tsi_kernel_copy_nontemporal(int64_t rows, int64_t columns, size_t bytes, vo
 // Reverses the bytes of each of `count` elements in place; bytes 1 does nothing.
 void tsi_kernel_swap(int64_t count, void *data, size_t bytes);
 
-// A tsi_kernel_product of every dtype; most floats by OpenBLAS if it is installed, whose bits
-// depend on the processor. Never uses more than the calling thread, unless the environment says so
-// with OPENBLAS_NUM_THREADS.
-void tsi_kernel_matmul(tess_dtype dtype, int64_t m, int64_t n, int64_t k,
-                       struct tsi_kernel_matrix a, struct tsi_kernel_matrix b, bool add, void *c);
-
 #endif

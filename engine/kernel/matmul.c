@@ -197,12 +197,3 @@ tsi_kernel_matmul_stack(const struct tsi_kernel_stack *stack, struct tsi_error *
         stack, tsi_number_smaller(tsi_number_smaller(most, length / least), tsi_team_portion())};
     return tsi_team_for(division.count, multiply_part, &division, error);
 }
-
-void
-tsi_kernel_matmul(tess_dtype dtype, int64_t m, int64_t n, int64_t k, struct tsi_kernel_matrix a,
-                  struct tsi_kernel_matrix b, bool add, void *c)
-{
-    const struct tsi_kernel_stack one = {
-        .dtype = dtype, .count = 1, .m = m, .n = n, .k = k, .a = a, .b = b, .add = add, .c = c};
-    (void)tsi_kernel_matmul_stack(&one, NULL);
-}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Stacks of matrix products, and what surrounds them and calls of tsi_kernel_matmul() (kernel.h):
-// the library that makes products of floats may need room first.
+// Stacks of matrix products of every dtype. Some products of floats use OpenBLAS, which may need
+// room first, and whose bits depend on the processor.
 
 #ifndef TSI_KERNEL_MATMUL_H
 #define TSI_KERNEL_MATMUL_H
@@ -14,7 +14,8 @@
 tess_status tsi_kernel_matmul_begin(tess_dtype dtype, struct tsi_error *error);
 void tsi_kernel_matmul_end(tess_dtype dtype);
 
-// `count` products with the arguments of tsi_kernel_matmul(). The results follow each other in `c`.
+// `count` products with the arguments of a tsi_kernel_product. The results follow each other in
+// `c`.
 struct tsi_kernel_stack {
     tess_dtype dtype;
     int64_t count;

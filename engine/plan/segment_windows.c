@@ -11,8 +11,7 @@
 
 enum {
     // All windows may be held at once, because they wait for no step. With this limit they take
-    // about
-    // as much memory as the nodes of their views.
+    // about as much memory as the nodes of their views.
     VIEW_BYTES_MAX = 1 << 10,
     COPIED_PER_READ_MAX = 4, // elements of a window, for each that its views show
     CHUNK_BYTES = 64 << 10,

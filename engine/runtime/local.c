@@ -2,9 +2,9 @@
 //
 // The embedded runtime: the two real cores, driven by the threads that execute the tasks.
 //
-// There is no thread that only schedules. A thread that has finished a task takes the lock, feeds
-// the completion to the worker's core, pumps actions between the cores, takes the next task and
-// leaves; so a chain of small tasks costs no switch between threads. The session's thread pumps too
+// There is no thread that only schedules. A thread that has finished a task feeds the completions
+// to the worker's core and pumps actions between the cores, unless another thread is doing so. A
+// chain of small tasks therefore costs no switch between threads. The session's thread pumps too
 // when it submits, cancels or releases.
 
 #include "engine/runtime/local.h"

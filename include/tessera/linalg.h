@@ -12,8 +12,8 @@ TESS_BEGIN
 // Returns the matrix product of `x` and `y`, like NumPy's matmul. The sum runs over the last axis
 // of `x` and the second-to-last axis of `y`, and leading axes are broadcast. A vector is treated as
 // a row (`x`) or a column (`y`), and the added axis is dropped from the result. OpenBLAS multiplies
-// float32 and float64. Built-in loops multiply integers, which wrap around, and bool, which uses
-// AND and OR.
+// float32 and float64, except for thin blocks, and large ones on processors with AVX2. Built-in
+// loops multiply those, integers, which wrap around, and bool, which uses AND and OR.
 //
 // If the inner axis has several chunks, their products are added in chunk order. One task handles
 // up to four chunks and holds them in memory together, up to 256 MiB unless two chunks already

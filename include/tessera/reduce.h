@@ -8,8 +8,8 @@
 // `tess_sum(x, 1)` reduces axis 0, and `tess_sum(x, 0)` reduces no axis.
 //
 // The order of operations depends only on the chunking. Elements within a chunk are combined by
-// index, and chunks are combined in order by a tree with a fan-in of 16. Results are therefore
-// bitwise identical for any number of workers.
+// index, in sections if the chunk is large, and chunks are combined in order by a tree with a
+// fan-in of 16. Results are therefore bitwise identical for any number of workers.
 //
 // Complex arrays support sums, products, means, variances, tess_any() and tess_all(). Their
 // variance is real, because it uses distances in the complex plane. Reductions that need an

@@ -2,7 +2,6 @@
 """Idle threads share large tasks. Results equal NumPy's, with the same bits for any threads."""
 
 import contextlib
-import os
 import random
 
 import numpy as np
@@ -132,7 +131,9 @@ def case(program, seed):
 
     def compute():
         chunking = random.Random(-seed)
-        return tessera.compute(*program(random.Random(seed), *[chunked(chunking, x) for x in inputs]))
+        return tessera.compute(
+            *program(random.Random(seed), *[chunked(chunking, x) for x in inputs])
+        )
 
     return program(random.Random(seed), *inputs), compute
 
@@ -152,7 +153,7 @@ PROGRAMS = [stores, reductions, sweeps, stencils, products]
 
 
 @pytest.mark.sample(50)
-@pytest.mark.parametrize("seed", range(int(os.environ.get("SEEDS", "60"))))
+@pytest.mark.parametrize("seed", range(60))
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_random_programs_have_the_same_bits_for_any_threads(teams, program, seed):
     expected, compute = case(program, seed)
@@ -177,7 +178,12 @@ def test_fusion_keeps_the_bits_of_partial_reductions(teams, seed):
 
 @pytest.mark.parametrize(
     ("shape", "chunks", "axis"),
-    [((1500, 1001), -1, 0), ((40, 30_001), -1, 0), ((3, 500, 700), -1, (0, 1)), ((9100, 700), (140, 700), 0)],
+    [
+        ((1500, 1001), -1, 0),
+        ((40, 30_001), -1, 0),
+        ((3, 500, 700), -1, (0, 1)),
+        ((9100, 700), (140, 700), 0),
+    ],
 )
 def test_sums_of_random_numbers_have_the_same_bits_for_any_threads(teams, shape, chunks, axis):
     def draw():

@@ -32,7 +32,16 @@ element_of(tess_dtype dtype, const struct tsi_kernel_matrix *matrix, int64_t row
                            (const char *)matrix->data + at * (int64_t)tess_dtype_bytes(dtype));
 }
 
-// What multiplies: tsi_kernel_matmul() where `multiply` is NULL.
+static void
+multiply_one(tess_dtype dtype, int64_t m, int64_t n, int64_t k, struct tsi_kernel_matrix x,
+             struct tsi_kernel_matrix y, bool add, void *out)
+{
+    const struct tsi_kernel_stack one = {
+        .dtype = dtype, .count = 1, .m = m, .n = n, .k = k, .a = x, .b = y, .add = add, .c = out};
+    cr_assert_eq(tsi_kernel_matmul_stack(&one, NULL), TESS_OK);
+}
+
+// What multiplies: multiply_one() where `multiply` is NULL.
 static tsi_kernel_product *multiply;
 
 // The product of so many steps of the inner axis is made first, that of the others added to it.
@@ -51,7 +60,7 @@ multiply_part(tess_dtype dtype, int64_t m, int64_t n, int64_t k, struct tsi_kern
               struct tsi_kernel_matrix y, bool add)
 {
     if (multiply == NULL) {
-        tsi_kernel_matmul(dtype, m, n, k, x, y, add, c);
+        multiply_one(dtype, m, n, k, x, y, add, c);
     } else {
         multiply(m, n, k, &x, &y, add, c);
     }
@@ -264,10 +273,10 @@ Test(kernel_matmul, integers_wrap_around)
     const int64_t x[2] = {INT64_MAX, 2};
     const int64_t y[2] = {2, 3};
     int64_t product;
-    tsi_kernel_matmul(TESS_I64, 1, 1, 2, (struct tsi_kernel_matrix){x, 2, false},
-                      (struct tsi_kernel_matrix){y, 1, false}, false, &product);
+    multiply_one(TESS_I64, 1, 1, 2, (struct tsi_kernel_matrix){x, 2, false},
+                 (struct tsi_kernel_matrix){y, 1, false}, false, &product);
     cr_assert(product == 4);
-    tsi_kernel_matmul(TESS_I64, 1, 1, 0, (struct tsi_kernel_matrix){x, 2, false},
-                      (struct tsi_kernel_matrix){y, 1, false}, true, &product);
+    multiply_one(TESS_I64, 1, 1, 0, (struct tsi_kernel_matrix){x, 2, false},
+                 (struct tsi_kernel_matrix){y, 1, false}, true, &product);
     cr_assert(product == 4, "nothing is added");
 }
