@@ -6,6 +6,8 @@ Settings come from Dask's files, from `DASK_` environment variables, which overr
 
 - "array.chunk-size": the target size of an automatic chunk, in bytes or as text like "16 MiB".
 - "scheduler" and "num_workers": the defaults of these arguments of `compute`.
+- "tessera.threads": the number of threads that compute in this process, like the variable
+  `TESSERA_NUM_THREADS`. Set it before the first array is created, and not in a `with` statement.
 - "delayed_pure": the default of `pure` in `delayed`.
 - "optimization.disable": a list of optimizer passes to turn off.
 - "optimization.translate": whether functions on chunks become expressions. It is True, False or
@@ -74,9 +76,10 @@ def refresh(*, paths: Iterable[str] | None = None, env: Mapping[str, str] | None
     env : mapping, optional
         The variables to read, instead of `os.environ`.
     """
-    _settings.assigned.clear()
+    _settings.restore({})
     _settings.origin.update(paths=None if paths is None else list(paths), env=env)
     _settings.load()
+    _settings.check_threads(_settings.assigned.get(_settings.THREADS))
 
 
 def has_scheduling() -> bool:
@@ -152,7 +155,10 @@ class set:
             _settings.assigned[_CLIENTS] = _sessions.clients()
 
     def __enter__(self) -> None:
-        pass
+        name = _settings.THREADS
+        if not _settings.fixed_threads and _settings.assigned.get(name) != self._before.get(name):
+            _settings.restore(self._before)
+            raise RuntimeError(f"{name} cannot be temporary; set it without a with statement")
 
     def __exit__(self, *unused: object) -> None:
         _settings.restore(self._before)

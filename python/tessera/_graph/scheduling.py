@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from tessera import _core, config
 from tessera._graph.annotations import QUEUE_OPTIONS, refuse_resources
 from tessera._runtime import progress as _progress
-from tessera._runtime import sessions
+from tessera._runtime import sessions, settings
 from tessera._runtime.dry_run import check_may_compute
 from tessera._runtime.machine import processors
 from tessera._runtime.settings_known import DISTRIBUTED, PROCESSES, SYNCHRONOUS, THREADED
@@ -46,7 +46,7 @@ class Scheduling(NamedTuple):
     @property
     def threads(self) -> int:
         """The number of threads for delayed calls."""
-        return 1 if _core.is_called_back() else self.limit or processors()
+        return 1 if _core.is_called_back() else self.limit or settings.threads() or processors()
 
     def with_processes(self) -> contextlib.AbstractContextManager[None]:
         """Let the children start within a with-statement, and end them after the outermost one."""

@@ -21,10 +21,15 @@ dispatchers: dict[_core.Session, Any] = {}  # which submit the calls of the open
 _chosen = contextvars.ContextVar[_core.Session | None]("session", default=None)
 
 
+def _open(where: str | None) -> _core.Session:
+    spill = settings.temporary_directory()
+    return _core.Session(where, threads=settings.threads(), spill_directory=spill)
+
+
 def embedded() -> _core.Session:
     """The session of this process, or of the scheduler that TESSERA_SCHEDULER names."""
     if not _embedded:
-        _embedded.append(_core.Session(spill_directory=settings.temporary_directory()))
+        _embedded.append(_open(None))
     return _embedded[0]
 
 
@@ -34,11 +39,7 @@ def local() -> _core.Session:
         return of_thread()
     if not _own:
         is_remote = os.environ.get("TESSERA_SCHEDULER", "") not in ("", "embedded")
-        _own.append(
-            _core.Session("embedded", spill_directory=settings.temporary_directory())
-            if is_remote
-            else embedded()
-        )
+        _own.append(_open("embedded") if is_remote else embedded())
     return _own[0]
 
 
@@ -110,6 +111,7 @@ def _forget() -> None:
     _core.forked()
     _embedded.clear()
     _own.clear()
+    settings.fixed_threads.clear()
     _inner.clear()
     _clients.clear()
     dispatchers.clear()

@@ -15,16 +15,19 @@ from typing import Any
 from tessera import _core
 from tessera._runtime import settings_known as known
 from tessera._runtime import settings_sources as sources
+from tessera._runtime.machine import THREADS_MAX, processors
 from tessera._util.warnings import warn
 
 # Child processes, such as workers, inherit this variable and do not repeat a warning.
 WARNED_VARIABLE = "TESSERA_SETTINGS_WARNED"
+THREADS, THREADS_VARIABLE = "tessera.threads", "TESSERA_NUM_THREADS"
 MISSING: Any = object()
 
 assigned: dict[str, Any] = {}
 origin: dict[str, Any] = {}  # the arguments of sources.collect
 is_for_dask = False  # the program imports Dask's names, so no setting is meant for a real Dask
 _loaded: list[dict[Any, Any]] = []
+fixed_threads: list[int] = []  # the result of threads(), once it has been used
 
 
 def plain(key: str) -> str:
@@ -38,10 +41,40 @@ def _tell_engine() -> None:
     _core.allow_cuts("cuts" not in listed and "*" not in listed)
 
 
+def _threads_for(value: Any) -> int:
+    """Return the number of threads if `value` is assigned to the setting, or 0 for the default."""
+    name = THREADS
+    if value is None and os.environ.get(THREADS_VARIABLE):
+        name, value = THREADS_VARIABLE, os.environ[THREADS_VARIABLE]
+    elif value is None and (value := _find_loaded(THREADS)) in (None, MISSING):
+        return 0
+    if not str(value).isdecimal() or int(value) > THREADS_MAX:
+        raise ValueError(f"{name} must be an integer from 0 to {THREADS_MAX}, not {value!r}")
+    return int(value)
+
+
+def threads() -> int:
+    """Return the number of threads of this process, or 0 for the default. It is then fixed."""
+    if not fixed_threads:
+        fixed_threads.append(_threads_for(assigned.get(THREADS)))
+    return fixed_threads[0]
+
+
+def check_threads(value: Any) -> None:
+    """Raise an error if assigning `value` to the setting could not take effect."""
+    wanted = _threads_for(value) or processors()
+    if fixed_threads and wanted != (fixed_threads[0] or processors()):
+        raise RuntimeError(
+            f"{THREADS} cannot change to {wanted}, because the threads have started; "
+            "set it before you create the first array or compute anything"
+        )
+
+
 def restore(earlier: Mapping[str, Any]) -> None:
-    """Replace what has been assigned."""
+    """Replace what has been assigned, except for a number of threads that is in use."""
+    lasting = {THREADS: assigned[THREADS]} if fixed_threads and THREADS in assigned else {}
     assigned.clear()
-    assigned.update(earlier)
+    assigned.update(earlier, **lasting)
     _tell_engine()
 
 
@@ -64,15 +97,20 @@ def loaded() -> dict[Any, Any]:
     return _loaded[0]
 
 
+def _find_loaded(key: str) -> Any:
+    found: Any = loaded()
+    for name in key.split("."):
+        is_tree = isinstance(found, dict)
+        found = found.get(sources.spelling(name, found), MISSING) if is_tree else MISSING
+    return found
+
+
 def get(key: str, default: Any = None) -> Any:
     key = plain(key)
     own = assigned.get(key, MISSING)
     if own is not MISSING and not isinstance(own, dict):
         return own
-    found: Any = loaded()
-    for name in key.split("."):
-        is_tree = isinstance(found, dict)
-        found = found.get(sources.spelling(name, found), MISSING) if is_tree else MISSING
+    found = _find_loaded(key)
     inner = [
         name[len(key) + 1 :].partition(".")[0] for name in assigned if name.startswith(f"{key}.")
     ]
@@ -98,6 +136,8 @@ def _flat(settings: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
 def assign(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Store the settings, and return them by their full names."""
     given = _flat(settings)
+    if THREADS in given:
+        check_threads(given[THREADS])
     leaves = ((name, value) for name, value in given.items() if not isinstance(value, dict))
     # A scheduler is checked by compute(), and the settings of clusters when one is used.
     unused = [
