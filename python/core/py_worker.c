@@ -7,6 +7,7 @@
 
 #include "engine/base/log_ring.h"
 #include "engine/base/machine.h"
+#include "engine/base/numa.h"
 
 #define SHARED "tessera.shared"
 
@@ -100,6 +101,23 @@ processors(PyObject *module, PyObject *unused)
 }
 
 static PyObject *
+numa_nodes(PyObject *module, PyObject *unused)
+{
+    struct tsi_numa_node nodes[TSI_NUMA_NODES_MAX];
+    (void)module;
+    (void)unused;
+    const int count = tsi_numa_nodes("", tsi_machine_processors(), nodes);
+    PyObject *list = PyList_New(count);
+    for (int i = 0; list != NULL && i < count; i++) {
+        PyObject *pair = Py_BuildValue("ii", nodes[i].id, nodes[i].threads);
+        if (pair == NULL || PyList_SetItem(list, i, pair) != 0) {
+            Py_CLEAR(list);
+        }
+    }
+    return list;
+}
+
+static PyObject *
 keep_log(PyObject *module, PyObject *args)
 {
     int level;
@@ -118,6 +136,8 @@ PyMethodDef tsi_py_worker_methods[] = {
      "keep_log(level, text, /)\n--\n\nAdds an entry to the log that this process's worker keeps."},
     {"processors", processors, METH_NOARGS,
      "The number of processors that a worker in this process would use."},
+    {"numa_nodes", numa_nodes, METH_NOARGS,
+     "The NUMA nodes that this process may use, each with its share of processors()."},
     {"worker_run", worker_run, METH_VARARGS,
      "tess_worker_run(), given `ask` and then the other options."},
     {"shared_new", shared_new, METH_O,

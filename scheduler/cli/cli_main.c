@@ -18,7 +18,7 @@
 
 static const char help[] =
     "Usage: tessera COMMAND [OPTION]... [SCHEDULER]\n"
-    "       tessera launch [-n N] [--all-ranks] [FLAG]... [-- PROGRAM [ARGUMENT]...]\n"
+    "       tessera launch [-n N|--numa] [--all-ranks] [FLAG]... [-- PROGRAM [ARGUMENT]...]\n"
     "       tessera -A APP worker|beat|...     for an application of tessera.celery\n"
     "Inspect a Tessera cluster, stop its work, or start one.\n"
     "\n"
@@ -34,6 +34,7 @@ static const char help[] =
     "  launch    start -n N ranks on this host, or run under mpirun or srun. Rank 0 runs the\n"
     "            scheduler and PROGRAM, and the others are workers. With --all-ranks, every\n"
     "            rank runs PROGRAM, which may use tessera.mpi or call tess_worker_run().\n"
+    "            --numa starts one worker on each NUMA node of this host.\n"
     "            A FLAG is an option of tessera-scheduler or tessera-worker.\n"
     "\n"
     "SCHEDULER is an address or a connection file. The default is $TESSERA_SCHEDULER, or else\n"

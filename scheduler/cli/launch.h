@@ -12,6 +12,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/limits.h"
+#include "engine/base/numa.h"
 #include "engine/ranks/launcher.h"
 
 #define TSI_LAUNCH_PATIENCE_NS (120 * TSI_SECOND) // for ranks that have not come
@@ -20,7 +21,7 @@
 enum { TSI_LAUNCH_WORDS_MAX = 256, TSI_LAUNCH_SIZE_MAX = 1 << 16 };
 
 struct tsi_launch_words {
-    char *items[TSI_LAUNCH_WORDS_MAX + 8];
+    char *items[TSI_LAUNCH_WORDS_MAX + 10];
     int count;
 };
 
@@ -31,7 +32,9 @@ struct tsi_launch {
     long first;
     long count;
     long size;
-    bool is_local; // -n
+    bool is_local;                                  // -n or --numa
+    int node_count;                                 // 0 without --numa
+    struct tsi_numa_node nodes[TSI_NUMA_NODES_MAX]; // of the ranks from 1 on
     bool is_for_all_ranks;
     bool is_attached; // the program is the parent of this process
     bool is_file_given;
@@ -58,6 +61,8 @@ struct tsi_launch {
 
 // False, after a message, for a wrong command line.
 bool tsi_launch_read_words(struct tsi_launch *launch, char **words);
+// Inserts a default before the flags of the user, which override it.
+void tsi_launch_add_default(struct tsi_launch_words *words, char *word);
 
 // Runs `run` in a child that cleans up even if this process is killed. Returns its exit code.
 int tsi_launch_guard(struct tsi_launch *launch, int (*run)(struct tsi_launch *launch));

@@ -194,13 +194,28 @@ tsi_launch_start_scheduler(struct tsi_launch *launch)
     launch->scheduler = start(launch, launch->scheduler_words.items, -1);
 }
 
+static pid_t
+start_worker(const struct tsi_launch *launch, long rank)
+{
+    struct tsi_launch_words words = launch->worker_words;
+    char node[32];
+    char threads[32];
+    if (launch->node_count > 0) {
+        snprintf(node, sizeof node, "--numa-node=%d", launch->nodes[rank - 1].id);
+        snprintf(threads, sizeof threads, "--nthreads=%d", launch->nodes[rank - 1].threads);
+        tsi_launch_add_default(&words, node);
+        tsi_launch_add_default(&words, threads);
+    }
+    return start(launch, words.items, -1);
+}
+
 void
 tsi_launch_start_rank(struct tsi_launch *launch, long rank)
 {
     pid_t *child = &launch->children[rank - launch->first];
     *child = launch->is_attached         ? launch->parent
              : has_program(launch, rank) ? start(launch, launch->program, rank)
-                                         : start(launch, launch->worker_words.items, -1);
+                                         : start_worker(launch, rank);
     launch->running++;
     if (*child == 0) {
         end_rank(launch, rank, EXIT_FAILURE);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "engine/base/file_name.h"
+#include "engine/base/machine.h"
 #include "engine/net/connection.h"
 #include "scheduler/cli/launch.h"
 
@@ -49,9 +50,8 @@ add(struct tsi_launch_words *words, char *word)
     words->items[words->count++] = word;
 }
 
-// Defaults come first, so that the flags of the user count.
-static void
-add_first(struct tsi_launch_words *words, char *word)
+void
+tsi_launch_add_default(struct tsi_launch_words *words, char *word)
 {
     memmove(words->items + 2, words->items + 1, (size_t)(words->count++ - 1) * sizeof word);
     words->items[1] = word;
@@ -69,6 +69,10 @@ take_flag(struct tsi_launch *launch, char **words, bool *has_worker_flags)
     if (strcmp(words[0], "--all-ranks") == 0 || strcmp(words[0], "--attach") == 0) {
         launch->is_for_all_ranks = true;
         launch->is_attached = launch->is_attached || strcmp(words[0], "--attach") == 0;
+        return 1;
+    }
+    if (strcmp(words[0], "--numa") == 0) {
+        launch->node_count = tsi_numa_nodes("", tsi_machine_processors(), launch->nodes);
         return 1;
     }
     if (is_flag(words[0], "--scheduler-file") && (equals != NULL || count == 2)) {
@@ -107,6 +111,19 @@ take_count(struct tsi_launch *launch, const char *text)
            refuse("-n needs the number of ranks");
 }
 
+static bool
+take_nodes(struct tsi_launch *launch)
+{
+    if (launch->is_local || launch->is_for_all_ranks || launch->outer.size > 1) {
+        return refuse(
+            "--numa cannot be combined with -n, --all-ranks, or the ranks of mpirun or srun");
+    }
+    launch->size = launch->count = launch->node_count + 1;
+    launch->first = 0;
+    launch->is_local = true;
+    return true;
+}
+
 // Ranks that mpirun or srun starts meet in the working directory, which their hosts share.
 static bool
 choose_stem(struct tsi_launch *launch)
@@ -137,19 +154,19 @@ add_defaults(struct tsi_launch *launch)
 {
     struct tsi_launch_words *const both[] = {&launch->scheduler_words, &launch->worker_words};
     for (size_t i = 0; i < 2; i++) {
-        add_first(both[i], launch->file);
-        add_first(both[i], "--scheduler-file");
+        tsi_launch_add_default(both[i], launch->file);
+        tsi_launch_add_default(both[i], "--scheduler-file");
     }
-    add_first(&launch->worker_words, "--death-timeout=120");
+    tsi_launch_add_default(&launch->worker_words, "--death-timeout=120");
     if (!launch->is_local && !launch->outer.is_one_host) {
-        add_first(&launch->scheduler_words, "--host=0.0.0.0");
-        add_first(&launch->scheduler_words, "--port=0");
+        tsi_launch_add_default(&launch->scheduler_words, "--host=0.0.0.0");
+        tsi_launch_add_default(&launch->scheduler_words, "--port=0");
     }
     if (launch->is_attached || (launch->is_local && launch->is_for_all_ranks)) {
-        add_first(&launch->scheduler_words, "--log-level=warning");
+        tsi_launch_add_default(&launch->scheduler_words, "--log-level=warning");
     }
     if (launch->is_attached) {
-        add_first(&launch->scheduler_words, "--no-dashboard");
+        tsi_launch_add_default(&launch->scheduler_words, "--no-dashboard");
     }
 }
 
@@ -192,6 +209,9 @@ tsi_launch_read_words(struct tsi_launch *launch, char **words)
         }
     }
     launch->program = *words != NULL ? words + 1 : words;
+    if (launch->node_count > 0 && !take_nodes(launch)) {
+        return false;
+    }
     add_defaults(launch);
     return check(launch, has_worker_flags) && choose_stem(launch);
 }

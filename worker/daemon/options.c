@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "engine/base/machine.h"
+#include "engine/base/numa.h"
 #include "engine/base/text.h"
 #include "engine/daemon/command_line.h"
 #include "engine/net/address.h"
@@ -30,6 +31,7 @@ static const char help[] =
     "  --insecure                connect over TCP without encryption or authentication\n"
     "  --nthreads N              tasks to run at once, up to 512 (default or 0: one per\n"
     "                            available CPU)\n"
+    "  --numa-node N             run on the CPUs of this NUMA node\n"
     "  --memory-limit SIZE       memory for the worker and its runners: a size such as 4GiB, a\n"
     "                            fraction such as 0.5, or 1 or 0 for all that is available\n"
     "                            (default auto: shared equally by the workers of a host)\n"
@@ -81,6 +83,7 @@ static const char help[] =
 enum option_id {
     OPTION_FILE = 256,
     OPTION_THREADS,
+    OPTION_NUMA_NODE,
     OPTION_MEMORY,
     OPTION_SOFT_MEMORY,
     OPTION_SPILL_DIR,
@@ -107,6 +110,7 @@ enum option_id {
 static const struct option flags[] = {
     {"scheduler-file", required_argument, NULL, OPTION_FILE},
     {"nthreads", required_argument, NULL, OPTION_THREADS},
+    {"numa-node", required_argument, NULL, OPTION_NUMA_NODE},
     {"memory-limit", required_argument, NULL, OPTION_MEMORY},
     {"soft-memory-limit", no_argument, NULL, OPTION_SOFT_MEMORY},
     {"spill-dir", required_argument, NULL, OPTION_SPILL_DIR},
@@ -219,13 +223,13 @@ set_resources(struct tsi_worker_options *options, const char *text)
            tsi_command_line_copy(options->resources, sizeof options->resources, text);
 }
 
+// The options for processors, memory and disk.
 static bool
-set_option(void *context, int id, const char *value)
+set_capacity(struct tsi_worker_options *options, int id, const char *value)
 {
-    struct tsi_worker_options *options = context;
     switch (id) {
-    case OPTION_FILE:
-        return tsi_command_line_copy(options->scheduler, sizeof options->scheduler, value);
+    case OPTION_NUMA_NODE:
+        return parse_number(value, TSI_NUMA_NODES_MAX - 1, &options->numa_node);
     case OPTION_THREADS:
         return parse_number(value, TSI_THREADS_MAX, &options->threads);
     case OPTION_MEMORY:
@@ -238,6 +242,18 @@ set_option(void *context, int id, const char *value)
                                      value);
     case OPTION_SPILL_LIMIT:
         return parse_spill_limit(value, &options->spill_bytes);
+    default:
+        return false;
+    }
+}
+
+static bool
+set_option(void *context, int id, const char *value)
+{
+    struct tsi_worker_options *options = context;
+    switch (id) {
+    case OPTION_FILE:
+        return tsi_command_line_copy(options->scheduler, sizeof options->scheduler, value);
     case OPTION_NAME:
         return tsi_command_line_copy(options->name, sizeof options->name, value);
     case OPTION_HOST:
@@ -278,7 +294,7 @@ set_option(void *context, int id, const char *value)
         options->nanny = false;
         return true;
     default:
-        return false;
+        return set_capacity(options, id, value);
     }
 }
 
@@ -396,7 +412,7 @@ tsi_worker_options_read(int argc, char **argv, struct tsi_worker_options *option
                                           .set = set_option,
                                           .options = options};
     *options = (struct tsi_worker_options){
-        .runners = -1, .spill_bytes = UINT64_MAX, .nanny = true, .restart = true};
+        .runners = -1, .numa_node = -1, .spill_bytes = UINT64_MAX, .nanny = true, .restart = true};
     if (!tsi_command_line_read(&line, argc, argv, exit_code)) {
         return false;
     }

@@ -13,6 +13,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/log_ring.h"
+#include "engine/base/numa.h"
 #include "engine/base/sibling.h"
 #include "engine/storage/backend/url.h"
 #include "engine/task/runner.h"
@@ -109,6 +110,11 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
     }
     if (!tsi_worker_options_read(argc, argv, &options, &exit_code)) {
         return exit_code;
+    }
+    if (options.numa_node >= 0 && !tsi_numa_bind("", options.numa_node)) {
+        fprintf(stderr, "tessera-worker: --numa-node: node %d has no available CPU\n",
+                options.numa_node);
+        return TSI_WORKER_EXIT_NO_MODULE;
     }
     (void)(options.allow_pickle ? setenv(TSI_RUNNER_ALLOW_PICKLE, "1", 1)
                                 : unsetenv(TSI_RUNNER_ALLOW_PICKLE));

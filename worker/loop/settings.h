@@ -47,6 +47,7 @@ struct tsi_worker_options {
     char local_directory[TSI_PATH_MAX];          // working directory, whole; "" to stay
     int threads;                                 // 0: as many as processors
     int runners;                        // of tasks, for each language; −1: as many as threads
+    int numa_node;                      // to which the daemon binds itself; −1: none
     char record_file[TSI_PATH_MAX];     // "": nothing is recorded
     uint64_t memory_bytes;              // 0: what the machine leaves; more than it has: all
     char spill_directory[TSI_PATH_MAX]; // for chunks that memory has no room for; "": the usual one

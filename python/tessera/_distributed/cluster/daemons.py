@@ -82,6 +82,7 @@ class Daemon:
                 pass_fds=passed,
                 start_new_session=True,
             )
+        self.words = words
         self.is_patient = True  # a worker may finish its calls when it is asked to stop
         self.is_retired = False  # it has left its cluster, but may still finish its calls
         self.session, self._input = self._shell.pid, _input_of(self._shell)

@@ -43,7 +43,7 @@ TYPES: tuple[tuple[str, Any, str], ...] = (
     ("address", str | os.PathLike | Cluster | None, "text, a path or a cluster of Tessera"),
     ("modules python_modules allow_paths allow_urls", Iterable, "a list"),
     ("allow_pickle", Integral | np.bool_ | None, "a bool"),
-    ("insecure", Integral, "a bool"),
+    ("insecure numa", Integral, "a bool"),
 )
 
 
@@ -67,6 +67,24 @@ def _usual_count(processors: int, threads_per_worker: int | None) -> int:
     )
 
 
+def _places(
+    count: int | None, threads: int, *, numa: bool
+) -> tuple[int, list[tuple[int, list[str]]]]:
+    """Return the number of workers, and the threads and flags of a worker on each node.
+
+    Without `numa`, the whole machine counts as one node.
+    """
+    nodes = _core.numa_nodes() if numa else [(0, machine.processors())]
+    if count is None:
+        count = len(nodes) if numa else _usual_count(machine.processors(), threads)
+    places = []
+    for index, (node, processors) in enumerate(nodes):
+        workers = max(1, len(range(index, count, len(nodes))))
+        each = threads or min(max(1, processors // workers), machine.THREADS_MAX)
+        places.append((each, ["--nthreads", str(each), *[f"--numa-node={node}"] * numa]))
+    return count, places
+
+
 class LocalCluster(Cluster):
     """A scheduler and workers on this machine.
 
@@ -75,13 +93,16 @@ class LocalCluster(Cluster):
     Parameters
     ----------
     n_workers : int, optional
-        The number of worker processes. The default is one.
+        The number of worker processes. The default is one, or with `numa` one for each node.
     threads_per_worker : int, optional
         The number of threads of each worker. By default the processors are divided among the
         workers.
     memory_limit : str, int, float or None, default "auto"
         The memory of each worker, in bytes, as text such as "4GB", or as a fraction of the
         machine's. "auto" gives each an equal share, which a function may exceed.
+    numa : bool, default False
+        Whether to bind each worker to the processors of one NUMA node. A new worker goes to the
+        node that has the fewest.
     modules : list of str or path, optional
         Shared libraries with C functions that the workers offer.
     python_modules : list of str or path, optional
@@ -136,6 +157,7 @@ class LocalCluster(Cluster):
         threads_per_worker: int | None = None,
         memory_limit: str | int | float | None = "auto",
         *,
+        numa: bool = False,
         modules: Iterable[str | os.PathLike[str]] = (),
         python_modules: Iterable[str | os.PathLike[str]] = (),
         allow_pickle: bool | None = None,
@@ -184,23 +206,18 @@ class LocalCluster(Cluster):
             )
         if n_workers is not None and n_workers < 0:
             raise ValueError(f"LocalCluster: n_workers must not be negative, but is {n_workers}")
-        processors, threads_per_worker = machine.processors(), int(float(given))
-        count = n_workers if n_workers is not None else _usual_count(processors, threads_per_worker)
-        threads = threads_per_worker or min(
-            max(1, processors // max(1, count)), machine.THREADS_MAX
-        )
+        count, places = _places(n_workers, int(float(given)), numa=numa)
         is_soft = str(memory_limit) == "auto"  # a function may take more than an equal share
         if is_soft:
             memory_limit = f"{1 / max(1, count):.3f}"
         super().__init__(WorkDirectory())
-        self.threads = max(1, count) * threads
+        self.threads = sum(places[i % len(places)][0] for i in range(max(1, count)))
         self.python_modules = [os.fspath(module) for module in python_modules]
         modules = list(modules)
         self._has_modules = bool(modules or self.python_modules)
-        self._worker = [
+        command = [
             "tessera-worker",
             *("--scheduler-file", self.scheduler_file),
-            *("--nthreads", str(threads)),
             *("--memory-limit", str(memory_limit or 0)),
             *["--soft-memory-limit"] * is_soft,
             *(f"--module={os.fspath(module)}" for module in modules),
@@ -211,6 +228,7 @@ class LocalCluster(Cluster):
             *configured_worker_flags(),
             *logs,
         ]
+        self._commands = [command + own for _, own in places]
         try:
             self._start_scheduler(flags + logs, is_silent=self._is_silent)
             self.scale(count)
@@ -296,8 +314,10 @@ class LocalCluster(Cluster):
             if daemon.exit_status is not None:
                 self._workdir.stop(daemon)
         running = self._running_workers()
+        commands = [daemon.words for daemon in running]
         for _ in range(n - len(running)):
-            daemon = self._workdir.start(self._worker, is_silent=self._is_silent)
+            commands.append(min(self._commands, key=commands.count))
+            daemon = self._workdir.start(commands[-1], is_silent=self._is_silent)
             daemon.is_patient = self._has_modules or not self.pickles_calls
         for daemon in reversed(running[max(0, n) :]):
             daemon.is_patient = True
