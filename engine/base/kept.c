@@ -138,6 +138,17 @@ tsi_kept_find_size(const struct tsi_kept *kept, size_t least, size_t most)
 {
     enum { LOOKED_AT_MAX = 256 };
     size_t found = 0;
+    // Usually many blocks have few sizes, so the table is much faster to search than the list.
+    if (kept->by_bytes.capacity <= LOOKED_AT_MAX) {
+        size_t cursor = 0;
+        for (uint64_t key, value; tsi_map_next(&kept->by_bytes, &cursor, &key, &value);) {
+            const size_t bytes = key / TSI_NUMA_NODES_MAX;
+            if (bytes >= least && bytes <= most) {
+                found = most = bytes;
+            }
+        }
+        return found;
+    }
     const struct tsi_kept_block *block = kept->newest;
     for (int i = 0; i < LOOKED_AT_MAX && block != NULL; i++, block = block->older) {
         if (block->bytes >= least && block->bytes <= most) {

@@ -43,7 +43,8 @@ bool tsi_kept_has(const struct tsi_kept *kept, size_t bytes);
 // fresh block would add to the peak. NULL if there is none.
 void *tsi_kept_take(struct tsi_kept *kept, size_t bytes, int node);
 
-// The least size from `least` to `most` among the blocks that came last; 0 if there is none.
+// The least size from `least` to `most` of a kept block; 0 if there is none. If there are many
+// sizes, only the newest blocks are searched.
 size_t tsi_kept_find_size(const struct tsi_kept *kept, size_t least, size_t most);
 
 // Whether a block has been kept for at least `age_ns`.

@@ -132,3 +132,16 @@ Test(kept, prefers_blocks_of_the_takers_node_and_remembers_their_homes)
     tsi_map_fini(&kept.by_bytes);
     tsi_map_fini(&kept.homes);
 }
+
+Test(kept, finds_the_least_size_in_a_range_among_few_sizes_and_among_many)
+{
+    struct tsi_kept kept = {.bytes = 0};
+    for (size_t i = 1; i < MODEL_MAX; i++) {
+        cr_assert(tsi_kept_put(&kept, &blocks[i], i * 4096));
+        cr_assert_eq(tsi_kept_find_size(&kept, i / 2 * 4096 + 1, SIZE_MAX), (i / 2 + 1) * 4096);
+        cr_assert_eq(tsi_kept_find_size(&kept, i * 4096 - 9, i * 4096 - 1), 0);
+    }
+    for (size_t bytes; tsi_kept_take_oldest(&kept, &bytes) != NULL;) {
+    }
+    tsi_map_fini(&kept.by_bytes);
+}
