@@ -24,6 +24,7 @@ struct tsi_function_task {
     const int64_t *input_strides;
     const int64_t *result_strides;
     const struct tsi_handover_calls *handover; // for Python functions (handover.h)
+    uint64_t workspace_bytes;                  // as declared
 };
 
 // The parameters of a task of the primitive `name` or of one of its siblings.

@@ -204,7 +204,7 @@ make_work(struct room *room, const struct tsi_fft *fft, int64_t inner)
 {
     const bool is_halved = fft->is_real && fft->length % 2 == 0;
     const int64_t length = is_halved ? fft->length / 2 : fft->length;
-    struct tsi_fft_work work = {.fft = *fft, .plan = make_plan(room, length)};
+    struct tsi_fft_work work = {.fft = *fft, .inner = inner, .plan = make_plan(room, length)};
     // Long lines are transformed one by one, so neighbours are first copied apart together.
     const bool is_across = length > TSI_FFT_SHORT_MAX && inner > 1;
     if (fft->is_real || is_across) {
@@ -225,12 +225,17 @@ tsi_fft_workspace_bytes(const struct tsi_fft *fft, int64_t inner)
 }
 
 void
-tsi_fft_run(const struct tsi_fft *fft, int64_t outer, int64_t inner, const void *in, void *out,
-            void *workspace)
+tsi_fft_prepare(struct tsi_fft_work *work, const struct tsi_fft *fft, int64_t inner,
+                void *workspace)
 {
     struct room room = {.base = workspace, .part = fft->part};
-    const struct tsi_fft_work work = make_work(&room, fft, inner);
+    *work = make_work(&room, fft, inner);
+}
+
+void
+tsi_fft_run(const struct tsi_fft_work *work, int64_t first, int64_t end, const void *in, void *out)
+{
     tsi_fft_loops *loops =
-        fft->part == TESS_F32 ? TSI_CHOSEN(tsi_isa_fft_f32) : TSI_CHOSEN(tsi_isa_fft_f64);
-    loops(&work, outer, inner, in, out);
+        work->fft.part == TESS_F32 ? TSI_CHOSEN(tsi_isa_fft_f32) : TSI_CHOSEN(tsi_isa_fft_f64);
+    loops(work, first, end, in, out);
 }

@@ -28,10 +28,16 @@ struct tsi_fft {
 // Enough for any call with at most this `inner`.
 size_t tsi_fft_workspace_bytes(const struct tsi_fft *fft, int64_t inner);
 
-// Transforms the middle axis of outer × … × inner elements in C order. `workspace` begins on 64
-// bytes.
-void tsi_fft_run(const struct tsi_fft *fft, int64_t outer, int64_t inner, const void *in, void *out,
-                 void *workspace);
+struct tsi_fft_work;
+
+// Makes the tables for the middle axis of outer × … × inner elements in C order. `workspace` begins
+// on 64 bytes, and holds everything that `work` (fft_plan.h) refers to.
+void tsi_fft_prepare(struct tsi_fft_work *work, const struct tsi_fft *fft, int64_t inner,
+                     void *workspace);
+
+// Transforms the lines from `first` to below `end`. Line (o, i) has the number o·inner + i.
+void tsi_fft_run(const struct tsi_fft_work *work, int64_t first, int64_t end, const void *in,
+                 void *out);
 
 // The least length from `length` on whose factors are 2, 3 and 5.
 int64_t tsi_fft_fast_length(int64_t length);

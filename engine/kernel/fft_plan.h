@@ -56,9 +56,10 @@ struct tsi_fft_plan {
     bool has_filter;
 };
 
-// One call of tsi_fft_run().
+// The tables and buffers of one thread.
 struct tsi_fft_work {
     struct tsi_fft fft;
+    int64_t inner;
     struct tsi_fft_plan *plan; // of half the length where that is even and the numbers are real
     // Of real numbers, and of long complex lines that lie side by side.
     int64_t group; // lines in the buffer, which has one element more for each than the plan
@@ -66,7 +67,7 @@ struct tsi_fft_work {
     void *roots; // of the order of the length, up to a quarter of it
 };
 
-typedef void tsi_fft_loops(const struct tsi_fft_work *work, int64_t outer, int64_t inner,
+typedef void tsi_fft_loops(const struct tsi_fft_work *work, int64_t first, int64_t end,
                            const void *in, void *out);
 tsi_fft_loops tsi_isa_fft_f32_baseline, tsi_isa_fft_f32_avx2, tsi_isa_fft_f32_avx512;
 tsi_fft_loops tsi_isa_fft_f64_baseline, tsi_isa_fft_f64_avx2, tsi_isa_fft_f64_avx512;

@@ -186,22 +186,26 @@ transform_complex(const struct tsi_fft_work *work, struct lines in, struct lines
 
 // Lines that have nothing inside of them are one set; otherwise there is one for each outer index.
 static void
-run_work(const struct tsi_fft_work *work, int64_t outer, int64_t inner, void *in, void *out)
+run_work(const struct tsi_fft_work *work, int64_t first, int64_t end, void *in, void *out)
 {
     const struct tsi_fft *fft = &work->fft;
     const int64_t n = fft->length;
     const int64_t kept = n / 2 + 1;
-    const int64_t count = inner == 1 ? outer : inner;
+    const int64_t inner = work->inner;
     const int64_t apart = inner == 1 ? n : 1;
     const pair mirror = {1, fft->is_inverse ? -1 : 1};
-    for (int64_t o = 0; o < (inner == 1 ? 1 : outer); o++) {
-        const int64_t at = o * n * inner;
+    for (int64_t line = first, count; line < end; line += count) {
+        const int64_t o = line / inner;
+        const int64_t i = line % inner;
+        const int64_t at = o * n * inner + i;
+        count = inner == 1 ? end - line : tsi_number_smaller(end - line, inner - i);
         if (fft->is_real) {
             real *samples = fft->is_inverse ? out : in;
             pair *spectra = fft->is_inverse ? in : out;
             transform_reals(
                 work, (struct reals){samples + at, inner, apart},
-                (struct lines){spectra + o * kept * inner, inner, inner == 1 ? kept : 1, {1, 1}},
+                (struct lines){
+                    spectra + o * kept * inner + i, inner, inner == 1 ? kept : 1, {1, 1}},
                 count);
         } else {
             transform_complex(

@@ -8,8 +8,8 @@ typedef double real;
 #include "engine/kernel/isa_fft.h"
 
 void
-TSI_ISA_NAME(tsi_isa_fft_f64)(const struct tsi_fft_work *work, int64_t outer, int64_t inner,
+TSI_ISA_NAME(tsi_isa_fft_f64)(const struct tsi_fft_work *work, int64_t first, int64_t end,
                               const void *in, void *out)
 {
-    run_work(work, outer, inner, (void *)in, out);
+    run_work(work, first, end, (void *)in, out);
 }

@@ -4,11 +4,22 @@
 // one long transform.
 
 #include "engine/base/dtype.h"
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
-#include "engine/function/function.h"
-#include "engine/kernel/fft.h"
+#include "engine/function/parts.h"
+#include "engine/kernel/fft_plan.h"
 
 #define ORDER_MAX ((int64_t)1 << 59)
+
+enum { ELEMENT_NS = 6 };
+
+// Threads share the lines in groups that fill the lanes of registers.
+struct groups {
+    const tess_task *task;
+    int64_t inner;
+    int64_t lines; // of all groups
+    int64_t size;
+};
 
 static bool
 is_complex(const tess_box *box)
@@ -33,13 +44,27 @@ transform_of(const tess_task *task)
 struct tsi_resources
 tsi_resources_fft(const tess_task *task)
 {
-    enum { ELEMENT_NS = 6 };
     const struct tsi_fft fft = transform_of(task);
     struct tsi_function_lines lines = {1, 1, 1};
     (void)tsi_function_lines_of(task->results, TSI_PARAMETERS(fft, task)->axis, &lines);
     return (struct tsi_resources){
-        .workspace_bytes = tsi_fft_workspace_bytes(&fft, lines.inner),
+        .workspace_bytes =
+            tsi_parts_workspace_bytes(task, tsi_fft_workspace_bytes(&fft, lines.inner)),
         .cost_ns = tsi_saturate_multiply((uint64_t)task->results->count, ELEMENT_NS)};
+}
+
+static void
+transform_groups(const void *context, struct tsi_part *part)
+{
+    const struct groups *groups = context;
+    const struct tsi_fft fft = transform_of(groups->task);
+    struct tsi_fft_work work;
+    tsi_fft_prepare(&work, &fft, groups->inner, part->workspace);
+    do {
+        tsi_fft_run(&work, part->first * groups->size,
+                    tsi_number_smaller(part->end * groups->size, groups->lines),
+                    groups->task->inputs->data, groups->task->results->data);
+    } while (tsi_parts_next(part));
 }
 
 // The samples may be real.
@@ -61,12 +86,13 @@ tsi_function_fft(tess_task *task)
         return tsi_function_refuse(task);
     }
     const struct tsi_fft fft = transform_of(task);
-    void *workspace = task->take(task, tsi_fft_workspace_bytes(&fft, lines.inner));
-    if (workspace == NULL) {
-        return TESS_ENOMEM;
-    }
-    tsi_fft_run(&fft, lines.outer, lines.inner, task->inputs->data, task->results->data, workspace);
-    return TESS_OK;
+    const bool is_alone = lines.inner == 1 && lines.length / 2 > TSI_FFT_SHORT_MAX;
+    const int64_t size =
+        is_alone ? 1 : TSI_FFT_ACROSS_BYTES / (int64_t)tess_dtype_bytes(spectra->dtype);
+    const struct groups groups = {task, lines.inner, lines.outer * lines.inner, size};
+    const struct tsi_parts parts = {(groups.lines - 1) / size + 1, size * lines.length * ELEMENT_NS,
+                                    tsi_fft_workspace_bytes(&fft, lines.inner)};
+    return tsi_parts_run(task, parts, transform_groups, &groups);
 }
 
 static struct tsi_fft_root

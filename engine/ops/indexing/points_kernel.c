@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/saturate.h"
+#include "engine/function/parts.h"
 #include "engine/function/rows.h"
 #include "engine/kernel/kernel.h"
 
@@ -15,8 +16,11 @@
 // Shorter spans are not worth non-temporal stores.
 #define STREAMED_SPAN_MIN 4096
 
+enum { SPAN_NS = 4, BYTES_A_NS = 8 };
+
 struct walk {
     const tess_box *result;
+    const unsigned char *in; // the start of the box in the source
     int axis;
     int last;                     // the axes behind this one are copied as one span
     int64_t span;                 // its bytes
@@ -57,6 +61,22 @@ copy_axis(const struct walk *walk, int axis, unsigned char *out, const unsigned 
         copy_axis(walk, axis + 1, out + i * walk->out_steps[axis],
                   in + (axis == walk->axis ? walk->offsets[i] : i * walk->steps[axis]));
     }
+}
+
+// An item is an index along the first axis of the result.
+static void
+copy_part(const void *context, struct tsi_part *part)
+{
+    struct walk walk = *(const struct walk *)context;
+    tess_box result = *walk.result;
+    result.size[0] = part->end - part->first;
+    walk.result = &result;
+    if (walk.axis == 0) {
+        walk.offsets += part->first;
+    } else {
+        walk.in += part->first * walk.steps[0];
+    }
+    copy_axis(&walk, 0, (unsigned char *)result.data + part->first * walk.out_steps[0], walk.in);
 }
 
 // Adds the indices on one axis of `size` elements, which lie `step` bytes apart, to the offsets.
@@ -147,6 +167,9 @@ tsi_function_gather_points(tess_task *task)
     }
     memset(offsets + count, 0, AHEAD * sizeof *offsets);
     walk.offsets = offsets;
-    copy_axis(&walk, 0, result->data, (const unsigned char *)x->data + first);
-    return TESS_OK;
+    walk.in = (const unsigned char *)x->data + first;
+    const int64_t bytes = result->count / result->size[0] * (int64_t)tess_dtype_bytes(x->dtype);
+    const struct tsi_parts parts = {result->size[0],
+                                    .item_ns = bytes / walk.span * SPAN_NS + bytes / BYTES_A_NS};
+    return tsi_parts_run(task, parts, copy_part, &walk);
 }

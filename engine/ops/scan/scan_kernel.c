@@ -1,17 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Scans along one axis of a box, which is read and written where it lies. The axes behind it that
-// have no gaps form a row, and each index of all other axes is a line of such rows.
+// have no gaps form a row, and each index of all other axes is a line of such rows. Idle
+// threads share the lines, and the strips into which wide rows are divided.
 
 #include <string.h>
 
 #include "engine/base/dtype.h"
 #include "engine/base/number.h"
+#include "engine/base/team.h"
+#include "engine/function/parts.h"
 #include "engine/function/rows.h"
 #include "engine/ops/scan/running_kernel.h"
 
 // The elements that are scanned at a time, while they are in the first cache.
 enum { BLOCK = 1024, ELEMENT_BYTES_MAX = 16 };
+
+// Strips begin at multiples of this, so an element has the same place in a vector loop however its
+// row is divided.
+enum { STRIP_BYTES = 1024 };
 
 enum { IN, OUT, SEED, BOX_COUNT };
 
@@ -22,6 +29,7 @@ struct scan {
     int row_axis; // the first axis of a row
     int64_t length;
     int64_t lines;
+    int64_t strips; // of a row
     const int64_t *size;
     unsigned char *data[BOX_COUNT]; // of the seed: its last row, or NULL
     int64_t stride[BOX_COUNT][TESS_NDIM_MAX];
@@ -207,6 +215,72 @@ scan_lines(const struct scan *scan, int64_t line)
     }
 }
 
+// An item is a group of TSI_RUNNING_LINES lines.
+static void
+scan_groups(const void *context, struct tsi_part *part)
+{
+    const struct scan *scan = context;
+    const int64_t end = tsi_number_smaller(part->end * TSI_RUNNING_LINES, scan->lines);
+    int64_t line = part->first * TSI_RUNNING_LINES;
+    for (; line + TSI_RUNNING_LINES <= end; line += TSI_RUNNING_LINES) {
+        scan_lines(scan, line);
+    }
+    for (; line < end; line++) {
+        scan_line(scan, find_line(scan, OUT, line), find_line(scan, IN, line),
+                  find_line(scan, SEED, line));
+    }
+}
+
+static bool
+is_in_blocks(const struct scan *scan)
+{
+    return is_flat(scan, IN) && scan->way != TSI_RUNNING_ON && scan->length >= BLOCK;
+}
+
+// Whole rows are read faster than strips, so rows are divided only for threads that neither other
+// lines nor other chunks can occupy. Columns are independent, so the result stays the same.
+static int64_t
+count_strips(const struct scan *scan, const tess_box *in)
+{
+    int64_t threads = tsi_team_size() / scan->lines;
+    for (int a = 0; a < in->ndim; a++) {
+        if (a != scan->axis || scan->way != TSI_RUNNING_ON) {
+            threads /= tsi_number_larger(in->shape[a] / in->size[a], 1);
+        }
+    }
+    const int64_t most = scan->running.width * scan->running.bytes / STRIP_BYTES;
+    return tsi_number_larger(tsi_number_smaller(threads, most), 1);
+}
+
+// The first column of a strip, or the end of the row.
+static int64_t
+find_strip(const struct scan *scan, int64_t strip)
+{
+    if (strip == 0 || strip >= scan->strips) {
+        return strip == 0 ? 0 : scan->running.width;
+    }
+    const int64_t step = STRIP_BYTES / scan->running.bytes;
+    return scan->running.width / step * strip / scan->strips * step;
+}
+
+// An item is a strip of a line.
+static void
+scan_strips(const void *context, struct tsi_part *part)
+{
+    const struct scan *scan = context;
+    struct scan narrow = *scan;
+    int64_t first = find_strip(scan, part->first % scan->strips);
+    for (int64_t line = part->first / scan->strips; line * scan->strips < part->end; line++) {
+        const int64_t at = first * scan->running.bytes;
+        const unsigned char *seed = find_line(scan, SEED, line);
+        narrow.running.width = find_strip(scan, part->end - line * scan->strips) - first;
+        (is_in_blocks(scan) ? scan_flat_line : scan_line)(&narrow, find_line(scan, OUT, line) + at,
+                                                          find_line(scan, IN, line) + at,
+                                                          seed != NULL ? seed + at : NULL);
+        first = 0;
+    }
+}
+
 // Inputs: elements, and perhaps what is before them, whose last row counts.
 tess_status
 tsi_function_scan(tess_task *task)
@@ -215,17 +289,10 @@ tsi_function_scan(tess_task *task)
     if (!open_scan(task, &scan)) {
         return tsi_function_refuse(task);
     }
-    const bool is_in_blocks =
-        is_flat(&scan, IN) && scan.way != TSI_RUNNING_ON && scan.length >= BLOCK;
-    const bool is_side_by_side = !is_in_blocks && is_flat(&scan, IN) && is_flat(&scan, OUT);
-    int64_t line = 0;
-    for (; is_side_by_side && line + TSI_RUNNING_LINES <= scan.lines; line += TSI_RUNNING_LINES) {
-        scan_lines(&scan, line);
-    }
-    for (; line < scan.lines; line++) {
-        (is_in_blocks ? scan_flat_line : scan_line)(&scan, find_line(&scan, OUT, line),
-                                                    find_line(&scan, IN, line),
-                                                    find_line(&scan, SEED, line));
-    }
-    return TESS_OK;
+    const bool is_side_by_side = !is_in_blocks(&scan) && is_flat(&scan, IN) && is_flat(&scan, OUT);
+    scan.strips = count_strips(&scan, task->inputs);
+    const int64_t count =
+        is_side_by_side ? (scan.lines - 1) / TSI_RUNNING_LINES + 1 : scan.lines * scan.strips;
+    const struct tsi_parts parts = {count, .item_ns = task->inputs->count / count};
+    return tsi_parts_run(task, parts, is_side_by_side ? scan_groups : scan_strips, &scan);
 }

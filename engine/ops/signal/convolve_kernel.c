@@ -8,6 +8,13 @@
 #include "engine/kernel/stencil.h"
 #include "engine/ops/signal/sliding_kernel.h"
 
+enum { PRODUCTS_A_NS = 8 };
+
+struct correlation {
+    const tess_task *task;
+    struct tsi_stencil stencil;
+};
+
 static bool
 fits(const tess_box *x, const tess_box *weights, const tess_box *result)
 {
@@ -20,11 +27,22 @@ fits(const tess_box *x, const tess_box *weights, const tess_box *result)
 struct tsi_resources
 tsi_resources_correlate(const tess_task *task)
 {
-    enum { PRODUCTS_A_NS = 8 };
     const uint64_t weights = (uint64_t)task->inputs[1].count;
     return (struct tsi_resources){.workspace_bytes = weights * sizeof(int64_t),
                                   .cost_ns = tsi_saturate_multiply((uint64_t)task->results->count,
                                                                    weights / PRODUCTS_A_NS + 1)};
+}
+
+static void
+correlate_runs(const void *context, struct tsi_part *part)
+{
+    const struct correlation *work = context;
+    tsi_stencil_loop *loop = TSI_CHOSEN(tsi_isa_stencil);
+    const int64_t row = tsi_sliding_row(&work->task->inputs[1], work->task->results);
+    for (int64_t i = part->first, at = tsi_sliding_start(row, i); i < part->end; i++) {
+        const struct tsi_sliding_run run = tsi_sliding_next(work->task, row, &at);
+        loop(&work->stencil, run.count, run.in, run.out);
+    }
 }
 
 tess_status
@@ -43,17 +61,7 @@ tsi_function_correlate(tess_task *task)
     for (int64_t k = 0; k < weights->count; k++) {
         offsets[k] = tsi_sliding_offset(x, weights, k);
     }
-    const struct tsi_stencil stencil = {x->dtype, weights->count, weights->data, offsets};
-    tsi_stencil_loop *loop = TSI_CHOSEN(tsi_isa_stencil);
-    const int64_t bytes = (int64_t)tess_dtype_bytes(x->dtype);
-    const int64_t row = tsi_sliding_row(weights, result);
-    for (int64_t at = 0, run; at < result->count; at += run) {
-        if (task->is_cancelled(task)) {
-            return TESS_ECANCELLED;
-        }
-        run = tsi_number_smaller(row - at % row, TSI_SLIDING_RUN);
-        loop(&stencil, run, (char *)x->data + tsi_sliding_offset(x, result, at) * bytes,
-             (char *)result->data + at * bytes);
-    }
-    return TESS_OK;
+    const struct correlation work = {task, {x->dtype, weights->count, weights->data, offsets}};
+    return tsi_parts_run(task, tsi_sliding_runs(task, weights->count / PRODUCTS_A_NS + 1, 0),
+                         correlate_runs, &work);
 }

@@ -55,13 +55,19 @@ history_elements(uint64_t size)
     return size > USUAL_MAX ? size : tsi_number_smaller_u64(size * COLUMNS_MAX, USUAL_MAX);
 }
 
+static uint64_t
+mean_workspace_bytes(const tess_task *task)
+{
+    const uint64_t history = tsi_saturate_multiply(history_elements(window_size(task)), 2);
+    return tsi_saturate_multiply(tsi_saturate_add(history, UINT64_C(4) * BLOCK_ELEMENTS),
+                                 sizeof(double));
+}
+
 struct tsi_resources
 tsi_resources_line_mean(const tess_task *task)
 {
-    const uint64_t history = tsi_saturate_multiply(history_elements(window_size(task)), 2);
-    return (struct tsi_resources){
-        .workspace_bytes = tsi_saturate_multiply(
-            tsi_saturate_add(history, UINT64_C(4) * BLOCK_ELEMENTS), sizeof(double))};
+    return (struct tsi_resources){.workspace_bytes =
+                                      tsi_parts_workspace_bytes(task, mean_workspace_bytes(task))};
 }
 
 // Some lines of a box, with steps in bytes along a line and from one line to the next.
@@ -121,6 +127,29 @@ average_strip(const struct lines *lines, struct strip in, struct strip out, doub
     }
 }
 
+// How many outer and inner indices a strip has. One of the two is 1.
+struct strips {
+    const struct lines *lines;
+    int64_t outer;
+    int64_t inner;
+    int64_t across; // the number of strips along the inner indices
+};
+
+static void
+average_strips(const void *context, struct tsi_part *part)
+{
+    const struct strips *strips = context;
+    const struct lines *lines = strips->lines;
+    for (int64_t s = part->first; s < part->end; s++) {
+        const int64_t o = s / strips->across * strips->outer;
+        const int64_t i = s % strips->across * strips->inner;
+        const int64_t lanes = tsi_number_smaller(strips->outer, lines->in.outer - o) *
+                              tsi_number_smaller(strips->inner, lines->in.inner - i);
+        average_strip(lines, strip_of(lines->x, &lines->in, o, i, lanes),
+                      strip_of(lines->result, &lines->out, o, i, lanes), part->workspace);
+    }
+}
+
 tess_status
 tsi_function_line_mean(tess_task *task)
 {
@@ -128,23 +157,15 @@ tsi_function_line_mean(tess_task *task)
     if (!open_lines(task, &lines)) {
         return tsi_function_refuse(task);
     }
-    double *work = task->take(task, tsi_resources_line_mean(task).workspace_bytes);
-    if (work == NULL) {
-        return TESS_ENOMEM;
-    }
     const bool is_wide = lines.in.inner >= COLUMNS_MIN;
     const int64_t most =
         tsi_number_smaller(is_wide ? COLUMNS_MAX : ROWS_MAX,
                            (int64_t)history_elements((uint64_t)lines.size) / lines.size);
-    for (int64_t o = 0; o < lines.in.outer; o += is_wide ? 1 : most) {
-        for (int64_t i = 0; i < lines.in.inner; i += is_wide ? most : 1) {
-            const int64_t lanes =
-                tsi_number_smaller(most, is_wide ? lines.in.inner - i : lines.in.outer - o);
-            average_strip(&lines, strip_of(lines.x, &lines.in, o, i, lanes),
-                          strip_of(lines.result, &lines.out, o, i, lanes), work);
-        }
-    }
-    return TESS_OK;
+    struct strips strips = {&lines, .outer = is_wide ? 1 : most, .inner = is_wide ? most : 1};
+    strips.across = (lines.in.inner - 1) / strips.inner + 1;
+    const int64_t count = ((lines.in.outer - 1) / strips.outer + 1) * strips.across;
+    const struct tsi_parts parts = {count, lines.x->count / count, mean_workspace_bytes(task)};
+    return tsi_parts_run(task, parts, average_strips, &strips);
 }
 
 struct candidate {

@@ -17,16 +17,30 @@ enum { WIRES_MAX = 2048, PAIRS_A_WIRE = 32 };
 // A longer window of adjacent elements is faster to keep sorted.
 enum { LINE_BYTES_MAX = 400 };
 
-struct tsi_resources
-tsi_resources_window_select(const tess_task *task)
+enum { ELEMENTS_A_NS = 3 }; // of a window
+
+struct work {
+    const tess_task *task;
+    struct tsi_sliding_selection selection; // without its tables, which each thread makes
+};
+
+static uint64_t
+workspace_bytes(const tess_task *task)
 {
     const uint64_t count = (uint64_t)task->inputs[1].count;
     const uint64_t network = tsi_number_smaller_u64(count, WIRES_MAX) *
                              (TSI_SLIDING_SLOT_BYTES + PAIRS_A_WIRE * sizeof(uint16_t[2]));
+    return tsi_saturate_add(network, tsi_saturate_multiply(count, 2 * sizeof(int64_t)));
+}
+
+struct tsi_resources
+tsi_resources_window_select(const tess_task *task)
+{
+    const uint64_t count = (uint64_t)task->inputs[1].count;
     return (struct tsi_resources){
-        .workspace_bytes =
-            tsi_saturate_add(network, tsi_saturate_multiply(count, 2 * sizeof(int64_t))),
-        .cost_ns = tsi_saturate_multiply((uint64_t)task->results->count, count / 3 + 1)};
+        .workspace_bytes = tsi_parts_workspace_bytes(task, workspace_bytes(task)),
+        .cost_ns =
+            tsi_saturate_multiply((uint64_t)task->results->count, count / ELEMENTS_A_NS + 1)};
 }
 
 // Batcher's merge exchange (Knuth, The Art of Computer Programming, 5.2.2).
@@ -79,43 +93,53 @@ choose_rank(const tsi_window_select_parameters *given, int64_t count)
     return given->rank < 0 ? given->rank + count : given->rank;
 }
 
-static tess_status
-prepare(tess_task *task, struct tsi_sliding_selection *selection)
+static bool
+is_extreme(const struct tsi_sliding_selection *selection)
+{
+    return selection->rank == 0 || selection->rank == selection->count - 1;
+}
+
+static void
+prepare(const tess_task *task, struct tsi_sliding_selection *selection, char *memory)
 {
     const tess_box *x = &task->inputs[0];
     const tess_box *footprint = &task->inputs[1];
-    char *memory = task->take(task, tsi_resources_window_select(task).workspace_bytes);
-    if (memory == NULL) {
-        return TESS_ENOMEM;
-    }
     const int64_t slot_bytes =
         tsi_number_smaller(footprint->count, WIRES_MAX) * TSI_SLIDING_SLOT_BYTES;
     selection->work = memset(memory, 0, (size_t)slot_bytes);
     selection->offsets = (int64_t *)(memory + slot_bytes) + footprint->count;
-    for (int64_t k = 0; k < footprint->count; k++) {
+    for (int64_t k = 0, count = 0; k < footprint->count; k++) {
         if (((const uint8_t *)footprint->data)[k] != 0) {
-            selection->offsets[selection->count++] = tsi_sliding_offset(x, footprint, k);
+            selection->offsets[count++] = tsi_sliding_offset(x, footprint, k);
         }
     }
-    selection->rank = choose_rank(TSI_PARAMETERS(window_select, task), selection->count);
-    if (selection->rank < 0 || selection->rank >= selection->count) {
-        return task->fail(task, TESS_EINVAL,
-                          "the rank is out of range for a footprint of %" PRId64 " elements",
-                          selection->count);
-    }
-    if (selection->rank == 0 || selection->rank == selection->count - 1) {
-        return TESS_OK;
+    if (is_extreme(selection)) {
+        return;
     }
     const int64_t last = selection->count - 1;
-    selection->irregular =
-        TSI_CHOSEN(&tsi_isa_sliding)->find_irregular(x->dtype, x->count, x->data);
     selection->stays_sorted = selection->irregular == 0 &&
                               selection->offsets[last] - selection->offsets[0] == last &&
                               last * (int64_t)tess_dtype_bytes(x->dtype) > LINE_BYTES_MAX;
     if (!selection->stays_sorted && selection->count <= WIRES_MAX) {
         build_network(selection, (void *)(selection->offsets + footprint->count));
     }
-    return TESS_OK;
+}
+
+static void
+select_runs(const void *context, struct tsi_part *part)
+{
+    const struct work *work = context;
+    const tess_task *task = work->task;
+    const struct tsi_sliding_loops *loops = TSI_CHOSEN(&tsi_isa_sliding);
+    const int64_t row = tsi_sliding_row(&task->inputs[1], task->results);
+    struct tsi_sliding_selection selection = work->selection;
+    prepare(task, &selection, part->workspace);
+    do {
+        for (int64_t i = part->first, at = tsi_sliding_start(row, i); i < part->end; i++) {
+            const struct tsi_sliding_run run = tsi_sliding_next(task, row, &at);
+            loops->select[task->inputs->dtype](&selection, run.count, run.in, run.out);
+        }
+    } while (tsi_parts_next(part));
 }
 
 tess_status
@@ -129,21 +153,20 @@ tsi_function_window_select(tess_task *task)
         return tsi_function_refuse(task);
     }
     struct tsi_sliding_selection selection = {0};
-    const tess_status status = prepare(task, &selection);
-    if (status != TESS_OK) {
-        return status;
+    for (int64_t k = 0; k < footprint->count; k++) {
+        selection.count += ((const uint8_t *)footprint->data)[k] != 0 ? 1 : 0;
     }
-    const struct tsi_sliding_loops *loops = TSI_CHOSEN(&tsi_isa_sliding);
-    const int64_t bytes = (int64_t)tess_dtype_bytes(x->dtype);
-    const int64_t row = tsi_sliding_row(footprint, result);
-    for (int64_t at = 0, run; at < result->count; at += run) {
-        if (task->is_cancelled(task)) {
-            return TESS_ECANCELLED;
-        }
-        run = tsi_number_smaller(row - at % row, TSI_SLIDING_RUN);
-        loops->select[x->dtype](&selection, run,
-                                (char *)x->data + tsi_sliding_offset(x, result, at) * bytes,
-                                (char *)result->data + at * bytes);
+    selection.rank = choose_rank(TSI_PARAMETERS(window_select, task), selection.count);
+    if (selection.rank < 0 || selection.rank >= selection.count) {
+        return task->fail(task, TESS_EINVAL,
+                          "the rank is out of range for a footprint of %" PRId64 " elements",
+                          selection.count);
     }
-    return TESS_OK;
+    if (!is_extreme(&selection)) {
+        selection.irregular =
+            TSI_CHOSEN(&tsi_isa_sliding)->find_irregular(x->dtype, x->count, x->data);
+    }
+    const struct tsi_parts runs =
+        tsi_sliding_runs(task, selection.count / ELEMENTS_A_NS + 1, workspace_bytes(task));
+    return tsi_parts_run(task, runs, select_runs, &(struct work){task, selection});
 }

@@ -8,10 +8,10 @@
 #define TSI_OPS_SIGNAL_SLIDING_KERNEL_H
 
 #include "engine/base/number.h"
-#include "engine/function/function.h"
+#include "engine/function/parts.h"
 
 enum {
-    TSI_SLIDING_RUN = 4096,       // elements between two checks whether a task is cancelled
+    TSI_SLIDING_RUN = 4096,       // the most results of one call of a loop
     TSI_SLIDING_LANES = 8,        // weighted sums are computed in multiples of this
     TSI_SLIDING_SLOT_BYTES = 128, // of one wire of a selection network
 };
@@ -55,6 +55,44 @@ tsi_sliding_row(const tess_box *window, const tess_box *result)
         }
     }
     return length;
+}
+
+// The results that one call of a loop computes. They are a row, or a part of a long one.
+struct tsi_sliding_run {
+    int64_t count;
+    const void *in;
+    void *out;
+};
+
+// The runs of a task whose inputs are the elements and the window, if a result takes `result_ns`.
+static inline struct tsi_parts
+tsi_sliding_runs(const tess_task *task, int64_t result_ns, uint64_t workspace_bytes)
+{
+    const int64_t row = tsi_sliding_row(&task->inputs[1], task->results);
+    const int64_t runs = (row - 1) / TSI_SLIDING_RUN + 1;
+    return (struct tsi_parts){task->results->count / row * runs, row / runs * result_ns,
+                              workspace_bytes};
+}
+
+// The run of the results from `*at` on, which is advanced.
+static inline struct tsi_sliding_run
+tsi_sliding_next(const tess_task *task, int64_t row, int64_t *at)
+{
+    const int64_t bytes = (int64_t)tess_dtype_bytes(task->inputs->dtype);
+    const struct tsi_sliding_run run = {
+        tsi_number_smaller(row - *at % row, TSI_SLIDING_RUN),
+        (char *)task->inputs->data + tsi_sliding_offset(task->inputs, task->results, *at) * bytes,
+        (char *)task->results->data + *at * bytes};
+    *at += run.count;
+    return run;
+}
+
+// The first result of run number `index`.
+static inline int64_t
+tsi_sliding_start(int64_t row, int64_t index)
+{
+    const int64_t runs = (row - 1) / TSI_SLIDING_RUN + 1;
+    return index / runs * row + index % runs * TSI_SLIDING_RUN;
 }
 
 // A sum that begins with `start` and adds the terms in their order. If `mirror` is 1 or −1, each

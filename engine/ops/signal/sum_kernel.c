@@ -15,6 +15,7 @@
 #include "engine/ops/signal/sliding_kernel.h"
 
 enum {
+    PRODUCTS_A_NS = 8,
     WIDTH_MIN = 64,
     WIDTH_MAX = 2048,
     WINDOW_ELEMENTS = 3072, // in the rows of one window
@@ -42,6 +43,8 @@ struct work {
     const struct tsi_sliding_loops *loops;
     struct tiling tiling;
     struct tsi_sliding_terms terms;
+    bool is_line;
+    int64_t tile_used; // elements
     double *tile;
     double *sums;
 };
@@ -56,17 +59,24 @@ tile_elements(const tess_box *weights)
     return tsi_saturate_add(tsi_saturate_multiply((uint64_t)rows, pitch), TILE_ELEMENTS);
 }
 
-struct tsi_resources
-tsi_resources_window_sum(const tess_task *task)
+static uint64_t
+workspace_bytes(const tess_task *task)
 {
-    enum { PRODUCTS_A_NS = 8 };
     const uint64_t weights = (uint64_t)task->inputs[1].count;
     const uint64_t words =
         tsi_saturate_add(tsi_saturate_multiply(weights, 2),
                          tsi_saturate_add(tile_elements(&task->inputs[1]), WIDTH_MAX));
-    return (struct tsi_resources){.workspace_bytes = tsi_saturate_multiply(words, sizeof(double)),
-                                  .cost_ns = tsi_saturate_multiply((uint64_t)task->results->count,
-                                                                   weights / PRODUCTS_A_NS + 1)};
+    return tsi_saturate_multiply(words, sizeof(double));
+}
+
+struct tsi_resources
+tsi_resources_window_sum(const tess_task *task)
+{
+    const uint64_t weights = (uint64_t)task->inputs[1].count;
+    return (struct tsi_resources){
+        .workspace_bytes = tsi_parts_workspace_bytes(task, workspace_bytes(task)),
+        .cost_ns =
+            tsi_saturate_multiply((uint64_t)task->results->count, weights / PRODUCTS_A_NS + 1)};
 }
 
 // The axes behind the last one of the window form the row. If they are short, that one joins them.
@@ -165,11 +175,11 @@ is_mirrored(const double *weights, int64_t count, double sign)
 // A line of weights begins with its centre if it is symmetric or antisymmetric, and otherwise with
 // its last weight. Other windows leave out negligible weights.
 static void
-list_terms(struct work *work, bool is_line)
+list_terms(struct work *work)
 {
     const double *weights = work->weights->data;
     const int64_t count = work->weights->count;
-    if (!is_line) {
+    if (!work->is_line) {
         for (int64_t k = 0; k < count; k++) {
             if (fabs(weights[k]) > DBL_EPSILON) {
                 add_term(work, k);
@@ -186,10 +196,8 @@ list_terms(struct work *work, bool is_line)
     }
 }
 
-// A tile: where it begins in both boxes, and how many results it has on each axis.
+// The number of results of a tile on each axis.
 struct place {
-    const char *in;
-    char *out;
     int64_t width;
     int64_t height[TESS_NDIM_MAX];
 };
@@ -229,6 +237,10 @@ sum_rows(const struct work *work, const struct place *place, int a, const double
     const struct tiling *tiling = &work->tiling;
     const int64_t bytes = (int64_t)tess_dtype_bytes(work->result->dtype);
     if (a == tiling->ndim) {
+        if (work->terms.count == 0) {
+            memset(out, 0, (size_t)(place->width * bytes));
+            return;
+        }
         prefetch_next(work, out, place->width * bytes);
         work->loops->sum(&work->terms, place->width, tile, work->sums);
         work->loops->narrow[work->result->dtype](place->width, out, work->sums);
@@ -240,30 +252,65 @@ sum_rows(const struct work *work, const struct place *place, int a, const double
     }
 }
 
-// Computes all tiles along the axes from `a` on. Returns false if the task is cancelled.
-static bool
-sum_tiles(tess_task *task, const struct work *work, struct place *place, int a)
+// The number of tiles along a kept axis, or along the row if `a` is the number of those.
+static int64_t
+count_tiles(const struct work *work, int a)
 {
     const struct tiling *tiling = &work->tiling;
-    const bool is_row = a == tiling->ndim;
-    const int64_t size = is_row ? tiling->length : work->result->size[a];
-    const int64_t step = is_row ? tiling->width : tiling->height[a];
+    return a == tiling->ndim ? (tiling->length - 1) / tiling->width + 1
+                             : (work->result->size[a] - 1) / tiling->height[a] + 1;
+}
+
+// Computes the tiles of a part, which are numbered in C order.
+static void
+sum_tiles(const struct work *work, const struct tsi_part *part)
+{
+    const struct tiling *tiling = &work->tiling;
     const int64_t in_bytes = (int64_t)tess_dtype_bytes(work->x->dtype);
     const int64_t out_bytes = (int64_t)tess_dtype_bytes(work->result->dtype);
-    const char *in = place->in;
-    char *out = place->out;
-    bool is_wanted = true;
-    for (int64_t i = 0; i < size && is_wanted; i += step) {
-        place->in = in + i * (is_row ? 1 : tiling->in_step[a]) * in_bytes;
-        place->out = out + i * (is_row ? 1 : tiling->out_step[a]) * out_bytes;
-        *(is_row ? &place->width : &place->height[a]) = tsi_number_smaller(step, size - i);
-        if (is_row) {
-            load_rows(work, place, 0, place->in, work->tile);
-            sum_rows(work, place, 0, work->tile, place->out);
-        }
-        is_wanted = is_row ? !task->is_cancelled(task) : sum_tiles(task, work, place, a + 1);
+    const int row = tiling->ndim;
+    int64_t start[TESS_NDIM_MAX + 1] = {0}; // of the tile on each axis
+    struct place place = {0};
+    int64_t rest = part->first;
+    for (int a = row; a >= 0; a--) {
+        start[a] = rest % count_tiles(work, a) * (a == row ? tiling->width : tiling->height[a]);
+        rest /= count_tiles(work, a);
     }
-    return is_wanted;
+    for (int64_t i = part->first; i < part->end; i++) {
+        int64_t in = start[row];
+        int64_t out = start[row];
+        place.width = tsi_number_smaller(tiling->width, tiling->length - start[row]);
+        for (int a = 0; a < row; a++) {
+            place.height[a] =
+                tsi_number_smaller(tiling->height[a], work->result->size[a] - start[a]);
+            in += start[a] * tiling->in_step[a];
+            out += start[a] * tiling->out_step[a];
+        }
+        load_rows(work, &place, 0, (const char *)work->x->data + in * in_bytes, work->tile);
+        sum_rows(work, &place, 0, work->tile, (char *)work->result->data + out * out_bytes);
+        start[row] += place.width;
+        for (int a = row; a > 0 && start[a] == (a == row ? tiling->length : work->result->size[a]);
+             a--) {
+            start[a] = 0;
+            start[a - 1] += place.height[a - 1];
+        }
+    }
+}
+
+static void
+sum_parts(const void *context, struct tsi_part *part)
+{
+    struct work work = *(const struct work *)context;
+    work.sums = part->workspace;
+    work.tile = work.sums + WIDTH_MAX;
+    work.terms.weights = work.tile + tile_elements(work.weights);
+    work.terms.offsets = (int64_t *)(work.terms.weights + work.weights->count);
+    // The lanes beyond the end of a row are computed too, and must not be slow subnormal numbers.
+    memset(work.tile, 0, (size_t)(work.tile_used + TSI_SLIDING_LANES) * sizeof(double));
+    list_terms(&work);
+    do {
+        sum_tiles(&work, part);
+    } while (tsi_parts_next(part));
 }
 
 tess_status
@@ -275,23 +322,13 @@ tsi_function_window_sum(tess_task *task)
         !tsi_dtype_is_real((int)work.x->dtype) || !tsi_dtype_is_real((int)work.result->dtype)) {
         return tsi_function_refuse(task);
     }
-    work.sums = task->take(task, tsi_resources_window_sum(task).workspace_bytes);
-    if (work.sums == NULL) {
-        return TESS_ENOMEM;
-    }
-    work.tile = work.sums + WIDTH_MAX;
-    work.terms.weights = work.tile + tile_elements(work.weights);
-    work.terms.offsets = (int64_t *)(work.terms.weights + work.weights->count);
-    // The lanes beyond the end of a row are computed too, and must not be slow subnormal numbers.
-    const int64_t used = choose_tiles(&work.tiling, work.x, work.weights, work.result);
-    memset(work.tile, 0, (size_t)(used + TSI_SLIDING_LANES) * sizeof(double));
+    work.tile_used = choose_tiles(&work.tiling, work.x, work.weights, work.result);
     work.terms.divisor = TSI_PARAMETERS(window_sum, task)->divisor;
-    list_terms(&work, TSI_PARAMETERS(window_sum, task)->is_line);
-    if (work.terms.count == 0) {
-        memset(work.result->data, 0,
-               (size_t)work.result->count * tess_dtype_bytes(work.result->dtype));
-        return TESS_OK;
+    work.is_line = TSI_PARAMETERS(window_sum, task)->is_line;
+    struct tsi_parts tiles = {.count = 1, .workspace_bytes = workspace_bytes(task)};
+    for (int a = 0; a <= work.tiling.ndim; a++) {
+        tiles.count *= count_tiles(&work, a);
     }
-    struct place place = {.in = work.x->data, .out = work.result->data};
-    return sum_tiles(task, &work, &place, 0) ? TESS_OK : TESS_ECANCELLED;
+    tiles.item_ns = work.result->count / tiles.count * (work.weights->count / PRODUCTS_A_NS + 1);
+    return tsi_parts_run(task, tiles, sum_parts, &work);
 }

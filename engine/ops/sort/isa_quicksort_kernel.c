@@ -3,10 +3,11 @@
 // A quicksort of keys in vector registers. Large parts are partitioned in place. Small ones are
 // copied from one buffer to the other, without any branch that depends on a key. Parts that fit 16
 // registers are finished by a bitonic network. Inputs that defeat the choice of pivots are left to
-// the radix sort.
+// the radix sort. An idle thread may take one side of a large partition.
 
 #include <string.h>
 
+#include "engine/base/team.h"
 #include "engine/kernel/isa.h"
 #include "engine/ops/sort/keys_kernel.h"
 #include "engine/ops/sort/records_kernel.h"
@@ -106,6 +107,8 @@ sift(const uint64_t *keys, int64_t count, struct tsi_keys_range range, uint64_t 
 #define AHEAD (4 * BATCH)
 // Partitions that may be unbalanced on the way to any key.
 #define FAILURES_MAX 12
+// Sides of at least so many keys are worth another thread.
+#define SHARED_MIN 32768
 
 // Keys that are yet to be sorted into `result`, which is either `keys` or `spare`.
 struct part {
@@ -193,6 +196,25 @@ fill(uint64_t *keys, int64_t count, uint64_t key)
     }
 }
 
+// The arguments of sort_part().
+struct side {
+    struct part part;
+    uint64_t least;
+    uint64_t most;
+    int failures;
+};
+
+static void sort_part(struct part part, uint64_t least, uint64_t most, int failures);
+
+static tess_status
+sort_side(void *sides, int64_t index, struct tsi_error *error)
+{
+    const struct side *side = (const struct side *)sides + index;
+    (void)error;
+    sort_part(side->part, side->least, side->most, side->failures);
+    return TESS_OK;
+}
+
 // The keys are from `least` to `most`. A pivot that equals `least` separates its own copies, which
 // are then done.
 static void
@@ -215,6 +237,15 @@ sort_part(struct part part, uint64_t least, uint64_t most, int failures)
         failures += below < part.count / 16 || above < part.count / 16;
         if (pivot == least) {
             fill(part.result, below, least);
+        } else if (below >= SHARED_MIN && above >= SHARED_MIN) {
+            struct side sides[] = {
+                {{part.keys, part.spare, part.result, below}, least, pivot, failures},
+                {{part.keys + below, part.spare + below, part.result + below, above},
+                 bound,
+                 most,
+                 failures}};
+            (void)tsi_team_for(2, sort_side, sides, NULL);
+            return;
         } else {
             sort_part((struct part){part.keys, part.spare, part.result, below}, least, pivot,
                       failures);

@@ -32,16 +32,12 @@ tsi_merge_bytes(int64_t parts, int64_t words)
     return tsi_saturate_multiply(block_bytes(parts, words), 3);
 }
 
-bool
-tsi_merge_init(struct tsi_merge *merge, tess_task *task, int64_t parts, int64_t words)
+void
+tsi_merge_init(struct tsi_merge *merge, void *workspace, int64_t parts, int64_t words)
 {
-    uint64_t *room = task->take(task, tsi_merge_bytes(parts, words));
-    if (room == NULL) {
-        return false;
-    }
+    uint64_t *room = workspace;
     const uint64_t size = block_bytes(parts, words) / sizeof *room;
     *merge = (struct tsi_merge){(void *)(room + 2 * size), 0, room, room + size};
-    return true;
 }
 
 void

@@ -17,8 +17,8 @@ struct tsi_merge {
 // The workspace for merging at most `parts` sequences.
 uint64_t tsi_merge_bytes(int64_t parts, int64_t words);
 
-// Takes that workspace. The merge has no sequence yet. False if there is not enough.
-bool tsi_merge_init(struct tsi_merge *merge, tess_task *task, int64_t parts, int64_t words);
+// Starts a merge without sequences in such a workspace.
+void tsi_merge_init(struct tsi_merge *merge, void *workspace, int64_t parts, int64_t words);
 
 void tsi_merge_add(struct tsi_merge *merge, struct tsi_records part);
 

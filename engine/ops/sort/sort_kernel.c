@@ -12,7 +12,7 @@
 #include "engine/base/dtype.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
-#include "engine/function/function.h"
+#include "engine/function/parts.h"
 #include "engine/kernel/kernel.h"
 #include "engine/ops/sort/keys_kernel.h"
 #include "engine/ops/sort/ordinal_kernel.h"
@@ -20,6 +20,8 @@
 
 // Records beyond twice those it keeps that records_least gathers before it sorts.
 enum { SPARE = 256 };
+
+enum { WORD_NS = 5 }; // to sort one
 
 // The first of as many lines in input and result.
 struct lines {
@@ -82,10 +84,32 @@ last_sizes(const tess_box *box, int count)
     return box->size[box->ndim - 1] * (count > 1 ? box->size[box->ndim - 2] : 1);
 }
 
+// Workspace for `count` words on each thread that shares the task.
+static struct tsi_resources
+words_of_threads(const tess_task *task, int64_t count)
+{
+    return (struct tsi_resources){.workspace_bytes = tsi_parts_workspace_bytes(
+                                      task, words_of_workspace(count).workspace_bytes)};
+}
+
 struct tsi_resources
 tsi_resources_records_sort(const tess_task *task)
 {
-    return words_of_workspace(last_sizes(task->inputs, 1));
+    return words_of_threads(task, last_sizes(task->inputs, 1));
+}
+
+static void
+sort_records(const void *context, struct tsi_part *part)
+{
+    const tess_task *task = context;
+    const tsi_records_sort_parameters *sort = TSI_PARAMETERS(records_sort, task);
+    const int64_t length = last_sizes(task->inputs, 1);
+    const struct tsi_records first = {task->results->data, length / sort->words, sort->words};
+    for (int64_t l = part->first; l < part->end; l++) {
+        const struct tsi_records out = line_at(first, l);
+        memcpy(out.data, (const uint64_t *)task->inputs->data + l * length, bytes_of(out));
+        tsi_records_sort(out, part->workspace, sort->from, sort->to);
+    }
 }
 
 // Puts the records of the ranks from `from` to below `to` in place.
@@ -99,36 +123,36 @@ tsi_function_records_sort(tess_task *task)
         task->results[0].dtype != TESS_U64) {
         return tsi_function_refuse(task);
     }
-    uint64_t *scratch = task->take(task, bytes_of(lines.in));
-    for (int64_t l = 0; scratch != NULL && l < lines.count; l++) {
-        const struct tsi_records out = line_at(lines.out, l);
-        memcpy(out.data, line_at(lines.in, l).data, bytes_of(out));
-        tsi_records_sort(out, scratch, sort->from, sort->to);
-    }
-    return TESS_OK;
+    const struct tsi_parts parts = {lines.count, last_sizes(task->inputs, 1) * WORD_NS,
+                                    bytes_of(lines.in)};
+    return tsi_parts_run(task, parts, sort_records, task);
 }
 
 struct tsi_resources
 tsi_resources_values_sort(const tess_task *task)
 {
-    return words_of_workspace(2 * tsi_number_larger(last_sizes(task->inputs, 1), TSI_ORDINAL_TILE));
+    return words_of_threads(task,
+                            2 * tsi_number_larger(last_sizes(task->inputs, 1), TSI_ORDINAL_TILE));
 }
 
-// Short lines are converted several at a time.
-tess_status
-tsi_function_values_sort(tess_task *task)
+// Short lines are converted several at a time. Returns the number of their elements.
+static int64_t
+batch_of(int64_t length)
 {
+    return tsi_number_larger(TSI_ORDINAL_TILE / length, 1) * length;
+}
+
+static void
+sort_values(const void *context, struct tsi_part *part)
+{
+    const tess_task *task = context;
     const int64_t flags = TSI_PARAMETERS(values_sort, task)->flags;
     const tess_box *in = &task->inputs[0];
-    struct lines lines;
-    if (!find_lines(task, 1, in, &lines) || lines.in.count != lines.out.count) {
-        return tsi_function_refuse(task);
-    }
-    const int64_t length = lines.in.count;
-    const int64_t batch = tsi_number_larger(TSI_ORDINAL_TILE / length, 1) * length;
-    uint64_t *keys = task->take(task, (size_t)(batch + length) * sizeof *keys);
-    for (int64_t at = 0; keys != NULL && at < in->count; at += batch) {
-        const int64_t count = tsi_number_smaller(batch, in->count - at);
+    const int64_t length = last_sizes(in, 1);
+    const int64_t batch = batch_of(length);
+    uint64_t *keys = part->workspace;
+    for (int64_t at = part->first * length; at < part->end * length; at += batch) {
+        const int64_t count = tsi_number_smaller(batch, part->end * length - at);
         tsi_ordinal_read(in, at, count, flags, keys, 1);
         tsi_ordinal_prefetch(in, at + count);
         for (int64_t i = 0; i < count; i += length) {
@@ -136,7 +160,19 @@ tsi_function_values_sort(tess_task *task)
         }
         tsi_ordinal_write(&task->results[0], at, count, flags, keys, 1);
     }
-    return TESS_OK;
+}
+
+tess_status
+tsi_function_values_sort(tess_task *task)
+{
+    struct lines lines;
+    if (!find_lines(task, 1, task->inputs, &lines) || lines.in.count != lines.out.count) {
+        return tsi_function_refuse(task);
+    }
+    const int64_t length = lines.in.count;
+    const struct tsi_parts parts = {lines.count, length * WORD_NS,
+                                    (uint64_t)(batch_of(length) + length) * sizeof(uint64_t)};
+    return tsi_parts_run(task, parts, sort_values, task);
 }
 
 struct tsi_resources
