@@ -474,6 +474,28 @@ tsi_chunk_set_next(struct tsi_chunk_set *set, int64_t *chunk)
     return true;
 }
 
+int64_t
+tsi_chunk_set_next_run(struct tsi_chunk_set *set, int64_t *first, int64_t *step)
+{
+    if (set->done) {
+        return 0;
+    }
+    int axis = set->ndim - 1;
+    int64_t more = 0;
+    *first = set->chunk;
+    *step = 1;
+    for (; axis >= 0 && set->low[axis] == set->high[axis]; axis--) {
+        *step *= set->grid->axis[axis].count;
+    }
+    if (axis >= 0 && (set->gaps >> axis & 1) == 0) {
+        more = set->high[axis] - set->at[axis];
+        set->at[axis] += more;
+        set->chunk += more * *step;
+    }
+    advance(set);
+    return 1 + more;
+}
+
 void
 tsi_chunk_set_skip(struct tsi_chunk_set *set, int64_t chunk)
 {

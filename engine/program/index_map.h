@@ -83,6 +83,10 @@ struct tsi_chunk_set tsi_index_map_users(const struct tsi_index_map *map,
 // The next chunk of the set in `*chunk`, or false at its end. The chunks rise.
 bool tsi_chunk_set_next(struct tsi_chunk_set *set, int64_t *chunk);
 
+// Takes the next chunks, as many as are evenly spaced along one axis. Returns their number, which
+// is 0 at the end of the set.
+int64_t tsi_chunk_set_next_run(struct tsi_chunk_set *set, int64_t *first, int64_t *step);
+
 // Leaves out the chunks of the set that come before `chunk`, without stepping through them.
 void tsi_chunk_set_skip(struct tsi_chunk_set *set, int64_t chunk);
 

@@ -40,7 +40,7 @@ struct cell {
 // What a chunk without bytes is given as.
 static const unsigned char nothing[8];
 
-struct tsi_sched_chunk
+inline __attribute__((always_inline)) struct tsi_sched_chunk
 tsi_sched_chunk_of(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
 {
     if (job->ops[op].work != TSI_WORK_KEPT) {

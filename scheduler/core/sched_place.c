@@ -58,22 +58,26 @@ uint32_t
 tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
 {
     uint64_t *scores = sched->scores.items;
+    // With a single worker, the first input that it holds decides.
+    const bool has_choice = sched->workers.count != 1;
+    uint32_t scored = 0;
     struct tsi_sched_walk walk;
     uint32_t dep = 0;
     tsi_sched_walk_deps(&walk, job, op, task);
-    while (tsi_sched_walk_next_dep(&walk, &dep)) {
+    while ((has_choice || scored == 0) && tsi_sched_walk_next_dep(&walk, &dep)) {
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
         const uint64_t bytes = chunk_bytes(&chunk);
         uint32_t slot = first_of_few(sched, chunk.record);
         for (; slot != TSI_SLOT_NONE;
              slot = tsi_sched_chunk_holder(sched, chunk.record, slot + 1)) {
+            scored += scores[slot] == 0;
             scores[slot] += bytes;
         }
     }
     const struct tsi_sched_worker *best = NULL;
     uint64_t most = 0;
     tsi_sched_walk_deps(&walk, job, op, task);
-    while (tsi_sched_walk_next_dep(&walk, &dep)) {
+    while (scored > 0 && tsi_sched_walk_next_dep(&walk, &dep)) {
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
         uint32_t slot = first_of_few(sched, chunk.record);
         for (; slot != TSI_SLOT_NONE;
@@ -81,6 +85,7 @@ tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
             const struct tsi_sched_worker *worker = sched->workers.items[slot];
             const uint64_t score = scores[slot];
             scores[slot] = 0;
+            scored -= score > 0;
             if (score > 0 && tsi_sched_worker_is_open(sched, worker) &&
                 tsi_sched_pickle_admits(worker, job) &&
                 (best == NULL || is_better(worker, score, best, most))) {

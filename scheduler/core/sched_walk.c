@@ -17,12 +17,27 @@ step_in_set(struct tsi_sched_walk *walk, uint32_t *task)
     return walk->in_set;
 }
 
+static inline bool
+begin_run(struct tsi_sched_walk *walk, uint32_t *task)
+{
+    int64_t first = 0;
+    int64_t step = 0;
+    const int64_t count = walk->in_set ? tsi_chunk_set_next_run(&walk->set, &first, &step) : 0;
+    walk->in_set = count > 0 && !walk->set.done;
+    if (count > 0) {
+        *task = walk->last = walk->job->ops[walk->op].base + (uint32_t)first;
+        walk->step = (uint32_t)step;
+        walk->left = (uint32_t)(count - 1);
+    }
+    return count > 0;
+}
+
 bool
 tsi_sched_walk_step_dep(struct tsi_sched_walk *walk, uint32_t *task)
 {
     const struct tsi_sched_job *job = walk->job;
     for (;;) {
-        if (step_in_set(walk, task)) {
+        if (begin_run(walk, task)) {
             return true;
         }
         if (walk->at == walk->end) {

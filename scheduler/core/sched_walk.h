@@ -17,6 +17,11 @@ struct tsi_sched_walk {
     uint32_t at;    // input or edge to come
     uint32_t end;
     uint32_t op; // of the tasks that are being given
+    // Inputs come in runs: the last task that was given, the distance to the next, and how many
+    // follow.
+    uint32_t last;
+    uint32_t step;
+    uint32_t left;
     bool in_set;
     struct tsi_chunk_set set;
 };
@@ -50,12 +55,18 @@ tsi_sched_walk_deps(struct tsi_sched_walk *walk, const struct tsi_sched_job *job
 {
     tsi_sched_walk_start(walk, job, op, task);
     walk->at = 0;
+    walk->left = 0;
     walk->end = (uint32_t)job->program->ops[op].input_count;
 }
 
 static inline bool
 tsi_sched_walk_next_dep(struct tsi_sched_walk *walk, uint32_t *task)
 {
+    if (walk->left > 0) {
+        walk->left--;
+        *task = walk->last += walk->step;
+        return true;
+    }
     return !tsi_sched_walk_is_over(walk) && tsi_sched_walk_step_dep(walk, task);
 }
 

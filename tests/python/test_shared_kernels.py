@@ -112,3 +112,18 @@ def test_the_signs_of_nan_and_zero_do_not_depend_on_the_strips_of_a_scan(teams, 
     values = values.real if function == np.maximum.accumulate else values
     result = computed(teams, lambda x: function(x, axis=0), values)
     np.testing.assert_array_equal(result, function(values, axis=0))
+
+
+def test_an_interpolation(teams):
+    values, places = noise((701, 1301)), np.linspace(0.1, 0.9, 37)
+    result = computed(teams, lambda x: da.interp(x, places, places**2), values)
+    np.testing.assert_allclose(result, np.interp(values, places, places**2), rtol=1e-12)
+
+
+def test_random_variates_equal_those_of_small_chunks(teams):
+    def draw(means):
+        return da.random.default_rng(3).poisson(means, size=means.shape, chunks=means.chunks)
+
+    means = noise((701, 503)) * 40
+    expected = draw(da.from_array(means, chunks=(5, -1))).compute()
+    np.testing.assert_array_equal(computed(teams, draw, means, (-1, 400)), expected)

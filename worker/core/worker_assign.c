@@ -41,9 +41,10 @@ enum added { ADDED, NO_MEMORY, NO_PLACE };
 
 // Pins the chunk and sees to it that it comes.
 static enum added
-add_input(struct tsi_worker *worker, struct tsi_worker_task *task, tsi_key key, uint64_t bytes,
-          struct places *places)
+add_input(struct tsi_worker *worker, struct tsi_worker_task *task,
+          const struct tsi_chunk_op *source, int64_t index, struct places *places)
 {
+    const tsi_key key = key_of(task->job->number, source, index);
     if (!tsi_vec_reserve(&task->inputs, 1)) {
         return NO_MEMORY;
     }
@@ -56,7 +57,7 @@ add_input(struct tsi_worker *worker, struct tsi_worker_task *task, tsi_key key, 
     (void)tsi_vec_push(&task->inputs, (struct tsi_worker_input){.chunk = chunk});
     const bool is_held = chunk->state == TSI_WORKER_HELD;
     if (chunk->state == TSI_WORKER_NOWHERE) {
-        chunk->bytes = bytes;
+        chunk->bytes = tsi_chunk_op_bytes(source, index);
     }
     const uint64_t priority = tsi_worker_task_priority(task);
     const struct tsi_location *place = is_held ? NULL : find_place(places, key);
@@ -78,10 +79,10 @@ add_inputs(struct tsi_worker *worker, struct tsi_worker_task *task, struct place
         struct tsi_chunk_set set =
             tsi_index_map_deps(&input->map, &op->loop, &source->array, task->chunk);
         int64_t chunk = 0;
-        while (tsi_chunk_set_next(&set, &chunk)) {
-            const enum added added =
-                add_input(worker, task, key_of(task->job->number, source, chunk),
-                          tsi_chunk_op_bytes(source, chunk), places);
+        int64_t step = 0;
+        for (int64_t left = 0; left > 0 || (left = tsi_chunk_set_next_run(&set, &chunk, &step)) > 0;
+             left--, chunk += step) {
+            const enum added added = add_input(worker, task, source, chunk, places);
             if (added != ADDED) {
                 return added;
             }

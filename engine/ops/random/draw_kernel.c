@@ -6,7 +6,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "engine/function/function.h"
+#include "engine/base/number.h"
+#include "engine/function/parts.h"
 #include "engine/kernel/philox.h"
 #include "engine/ops/random/distribution_kernel.h"
 #include "engine/ops/random/sampler_kernel.h"
@@ -51,7 +52,8 @@ next_span(const tess_box *box, int ndim, struct span *span)
 struct tsi_resources
 tsi_resources_draw(const tess_task *task)
 {
-    return (struct tsi_resources){.workspace_bytes = sizeof(struct tsi_supply),
+    return (struct tsi_resources){.workspace_bytes =
+                                      tsi_parts_workspace_bytes(task, sizeof(struct tsi_supply)),
                                   .cost_ns = (uint64_t)task->results->count * VARIATE_NS};
 }
 
@@ -100,18 +102,46 @@ find_parameters(const tess_task *task, struct parameters *parameters)
     return true;
 }
 
-static tess_status
-read_parameters(tess_task *task, const struct tsi_distribution_row *row, int64_t place,
-                struct parameters *parameters)
+static void
+read_parameters(int64_t place, struct parameters *parameters)
 {
     for (int i = 0; i < TSI_DISTRIBUTION_PARAMETERS_MAX; i++) {
         if (parameters->all[i] != NULL) {
             parameters->now[i] = parameters->all[i][place];
         }
     }
-    struct tsi_error error;
-    const tess_status status = tsi_distribution_check(row, parameters->now, &error);
-    return status == TESS_OK ? status : task->fail(task, status, "%s", error.text);
+}
+
+// An item is an element. The parameters have been checked.
+static void
+draw_parts(const void *context, struct tsi_part *part)
+{
+    const tess_task *task = context;
+    const tess_box *out = task->results;
+    const tsi_draw_parameters *draw = TSI_PARAMETERS(draw, task);
+    const struct tsi_distribution_row *row = &tsi_distribution_rows[draw->distribution];
+    struct tsi_supply *supply = part->workspace;
+    struct parameters parameters = {0};
+    (void)find_parameters(task, &parameters);
+    tsi_supply_init(supply, (uint64_t)draw->seed, (uint32_t)draw->stream);
+    do {
+        struct span span = {.place = part->first};
+        while (next_span(out, out->ndim, &span) && span.place < part->end) {
+            double made[TSI_SUPPLY_SPAN];
+            span.count = (int)tsi_number_smaller(span.count, part->end - span.place);
+            tsi_supply_span(supply, span.index, span.count);
+            for (int i = 0; i < span.count; i++) {
+                if (task->input_count > 0) {
+                    read_parameters(span.place + i, &parameters);
+                }
+                tsi_supply_turn(supply, i);
+                made[i] =
+                    row->sample != NULL ? row->sample(supply, parameters.now) : parameters.now[0];
+            }
+            tsi_kernel()->cast[TESS_F64][out->dtype](span.count, (int64_t *)out->data + span.place,
+                                                     made);
+        }
+    } while (tsi_parts_next(part));
 }
 
 // Of a distribution that is a formula it checks the parameters, and gives the first of them.
@@ -125,29 +155,17 @@ tsi_function_draw(tess_task *task)
         (out->dtype != TESS_F64 && out->dtype != TESS_I64) || !find_parameters(task, &parameters)) {
         return tsi_function_refuse(task);
     }
-    const struct tsi_distribution_row *row = &tsi_distribution_rows[distribution];
-    struct tsi_supply *supply = take_supply(task);
-    if (supply == NULL) {
-        return TESS_ENOMEM;
-    }
-    for (struct span span = {0}; next_span(out, out->ndim, &span);) {
-        double made[TSI_SUPPLY_SPAN];
-        if (task->is_cancelled(task)) {
-            return TESS_ECANCELLED;
+    for (int64_t i = 0; i < out->count && (i == 0 || task->input_count > 0); i++) {
+        struct tsi_error error;
+        read_parameters(i, &parameters);
+        if (tsi_distribution_check(&tsi_distribution_rows[distribution], parameters.now, &error) !=
+            TESS_OK) {
+            return task->fail(task, TESS_EINVAL, "%s", error.text);
         }
-        tsi_supply_span(supply, span.index, span.count);
-        for (int i = 0; i < span.count; i++) {
-            if ((i == 0 || task->input_count > 0) &&
-                read_parameters(task, row, span.place + i, &parameters) != TESS_OK) {
-                return TESS_EINVAL;
-            }
-            tsi_supply_turn(supply, i);
-            made[i] = row->sample != NULL ? row->sample(supply, parameters.now) : parameters.now[0];
-        }
-        tsi_kernel()->cast[TESS_F64][out->dtype](span.count, (int64_t *)out->data + span.place,
-                                                 made);
     }
-    return TESS_OK;
+    return tsi_parts_run(task,
+                         (struct tsi_parts){out->count, VARIATE_NS, sizeof(struct tsi_supply)},
+                         draw_parts, task);
 }
 
 // Vectors lie along the last axis, and have the index that the other axes give them.

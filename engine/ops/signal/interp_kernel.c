@@ -5,9 +5,9 @@
 
 #include <math.h>
 
-#include "engine/function/function.h"
+#include "engine/function/parts.h"
 
-enum { TOGETHER = 8 };
+enum { TOGETHER = 8, ELEMENT_NS = 4 };
 
 // The line through the points `low` and `high` at `x`.
 static inline double
@@ -42,6 +42,21 @@ interpolate(const tess_box *table, int count, const double *x, double *out)
     }
 }
 
+static void
+interpolate_part(const void *context, struct tsi_part *part)
+{
+    const tess_task *task = context;
+    const double *in = task->inputs->data;
+    double *out = task->results->data;
+    int64_t i = part->first;
+    for (; i + TOGETHER <= part->end; i += TOGETHER) {
+        interpolate(task->inputs + 1, TOGETHER, in + i, out + i);
+    }
+    for (; i < part->end; i++) {
+        interpolate(task->inputs + 1, 1, in + i, out + i);
+    }
+}
+
 // The inputs are x, the places in ascending order, and their values.
 tess_status
 tsi_function_interp(tess_task *task)
@@ -53,14 +68,6 @@ tsi_function_interp(tess_task *task)
         table[0].count != table[1].count || table->count == 0) {
         return tsi_function_refuse(task);
     }
-    const double *in = x->data;
-    double *out = task->results->data;
-    int64_t i = 0;
-    for (; i + TOGETHER <= x->count; i += TOGETHER) {
-        interpolate(table, TOGETHER, in + i, out + i);
-    }
-    for (; i < x->count; i++) {
-        interpolate(table, 1, in + i, out + i);
-    }
-    return TESS_OK;
+    return tsi_parts_run(task, (struct tsi_parts){x->count, .item_ns = ELEMENT_NS},
+                         interpolate_part, task);
 }
