@@ -76,3 +76,19 @@ set_target_properties(bench_tasks PROPERTIES
 target_link_libraries(bench_tasks PRIVATE tess_settings tess_warnings)
 add_dependencies(tessera-bench bench_tasks)
 install(TARGETS bench_tasks LIBRARY DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/tessera)
+
+# The modules that cores/cores.py loads. Sanitizers replace the same functions as the model does.
+if(NOT TESSERA_SANITIZE)
+    file(GLOB model_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cores/model_*.c)
+    add_library(cores-model MODULE ${model_sources})
+    target_link_libraries(cores-model PRIVATE tess_settings tess_warnings Threads::Threads
+                                              ${CMAKE_DL_LIBS})
+
+    tess_sources(scheduler/daemon scheduler_sources)
+    list(FILTER scheduler_sources EXCLUDE REGEX "_main\\.c$")
+    get_target_property(scheduler_libraries tessera-scheduler LINK_LIBRARIES)
+    add_library(cores-scheduler MODULE cores/scheduler.c ${scheduler_sources})
+    target_link_libraries(cores-scheduler PRIVATE ${scheduler_libraries})
+    set_target_properties(cores-model cores-scheduler PROPERTIES
+        PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${libexec})
+endif()
