@@ -57,9 +57,9 @@ def measure(options, library, cores, scratch):
         environment["MODEL_WAKE_NS"] = str(options.wake_ns)
     python = [sys.executable] if library == "Dask" else [sys.executable, "-m", "tessera"]
     command = [*python, HERE / "measure.py", json.dumps(settings)]
-    # The child inherits the affinity. A simulation stays on one core, to keep its caches warm.
-    processors = options.processors
-    os.sched_setaffinity(0, processors[-1:] if options.simulate else processors[:cores])
+    # The child inherits the affinity. On a single core, a simulation would hide the cost of moving
+    # shared data between caches.
+    os.sched_setaffinity(0, options.processors[: 2 if options.simulate else cores])
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE) as child:
         yield from map(json.loads, child.stdout)
     if child.returncode != 0:
