@@ -5,6 +5,8 @@
 
 #include "python/core/py.h"
 
+#include "engine/storage/backend/tree.h"
+
 #define DATASET "tessera.dataset"
 #define STORING "tessera.storing"
 
@@ -463,7 +465,23 @@ store_is_source(PyObject *module, PyObject *args)
     return PyBool_FromLong(is_source);
 }
 
+static PyObject *
+empty_directory(PyObject *module, PyObject *args)
+{
+    const char *path = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "y:empty_directory", &path)) {
+        return NULL;
+    }
+    PyThreadState *state = PyEval_SaveThread();
+    tsi_tree_empty(path);
+    PyEval_RestoreThread(state);
+    return Py_NewRef(Py_None);
+}
+
 PyMethodDef tsi_py_store_methods[] = {
+    {"empty_directory", empty_directory, METH_VARARGS,
+     "empty_directory(path, /)\n--\n\nRemoves as much as it can, and follows no links."},
     {"dataset_open", dataset_open, METH_VARARGS,
      "dataset_open(session, location, decode_cf, missing_is_error, server, /)\n--\n\n"},
     {"dataset_describe", dataset_describe, METH_VARARGS,

@@ -82,9 +82,6 @@ tess_status tsi_disk_make(const char *path, bool is_durable, struct tsi_error *e
 // Gives the directory `fresh` the name of the directory `path`, and removes the old one.
 tess_status tsi_disk_replace(const char *fresh, const char *path, struct tsi_error *error);
 
-// Removes `path` with all that is in it, as far as it can; links are not followed.
-void tsi_disk_remove(const char *path);
-
 // Names whose characters are in an arena.
 struct tsi_names {
     struct tsi_arena *arena;

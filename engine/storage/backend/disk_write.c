@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -16,12 +15,11 @@
 #include "engine/base/file_limit.h"
 #include "engine/base/file_name.h"
 #include "engine/storage/backend/disk.h"
+#include "engine/storage/backend/tree.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/spill/uncached.h"
 
 #define ENTERING (O_PATH | O_DIRECTORY | O_CLOEXEC)
-// Directories that are open at once while a tree is removed.
-#define REMOVING_DEPTH 16
 
 // The way to a file.
 struct way {
@@ -206,27 +204,11 @@ tsi_disk_make(const char *path, bool is_durable, struct tsi_error *error)
     return status;
 }
 
-static int
-remove_one(const char *path, const struct stat *info, int kind, struct FTW *place)
-{
-    (void)info;
-    (void)kind;
-    (void)place;
-    (void)remove(path);
-    return 0;
-}
-
-void
-tsi_disk_remove(const char *path)
-{
-    (void)nftw(path, remove_one, REMOVING_DEPTH, FTW_DEPTH | FTW_PHYS);
-}
-
 tess_status
 tsi_disk_replace(const char *fresh, const char *path, struct tsi_error *error)
 {
     if (renameat2(AT_FDCWD, fresh, AT_FDCWD, path, RENAME_EXCHANGE) == 0) {
-        tsi_disk_remove(fresh);
+        tsi_tree_remove(fresh);
         return TESS_OK;
     }
     // Network file systems cannot exchange: there the name has no array for a moment.
@@ -240,6 +222,6 @@ tsi_disk_replace(const char *fresh, const char *path, struct tsi_error *error)
         (void)rename(aside, path);
         return status;
     }
-    tsi_disk_remove(aside);
+    tsi_tree_remove(aside);
     return TESS_OK;
 }

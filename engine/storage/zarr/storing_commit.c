@@ -17,6 +17,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "engine/storage/backend/tree.h"
 #include "engine/storage/backend/zip.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/zarr/storing.h"
@@ -297,13 +298,13 @@ tidy_up(struct tess_storing *storing)
         return;
     }
     if (storing->scratch[0] != '\0') {
-        tsi_disk_remove(storing->scratch);
+        tsi_tree_remove(storing->scratch);
     }
     if (storing->has_made_path) {
         (void)rmdir(storing->path);
     }
     if (storing->zip[0] != '\0') {
-        tsi_disk_remove(storing->root);
+        tsi_tree_remove(storing->root);
     } else if (storing->has_made_root) {
         (void)rmdir(storing->root);
     }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/storage/backend/tree.h"
 #include "engine/storage/zarr/zarr.h"
 
 #define DIGITS "0123456789"
@@ -124,7 +125,7 @@ tsi_zarr_make_room(const char *path, const struct tsi_zarr_node *node, bool remo
                               "%s would be taken for a chunk of the array; move it away", inner);
         }
         if (status == TESS_OK && removes) {
-            tsi_disk_remove(inner);
+            tsi_tree_remove(inner);
         }
     }
     tsi_vec_fini(&names.list);

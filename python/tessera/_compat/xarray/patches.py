@@ -16,6 +16,7 @@ from tessera import _core
 from tessera._compat.patches import Function, with_globals, with_module, wraps
 from tessera._compat.releases import has, internal
 from tessera._compat.xarray.guard import check_target, check_targets, note_manager
+from tessera._compat.xarray.overwrite import overwrite
 from tessera._compat.xarray.quantities import (
     is_lazy_quantity,
     with_units_inside,
@@ -385,8 +386,11 @@ def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     """xarray empties its target before it reads the first variable."""
     given = inspect.signature(usual).bind(*args, **keywords).arguments
     check_target(usual.__name__, given)
+    replaces_store = usual.__name__.endswith("to_zarr") and given.get("mode") == "w"
     if not CLOSES_APART and not given.get("compute", True) and _may_defer(args[0]):
         usual = _deferring(usual)
+    if replaces_store and lazy_variables(args[0]):
+        return overwrite(usual, *args, **keywords)
     return usual(*args, **keywords)
 
 

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Removing trees of files. Both functions remove as much as they can, and report no errors. They
+// follow no link in the tree, nor `path` itself, which must not end with a slash.
+
+#ifndef TSI_STORAGE_BACKEND_TREE_H
+#define TSI_STORAGE_BACKEND_TREE_H
+
+// Removes the contents of `path`, if it is a directory.
+void tsi_tree_empty(const char *path);
+
+// Removes the file or directory `path`.
+void tsi_tree_remove(const char *path);
+
+#endif
