@@ -10,10 +10,13 @@
 #include "engine/base/dtype.h"
 #include "engine/base/saturate.h"
 #include "engine/kernel/kernel.h"
+#include "engine/storage/parallel_io.h"
 #include "engine/storage/ranges.h"
 
 // To read so many bytes in vain costs about as much as another call of the system.
 #define GAP_BYTES 4096
+// The speed of reading from the page cache.
+#define BYTES_PER_NS 8
 
 // Integers of a file in a recipe.
 #define FILE_INTEGERS(ndim) (7 + (size_t)(ndim))
@@ -240,11 +243,46 @@ read_part(const struct reading *reading, const struct tsi_part *part)
     return status;
 }
 
+// A part whose slices along `axis` are divided among threads.
+struct slices {
+    const struct reading *reading;
+    const struct tsi_part *part;
+    int axis;
+};
+
+static tess_status
+read_slices(void *context, int64_t first, int64_t end, unsigned char *workspace,
+            struct tsi_error *error)
+{
+    const struct slices *slices = context;
+    struct reading reading = *slices->reading;
+    struct tsi_part part = *slices->part;
+    reading.workspace = workspace;
+    reading.error = error;
+    tsi_part_cut(&part, slices->axis, first, end - first);
+    return read_part(&reading, &part);
+}
+
+static tess_status
+share_part(const struct reading *reading, const struct tsi_part *part)
+{
+    if (part->ndim == 0) {
+        return read_part(reading, part);
+    }
+    const struct spread spread = spread_of(reading, part);
+    struct slices slices = {reading, part, spread.slowest};
+    const struct tsi_parallel_io io = {.count = part->size[spread.slowest],
+                                       .cost_ns = (uint64_t)spread.used_bytes / BYTES_PER_NS,
+                                       .workspace = reading->workspace,
+                                       .workspace_bytes = TSI_FLAT_WORKSPACE_BYTES};
+    return tsi_parallel_io_run(&io, read_slices, &slices, reading->error);
+}
+
 static tess_status
 read_file(struct reading *reading, struct tsi_access access, const struct tsi_part *part)
 {
     tess_status status = tsi_disk_open(access, reading->flat.path, &reading->file, reading->error);
-    status = status == TESS_OK ? read_part(reading, part) : status;
+    status = status == TESS_OK ? share_part(reading, part) : status;
     status = status == TESS_OK
                  ? tsi_disk_check(&reading->file, &reading->flat.state, reading->error)
                  : status;

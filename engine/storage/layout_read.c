@@ -4,13 +4,17 @@
 // neighbours in a shard as one range, and decoded one by one. A chunk that lies in the result as it
 // does in the store is decoded to its place. A task that has had to wait for a file has the system
 // fetch its next ones while it decodes.
+//
+// Idle threads take ranges of the objects, or of the chunks in a shard, each with its own reader.
 
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/saturate.h"
 #include "engine/storage/hdf5/hdf5_read.h"
 #include "engine/storage/layout.h"
+#include "engine/storage/parallel_io.h"
 
 // Stored bytes of a shard that are requested at once, at least.
 #define SHARD_POOL_BYTES ((size_t)512 << 10)
@@ -25,7 +29,17 @@ struct wanted {
     char key[TSI_LAYOUT_KEY_MAX];
 };
 
+// What the readers of a task share.
+struct task {
+    const struct tsi_layout *layout;
+    const struct tsi_objects *objects;
+    const unsigned char *workspace; // of the task's own thread, which alone fetches ahead
+    int ahead_count;                // objects that are on their way
+    atomic_bool has_missed;
+};
+
 struct reader {
+    struct task *task;
     const struct tsi_layout *layout;
     const struct tsi_objects *objects;
     const struct tsi_backend *backend;
@@ -35,12 +49,19 @@ struct reader {
     size_t gap_bytes;
     unsigned char *pool; // has room and a gap for each that is wanted
     unsigned char *spare;
-    unsigned char *index; // as it is stored, and its spare bytes
-    uint64_t version;     // of the shard, when its index was read
-    bool has_missed;
+    unsigned char *index;      // as it is stored, and its spare bytes
+    uint64_t version;          // of the shard, when its index was read
     struct tsi_part_walk walk; // through the objects
-    int ahead_count;           // of those that follow, so many are on their way
     struct tsi_error *error;
+};
+
+// A part whose cells are divided among threads. The cells are objects, or the chunks of one shard.
+struct cells {
+    struct task *task;
+    const struct tsi_part *part;
+    const char *key;            // of the shard
+    const unsigned char *index; // of the shard, decoded; NULL if the cells are objects
+    uint64_t version;
 };
 
 static size_t
@@ -96,7 +117,7 @@ miss(struct reader *reader, const char *key, const struct tsi_part *part)
     if (reader->layout->missing_is_error) {
         return tsi_error_set(reader->error, TESS_EFORMAT, "%s: a chunk is missing", key);
     }
-    reader->has_missed = true;
+    reader->task->has_missed = true;
     tsi_part_fill(part, reader->layout->fill);
     return TESS_OK;
 }
@@ -222,13 +243,13 @@ expect_files(struct reader *reader)
 {
     const struct tsi_layout *layout = reader->layout;
     struct tsi_part_walk walk = reader->walk;
-    while (reader->ahead_count < AHEAD_COUNT_MAX &&
-           (size_t)reader->ahead_count * layout->codecs.bytes[0] < AHEAD_BYTES_MAX &&
+    while (reader->task->ahead_count < AHEAD_COUNT_MAX &&
+           (size_t)reader->task->ahead_count * layout->codecs.bytes[0] < AHEAD_BYTES_MAX &&
            tsi_part_next(&walk)) {
         char key[TSI_LAYOUT_KEY_MAX];
         tsi_layout_key(layout, walk.place, key);
         reader->backend->prefetch(reader->objects, key, layout->codecs.room_bytes);
-        reader->ahead_count++;
+        reader->task->ahead_count++;
     }
 }
 
@@ -236,12 +257,15 @@ expect_files(struct reader *reader)
 static tess_status
 get_and_look_ahead(struct reader *reader, struct tsi_get *gets, int count)
 {
-    const bool looks = reader->backend->prefetch != NULL && count == 1 && !gets->is_range &&
-                       gets->blocks.whole_bytes == 0 && !reader->walk.is_over &&
-                       reader->ahead_count == 0;
+    if (reader->backend->prefetch == NULL || reader->pool != reader->task->workspace ||
+        count == 0) {
+        return tsi_objects_get(reader->objects, gets, count, reader->error);
+    }
+    const bool looks = count == 1 && !gets->is_range && gets->blocks.whole_bytes == 0 &&
+                       !reader->walk.is_over && reader->task->ahead_count == 0;
     const long waits = looks ? tsi_disk_waits() : 0;
     const tess_status status = tsi_objects_get(reader->objects, gets, count, reader->error);
-    reader->ahead_count -= reader->ahead_count > 0;
+    reader->task->ahead_count -= reader->task->ahead_count > 0;
     if (status == TESS_OK && looks && tsi_disk_waits() != waits) {
         expect_files(reader);
     }
@@ -273,6 +297,70 @@ want(struct reader *reader, const char *key, const struct tsi_part *part,
     return reader->count == reader->count_max ? fetch_wanted(reader) : TESS_OK;
 }
 
+static struct reader
+make_reader(struct task *task, unsigned char *workspace, struct tsi_error *error)
+{
+    const struct tsi_layout *layout = task->layout;
+    struct reader reader = {.task = task,
+                            .layout = layout,
+                            .objects = task->objects,
+                            .backend = tsi_backend_of(&layout->location),
+                            .count_max = (int)tsi_layout_batch_count(layout),
+                            .gap_bytes = gap_bytes(layout),
+                            .pool = workspace,
+                            .error = error};
+    reader.spare =
+        reader.pool + (size_t)reader.count_max * (layout->codecs.room_bytes + reader.gap_bytes);
+    reader.index = reader.spare + layout->codecs.spare_bytes;
+    reader.wanted =
+        (void *)(reader.index + layout->index_codecs.room_bytes + layout->index_codecs.spare_bytes);
+    return reader;
+}
+
+// Requests to a server stay with one thread, which sends them in batches.
+static tess_status
+share_cells(struct cells *cells, tsi_parallel_io_step *step, unsigned char *workspace,
+            struct tsi_error *error)
+{
+    const struct tsi_layout *layout = cells->task->layout;
+    const bool are_chunks = cells->index != NULL;
+    const struct tsi_layout_memory memory = tsi_layout_read_memory(layout);
+    const struct tsi_parallel_io io = {
+        .count = tsi_part_cell_count(cells->part, are_chunks ? layout->chunk : layout->object),
+        .cost_ns =
+            (uint64_t)tsi_part_cell_count(cells->part, layout->chunk) * layout->codecs.bytes[0],
+        .workspace = workspace,
+        .workspace_bytes = memory.own_bytes,
+        .library_bytes = memory.library_bytes};
+    return tsi_backend_of(&layout->location)->is_remote
+               ? step(cells, 0, io.count, workspace, error)
+               : tsi_parallel_io_run(&io, step, cells, error);
+}
+
+static tess_status
+read_inner_chunks(void *context, int64_t first, int64_t end, unsigned char *workspace,
+                  struct tsi_error *error)
+{
+    const struct cells *cells = context;
+    const struct tsi_layout *layout = cells->task->layout;
+    struct reader reader = make_reader(cells->task, workspace, error);
+    struct tsi_part_walk walk = tsi_part_walk_from(cells->part, layout->chunk, first);
+    tess_status status = TESS_OK;
+    reader.version = cells->version;
+    for (int64_t i = first; i < end && status == TESS_OK && tsi_part_next(&walk); i++) {
+        struct tsi_layout_extent extent;
+        status =
+            in_object(&reader, cells->key,
+                      tsi_layout_look_up(layout, cells->index, tsi_layout_inner(layout, walk.place),
+                                         TSI_RECIPE_SIZE_MAX, &extent, error));
+        if (status == TESS_OK) {
+            status = extent.bytes > 0 ? want(&reader, cells->key, &walk.part, extent)
+                                      : miss(&reader, cells->key, &walk.part);
+        }
+    }
+    return status == TESS_OK ? fetch_wanted(&reader) : status;
+}
+
 static tess_status
 read_shard(struct reader *reader, const char *key, const struct tsi_part *part)
 {
@@ -287,44 +375,33 @@ read_shard(struct reader *reader, const char *key, const struct tsi_part *part)
         return status != TESS_OK ? status : miss(reader, key, part);
     }
     struct tsi_span index = {get.into, get.bytes};
-    struct tsi_part_walk walk = {.whole = part, .cell = layout->chunk};
-    reader->version = get.version;
     status = in_object(reader, key,
                        tsi_codecs_decode(&layout->index_codecs, &index,
                                          reader->index + layout->index_codecs.room_bytes, NULL,
                                          reader->error));
-    while (status == TESS_OK && tsi_part_next(&walk)) {
-        struct tsi_layout_extent extent;
-        status =
-            in_object(reader, key,
-                      tsi_layout_look_up(layout, index.data, tsi_layout_inner(layout, walk.place),
-                                         TSI_RECIPE_SIZE_MAX, &extent, reader->error));
-        if (status == TESS_OK) {
-            status = extent.bytes > 0 ? want(reader, key, &walk.part, extent)
-                                      : miss(reader, key, &walk.part);
-        }
-    }
-    return status == TESS_OK ? fetch_wanted(reader) : status;
+    struct cells cells = {reader->task, part, key, index.data, get.version};
+    return status == TESS_OK ? share_cells(&cells, read_inner_chunks, reader->pool, reader->error)
+                             : status;
 }
 
 static tess_status
-read_objects(struct reader *reader, const struct tsi_part *part)
+read_objects(void *context, int64_t first, int64_t end, unsigned char *workspace,
+             struct tsi_error *error)
 {
-    const struct tsi_layout *layout = reader->layout;
-    struct tsi_part_walk *walk = &reader->walk;
-    *walk = (struct tsi_part_walk){.whole = part, .cell = layout->object};
+    const struct cells *cells = context;
+    const struct tsi_layout *layout = cells->task->layout;
+    struct reader reader = make_reader(cells->task, workspace, error);
+    struct tsi_part_walk *walk = &reader.walk;
+    *walk = tsi_part_walk_from(cells->part, layout->object, first);
     tess_status status = TESS_OK;
-    while (status == TESS_OK && tsi_part_next(walk)) {
+    for (int64_t i = first; i < end && status == TESS_OK && tsi_part_next(walk); i++) {
         char key[TSI_LAYOUT_KEY_MAX];
         tsi_layout_key(layout, walk->place, key);
-        status = layout->is_sharded ? read_shard(reader, key, &walk->part)
-                                    : want(reader, key, &walk->part, (struct tsi_layout_extent){0});
+        status = layout->is_sharded
+                     ? read_shard(&reader, key, &walk->part)
+                     : want(&reader, key, &walk->part, (struct tsi_layout_extent){0});
     }
-    status = status == TESS_OK ? fetch_wanted(reader) : status;
-    if (status == TESS_OK && reader->has_missed && reader->backend->check_missing != NULL) {
-        return reader->backend->check_missing(reader->objects, reader->error);
-    }
-    return status;
+    return status == TESS_OK ? fetch_wanted(&reader) : status;
 }
 
 tess_status
@@ -334,17 +411,11 @@ tsi_layout_read(const struct tsi_layout *layout, const struct tsi_objects *objec
     if (tsi_layout_is_hdf5(layout)) {
         return tsi_hdf5_read_part(layout, objects, part, workspace, error);
     }
-    struct reader reader = {.layout = layout,
-                            .objects = objects,
-                            .backend = tsi_backend_of(&layout->location),
-                            .count_max = (int)tsi_layout_batch_count(layout),
-                            .gap_bytes = gap_bytes(layout),
-                            .pool = workspace,
-                            .error = error};
-    reader.spare =
-        reader.pool + (size_t)reader.count_max * (layout->codecs.room_bytes + reader.gap_bytes);
-    reader.index = reader.spare + layout->codecs.spare_bytes;
-    reader.wanted =
-        (void *)(reader.index + layout->index_codecs.room_bytes + layout->index_codecs.spare_bytes);
-    return read_objects(&reader, part);
+    const struct tsi_backend *backend = tsi_backend_of(&layout->location);
+    struct task task = {.layout = layout, .objects = objects, .workspace = workspace};
+    struct cells cells = {.task = &task, .part = part};
+    const tess_status status = share_cells(&cells, read_objects, workspace, error);
+    return status == TESS_OK && task.has_missed && backend->check_missing != NULL
+               ? backend->check_missing(objects, error)
+               : status;
 }

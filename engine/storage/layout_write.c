@@ -4,11 +4,15 @@
 // elements the old object is read first: chunks that the task has nothing of keep their stored
 // bytes, and those that it has a part of are decoded. A chunk of nothing but fill is left out.
 // Such an object is held meanwhile, since another write may have another part of it.
+//
+// Idle threads encode ranges of the chunks of a shard. The gaps between the ranges are then closed,
+// so the stored bytes do not depend on how the work was divided.
 
 #include <string.h>
 
 #include "engine/storage/backend/hold.h"
 #include "engine/storage/layout.h"
+#include "engine/storage/parallel_io.h"
 
 struct writer {
     const struct tsi_layout *layout;
@@ -21,6 +25,12 @@ struct writer {
     struct tsi_span old; // without data if there is none, or nothing of it stays
     bool keeps_fill;
     struct tsi_error *error;
+};
+
+struct shard {
+    const struct writer *writer;
+    const struct tsi_part *part;
+    size_t offset; // of the first chunk
 };
 
 static uint64_t
@@ -123,20 +133,82 @@ add_chunk(const struct writer *writer, int64_t inner, const struct tsi_part *par
     return status;
 }
 
+// A walk through the chunks of `part` that skips those before the shard's chunk `inner`.
+static struct tsi_part_walk
+walk_from_inner(const struct tsi_layout *layout, const struct tsi_part *part, int64_t inner)
+{
+    int64_t low = 0;
+    for (int64_t high = tsi_part_cell_count(part, layout->chunk); low < high;) {
+        const int64_t middle = (low + high) / 2;
+        struct tsi_part_walk walk = tsi_part_walk_from(part, layout->chunk, middle);
+        if (tsi_part_next(&walk) && tsi_layout_inner(layout, walk.place) < inner) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return tsi_part_walk_from(part, layout->chunk, low);
+}
+
+// Leaves room for all earlier chunks at their largest size.
+static tess_status
+add_chunks(void *context, int64_t first, int64_t end, unsigned char *workspace,
+           struct tsi_error *error)
+{
+    const struct shard *shard = context;
+    const struct tsi_layout *layout = shard->writer->layout;
+    struct writer writer = *shard->writer;
+    writer.plain = workspace;
+    writer.spare = workspace + layout->codecs.room_bytes;
+    writer.error = error;
+    struct tsi_part_walk walk = walk_from_inner(layout, shard->part, first);
+    size_t offset = shard->offset + (size_t)first * layout->codecs.room_bytes;
+    tess_status status = TESS_OK;
+    bool has_more = tsi_part_next(&walk);
+    for (int64_t inner = first; inner < end && status == TESS_OK; inner++) {
+        const bool is_touched = has_more && tsi_layout_inner(layout, walk.place) == inner;
+        status = add_chunk(&writer, inner, is_touched ? &walk.part : NULL, &offset);
+        has_more = is_touched ? tsi_part_next(&walk) : has_more;
+    }
+    return status;
+}
+
+// Moves the chunks together from `offset` on, and returns their end.
+static size_t
+close_gaps(const struct writer *writer, size_t offset)
+{
+    for (size_t inner = 0; inner < (size_t)writer->layout->inner_count; inner++) {
+        struct tsi_layout_extent extent;
+        memcpy(&extent, writer->index + inner * sizeof extent, sizeof extent);
+        if (extent.offset == UINT64_MAX) {
+            continue;
+        }
+        if (extent.offset != offset) {
+            memmove(writer->shard + offset, writer->shard + extent.offset, extent.bytes);
+            extent.offset = offset;
+            memcpy(writer->index + inner * sizeof extent, &extent, sizeof extent);
+        }
+        offset += extent.bytes;
+    }
+    return offset;
+}
+
 static tess_status
 make_shard(const struct writer *writer, const struct tsi_part *part, struct tsi_span *shard)
 {
     const struct tsi_layout *layout = writer->layout;
+    const struct tsi_codecs *codecs = &layout->codecs;
     const size_t first = layout->index_is_first ? layout->index_bytes : 0;
-    struct tsi_part_walk walk = {.whole = part, .cell = layout->chunk};
-    size_t end = first;
+    const struct tsi_parallel_io io = {.count = layout->inner_count,
+                                       .cost_ns = (uint64_t)layout->inner_count * codecs->bytes[0],
+                                       .workspace = writer->plain,
+                                       .workspace_bytes = codecs->room_bytes + codecs->spare_bytes,
+                                       .library_bytes = tsi_codecs_library_bytes(codecs, true)};
+    struct shard context = {writer, part, first};
     tess_status status = read_old_index(writer);
-    bool has_more = tsi_part_next(&walk);
-    for (int64_t inner = 0; inner < layout->inner_count && status == TESS_OK; inner++) {
-        const bool is_touched = has_more && tsi_layout_inner(layout, walk.place) == inner;
-        status = add_chunk(writer, inner, is_touched ? &walk.part : NULL, &end);
-        has_more = is_touched ? tsi_part_next(&walk) : has_more;
-    }
+    status =
+        status == TESS_OK ? tsi_parallel_io_run(&io, add_chunks, &context, writer->error) : status;
+    const size_t end = status == TESS_OK ? close_gaps(writer, first) : first;
     struct tsi_span index = {writer->index, layout->index_codecs.bytes[0]};
     status = status == TESS_OK ? tsi_codecs_encode(&layout->index_codecs, &index,
                                                    writer->index_spare, writer->error)

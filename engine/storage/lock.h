@@ -11,7 +11,8 @@ enum tsi_lock {
     TSI_LOCK_URLS,
     TSI_LOCK_LIBRARIES,
     TSI_LOCK_CLAIMS,
-    TSI_LOCK_BLOCKS, // may be taken under TSI_LOCK_HDF5
+    TSI_LOCK_BLOCKS,  // may be taken under TSI_LOCK_HDF5
+    TSI_LOCK_INDEXES, // likewise
     TSI_LOCK_COUNT,
 };
 

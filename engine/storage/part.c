@@ -178,3 +178,38 @@ tsi_part_next(struct tsi_part_walk *walk)
     }
     return true;
 }
+
+// With a step of at least a cell, each element has a cell of its own. Otherwise none is skipped.
+static int64_t
+count_cells_along(const struct tsi_part *part, int axis, int64_t cell)
+{
+    const int64_t last = part->start[axis] + (part->size[axis] - 1) * part->step[axis];
+    return part->step[axis] >= cell ? part->size[axis] : last / cell - part->start[axis] / cell + 1;
+}
+
+int64_t
+tsi_part_cell_count(const struct tsi_part *whole, const int64_t *cell)
+{
+    int64_t count = 1;
+    for (int a = 0; a < whole->ndim; a++) {
+        count *= count_cells_along(whole, a, cell[a]);
+    }
+    return count;
+}
+
+struct tsi_part_walk
+tsi_part_walk_from(const struct tsi_part *whole, const int64_t *cell, int64_t count)
+{
+    struct tsi_part_walk walk = {.whole = whole, .cell = cell};
+    for (int a = whole->ndim - 1; a >= 0; a--) {
+        const int64_t along = count_cells_along(whole, a, cell[a]);
+        const int64_t skipped = count % along;
+        const int64_t distance = skipped * cell[a] - whole->start[a] % cell[a];
+        walk.done[a] = skipped == 0 || whole->step[a] >= cell[a]
+                           ? skipped
+                           : (distance - 1) / whole->step[a] + 1;
+        count /= along;
+    }
+    walk.is_over = count > 0;
+    return walk;
+}

@@ -55,4 +55,11 @@ struct tsi_part_walk {
 // Goes to the next cell, or to the first; false if there is none.
 bool tsi_part_next(struct tsi_part_walk *walk);
 
+// The number of cells that a walk visits.
+int64_t tsi_part_cell_count(const struct tsi_part *whole, const int64_t *cell);
+
+// A walk that has skipped the first `count` of those cells.
+struct tsi_part_walk tsi_part_walk_from(const struct tsi_part *whole, const int64_t *cell,
+                                        int64_t count);
+
 #endif

@@ -71,38 +71,35 @@ check_dataset(struct tsi_hdf5_array *array, struct tsi_access access, struct tsi
                    : tsi_error_set(error, TESS_EFORMAT, "it is not the dataset that was opened");
 }
 
-static tess_status
-try_open(struct tsi_hdf5_array *array, struct tsi_error *error)
+tess_status
+tsi_hdf5_open(struct tsi_hdf5_array *array, struct tsi_error *error)
 {
-    tess_status status = tsi_hdf5_enter(&array->input, error);
-    if (status != TESS_OK) {
-        return status;
+    if (array->is_open) {
+        return TESS_OK;
     }
+    tess_status status = TESS_OK;
     if (array->file <= 0) {
         status = tsi_hdf5_driver_open(array->layout->location.path, &array->file, error);
     }
     status = status == TESS_OK && array->dataset <= 0 ? open_dataset(array, error) : status;
     status =
         status == TESS_OK ? check_dataset(array, array->ranges.objects->access, error) : status;
-    return tsi_hdf5_leave(status, error);
+    status = array->input.failure.status != TESS_OK ? tsi_hdf5_fail(error) : status;
+    array->is_open = status == TESS_OK;
+    return status;
 }
 
 tess_status
-tsi_hdf5_open(struct tsi_hdf5_array *array, const struct tsi_layout *layout,
+tsi_hdf5_init(struct tsi_hdf5_array *array, const struct tsi_layout *layout,
               const struct tsi_objects *objects, struct tsi_error *error)
 {
     *array = (struct tsi_hdf5_array){
         .layout = layout, .ranges = tsi_ranges_of(objects), .input = {.ranges = &array->ranges}};
-    tess_status status = try_open(array, error);
-    while (status == TESS_RUNNING &&
-           (status = tsi_ranges_fetch(&array->ranges, error)) == TESS_OK) {
-        status = try_open(array, error);
-    }
-    return status;
+    return tsi_hdf5_lock_input(&array->input, error);
 }
 
 void
-tsi_hdf5_close(struct tsi_hdf5_array *array)
+tsi_hdf5_fini(struct tsi_hdf5_array *array)
 {
     if (array->file > 0 && tsi_hdf5_enter(NULL, NULL) == TESS_OK) {
         tsi_hdf5_drop(array->dataset);
@@ -219,47 +216,51 @@ tsi_hdf5_codecs(const struct tsi_layout *layout, uint32_t skipped, struct tsi_co
 // The library's own function for the address of a chunk goes through all of the index. This one
 // looks the chunk up, and the driver notes what it would read.
 tess_status
-tsi_hdf5_locate(struct tsi_hdf5_array *array, const int64_t *place,
-                struct tsi_layout_extent *extent, uint32_t *skipped, struct tsi_error *error)
+tsi_hdf5_locate(struct tsi_hdf5_array *array, struct tsi_hdf5_chunk *chunk, struct tsi_error *error)
 {
-    const struct slab slab = slab_of(array, place);
+    const struct slab slab = slab_of(array, chunk->place);
     struct tsi_layout_extent found = {0};
-    *extent = found;
-    if (slab.is_for_library && !array->ranges.is_remote) {
-        return TESS_OK;
-    }
-    tess_status status = tsi_hdf5_enter(&array->input, error);
-    if (status != TESS_OK) {
-        return status;
-    }
+    uint32_t skipped = 0;
     unsigned char untouched = 0;
     array->input.located = &found;
-    const bool is_found = tsi_hdf5_read_chunk(array->dataset, slab.start, skipped, &untouched) >= 0;
+    const bool is_found =
+        (!slab.is_for_library || array->ranges.is_remote) &&
+        tsi_hdf5_read_chunk(array->dataset, slab.start, &skipped, &untouched) >= 0;
     array->input.located = NULL;
-    status = tsi_hdf5_leave(TESS_OK, error);
-    *skipped = slab.is_edge && array->has_plain_edges ? UINT32_MAX : *skipped;
-    if (status == TESS_OK && is_found && found.bytes <= array->layout->codecs.room_bytes) {
+    if (array->input.failure.status != TESS_OK) {
+        const tess_status status = tsi_hdf5_fail(error);
+        array->input.failure.status = TESS_OK;
+        return status;
+    }
+    skipped = slab.is_edge && array->has_plain_edges ? UINT32_MAX : skipped;
+    if (is_found && found.bytes <= array->layout->codecs.room_bytes) {
         if (slab.is_for_library) {
             tsi_ranges_want(&array->ranges, found.offset, found.bytes);
         } else if (found.offset <= TSI_RECIPE_SIZE_MAX) {
-            *extent = found;
+            chunk->address =
+                (struct tsi_hdf5_address){found.offset, (uint32_t)found.bytes, skipped};
         }
     }
-    return status;
+    chunk->is_located = true;
+    return TESS_OK;
 }
 
 static tess_status
-try_read(struct tsi_hdf5_array *array, const struct slab *slab, unsigned char *out,
+try_read(struct tsi_hdf5_array *array, const int64_t *place, unsigned char *out,
          struct tsi_error *error)
 {
     tess_status status = tsi_hdf5_enter(&array->input, error);
     if (status != TESS_OK) {
         return status;
     }
-    status =
-        !slab->is_for_library && is_lost(array, slab)
-            ? tsi_error_set(error, TESS_EFORMAT, "damaged: the index gives a wrong offset for it")
-            : read_elements(array, slab, out, error);
+    status = tsi_hdf5_open(array, error);
+    if (status == TESS_OK) {
+        const struct slab slab = slab_of(array, place);
+        status = !slab.is_for_library && is_lost(array, &slab)
+                     ? tsi_error_set(error, TESS_EFORMAT,
+                                     "damaged: the index gives a wrong offset for it")
+                     : read_elements(array, &slab, out, error);
+    }
     return tsi_hdf5_leave(status, error);
 }
 
@@ -267,11 +268,10 @@ tess_status
 tsi_hdf5_read(struct tsi_hdf5_array *array, const int64_t *place, unsigned char *out,
               struct tsi_error *error)
 {
-    const struct slab slab = slab_of(array, place);
-    tess_status status = try_read(array, &slab, out, error);
+    tess_status status = try_read(array, place, out, error);
     while (status == TESS_RUNNING &&
            (status = tsi_ranges_fetch(&array->ranges, error)) == TESS_OK) {
-        status = try_read(array, &slab, out, error);
+        status = try_read(array, place, out, error);
     }
     return status;
 }

@@ -18,23 +18,43 @@ struct tsi_hdf5_array {
     struct tsi_hdf5_input input;
     hid_t file; // not above 0: none
     hid_t dataset;
+    bool is_open; // the dataset is open and checked, and the following fields are set
     int64_t size[TESS_NDIM_MAX]; // NetCDF may take it for longer
     bool may_have_holes;         // its index was found to lack chunks, or is too long to be counted
     bool has_plain_edges;        // chunks that reach beyond the end are not filtered
 };
 
-// Opens the dataset in the file that `objects` has open. It is closed after a failure too. Fails
-// with TESS_EFORMAT, with TESS_EACCESS if its elements are in other files and not all are allowed,
-// and as tsi_ranges_fetch().
-tess_status tsi_hdf5_open(struct tsi_hdf5_array *array, const struct tsi_layout *layout,
-                          const struct tsi_objects *objects, struct tsi_error *error);
-void tsi_hdf5_close(struct tsi_hdf5_array *array);
+// Where a chunk is stored. One without bytes is left to tsi_hdf5_read().
+struct tsi_hdf5_address {
+    uint64_t offset;
+    uint32_t bytes;
+    uint32_t skipped; // a bit for each filter that was not applied
+};
 
-// Finds where the chunk at `place` is stored; a bit of `*skipped` is a filter that it lacks. If the
-// extent has no bytes, the chunk is left to tsi_hdf5_read(). Returns TESS_RUNNING if blocks have to
-// be fetched first.
-tess_status tsi_hdf5_locate(struct tsi_hdf5_array *array, const int64_t *place,
-                            struct tsi_layout_extent *extent, uint32_t *skipped,
+// A chunk of which a task reads `part`.
+struct tsi_hdf5_chunk {
+    struct tsi_part part;
+    int64_t place[TESS_NDIM_MAX];
+    bool is_located;
+    struct tsi_hdf5_address address;
+    const unsigned char *fetched; // the stored bytes, if they came from a server
+};
+
+// Prepares to read from the file that `objects` has open, without calling the library. Fails as
+// tsi_hdf5_lock_input(). Call tsi_hdf5_fini() after a failure too.
+tess_status tsi_hdf5_init(struct tsi_hdf5_array *array, const struct tsi_layout *layout,
+                          const struct tsi_objects *objects, struct tsi_error *error);
+void tsi_hdf5_fini(struct tsi_hdf5_array *array);
+
+// The next two are called inside the library (tsi_hdf5_enter()). They return TESS_RUNNING if blocks
+// have to be fetched first.
+
+// Opens the dataset, unless it is open. Fails with TESS_EFORMAT, and with TESS_EACCESS if its
+// elements are in other files and not all are allowed.
+tess_status tsi_hdf5_open(struct tsi_hdf5_array *array, struct tsi_error *error);
+
+// Finds the address of a chunk of the open dataset. A failure does not affect later calls.
+tess_status tsi_hdf5_locate(struct tsi_hdf5_array *array, struct tsi_hdf5_chunk *chunk,
                             struct tsi_error *error);
 
 // The codecs that have to be undone in such a chunk.

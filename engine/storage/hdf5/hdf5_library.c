@@ -57,8 +57,8 @@ start_library(void)
 static H5E_auto2_t printer;
 static void *printer_data;
 
-static tess_status
-lock_input(struct tsi_hdf5_input *input, struct tsi_error *error)
+tess_status
+tsi_hdf5_lock_input(struct tsi_hdf5_input *input, struct tsi_error *error)
 {
     if (input == NULL || input->is_locked || input->ranges->is_remote) {
         return TESS_OK;
@@ -84,7 +84,7 @@ tsi_hdf5_enter(struct tsi_hdf5_input *input, struct tsi_error *error)
             tsi_error_unsupported(error, TESS_EINVAL, "the library %s has no %s", library.files,
                                   iterate == NULL ? "H5Literate" : "H5Dread_chunk");
     }
-    status = status == TESS_OK ? lock_input(input, error) : status;
+    status = status == TESS_OK ? tsi_hdf5_lock_input(input, error) : status;
     if (status != TESS_OK) {
         return status;
     }

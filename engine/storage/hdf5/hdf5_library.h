@@ -80,8 +80,12 @@ struct tsi_hdf5_input {
 // The input of the thread that is inside of the library.
 extern struct tsi_hdf5_input *tsi_hdf5_input;
 
+// Takes the shared lock of a local file, which ends when its descriptor is closed. Fails with
+// TESS_EIO if a writer has the file locked.
+tess_status tsi_hdf5_lock_input(struct tsi_hdf5_input *input, struct tsi_error *error);
+
 // All else is called between these two. `input` may be NULL if handles are only closed. Fails as
-// tsi_library_load(), and with TESS_EIO if a writer has the file locked; it is not left then.
+// tsi_library_load() and tsi_hdf5_lock_input(); it is not left then.
 tess_status tsi_hdf5_enter(struct tsi_hdf5_input *input, struct tsi_error *error);
 
 // Returns the failure of the input if it has one, and else `status`.

@@ -1,37 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chunks are taken in batches, of one on a disk. All of a batch are looked up, so that the parts of
-// the index that are missing are fetched together. Then they are read outside of the library, with
-// one request for those that lie near each other, and are decoded one by one.
+// Chunks are taken in batches. All of a batch are looked up first, in the cache of indexes or else
+// by the library, so a task whose chunks are cached does not take the library's lock. From a
+// server, missing parts of the index are fetched together, and so are chunks that lie near each
+// other. Idle threads help to read and decode a batch.
 
 #include "engine/storage/hdf5/hdf5_read.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/storage/hdf5/hdf5.h"
+#include "engine/storage/hdf5/hdf5_index.h"
+#include "engine/storage/parallel_io.h"
 
 // Blocks of the index that a chunk on a server may need for itself.
 #define INDEX_BLOCKS 3
-
-struct chunk {
-    struct tsi_part part;
-    int64_t place[TESS_NDIM_MAX];
-    struct tsi_layout_extent extent;
-    uint32_t skipped;
-    bool is_located;
-    const unsigned char *data;
-};
+#define LOCAL_BATCH_COUNT 128
 
 struct batch {
     struct tsi_hdf5_array array;
-    struct chunk *chunks;
+    uint64_t index_key;
+    struct tsi_hdf5_chunk *chunks;
     int count;
     size_t gap_bytes;
-    unsigned char *pool; // has room and a gap for each chunk
     unsigned char *spare;
+    unsigned char
+        *pool; // follows `spare`; has room and a gap for each chunk that is fetched at once
     struct tsi_error *error;
 };
+
+static size_t
+batch_count_max(const struct tsi_layout *layout)
+{
+    return tsi_backend_of(&layout->location)->is_remote ? tsi_layout_batch_count(layout)
+                                                        : LOCAL_BATCH_COUNT;
+}
 
 struct tsi_layout_memory
 tsi_hdf5_read_memory(const struct tsi_layout *layout)
@@ -42,43 +45,74 @@ tsi_hdf5_read_memory(const struct tsi_layout *layout)
     const size_t block_bytes =
         INDEX_BLOCKS * TSI_RANGES_BLOCK_BYTES + (layout->is_for_library ? codecs->room_bytes : 0);
     return (struct tsi_layout_memory){
-        .own_bytes = count * (codecs->room_bytes + backend->gap_bytes + sizeof(struct chunk)) +
-                     codecs->spare_bytes,
+        .own_bytes = count * (codecs->room_bytes + backend->gap_bytes) +
+                     batch_count_max(layout) * sizeof(struct tsi_hdf5_chunk) + codecs->spare_bytes,
         .library_bytes = tsi_codecs_library_bytes(codecs, false) + TSI_HDF5_FILE_BYTES +
                          (layout->is_for_library ? 3 : 1) * codecs->room_bytes +
                          (backend->is_remote ? count * (backend->request_bytes + block_bytes) : 0)};
 }
 
 static tess_status
-in_chunk(const struct batch *batch, const struct chunk *chunk, tess_status status)
+in_chunk(const struct batch *batch, const struct tsi_hdf5_chunk *chunk, tess_status status,
+         struct tsi_error *error)
 {
     if (status != TESS_OK) {
         char key[TSI_LAYOUT_KEY_MAX];
         tsi_layout_key(batch->array.layout, chunk->place, key);
-        tsi_error_prefix(batch->error, "chunk %s", key);
+        tsi_error_prefix(error, "chunk %s", key);
     }
     return status;
+}
+
+static bool
+find_in_cache(const struct batch *batch)
+{
+    return tsi_hdf5_index_find(batch->index_key, batch->array.layout, batch->chunks, batch->count);
+}
+
+// Chunks whose part of the index has yet to be fetched remain unlocated.
+static tess_status
+find_in_library(struct batch *batch)
+{
+    struct tsi_hdf5_array *array = &batch->array;
+    const bool was_open = array->is_open;
+    const struct tsi_hdf5_chunk *last = NULL;
+    const tess_status opened = tsi_hdf5_open(array, batch->error);
+    for (int i = 0; i < batch->count && opened == TESS_OK; i++) {
+        struct tsi_hdf5_chunk *chunk = &batch->chunks[i];
+        if (chunk->is_located) {
+            continue;
+        }
+        const tess_status status = tsi_hdf5_locate(array, chunk, batch->error);
+        if (status == TESS_OK) {
+            tsi_hdf5_index_add(batch->index_key, array->layout, chunk);
+            last = chunk;
+        } else if (status != TESS_RUNNING) {
+            return in_chunk(batch, chunk, status, batch->error);
+        }
+    }
+    // Doing this once per opening limits the waste if no task reads the neighbours.
+    if (!was_open && last != NULL) {
+        tsi_hdf5_index_add_neighbours(batch->index_key, array, last->place);
+    }
+    return opened;
 }
 
 static tess_status
 locate_all(struct batch *batch)
 {
     tess_status status = TESS_OK;
-    for (bool is_done = false; !is_done && status == TESS_OK;) {
-        is_done = true;
-        for (int i = 0; i < batch->count; i++) {
-            struct chunk *chunk = &batch->chunks[i];
-            status = chunk->is_located
-                         ? TESS_OK
-                         : tsi_hdf5_locate(&batch->array, chunk->place, &chunk->extent,
-                                           &chunk->skipped, batch->error);
-            if (status != TESS_OK && status != TESS_RUNNING) {
-                return in_chunk(batch, chunk, status);
-            }
-            chunk->is_located = status == TESS_OK;
-            is_done &= chunk->is_located;
+    while (status == TESS_OK && !find_in_cache(batch)) {
+        status = tsi_hdf5_enter(&batch->array.input, batch->error);
+        if (status != TESS_OK) {
+            return status;
         }
-        status = tsi_ranges_fetch(&batch->array.ranges, batch->error);
+        // Another task may have added the chunks while this one waited for the lock.
+        status =
+            tsi_hdf5_leave(find_in_cache(batch) ? TESS_OK : find_in_library(batch), batch->error);
+        if (status == TESS_OK || status == TESS_RUNNING) {
+            status = tsi_ranges_fetch(&batch->array.ranges, batch->error);
+        }
     }
     return status;
 }
@@ -86,65 +120,107 @@ locate_all(struct batch *batch)
 static int
 compare_offsets(const void *first, const void *second)
 {
-    const struct chunk *a = first;
-    const struct chunk *b = second;
-    return (a->extent.offset > b->extent.offset) - (a->extent.offset < b->extent.offset);
+    const struct tsi_hdf5_chunk *a = first;
+    const struct tsi_hdf5_chunk *b = second;
+    return (a->address.offset > b->address.offset) - (a->address.offset < b->address.offset);
 }
 
 static tess_status
-get_stored(struct batch *batch)
+fetch_stored(struct batch *batch)
 {
     struct tsi_get gets[TSI_OBJECTS_GETS_MAX];
     struct tsi_get *last = NULL;
     int count = 0;
     qsort(batch->chunks, (size_t)batch->count, sizeof *batch->chunks, compare_offsets);
     for (int i = 0; i < batch->count; i++) {
-        struct chunk *chunk = &batch->chunks[i];
-        if (chunk->extent.bytes == 0) {
+        struct tsi_hdf5_chunk *chunk = &batch->chunks[i];
+        if (chunk->address.bytes == 0) {
             continue;
         }
         if (last == NULL || last->bytes >= TSI_RANGES_RUN_BYTES ||
-            chunk->extent.offset > (uint64_t)last->offset + last->bytes + batch->gap_bytes) {
+            chunk->address.offset > (uint64_t)last->offset + last->bytes + batch->gap_bytes) {
             gets[count] =
-                (struct tsi_get){.offset = (int64_t)chunk->extent.offset,
+                (struct tsi_get){.offset = (int64_t)chunk->address.offset,
                                  .into = last != NULL ? last->into + last->bytes : batch->pool};
             last = &gets[count++];
         }
-        const size_t first = chunk->extent.offset - (uint64_t)last->offset;
-        chunk->data = last->into + first;
+        const size_t first = chunk->address.offset - (uint64_t)last->offset;
+        chunk->fetched = last->into + first;
         last->bytes =
-            first + chunk->extent.bytes > last->bytes ? first + chunk->extent.bytes : last->bytes;
+            first + chunk->address.bytes > last->bytes ? first + chunk->address.bytes : last->bytes;
     }
     return tsi_ranges_get(&batch->array.ranges, gets, count, batch->error);
 }
 
+// `workspace` has the spare bytes of the codecs, and then room for the stored chunk.
 static tess_status
-deliver(struct batch *batch, const struct chunk *chunk)
+decode_chunk(struct batch *batch, const struct tsi_hdf5_chunk *chunk, unsigned char *workspace,
+             struct tsi_error *error)
 {
     const struct tsi_layout *layout = batch->array.layout;
-    struct tsi_span stored = {chunk->data, chunk->extent.bytes};
-    struct tsi_codecs codecs = {.bytes = {layout->codecs.bytes[0]}};
-    tess_status status = TESS_OK;
-    if (stored.bytes > 0) {
-        status = tsi_hdf5_codecs(layout, chunk->skipped, &codecs, batch->error);
-    } else {
-        stored = (struct tsi_span){batch->pool, codecs.bytes[0]};
-        status = tsi_hdf5_read(&batch->array, chunk->place, batch->pool, batch->error);
+    struct tsi_span stored = {chunk->fetched, chunk->address.bytes};
+    struct tsi_codecs codecs;
+    tess_status status = tsi_hdf5_codecs(layout, chunk->address.skipped, &codecs, error);
+    if (status == TESS_OK && stored.data == NULL) {
+        const bool is_in_place = codecs.count == 0 && stored.bytes == codecs.bytes[0] &&
+                                 tsi_layout_is_chunk(layout, &chunk->part);
+        unsigned char *into =
+            is_in_place ? chunk->part.data : workspace + layout->codecs.spare_bytes;
+        stored.data = into;
+        status =
+            tsi_ranges_peek(&batch->array.ranges, chunk->address.offset, stored.bytes, into, error);
     }
-    status = status == TESS_OK ? tsi_layout_decode(layout, &codecs, stored, batch->spare,
-                                                   &chunk->part, batch->error)
-                               : status;
-    return in_chunk(batch, chunk, status);
+    return status == TESS_OK
+               ? tsi_layout_decode(layout, &codecs, stored, workspace, &chunk->part, error)
+               : status;
+}
+
+static tess_status
+decode_chunks(void *context, int64_t first, int64_t end, unsigned char *workspace,
+              struct tsi_error *error)
+{
+    struct batch *batch = context;
+    tess_status status = TESS_OK;
+    for (int64_t i = first; i < end && status == TESS_OK; i++) {
+        const struct tsi_hdf5_chunk *chunk = &batch->chunks[i];
+        if (chunk->address.bytes > 0) {
+            status = in_chunk(batch, chunk, decode_chunk(batch, chunk, workspace, error), error);
+        }
+    }
+    return status;
+}
+
+static tess_status
+decode_in_library(struct batch *batch, const struct tsi_hdf5_chunk *chunk)
+{
+    const struct tsi_layout *layout = batch->array.layout;
+    const tess_status status =
+        tsi_hdf5_read(&batch->array, chunk->place, batch->pool, batch->error);
+    if (status == TESS_OK) {
+        tsi_part_load(&chunk->part, batch->pool + tsi_part_offset(&chunk->part, layout->stride),
+                      layout->stride);
+    }
+    return in_chunk(batch, chunk, status, batch->error);
 }
 
 static tess_status
 read_batch(struct batch *batch)
 {
+    const struct tsi_layout *layout = batch->array.layout;
+    const struct tsi_codecs *codecs = &layout->codecs;
+    const struct tsi_parallel_io io = {.count = layout->is_for_library ? 0 : batch->count,
+                                       .cost_ns = (uint64_t)batch->count * codecs->bytes[0],
+                                       .workspace = batch->spare,
+                                       .workspace_bytes = codecs->spare_bytes + codecs->room_bytes,
+                                       .library_bytes = tsi_codecs_library_bytes(codecs, false)};
     tess_status status = locate_all(batch);
-    status = status == TESS_OK ? get_stored(batch) : status;
-    // Chunks without an extent are sorted first, and need the pool after the others have left it.
-    for (int i = batch->count - 1; i >= 0 && status == TESS_OK; i--) {
-        status = deliver(batch, &batch->chunks[i]);
+    status = status == TESS_OK && batch->array.ranges.is_remote ? fetch_stored(batch) : status;
+    status =
+        status == TESS_OK ? tsi_parallel_io_run(&io, decode_chunks, batch, batch->error) : status;
+    for (int i = 0; i < batch->count && status == TESS_OK; i++) {
+        if (batch->chunks[i].address.bytes == 0) {
+            status = decode_in_library(batch, &batch->chunks[i]);
+        }
     }
     batch->count = 0;
     tsi_ranges_fini(&batch->array.ranges);
@@ -155,24 +231,26 @@ tess_status
 tsi_hdf5_read_part(const struct tsi_layout *layout, const struct tsi_objects *objects,
                    const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
 {
-    const size_t count_max = tsi_layout_batch_count(layout);
+    const size_t count_max = batch_count_max(layout);
     struct tsi_part_walk walk = {.whole = part, .cell = layout->chunk};
-    struct batch batch = {.gap_bytes = tsi_backend_of(&layout->location)->gap_bytes,
-                          .pool = workspace,
+    struct batch batch = {.index_key = tsi_hdf5_index_key(layout, &objects->root),
+                          .gap_bytes = tsi_backend_of(&layout->location)->gap_bytes,
+                          .spare = workspace,
+                          .pool = workspace + layout->codecs.spare_bytes,
                           .error = error};
-    batch.spare = workspace + count_max * (layout->codecs.room_bytes + batch.gap_bytes);
-    batch.chunks = (void *)(batch.spare + layout->codecs.spare_bytes);
-    tess_status status = tsi_hdf5_open(&batch.array, layout, objects, error);
+    batch.chunks = (void *)(batch.pool + tsi_layout_batch_count(layout) *
+                                             (layout->codecs.room_bytes + batch.gap_bytes));
+    tess_status status = tsi_hdf5_init(&batch.array, layout, objects, error);
     if (status == TESS_OK && layout->is_for_library && !batch.array.ranges.is_remote) {
         status = tsi_hdf5_check_sources(&batch.array, part, error);
     }
     while (status == TESS_OK && tsi_part_next(&walk)) {
-        struct chunk *chunk = &batch.chunks[batch.count++];
-        *chunk = (struct chunk){.part = walk.part};
+        struct tsi_hdf5_chunk *chunk = &batch.chunks[batch.count++];
+        *chunk = (struct tsi_hdf5_chunk){.part = walk.part};
         memcpy(chunk->place, walk.place, sizeof chunk->place);
         status = (size_t)batch.count == count_max || walk.is_over ? read_batch(&batch) : TESS_OK;
     }
     status = status == TESS_OK ? tsi_ranges_confirm(&batch.array.ranges, error) : status;
-    tsi_hdf5_close(&batch.array);
+    tsi_hdf5_fini(&batch.array);
     return status;
 }

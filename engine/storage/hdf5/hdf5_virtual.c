@@ -116,7 +116,10 @@ tsi_hdf5_check_sources(struct tsi_hdf5_array *array, const struct tsi_part *part
     if (status != TESS_OK) {
         return status;
     }
-    status = check_mappings(array->dataset, array->layout->location.path, part, 0, error);
+    status = tsi_hdf5_open(array, error);
+    status = status != TESS_OK
+                 ? status
+                 : check_mappings(array->dataset, array->layout->location.path, part, 0, error);
     // A failure is told as above, with the name of its source.
     array->input.failure.status = TESS_OK;
     return tsi_hdf5_leave(status, error);
