@@ -173,3 +173,14 @@ def test_wide_rows_have_the_same_bits_on_each_instruction_set():
         assert (
             subprocess.check_output(code, env=environment, text=True).strip() == check_wide_rows()
         )
+
+
+@pytest.mark.parametrize("shape", [(2, 48, 9001), (700, 48, 9), (1, 48, 45_001)])
+@pytest.mark.parametrize("func", ["mean", "nanmean", "var", "max", "prod"])
+def test_large_tasks_are_divided_into_blocks(shape, func):
+    a = np.random.default_rng(0).random(shape)
+    labels = np.arange(48) // 5 % 4
+    expected = np.stack([getattr(np, func)(a[:, labels == i], axis=1) for i in range(4)], axis=1)
+    for rows, given in (48, labels), (2, labels), (24, da.from_array(labels, 24)):
+        x = da.groupby(da.from_array(a, (-1, rows, -1)), given, func, axis=1, groups=4)
+        np.testing.assert_allclose(x.compute(), expected, rtol=1e-12)

@@ -6,7 +6,30 @@
 #include <math.h>
 
 #include "engine/base/dtype.h"
+#include "engine/base/number.h"
 #include "engine/ops/statistics/group_states_kernel.h"
+
+struct work {
+    const tess_task *task;
+    struct tsi_group_rule rule;
+    struct tsi_function_lines in;
+    struct tsi_function_lines made;
+};
+
+static void
+merge_block(const void *context, struct tsi_group_block block)
+{
+    const struct work *work = context;
+    for (int64_t outer = block.outer; outer < block.outer_end; outer++) {
+        const struct states into =
+            states_at(planes_at(&work->task->results[0], work->made, outer, 0), block.column);
+        clear(&work->rule, into, block.columns);
+        for (int64_t plane = 0; plane < work->in.length; plane += work->rule.planes) {
+            const struct states from = planes_at(&work->task->inputs[0], work->in, outer, plane);
+            merge_row(work->rule.merge, block.columns, into, states_at(from, block.column));
+        }
+    }
+}
 
 tess_status
 tsi_function_group_merge(tess_task *task)
@@ -19,14 +42,32 @@ tsi_function_group_merge(tess_task *task)
         made.inner != in.inner || made.length != rule.planes || in.length % rule.planes != 0) {
         return tsi_function_refuse(task);
     }
-    for (int64_t outer = 0; outer < in.outer; outer++) {
-        const struct states into = planes_at(&task->results[0], made, outer, 0);
-        clear(&rule, into);
-        for (int64_t plane = 0; plane < in.length; plane += rule.planes) {
-            merge_row(rule.merge, in.inner, into, planes_at(&task->inputs[0], in, outer, plane));
+    const struct work work = {task, rule, in, made};
+    return tsi_group_blocks_run(in, merge_block, &work);
+}
+
+static void
+regroup_block(const void *context, struct tsi_group_block block)
+{
+    const struct work *work = context;
+    const int64_t axis = tsi_function_axis(work->task);
+    const tess_box *out = &work->task->results[0];
+    const tess_box *labels = &work->task->inputs[1];
+    const int64_t inner = work->in.inner / labels->count;
+    for (int64_t outer = block.outer; outer < block.outer_end; outer++) {
+        const struct states from = planes_at(&work->task->inputs[0], work->in, outer, 0);
+        const struct states into = planes_at(out, work->made, outer, 0);
+        clear_groups(&work->rule, into, inner, block);
+        for (int64_t row = 0; row < labels->count; row++) {
+            const uint64_t slot =
+                ((const uint64_t *)labels->data)[row] - (uint64_t)out->start[axis + 1];
+            if (slot < (uint64_t)out->size[axis + 1]) {
+                merge_row(work->rule.merge, block.columns,
+                          states_at(into, (int64_t)slot * inner + block.column),
+                          states_at(from, row * inner + block.column));
+            }
         }
     }
-    return TESS_OK;
 }
 
 // The states of the result's groups. Inputs: states, and a label for each of their groups.
@@ -47,20 +88,10 @@ tsi_function_group_regroup(tess_task *task)
         made.inner / out->size[axis + 1] != in.inner / labels->count) {
         return tsi_function_refuse(task);
     }
-    const int64_t inner = in.inner / labels->count;
-    for (int64_t outer = 0; outer < in.outer; outer++) {
-        const struct states into = planes_at(out, made, outer, 0);
-        clear(&rule, into);
-        for (int64_t row = 0; row < labels->count; row++) {
-            const uint64_t slot =
-                ((const uint64_t *)labels->data)[row] - (uint64_t)out->start[axis + 1];
-            if (slot < (uint64_t)out->size[axis + 1]) {
-                merge_row(rule.merge, inner, states_at(into, (int64_t)slot * inner),
-                          states_at(planes_at(from, in, outer, 0), row * inner));
-            }
-        }
-    }
-    return TESS_OK;
+    const struct work work = {task, rule, in, made};
+    const struct tsi_function_lines rows = {
+        .outer = in.outer, .length = in.length * labels->count, .inner = in.inner / labels->count};
+    return tsi_group_blocks_run(rows, regroup_block, &work);
 }
 
 // The statistic of a state: a float64, an integer of 64 bits, or a key.
@@ -102,24 +133,24 @@ tsi_rule_group_finish(const void *parameters, const struct tsi_grid *const *inpu
     }
 }
 
-tess_status
-tsi_function_group_finish(tess_task *task)
+// The columns of `block` are elements of the result.
+static void
+finish_block(const void *context, struct tsi_group_block block)
 {
+    const struct work *work = context;
+    const tess_task *task = work->task;
     const tess_box *out = &task->results[0];
-    struct tsi_group_rule rule;
-    struct tsi_function_lines in;
-    if (!tsi_group_rule_read(task, &rule) || !find_planes(task, &task->inputs[0], &in) ||
-        in.length != rule.planes || out->count != in.outer * in.inner ||
-        !(rule.dtype == TESS_C128 ? out->dtype == TESS_C128 : tsi_dtype_is_real((int)out->dtype))) {
-        return tsi_function_refuse(task);
-    }
+    const struct tsi_group_rule rule = work->rule;
+    const struct tsi_function_lines in = work->in;
+    const int64_t end = block.column + block.columns;
     const double ddof = TSI_PARAMETERS(group_finish, task)->ddof;
     const bool is_whole = rule.merge <= TSI_GROUP_MULTIPLY_WHOLE || rule.merge == TSI_GROUP_LEAST;
-    for (int64_t at = 0; at < out->count;) {
+    for (int64_t at = block.column; at < end;) {
         union tsi_group_word tile[TSI_ORDINAL_TILE];
         const struct states states =
             states_at(planes_at(&task->inputs[0], in, at / in.inner, 0), at % in.inner);
-        const int64_t count = tsi_ordinal_tile(in.inner - at % in.inner);
+        const int64_t count =
+            tsi_ordinal_tile(tsi_number_smaller(in.inner - at % in.inner, end - at));
         for (int64_t i = 0; i < count; i++) {
             tile[i] = finish(&rule, states_at(states, i), ddof);
         }
@@ -133,5 +164,20 @@ tsi_function_group_finish(tess_task *task)
         }
         at += count;
     }
-    return TESS_OK;
+}
+
+tess_status
+tsi_function_group_finish(tess_task *task)
+{
+    const tess_box *out = &task->results[0];
+    struct tsi_group_rule rule;
+    struct tsi_function_lines in;
+    if (!tsi_group_rule_read(task, &rule) || !find_planes(task, &task->inputs[0], &in) ||
+        in.length != rule.planes || out->count != in.outer * in.inner ||
+        !(rule.dtype == TESS_C128 ? out->dtype == TESS_C128 : tsi_dtype_is_real((int)out->dtype))) {
+        return tsi_function_refuse(task);
+    }
+    const struct work work = {.task = task, .rule = rule, .in = in};
+    const struct tsi_function_lines flat = {.outer = 1, .length = in.length, .inner = out->count};
+    return tsi_group_blocks_run(flat, finish_block, &work);
 }

@@ -9,6 +9,7 @@
 #ifndef TSI_OPS_STATISTICS_GROUP_KERNEL_H
 #define TSI_OPS_STATISTICS_GROUP_KERNEL_H
 
+#include "engine/function/function.h"
 #include "tessera/statistics.h"
 
 union tsi_group_word {
@@ -43,5 +44,20 @@ bool tsi_group_rule_read(const tess_task *task, struct tsi_group_rule *rule);
 
 // 0 for a statistic that has no state.
 int tsi_group_planes(int64_t statistic, tess_dtype dtype);
+
+// A range of the indices before the groups' axis, and a range of the columns after it.
+struct tsi_group_block {
+    int64_t outer;
+    int64_t outer_end;
+    int64_t column;
+    int64_t columns;
+};
+
+typedef void tsi_group_step(const void *context, struct tsi_group_block block);
+
+// Calls `step`, possibly on other threads, for blocks that cover `lines`. Their length is the
+// number of elements that a column costs. The blocks do not depend on the number of threads.
+tess_status tsi_group_blocks_run(struct tsi_function_lines lines, tsi_group_step *step,
+                                 const void *context);
 
 #endif

@@ -30,13 +30,28 @@ fill(union tsi_group_word *words, int64_t count, union tsi_group_word value)
     }
 }
 
-// The states of no elements.
+// Makes `count` states those of no elements.
 static inline void
-clear(const struct tsi_group_rule *rule, struct states states)
+clear(const struct tsi_group_rule *rule, struct states states, int64_t count)
 {
-    fill(states.first, rule->planes * states.step, rule->nothing);
-    if (rule->merge == TSI_GROUP_MULTIPLY_COMPLEX) {
-        fill(states.first, states.step, (union tsi_group_word){.real = 1});
+    for (int plane = 0; plane < rule->planes; plane++) {
+        const bool is_one = plane == 0 && rule->merge == TSI_GROUP_MULTIPLY_COMPLEX;
+        fill(states.first + plane * states.step, count,
+             is_one ? (union tsi_group_word){.real = 1} : rule->nothing);
+    }
+}
+
+// Clears the block's columns in all groups, each of which has `inner` columns.
+static inline void
+clear_groups(const struct tsi_group_rule *rule, struct states states, int64_t inner,
+             struct tsi_group_block block)
+{
+    if (block.columns == inner) {
+        clear(rule, states, states.step);
+        return;
+    }
+    for (int64_t at = block.column; at < states.step; at += inner) {
+        clear(rule, states_at(states, at), block.columns);
     }
 }
 

@@ -27,6 +27,8 @@ struct slab {
     const tess_box *labels;
     int64_t start;
     int64_t inner;
+    int64_t column; // the range of those `inner` that this thread handles
+    int64_t column_end;
     uint64_t first_group;
     uint64_t groups;
     struct states states;
@@ -97,8 +99,8 @@ sweep_rows(const struct slab *slab, struct states tile)
 {
     for (int64_t row = 0; row < slab->labels->count; row++) {
         const int64_t slot = slot_of(slab, row);
-        for (int64_t i = 0; slot >= 0 && i < slab->inner; i += TSI_ORDINAL_TILE) {
-            const int64_t count = tsi_ordinal_tile(slab->inner - i);
+        for (int64_t i = slab->column; slot >= 0 && i < slab->column_end; i += TSI_ORDINAL_TILE) {
+            const int64_t count = tsi_ordinal_tile(slab->column_end - i);
             lift(slab, row * slab->inner + i, count, tile);
             merge_row(slab->rule->merge, count, states_at(slab->states, slot + i), tile);
         }
@@ -133,8 +135,8 @@ sweep_extremes(const struct slab *slab, struct states tile)
     for (int64_t row = 0, end = 0; row < slab->labels->count; row = end) {
         const int64_t slot = slot_of(slab, row);
         end = end_of_run(slab, row, INT64_MAX);
-        for (int64_t i = 0; slot >= 0 && i < slab->inner; i += RUN_TILE) {
-            const int64_t count = tsi_number_smaller(slab->inner - i, RUN_TILE);
+        for (int64_t i = slab->column; slot >= 0 && i < slab->column_end; i += RUN_TILE) {
+            const int64_t count = tsi_number_smaller(slab->column_end - i, RUN_TILE);
             const int64_t at = row * slab->inner + i;
             const char *first = (const char *)slab->x->data + (slab->start + at) * bytes;
             memcpy(best, first, (size_t)(count * bytes));
@@ -191,18 +193,19 @@ sweep_sums(const struct slab *slab, struct states tile)
     for (int64_t row = 0, end = 0; row < slab->labels->count; row = end) {
         const int64_t slot = slot_of(slab, row);
         end = end_of_run(slab, row, INT64_MAX);
-        for (int64_t i = 0; slot >= 0 && i < slab->inner; i += RUN_TILE) {
+        for (int64_t i = slab->column; slot >= 0 && i < slab->column_end; i += RUN_TILE) {
             add_run(slab, row * slab->inner + i, end - row,
-                    tsi_number_smaller(slab->inner - i, RUN_TILE), NULL,
+                    tsi_number_smaller(slab->column_end - i, RUN_TILE), NULL,
                     &slab->states.first[slot + i].real,
                     is_mean && !counts_rows ? &counts[slot + i].real : NULL);
         }
         if (counts_rows && slot >= 0) {
-            counts[slot].real += (double)(end - row);
+            counts[slot + slab->column].real += (double)(end - row);
         }
     }
-    for (int64_t slot = 0; counts_rows && slot < slab->states.step; slot += slab->inner) {
-        fill(counts + slot, slab->inner, counts[slot]);
+    for (int64_t slot = slab->column; counts_rows && slot < slab->states.step;
+         slot += slab->inner) {
+        fill(counts + slot, slab->column_end - slab->column, counts[slot]);
     }
 }
 
@@ -212,7 +215,7 @@ lift_moments(const struct slab *slab, int64_t at, int64_t rows, int64_t count, s
 {
     double *means = &tile.first->real;
     double *counts = means + tile.step;
-    clear(slab->rule, tile);
+    clear(slab->rule, tile, tile.step);
     add_run(slab, at, rows, count, NULL, means, counts);
     tsi_kernel()->map[TSI_OP_DIVIDE][TESS_F64](count, means, means, counts, NULL);
     add_run(slab, at, rows, count, means, counts + tile.step, NULL);
@@ -225,14 +228,15 @@ sweep_moments(const struct slab *slab, struct states tile)
     for (int64_t row = 0, end = 0; row < slab->labels->count; row = end) {
         const int64_t slot = slot_of(slab, row);
         end = end_of_run(slab, row, RUN_ROWS_MAX);
-        for (int64_t i = 0; slot >= 0 && i < slab->inner; i += TSI_ORDINAL_TILE) {
-            const int64_t count = tsi_ordinal_tile(slab->inner - i);
+        for (int64_t i = slab->column; slot >= 0 && i < slab->column_end; i += TSI_ORDINAL_TILE) {
+            const int64_t count = tsi_ordinal_tile(slab->column_end - i);
             lift_moments(slab, row * slab->inner + i, end - row, count, tile);
             merge_row(TSI_GROUP_MOMENTS, count, states_at(slab->states, slot + i), tile);
         }
     }
 }
 
+// Rows that are so short are never divided among threads.
 static void
 sweep_elements(const struct slab *slab, struct states tile)
 {
@@ -269,6 +273,25 @@ choose_sweep(const struct tsi_group_rule *rule, int64_t inner)
     return rule->merge == TSI_GROUP_MOMENTS ? sweep_moments : sweep_rows;
 }
 
+// `context` is the first slab.
+static void
+sweep_block(const void *context, struct tsi_group_block block)
+{
+    struct slab slab = *(const struct slab *)context;
+    const struct states all = slab.states;
+    union tsi_group_word tile[PLANES_MAX * TSI_ORDINAL_TILE] = {0};
+    fill(tile + TSI_ORDINAL_TILE, TSI_ORDINAL_TILE, (union tsi_group_word){.real = 1});
+    slab.column = block.column;
+    slab.column_end = block.column + block.columns;
+    sweep_function *const sweep = choose_sweep(slab.rule, slab.inner);
+    for (int64_t outer = block.outer; outer < block.outer_end; outer++) {
+        slab.start = outer * slab.labels->count * slab.inner;
+        slab.states = states_at(all, outer * slab.rule->planes * all.step);
+        clear_groups(slab.rule, slab.states, slab.inner, block);
+        sweep(&slab, (struct states){tile, TSI_ORDINAL_TILE});
+    }
+}
+
 // The states of the result's groups. Inputs: elements, labels.
 tess_status
 tsi_function_group_sweep(tess_task *task)
@@ -287,18 +310,10 @@ tsi_function_group_sweep(tess_task *task)
         made.inner / out->size[axis + 1] != in.inner) {
         return tsi_function_refuse(task);
     }
-    union tsi_group_word tile[PLANES_MAX * TSI_ORDINAL_TILE] = {0};
-    fill(tile + TSI_ORDINAL_TILE, TSI_ORDINAL_TILE, (union tsi_group_word){.real = 1});
     slab.inner = in.inner;
     slab.first_group = (uint64_t)out->start[axis + 1];
     slab.groups = (uint64_t)out->size[axis + 1];
     slab.sums = TSI_CHOSEN(tsi_group_sums);
-    sweep_function *const sweep = choose_sweep(&rule, in.inner);
-    for (int64_t outer = 0; outer < in.outer; outer++) {
-        slab.start = outer * in.length * in.inner;
-        slab.states = planes_at(out, made, outer, 0);
-        clear(&rule, slab.states);
-        sweep(&slab, (struct states){tile, TSI_ORDINAL_TILE});
-    }
-    return TESS_OK;
+    slab.states = planes_at(out, made, 0, 0);
+    return tsi_group_blocks_run(in, sweep_block, &slab);
 }

@@ -14,6 +14,7 @@ import operator
 from typing import Any
 
 import numpy as np
+import xarray
 from xarray.core import duck_array_ops
 
 from tessera._compat.patches import Function, wraps
@@ -220,11 +221,21 @@ def _load_before_writing(usual: Function, /, ds: Any, store: Any, *args: Any, **
     return usual(ds, store, *args, **more)
 
 
+def _names_index(obj: Any, group: Any) -> bool:
+    """Whether `group` is a name such as "time" or "time.month" whose values come from an index."""
+    if not isinstance(group, str):
+        return False
+    variables = (obj if isinstance(obj, xarray.Dataset) else obj.coords).variables
+    variable = variables.get(group if group in variables else group.partition(".")[0])
+    return isinstance(variable, xarray.IndexVariable)
+
+
 @wraps("xarray.core.groupby:ResolvedGrouper.__post_init__")
 def _find_groups(usual: Function, /, resolved: Any) -> None:
     """xarray wants the labels or bin edges of a lazy variable, such as `ds.name.str.len()`."""
     bins = getattr(resolved.grouper, "bins", None)
-    if getattr(resolved.grouper, "labels", ()) is None or isinstance(bins, int):
+    needs_values = getattr(resolved.grouper, "labels", ()) is None or isinstance(bins, int)
+    if needs_values and not _names_index(resolved.obj, resolved.group):
         group = resolve_group(resolved.obj, resolved.group)
         is_refused = (bins is None or isinstance(bins, int)) and policy.loads_for_xarray
         is_lazy = lazy_variables(group) and _is_ours(group.data)
