@@ -100,6 +100,12 @@ slot_of(uint64_t key, uint64_t number)
     return &pages[(key + number / PAGE_CHUNKS) % PAGE_COUNT];
 }
 
+static bool
+is_page_of(const struct page *page, uint64_t key, uint64_t number)
+{
+    return key != 0 && page->key == key && page->number == number / PAGE_CHUNKS;
+}
+
 static void
 find_chunk(uint64_t key, const struct tsi_layout *layout, struct tsi_hdf5_chunk *chunk)
 {
@@ -107,8 +113,7 @@ find_chunk(uint64_t key, const struct tsi_layout *layout, struct tsi_hdf5_chunk 
     const struct page *page = slot_of(key, number);
     const struct tsi_hdf5_address *address = &page->addresses[number % PAGE_CHUNKS];
     // A task with other codecs, and therefore a larger buffer, may have added the address.
-    if (page->key == key && page->number == number / PAGE_CHUNKS &&
-        (page->known >> number % PAGE_CHUNKS & 1) != 0 &&
+    if (is_page_of(page, key, number) && (page->known >> number % PAGE_CHUNKS & 1) != 0 &&
         address->bytes <= layout->codecs.room_bytes) {
         chunk->address = *address;
         chunk->is_located = true;
@@ -122,7 +127,7 @@ tsi_hdf5_index_find(uint64_t key, const struct tsi_layout *layout, struct tsi_hd
     bool has_all = true;
     tsi_lock_take(TSI_LOCK_INDEXES);
     for (int i = 0; i < count; i++) {
-        if (key != 0 && !chunks[i].is_located) {
+        if (!chunks[i].is_located) {
             find_chunk(key, layout, &chunks[i]);
         }
         has_all &= chunks[i].is_located;
@@ -141,7 +146,7 @@ tsi_hdf5_index_add(uint64_t key, const struct tsi_layout *layout,
     const uint64_t number = number_of(layout, chunk->place);
     struct page *page = slot_of(key, number);
     tsi_lock_take(TSI_LOCK_INDEXES);
-    if (page->key != key || page->number != number / PAGE_CHUNKS) {
+    if (!is_page_of(page, key, number)) {
         page->key = key;
         page->number = number / PAGE_CHUNKS;
         page->known = 0;
@@ -151,12 +156,19 @@ tsi_hdf5_index_add(uint64_t key, const struct tsi_layout *layout,
     tsi_lock_give(TSI_LOCK_INDEXES);
 }
 
+bool
+tsi_hdf5_index_has_neighbour(uint64_t key, const struct tsi_layout *layout, const int64_t *place)
+{
+    const uint64_t number = number_of(layout, place);
+    tsi_lock_take(TSI_LOCK_INDEXES);
+    const bool has = is_page_of(slot_of(key, number), key, number);
+    tsi_lock_give(TSI_LOCK_INDEXES);
+    return has;
+}
+
 void
 tsi_hdf5_index_add_neighbours(uint64_t key, struct tsi_hdf5_array *array, const int64_t *place)
 {
-    if (key == 0) {
-        return;
-    }
     const struct tsi_layout *layout = array->layout;
     const uint64_t first = number_of(layout, place) / PAGE_CHUNKS * PAGE_CHUNKS;
     const uint64_t count = count_chunks(layout);

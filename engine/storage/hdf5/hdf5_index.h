@@ -20,7 +20,11 @@ bool tsi_hdf5_index_find(uint64_t key, const struct tsi_layout *layout,
 void tsi_hdf5_index_add(uint64_t key, const struct tsi_layout *layout,
                         const struct tsi_hdf5_chunk *chunk);
 
-// Locates and adds the chunks around `place`, which takes about as long as opening the file. Damage
+// Whether a chunk near `place` is cached, which suggests that tasks will need the others there too.
+bool tsi_hdf5_index_has_neighbour(uint64_t key, const struct tsi_layout *layout,
+                                  const int64_t *place);
+
+// Locates and adds the chunks near `place`, which takes about as long as opening the file. Damage
 // is left for the tasks that need those chunks to report. It is called inside the library.
 void tsi_hdf5_index_add_neighbours(uint64_t key, struct tsi_hdf5_array *array,
                                    const int64_t *place);

@@ -75,8 +75,10 @@ static tess_status
 find_in_library(struct batch *batch)
 {
     struct tsi_hdf5_array *array = &batch->array;
-    const bool was_open = array->is_open;
-    const struct tsi_hdf5_chunk *last = NULL;
+    const int64_t *last = batch->chunks[batch->count - 1].place;
+    // Doing this once per opening limits the waste if no task reads the neighbours.
+    const bool adds_neighbours =
+        !array->is_open && tsi_hdf5_index_has_neighbour(batch->index_key, array->layout, last);
     const tess_status opened = tsi_hdf5_open(array, batch->error);
     for (int i = 0; i < batch->count && opened == TESS_OK; i++) {
         struct tsi_hdf5_chunk *chunk = &batch->chunks[i];
@@ -86,14 +88,12 @@ find_in_library(struct batch *batch)
         const tess_status status = tsi_hdf5_locate(array, chunk, batch->error);
         if (status == TESS_OK) {
             tsi_hdf5_index_add(batch->index_key, array->layout, chunk);
-            last = chunk;
         } else if (status != TESS_RUNNING) {
             return in_chunk(batch, chunk, status, batch->error);
         }
     }
-    // Doing this once per opening limits the waste if no task reads the neighbours.
-    if (!was_open && last != NULL) {
-        tsi_hdf5_index_add_neighbours(batch->index_key, array, last->place);
+    if (adds_neighbours && opened == TESS_OK) {
+        tsi_hdf5_index_add_neighbours(batch->index_key, array, last);
     }
     return opened;
 }
