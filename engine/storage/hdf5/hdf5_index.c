@@ -17,6 +17,7 @@
 
 #define PAGE_CHUNKS 64
 #define PAGE_COUNT 2048
+#define NEIGHBOUR_PAGES 8
 // Some file systems round timestamps, to at most two seconds.
 #define ROUNDED_TIME_NS (2 * (int64_t)TSI_SECOND)
 
@@ -166,18 +167,30 @@ tsi_hdf5_index_has_neighbour(uint64_t key, const struct tsi_layout *layout, cons
     return has;
 }
 
+static void
+add_page(uint64_t key, struct tsi_hdf5_array *array, uint64_t first, uint64_t count)
+{
+    struct page page = {.key = key, .number = first / PAGE_CHUNKS};
+    for (uint64_t i = 0; i < PAGE_CHUNKS && first + i < count; i++) {
+        struct tsi_hdf5_chunk chunk = {0};
+        find_place(array->layout, first + i, chunk.place);
+        if (tsi_hdf5_locate(array, &chunk, NULL) == TESS_OK) {
+            page.addresses[i] = chunk.address;
+            page.known |= UINT64_C(1) << i;
+        }
+    }
+    tsi_lock_take(TSI_LOCK_INDEXES);
+    *slot_of(key, first) = page;
+    tsi_lock_give(TSI_LOCK_INDEXES);
+}
+
 void
 tsi_hdf5_index_add_neighbours(uint64_t key, struct tsi_hdf5_array *array, const int64_t *place)
 {
-    const struct tsi_layout *layout = array->layout;
-    const uint64_t first = number_of(layout, place) / PAGE_CHUNKS * PAGE_CHUNKS;
-    const uint64_t count = count_chunks(layout);
-    for (uint64_t number = first; number < first + PAGE_CHUNKS && number < count; number++) {
-        struct tsi_hdf5_chunk chunk = {0};
-        find_place(layout, number, chunk.place);
-        if (!tsi_hdf5_index_find(key, layout, &chunk, 1) &&
-            tsi_hdf5_locate(array, &chunk, NULL) == TESS_OK) {
-            tsi_hdf5_index_add(key, layout, &chunk);
-        }
+    const uint64_t span = NEIGHBOUR_PAGES * PAGE_CHUNKS;
+    const uint64_t start = number_of(array->layout, place) / span * span;
+    const uint64_t count = count_chunks(array->layout);
+    for (uint64_t first = start; first < start + span && first < count; first += PAGE_CHUNKS) {
+        add_page(key, array, first, count);
     }
 }

@@ -24,8 +24,8 @@ void tsi_hdf5_index_add(uint64_t key, const struct tsi_layout *layout,
 bool tsi_hdf5_index_has_neighbour(uint64_t key, const struct tsi_layout *layout,
                                   const int64_t *place);
 
-// Locates and adds the chunks near `place`, which takes about as long as opening the file. Damage
-// is left for the tasks that need those chunks to report. It is called inside the library.
+// Locates and adds several hundred chunks around `place`. Damage is left for the tasks that need
+// those chunks to report. It is called inside the library.
 void tsi_hdf5_index_add_neighbours(uint64_t key, struct tsi_hdf5_array *array,
                                    const int64_t *place);
 
