@@ -59,7 +59,7 @@ static uint64_t taken_bytes;       // of blocks, as they are counted
 static uint64_t leaving_bytes;     // of those that are just given back to the system
 static _Atomic(int64_t) elsewhere; // may be changed without the mutex
 static int64_t adopted_gap;        // from the adopted bytes to their peak in this compute
-static uint64_t expected;          // 0: no bound
+static _Atomic(uint64_t) expected; // 0: no bound
 
 static bool has_taken;         // a block, since tsi_pages_look()
 static uint64_t busy_until_ns; // 0: the process is not busy
@@ -361,10 +361,7 @@ tsi_pages_expect(int64_t bytes)
 uint64_t
 tsi_pages_expected(void)
 {
-    pthread_mutex_lock(&mutex);
-    const uint64_t bytes = expected;
-    pthread_mutex_unlock(&mutex);
-    return bytes;
+    return expected;
 }
 
 void

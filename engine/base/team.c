@@ -114,10 +114,18 @@ tsi_team_idle(const struct tsi_team *team)
     return team->sleeping + team->helping;
 }
 
+bool
+tsi_team_is_waiting(const struct tsi_team *team)
+{
+    return tsi_team_idle(team) + team->waking > 0;
+}
+
 void
 tsi_team_set_alarm(struct tsi_team *team, uint64_t alarm_ns)
 {
-    atomic_store_explicit(&team->alarm_ns, alarm_ns, memory_order_relaxed);
+    if (alarm_ns < team->alarm_ns) {
+        team->alarm_ns = alarm_ns;
+    }
 }
 
 // `absent` active members are not counted, because they are looking for work themselves.
@@ -207,7 +215,8 @@ find_sleeper(struct tsi_team *team, const struct member *member)
 }
 
 // The lock is held before and after. The watcher goes to the bottom, so that it is rarely replaced.
-static void
+// Returns whether the thread has watched the alarm.
+static bool
 sleep_in(struct tsi_team *team)
 {
     const uint64_t alarm_ns = team->alarm_ns;
@@ -234,6 +243,7 @@ sleep_in(struct tsi_team *team)
     (void)tsi_busy_set(was_busy);
     pthread_mutex_lock(&team->lock);
     team->waking--;
+    return watches;
 }
 
 static void
@@ -332,10 +342,7 @@ tsi_team_wait(struct tsi_team *team)
     pthread_mutex_lock(&team->lock);
     while (!is_due && find_demand(team, 1) == 0) {
         if (team->loops == NULL) {
-            is_due = take_alarm(team);
-            if (!is_due) {
-                sleep_in(team);
-            }
+            is_due = sleep_in(team) && take_alarm(team);
         } else if (team->loops->left > 0) {
             help(team, team->loops);
         } else {

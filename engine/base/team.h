@@ -65,10 +65,14 @@ bool tsi_team_wait(struct tsi_team *team);
 // that the caller meets itself.
 void tsi_team_wake(struct tsi_team *team, int taken);
 
-// Sets the alarm to a time of tsi_clock_ns(), or turns it off with UINT64_MAX.
+// Sets the alarm to a time of tsi_clock_ns(), unless an earlier one is pending. Many short computes
+// thus share one alarm, and wake no thread to watch it. One caller at a time.
 void tsi_team_set_alarm(struct tsi_team *team, uint64_t alarm_ns);
 
 // The number of members in tsi_team_wait() that have not been woken.
 int tsi_team_idle(const struct tsi_team *team);
+
+// Whether any member is in tsi_team_wait(), even if it has been woken.
+bool tsi_team_is_waiting(const struct tsi_team *team);
 
 #endif

@@ -161,13 +161,9 @@ divide(const struct folding *folding)
     if (fold->partials != NULL) {
         return fold->sections;
     }
-    if (folding->run->elements < TSI_SHARE_ELEMENTS_MIN || folding->method == BY_ROWS ||
-        folding->method == AS_DRAWN) {
-        return (struct tsi_sections){.count = 1};
-    }
-    const bool has_strips = (fold->axes >> folding->tiling.axis[0] & 1) != 0;
-    return tsi_tiling_divide(&folding->tiling, fold->axes,
-                             (has_strips ? tsi_share_strips : tsi_share_steps)(folding->run));
+    return folding->method == BY_ROWS || folding->method == AS_DRAWN
+               ? (struct tsi_sections){.count = 1}
+               : tsi_share_divide(folding->run, &folding->tiling, fold->axes);
 }
 
 static int64_t

@@ -176,18 +176,23 @@ fold_section(struct tsi_run *run, void *context, int64_t section)
     return status == TESS_OK ? fold_tiles(run, sweep, section, members) : status;
 }
 
-// The longest sections of any reduction are made of whole sections of the others.
+// Threads may take any sections along an axis that no result reduces. They may also take the
+// longest sections of the reductions, which are made of whole sections of the others.
 static struct tsi_sections
 divide(const struct tsi_run *run, const struct sweep *sweep)
 {
     const struct tsi_sections *longest = NULL;
+    uint32_t reduced = 0;
     for (int i = 0; i < run->op->tile.tap_count; i++) {
-        const struct tsi_sections *const own = &sweep->members[i].fold.sections;
-        if (!run->op->tile.taps[i].is_stored && (longest == NULL || own->count < longest->count)) {
-            longest = own;
+        const struct tsi_tile_fold *const fold = &sweep->members[i].fold;
+        if (!run->op->tile.taps[i].is_stored) {
+            reduced |= fold->axes;
+            longest = longest == NULL || fold->sections.count < longest->count ? &fold->sections
+                                                                               : longest;
         }
     }
-    return longest != NULL ? *longest : tsi_tiling_divide(&sweep->tiling, 0, tsi_share_steps(run));
+    const struct tsi_sections kept = tsi_share_divide(run, &sweep->tiling, reduced);
+    return longest != NULL && longest->count > kept.count ? *longest : kept;
 }
 
 static tess_status

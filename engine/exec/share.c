@@ -10,6 +10,9 @@
 #include "engine/base/team.h"
 #include "engine/codegen/codegen.h"
 
+// A tile program on fewer elements is never shared.
+enum { ELEMENTS_MIN = 1 << 16 };
+
 struct shared {
     const struct tsi_run *run;
     pthread_t owner;
@@ -70,7 +73,7 @@ int64_t
 tsi_share_steps(const struct tsi_run *run)
 {
     enum { FLOPS_PER_NS = 3, STEPS_OF_THREAD = 4 };
-    if (run->elements < TSI_SHARE_ELEMENTS_MIN || tsi_team_size() == 1) {
+    if (run->elements < ELEMENTS_MIN || tsi_team_size() == 1) {
         return 1;
     }
     const double ns = (double)run->elements * tsi_chunk_op_flops(run->op) / FLOPS_PER_NS;
@@ -88,4 +91,15 @@ tsi_share_strips(const struct tsi_run *run)
                ? 1
                : tsi_number_smaller(steps, tsi_number_larger(tsi_team_portion(),
                                                              tsi_team_size() / THREADS_OF_STRIP));
+}
+
+struct tsi_sections
+tsi_share_divide(const struct tsi_run *run, const struct tsi_tiling *tiling, uint32_t reduced)
+{
+    if (run->elements < ELEMENTS_MIN) {
+        return (struct tsi_sections){.count = 1};
+    }
+    const bool has_strips = (reduced >> tiling->axis[0] & 1) != 0;
+    return tsi_tiling_divide(tiling, reduced,
+                             has_strips ? tsi_share_strips(run) : tsi_share_steps(run));
 }

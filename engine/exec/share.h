@@ -5,10 +5,7 @@
 #ifndef TSI_EXEC_SHARE_H
 #define TSI_EXEC_SHARE_H
 
-#include "engine/exec/run.h"
-
-// A tile program on fewer elements is never shared.
-enum { TSI_SHARE_ELEMENTS_MIN = 1 << 16 };
+#include "engine/exec/tiling.h"
 
 typedef tess_status tsi_share_step(struct tsi_run *run, void *context, int64_t index);
 
@@ -26,5 +23,9 @@ int64_t tsi_share_steps(const struct tsi_run *run);
 
 // The same if the steps are strips of columns, which are slower to read the narrower they are.
 int64_t tsi_share_strips(const struct tsi_run *run);
+
+// Such steps or strips of the run's tiles, along an axis that is not in the set `reduced`.
+struct tsi_sections tsi_share_divide(const struct tsi_run *run, const struct tsi_tiling *tiling,
+                                     uint32_t reduced);
 
 #endif

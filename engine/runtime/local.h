@@ -187,7 +187,7 @@ void *tsi_local_thread(void *argument);
 // Takes the end of a run from an extra thread. The lock is not held.
 tsi_waiters_report tsi_local_report_waiting;
 // Does what `future` needs on the session's thread, which is about to wait for it, as long as that
-// is little and no other thread is awake. The lock is held, and is released.
+// is little and no task is running. The lock is held, and is released.
 void tsi_local_help_and_unlock(struct tsi_local *local, const struct tess_future *future);
 
 #endif

@@ -165,11 +165,13 @@ hand_in(struct tsi_local *local, const struct tsi_attempt_batch *batch)
     }
 }
 
-// Whether a thread that waits for work may get some when it hears of the batch.
+// Whether an idle thread would wait too long for the batch, if this one began another task.
 static bool
 is_waited_for(struct tsi_local *local, const struct tsi_attempt_batch *batch)
 {
-    return batch->last_ns - batch->first_ns >= ENDS_OLD_NS && tsi_team_idle(local->team) > 0;
+    return (batch->last_ns - batch->first_ns >= ENDS_OLD_NS ||
+            local->shown_each_ns == UINT64_MAX) &&
+           tsi_team_is_waiting(local->team);
 }
 
 // Delivers some chunks or executes some tasks; false if there were none.
@@ -257,10 +259,11 @@ may_help(const struct tess_future *future, const struct tsi_program *program)
            tsi_program_library_bytes(program) == 0;
 }
 
+// Whether no thread has begun a task that it has not reported. The lock is held.
 static bool
-are_all_idle(const struct tsi_local *local)
+is_quiet(const struct tsi_local *local)
 {
-    return tsi_team_idle(local->team) == local->thread_count;
+    return tsi_worker_stats(local->worker).running == tsi_ring_count(&local->attempts.ring);
 }
 
 // Whether other threads would not finish the waiting tasks sooner.
@@ -276,7 +279,7 @@ tsi_local_help_and_unlock(struct tsi_local *local, const struct tess_future *fut
 {
     struct tsi_local_job *job = future->backend_data;
     fenv_t env;
-    if (job == NULL || !are_all_idle(local) || !may_help(future, job->plan.program) ||
+    if (job == NULL || !is_quiet(local) || !may_help(future, job->plan.program) ||
         fegetenv(&env) != 0) {
         tsi_local_unlock(local, TSI_LOCAL_LEAVES);
         return;
@@ -285,8 +288,7 @@ tsi_local_help_and_unlock(struct tsi_local *local, const struct tess_future *fut
     job->refs++;
     local->is_helped = true;
     tsi_local_unlock(local, TSI_LOCAL_WORKS);
-    while (!future->ended && are_all_idle(local) && is_best_done_alone(local, job) &&
-           do_some(local)) {
+    while (!future->ended && is_best_done_alone(local, job) && do_some(local)) {
     }
     local->is_helped = false;
     tsi_team_wake(local->team, 0);

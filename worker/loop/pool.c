@@ -155,7 +155,7 @@ run_some(struct tsi_pool *pool, struct thread *thread)
     tsi_discards_free(&pool->attempts.discards);
     tsi_attempt_batch_begin(&batch);
     // Somebody who has nothing to do may get something when the loop hears of an end.
-    while (run_next(pool, thread, &batch) && tsi_team_idle(pool->team) == 0) {
+    while (run_next(pool, thread, &batch) && !tsi_team_is_waiting(pool->team)) {
     }
     tsi_attempt_batch_end(&batch, &pool->attempts);
     if (batch.count > 0) {
