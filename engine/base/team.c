@@ -168,7 +168,8 @@ wake_and_unlock(struct tsi_team *team, int taken)
     struct member *woken[WAKES_MAX];
     int count = 0;
     int64_t wanted = team->top != NULL ? find_demand(team, taken) + team->steps - taken : 0;
-    if (wanted <= 0 && team->alarm_ns < team->watched_ns) {
+    // A caller that finds nothing to take will watch the alarm itself.
+    if (wanted == 0 && team->alarm_ns < team->watched_ns) {
         wanted = 1;
     }
     while (count < WAKES_MAX && team->top != NULL && team->waking < wanted) {

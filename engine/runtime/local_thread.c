@@ -290,8 +290,9 @@ tsi_local_help_and_unlock(struct tsi_local *local, const struct tess_future *fut
     tsi_local_unlock(local, TSI_LOCAL_WORKS);
     while (!future->ended && is_best_done_alone(local, job) && do_some(local)) {
     }
+    pthread_mutex_lock(&local->lock);
     local->is_helped = false;
-    tsi_team_wake(local->team, 0);
+    tsi_local_unlock(local, TSI_LOCAL_LEAVES);
     tsi_local_unref_job(job);
     (void)fesetenv(&env);
 }

@@ -75,7 +75,10 @@ show_work(struct tsi_local *local)
                           memory_order_relaxed);
     atomic_store_explicit(&local->shown_each_ns, local->long_runs > 0 ? UINT64_MAX : local->each_ns,
                           memory_order_relaxed);
-    tsi_team_set_alarm(local->team, tsi_sched_deadline(local->sched));
+    // A compute on the session's thread would end before another thread came for the alarm.
+    if (!local->is_helped) {
+        tsi_team_set_alarm(local->team, tsi_sched_deadline(local->sched));
+    }
     tsi_discards_publish(&local->attempts.discards);
 }
 
