@@ -6,7 +6,9 @@
 #include "engine/exec/call_box.h"
 
 #include "engine/base/number.h"
+#include "engine/base/team.h"
 #include "engine/exec/box.h"
+#include "engine/exec/share.h"
 
 // What a box and a chunk have in common.
 struct part {
@@ -124,6 +126,41 @@ see_in_place(struct tsi_run *run, struct tsi_chunk_set set, const struct tsi_gri
     return true;
 }
 
+// The least that one thread copies.
+#define STEP_BYTES (1 << 20)
+
+struct gathering {
+    const tess_box *box;
+    const int64_t *stride;
+    const struct tsi_chunk_set *set;
+    const struct tsi_exec_chunk *chunks;
+    int64_t count; // of chunks
+    int64_t steps;
+};
+
+static tess_status
+gather_step(struct tsi_run *run, void *context, int64_t index)
+{
+    const struct gathering *const work = context;
+    const tess_box *const box = work->box;
+    const int64_t first = tsi_team_border(work->count, 1, index, work->steps);
+    const int64_t end = tsi_team_border(work->count, 1, index + 1, work->steps);
+    struct tsi_chunk_set set = *work->set;
+    tess_status status = TESS_OK;
+    for (int64_t i = 0, chunk = 0; i < end && status == TESS_OK && tsi_chunk_set_next(&set, &chunk);
+         i++) {
+        if (i >= first) {
+            struct part part;
+            find_part(box, work->stride, set.grid, chunk, &work->chunks[i], &part);
+            tsi_box_copy(box->ndim, part.size, tess_dtype_bytes(box->dtype),
+                         (unsigned char *)box->data + part.offset, work->stride, part.data,
+                         part.stride);
+            status = tsi_run_check(run);
+        }
+    }
+    return status;
+}
+
 // Gives a box its elements: in `out`, or anywhere if that is NULL.
 static tess_status
 fill(struct tsi_run *run, int input, void *out, size_t deferred_bytes, tess_box *box,
@@ -145,29 +182,22 @@ fill(struct tsi_run *run, int input, void *out, size_t deferred_bytes, tess_box 
     if (out == NULL && see_in_place(run, set, grid, stride, box, strides)) {
         return TESS_OK;
     }
-    if (tsi_call_box_bytes(box) >= deferred_bytes) {
-        run->next_chunk += (size_t)tsi_chunk_set_count(&set);
-        box->data = NULL;
-        return run->next_chunk <= run->task->chunk_count
-                   ? TESS_OK
-                   : tsi_run_internal(run, "a chunk that it reads is missing");
-    }
-    for (int64_t chunk = 0; tsi_chunk_set_next(&set, &chunk);) {
-        struct part part;
-        if (run->next_chunk == run->task->chunk_count) {
-            return tsi_run_internal(run, "a chunk that it reads is missing");
-        }
-        find_part(box, stride, grid, chunk, &run->task->chunks[run->next_chunk++], &part);
-        const tess_status status =
-            out == NULL ? tsi_run_take(run, tsi_call_box_bytes(box), &out) : tsi_run_check(run);
-        if (status != TESS_OK) {
-            return status;
-        }
-        tsi_box_copy(box->ndim, part.size, bytes, (unsigned char *)out + part.offset, stride,
-                     part.data, part.stride);
-    }
+    const int64_t count = tsi_chunk_set_count(&set);
+    const int64_t steps = tsi_number_smaller(tsi_number_smaller(count, tsi_team_size()),
+                                             (int64_t)(tsi_call_box_bytes(box) / STEP_BYTES));
+    struct gathering work = {
+        box, stride, &set, run->task->chunks + run->next_chunk, count, tsi_number_larger(steps, 1)};
+    run->next_chunk += (size_t)count;
     box->data = out;
-    return TESS_OK;
+    if (run->next_chunk > run->task->chunk_count) {
+        return tsi_run_internal(run, "a chunk that it reads is missing");
+    }
+    if (tsi_call_box_bytes(box) >= deferred_bytes) {
+        return TESS_OK;
+    }
+    const tess_status status =
+        out == NULL ? tsi_run_take(run, tsi_call_box_bytes(box), &box->data) : TESS_OK;
+    return status == TESS_OK ? tsi_share_run(run, work.steps, gather_step, &work) : status;
 }
 
 static void

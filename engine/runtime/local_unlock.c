@@ -17,9 +17,10 @@ int
 tsi_local_threads_useful(const struct tsi_local *local)
 {
     const uint64_t each_ns = atomic_load_explicit(&local->shown_each_ns, memory_order_relaxed);
-    return each_ns >= LITTLE_NS
+    return each_ns == UINT64_MAX
                ? INT_MAX
-               : 1 + (int)(tsi_ring_count(&local->attempts.ring) * each_ns / LITTLE_NS);
+               : 1 + (int)(tsi_ring_count(&local->attempts.ring) *
+                           tsi_number_smaller_u64(each_ns, LITTLE_NS) / LITTLE_NS);
 }
 
 int
