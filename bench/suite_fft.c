@@ -9,6 +9,7 @@
 #include "bench/bench_job.h"
 #include "bench/bench_store.h"
 #include "engine/storage/backend/disk.h"
+#include "engine/storage/backend/tree.h"
 
 #define CHUNK_ELEMENTS (1 << 17)
 
@@ -39,7 +40,7 @@ run_transform(void *state)
 static void
 close_job(void *state)
 {
-    tsi_disk_remove(bench_store_path(""));
+    tsi_tree_remove(bench_store_path(""));
     bench_job_close(state);
 }
 
@@ -56,7 +57,7 @@ open_job(const struct bench_setup *setup)
         const float narrow = (float)job->in[0][i];
         memcpy((char *)job->in[0] + (size_t)i * sizeof narrow, &narrow, sizeof narrow);
     }
-    tsi_disk_remove(bench_store_path(""));
+    tsi_tree_remove(bench_store_path(""));
     tsi_disk_make(bench_store_path(""), false, NULL);
     if (run_transform(job) < 0 || !bench_store_leave("input", job->in[0], bytes) ||
         !bench_store_leave("result", job->out, bytes)) {

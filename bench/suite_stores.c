@@ -12,6 +12,7 @@
 #include "bench/bench_job.h"
 #include "bench/bench_store.h"
 #include "engine/storage/backend/disk.h"
+#include "engine/storage/backend/tree.h"
 
 #define SIDE 1024
 #define SMALL_SIDE 64
@@ -30,7 +31,7 @@ static const char *server;
 static void
 close_store(void *state)
 {
-    tsi_disk_remove(bench_store_path(""));
+    tsi_tree_remove(bench_store_path(""));
     bench_job_close(state);
 }
 
@@ -48,7 +49,7 @@ open_maps(const struct bench_setup *setup)
                                                  : "blosc";
     struct bench_job *job = bench_job_output(bench_job_open(setup, 0),
                                              (size_t)(side * side + setup->size) * sizeof(float));
-    tsi_disk_remove(bench_store_path(""));
+    tsi_tree_remove(bench_store_path(""));
     if (job != NULL && !(bench_store_make(job->session, setup->size, distinct, side, codecs) &&
                          ((variant & HDF5) == 0 || bench_store_make_hdf5(setup->size, side)))) {
         close_store(job);
@@ -133,7 +134,7 @@ run_rechunk(void *state)
                       : bench_fail("%s", status != TESS_OK ? tess_session_error(session)
                                                            : "the result is wrong");
     tess_session_close(session);
-    tsi_disk_remove(bench_store_path("series"));
+    tsi_tree_remove(bench_store_path("series"));
     return seconds;
 }
 

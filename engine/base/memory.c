@@ -104,7 +104,8 @@ tsi_alloc_aligned(size_t alignment, size_t bytes)
 static void *
 map_zeros(void *hint, size_t bytes)
 {
-    void *pages = mmap(hint, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    void *pages = mmap(hint, bytes, PROT_READ | PROT_WRITE,
+                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     return pages == MAP_FAILED ? NULL : pages;
 }
 
@@ -129,7 +130,8 @@ map_aligned_below(size_t bytes)
     unsigned char *pages = map_zeros(NULL, bytes);
     for (size_t i = 0; pages != NULL && (uintptr_t)pages % bytes != 0; i++) {
         munmap(pages, bytes);
-        pages = i < PLACES_MAX ? map_zeros(pages - (uintptr_t)pages % bytes - i * bytes, bytes) : NULL;
+        pages =
+            i < PLACES_MAX ? map_zeros(pages - (uintptr_t)pages % bytes - i * bytes, bytes) : NULL;
     }
     return pages;
 }

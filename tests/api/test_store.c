@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "engine/base/memory.h"
-#include "engine/storage/backend/disk.h"
+#include "engine/storage/backend/tree.h"
 #include "tests/support/api.h"
 
 #define STORING(...)                                                                               \
@@ -28,7 +28,7 @@ static void
 end(void)
 {
     tess_session_close(session);
-    tsi_disk_remove(room);
+    tsi_tree_remove(room);
 }
 
 // A path in the room, until the next call.

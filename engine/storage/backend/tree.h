@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Removing trees of files. Both functions remove as much as they can, and report no errors. They
-// follow no link in the tree, nor `path` itself, which must not end with a slash.
+// follow no link in the tree, nor `path` itself unless it ends with a slash.
 
 #ifndef TSI_STORAGE_BACKEND_TREE_H
 #define TSI_STORAGE_BACKEND_TREE_H
