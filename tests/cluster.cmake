@@ -25,7 +25,7 @@ endforeach()
 
 tess_thorough(cluster.limits)
 
-set(held_calls tsi_exec_run tsi_run_check tsi_pipeline_run)
+set(held_calls tsi_exec_run tsi_run_check tsi_pipeline_run tsi_team_for)
 tess_planted_daemon(held_worker worker/daemon)
 tess_plant(held_worker held_task.c ${held_calls})
 tess_plant(cluster_cancel held_task.c ${held_calls})

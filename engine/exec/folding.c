@@ -211,9 +211,11 @@ sweep_tiles(struct folding *folding)
 {
     tess_status status = make_pipeline(folding);
     for (bool goes_on = true; goes_on && status == TESS_OK;) {
-        tsi_pipeline_fold(&folding->pipeline, &folding->at);
-        goes_on = tsi_tiling_next(&folding->tiling, &folding->at);
         status = tsi_run_check(folding->run);
+        if (status == TESS_OK) {
+            tsi_pipeline_fold(&folding->pipeline, &folding->at);
+            goes_on = tsi_tiling_next(&folding->tiling, &folding->at);
+        }
     }
     return status;
 }

@@ -445,7 +445,7 @@ divide(const struct tsi_run *run, const struct output *outputs)
     }
     const int64_t size = run->size[fused->band_axis];
     const int64_t least = tsi_number_larger((size - 1) / threads + 1, widest_halo(fused));
-    const int64_t rows = (least + unit - 1) / unit * unit;
+    const int64_t rows = tsi_number_larger((least + unit - 1) / unit * unit, 1);
     return (struct parts){outputs, (size - 1) / rows + 1, rows};
 }
 

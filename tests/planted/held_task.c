@@ -8,6 +8,7 @@
 
 #include <time.h>
 
+#include "engine/base/team.h"
 #include "engine/exec/pipeline.h"
 #include "engine/exec/run.h"
 
@@ -21,6 +22,10 @@ const void *__real_tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct 
                                     void *out);
 const void *__wrap_tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at *at,
                                     void *out);
+tess_status __real_tsi_team_for(int64_t count, tsi_team_step *step, void *context,
+                                struct tsi_error *error);
+tess_status __wrap_tsi_team_for(int64_t count, tsi_team_step *step, void *context,
+                                struct tsi_error *error);
 
 // Of the task that this thread runs.
 static _Thread_local int looks;
@@ -111,4 +116,18 @@ __wrap_tsi_pipeline_run(struct tsi_pipeline *pipeline, const struct tsi_tile_at 
 {
     tiles++;
     return __real_tsi_pipeline_run(pipeline, at, out);
+}
+
+// Other threads could finish the task before this one has come to the place where it is held.
+tess_status
+__wrap_tsi_team_for(int64_t count, tsi_team_step *step, void *context, struct tsi_error *error)
+{
+    if (!is_wanted) {
+        return __real_tsi_team_for(count, step, context, error);
+    }
+    tess_status status = TESS_OK;
+    for (int64_t i = 0; i < count && status == TESS_OK; i++) {
+        status = step(context, i, error);
+    }
+    return status;
 }
