@@ -7,6 +7,7 @@
 #include "engine/kernel/blas_room.h"
 
 #include <pthread.h>
+#include <string.h>
 #include <sys/mman.h>
 
 #include "engine/base/limits.h"
@@ -24,6 +25,11 @@ static void (*give_buffer)(void *);
 static TSI_VEC(void *) known;
 static size_t used;
 static size_t used_max = TSI_BLAS_CALLS_MAX;
+static size_t ration = TSI_THREADS_MAX;
+static pthread_cond_t own_returned = PTHREAD_COND_INITIALIZER;
+static void *own[TSI_THREADS_MAX];
+static bool is_borrowed[TSI_THREADS_MAX];
+static _Thread_local size_t last_borrowed;
 
 void
 tsi_blas_room_open(void *(*take)(int), void (*give)(void *))
@@ -43,6 +49,14 @@ tsi_blas_room_limit(int calls)
 }
 
 void
+tsi_blas_room_ration(int count)
+{
+    pthread_mutex_lock(&mutex);
+    ration = (size_t)count;
+    pthread_mutex_unlock(&mutex);
+}
+
+void
 tsi_blas_room_adopt(void)
 {
     pthread_mutex_lock(&mutex);
@@ -54,12 +68,19 @@ tsi_blas_room_adopt(void)
     pthread_mutex_unlock(&mutex);
 }
 
-static bool
-can_map(size_t bytes)
+static void *
+map(size_t bytes)
 {
     void *const pages =
         mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    return pages != MAP_FAILED && munmap(pages, bytes) == 0;
+    return pages != MAP_FAILED ? pages : NULL;
+}
+
+static bool
+can_map(size_t bytes)
+{
+    void *const pages = map(bytes);
+    return pages != NULL && munmap(pages, bytes) == 0;
 }
 
 bool
@@ -128,7 +149,8 @@ bool
 tsi_blas_room_enter(void)
 {
     pthread_mutex_lock(&mutex);
-    while (used >= used_max || (take_buffer != NULL && used >= known.count && !add_buffer())) {
+    while (used >= used_max || used >= ration ||
+           (take_buffer != NULL && used >= known.count && !add_buffer())) {
         if (used == 0) {
             pthread_mutex_unlock(&mutex);
             return false;
@@ -149,6 +171,47 @@ tsi_blas_room_leave(void)
     pthread_mutex_unlock(&mutex);
 }
 
+// A thread prefers its last buffer, which is in its cache or at least on its NUMA node.
+static bool
+choose_own(void)
+{
+    if (last_borrowed < ration && !is_borrowed[last_borrowed]) {
+        return true;
+    }
+    for (last_borrowed = 0; last_borrowed < ration; last_borrowed++) {
+        if (!is_borrowed[last_borrowed]) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void *
+tsi_blas_room_borrow(size_t bytes)
+{
+    pthread_mutex_lock(&mutex);
+    while (!choose_own()) {
+        pthread_cond_wait(&own_returned, &mutex);
+    }
+    is_borrowed[last_borrowed] = true;
+    pthread_mutex_unlock(&mutex);
+    void *const buffer = own[last_borrowed] != NULL ? own[last_borrowed] : map(bytes);
+    own[last_borrowed] = buffer;
+    if (buffer == NULL) {
+        tsi_blas_room_return();
+    }
+    return buffer;
+}
+
+void
+tsi_blas_room_return(void)
+{
+    pthread_mutex_lock(&mutex);
+    is_borrowed[last_borrowed] = false;
+    pthread_cond_signal(&own_returned);
+    pthread_mutex_unlock(&mutex);
+}
+
 void
 tsi_blas_room_fork(enum tsi_fork side)
 {
@@ -156,7 +219,9 @@ tsi_blas_room_fork(enum tsi_fork side)
         // Buffers that the parent's threads were using are never given back here.
         known.count = 0;
         used = 0;
+        memset(is_borrowed, 0, sizeof is_borrowed);
         pthread_cond_init(&returned, NULL);
+        pthread_cond_init(&own_returned, NULL);
     }
     tsi_fork_pass(&mutex, side);
 }

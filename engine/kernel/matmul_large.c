@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Each part packs its own operands, so the result is divided into no more parts than there are
-// threads for it, and these are as square as possible. A thread keeps its buffer for packing, as
-// OpenBLAS does, and tsi_program_library_bytes() accounts for it.
+// threads for it, and these are as square as possible. tsi_program_library_bytes() accounts for
+// the buffers.
 
 #include "engine/kernel/matmul_large.h"
 
@@ -10,10 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "engine/base/buf.h"
-#include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/team.h"
+#include "engine/kernel/blas_room.h"
 
 #define PRODUCTS_MIN 0x1p26
 #define PART_PRODUCTS_MIN 0x1p22
@@ -32,8 +31,6 @@ struct division {
 };
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
-static pthread_key_t buffer_key;
-static bool has_key;
 static int64_t packed_row_bytes;
 
 // The packed part of the right operand takes up to half of the second-level cache.
@@ -44,22 +41,6 @@ prepare(void)
     const int64_t units = sysconf(_SC_LEVEL2_CACHE_SIZE) / 2 / TSI_MATMUL_DEPTH / unit;
     packed_row_bytes =
         tsi_number_smaller(tsi_number_larger(units, 1) * unit, TSI_MATMUL_PACKED_ROW_BYTES);
-    has_key = pthread_key_create(&buffer_key, tsi_free) == 0;
-}
-
-static char *
-find_buffer(void)
-{
-    (void)pthread_once(&once, prepare);
-    char *buffer = has_key ? pthread_getspecific(buffer_key) : NULL;
-    if (buffer == NULL && has_key) {
-        buffer = tsi_alloc_aligned(TSI_BUF_ALIGN, BUFFER_BYTES);
-        if (pthread_setspecific(buffer_key, buffer) != 0) {
-            tsi_free(buffer);
-            return NULL;
-        }
-    }
-    return buffer;
 }
 
 // NULL on processors where the loop has not been measured against OpenBLAS.
@@ -99,7 +80,7 @@ multiply_part(void *context, int64_t index, struct tsi_error *error)
     struct tsi_matmul_part part = {
         .row = tsi_team_border(one->m, TSI_MATMUL_PART_ROWS, i, division->down),
         .column = tsi_team_border(one->n, TSI_MATMUL_PART_COLUMNS, j, division->across),
-        .right = find_buffer()};
+        .right = tsi_blas_room_borrow(BUFFER_BYTES)};
     if (part.right == NULL) {
         return tsi_error_set(error, TESS_ENOMEM, "out of memory for the operands of a product");
     }
@@ -112,6 +93,7 @@ multiply_part(void *context, int64_t index, struct tsi_error *error)
     if (loop != NULL && part.rows > 0 && part.columns > 0) {
         loop(one, &part);
     }
+    tsi_blas_room_return();
     return TESS_OK;
 }
 
@@ -129,6 +111,7 @@ estimate(const struct division *division, int64_t threads)
 tess_status
 tsi_matmul_large(const struct tsi_kernel_stack *one, struct tsi_error *error)
 {
+    (void)pthread_once(&once, prepare);
     // About half of the parts of a symmetric product are empty.
     const int64_t portion = tsi_team_portion();
     const int64_t threads =

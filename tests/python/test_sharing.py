@@ -213,3 +213,13 @@ def test_a_worker_of_many_threads_has_the_bits_of_one_thread(teams, rounds):
 
     with Client(n_workers=1, threads_per_worker=64, dashboard_address=None):
         assert [bits(compute()) for compute in computes] == expected
+
+
+def test_the_buffers_of_products_leave_memory_to_a_worker_of_many_threads():
+    x = np.random.default_rng(0).integers(-9, 9, (1500, 1500)).astype(float)
+
+    with Client(n_workers=1, threads_per_worker=64, memory_limit="400MB", dashboard_address=None):
+        for chunks in (-1, (100, -1)):
+            lazy = da.from_array(x, chunks)
+            np.testing.assert_array_equal((lazy[:600] @ lazy.T).compute(), x[:600] @ x.T)
+        np.testing.assert_array_equal((da.from_array(x, -1) + 2).compute(), x + 2)

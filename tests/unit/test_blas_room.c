@@ -88,16 +88,40 @@ multiply(void *argument)
     return NULL;
 }
 
+static void *
+count_in_own_buffer(void *argument)
+{
+    for (int i = 0; i < ROUNDS; i++) {
+        int *const count = tsi_blas_room_borrow(sizeof *count);
+        const int before = *count;
+        usleep(1);
+        *count = before + 1;
+        tsi_blas_room_return();
+    }
+    return argument;
+}
+
 static void
-run_threads(void)
+run_threads(void *(*run)(void *))
 {
     pthread_t threads[THREADS];
     for (int i = 0; i < THREADS; i++) {
-        cr_assert_eq(pthread_create(&threads[i], NULL, multiply, NULL), 0);
+        cr_assert_eq(pthread_create(&threads[i], NULL, run, NULL), 0);
     }
     for (int i = 0; i < THREADS; i++) {
         pthread_join(threads[i], NULL);
     }
+}
+
+Test(blas_room, threads_take_turns_with_rationed_buffers, .timeout = 60)
+{
+    tsi_blas_room_open(take, give);
+    tsi_blas_room_ration(1);
+    run_threads(multiply);
+    cr_assert_eq(mapped, 1);
+    run_threads(count_in_own_buffer);
+    const int *const count = tsi_blas_room_borrow(sizeof *count);
+    cr_assert_eq(*count, THREADS * ROUNDS);
 }
 
 Test(blas_room, each_thread_has_a_buffer)
@@ -120,7 +144,7 @@ Test(blas_room, threads_wait_for_the_buffers_that_there_is_room_for, .timeout = 
     tsi_blas_room_open(take, give);
     // Two buffers and the stacks and heaps of the threads, but no third buffer.
     leave(2 * TSI_BLAS_BUFFER_BYTES + THREADS * ((uint64_t)8 << 20) + ((uint64_t)40 << 20));
-    run_threads();
+    run_threads(multiply);
     cr_assert_eq(missed, 0);
     cr_assert(mapped >= 1 && mapped <= 2, "%d buffers", mapped);
 }
@@ -129,7 +153,7 @@ Test(blas_room, no_more_threads_enter_than_the_library_was_built_for, .timeout =
 {
     tsi_blas_room_open(take, give);
     tsi_blas_room_limit(tsi_blas_threads_calls_max("OpenBLAS 0.3.21 DYNAMIC_ARCH MAX_THREADS=2"));
-    run_threads();
+    run_threads(multiply);
     cr_assert(mapped >= 1 && mapped <= 2, "%d buffers", mapped);
 }
 

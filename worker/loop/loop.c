@@ -210,10 +210,10 @@ tell_limit(struct tsi_worker_loop *loop)
 void
 tsi_worker_loop_reserve(struct tsi_worker_loop *loop, const struct tsi_program *program)
 {
-    if (tsi_room_reserve(&loop->room, tsi_program_library_bytes(program), loop->threads)) {
-        tsi_log(TSI_LOG_INFO, "memory reserved for products", "bytes=%llu memory=%llu",
+    if (tsi_room_reserve(&loop->room, tsi_program_library_bytes(program))) {
+        tsi_log(TSI_LOG_INFO, "memory reserved for products", "bytes=%llu memory=%llu threads=%d",
                 (unsigned long long)loop->room.library_bytes,
-                (unsigned long long)loop->room.chunk_bytes_now);
+                (unsigned long long)loop->room.chunk_bytes_now, loop->room.products);
         tell_limit(loop);
     }
 }

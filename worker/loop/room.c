@@ -20,10 +20,12 @@
 #include "engine/base/buf.h"
 #include "engine/base/cgroup.h"
 #include "engine/base/clock.h"
+#include "engine/base/limits.h"
 #include "engine/base/machine.h"
 #include "engine/base/number.h"
 #include "engine/base/pages.h"
 #include "engine/base/text.h"
+#include "engine/kernel/blas_room.h"
 #include "engine/net/connection.h"
 #include "engine/program/program.h"
 
@@ -136,6 +138,7 @@ tsi_room_find(struct tsi_room *room, uint64_t wanted_bytes, int threads, bool is
     *room = (struct tsi_room){.limit_bytes = limit,
                               .most_bytes = limit,
                               .threads = threads,
+                              .products = threads,
                               .is_beside_host = is_hosted && wanted_bytes != 0,
                               .wire_bytes = tsi_number_smaller_u64(wire, WIRE_BYTES_MAX)};
     room->crowd.file = room->crowd.watch = -1;
@@ -284,19 +287,27 @@ tsi_room_leave(struct tsi_room *room)
 {
     tsi_pages_expect(-(int64_t)room->pages_bytes_now);
     tsi_pages_add_threads(-room->threads);
+    tsi_blas_room_ration(TSI_THREADS_MAX);
     tsi_crowd_leave(&room->crowd);
 }
 
 bool
-tsi_room_reserve(struct tsi_room *room, uint64_t bytes, int threads)
+tsi_room_reserve(struct tsi_room *room, uint64_t bytes)
 {
-    const uint64_t all = tsi_program_reserve_bytes(bytes, threads);
     const uint64_t before = room->chunk_bytes_now;
-    if (all <= room->library_bytes) {
+    if (bytes <= room->product_bytes) {
         return false;
     }
-    room->reserve_bytes += all - room->library_bytes;
-    room->library_bytes = all;
+    const uint64_t fitting = room->pages_bytes_now / 2 / (bytes - room->product_bytes);
+    if (fitting < (uint64_t)room->products) {
+        room->products = fitting > 0 ? (int)fitting : 1;
+        tsi_blas_room_ration(room->products);
+    }
+    const uint64_t more = tsi_program_reserve_bytes(bytes, room->products) -
+                          tsi_program_reserve_bytes(room->product_bytes, room->products);
+    room->product_bytes = bytes;
+    room->reserve_bytes += more;
+    room->library_bytes += more;
     fit_limit(room);
     return room->chunk_bytes_now != before;
 }

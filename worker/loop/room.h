@@ -17,6 +17,8 @@ struct tsi_room {
     uint64_t limit_bytes;   // of resident memory, now
     uint64_t reserve_bytes; // of it, for all but chunks, and 1/64 of it besides
     uint64_t library_bytes; // of that, for products of matrices, once there are some
+    uint64_t product_bytes; // the most that one product takes
+    int products;           // that may run at once
     uint64_t most_bytes;    // the limit at the start
     uint64_t pages_bytes_now;
     uint64_t pages_bytes;     // what is left: all memory of chunks, in use or kept
@@ -47,9 +49,10 @@ tess_status tsi_room_enter(struct tsi_room *room, uint64_t wanted_bytes, int thr
                            struct tsi_error *error);
 void tsi_room_leave(struct tsi_room *room);
 
-// Reserves what a library takes that multiplies matrices, `bytes` on each of so many threads, and
-// keeps from then on; 0 is nothing. True if less is left to chunks by that.
-bool tsi_room_reserve(struct tsi_room *room, uint64_t bytes, int threads);
+// Reserves buffers of `bytes` for the matrix products of all threads, which are never given back.
+// If that would take over half of what is left to chunks, fewer products may run at once from then
+// on. Returns whether less is left to chunks.
+bool tsi_room_reserve(struct tsi_room *room, uint64_t bytes);
 
 // Looks what the blocks of chunks, headers and whole pages, take beside these. True if that changes
 // what is left to chunks.
