@@ -50,6 +50,8 @@ def measure(options, library, cores, scratch):
         "scheduler": find_module(options.build, "cores-scheduler") if options.worker else None,
     }
     environment = os.environ | {"OPENBLAS_NUM_THREADS": "1"}
+    for name in ("TESSERA_NUM_THREADS", "TESSERA_SCHEDULER", "DASK_NUM_WORKERS", "DASK_SCHEDULER"):
+        environment.pop(name, None)
     if options.simulate:
         environment["LD_PRELOAD"] = settings["model"]
         environment["MODEL_CORES"] = str(cores)
@@ -68,7 +70,7 @@ def measure(options, library, cores, scratch):
 
 def count(text):
     if int(text) < 1:
-        raise ValueError(text)
+        raise argparse.ArgumentTypeError(f"{text} is less than 1")
     return int(text)
 
 
@@ -101,6 +103,8 @@ def parse_options():
         parser.error(f"only {available} cores are available; use --simulate for more")
     if options.dask and options.worker:
         parser.error("--worker measures only Tessera")
+    if options.markdown and not options.markdown.parent.is_dir():
+        parser.error(f"there is no directory {options.markdown.parent}")
     return options
 
 

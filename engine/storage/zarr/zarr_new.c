@@ -278,7 +278,7 @@ make_array(struct tsi_zarr_node *node, const struct tsi_zarr_draft *draft,
     tess_shape shards = {0};
     json_t *codecs = NULL;
     if (is_sharded && node->format == 2) {
-        return tsi_error_set(error, TESS_EINVAL, "format 2 has no shards");
+        return tsi_error_set(error, TESS_EINVAL, "format 2 has no shards; choose Zarr format 3");
     }
     tess_status status = choose_sizes(draft, &options->chunks, NULL, &chunks, error);
     status =
