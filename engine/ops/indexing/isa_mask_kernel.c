@@ -232,7 +232,7 @@ unpack_rows(unsigned char *out, const unsigned char *packed, int64_t count,
         }
         if (rows < BLOCK ||
             !unpack_vectors(out + k * bytes, packed, all + k * bytes, bits, bytes)) {
-            memcpy(out + k * bytes, all + k * bytes, (size_t)(rows * bytes));
+            memcpy(out + k * bytes, all + k * bytes, (size_t)rows * (size_t)bytes);
             unpack_bits(out + k * bytes, packed, bits, bytes);
         }
         packed += chosen * bytes;
