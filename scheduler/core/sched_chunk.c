@@ -40,8 +40,8 @@ struct cell {
 // What a chunk without bytes is given as.
 static const unsigned char nothing[8];
 
-inline __attribute__((always_inline)) struct tsi_sched_chunk
-tsi_sched_chunk_of(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
+static inline __attribute__((always_inline)) struct tsi_sched_chunk
+chunk_of(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
 {
     if (job->ops[op].work != TSI_WORK_KEPT) {
         return (struct tsi_sched_chunk){job, op, task, &job->tasks[task]};
@@ -50,6 +50,12 @@ tsi_sched_chunk_of(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t 
     const uint32_t made = job->program->ops[op].kept.base + (task - job->ops[op].base);
     return (struct tsi_sched_chunk){maker, tsi_sched_job_op(maker, made), made,
                                     &maker->tasks[made]};
+}
+
+struct tsi_sched_chunk
+tsi_sched_chunk_of(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
+{
+    return chunk_of(sched, job, op, task);
 }
 
 static uint64_t *
