@@ -18,7 +18,7 @@ root=$home/root
 packages="libc6-dev libzmq3-dev libczmq-dev libopenblas-pthread-dev libsleef-dev libjansson-dev
     libzstd-dev libblosc-dev liblz4-dev libdeflate-dev libbz2-dev liblzma-dev zlib1g-dev
     liblzf-dev libcurl4-openssl-dev libhdf5-dev libzip-dev
-    libxxhash-dev liblapacke-dev"
+    libxxhash-dev liblapacke-dev libmicrohttpd-dev libssl-dev"
 
 # apt for another architecture, which thinks that nothing is installed.
 apt_of_root()

@@ -16,7 +16,7 @@
      : strcmp(tsi_kernel()->isa, "avx2") == 0 ? name##_avx2                                        \
                                               : name##_baseline)
 #else
-#define TSI_CHOSEN(name) name##_baseline
+#define TSI_CHOSEN(name) (name##_baseline)
 #endif
 
 #endif

@@ -136,7 +136,9 @@ update_values(struct join *join, double coupling)
 {
     double largest = fabs(coupling);
     for (int i = 0; i < join->update.n; i++) {
-        largest = fmax(largest, fabs(tsi_dense_get(join->lists, VALUES, i)));
+        // GCC 12 for AArch64 crashes on fmax() here.
+        const double size = fabs(tsi_dense_get(join->lists, VALUES, i));
+        largest = size > largest || isnan(largest) ? size : largest;
     }
     const int exponent = ilogb(largest);
     for (int i = 0; i < join->update.n; i++) {
