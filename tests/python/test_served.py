@@ -140,16 +140,32 @@ def test_data_frames_are_shuffled_without_dasks_workers():
     assert served(code) == "tasks\n"
 
 
-def test_dasks_own_cluster_is_never_loaded():
+def test_helpers_come_from_the_installed_distributed():
+    code = """if True:
+        from dask.distributed import SchedulerPlugin, Status
+        from distributed.client import FutureCancelledError
+        from distributed.comm.addressing import get_address_host
+        from distributed.protocol import deserialize, serialize
+        from distributed.scheduler import TaskState
+        print(Status.running, get_address_host("tcp://a:1"), deserialize(*serialize({1: 2})))
+    """
+    assert served(code) == output("-c", code)
+
+
+def test_no_name_leads_to_dasks_own_cluster():
     found = served("""
-        import importlib.util, distributed
-        print(importlib.util.find_spec("distributed.scheduler"))
+        import sys, distributed
+        print("tornado" in sys.modules)
+        from distributed.client import temp_default_client
+        from distributed.deploy import spec
+        found = spec.Scheduler, distributed.nanny.Nanny, temp_default_client.__wrapped__.__globals__["Client"]
+        print({one.__module__.partition(".")[0] for one in found})
         try:
-            import distributed.scheduler
+            import distributed.shuffle._core
         except ModuleNotFoundError as error:
             print("own scheduler" in str(error))
     """)
-    assert found == "None\nTrue\n"
+    assert found == "False\n{'tessera'}\nTrue\n"
 
 
 def test_without_dask_what_is_not_served_says_so(tmp_path, monkeypatch):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The helpers of `distributed.utils` that do not depend on Dask's scheduler or event loop."""
+"""The helpers of `distributed.utils` that libraries use most, for when it is not installed."""
 
 from __future__ import annotations
 

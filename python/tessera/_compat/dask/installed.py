@@ -3,7 +3,8 @@
 
 Most of its modules are imported as usual. Where Tessera takes the name of a module, the original is
 loaded aside when a program first asks for a name that Tessera lacks. The functions and classes that
-Tessera does have then replace the original's, so there is only one `Array` and one `Delayed`.
+Tessera does have then replace the original's, so there is only one `Array` and one `Delayed`,
+and no name leads to Dask's own `Client`, `Scheduler` or `Worker`.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from types import CodeType, ModuleType
 from typing import Any
 
 SHIMS = os.path.join(os.path.dirname(__file__), "shims")
+PACKAGES = ("dask", "distributed")
 
 # The modules of dask.array import each other, which works only if this one comes first.
 CORE = "dask.array.core"
@@ -40,13 +42,19 @@ _lock = threading.RLock()
 @functools.cache
 def spec_of(name: str) -> ModuleSpec | None:
     """Find a module of the installed Dask without importing anything."""
+    if name == "distributed.shuffle":  # it is part of Dask's workers
+        return None
     parent = name.rpartition(".")[0]
     if parent:
         folders = getattr(spec_of(parent), "submodule_search_locations", None)
-    else:  # Dask's own `distributed` is never used, because Tessera has the cluster
-        folders = [one for one in sys.path if one != SHIMS] if name == "dask" else None
+    else:
+        folders = [one for one in sys.path if one != SHIMS] if name in PACKAGES else None
     found = PathFinder.find_spec(name, folders) if folders else None
-    return found if found is not None and found.origin else None
+    if found is None or not found.origin:
+        return None
+    if name.startswith("distributed.") and isinstance(found.loader, SourceFileLoader):
+        found.loader = _DistributedLoader(name, found.origin)
+    return found
 
 
 def is_installed() -> bool:
@@ -156,6 +164,22 @@ def own(module: str, name: str) -> Any:
 def has(module: str, name: str) -> bool:
     """Whether Dask's module has a name. It is loaded only if its source has that word."""
     return name in _words_of(module) and hasattr(original(module), name)
+
+
+def source_of(module: str, name: str) -> Place | None:
+    """Return where a module of `distributed` imports a name from, so that it need not be loaded."""
+    places = _bindings(module).get(name, ()) if module.startswith("distributed") else ()
+    inner = (one for one in places if one[0].startswith("distributed.") and one[0] != module)
+    return next(inner, None)
+
+
+class _DistributedLoader(SourceFileLoader):
+    """Loads the default settings and the templates first, as Dask's `import distributed` does."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        for name in ("distributed.config", "distributed.widgets"):
+            importlib.import_module(name)
+        super().exec_module(module)
 
 
 class ArrayModuleLoader(SourceFileLoader):

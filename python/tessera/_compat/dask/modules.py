@@ -41,6 +41,9 @@ ARRAY_HELPERS = (
     *("conjugate", "cumreduction", "normalize_chunks", "slices_from_chunks"),
     "sliding_window_view",
 )
+# These define classes and functions that only work with Dask's own scheduler and workers.
+CLIENT_FILES = """diagnostics.progressbar event lock multi_lock nanny queues scheduler semaphore
+    threadpoolexecutor variable worker_client"""
 JOBQUEUE_PARTS = ",.core,.htcondor,.local,.lsf,.moab,.oar,.pbs,.sge,.slurm"
 
 # The modules of Tessera whose names each module of Dask has.
@@ -59,8 +62,11 @@ SOURCES: dict[str, tuple[str, ...]] = {
     **{f"dask_jobqueue{name}": ("jobqueue",) for name in JOBQUEUE_PARTS.split(",")},
     "distributed": CLIENT,
     **{f"distributed.{name}": CLIENT for name in imports.DISTRIBUTED_PARTS},
-    "distributed.utils": ("_compat.dask.distributed_utils",),
+    **{f"distributed.{name}": CLIENT for name in CLIENT_FILES.split()},
+    "distributed.shuffle": ("_compat.dask.shuffle",),
 }
+
+WITHOUT_DISTRIBUTED = {"distributed.utils": ("_compat.dask.distributed_utils",)}
 
 # These take the place of the installed Dask if there is none.
 WITHOUT_DASK: dict[str, tuple[str, ...]] = {
@@ -90,7 +96,9 @@ def _version(package: str) -> str:
 def _missing(name: str) -> str:
     if name.partition(".")[0] == "dask" and not installed.is_installed():
         return f"{name} is not available: Tessera takes it from Dask, which is not installed"
-    if name.startswith(("distributed", "dask.distributed", "dask_jobqueue")):
+    if name.startswith("distributed") and not installed.spec_of("distributed"):
+        return f"{name} is not available: Tessera takes it from distributed, which is not installed"
+    if name.startswith(("distributed.shuffle", "dask_jobqueue")):
         return f"{name} is not available: Tessera has its own scheduler and workers"
     return f"neither Tessera nor the installed Dask has {name}"
 
@@ -133,7 +141,11 @@ class _Module(ModuleType):
             module = sys.modules[f"tessera.{source}"]
             if hasattr(module, name) and _serves(self.__name__, module, name):
                 return getattr(module, name)
-        if not name.startswith("__") and self.__name__ != "dask.distributed":
+        if not name.startswith("__"):
+            if self.__name__ == "dask.distributed":
+                return getattr(importlib.import_module("distributed"), name)
+            if place := installed.source_of(self.__name__, name):
+                return getattr(importlib.import_module(place[0]), place[1])
             if installed.spec_of(full):
                 with contextlib.suppress(ImportError):  # `import` then says what it lacks
                     return importlib.import_module(full)
@@ -212,6 +224,7 @@ def install() -> None:
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
     vars(policy).update(policy.IN_DASK_MODE)
     SOURCES.update({} if installed.is_installed() else WITHOUT_DASK)
+    SOURCES.update({} if installed.spec_of("distributed") else WITHOUT_DISTRIBUTED)
     sys.meta_path.insert(0, _Finder())
     patches.wraps("importlib.util:find_spec", everywhere=True)(_find_spec)
     sys.path.insert(1, installed.SHIMS)  # child processes inherit the path, but not the finder
