@@ -14,29 +14,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static char root[64];
-
-static void
-setup(void)
-{
-    strcpy(root, "/tmp/tessera_cgroup_XXXXXX");
-    cr_assert(mkdtemp(root) != NULL);
-}
-
-static void
-teardown(void)
-{
-    char command[128];
-    snprintf(command, sizeof command, "rm -rf '%s'", root);
-    cr_assert_eq(system(command), 0);
-}
+#include "tests/support/directory.h"
 
 // Writes the file `path` under the root, with the directories above it.
 static void
 put(const char *path, const char *text)
 {
     char full[512];
-    snprintf(full, sizeof full, "%s%s", root, path);
+    snprintf(full, sizeof full, "%s%s", test_root, path);
     for (char *slash = strchr(full + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
         (void)mkdir(full, 0700);
@@ -51,12 +36,12 @@ put(const char *path, const char *text)
 static void
 assert_limits(uint64_t memory_bytes, int processors)
 {
-    const struct tsi_cgroup_limits limits = tsi_cgroup_limits(root);
+    const struct tsi_cgroup_limits limits = tsi_cgroup_limits(test_root);
     cr_assert_eq(limits.memory_bytes, memory_bytes, "%" PRIu64 " bytes", limits.memory_bytes);
     cr_assert_eq(limits.processors, processors, "%d processors", limits.processors);
 }
 
-TestSuite(cgroup, .init = setup, .fini = teardown);
+TestSuite(cgroup, .init = test_root_make, .fini = test_root_remove);
 
 static const char v2_mount[] =
     "24 1 8:1 / / rw,relatime - ext4 /dev/sda1 rw\n"

@@ -10,7 +10,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static char root[] = "/tmp/tessera_numa_XXXXXX";
+#include "tests/support/directory.h"
+
 static struct tsi_numa_node nodes[TSI_NUMA_NODES_MAX];
 static size_t processors[2];
 
@@ -21,22 +22,8 @@ describe(const char *commands)
     char line[1024];
     snprintf(line, sizeof line,
              "a=%zu b=%zu d=%s/sys/devices/system/node; mkdir -p $d && cd $d && %s", processors[0],
-             processors[1], root, commands);
+             processors[1], test_root, commands);
     cr_assert_eq(system(line), 0);
-}
-
-static void
-setup(void)
-{
-    cr_assert(mkdtemp(root) != NULL);
-}
-
-static void
-teardown(void)
-{
-    char command[128];
-    snprintf(command, sizeof command, "rm -rf '%s'", root);
-    cr_assert_eq(system(command), 0);
 }
 
 static void
@@ -53,7 +40,7 @@ find_two_processors(void)
     }
 }
 
-TestSuite(numa, .init = setup, .fini = teardown);
+TestSuite(numa, .init = test_root_make, .fini = test_root_remove);
 
 Test(numa, nodes_with_allowed_processors_share_the_threads_and_can_be_bound)
 {
@@ -63,15 +50,16 @@ Test(numa, nodes_with_allowed_processors_share_the_threads_and_can_be_bound)
         "mkdir node0 node1 node2 node8; echo 0-2,8 >online; echo >node0/cpulist; "
         "echo 0-$a,8000-8003 >node1/cpulist; echo 8100 >node2/cpulist; echo $b >node8/cpulist");
 
-    cr_assert_eq(tsi_numa_nodes(root, 7, nodes), 2);
+    cr_assert_eq(tsi_numa_nodes(test_root, 7, nodes), 2);
     cr_assert(nodes[0].id == 1 && nodes[0].threads == 3 && nodes[1].id == 8 &&
               nodes[1].threads == 4);
-    cr_assert(!tsi_numa_bind(root, 0) && !tsi_numa_bind(root, 2) && !tsi_numa_bind(root, 3));
-    cr_assert_eq(tsi_numa_nodes(root, 1, nodes), 2);
+    cr_assert(!tsi_numa_bind(test_root, 0) && !tsi_numa_bind(test_root, 2) &&
+              !tsi_numa_bind(test_root, 3));
+    cr_assert_eq(tsi_numa_nodes(test_root, 1, nodes), 2);
     cr_assert(nodes[0].threads == 1 && nodes[1].threads == 1);
 
-    cr_assert(tsi_numa_bind(root, 8));
-    cr_assert(!tsi_numa_bind(root, 1), "the mask never grows");
+    cr_assert(tsi_numa_bind(test_root, 8));
+    cr_assert(!tsi_numa_bind(test_root, 1), "the mask never grows");
     cr_assert_eq(sched_getaffinity(0, sizeof set, &set), 0);
     cr_assert(CPU_COUNT(&set) == 1 && CPU_ISSET(processors[1], &set));
 }
@@ -83,9 +71,9 @@ Test(numa, a_missing_or_malformed_description_is_one_node)
                                         "echo 0-99999999999 >node1/cpulist"};
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
         describe(steps[i]);
-        cr_assert_eq(tsi_numa_nodes(root, 6, nodes), 1);
+        cr_assert_eq(tsi_numa_nodes(test_root, 6, nodes), 1);
         cr_assert(nodes[0].id == 0 && nodes[0].threads == 6, "%s", steps[i]);
-        cr_assert(tsi_numa_bind(root, 0) && !tsi_numa_bind(root, 1));
+        cr_assert(tsi_numa_bind(test_root, 0) && !tsi_numa_bind(test_root, 1));
     }
 }
 
