@@ -225,6 +225,7 @@ int tsi_py_watch(void *user, const tess_progress *progress);
 // package is what lies below `folder`.
 const char *tsi_py_site(void);
 int tsi_py_site_init(PyObject *folder);
+PyObject *tsi_py_site_call(PyObject *module, PyObject *args);
 
 // Room for a message of the library.
 enum { TSI_PY_TEXT_MAX = 2048 };

@@ -81,6 +81,7 @@ busy_seconds(PyObject *module, PyObject *unused)
 PyMethodDef tsi_py_profile_methods[] = {
     {"busy_seconds", busy_seconds, METH_NOARGS, "tess_busy_ns(), in seconds."},
     {"profile", profile, METH_O, "The profile of a session's last compute."},
+    {"call_at", tsi_py_site_call, METH_VARARGS, "Call a function whose arrays get a given site."},
     {"cluster", cluster, METH_O, "The status of a session's cluster, as JSON."},
     {NULL, NULL, 0, NULL},
 };

@@ -10,6 +10,9 @@
 static PyObject *texts;   // text → the same text
 static PyObject *package; // the folder of the package, from this module's file
 
+// Replaces the frame's location during tsi_py_site_call().
+static _Thread_local const char *given_site;
+
 static struct tsi_py_name co_filename = {.text = "co_filename"};
 static struct tsi_py_name f_back = {.text = "f_back"};
 static struct tsi_py_name f_lasti = {.text = "f_lasti"};
@@ -70,10 +73,10 @@ text_of(PyObject *frame)
     return text;
 }
 
+// Takes over `text`, which may be NULL.
 static const char *
-keep_text(PyObject *frame)
+keep_text(PyObject *text)
 {
-    PyObject *text = text_of(frame);
     PyObject *kept = text != NULL ? PyDict_GetItemWithError(texts, text) : NULL;
     if (kept == NULL && text != NULL && PyDict_SetItem(texts, text, text) == 0) {
         kept = text;
@@ -97,7 +100,7 @@ site_of(PyObject *frame)
     struct recent *recent = &recents[hash % RECENT_COUNT];
     const bool is_known =
         recent->code == code && recent->instruction == instruction && recent->site != NULL;
-    const char *site = is_known ? recent->site : keep_text(frame);
+    const char *site = is_known ? recent->site : keep_text(text_of(frame));
     PyObject *before = recent->code;
     *recent = (struct recent){code, instruction, site};
     Py_XDECREF(before);
@@ -107,11 +110,30 @@ site_of(PyObject *frame)
 const char *
 tsi_py_site(void)
 {
+    if (given_site != NULL) {
+        return given_site;
+    }
     PyObject *frame = package != NULL ? find_frame() : NULL;
     const char *site = frame != NULL ? site_of(frame) : NULL;
     Py_XDECREF(frame);
     PyErr_Clear();
     return site != NULL ? site : "Python";
+}
+
+PyObject *
+tsi_py_site_call(PyObject *module, PyObject *args)
+{
+    PyObject *text;
+    PyObject *function;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "UO", &text, &function)) {
+        return NULL;
+    }
+    const char *outer = given_site;
+    given_site = keep_text(Py_NewRef(text));
+    PyObject *result = given_site != NULL ? PyObject_CallNoArgs(function) : NULL;
+    given_site = outer;
+    return result;
 }
 
 int

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Each construct that keeps a function in Python is named in its plan."""
+"""Each construct that keeps a function in Python is named in its plan, and so is a translation."""
 
 import re
 
 import pytest
 import tessera.array as da
+from tessera.diagnostics import profile
 from test_translation import VALUES, loaded, remarks
 
 
@@ -77,3 +78,23 @@ def test_each_obstacle_is_named(body, reason):
     function = loaded(f"def function(x):\n    {body}\n    return x\n", f"<{body}>")
     x = da.from_array(VALUES, chunks=(7, -1)).map_blocks(function, meta=VALUES[:0, :0])
     assert re.search(f"runs in Python, because .*{reason}", remarks(x)[0])
+
+
+def test_a_profile_names_each_translated_function():
+    def doubled(block):
+        return 2 * block
+
+    def twice(block):
+        return 2 * block
+
+    x = da.from_array(VALUES, chunks=(7, -1))
+    for function in doubled, twice, doubled:
+        y = x.map_blocks(function)
+        assert "is translated" in remarks(y)[0]
+        y.compute()
+        site = f"{__file__}:{function.__code__.co_firstlineno} in {function.__name__}"
+        assert profile().rows[-1].site == site
+    da.apply_gufunc(twice, "(i)->(i)", x, output_dtypes=x.dtype).compute()
+    assert "twice" in profile().rows[-1].site
+    (x + 1).compute()
+    assert re.fullmatch(rf"{re.escape(__file__)}:\d+", profile().rows[-1].site)

@@ -12,6 +12,7 @@ import functools
 import os
 import warnings
 from collections.abc import Callable, Hashable, Sequence
+from types import FunctionType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
@@ -86,9 +87,21 @@ def _check_warnings() -> None:
                 return
 
 
-def _placeholder(number: int, x: Any) -> Any:
+def _origin(call: UserCall | LabelledCall, label: str) -> str:
+    """Return the location that plans, profiles and errors give for a function's operations."""
+    function = call.function if isinstance(call, UserCall) else None
+    if isinstance(function, FunctionType) and label_of(function) == label:
+        code = function.__code__
+        if code.co_filename.isprintable():
+            return f"{code.co_filename}:{code.co_firstlineno} in {label}"
+    return f"function {label}"
+
+
+def _placeholder(number: int, x: Any, origin: str = "") -> Any:
+    """The origin keeps two functions from sharing equal nodes, which have only one location."""
     form = x.dtype.name, tuple(map(sum, x.chunks)), packed(x.chunks)
-    return _core.apply("placeholder", number + 1, b"", zeros((), x.dtype), (), (form,), 0, ())[0]
+    loop = zeros((), x.dtype)
+    return _core.apply("placeholder", number + 1, origin.encode(), loop, (), (form,), 0, ())[0]
 
 
 class _Site:
@@ -124,7 +137,7 @@ class _Site:
             for x, y, one in triples
         ]
 
-    def _template(self, call: UserCall | LabelledCall, guards: Guards) -> Template:
+    def _template(self, call: UserCall | LabelledCall, guards: Guards, origin: str) -> Template:
         from tessera.array._translate.outside import Outside
         from tessera.array._translate.tiling import Overlapping, Tiling
         from tessera.array._translate.tracing import traced
@@ -132,7 +145,7 @@ class _Site:
         outside = Outside(guards, self._is_remote)
         if not isinstance(call, UserCall):
             require(not self._margins, "returns chunks that are trimmed")
-            arrays = [_placeholder(*pair) for pair in enumerate(self.parts.inputs)]
+            arrays = [_placeholder(*pair, origin) for pair in enumerate(self.parts.inputs)]
             return Template(arrays, call.results(arrays, self._results, outside), False)
         dtypes, chunks = zip(*self._results, strict=True)
         given = [x.dtype for x in self.parts.inputs]
@@ -142,7 +155,7 @@ class _Site:
             inputs = self._inputs(reads_halos)
             tiling = Tiling(inputs, chunks, self._margins, trace)
             tiling.try_first_chunk()
-            placeholders = list(map(_placeholder, range(len(inputs)), inputs))
+            placeholders = [_placeholder(*pair, origin) for pair in enumerate(inputs)]
             return Template(placeholders, tiling.results(placeholders), reads_halos)
 
         try:
@@ -151,9 +164,10 @@ class _Site:
             return template(False)
 
     def _decided(self, call: UserCall | LabelledCall, guards: Guards) -> Template | Refusal:
+        origin = _origin(call, _label(self.parts.handle))
         try:
             with np.errstate(all="ignore"):
-                return self._template(call, guards)
+                return _core.call_at(origin, lambda: self._template(call, guards, origin))
         except Widened as widened:
             reason = f"{widened}; a compute that widens the dtype tries again"
             return Refusal(reason, (widened.number, widened.dtype))
