@@ -19,6 +19,7 @@
 #include "engine/net/address.h"
 #include "engine/net/connection.h"
 #include "engine/net/ipc.h"
+#include "engine/net/keys.h"
 
 // Between an address and the connection file that has its keys.
 #define KEYS_IN "?scheduler_file="
@@ -217,6 +218,28 @@ tsi_connection_combine(const char *address, const char *file, char *out, size_t 
     return length >= 0 && (size_t)length < bytes;
 }
 
+// Like await_file(), but also accepts a key file, which has no address.
+static tess_status
+await_keys(const char *path, uint64_t deadline_ns, bool (*stop)(void),
+           struct tsi_connection *connection, struct tsi_error *error)
+{
+    char secret[TSI_KEY_TEXT];
+    bool is_absent;
+    struct tsi_error why;
+    tess_status status = await_file(path, deadline_ns, stop, connection, &why);
+    if (status == TESS_EFORMAT) {
+        struct tsi_error as_keys = {.status = TESS_OK};
+        status = tsi_keys_read(path, connection, secret, &is_absent, &as_keys);
+        explicit_bzero(secret, sizeof secret);
+        why = status == TESS_EFORMAT ? why : as_keys;
+    }
+    if (status == TESS_OK) {
+        return TESS_OK;
+    }
+    explicit_bzero(connection, sizeof *connection);
+    return tsi_error_set(error, status, "%s", why.text);
+}
+
 // Everything comes from the file, except for the address that `where` begins with.
 static tess_status
 find_forwarded(const char *where, uint64_t deadline_ns, bool (*stop)(void),
@@ -232,7 +255,7 @@ find_forwarded(const char *where, uint64_t deadline_ns, bool (*stop)(void),
         return tsi_error_set(error, TESS_EINVAL, "%.200s: expected tcp://HOST:PORT" KEYS_IN "FILE",
                              where);
     }
-    const tess_status status = await_file(file, deadline_ns, stop, connection, error);
+    const tess_status status = await_keys(file, deadline_ns, stop, connection, error);
     if (status != TESS_OK) {
         return status;
     }

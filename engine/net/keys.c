@@ -30,12 +30,17 @@ take_pair(const char *line, char secret_key[TSI_KEY_TEXT], char public_key[TSI_K
 }
 
 static bool
+has_head(const struct tsi_private_file *file)
+{
+    return file->count >= HEAD_CHARACTERS && memcmp(file->text, HEAD, HEAD_CHARACTERS) == 0;
+}
+
+static bool
 parse(const struct tsi_private_file *file, struct tsi_connection *connection,
       char scheduler_secret[TSI_KEY_TEXT])
 {
     const char *first = file->text + HEAD_CHARACTERS;
-    return file->count == HEAD_CHARACTERS + 2 * (KEY_CHARACTERS + 1) &&
-           memcmp(file->text, HEAD, HEAD_CHARACTERS) == 0 &&
+    return file->count == HEAD_CHARACTERS + 2 * (KEY_CHARACTERS + 1) && has_head(file) &&
            take_pair(first, scheduler_secret, connection->scheduler_public) &&
            take_pair(first + KEY_CHARACTERS + 1, connection->member_secret,
                      connection->member_public);
@@ -48,7 +53,7 @@ tsi_keys_read(const char *path, struct tsi_connection *connection,
     struct tsi_private_file file;
     tess_status status = tsi_private_file_read(&file, path, error);
     *is_absent = file.is_absent;
-    if (status == TESS_OK) {
+    if (status == TESS_OK && has_head(&file)) {
         status = tsi_private_file_check(&file, path, error);
     }
     if (status == TESS_OK && !parse(&file, connection, scheduler_secret)) {

@@ -2,7 +2,8 @@
 //
 // The keys of a cluster in a file, so that they outlive its scheduler: whoever has a copy of an
 // earlier connection file then still gets in. Unlike the connection file it has the scheduler's own
-// secret, and never leaves the scheduler's machine.
+// secret. It needs only random characters, so a tool such as Helm can write it before there is a
+// scheduler, and give it to the members together with an address.
 
 #ifndef TSI_NET_KEYS_H
 #define TSI_NET_KEYS_H

@@ -7,9 +7,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "engine/base/file_name.h"
@@ -23,6 +26,17 @@ fail(struct tsi_error *error, const char *path)
                          strerror(errno));
 }
 
+// Kubernetes mounts a Secret as files of root on a read-only file system in memory. They are
+// protected by the mount namespace, and their mode must let the container's user in. A file that a
+// user has left readable by mistake has another owner, or is on a disk or a writable mount.
+static bool
+is_mounted_secret(int opened, const struct stat *info)
+{
+    struct statfs mount;
+    return info->st_uid == 0 && fstatfs(opened, &mount) == 0 && mount.f_type == TMPFS_MAGIC &&
+           (mount.f_flags & ST_RDONLY) != 0;
+}
+
 static tess_status
 read_open(int opened, struct tsi_private_file *file, const char *path, struct tsi_error *error)
 {
@@ -34,6 +48,7 @@ read_open(int opened, struct tsi_private_file *file, const char *path, struct ts
         return tsi_error_set(error, TESS_EFORMAT, "%s: too large for a file of a scheduler", path);
     }
     file->mode = (unsigned)info.st_mode & 0777;
+    file->is_mounted_secret = is_mounted_secret(opened, &info);
     file->text = tsi_alloc(TSI_PRIVATE_FILE_MAX);
     if (file->text == NULL) {
         return tsi_error_set(error, TESS_ENOMEM, "%s: out of memory", path);
@@ -71,7 +86,7 @@ tess_status
 tsi_private_file_check(const struct tsi_private_file *file, const char *path,
                        struct tsi_error *error)
 {
-    if ((file->mode & 077) == 0) {
+    if ((file->mode & 077) == 0 || file->is_mounted_secret) {
         return TESS_OK;
     }
     return tsi_error_set(error, TESS_EACCESS,

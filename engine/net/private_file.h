@@ -15,7 +15,8 @@
 struct tsi_private_file {
     char *text; // of TSI_PRIVATE_FILE_MAX bytes
     size_t count;
-    unsigned mode;  // its permissions
+    unsigned mode; // its permissions
+    bool is_mounted_secret;
     bool is_absent; // there is no such file; an error, too
 };
 
@@ -26,7 +27,8 @@ tess_status tsi_private_file_read(struct tsi_private_file *file, const char *pat
 // Forgets what was read.
 void tsi_private_file_free(struct tsi_private_file *file);
 
-// Fails with TESS_EACCESS if others may read the file at `path` that was read.
+// Fails with TESS_EACCESS if others may read the file at `path` that was read. A secret that a
+// container runtime has mounted is accepted with any mode.
 tess_status tsi_private_file_check(const struct tsi_private_file *file, const char *path,
                                    struct tsi_error *error);
 

@@ -3,6 +3,7 @@
 // tessera-scheduler: the program.
 
 #include "engine/base/log_ring.h"
+#include "engine/daemon/init.h"
 #include "scheduler/daemon/loop.h"
 
 int
@@ -13,6 +14,7 @@ main(int argc, char **argv)
     if (!tsi_scheduler_options_read(argc, argv, &options, &exit_code)) {
         return exit_code;
     }
+    tsi_init_if_first();
     tsi_log_ring_open();
     return tsi_loop_run(&options);
 }

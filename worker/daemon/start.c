@@ -15,6 +15,7 @@
 #include "engine/base/log_ring.h"
 #include "engine/base/numa.h"
 #include "engine/base/sibling.h"
+#include "engine/daemon/init.h"
 #include "engine/storage/backend/url.h"
 #include "engine/task/runner.h"
 #include "tessera/function.h"
@@ -111,6 +112,7 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
     if (!tsi_worker_options_read(argc, argv, &options, &exit_code)) {
         return exit_code;
     }
+    tsi_init_if_first();
     if (options.numa_node >= 0 && !tsi_numa_bind("", options.numa_node)) {
         fprintf(stderr, "tessera-worker: --numa-node: node %d has no available CPU\n",
                 options.numa_node);
