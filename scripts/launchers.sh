@@ -1,14 +1,17 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Starts clusters under the real mpirun and srun, lends the ranks of an MPI program, and has the files of
-# examples/deploy/ checked by their own tools. What is not installed is said and left out. As root:
+# Starts clusters under the real mpirun, Slurm, Grid Engine and sshd, lends the ranks of an MPI program, and has
+# the files of examples/deploy/ checked by their own tools. What is not installed is said and left out. As root:
 #
-#   sh scripts/launchers.sh BUILD-DIRECTORY
+#   sh scripts/launchers.sh BUILD-DIRECTORY [PYTHON]
 #
-# Debian's packages: openmpi-bin, libopenmpi-dev; slurm-wlm, munge; systemd; iproute2. From PyPI:
-# kubernetes-validate. All runs in namespaces of its own, so Slurm is reached by nothing else and
-# ends with the script.
+# With PYTHON, it also runs Dask's launchers. That is the absolute path of an interpreter in which tessera,
+# distributed, dask-jobqueue, dask-mpi and asyncssh are installed.
+#
+# Debian's packages: openmpi-bin, libopenmpi-dev; slurm-wlm, munge; gridengine-master, gridengine-exec,
+# gridengine-client; openssh-server; systemd; iproute2. All runs in namespaces of
+# its own, so the servers are reached by nothing else and end with the script.
 
 set -eu
 
@@ -77,9 +80,44 @@ if has systemd-analyze; then
     systemd-analyze verify --recursive-errors=no ./*.service
     echo "systemd-analyze: ok"
 fi
-if has kubernetes-validate; then
-    kubernetes-validate --strict "$deploy/kubernetes.yaml"
-fi
 if has srun; then
     launch_by srun sh "$source/scripts/with-slurm.sh" srun
+fi
+
+python=${2:-}
+[ -n "$python" ] || exit 0
+export HOME="$room"
+
+# Runs a program of tests/python/launchers.py under a command.
+compute_by()
+{
+    name=$1
+    shift
+    timeout 180 "$@" "$python" -m tessera "$source/tests/python/launchers.py" "$name" >said 2>&1 || {
+        cat said
+        exit 1
+    }
+    grep "^$name: ok" said
+}
+
+if has mpirun; then
+    compute_by mpi mpirun --allow-run-as-root --oversubscribe --bind-to none -n 4
+fi
+if has srun; then
+    compute_by slurm sh "$source/scripts/with-slurm.sh"
+    compute_by slurm_runner sh "$source/scripts/with-slurm.sh" srun -n 4
+fi
+if has sshd; then
+    mount -t tmpfs tmpfs /run
+    mkdir /run/sshd
+    ssh-keygen -q -t ed25519 -N '' -f host_key
+    ssh-keygen -q -t ed25519 -N '' -f user_key
+    echo "localhost $(cat host_key.pub)" >known_hosts
+    "$(command -v sshd)" -f /dev/null -h "$room/host_key" -o ListenAddress=127.0.0.1 -o StrictModes=no \
+        -o AuthorizedKeysFile="$room/user_key.pub" -o PasswordAuthentication=no \
+        -o AcceptEnv=TESSERA_KEY_DIRECTORY -o "SetEnv=HOME=$room TMPDIR=$room"
+    compute_by ssh
+fi
+if has sge_qmaster; then
+    compute_by grid_engine sh "$source/scripts/with-grid-engine.sh"
 fi

@@ -23,6 +23,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Self
 
 from tessera import _core
+from tessera._distributed import keys as _keys
 from tessera._distributed.calls import current_client as _current_client
 from tessera._distributed.calls.current_client import default_client, get_client, worker_client
 from tessera._distributed.calls.dispatch import Dispatcher
@@ -31,12 +32,14 @@ from tessera._distributed.calls.threads import get_worker, rejoin, secede
 from tessera._distributed.client import tunnel as _tunnel
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.coordination import Event, Lock, Queue, Semaphore, Variable
+from tessera._distributed.client.deployment import Deployment
 from tessera._distributed.client.futures import Future, fire_and_forget, futures_of
 from tessera._distributed.client.graphs import ClientQueue
 from tessera._distributed.client.methods import Work
 from tessera._distributed.client.named import close_sessions
 from tessera._distributed.client.report import performance_report
 from tessera._distributed.client.waiting import as_completed, progress, wait
+from tessera._distributed.cluster import launching as _launching
 from tessera._distributed.cluster.base import Cluster, setting_seconds
 from tessera._distributed.cluster.local import LocalCluster
 from tessera._distributed.cluster.local import check_types as _check_types
@@ -47,6 +50,7 @@ from tessera._runtime import settings as _settings
 from tessera._runtime import tickets as _tickets
 from tessera._runtime.clock import seconds_of as _seconds
 from tessera._serialize import pickling as _pickling
+from tessera._util import policy as _policy
 from tessera._util import scoped as _scoped
 from tessera._util.imports import DISTRIBUTED_PARTS
 from tessera._util.warnings import warn, warn_unknown
@@ -118,7 +122,7 @@ def _warn_of_unfinished(cluster: Cluster) -> None:
             )
 
 
-class Client(Work):
+class Client(Work, Deployment):
     """A connection to a cluster, which computes arrays and runs functions.
 
     Parameters
@@ -176,6 +180,9 @@ class Client(Work):
         asynchronous: bool = False,
         **cluster: Any,
     ) -> None:
+        self.cluster = self._cluster = None
+        if not isinstance(address, Cluster | None) and hasattr(address, "scheduler_address"):
+            self.cluster, address = address, address.scheduler_address  # one of Dask's launchers
         _check_types("Client", locals())
         _settings.check_cluster()
         if timeout is None:
@@ -185,7 +192,6 @@ class Client(Work):
         if address is None and scheduler_file is None:
             address = _configured_address(cluster)
         self.name, self._timeout = name, _seconds(timeout)
-        self.cluster = None
         self._own = address is None and scheduler_file is None
         wants_threads = self._own and cluster.pop("processes", None) is False
         if self._own:
@@ -193,9 +199,10 @@ class Client(Work):
         else:
             warn_unknown("Client with an address", cluster)
         if isinstance(address, Cluster):
-            self.cluster = address
+            self.cluster = self._cluster = address
             address = address.scheduler_file
-        self._where = _tunnel.place_of(address, scheduler_file)
+        patience = self._timeout if _policy.serves_launchers else 0
+        self._where = _tunnel.with_keys(_tunnel.place_of(address, scheduler_file), patience)
         self._allow_pickle, self._is_default = allow_pickle, set_as_default
         self._is_asynchronous, self._wants_threads = asynchronous, wants_threads
         try:
@@ -208,21 +215,31 @@ class Client(Work):
         if set_as_default:
             _current_client.defaults.append(weakref.ref(self))
 
-    def _connect(self) -> None:
-        """Make the attributes that CONNECTION names."""
-        timeout_ms = int(1000 * self._timeout)
-        queued_bytes = 0 if self.cluster is None else self.cluster._queued_worker_bytes
+    def _open_session(self, queued_bytes: int) -> None:
+        self._awaits_workers = queued_bytes > 0
         self.session = _core.Session(
             self._where,
             memory_limit=queued_bytes,
-            timeout_ms=timeout_ms,
-            awaits_workers=queued_bytes > 0,
+            timeout_ms=int(1000 * self._timeout),
+            awaits_workers=self._awaits_workers,
         )
-        if self.cluster is not None:
-            self.cluster._workdir.note_sockets()
+
+    def _connect(self) -> None:
+        """Make the attributes that CONNECTION names."""
+        self._open_session(0 if self._cluster is None else self._cluster._queued_worker_bytes)
+        # The workers of a launcher run pickled code, and may be started only when there is work.
+        self._is_launched = self._cluster is None and _launching.LAUNCHED in _keys.read(self._where)
+        if self._is_launched:  # this is known only now, because the session waits for the file
+            self.session.close()
+            self._open_session(_launching.expected_bytes(self.cluster))
+            self._allow_pickle = self._allow_pickle is not False
+        if self._cluster is not None:
+            self._cluster._workdir.note_sockets()
         self._by_key = weakref.WeakValueDictionary[Any, Future]()
         self._executor = concurrent.futures.ThreadPoolExecutor(thread_name_prefix="tessera")
-        _pickling.set_rule(self.session, self._allow_pickle, self.cluster, self._timeout)
+        _pickling.set_rule(self.session, self._allow_pickle, self._cluster, self._timeout)
+        if self._is_launched:
+            _pickling.rule_of(self.session).is_open = self._allow_pickle
         dispatcher = Dispatcher(self, self._where, self._allow_pickle, ClientQueue)
         dispatcher.is_asynchronous, dispatcher.is_dask = self._is_asynchronous, self._is_dask
         dispatcher.wants_threads = self._wants_threads and not self._allow_pickle
@@ -236,6 +253,7 @@ class Client(Work):
         self._own = False
         self._reconnecting = threading.Lock()
         vars(self).pop("loop", None)
+        self._forwarded.clear()
         if "_dispatcher" in vars(self):
             self._is_asynchronous = self._dispatcher.is_asynchronous
             self._dispatcher.abandon()
@@ -291,11 +309,14 @@ class Client(Work):
 
         Notes
         -----
-        Unlike in Dask, a cluster that you connected to by address keeps running.
+        If you connected by address, this stops a cluster that one of Dask's launchers or commands
+        has started. A `tessera-scheduler` keeps running.
         """
         self._close()
         if self.cluster is not None:
             self.cluster.close()
+        elif self._is_launched:
+            _launching.shut_down(self._where)
 
     @awaitable
     def close(self, timeout: float | None = None, *, asynchronous: bool | None = None) -> None:
@@ -325,9 +346,11 @@ class Client(Work):
             vars(self).update(self._inherited)  # whose threads and connection are the parent's
             self.session.close()
             return
+        for logger in list(self._forwarded):
+            self._stop_forwarding(logger)
         _sessions.leave(self.session)
         _tickets.ADDRESSES.pop(self.session, None)
-        if self.cluster is not None and self.cluster._queued_worker_bytes:
+        if self._awaits_workers:
             for future in list(self._dispatcher.futures):  # which could wait for hours
                 if isinstance(future, concurrent.futures.Future):
                     future.cancel()

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Clusters whose workers run in batch jobs, with the interface of dask-jobqueue.
 
-Only Slurm is supported. In a job of another batch system, start your program with `tessera launch`.
-A typical program begins like this::
+This module supports Slurm, and does not need Dask. For other batch systems, install dask-jobqueue
+and run your program with `python -m tessera`. A typical program begins like this::
 
     cluster = SLURMCluster(cores=8, memory="24GB", walltime="01:00:00")
     cluster.adapt(maximum_jobs=20)
@@ -19,6 +19,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tessera._distributed.cluster.base import (
+    CHUNK_SHARE,
     Cluster,
     absolute,
     configured_worker_flags,
@@ -27,11 +28,11 @@ from tessera._distributed.cluster.base import (
     log_flags,
 )
 from tessera._distributed.cluster.daemons import WorkDirectory
+from tessera._distributed.cluster.demand import Adaptive
+from tessera._distributed.cluster.launching import check_transport
 from tessera._distributed.slurm import script
 from tessera._distributed.slurm.control import Control
-from tessera._distributed.slurm.demand import Adaptive
 from tessera._distributed.slurm.settings import Settings, with_defaults
-from tessera._runtime import clock as _clock
 from tessera._runtime import machine as _machine
 from tessera._runtime.clock import seconds_of
 from tessera._util.warnings import warn_unknown
@@ -49,7 +50,6 @@ __all__ = [
     "SLURMRunner",
 ]
 
-CHUNK_SHARE = 0.7  # of a worker's memory, which plans count on until a worker has joined
 NAME_BYTES_MAX = 100  # the name of a worker has two numbers more
 
 
@@ -138,10 +138,7 @@ class SLURMCluster(Cluster):
         loop: Any = None,
         **job: Any,
     ) -> None:
-        if (protocol or "tcp").removesuffix("://") not in ("tcp", "tls"):
-            raise NotImplementedError(f"SLURMCluster: protocol={protocol!r} is not supported")
-        if hasattr(security, "get_tls_config_for_role"):
-            raise NotImplementedError("SLURMCluster: security with certificates is not supported")
+        check_transport("SLURMCluster", protocol, security)
         for misplaced in job.keys() & {"dashboard_address", "host"}:
             raise ValueError(f"SLURMCluster: pass {misplaced!r} in scheduler_options")
         warn_unknown("SLURMCluster", [] if loop is None else ["loop"])
@@ -293,28 +290,6 @@ class SLURMCluster(Cluster):
     def _expect_workers(self, count: int) -> None:
         self._control.expect_workers(count)
 
-    def wait_for_workers(self, n_workers: int, timeout: Any = None) -> None:
-        """Wait until the cluster has a number of workers.
-
-        Parameters
-        ----------
-        n_workers : int
-            The minimum number of workers.
-        timeout : float, str or timedelta, optional
-            The maximum time to wait. By default there is no limit.
-
-        Raises
-        ------
-        TimeoutError
-            If they do not join in time.
-        """
-        end = _clock.now() + (math.inf if timeout is None else seconds_of(timeout))
-        while (count := len(self._status()["workers"])) < n_workers:
-            if _clock.now() >= end:
-                raise TimeoutError(f"Only {count}/{n_workers} workers arrived after {timeout}")
-            self._expect_workers(n_workers)
-            _clock.sleep(0.1)
-
     @property
     def job_ids(self) -> list[str]:
         """The Slurm IDs of the jobs that are queued or running."""
@@ -368,7 +343,7 @@ def _refused(name: str, advice: str) -> type:
     return type(name, (), {"__init__": refuse, "__doc__": _REFUSED_DOC})
 
 
-_ADVICE = "there is only SLURMCluster. In a job of another batch system, use `tessera launch`"
+_ADVICE = "install dask-jobqueue, import the class from it, and run with `python -m tessera`"
 HTCondorCluster = _refused("HTCondorCluster", _ADVICE)
 JobQueueCluster = _refused("JobQueueCluster", _ADVICE)
 LSFCluster = _refused("LSFCluster", _ADVICE)
@@ -376,4 +351,4 @@ MoabCluster = _refused("MoabCluster", _ADVICE)
 OARCluster = _refused("OARCluster", _ADVICE)
 PBSCluster = _refused("PBSCluster", _ADVICE)
 SGECluster = _refused("SGECluster", _ADVICE)
-SLURMRunner = _refused("SLURMRunner", "`srun tessera launch -- python program.py` does the same")
+SLURMRunner = _refused("SLURMRunner", _ADVICE)

@@ -2,8 +2,9 @@
 //
 // Unless the operator names an address, the page is at a port that the system chooses, so that
 // schedulers never collide, and behind a token of its own, since loopback is open to all users of a
-// machine. The token is the first part of the path, or a bearer's. Without one, the page answers
-// only to the names of loopback: a foreign site could point its own name there.
+// machine. The token is a bearer's, or a part of the path, which may follow the prefix of a proxy.
+// A loopback address that the operator has named needs no token, but only under the names of
+// loopback: a foreign site could point its own name there.
 
 #include "scheduler/daemon/page.h"
 
@@ -30,7 +31,8 @@ enum { HTTP_OK = 200, HTTP_FORBIDDEN = 403, HTTP_NOT_FOUND = 404 };
 struct tsi_page {
     struct tsi_loop *loop;
     struct tsi_http *http;
-    char token[TOKEN_MAX + 1]; // "": none
+    char token[TOKEN_MAX + 1];
+    bool is_open_locally;
     char link[TSI_WIRE_ENDPOINT_MAX + TOKEN_MAX + 32];
     bool has_visitor; // who waits for a survey
     uint64_t due_ns;
@@ -71,15 +73,17 @@ names_loopback(const char *host)
 static const char *
 admit(const struct tsi_page *page, const struct tsi_http_request *request)
 {
-    if (page->token[0] == '\0') {
-        return names_loopback(request->host) ? request->path : NULL;
-    }
     const char *rest = skip_token(skip(request->authorization, "Bearer "), page->token);
     if (rest != NULL && *rest == '\0') {
         return request->path;
     }
-    rest = skip_token(skip(request->path, "/"), page->token);
-    return rest != NULL && *rest == '/' ? rest : NULL;
+    for (const char *at = strchr(request->path, '/'); at != NULL; at = strchr(at + 1, '/')) {
+        rest = skip_token(at + 1, page->token);
+        if (rest != NULL && *rest == '/') {
+            return rest;
+        }
+    }
+    return page->is_open_locally && names_loopback(request->host) ? request->path : NULL;
 }
 
 // Whether `path` is `folder`, a number up to `most`, and ".json".
@@ -100,6 +104,7 @@ write_file(const char *path, struct tsi_http_reply *reply)
         const char *type;
         const unsigned char *text;
     } files[] = {{"/", "text/html; charset=utf-8", tsi_page_html},
+                 {"/status", "text/html; charset=utf-8", tsi_page_html},
                  {"/page.css", "text/css; charset=utf-8", tsi_page_css},
                  {"/page.js", "text/javascript; charset=utf-8", tsi_page_js}};
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
@@ -180,9 +185,7 @@ choose_token(struct tsi_page *page, bool is_loopback, struct tsi_error *error)
     if (options->page_token_file[0] != '\0') {
         return read_token(options->page_token_file, page->token, error);
     }
-    if (is_loopback && options->is_page_named) {
-        return TESS_OK;
-    }
+    page->is_open_locally = is_loopback && options->is_page_named;
     if (getrandom(bits, sizeof bits, 0) != (ssize_t)sizeof bits) {
         return tsi_error_set(error, TESS_EIO, "no random bits for a token: %s", strerror(errno));
     }
@@ -201,7 +204,7 @@ name_link(struct tsi_page *page, const char *port)
     }
     snprintf(page->link, sizeof page->link,
              strchr(host, ':') != NULL ? "http://[%s]:%s/%s%s" : "http://%s:%s/%s%s", host, port,
-             page->token, page->token[0] != '\0' ? "/" : "");
+             page->is_open_locally ? "" : page->token, page->is_open_locally ? "" : "/");
     // Logs are read by more people than a token is meant for.
     tsi_log(TSI_LOG_INFO, "page", "host=%s port=%s `tessera status` shows the link", host, port);
 }
@@ -278,6 +281,12 @@ const char *
 tsi_page_link(const struct tsi_page *page)
 {
     return page != NULL ? page->link : NULL;
+}
+
+const char *
+tsi_page_token(const struct tsi_page *page)
+{
+    return page != NULL ? page->token : NULL;
 }
 
 int

@@ -24,6 +24,7 @@ void tsi_page_close(struct tsi_page *page);
 
 // What a browser opens; NULL without a page.
 const char *tsi_page_link(const struct tsi_page *page);
+const char *tsi_page_token(const struct tsi_page *page);
 
 // What to wait for just now: a descriptor or −1, and a time.
 int tsi_page_fd(const struct tsi_page *page);

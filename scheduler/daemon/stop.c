@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `tessera cancel` and `tessera purge`. A job is cancelled as if by its own client. The guest is
-// answered after the journals have the effect, so a restart does not bring the work back.
+// `tessera cancel`, `tessera purge`, and the shutdown of a cluster. A job is cancelled as if by its
+// own client. The guest is answered after the journals have the effect, so a restart does not bring
+// the work back.
 
 #include <inttypes.h>
 
@@ -108,4 +109,8 @@ tsi_stop_ask(struct tsi_loop *loop, struct tsi_member *guest, const struct tsi_q
                                   .body = {(const unsigned char *)text.chars, text.count, status}};
     tsi_loop_send(loop, guest, &message);
     tsi_text_fini(&text);
+    if (question->what == TSI_ASK_CANCEL_ALL && question->task == 1) {
+        tsi_log(TSI_LOG_INFO, "stopping", "as a client asked");
+        loop->stopping = true;
+    }
 }

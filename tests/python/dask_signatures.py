@@ -48,14 +48,14 @@ ACCEPTED = {
     "dask.distributed:Client.register_plugin": "idempotent",
     "dask.distributed:get_client": "resolve_address",
     "dask.distributed:performance_report": "stacklevel mode storage_options",
-    "distributed.utils:log_errors": "pdb unroll_stack",
+    "distributed.threadpoolexecutor:secede": "adjust",
     # Programs for earlier releases of Tessera pass `force` in the second place.
     "dask.distributed:Client.cancel": "asynchronous force reason msg",
 }
 # Clusters and their parts take options by keyword, and say which ones they do not support.
 BY_KEYWORD = (
     "Client Lock Semaphore LocalCluster LocalCluster.adapt LocalCluster.get_logs LocalCluster.scale "
-    "Nanny Nanny.close Scheduler Scheduler.close Worker Worker.close SLURMCluster"
+    "Nanny Nanny.close Scheduler Scheduler.close Worker Worker.close SLURMCluster rpc"
 )
 
 

@@ -178,7 +178,7 @@ def _is_unused(name: str, value: Any) -> bool:
     """Whether a setting of Dask asks for something that does not happen."""
     if not _is_below(name, known.SECTIONS) or _is_below(name, known.INTERNAL):
         return False
-    if value is None or (isinstance(value, list) and not value) or name in known.HONOURED:
+    if value is None or (isinstance(value, list) and not value) or _is_below(name, known.HONOURED):
         return False
     if name == "scheduler":
         return not is_scheduler(value)

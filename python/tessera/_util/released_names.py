@@ -9,7 +9,7 @@ MODULES = {
     "_annotations": "_graph.annotations",
     "_batch": "_distributed.slurm",
     "_batch.control": "_distributed.slurm.control",
-    "_batch.demand": "_distributed.slurm.demand",
+    "_batch.demand": "_distributed.cluster.demand",
     "_batch.job": "_distributed.slurm.job",
     "_batch.script": "_distributed.slurm.script",
     "_batch.settings": "_distributed.slurm.settings",

@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import threads
+from tessera._distributed.calls import startup, threads
 from tessera._distributed.calls.plugins import LOGGER, Installed
 
 FD_VARIABLE, DIRECTORY_VARIABLE = "TESSERA_PLUGINS_FD", "TESSERA_WORKER_DIRECTORY"
@@ -129,6 +129,7 @@ class Leader:
         self._worker._shared_directory = self._directory
         threads.process.worker = self._worker
         self._installed = Installed(self._worker, writes_files=True)
+        self._first = startup.first_plugins()
         self._table: dict[str, tuple[int, bytes]] = {}
         self._errors: dict[str, list[Any]] = {}
         self._count = 0
@@ -139,7 +140,7 @@ class Leader:
         self._worker.name = self._worker.id = reader.text()
         self._worker._address = reader.text()
         version, rows = reader.number(), _Reader(reader.blob())
-        known, self._table = self._table, {}
+        known, self._table = self._table, dict(self._first)
         while rows:
             own, name, data = rows.number(), rows.text(), rows.blob()
             self._table[name] = own, data or known[name][1]

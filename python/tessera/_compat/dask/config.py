@@ -10,7 +10,7 @@ from tessera._compat.dask import installed
 from tessera._runtime import settings, settings_known
 from tessera._runtime.settings_sources import collect, merge, search_path, spelling
 
-__all__ = ["collect", "get", "merge", "no_default", "paths", "set"]
+__all__ = ["collect", "get", "merge", "no_default", "paths", "serialize", "set"]
 
 no_default = "__no_default__"
 _ABSENT = object()
@@ -57,6 +57,20 @@ class set(_config.set):
         self, arg: Any = None, config: Any = None, lock: Any = None, **settings: Any
     ) -> None:
         super().__init__(arg, **settings)
+
+
+def serialize(data: Any) -> str:
+    """Encode settings for another process. Launchers pass Dask's own dict, to mean all of them."""
+    from tessera._distributed.calls.startup import inherited_settings
+
+    encode = _own("serialize")
+    if data is _own("config"):
+        data = settings.loaded()
+        for key, value in inherited_settings().items():
+            tree: dict[str, Any] = {}
+            _own("set")({key: value}, tree)
+            data = merge(data, tree)
+    return str(encode(data))
 
 
 def _own(name: str) -> Any:

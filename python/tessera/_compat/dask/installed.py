@@ -24,7 +24,7 @@ from types import CodeType, ModuleType
 from typing import Any
 
 SHIMS = os.path.join(os.path.dirname(__file__), "shims")
-PACKAGES = ("dask", "distributed")
+PACKAGES = ("dask", "distributed", "dask_jobqueue")
 
 # The modules of dask.array import each other, which works only if this one comes first.
 CORE = "dask.array.core"

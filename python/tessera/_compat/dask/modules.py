@@ -59,13 +59,19 @@ SOURCES: dict[str, tuple[str, ...]] = {
     "dask.delayed": ("delayed",),
     "dask.diagnostics.progress": ("_compat.dask.progress",),
     "dask.distributed": CLIENT,
-    **{f"dask_jobqueue{name}": ("jobqueue",) for name in JOBQUEUE_PARTS.split(",")},
     "distributed": CLIENT,
     **{f"distributed.{name}": CLIENT for name in imports.DISTRIBUTED_PARTS},
     **{f"distributed.{name}": CLIENT for name in CLIENT_FILES.split()},
     "distributed.shuffle": ("_compat.dask.shuffle",),
 }
 
+# Dask's launchers run on top of these.
+WITH_DISTRIBUTED: dict[str, tuple[str, ...]] = {
+    "distributed.core": ("_compat.dask.launchers.rpc",),
+    "distributed.deploy": (),
+    "distributed.deploy.cluster": ("_compat.dask.launchers.cluster",),
+}
+WITHOUT_JOBQUEUE = {f"dask_jobqueue{name}": ("jobqueue",) for name in JOBQUEUE_PARTS.split(",")}
 WITHOUT_DISTRIBUTED = {"distributed.utils": ("_compat.dask.distributed_utils",)}
 
 # These take the place of the installed Dask if there is none.
@@ -87,6 +93,18 @@ WITHOUT_DASK: dict[str, tuple[str, ...]] = {
     "dask.utils": ("utils",),
 }
 
+# Our modules that adapt a module when it is imported.
+ADAPTERS = {
+    "joblib": "joblib",
+    "xarray": "xarray",
+    "subprocess": "launchers.commands",
+    "dask_jobqueue": "launchers.jobqueue",
+    **dict.fromkeys(
+        (f"distributed.deploy.{name}" for name in ("ssh", "old_ssh", "subprocess")),
+        "launchers.processes",
+    ),
+}
+
 
 def _version(package: str) -> str:
     """Libraries choose by it which of Dask's modules they import, so it is the installed one."""
@@ -98,7 +116,11 @@ def _missing(name: str) -> str:
         return f"{name} is not available: Tessera takes it from Dask, which is not installed"
     if name.startswith("distributed") and not installed.spec_of("distributed"):
         return f"{name} is not available: Tessera takes it from distributed, which is not installed"
-    if name.startswith(("distributed.shuffle", "dask_jobqueue")):
+    if name.startswith("dask_jobqueue") and "dask_jobqueue" in SOURCES:
+        return (
+            f"{name} is not available: Tessera takes it from dask-jobqueue, which is not installed"
+        )
+    if name.startswith("distributed.shuffle"):
         return f"{name} is not available: Tessera has its own scheduler and workers"
     return f"neither Tessera nor the installed Dask has {name}"
 
@@ -202,7 +224,8 @@ class _Finder:
 
     def find_distributions(self, context: Any = None) -> list[Any]:
         """Libraries look up Dask's version in its metadata."""
-        if (name := str(getattr(context, "name", None)).replace("-", "_")) not in PACKAGES:
+        name = str(getattr(context, "name", None)).replace("-", "_")
+        if name not in PACKAGES or name not in SOURCES:
             return []
         from tessera._compat.dask.metadata import DaskDistribution
 
@@ -224,17 +247,27 @@ def install() -> None:
     os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "20")
     vars(policy).update(policy.IN_DASK_MODE)
     SOURCES.update({} if installed.is_installed() else WITHOUT_DASK)
-    SOURCES.update({} if installed.spec_of("distributed") else WITHOUT_DISTRIBUTED)
+    has_distributed = installed.is_installed() and installed.spec_of("distributed")
+    has_jobqueue = has_distributed and installed.spec_of("dask_jobqueue")
+    SOURCES.update(WITH_DISTRIBUTED if has_distributed else WITHOUT_DISTRIBUTED)
+    SOURCES.update({} if has_jobqueue else WITHOUT_JOBQUEUE)
     sys.meta_path.insert(0, _Finder())
     patches.wraps("importlib.util:find_spec", everywhere=True)(_find_spec)
     sys.path.insert(1, installed.SHIMS)  # child processes inherit the path, but not the finder
-    for name in ("joblib", "xarray"):
-        imports.when_imported(name, partial(releases.adapt, name, f"{__package__}.{name}"))
+    for name, ours in ADAPTERS.items():
+        if name not in SOURCES:
+            imports.when_imported(name, partial(releases.adapt, name, f"{__package__}.{ours}"))
     patches.watch()  # now, because a library may import dask.array while it is half loaded
 
 
 def replace_shim(name: str) -> None:
     """Make the running import of a shim return the served module."""
+    if name == "__main__":  # python -m dask
+        import runpy
+
+        install()
+        runpy.run_module("dask", run_name=name, alter_sys=True)
+        return
     del sys.modules[name]
     install()
     importlib.import_module(name)

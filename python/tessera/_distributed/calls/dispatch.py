@@ -65,7 +65,7 @@ class Dispatcher(Registry):
 
     def __init__(self, client: Any, address: str, allow_pickle: bool | None, queue: Any) -> None:
         super().__init__(client.session, os.urandom(8).hex())
-        self.client, self.address, self.cluster = weakref.ref(client), address, client.cluster
+        self.client, self.address, self.cluster = weakref.ref(client), address, client._cluster
         self.allow_pickle, self.queue = allow_pickle, queue  # the class of its computes' queues
         self.is_asynchronous = self.is_dask = self.wants_threads = False
         self.watcher = Watcher()

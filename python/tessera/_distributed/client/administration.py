@@ -101,6 +101,7 @@ class Administration:
     """The methods of Client that concern the cluster as a whole."""
 
     cluster: Any
+    _cluster: Any  # the same, or None if it is an object of another library
     session: _core.Session
     _dispatcher: Dispatcher
     _timeout: float
@@ -163,15 +164,17 @@ class Administration:
         """
         status = self._dispatcher.status()
         link: str | None = status["page"]
-        return tunnel.dashboard_link(status) if self.cluster is None else link
+        if proxied := tunnel.proxy_link(status):
+            return proxied
+        return tunnel.dashboard_link(status) if self._cluster is None else link
 
     def _await_workers(self, wanted: Callable[[], int], timeout: Any) -> list[dict[str, Any]]:
         deadline, start = tickets.Deadline(seconds_of(timeout)), time.monotonic()
         while len(rows := self._dispatcher.status()["workers"]) < (count := wanted()):
             if deadline.left() == 0:
                 raise TimeoutError(f"Only {len(rows)}/{count} workers arrived after {timeout}")
-            if self.cluster is not None:
-                self.cluster._expect_workers(count)
+            if self._cluster is not None:
+                self._cluster._expect_workers(count)
             clock.sleep(min(0.01 + (time.monotonic() - start) / 20, 0.5, deadline.left()))
         return list(rows)
 
@@ -207,7 +210,7 @@ class Administration:
 
     def _by_name(self, rows: list[dict[str, Any]]) -> dict[Any, dict[str, Any]]:
         known = {row[column]: row for row in rows for column in ("address", "name")}
-        if self.cluster is not None:  # Dask names the workers of a local cluster by numbers
+        if self._cluster is not None:  # Dask names the workers of a local cluster by numbers
             known |= dict(enumerate(sorted(rows, key=lambda row: row["name"])))
         return known
 
@@ -217,7 +220,8 @@ class Administration:
         It waits for the workers that a LocalCluster has started.
         """
         rows = self._await_workers(
-            lambda: 0 if self.cluster is None else self.cluster.worker_count, max(self._timeout, 30)
+            lambda: 0 if self._cluster is None else self._cluster.worker_count,
+            max(self._timeout, 30),
         )
         if names is None:
             return rows
@@ -388,7 +392,7 @@ class Administration:
         if self.session.closed:
             return "<p>Client: closed</p>"
         info = self._dispatcher.status()
-        page = html.escape(info["page"] or "")
+        page = html.escape(tunnel.proxy_link(info) or info["page"] or "")
         link = f', <a href="{page}" target="_blank">dashboard</a>' if page else ""
         table = _table(info["workers"], ("name", "address", "threads", "memory_limit_bytes"))
         return f"<h3>Client</h3><p>{html.escape(info['address'])}{link}</p>{table}"

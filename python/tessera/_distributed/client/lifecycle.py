@@ -209,8 +209,8 @@ class Lifecycle(Administration):
                 if not (holders := list(filter(_held_bytes, _still_there(present, chosen)))):
                     break
             chosen = [row for row in chosen if not _still_there([row], holders)]
-        if self.cluster is not None:
-            self.cluster._note_retired(row["pid"] for row in chosen)
+        if self._cluster is not None:
+            self._cluster._note_retired(row["pid"] for row in chosen)
         self._questions("retire_workers").ask_workers(Ask.RETIRE, chosen)
         for present in self._looks():
             if not _still_there(chosen, present):

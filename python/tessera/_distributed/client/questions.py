@@ -21,8 +21,10 @@ LEVELS = ("ERROR", "WARNING", "INFO", "DEBUG")
 class Ask(enum.IntEnum):
     """As enum tsi_ask in scheduler/wire/message.h."""
 
+    STATUS = 0
     CANCEL_JOB = 5
     CANCEL_FUNCTIONS = 7
+    CANCEL_ALL = 8
     SCHEDULER_LOG = 10
     CHANGE_PLUGIN = 11
     WORKER_LOG = 13

@@ -60,7 +60,7 @@ class Registration(Lifecycle):
     def _check_permission(self, method: str) -> None:
         """A cluster that has no workers yet may get plugins for those that will allow them."""
         is_refused = self._dispatcher.allow_pickle is False or (
-            self.cluster is not None and not self.cluster.allows_pickle
+            self._cluster is not None and not self._cluster.allows_pickle
         )
         if is_refused or not all(row["allows_pickle"] for row in self._workers()):
             raise PermissionError(

@@ -4,8 +4,10 @@
 from __future__ import annotations
 
 import contextlib
+import importlib
 import json
 import logging
+import math
 import os
 import pathlib
 import socket
@@ -14,11 +16,14 @@ from collections.abc import Generator, Iterable
 from typing import TYPE_CHECKING, Any, Self
 
 from tessera import _core
+from tessera._distributed import keys
 from tessera._distributed.calls.current_client import client_class
+from tessera._distributed.client import tunnel
 from tessera._distributed.client.administration import Workers
 from tessera._distributed.cluster.daemons import Daemon, WorkDirectory
 from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
+from tessera._util import policy
 from tessera._util.warnings import warn
 from tessera.utils import parse_bytes
 
@@ -27,6 +32,8 @@ if TYPE_CHECKING:
 
 START_SECONDS = 30.0
 NEVER_SECONDS = 1e9
+CHUNK_SHARE = 0.7  # of a worker's memory, which plans count on until a worker has joined
+UNKNOWN_WORKER_BYTES = 2**30  # what they count on if that memory is not known
 
 
 def log_flags(silence_logs: bool | int | str) -> list[str]:
@@ -92,6 +99,14 @@ def absolute(path: str | os.PathLike[str]) -> str:
     return os.path.abspath(os.path.expanduser(path))
 
 
+def status_named(name: str) -> Any:
+    """Dask's launchers compare the status of a server with the members of their own enum."""
+    if policy.looks_up_dask_names:
+        with contextlib.suppress(ImportError):
+            return importlib.import_module("distributed.core").Status[name]
+    return name
+
+
 class Cluster:
     """A scheduler that ends with the cluster or with this process. Subclasses add the workers."""
 
@@ -120,6 +135,7 @@ class Cluster:
                 log = "".join(Cluster.get_logs(self).values())  # a subclass is not complete yet
                 raise TimeoutError(f"the scheduler did not start:\n{log}")
             clock.sleep(0.002)
+        keys.own[self.scheduler_address] = self.scheduler_file
 
     def _status(self) -> dict[str, Any]:
         with contextlib.closing(_core.Session(self.scheduler_file)) as session:
@@ -131,6 +147,9 @@ class Cluster:
     def _note_retired(self, pids: Iterable[int]) -> None:
         """These workers are leaving, and are not waited for any more."""
 
+    def _stop_adapting(self) -> None:
+        """No further workers may be started."""
+
     def _running_workers(self) -> list[Daemon]:
         workers = self._workdir.daemons[1:]
         return [one for one in workers if not one.is_retired and one.exit_status is None]
@@ -139,6 +158,33 @@ class Cluster:
     def worker_count(self) -> int:
         """The number of workers that are child processes of this process."""
         return len(self._running_workers())
+
+    @property
+    def status(self) -> Any:
+        """Either "running" or "closed". Under `python -m tessera`, it is a `Status` of Dask."""
+        return status_named("running" if self._finalizer.alive else "closed")
+
+    def wait_for_workers(self, n_workers: int, timeout: Any = None) -> None:
+        """Wait until the cluster has a number of workers.
+
+        Parameters
+        ----------
+        n_workers : int
+            The minimum number of workers.
+        timeout : float, str or timedelta, optional
+            The maximum time to wait. By default there is no limit.
+
+        Raises
+        ------
+        TimeoutError
+            If they do not join in time.
+        """
+        end = clock.now() + (math.inf if timeout is None else seconds_of(timeout))
+        while (count := len(self._status()["workers"])) < n_workers:
+            if clock.now() >= end:
+                raise TimeoutError(f"Only {count}/{n_workers} workers arrived after {timeout}")
+            self._expect_workers(n_workers)
+            clock.sleep(0.1)
 
     def get_client(self) -> Client:
         """Connect a new client to this cluster.
@@ -165,7 +211,8 @@ class Cluster:
     @property
     def dashboard_link(self) -> str:
         """The URL of the dashboard, or an empty string if there is none."""
-        return str(self._status()["page"] or "")
+        status = self._status()
+        return tunnel.proxy_link(status) or str(status["page"] or "")
 
     def get_logs(self) -> dict[str, str]:
         """Return the logs of the scheduler and the workers.
@@ -207,6 +254,7 @@ class Cluster:
         cluster or None
             If the cluster is asynchronous, the cluster itself, so that you can await the call.
         """
+        self._stop_adapting()
         self._finalizer()
         return self if self.asynchronous else None
 

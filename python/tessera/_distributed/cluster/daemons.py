@@ -58,10 +58,14 @@ def _input_of(shell: subprocess.Popen[bytes]) -> IO[bytes]:
 class Daemon:
     """A program that goes when this process does."""
 
-    def __init__(self, words: list[str], workdir: str, *, is_silent: bool) -> None:
+    def __init__(
+        self, words: list[str], workdir: str, variables: dict[str, str], *, is_silent: bool
+    ) -> None:
         name = words[0]
-        environment = {"TESSERA_PYTHON": sys.executable, **os.environ, **import_paths()}
+        environment = {"TESSERA_PYTHON": sys.executable, **os.environ}
         environment = worker_variables() | environment
+        paths = [one["PYTHONPATH"] for one in (variables, import_paths()) if "PYTHONPATH" in one]
+        environment |= variables | ({"PYTHONPATH": os.pathsep.join(paths)} if paths else {})
         environment["XDG_RUNTIME_DIR"] = workdir
         with (
             open(pathlib.Path(workdir, f"{name}.log"), "ab") as log,
@@ -112,6 +116,7 @@ class WorkDirectory:
     def __init__(self, parent: str | None = None) -> None:
         self.path = tempfile.mkdtemp(prefix=".tessera-" if parent else "tessera-", dir=parent)
         self.daemons: list[Daemon] = []
+        self.variables: dict[str, str] = {}  # for the daemons that are started from now on
         self.owner = os.getpid()
         self._commands: list[list[str]] = []
         self._sockets: list[str] = []
@@ -152,7 +157,7 @@ class WorkDirectory:
             raise RuntimeError(f"{method}: only the process that made the cluster can change it")
 
     def start(self, words: list[str], *, is_silent: bool) -> Daemon:
-        self.daemons.append(Daemon(words, self.path, is_silent=is_silent))
+        self.daemons.append(Daemon(words, self.path, self.variables, is_silent=is_silent))
         self._instruct()
         return self.daemons[-1]
 

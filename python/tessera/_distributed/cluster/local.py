@@ -16,7 +16,13 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._distributed.calls import startup
+from tessera._distributed.client.questions import Ask, Questions
+from tessera._distributed.cluster import demand
+from tessera._distributed.cluster.adaptive import Scaler
 from tessera._distributed.cluster.base import (
+    START_SECONDS,
+    UNKNOWN_WORKER_BYTES,
     Cluster,
     absolute,
     configured_worker_flags,
@@ -25,8 +31,9 @@ from tessera._distributed.cluster.base import (
     log_flags,
 )
 from tessera._distributed.cluster.daemons import WorkDirectory
-from tessera._runtime import clock, machine, settings
+from tessera._runtime import clock, machine, sessions, settings
 from tessera._runtime.resources import text_of
+from tessera._serialize import pickling
 from tessera._util import policy
 from tessera._util.warnings import warn, warn_unknown
 
@@ -43,6 +50,7 @@ TYPES: tuple[tuple[str, Any, str], ...] = (
     ("address", str | os.PathLike | Cluster | None, "text, a path or a cluster of Tessera"),
     ("modules python_modules allow_paths allow_urls", Iterable, "a list"),
     ("allow_pickle", Integral | np.bool_ | None, "a bool"),
+    ("env", Mapping | None, "a dict"),
     ("insecure numa", Integral, "a bool"),
 )
 
@@ -120,6 +128,15 @@ class LocalCluster(Cluster):
     resources : dict, optional
         The abstract resources of each worker, such as `{"GPU": 2}`, which calls can ask for. If you
         give any, delayed and submitted calls run on the workers, as with `allow_pickle=True`.
+    env : dict, optional
+        Environment variables for the workers.
+    preload : str or list of str, optional
+        Modules, files or source texts that each process of a worker loads when it starts. Their
+        functions `dask_setup` and `dask_teardown` are called with the worker.
+    preload_argv : list of str, optional
+        The arguments of a `dask_setup` that is a Click command.
+    plugins : list of WorkerPlugin, optional
+        Plugins that the workers have from their start.
     name : str, optional
         A label, which is only stored as the attribute `name`.
     host : str, optional
@@ -151,6 +168,8 @@ class LocalCluster(Cluster):
     positional argument is `n_workers`; in Dask it is `name`.
     """
 
+    _scaler: Scaler | None = None
+
     def __init__(
         self,
         n_workers: int | None = None,
@@ -165,6 +184,10 @@ class LocalCluster(Cluster):
         allow_urls: Iterable[str] = (),
         insecure: bool = False,
         resources: Mapping[str, float] | None = None,
+        env: Mapping[str, Any] | None = None,
+        preload: str | Iterable[str] | None = None,
+        preload_argv: Iterable[str] | None = None,
+        plugins: Iterable[Any] = (),
         name: str | None = None,
         host: str | None = None,
         interface: str | None = None,
@@ -212,6 +235,7 @@ class LocalCluster(Cluster):
             memory_limit = f"{1 / max(1, count):.3f}"
         super().__init__(WorkDirectory())
         self.threads = sum(places[i % len(places)][0] for i in range(max(1, count)))
+        self._workers_max = max(1, count, machine.processors() // places[0][0])
         self.python_modules = [os.fspath(module) for module in python_modules]
         modules = list(modules)
         self._has_modules = bool(modules or self.python_modules)
@@ -231,6 +255,14 @@ class LocalCluster(Cluster):
         self._commands = [command + own for _, own in places]
         try:
             self._start_scheduler(flags + logs, is_silent=self._is_silent)
+            self._workdir.variables = startup.prepare(
+                self._workdir.path,
+                allows_pickle=self.allows_pickle,
+                env=env,
+                preload=preload,
+                preload_argv=preload_argv,
+                plugins=plugins,
+            )
             self.scale(count)
             self._wait_for_workers(count)
         except BaseException:
@@ -257,6 +289,10 @@ class LocalCluster(Cluster):
         for daemon in self._running_workers():
             daemon.is_retired = daemon.session in sessions
 
+    def _retire(self, rows: list[dict[str, Any]]) -> None:
+        self._note_retired(row["pid"] for row in rows)
+        Questions("adapt", self.scheduler_file, START_SECONDS).ask_workers(Ask.RETIRE, rows)
+
     def _wait_for_workers(self, count: int) -> None:
         """Workers that are slow to load their modules are left to join later."""
         end = clock.now() + SETTLE_SECONDS
@@ -275,27 +311,65 @@ class LocalCluster(Cluster):
         self.scale(count)
         self._wait_for_workers(count)
 
-    def adapt(self, minimum: int = 0, maximum: float = math.inf, **options: Any) -> None:
-        """Set the number of workers to the number of processors, within bounds.
+    def adapt(
+        self,
+        minimum: int = 0,
+        maximum: float = math.inf,
+        *,
+        interval: Any = "1s",
+        wait_count: int = 3,
+        target_duration: Any = "5s",
+        **options: Any,
+    ) -> Scaler:
+        """Start and retire workers to follow the load.
 
         Parameters
         ----------
         minimum : int, default 0
             The smallest number of workers.
         maximum : float, default math.inf
-            The largest number of workers.
+            The largest number of workers. By default, workers are added until they fill the
+            processors.
+        interval : float, str or timedelta, default "1s"
+            How often the load is checked.
+        wait_count : int, default 3
+            A worker is retired after it has not been needed for this many intervals.
+        target_duration : float, str or timedelta, default "5s"
+            The cluster starts enough workers to finish the pending work in this time.
         **options
             Other keywords have no effect and cause a warning.
 
-        Notes
-        -----
-        Unlike Dask's, a local cluster does not follow the load. This method scales it once, and
-        warns about that.
+        Returns
+        -------
+        object
+            Its method `stop` turns adaptive scaling off, as `scale` and `restart` do.
         """
-        count = int(max(minimum, min(maximum, machine.processors())))
-        warn(f"LocalCluster.adapt: the cluster does not follow the load; it keeps {count} workers")
         warn_unknown("LocalCluster.adapt", options)
-        self.scale(count)
+        interval, target_duration = clock.seconds_of(interval), clock.seconds_of(target_duration)
+        if not (0 <= minimum <= maximum and interval > 0 and target_duration > 0):
+            raise ValueError(
+                "adapt: minimum must be between 0 and maximum, and the durations must be positive"
+            )
+        self._take_control("adapt")
+        self._queued_worker_bytes = UNKNOWN_WORKER_BYTES
+        for session, dispatcher in list(sessions.dispatchers.items()):
+            if dispatcher.cluster is self:  # its client must not wait for workers before it submits
+                pickling.rule_of(session).is_open = dispatcher.may_pickle()
+        maximum = max(minimum, self._workers_max) if maximum == math.inf else maximum
+        bounds = demand.Adaptive(minimum, maximum, target_duration, wait_count * interval)
+        self._scaler = Scaler(self, bounds, interval)
+        return self._scaler
+
+    def _stop_adapting(self) -> None:
+        if self._scaler is not None:
+            self._scaler.stop()
+        self._queued_worker_bytes = 0
+
+    def _take_control(self, method: str) -> None:
+        self._workdir.check_owner(method)
+        if not self._finalizer.alive:
+            raise RuntimeError(f"{method}: the cluster is closed")
+        self._stop_adapting()
 
     def scale(self, n: int) -> None:
         """Start or stop workers until there are `n`.
@@ -307,9 +381,10 @@ class LocalCluster(Cluster):
         n : int
             The number of workers.
         """
-        self._workdir.check_owner("scale")
-        if not self._finalizer.alive:
-            raise RuntimeError("scale: the cluster is closed")
+        self._take_control("scale")
+        self._resize(n)
+
+    def _resize(self, n: int) -> None:
         for daemon in self._workdir.daemons[1:]:
             if daemon.exit_status is not None:
                 self._workdir.stop(daemon)

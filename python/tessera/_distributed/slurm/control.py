@@ -22,8 +22,9 @@ import time
 from typing import Any
 
 from tessera import _core
+from tessera._distributed.cluster import demand
 from tessera._distributed.cluster.daemons import WorkDirectory, import_paths
-from tessera._distributed.slurm import commands, demand, script
+from tessera._distributed.slurm import commands, script
 from tessera._distributed.slurm.job import drain_seconds, working_seconds
 from tessera._distributed.slurm.settings import Settings
 from tessera._runtime.programs import path_of
@@ -58,7 +59,7 @@ class Job:
 
     @property
     def is_busy(self) -> bool:
-        return any(row["tasks_assigned"] or row["running"] for row in self.workers)
+        return any(map(demand.is_busy, self.workers))
 
     @property
     def held_bytes(self) -> int:
@@ -297,7 +298,8 @@ class Control:
             self._shrink(jobs, max(0, len(jobs) - wanted))
         else:
             jobs = [job for job in jobs if time.monotonic() < job.replace_at]
-            wanted = demand.jobs_for(status, self._settings, target)
+            size = self._settings.threads * self._settings.processes, self._settings.memory
+            wanted = target.clamp(demand.count_for(status, target.target_duration, *size))
             joined = sum(job.has_joined for job in jobs)
             wanted = max(target.minimum, min(wanted, joined + QUEUED_MAX))
             if self._lasts("spare jobs", len(jobs) > wanted, target.patience):

@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How many jobs the work of a cluster calls for, by the status of its scheduler."""
+"""How many workers the work of a cluster calls for, by the status of its scheduler."""
 
 from __future__ import annotations
 
 import math
 from typing import Any, NamedTuple
-
-from tessera._distributed.slurm.settings import Settings
 
 UNKNOWN_SECONDS = 0.5  # of a task whose kind has not been measured
 FULL_SHARE = 0.6  # of its memory that a worker should hold at most, after others have left
@@ -15,12 +13,19 @@ Status = dict[str, Any]
 
 
 class Adaptive(NamedTuple):
-    """What SLURMCluster.adapt() was asked for. The bounds count jobs."""
+    """What adapt() was asked for. The bounds count workers, or the jobs of a batch system."""
 
     minimum: int
     maximum: float
     target_duration: float  # in which the work at hand should be done
     patience: float  # seconds for which jobs must be spare before they end
+
+    def clamp(self, count: int) -> int:
+        return int(max(self.minimum, min(self.maximum, count)))
+
+
+def is_busy(worker: dict[str, Any]) -> bool:
+    return bool(worker["tasks_assigned"] or worker["running"])
 
 
 def calls_of(status: Status) -> list[dict[str, Any]]:
@@ -49,9 +54,17 @@ def _threads_for(status: Status, target_duration: float) -> float:
     return min(tasks, max(1.0, seconds / target_duration))
 
 
-def jobs_for(status: Status, job: Settings, bounds: Adaptive) -> int:
-    """Enough for the tasks at hand, and for the chunks that the workers hold."""
-    threads = _threads_for(status, bounds.target_duration)
-    held = sum(row["memory_bytes"] + row["disk_bytes"] for row in status["workers"])
-    needed = max(threads / (job.threads * job.processes), held / (FULL_SHARE * job.memory))
-    return int(max(bounds.minimum, min(bounds.maximum, math.ceil(needed))))
+def count_for(status: Status, target_duration: float, threads: float, memory: float) -> int:
+    """How many workers or jobs of a size suffice for the tasks, and for the chunks that are held."""
+    held: int = sum(row["memory_bytes"] + row["disk_bytes"] for row in status["workers"])
+    needed = _threads_for(status, target_duration) / threads
+    return math.ceil(max(needed, held / (FULL_SHARE * memory)))
+
+
+def workers_for(status: Status, target_duration: float) -> int:
+    """The same for workers like the present ones. The first one shows how large they are."""
+    if not (rows := status["workers"]):
+        return int(has_work(status))
+    threads = sum(row["threads"] for row in rows) / len(rows)
+    memory = sum(row["memory_limit_bytes"] or 2**63 for row in rows) / len(rows)
+    return count_for(status, target_duration, threads, memory)
