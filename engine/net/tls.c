@@ -65,12 +65,15 @@
     ROW(SSL_do_handshake)                                                                          \
     ROW(SSL_session_reused)                                                                        \
     ROW(SSL_get_error)                                                                             \
+    ROW(SSL_key_update)                                                                            \
     ROW(SSL_read_ex)                                                                               \
     ROW(SSL_write_ex)
 
 enum {
     KEY_BYTES = 32,
     READ_AHEAD_BYTES = 68 << 10, // four records for each system call
+    // RFC 8446, section 5.5, allows 2^24.5 records for a key of AES-GCM. An update costs little.
+    RECORDS_PER_KEY = 1 << 16,
 };
 
 // Names the key in the handshake, and separates it from other uses of the members' secret.
@@ -95,6 +98,7 @@ struct tsi_tls_session {
     SSL *ssl;
     int fd;
     struct tsi_put *sealed;
+    size_t record_count; // sealed with the current key
     bool is_ready;
     bool is_closed; // by the other end
     int failure;    // the error number of the socket
@@ -205,6 +209,16 @@ choose_group(SSL_CTX *context)
     return is_set;
 }
 
+// Both ends are ours and speak only TLS 1.3, so the versions in openssl.cnf do not apply.
+static bool
+choose_version(SSL_CTX *context)
+{
+    (void)openssl.SSL_CTX_clear_options(context, SSL_OP_NO_TLSv1_3);
+    return openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL) ==
+               1 &&
+           openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, TLS1_3_VERSION, NULL) == 1;
+}
+
 static bool
 configure(SSL_CTX *context)
 {
@@ -215,9 +229,7 @@ configure(SSL_CTX *context)
     openssl.SSL_CTX_set_default_read_buffer_len(context, READ_AHEAD_BYTES);
     openssl.SSL_CTX_set_psk_use_session_callback(context, offer_key);
     openssl.SSL_CTX_set_psk_find_session_callback(context, find_key);
-    return choose_group(context) &&
-           openssl.SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION, NULL) ==
-               1 &&
+    return choose_group(context) && choose_version(context) &&
            openssl.SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256") == 1 &&
            openssl.SSL_CTX_set_num_tickets(context, 0) == 1;
 }
@@ -325,6 +337,7 @@ explain(const struct tsi_tls_session *session, int result)
 ssize_t
 tsi_tls_read(struct tsi_tls_session *session, void *bytes, size_t count)
 {
+    openssl.ERR_clear_error(); // SSL_get_error() would take the error of another library for ours
     if (!session->is_ready) {
         const int result = openssl.SSL_do_handshake(session->ssl);
         if (result != 1) {
@@ -347,11 +360,25 @@ tsi_tls_is_ready(const struct tsi_tls_session *session)
     return session->is_ready;
 }
 
+// Each direction has its own key, so the other end need not answer an update.
+static bool
+count_records(struct tsi_tls_session *session, size_t bytes)
+{
+    const size_t count = (bytes + SSL3_RT_MAX_PLAIN_LENGTH - 1) / SSL3_RT_MAX_PLAIN_LENGTH;
+    session->record_count += count;
+    if (session->record_count <= RECORDS_PER_KEY) {
+        return true;
+    }
+    session->record_count = count;
+    return openssl.SSL_key_update(session->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1;
+}
+
 bool
 tsi_tls_seal(struct tsi_tls_session *session, const void *bytes, size_t count)
 {
     size_t written = 0;
-    if (count == 0 || openssl.SSL_write_ex(session->ssl, bytes, count, &written) == 1) {
+    if (count == 0 || (count_records(session, count) &&
+                       openssl.SSL_write_ex(session->ssl, bytes, count, &written) == 1)) {
         return true;
     }
     openssl.ERR_clear_error();
