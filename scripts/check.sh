@@ -17,6 +17,8 @@
 #            libraries (scripts/python-releases.sh); it needs micromamba
 #   nogil    the extensions leave the GIL of conda-forge's free-threaded Python off, and the tests
 #            of threads, functions and workers pass there; it needs micromamba
+#   cloud    only when named: private buckets on MinIO, Azurite and fake-gcs-server, in a network
+#            namespace (scripts/cloud-servers.sh); it needs micromamba, npm and Go
 #   clang    clang builds everything, warnings are errors
 #   asan     all tests pass under AddressSanitizer and UndefinedBehaviorSanitizer
 #   sanitize only when named: the Python tests of that gate and a few of the others
@@ -113,6 +115,14 @@ gate_nogil()
         -k 'not same_as_with_dask'
 }
 
+gate_cloud()
+{
+    sh scripts/cloud-servers.sh
+    cmake --preset test
+    cmake --build --preset test -j "$jobs" --target python_package
+    sh tests/python/run.sh --isolated --cloud --served build/test isolated_clouds.py
+}
+
 gate_clang()
 {
     build clang
@@ -179,7 +189,7 @@ for word in "$@"; do
         tsan_labels='race|sim|examples|api|cluster|unit'
         all_gates="$all_gates aarch64"
         ;;
-    aarch64 | sanitize | skim) gates="$gates $word" ;;
+    aarch64 | cloud | sanitize | skim) gates="$gates $word" ;;
     *)
         case " $all_gates " in
         *" $word "*) gates="$gates $word" ;;

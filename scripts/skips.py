@@ -18,7 +18,12 @@ from collections.abc import Iterator
 from xml.etree import ElementTree
 
 CASE = re.compile(r"^SKIPPED .*$", re.MULTILINE)
-NEED_NAMESPACES = ("cluster.test_addresses", "cluster.test_hosts")
+NEED_NAMESPACES = (
+    "cluster.test_addresses",
+    "cluster.test_hosts",
+    "python.credentials",
+    "python.credentials_thorough",
+)
 
 
 def has_namespaces() -> bool:

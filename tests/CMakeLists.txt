@@ -36,6 +36,8 @@ function(tess_add_test name label)
         TESSERA_BIN=${PROJECT_BINARY_DIR}/bin
         TESSERA_SOURCE=${PROJECT_SOURCE_DIR}
         TESSERA_SCHEDULER=
+        AWS_EC2_METADATA_DISABLED=true
+        NO_GCE_CHECK=true
         TESSERA_CHECK_MEMORY=1
         TESSERA_SANITIZED=${TESSERA_SANITIZE}
         ASAN_OPTIONS=handle_sigbus=0:detect_stack_use_after_return=1

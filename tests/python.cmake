@@ -58,6 +58,8 @@ tess_add_python_tiers(served --served ${PROJECT_BINARY_DIR}
     test_identity.py test_run_once.py test_scalars.py test_task_limit.py test_task_model.py
     test_xarray_chunk_types.py)
 
+tess_add_python_tiers(credentials --isolated ${PROJECT_BINARY_DIR} isolated_credentials.py)
+
 # Without Dask, flox and bottleneck.
 tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR} test_requests.py test_xarray.py)
 tess_add_python_test(bare_thorough --bare ${PROJECT_BINARY_DIR}

@@ -16,6 +16,7 @@ Examples
 from __future__ import annotations
 
 import importlib
+import os as _os
 import sys
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
@@ -50,6 +51,7 @@ _HOMES = {
 }
 
 sys.meta_path.append(_moved.Finder())
+_os.putenv("_TESSERA_PYTHON", sys.executable or "")  # with which the library gets cloud credentials
 
 
 if not TYPE_CHECKING:

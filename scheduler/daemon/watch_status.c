@@ -290,6 +290,7 @@ tsi_watch_write_status(const struct tsi_loop *loop, struct tsi_text *out)
     tsi_json_string(out, "page", tsi_page_link(loop->page));
     tsi_json_string(out, "page_token", tsi_page_token(loop->page));
     tsi_json_number(out, "epoch", loop->connection.epoch);
+    tsi_json_bool(out, "has_journal", loop->options->journal[0] != '\0');
     tsi_json_seconds(out, "seconds", tsi_clock_ns() - loop->watch.start_ns);
     tsi_json_seconds(out, "watch_seconds", loop->watch.spent_ns);
     tsi_json_number(out, "clients", (uint64_t)stats.clients - loop->tasks.has_commons);

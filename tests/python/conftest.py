@@ -3,6 +3,7 @@
 
 import collections
 import gc
+import os
 import random
 import time
 
@@ -11,6 +12,8 @@ from calling import log  # noqa: F401
 from places import anywhere, cluster  # noqa: F401
 
 START = time.monotonic()
+# The libraries of cloud providers must not look for a metadata service.
+os.environ.update(AWS_EC2_METADATA_DISABLED="true", NO_GCE_CHECK="true")
 
 
 @pytest.fixture(params=["some", pytest.param("all", marks=pytest.mark.thorough)])

@@ -59,7 +59,7 @@ class Handler(BaseHTTPRequestHandler):
         lines = "".join(
             f"{name}:{self.headers[name]}\n" for name in sorted({*names.split(";"), *needed})
         )
-        path = urllib.parse.quote(f"/{self.key}")
+        path = urllib.parse.quote(urllib.parse.unquote(self.path.partition("?")[0]))
         query = urllib.parse.urlencode(sorted(self.query.items()), quote_via=urllib.parse.quote)
         request = "\n".join(
             [self.command, path, query, lines, names, self.headers["x-amz-content-sha256"]]
@@ -168,7 +168,8 @@ class Handler(BaseHTTPRequestHandler):
 
     def serve(self):
         target, _, query = self.path[1:].partition("?")
-        self.key = urllib.parse.unquote(target)
+        bucket, is_virtual, _ = self.headers.get("Host", "").partition(".localhost:")
+        self.key = urllib.parse.unquote(f"{bucket}/{target}" if is_virtual else target)
         self.query = dict(urllib.parse.parse_qsl(query, keep_blank_values=True))
         server, key = self.server, self.key
         path = server.root / key
@@ -187,8 +188,8 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(fault, headers={"Location": f"{server.moved_to}/moved"})
         elif fault == "silent":
             self.close_connection = True
-        elif self.command in ("PUT", "POST") and self.headers["Content-MD5"] != md5_of(
-            self.content
+        elif self.command in ("PUT", "POST") and self.headers["Content-MD5"] != (
+            None if "uploads" in self.query else md5_of(self.content)
         ):
             self.answer(400, failure("BadDigest"))
         elif self.query.keys() & {"uploads", "uploadId"}:

@@ -4,21 +4,30 @@
 # Runs the Python tests on the package of a build tree. Further arguments go to pytest, which runs
 # in this folder:
 #
-#   run.sh [--bare] [--oldest | --newest | --free-threaded] [--served] BUILD-DIRECTORY [ARGUMENT]...
+#   run.sh [--isolated] [--bare] [--oldest | --newest | --free-threaded | --cloud] [--served]
+#          BUILD-DIRECTORY [ARGUMENT]...
 #
 # With --bare, the environment lacks Dask, flox and bottleneck. The next three options select an
 # environment of scripts/python-releases.sh, and --served runs pytest under python -m tessera. If
-# the tree was built with a sanitizer, its runtime is loaded into Python.
+# the tree was built with a sanitizer, its runtime is loaded into Python. --cloud selects the
+# environment of scripts/cloud-servers.sh. --isolated, which must come first, runs the tests in a
+# network namespace that has only loopback.
 
 set -eu
 
+if [ "$1" = --isolated ]; then
+    shift
+    user=$([ "$(id -u)" = 0 ] || echo --map-root-user)
+    unshare --net ${user:+"$user"} ip link set lo up 2>/dev/null || exit 77
+    exec unshare --net ${user:+"$user"} sh -c 'ip link set lo up && exec sh "$@"' sh "$0" "$@"
+fi
 bare=
 env=python-env
 served=
 while :; do
     case $1 in
     --bare) bare=yes ;;
-    --oldest | --newest | --free-threaded) env=python-${1#--} ;;
+    --oldest | --newest | --free-threaded | --cloud) env=python-${1#--} ;;
     --served) served="-m tessera" ;;
     *) break ;;
     esac

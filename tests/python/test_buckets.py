@@ -19,7 +19,7 @@ import tessera.array as da
 import zarr
 from cuts import same
 from daemons import PATIENCE, Daemons
-from object_server import Server, failure
+from object_server import Server, failure, md5_of
 from tessera.array._ops.io.storage_options import is_native
 from tessera.distributed import Client
 from test_servers import KEYS, server  # noqa: F401
@@ -101,7 +101,7 @@ def test_precedence_of_keys_and_regions(server, aws, monkeypatch, variables, opt
 
 
 def test_what_cannot_be_done_is_named(server, aws):
-    refusals = {"role": "role_arn", "sso": "SSO", "program": "credential_process"}
+    refusals = {"role": "role_arn", "sso": "sso_session", "program": "credential_process"}
     refusals |= {"half": "aws_secret_access_key", "absent": "no AWS profile 'absent'"}
     for profile, words in refusals.items():
         with pytest.raises(PermissionError, match=words):
@@ -114,12 +114,12 @@ def test_what_cannot_be_done_is_named(server, aws):
     for options in ({"requester_pays": True}, {"client_kwargs": {"verify": False}}, {"x": 1}):
         assert not is_native("s3://plain", options)
     assert is_native("s3://plain", {"profile": "lab", "client_kwargs": {"verify": True}})
-    assert not is_native("gs://plain", {"token": "google_default"})
+    assert not is_native("gs://plain", {"token": "browser"})
 
 
 @pytest.mark.parametrize(
     ("profile", "words"),
-    [("sso", "SSO"), ("role", "role_arn"), ("absent", "no AWS profile"), ("lab", "line 2")],
+    [("sso", "sso_session"), ("role", "role_arn"), ("absent", "no AWS profile"), ("lab", "line 2")],
 )
 def test_an_unusable_profile_of_the_environment_reads_public_buckets(
     server, aws, monkeypatch, profile, words
@@ -185,6 +185,53 @@ def test_endless_and_foreign_redirections_are_errors(server, aws):
         server.hook = lambda request, headers=headers: (301, b"", headers())
         with pytest.raises(OSError, match=words):
             da.from_zarr("s3://endless")
+
+
+@pytest.mark.parametrize(
+    ("style", "host", "bucket"),
+    [
+        ("virtual", "localhost", "data"),
+        ("virtual", "localhost", "Not_A_Host"),
+        ("virtual", "127.0.0.1", "data"),
+        ("auto", "localhost", "data"),
+        ("path", "localhost", "data"),
+    ],
+)
+def test_addressing_style_means_what_it_does_in_botocore(server, aws, style, host, bucket):
+    (aws / "config").write_text(f"[default]\ns3 =\n  addressing_style = {style}\n")
+    (aws / "credentials").write_text(CREDENTIALS[1:])  # botocore takes no byte order mark
+    options = {"endpoint_url": server.url.replace("127.0.0.1", host)}
+    peer = pytest.importorskip("botocore.session").Session().create_client("s3", **options)
+    expected = peer.generate_presigned_url("get_object", {"Bucket": bucket, "Key": "k"})
+    zarr.create_group(server.root / bucket)
+    server.keys, server.hook = ("DEFAULT", "s", None), moved(f"{bucket}/old/", "../a%20b/")
+    da.to_zarr(A, f"s3://{bucket}", "a b", options)
+    assert list(da.open_store(f"s3://{bucket}", storage_options=options)) == ["a b"]
+    assert da.from_zarr(f"s3://{bucket}/old", None, options).shape == A.shape
+    same(da.from_zarr(f"s3://{bucket}/a b", None, options), A)
+    assert {headers["Host"] for _, headers in server.log} == {expected.split("/")[2]}
+
+
+def test_an_unknown_addressing_style_is_an_error(server, aws):
+    (aws / "config").write_text("[default]\ns3 =\n  addressing_style = host\n")
+    with pytest.raises(ValueError, match=r"addressing_style.*auto, path or virtual"):
+        da.from_zarr("s3://plain")
+
+
+@pytest.mark.parametrize("answer", [(400,), (501, failure("NotImplemented"))])
+def test_a_server_that_rejects_the_checksum_mode_is_not_asked_again(server, answer):
+    server.hook = lambda request: "x-amz-checksum-mode" in request.headers and answer
+    x = da.from_zarr("s3://plain", storage_options={"attempts": 1})
+    server.asked()
+    same(x, A)
+    assert not any("x-amz-checksum-mode" in headers for _, headers in server.log)
+
+
+def test_the_checksum_of_the_start_of_an_upload_is_not_that_of_the_object(server):
+    key = "plain/c/0/0"
+    answer = 200, (server.root / key).read_bytes(), {"Content-MD5": md5_of(b"")}
+    server.hook = lambda request: request.key == key and answer
+    same(da.from_zarr("s3://plain", storage_options={"attempts": 1}), A)
 
 
 def moved(old, new):

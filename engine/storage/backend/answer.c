@@ -282,6 +282,15 @@ is_cause(const char *cause, size_t length, const char *name)
     return length == strlen(name) && memcmp(cause, name, length) == 0;
 }
 
+static bool
+is_about_credentials(const char *cause, size_t length)
+{
+    return is_cause(cause, length, "ExpiredToken") || is_cause(cause, length, "InvalidToken") ||
+           is_cause(cause, length, "InvalidTokenId") ||
+           is_cause(cause, length, "TokenRefreshRequired") ||
+           is_cause(cause, length, "InvalidAccessKeyId");
+}
+
 // Of an answer without an object. S3 names the cause, by which a key that is not there is told from
 // a bucket that is not, and from credentials that have expired.
 static tess_status
@@ -309,7 +318,8 @@ judge_code(struct tsi_answer *answer, struct tsi_error *error)
     }
     const bool is_cut_short = is_success && length == 0 && hides_failure(answer);
     answer->kind = is_cut_short ? TSI_RETRY_TRANSIENT : tsi_retry_classify(code, cause, length);
-    const bool is_denied = code == UNAUTHORIZED || code == FORBIDDEN || is_access_denied;
+    answer->has_bad_credentials = code == UNAUTHORIZED || is_about_credentials(cause, length);
+    const bool is_denied = code == FORBIDDEN || is_access_denied || answer->has_bad_credentials;
     return tsi_error_set(error,
                          answer->kind != TSI_RETRY_PERMANENT ? TESS_RUNNING
                          : is_denied                         ? TESS_EACCESS

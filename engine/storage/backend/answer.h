@@ -41,6 +41,7 @@ struct tsi_answer {
     bool has_new_plan; // the request is to be sent again, which does not count as an attempt
     bool is_counting;  // the body is only measured
     bool is_encoded;
+    bool has_bad_credentials;           // the server says that they have expired or are unknown
     char region[TSI_BUCKET_REGION_MAX]; // that the server names for the bucket, or ""
     int code;
     uint64_t skip_bytes; // of the body, before those that are wanted

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The files are read anew each time, so keys that another program has renewed are used at once.
-// No service is asked for keys, and no program is run for them.
+// Keys that come from a service or a program are left to credentials.h.
 
 #include "engine/storage/backend/aws.h"
 
@@ -152,24 +152,38 @@ find_provider(const struct profile *profile, bool has_credentials)
     return NULL;
 }
 
-static tess_status
-find_keys(const struct profile *profile, tess_s3_options *s3, struct tsi_error *error)
+static const char *
+name_if_set(const char *variable)
 {
+    return either(getenv(variable), NULL) != NULL ? variable : NULL;
+}
+
+// A web identity in the environment precedes the keys in files, and a container's follows them.
+static const char *
+find_platform(const struct tsi_aws_settings *settings)
+{
+    const char *container = either(name_if_set("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
+                                   name_if_set("AWS_CONTAINER_CREDENTIALS_FULL_URI"));
+    return either(settings->profile == NULL ? name_if_set("AWS_WEB_IDENTITY_TOKEN_FILE") : NULL,
+                  settings->s3.access_key == NULL ? container : NULL);
+}
+
+static tess_status
+find_keys(const struct profile *profile, struct tsi_aws_settings *settings, struct tsi_error *error)
+{
+    tess_s3_options *s3 = &settings->s3;
     const bool has_credentials = take_keys(&profile->credentials, profile->name, s3);
-    const char *provider = find_provider(profile, has_credentials);
-    if (provider != NULL) {
-        return tsi_error_set(error, TESS_EACCESS,
-                             "the AWS profile '%s' gets its keys by %s%s, which is not supported; "
-                             "set the variables that `aws configure export-credentials --format "
-                             "env` prints, or ask anonymously",
-                             profile->name, strncmp(provider, "sso", 3) == 0 ? "SSO " : "",
-                             provider);
+    settings->source = find_provider(profile, has_credentials);
+    if (settings->source != NULL) {
+        s3->access_key = NULL;
+        return TESS_OK;
     }
     if ((has_credentials || take_keys(&profile->config, profile->section, s3)) &&
         s3->secret_key == NULL) {
         return tsi_error_set(error, TESS_EACCESS,
                              "the AWS profile '%s' has no aws_secret_access_key", profile->name);
     }
+    settings->source = find_platform(settings);
     return TESS_OK;
 }
 
@@ -191,7 +205,7 @@ complete(const struct profile *profile, struct tsi_aws_settings *settings, bool 
     s3->session_token = either(getenv("AWS_SESSION_TOKEN"), NULL);
     return settings->profile == NULL && s3->access_key != NULL && s3->secret_key != NULL
                ? TESS_OK
-               : find_keys(profile, s3, error);
+               : find_keys(profile, settings, error);
 }
 
 static tess_status
@@ -261,6 +275,19 @@ read_transfer(const struct profile *profile, struct tsi_aws_transfer *transfer,
                : status;
 }
 
+static tess_status
+read_addressing(const struct profile *profile, struct tsi_aws_settings *settings,
+                struct tsi_error *error)
+{
+    const char *style =
+        either(tsi_ini_find(&profile->config, profile->section, "s3", "addressing_style"), "path");
+    settings->is_virtual =
+        is_word(style, "virtual") || (is_word(style, "auto") && settings->s3.endpoint == NULL);
+    return settings->is_virtual || is_word(style, "path") || is_word(style, "auto")
+               ? TESS_OK
+               : refuse_setting("addressing_style", style, "auto, path or virtual", error);
+}
+
 // A profile that the call has not named must not keep it from reading a public bucket, or from
 // using the keys in the environment. Its failure is told only if the server then refuses.
 static tess_status
@@ -295,6 +322,7 @@ tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings, boo
         settings->s3.access_key = completed == TESS_OK ? settings->s3.access_key : NULL;
         status = defer(arena, settings, completed, &cause, error);
     }
+    status = status == TESS_OK ? read_addressing(usable, settings, error) : status;
     tsi_vec_fini(&profile.credentials.entries);
     tsi_vec_fini(&profile.config.entries);
     return status;

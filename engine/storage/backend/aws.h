@@ -27,13 +27,15 @@ struct tsi_aws_settings {
     const char *profile;
     const char *certificates; // a file
     const char *trouble;      // why the profile of the environment could not be used
+    const char *source;       // the setting or variable by which botocore gets the keys
+    bool is_virtual;          // the name of a bucket goes into that of the host
     struct tsi_aws_transfer transfer;
 };
 
 // Fills in what `settings` leaves open, with the precedence of the AWS command line. Keys are
 // looked for only if `needs_keys`. New texts are in `arena`. If `settings` names a profile, it
 // fails with TESS_EFORMAT for a malformed file, and with TESS_EACCESS if the profile does not exist
-// or its keys cannot be had. Otherwise these set `trouble`. Fails with TESS_EINVAL for an invalid
+// or lacks its secret key. Otherwise these set `trouble`. Fails with TESS_EINVAL for an invalid
 // setting of transfers.
 tess_status tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings,
                              bool needs_keys, struct tsi_error *error);

@@ -2,7 +2,7 @@
 //
 // Settings of S3 come from the options of a call or from tess_s3_configure(), and what these leave
 // open from aws.h. A region that the server has named for a bucket overrides them all. Buckets of
-// Google Cloud Storage are requested through its XML API, without keys.
+// Google Cloud Storage are requested through its XML API.
 
 #include "engine/storage/backend/bucket.h"
 
@@ -13,6 +13,7 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/vec.h"
+#include "engine/storage/backend/vault.h"
 #include "engine/storage/lock.h"
 
 #define S3 "s3://"
@@ -20,6 +21,8 @@
 #define GOOGLE_ENDPOINT "https://storage.googleapis.com"
 // Buckets whose region is remembered; the oldest is forgotten first.
 #define REGIONS_MAX 256
+#define LABEL_BYTES_MAX 63
+#define TEXT_COUNT 6
 
 struct setting {
     struct tsi_arena arena;
@@ -62,18 +65,28 @@ tsi_bucket_is_configured(const char *url)
     return is;
 }
 
+struct texts {
+    const char **items[TEXT_COUNT];
+};
+
+static struct texts
+texts_of(struct tsi_aws_settings *given)
+{
+    return (struct texts){{&given->s3.endpoint, &given->s3.region, &given->s3.access_key,
+                           &given->s3.secret_key, &given->s3.session_token, &given->profile}};
+}
+
 // Moves the texts into `arena`, and makes empty ones NULL. False when memory is out.
 static bool
 copy_options(struct tsi_arena *arena, struct tsi_aws_settings *given)
 {
-    const char **const texts[] = {&given->s3.endpoint,      &given->s3.region,
-                                  &given->s3.access_key,    &given->s3.secret_key,
-                                  &given->s3.session_token, &given->profile};
+    const struct texts texts = texts_of(given);
     bool is_done = true;
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        const bool is_given = *texts[i] != NULL && **texts[i] != '\0';
-        *texts[i] = is_given ? tsi_arena_strdup(arena, *texts[i]) : NULL;
-        is_done &= !is_given || *texts[i] != NULL;
+    for (size_t i = 0; i < TEXT_COUNT; i++) {
+        const char **text = texts.items[i];
+        const bool is_given = *text != NULL && **text != '\0';
+        *text = is_given ? tsi_arena_strdup(arena, *text) : NULL;
+        is_done &= !is_given || *text != NULL;
     }
     return is_done;
 }
@@ -100,6 +113,17 @@ are_same(const struct tsi_aws_settings *a, const struct tsi_aws_settings *b)
            is_same(a->s3.session_token, b->s3.session_token) && is_same(a->profile, b->profile);
 }
 
+// Keeps a copy of the options of a call. False when memory is out.
+static bool
+add_choice(struct setting setting)
+{
+    if (!copy_options(&setting.arena, &setting.given) || !tsi_vec_push(&choices, setting)) {
+        tsi_arena_fini(&setting.arena);
+        return false;
+    }
+    return true;
+}
+
 // Returns the id of these options, or 0 after a failure.
 static uint64_t
 remember(const struct tsi_aws_settings *given)
@@ -110,11 +134,11 @@ remember(const struct tsi_aws_settings *given)
         }
     }
     struct setting setting = {.given = *given};
-    if (getrandom(&setting.id, sizeof setting.id, 0) != sizeof setting.id ||
-        !copy_options(&setting.arena, &setting.given) || !tsi_vec_push(&choices, setting)) {
-        tsi_arena_fini(&setting.arena);
+    if (getrandom(&setting.id, sizeof setting.id, 0) != sizeof setting.id || !add_choice(setting)) {
         return 0;
     }
+    const struct texts texts = texts_of(&setting.given);
+    tsi_vault_put(setting.id, texts.items, TEXT_COUNT);
     return setting.id;
 }
 
@@ -127,7 +151,10 @@ tsi_bucket_choose(const char *url, const tess_s3_options *options, const char *p
     if (are_same(&given, &(struct tsi_aws_settings){.profile = NULL})) {
         return TESS_OK;
     }
-    if (!is_s3(url) || (given.s3.access_key == NULL) != (given.s3.secret_key == NULL)) {
+    const bool is_google = tsi_url_in_bucket(url) != NULL && !is_s3(url) &&
+                           are_same(&given, &(struct tsi_aws_settings){.profile = profile});
+    if (!(is_s3(url) || is_google) ||
+        (given.s3.access_key == NULL) != (given.s3.secret_key == NULL)) {
         return tsi_error_set(error, TESS_EINVAL,
                              "options of S3 need an s3:// address, and a secret with a key");
     }
@@ -136,15 +163,16 @@ tsi_bucket_choose(const char *url, const tess_s3_options *options, const char *p
     tsi_lock_give(TSI_LOCK_URLS);
     // To name a profile is to name its endpoint, which workers must share.
     struct tsi_arena arena = {0};
-    const tess_status status =
-        given.profile != NULL ? tsi_aws_complete(&arena, &given, false, error) : TESS_OK;
+    const tess_status status = given.profile != NULL && !is_google
+                                   ? tsi_aws_complete(&arena, &given, false, error)
+                                   : TESS_OK;
     choice->endpoint = mark_of_endpoint(given.s3.endpoint);
     tsi_arena_fini(&arena);
     return choice->id != 0 ? status : no_memory(error);
 }
 
-// The options of a call do not reach a worker. One that a client has started has that client's
-// configuration in these variables instead, which unlike those of AWS affect no other library.
+// A worker that a client has started has that client's configuration in these variables. They
+// stand in for the options of other clients, and unlike those of AWS affect no other library.
 static void
 take_variables(struct tsi_bucket_choice choice, struct tsi_aws_settings *given)
 {
@@ -159,13 +187,29 @@ take_variables(struct tsi_bucket_choice choice, struct tsi_aws_settings *given)
     }
 }
 
+// Leaves `given` as it is if neither this process nor the one that started it knows the id.
+static void
+find_choice(struct tsi_arena *arena, uint64_t id, struct tsi_aws_settings *given)
+{
+    for (size_t i = 0; i < choices.count; i++) {
+        if (choices.items[i].id == id) {
+            *given = choices.items[i].given;
+            return;
+        }
+    }
+    const struct texts texts = texts_of(given);
+    if (id != 0 && tsi_vault_get(id, texts.items, TEXT_COUNT, arena)) {
+        (void)add_choice((struct setting){.id = id, .given = *given});
+    }
+}
+
 // Copies the options of the call, or else those of the longest prefix. False when memory is out.
 static bool
 find_given(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
            struct tsi_aws_settings *given)
 {
     size_t longest = 0;
-    if (choice.id != 0) {
+    if (choice.id != 0 && is_s3(url)) {
         take_variables(choice, given);
     }
     tsi_lock_take(TSI_LOCK_URLS);
@@ -176,9 +220,7 @@ find_given(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice ch
             *given = setting->given;
         }
     }
-    for (size_t i = 0; i < choices.count; i++) {
-        *given = choices.items[i].id == choice.id ? choices.items[i].given : *given;
-    }
+    find_choice(arena, choice.id, given);
     const bool is_copied = copy_options(arena, given);
     tsi_lock_give(TSI_LOCK_URLS);
     return is_copied;
@@ -218,6 +260,43 @@ region_of(struct tsi_arena *arena, uint64_t mark, const char *configured)
     return region;
 }
 
+// As in the AWS SDKs, the bucket stays in the path if the host is an IP address, or if its name
+// would not make a valid host name. A certificate does not cover names with further dots.
+static void
+move_bucket_to_host(struct tsi_arena *arena, const char *bucket, struct tsi_bucket_server *server)
+{
+    static const char letters[] = ".abcdefghijklmnopqrstuvwxyz0123456789-";
+    const char *endpoint = server->endpoint;
+    const char *host = tsi_url_is(endpoint) ? endpoint + strcspn(endpoint, "/") + 2 : endpoint;
+    const size_t length = strcspn(bucket, "/");
+    const bool is_secure = strncmp(endpoint, "https:", strlen("https:")) == 0;
+    server->is_virtual = host[0] != '[' && strspn(host, "0123456789.") < strcspn(host, ":/") &&
+                         length >= 3 && length <= LABEL_BYTES_MAX &&
+                         strspn(bucket, is_secure ? letters + 1 : letters) == length;
+    if (server->is_virtual) {
+        server->endpoint = tsi_arena_printf(arena, "%.*s%.*s.%s", (int)(host - endpoint), endpoint,
+                                            (int)length, bucket, host);
+    }
+}
+
+static void
+take_credentials(const struct tsi_aws_settings *found, struct tsi_bucket_server *server)
+{
+    const tess_s3_options *s3 = &found->s3;
+    const bool has_keys = s3->access_key != NULL && s3->secret_key != NULL;
+    if (has_keys) {
+        server->credentials.keys =
+            (struct tsi_provider_keys){s3->access_key, s3->secret_key, s3->session_token};
+    }
+    server->credentials.trouble = has_keys ? NULL : found->trouble;
+    if (found->trouble == NULL && (!has_keys || found->source != NULL)) {
+        server->need =
+            (struct tsi_credentials_need){.question = {.service = "s3", .profile = found->profile},
+                                          .endpoint = s3->endpoint,
+                                          .source = found->source};
+    }
+}
+
 static tess_status
 resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
            bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
@@ -247,12 +326,12 @@ resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice ch
             : tsi_arena_printf(arena, "https://s3.%s.amazonaws.com%s", server->region,
                                strncmp(server->region, "cn-", 3) == 0 ? ".cn" : "");
     server->certificates = found.certificates;
-    server->trouble = found.trouble;
     server->transfer = found.transfer;
-    if (!is_anonymous && found.s3.access_key != NULL && found.s3.secret_key != NULL) {
-        server->key = found.s3.access_key;
-        server->secret = found.s3.secret_key;
-        server->token = found.s3.session_token;
+    if (found.is_virtual && server->endpoint != NULL) {
+        move_bucket_to_host(arena, bucket, server);
+    }
+    if (!is_anonymous) {
+        take_credentials(&found, server);
     }
     return TESS_OK;
 }
@@ -267,6 +346,24 @@ google_endpoint(struct tsi_arena *arena)
     return tsi_arena_printf(arena, "%s%s", tsi_url_is(emulator) ? "" : "http://", emulator);
 }
 
+static tess_status
+resolve_google(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
+               bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
+{
+    static const char variable[] = "GOOGLE_APPLICATION_CREDENTIALS";
+    struct tsi_aws_settings given = {.profile = NULL};
+    if (!find_given(arena, url, choice, &given)) {
+        return no_memory(error);
+    }
+    const char *source = is_same(getenv(variable), "") ? NULL : variable;
+    server->endpoint = google_endpoint(arena);
+    server->need = (struct tsi_credentials_need){
+        .question = {.service = is_anonymous ? NULL : "gs", .profile = given.profile},
+        .endpoint = server->endpoint,
+        .source = given.profile != NULL ? "token" : source};
+    return TESS_OK;
+}
+
 tess_status
 tsi_bucket_resolve(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
                    bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
@@ -276,13 +373,14 @@ tsi_bucket_resolve(struct tsi_arena *arena, const char *url, struct tsi_bucket_c
     if (path == NULL) {
         return TESS_OK;
     }
-    if (is_s3(url)) {
-        const tess_status status = resolve_s3(arena, url, choice, is_anonymous, server, error);
-        if (status != TESS_OK) {
-            return status;
-        }
-    } else {
-        server->endpoint = google_endpoint(arena);
+    const tess_status status =
+        (is_s3(url) ? resolve_s3 : resolve_google)(arena, url, choice, is_anonymous, server, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    if (server->is_virtual) {
+        path += strcspn(path, "/");
+        path += path[0] == '/';
     }
     server->base = tsi_url_join(arena, server->endpoint, path);
     return server->base != NULL ? TESS_OK : no_memory(error);

@@ -4,11 +4,13 @@
 //
 // A program names a bucket and nothing else. The server behind it and the keys that sign come from
 // the process that asks, so no client can have a worker's signature sent to a server of its own.
+// Only the client that has started a worker shares its options with it, through vault.h.
 
 #ifndef TSI_STORAGE_BACKEND_BUCKET_H
 #define TSI_STORAGE_BACKEND_BUCKET_H
 
 #include "engine/storage/backend/aws.h"
+#include "engine/storage/backend/credentials.h"
 #include "engine/storage/backend/url.h"
 #include "tessera/store.h"
 
@@ -26,8 +28,8 @@ struct tsi_bucket_choice {
 };
 
 // Keeps a copy of `options` and `profile`, which may be NULL, for the life of the process. Fails
-// with TESS_EINVAL unless `url` is of s3, and for one key without the other; and as
-// tsi_aws_complete().
+// with TESS_EINVAL unless `url` is of s3, or of gs with only a profile, and for one key without
+// the other; and as tsi_aws_complete().
 tess_status tsi_bucket_choose(const char *url, const tess_s3_options *options, const char *profile,
                               struct tsi_bucket_choice *choice, struct tsi_error *error);
 
@@ -35,13 +37,12 @@ tess_status tsi_bucket_choose(const char *url, const tess_s3_options *options, c
 struct tsi_bucket_server {
     const char *base;     // of http or https
     const char *endpoint; // NULL unless the address is that of a bucket
-    const char *region;   // NULL unless it is of S3, as are the rest
-    const char *key;      // NULL: requests are not signed
-    const char *secret;
-    const char *token;        // may be NULL
-    const char *certificates; // a file, or NULL
-    const char *trouble;      // with the profile, or NULL
-    uint64_t mark;            // identifies the bucket
+    bool is_virtual;      // the endpoint contains the name of the bucket
+    const char *region;   // NULL unless it is of S3
+    struct tsi_credentials credentials;
+    struct tsi_credentials_need need; // its service is NULL if no provider is to be asked
+    const char *certificates;         // a file, or NULL
+    uint64_t mark;                    // identifies the bucket
     struct tsi_aws_transfer transfer;
 };
 

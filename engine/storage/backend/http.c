@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The backend for HTTP, S3 and public buckets of Google Cloud Storage. Buckets are listed by
+// The backend for HTTP, S3 and Google Cloud Storage. Buckets are listed by
 // ListObjectsV2, a page at a time; other servers cannot be listed.
 
 #include <string.h>

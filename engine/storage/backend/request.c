@@ -12,10 +12,13 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
+#include "engine/storage/backend/signing.h"
 #include "engine/storage/backend/trust.h"
 #include "tessera/version.h"
 
 #define REDIRECTS_MAX 10
+#define PLAIN_BUCKETS_MAX 64
+#define MD5_OF_NOTHING "1B2M2Y8AsgTpgAmY7PhCfg=="
 
 enum {
     MOVED = 301,
@@ -23,7 +26,8 @@ enum {
     SEE_OTHER = 303,
     TEMPORARY = 307,
     PERMANENT = 308,
-    BAD_REQUEST = 400
+    BAD_REQUEST = 400,
+    NOT_IMPLEMENTED = 501
 };
 
 static const char *
@@ -97,13 +101,37 @@ tsi_request_is_corrupt(const struct tsi_request *request, const struct tsi_route
         char own[TSI_DIGEST_TEXT_MAX];
         const char *told = header_of(request, names[kind]);
         told = told == NULL && kind == TSI_DIGEST_CRC32C ? google_checksum(request) : told;
-        // Some servers send MD5 in hexadecimal, which has another length.
-        if (told != NULL && strchr(told, '-') == NULL && tsi_digest_text(kind, object, own) &&
-            strcspn(told, ", ") == strlen(own)) {
+        // Some servers send MD5 in hexadecimal, which has another length. Others report that
+        // of the empty request which started a multipart upload.
+        if (told != NULL && strcmp(told, MD5_OF_NOTHING) != 0 && strchr(told, '-') == NULL &&
+            tsi_digest_text(kind, object, own) && strcspn(told, ", ") == strlen(own)) {
             return strncmp(told, own, strlen(own)) != 0;
         }
     }
     return false;
+}
+
+// Holds the mark of the bucket if its server rejects x-amz-checksum-mode.
+static _Atomic uint64_t *
+plain_bucket(const struct tsi_route *route)
+{
+    static _Atomic uint64_t marks[PLAIN_BUCKETS_MAX];
+    return &marks[(route->server.mark >> 1) % PLAIN_BUCKETS_MAX];
+}
+
+// Servers name the cause in different ways, so only a success without the header proves it.
+bool
+tsi_request_drop_checksum(struct tsi_request *request, const struct tsi_route *route,
+                          tess_status verdict)
+{
+    const int code = request->answer.code;
+    if (verdict == TESS_OK && request->omits_checksum) {
+        *plain_bucket(route) = route->server.mark;
+    }
+    const bool is_rejected = verdict == TESS_EIO && request->asks_checksum &&
+                             (code == BAD_REQUEST || code == NOT_IMPLEMENTED);
+    request->omits_checksum |= is_rejected;
+    return is_rejected;
 }
 
 uint64_t
@@ -206,29 +234,35 @@ static bool
 sign(struct tsi_route *route, CURL *easy, struct curl_slist **headers)
 {
     const struct tsi_bucket_server *server = &route->server;
+    const struct tsi_provider_keys *keys = &server->credentials.keys;
+    if (server->region == NULL) {
+        const char *bearer = tsi_arena_printf(&route->arena, "Bearer %s", keys->token);
+        return bearer != NULL && add_header(&route->arena, headers, "authorization", bearer);
+    }
     return add_header(&route->arena, headers, "x-amz-content-sha256", "UNSIGNED-PAYLOAD") &&
-           (server->token == NULL ||
-            add_header(&route->arena, headers, "x-amz-security-token", server->token)) &&
+           (keys->token == NULL ||
+            add_header(&route->arena, headers, "x-amz-security-token", keys->token)) &&
            set_text(easy, CURLOPT_AWS_SIGV4,
                     tsi_arena_printf(&route->arena, "aws:amz:%s:s3", server->region)) &&
-           set_text(easy, CURLOPT_USERNAME, server->key) &&
-           set_text(easy, CURLOPT_PASSWORD, server->secret);
+           set_text(easy, CURLOPT_USERNAME, keys->key) &&
+           set_text(easy, CURLOPT_PASSWORD, keys->secret);
 }
 
 // Content-MD5 is the one checksum that all servers of S3's protocol verify. S3 reports the checksum
 // of an object only on request.
 static bool
-add_checksums(const struct tsi_request *request, struct tsi_route *route,
-              struct curl_slist **headers)
+add_checksums(struct tsi_request *request, struct tsi_route *route, struct curl_slist **headers)
 {
     const struct tsi_answer *answer = &request->answer;
     if (request->md5[0] != '\0') {
         return add_header(&route->arena, headers, "content-md5", request->md5);
     }
-    const bool asks = answer->get != NULL && !answer->is_listing &&
-                      !tsi_answer_asks_range(answer) && route->server.region != NULL &&
-                      !request->is_elsewhere && !route->server.transfer.skips_validation;
-    return !asks || add_header(&route->arena, headers, "x-amz-checksum-mode", "ENABLED");
+    request->asks_checksum = answer->get != NULL && !answer->is_listing &&
+                             !tsi_answer_asks_range(answer) && route->server.region != NULL &&
+                             !request->is_elsewhere && !route->server.transfer.skips_validation &&
+                             !request->omits_checksum && *plain_bucket(route) != route->server.mark;
+    return !request->asks_checksum ||
+           add_header(&route->arena, headers, "x-amz-checksum-mode", "ENABLED");
 }
 
 static bool
@@ -241,8 +275,7 @@ set_headers(struct tsi_request *request, struct tsi_route *route)
            (request->content.data == NULL ||
             add_header(&route->arena, &headers, "content-type", "application/octet-stream")) &&
            add_checksums(request, route, &headers) &&
-           (route->server.key == NULL || request->is_elsewhere ||
-            sign(route, request->easy, &headers)) &&
+           (!request->is_signed || sign(route, request->easy, &headers)) &&
            tsi_curl.curl_easy_setopt(request->easy, CURLOPT_HTTPHEADER, headers) == CURLE_OK;
 }
 
@@ -265,15 +298,17 @@ first_url(const struct tsi_request *request, struct tsi_route *route)
     const char *bucket = tsi_url_in_bucket(objects->location->path);
     const char *endpoint = route->server.endpoint;
     return tsi_arena_printf(arena, "%.*s/%.*s?%s", (int)tsi_url_length(endpoint), endpoint,
-                            (int)strcspn(bucket, "/"), bucket, request->query);
+                            route->server.is_virtual ? 0 : (int)strcspn(bucket, "/"), bucket,
+                            request->query);
 }
 
 tess_status
 tsi_request_resolve(struct tsi_route *route, struct tsi_error *error)
 {
     const struct tsi_location *location = route->objects->location;
-    return tsi_bucket_resolve(&route->arena, location->path, location->choice,
-                              location->is_anonymous, &route->server, error);
+    const tess_status status = tsi_bucket_resolve(&route->arena, location->path, location->choice,
+                                                  location->is_anonymous, &route->server, error);
+    return status == TESS_OK ? tsi_signing_begin(route, error) : status;
 }
 
 bool
@@ -292,6 +327,9 @@ tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
     request->url = request->url != NULL ? request->url : first_url(request, route);
     request->region = route->server.region;
     request->is_sent = false;
+    request->version = route->server.credentials.version;
+    request->is_signed =
+        tsi_signing_applies(request, route) && tsi_credentials_can_sign(&route->server.credentials);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_PREREQDATA, request);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, note_sending);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_PRIVATE, request);
@@ -360,7 +398,9 @@ is_at_endpoint(struct tsi_route *route, const char *url)
         tsi_url_check_form(url, NULL) != TESS_OK) {
         return false;
     }
-    char *address = tsi_arena_printf(&route->arena, "%.*s:/%s", (int)strcspn(path, ":"), path,
+    const char *bucket = tsi_url_in_bucket(path);
+    const char *end = route->server.is_virtual ? bucket + strcspn(bucket, "/") : bucket - 1;
+    char *address = tsi_arena_printf(&route->arena, "%.*s%s", (int)(end - path), path,
                                      url + tsi_url_length(endpoint));
     if (address != NULL) {
         tsi_url_unescape(address);

@@ -23,6 +23,11 @@ struct tsi_request {
     const char *url;    // NULL: that of the key
     const char *region; // for which it was sent
     bool is_elsewhere;  // it was redirected away from the endpoint, and is not signed any more
+    bool is_signed;
+    uint64_t version; // of the credentials with which it was sent
+    int renewals;     // of those, after refusals
+    bool asks_checksum;
+    bool omits_checksum; // the server has rejected it while it asked for one
     bool is_done;
     int redirects;
     bool is_sent;   // in this attempt
@@ -39,9 +44,11 @@ struct tsi_route {
     const struct tsi_objects *objects;
     struct tsi_arena arena; // of the server's texts, and those of the requests
     struct tsi_bucket_server server;
+    bool (*is_cancelled)(void *user); // ends a wait for credentials
+    void *user;
 };
 
-// Fills in the server. Fails as tsi_bucket_resolve().
+// Fills in the server. Fails as tsi_bucket_resolve() and tsi_signing_begin().
 tess_status tsi_request_resolve(struct tsi_route *route, struct tsi_error *error);
 
 // Sets the options of a new `easy`, and clears the answer. False when memory is out.
@@ -52,6 +59,11 @@ void tsi_request_read_head(struct tsi_request *request);
 
 // Whether the object of an answer that was accepted differs from a checksum in its headers.
 bool tsi_request_is_corrupt(const struct tsi_request *request, const struct tsi_route *route);
+
+// Called with the verdict on each answer. Returns true if the request is to be sent again without
+// asking for a checksum, which some servers reject.
+bool tsi_request_drop_checksum(struct tsi_request *request, const struct tsi_route *route,
+                               tess_status verdict);
 
 // The pause that the server asks for, or 0.
 uint64_t tsi_request_asked_pause_ns(const struct tsi_request *request);

@@ -11,6 +11,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/gate.h"
 #include "engine/base/number.h"
+#include "engine/storage/backend/signing.h"
 
 #define TIMEOUT_MS 30000
 // The timeout of a request without a connection, unless the user has set one.
@@ -36,6 +37,7 @@ struct batch {
     struct tsi_retry_policy policy;
     uint64_t connect_timeout_ns;
     int open_count;
+    bool is_cleanup;
     uint64_t start_ns;
     uint64_t turn_ns;      // when the last turn began
     uint64_t cancelled_ns; // when the cancellation was first seen
@@ -107,22 +109,20 @@ postpone(struct batch *batch, struct tsi_request *request, struct trouble troubl
     return true;
 }
 
-static const char *
-advice_for(struct batch *batch, tess_status status)
+// Returns TESS_RUNNING if the answer shows that the request is to be sent in another way, which
+// does not count as an attempt, and TESS_OK if `verdict` stands.
+static tess_status
+adapt(struct tsi_route *route, struct tsi_request *request, tess_status verdict,
+      struct tsi_error *error)
 {
-    const struct tsi_bucket_server *server = &batch->route.server;
-    if (status != TESS_EACCESS || server->endpoint == NULL || server->key != NULL) {
-        return "";
+    tess_status status = TESS_OK;
+    if (verdict != TESS_OK) {
+        status = request->answer.has_new_plan ? TESS_RUNNING
+                                              : tsi_request_redirect(request, route, error);
     }
-    const char *why = server->trouble != NULL
-                          ? tsi_arena_printf(&batch->route.arena,
-                                             "; the request was not signed: %s", server->trouble)
-                          : NULL;
-    return why != NULL ? why
-           : server->region != NULL
-               ? "; the request was not signed (keys come from AWS_ACCESS_KEY_ID and "
-                 "AWS_SECRET_ACCESS_KEY, or from a profile such as AWS_PROFILE)"
-               : "; the request was not signed (only public buckets of gs:// are supported)";
+    status = status == TESS_OK ? tsi_signing_renew(request, route, verdict, error) : status;
+    return status == TESS_OK && tsi_request_drop_checksum(request, route, verdict) ? TESS_RUNNING
+                                                                                   : status;
 }
 
 // Ends the request, or leaves it to be started again.
@@ -138,6 +138,12 @@ judge(struct batch *batch, struct tsi_request *request, struct trouble trouble)
         answer->get->bytes = limit;
         status = tsi_error_set(&verdict, TESS_RUNNING, "it does not match the server's checksum");
     }
+    const tess_status adapted = adapt(&batch->route, request, status, &verdict);
+    if (adapted != TESS_OK) {
+        return adapted == TESS_RUNNING
+                   ? TESS_OK
+                   : tsi_error_set(batch->error, adapted, "%s: %s", request->key, verdict.text);
+    }
     if (status == TESS_OK ||
         (answer->get == NULL && request->content.data == NULL && answer->code == NOT_FOUND)) {
         if (batch->route.objects->dates != NULL) {
@@ -147,22 +153,14 @@ judge(struct batch *batch, struct tsi_request *request, struct trouble trouble)
         batch->open_count--;
         return TESS_OK;
     }
-    const tess_status moved = answer->has_new_plan
-                                  ? TESS_RUNNING
-                                  : tsi_request_redirect(request, &batch->route, &verdict);
-    if (moved != TESS_OK) {
-        return moved == TESS_RUNNING
-                   ? TESS_OK
-                   : tsi_error_set(batch->error, moved, "%s: %s", request->key, verdict.text);
-    }
     if (request->tag != NULL &&
         (answer->code == PRECONDITION_FAILED || answer->code == NOT_IMPLEMENTED)) {
         return tsi_error_set(batch->error, TESS_RUNNING, "%s: %s", request->key, verdict.text);
     }
     if (status != TESS_RUNNING) {
-        return tsi_error_set(batch->error, status, "%s%s%s%s", request->key,
-                             request->key[0] != '\0' ? ": " : "", verdict.text,
-                             advice_for(batch, status));
+        return tsi_error_set(
+            batch->error, status, "%s%s%s%s", request->key, request->key[0] != '\0' ? ": " : "",
+            verdict.text, status == TESS_EACCESS ? tsi_signing_advice(request, &batch->route) : "");
     }
     return postpone(batch, request, trouble)
                ? TESS_OK
@@ -282,11 +280,17 @@ is_interrupted(const struct batch *batch)
 }
 
 static bool
+is_cancelled(void *user)
+{
+    const struct batch *batch = user;
+    const tess_task *task = batch->route.objects->task;
+    return !batch->is_cleanup && (task != NULL ? task->is_cancelled(task) : is_interrupted(batch));
+}
+
+static bool
 ends_by_cancellation(struct batch *batch, const struct tsi_request *requests, int count)
 {
-    const tess_task *task = batch->route.objects->task;
-    if (requests[0].is_cleanup ||
-        (task != NULL ? !task->is_cancelled(task) : !is_interrupted(batch))) {
+    if (!is_cancelled(batch)) {
         return false;
     }
     const uint64_t now = tsi_clock_ns();
@@ -354,17 +358,20 @@ tsi_transfer_run(const struct tsi_objects *objects, struct tsi_request *requests
         return status;
     }
     for (int i = 0; i < count; i++) {
-        if (requests[i].content.data != NULL) {
+        // A server may keep the headers that start a multipart upload as those of the object.
+        const bool is_start = requests[i].answer.result != NULL && requests[i].content.bytes == 0;
+        if (requests[i].content.data != NULL && !is_start) {
             tsi_digest_text(TSI_DIGEST_MD5, requests[i].content, requests[i].md5);
         }
     }
     const uint64_t given_ns = (uint64_t)location->timeout_ms * TSI_MILLISECOND;
     struct batch batch = {
-        .route = {.objects = objects},
+        .route = {.objects = objects, .is_cancelled = is_cancelled, .user = &batch},
         .policy = {.timeout_ns = given_ns > 0 ? given_ns : TIMEOUT_MS * TSI_MILLISECOND,
                    .is_in_task = objects->task != NULL},
         .connect_timeout_ns = given_ns > 0 ? given_ns : CONNECT_TIMEOUT_NS,
         .open_count = count,
+        .is_cleanup = requests[0].is_cleanup,
         .error = error,
     };
     batch.start_ns = batch.turn_ns = tsi_clock_ns();

@@ -20,6 +20,7 @@ ALIASES = {
     "password": "secret",
 }
 S3_OPTIONS = ("endpoint_url", "region_name", "key", "secret", "token", "profile")
+VAULT_VARIABLE = "_TESSERA_VAULT"
 
 
 def _from_files(folder: str) -> list[Mapping[str, Any]]:
@@ -93,11 +94,11 @@ def flattened(options: Mapping[str, Any] | None) -> dict[str, Any]:
 
 
 def worker_variables() -> dict[str, str]:
-    """Return the variables by which a worker that this process starts gets the settings of S3."""
+    """Return the variables by which a worker that this process starts gets its storage options."""
     try:
         options = flattened(configured_options("s3"))
     except Exception:  # an invalid file, which the first use of a URL reports
-        return {}
-    return {
+        options = {}
+    return {VAULT_VARIABLE: os.path.realpath("/proc/self/fd")} | {
         f"TESSERA_S3_{name.upper()}": str(options[name]) for name in S3_OPTIONS if name in options
     }

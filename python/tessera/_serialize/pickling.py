@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._runtime import clock
+from tessera._serialize import secrets
 from tessera._util import hooks, mode
 
 if TYPE_CHECKING:
@@ -46,6 +47,8 @@ class Rule:
     is_open: bool | None = None  # None: it depends on the workers
     modules: tuple[str, ...] = ()  # which the workers are known to have loaded
     timeout: float = 10.0  # for the first worker to join
+    is_local: bool = False  # the workers can read the vault of this process
+    has_journal: bool | None = None  # None: the scheduler has not been asked
     last_answer: bool = False
     asked_at: float = -ANSWER_SECONDS
 
@@ -68,6 +71,7 @@ def set_rule(
         is_open = None  # others may join it
     modules = () if cluster is None else tuple(cluster.python_modules)
     _rules[session] = Rule(False if allow_pickle is False else is_open, modules, timeout)
+    _rules[session].is_local = cluster is not None and cluster._is_local
 
 
 def rule_of(session: _core.Session) -> Rule:
@@ -87,13 +91,24 @@ def is_open(session: _core.Session, ask: Callable[[], str] | None = None) -> boo
         rule.asked_at = -ANSWER_SECONDS
     start = clock.now()
     while start - rule.asked_at >= ANSWER_SECONDS:
-        workers = json.loads(ask() if ask else _core.cluster(session)).get("workers")
+        status = json.loads(ask() if ask else _core.cluster(session))
+        workers, rule.has_journal = status.get("workers"), status.get("has_journal", False)
         if workers == [] and clock.now() < start + rule.timeout:
             clock.sleep(0.02)
             continue
         rule.last_answer = any(worker["allows_pickle"] for worker in workers or ())
         rule.asked_at = clock.now()
     return rule.last_answer
+
+
+def _may_be_journaled() -> bool:
+    """Whether this process may send pickles to a scheduler that keeps a journal."""
+    rules = {x: rule for x, rule in list(_rules.items()) if rule.is_open is None and not x.closed}
+    for session, rule in rules.items():
+        if rule.has_journal is None:
+            with contextlib.suppress(RuntimeError):  # a compute of another session is pickling
+                rule.has_journal = json.loads(_core.cluster(session)).get("has_journal", False)
+    return any(rule.has_journal for rule in rules.values())
 
 
 def is_allowed() -> bool:
@@ -158,6 +173,8 @@ def pickler_class() -> Any:
                 return _reduced_code(value)
             if type(value).__name__ == "ufunc" and (wrapper := _wrapper_of(value)) is not None:
                 return getattr, (wrapper, "ufunc")
+            if secrets.has_keys(value) and _may_be_journaled():
+                return secrets.reduced_without_keys(value)
             return super().reducer_override(value)
 
     return Pickler

@@ -113,6 +113,7 @@ class Cluster:
     allows_pickle: bool
     pickles_calls: bool | None
     python_modules: list[str]
+    _is_local = False  # whether the workers are children of this process
     threads: int  # for calls in the client's process
     name: str | None
     asynchronous: bool

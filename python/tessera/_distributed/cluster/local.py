@@ -169,6 +169,7 @@ class LocalCluster(Cluster):
     """
 
     _scaler: Scaler | None = None
+    _is_local = True
 
     def __init__(
         self,

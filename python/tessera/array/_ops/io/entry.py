@@ -65,7 +65,7 @@ class NativeDataset:
     def handle(self) -> object:
         if self._handle is None:
             flags = self.decode_cf, self.missing_is_error
-            path, server = os.fsencode(self.location), server_of(self.options)
+            path, server = os.fsencode(self.location), server_of(self.options, self.location)
             self._handle = _core.dataset_open(sessions.current(), path, *flags, server)
         return self._handle
 

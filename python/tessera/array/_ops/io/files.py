@@ -11,10 +11,9 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from tessera._runtime.sessions import is_embedded
 from tessera._serialize.secrets import StorageOptions, without_secrets
 from tessera._util.warnings import warn
-from tessera.array._ops.io.storage_options import is_native, with_configuration
+from tessera.array._ops.io.storage_options import is_native, reach_workers, with_configuration
 from tessera.utils import SerializableLock
 
 HDF5_SIGNATURE = b"\x89HDF\r\n\x1a\n"
@@ -101,7 +100,7 @@ def split_at_file(path: str) -> tuple[str, str]:
 
 def options_for_fsspec(storage_options: Mapping[str, Any] | None) -> StorageOptions:
     options = StorageOptions(storage_options or {})
-    if not is_embedded() and without_secrets(options) != options:
+    if not reach_workers() and without_secrets(options) != options:
         warn(
             "storage_options: keys are not sent to a cluster. Workers that read this store use the "
             "credentials of their own environment"

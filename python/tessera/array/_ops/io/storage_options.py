@@ -3,14 +3,18 @@
 
 from __future__ import annotations
 
+import contextlib
+import os
 from collections.abc import Mapping
 from typing import Any
 
 from tessera._runtime.fsspec_config import ALIASES, S3_OPTIONS, configured_options, flattened
-from tessera._runtime.sessions import is_embedded
+from tessera._runtime.sessions import current, is_embedded
+from tessera._serialize.pickling import rule_of
 from tessera._util.warnings import warn
 
-BUCKET_SCHEMES = ("s3", "gs", "gcs")
+GOOGLE_SCHEMES = ("gs", "gcs")
+BUCKET_SCHEMES = ("s3", *GOOGLE_SCHEMES)
 SERVER_OPTIONS = ("anon", "forbidden_is_missing", "attempts", "timeout")
 # Options of s3fs that are supported only with the value that they have by default.
 DEFAULTS = {
@@ -53,13 +57,29 @@ def with_configuration(location: str, storage_options: Mapping[str, Any] | None)
     return {name: _typed(name, value) for name, value in kept.items() if name not in unused} | given
 
 
-def _flattened(storage_options: Mapping[str, Any] | None) -> dict[str, Any]:
+def _is_service_account(token: Any) -> bool:
+    import json
+
+    if not isinstance(token, str) or not os.path.isfile(token):
+        return False
+    with contextlib.suppress(OSError, ValueError, AttributeError), open(token, "rb") as file:
+        return bool(json.load(file).get("type") == "service_account")
+    return False
+
+
+def _flattened(storage_options: Mapping[str, Any] | None, location: str) -> dict[str, Any]:
     """The options under their usual names, without those that change nothing."""
     given = flattened(storage_options)
     options = {name: value for name, value in given.items() if value != DEFAULTS.get(name)}
     if options.get("token") == "anon":  # as gcsfs spells it
         del options["token"]
         options["anon"] = True
+    if location.partition("://")[0] in GOOGLE_SCHEMES:
+        options.pop("project", None)  # which does not concern objects
+        if options.get("token") == "google_default":
+            del options["token"]
+        elif _is_service_account(options.get("token")):
+            options["profile"] = os.path.abspath(options.pop("token"))
     return options
 
 
@@ -72,8 +92,22 @@ def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -
     if not separator:
         return True
     known = SERVER_OPTIONS + (S3_OPTIONS if scheme == "s3" else ())
+    known += ("profile",) if scheme in GOOGLE_SCHEMES else ()
     is_plain = scheme in ("http", "https") and "?" not in rest and "@" not in rest.split("/")[0]
-    return (is_plain or scheme in BUCKET_SCHEMES) and set(_flattened(storage_options)) <= set(known)
+    names = set(_flattened(storage_options, location))
+    return (is_plain or scheme in BUCKET_SCHEMES) and names <= set(known)
+
+
+def needs_gcsfs_to_write(location: str, storage_options: Mapping[str, Any] | None) -> bool:
+    """The native backend signs only reads for Google."""
+    if location.partition("://")[0] not in GOOGLE_SCHEMES:
+        return False
+    return not _flattened(with_configuration(location, storage_options), location).get("anon")
+
+
+def reach_workers() -> bool:
+    """Whether the tasks of the current session get the secrets in the options of a call."""
+    return is_embedded() or rule_of(current()).is_local
 
 
 def _are_configured(settings: list[Any]) -> bool:
@@ -81,12 +115,12 @@ def _are_configured(settings: list[Any]) -> bool:
     return settings == [configured.get(name) for name in S3_OPTIONS]
 
 
-def server_of(storage_options: Mapping[str, Any] | None) -> tuple[Any, ...]:
+def server_of(storage_options: Mapping[str, Any] | None, location: str = "") -> tuple[Any, ...]:
     """The fields of tess_server_options and tess_s3_options, and the profile.
 
     Options that are not supported raise TypeError.
     """
-    options = _flattened(storage_options)
+    options = _flattened(storage_options, location)
     settings = [options.pop(name, None) for name in S3_OPTIONS]
     flags = options.pop("anon", False), options.pop("forbidden_is_missing", False)
     limits = options.pop("attempts", 0), round(1000 * options.pop("timeout", 0))
@@ -95,7 +129,7 @@ def server_of(storage_options: Mapping[str, Any] | None) -> tuple[Any, ...]:
         if name in DEFAULTS:
             raise TypeError(f"storage_options: {name} is supported only as {DEFAULTS[name]!r}")
         raise TypeError(f"storage_options: there is no option {name!r}")
-    if any(settings[1:]) and not is_embedded() and not _are_configured(settings):
+    if any(settings[1:]) and not reach_workers() and not _are_configured(settings):
         warn(
             "storage_options: keys, the profile and the region are not sent to a cluster. They are "
             "used for metadata only; workers use their own AWS_ variables and profile"

@@ -25,7 +25,11 @@ from tessera.array._ops.io import zarr2, zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of, is_lacking
 from tessera.array._ops.io.files import is_url, native_text, text_of
 from tessera.array._ops.io.open import open_store
-from tessera.array._ops.io.storage_options import server_of, with_configuration
+from tessera.array._ops.io.storage_options import (
+    needs_gcsfs_to_write,
+    server_of,
+    with_configuration,
+)
 from tessera.array._ops.io.store import store
 from tessera.array._ops.io.zarr_settings import (
     APPEND,
@@ -56,6 +60,13 @@ def _location_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | N
     is_web = text is not None and re.match(r"https?://", text) is not None
     is_plain = is_web and not with_configuration(str(text), storage_options)
     return text if is_plain else native_text(url, storage_options)
+
+
+def _target_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | None:
+    """Like `_location_of`, for writing."""
+    location = _location_of(url, storage_options)
+    is_signed = location is not None and needs_gcsfs_to_write(location, storage_options)
+    return None if is_signed and find_spec("gcsfs") else location
 
 
 def _absolute(location: str) -> str:
@@ -196,7 +207,8 @@ def _converted(x: Array, stored: Array, url: Any) -> Array:
 
 def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
     storage_options = copy.deepcopy(with_configuration(location, how.storage_options))
-    options = Options(REPLACE if how.overwrite else CREATE, server=server_of(storage_options))
+    server = server_of(storage_options, location)
+    options = Options(REPLACE if how.overwrite else CREATE, server=server)
     location = _absolute(location)
     stored = partial(from_zarr, location, how.component, storage_options)
     if how.mode == "r+":
@@ -393,7 +405,7 @@ def to_zarr(
         overwrite,
         append_axis,
     )
-    location = _location_of(url, storage_options)
+    location = _target_of(url, storage_options)
     is_number = x.dtype.kind in "biufcmM" or x.dtype.name == "bfloat16"
     if location is not None and is_number and FOREIGN_SETTINGS.isdisjoint(settings):
         try:
@@ -435,12 +447,12 @@ def to_zarr_group(
     -----
     Dask does not have this function.
     """
-    location = _location_of(url, storage_options)
+    location = _target_of(url, storage_options)
     if location is None:
         where = zarr_python.store_of(url, storage_options, False)
         zarr_python.write_group(where, component, attributes, zarr_format)
         return
-    server = server_of(with_configuration(location, storage_options))
+    server = server_of(with_configuration(location, storage_options), location)
     root = partial(open_store, location, storage_options=storage_options)
     zarr_format = zarr_format or zarr2.default_format({}, root)
     options = Options(server=server, format=zarr_format or 0, attributes=as_json(attributes))
@@ -464,9 +476,9 @@ def consolidate_zarr(url: Any, storage_options: Mapping[str, Any] | None = None)
     -----
     Dask does not have this function.
     """
-    location = _location_of(url, storage_options)
+    location = _target_of(url, storage_options)
     if location is None:
         zarr_python.consolidate(zarr_python.store_of(url, storage_options, False))
     else:
-        options = Options(server=server_of(with_configuration(location, storage_options)))
+        options = Options(server=server_of(with_configuration(location, storage_options), location))
         _core.consolidate(current(), os.fsencode(location), options)

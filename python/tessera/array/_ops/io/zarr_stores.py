@@ -105,6 +105,7 @@ def url_store(url: str, options: Any, is_read_only: bool) -> Any:
         store: Any = UrlStore(_in_threads(system), is_read_only, path)
     else:
         store = UrlStore.from_url(url, storage_options=dict(options), read_only=is_read_only)
+    store.fs.invalidate_cache()  # fsspec reuses file systems, with listings that may be outdated
     store.arguments = url, options, is_read_only
     return store
 

@@ -1,0 +1,21 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+#
+# Installs what tests/python/isolated_clouds.py needs: MinIO, Azurite and fake-gcs-server, and the
+# environment build/python-cloud with fsspec's file systems for them. It needs micromamba, npm and Go.
+
+set -eu
+
+cd "$(dirname "$0")/.."
+servers=$PWD/build/cloud-servers
+env=build/python-cloud
+sh scripts/s3-server.sh
+[ -x "$servers/node_modules/.bin/azurite-blob" ] ||
+    npm install --silent --ignore-scripts --prefix "$servers" azurite@3.37.0
+[ -x "$servers/bin/fake-gcs-server" ] ||
+    GOBIN=$servers/bin go install github.com/fsouza/fake-gcs-server@v1.56.1
+[ -x "$env/bin/python" ] || python3 -m venv "$env"
+# Constraints cannot have extras.
+sed 's/\[.*\]//' tests/python/requirements.txt >"$env/constraints.txt"
+"$env/bin/python" -m pip install --quiet --disable-pip-version-check -c "$env/constraints.txt" \
+    adlfs==2026.8.0 gcsfs==2026.12.0 s3fs==2026.9.0 dask h5py hypothesis ml_dtypes pytest xarray zarr
