@@ -36,6 +36,7 @@
     X(private_commons, "a published array stays with its client, and goes with it")                \
     X(early_cut, "a job lets go of its inputs though a released array of it is still read")        \
     X(unordered_replay, "all steps of a loop are computed again at once")                          \
+    X(dormant_release, "a persisted job stays dormant after its release")                          \
     X(worker_swapped_inputs, "a task gets its inputs in the wrong order")                          \
     X(worker_kept_input, "what was fetched for a task that did not run is kept")                   \
     X(worker_leaked_memory, "the memory of a run that ended stays reserved")                       \

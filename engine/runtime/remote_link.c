@@ -28,6 +28,7 @@
 #include "engine/net/ports.h"
 #include "engine/program/codec.h"
 #include "engine/runtime/remote.h"
+#include "engine/task/runner.h"
 #include "tessera/version.h"
 
 // Between tries to reach the scheduler, and how long an answer to the greeting may take before the
@@ -90,10 +91,11 @@ void
 tsi_remote_say_hello(struct tsi_remote *remote)
 {
     tsi_net_host_identity(remote->host, sizeof remote->host);
+    const char *worker = getenv(TSI_RUNNER_WORKER);
     struct tsi_message hello = {.type = TSI_MESSAGE_HELLO,
                                 .epoch = remote->epoch_obeyed,
                                 .hello = {.role = TSI_ROLE_CLIENT,
-                                          .name = "client",
+                                          .name = worker != NULL ? worker : "client",
                                           .library = tess_version(),
                                           .endpoint = remote->endpoint,
                                           .host = remote->host,

@@ -56,6 +56,11 @@ enum { TSI_RUNNER_STOP_FD = 3 };
 // runners of that worker have, a space, and the amounts.
 #define TSI_RUNNER_RESOURCES "TESSERA_RUNNER_RESOURCES"
 
+// The variables that give a runner the name of its worker, and its share of that worker's memory
+// limit in bytes.
+#define TSI_RUNNER_WORKER "TESSERA_RUNNER_WORKER"
+#define TSI_RUNNER_MEMORY "TESSERA_RUNNER_MEMORY"
+
 // Makes this process log in the format of its worker.
 void tsi_runner_log_setup(void);
 

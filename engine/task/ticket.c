@@ -301,23 +301,39 @@ tess_ticket_terminate(tess_ticket *ticket, uint32_t grace_ms)
     }
 }
 
-tess_status
-tess_ticket_report(tess_ticket *ticket, tess_value value)
+// Sends a note with a value that has no tickets, and at most so many persisted arrays.
+static tess_status
+put_value(tess_ticket *ticket, uint8_t kind, const tess_value *value, size_t kept_max)
 {
     struct tsi_put bytes = {0};
     struct tsi_value_summary summary;
-    tess_status status = ticket != NULL ? tsi_value_put(&bytes, &value, NULL) : TESS_EINVAL;
+    tess_status status = ticket != NULL ? tsi_value_put(&bytes, value, NULL) : TESS_EINVAL;
     if (status == TESS_OK && (!tsi_value_check(bytes.bytes, bytes.count, &summary) ||
-                              summary.kept > 0 || summary.tickets > 0)) {
+                              summary.kept > kept_max || summary.tickets > 0)) {
         status = TESS_EINVAL;
     }
     if (status == TESS_OK && tsi_ticket_lock(ticket)) {
-        put_now(ticket, (struct tsi_note){
-                            .kind = TSI_NOTE_PROGRESS, .bytes = bytes.bytes, .count = bytes.count});
+        put_now(ticket,
+                (struct tsi_note){.kind = kind, .bytes = bytes.bytes, .count = bytes.count});
         unlock(ticket);
     }
     tsi_free(bytes.bytes);
+    return status;
+}
+
+tess_status
+tess_ticket_report(tess_ticket *ticket, tess_value value)
+{
+    const tess_status status = put_value(ticket, TSI_NOTE_PROGRESS, &value, 0);
     return status == TESS_OK ? tsi_ticket_sync(ticket) : status;
+}
+
+tess_status
+tess_ticket_replace(tess_ticket *ticket, tess_value value)
+{
+    return tess_ticket_poll(ticket) == TESS_OK
+               ? put_value(ticket, TSI_NOTE_REPLACED, &value, SIZE_MAX)
+               : TESS_EINVAL;
 }
 
 const tess_value *

@@ -180,6 +180,13 @@ TESS_NODISCARD TESS_API tess_status tess_ticket_detach(tess_ticket *ticket,
 // The ticket fails with TESS_ECONNECT if no scheduler responds.
 TESS_API tess_ticket *tess_ticket_attach(tess_session *session, const char *id);
 
+// Gives the scheduler a smaller equivalent of the result of a task that has succeeded, such as a
+// persisted array in place of its elements. Calls that take the result may receive either value,
+// and the ticket keeps the original. This function does not wait for the scheduler, so another
+// value of the queue must already refer to such an array. Fails with TESS_EINVAL if the task has
+// not succeeded, or if `value` is malformed or contains a ticket.
+TESS_API tess_status tess_ticket_replace(tess_ticket *ticket, tess_value value);
+
 // Allows the scheduler to discard a detached result once its task has ended.
 TESS_API void tess_ticket_forget(tess_ticket *ticket);
 

@@ -288,23 +288,44 @@ ticket_terminate(PyObject *module, PyObject *args)
 }
 
 static PyObject *
-ticket_report(PyObject *module, PyObject *args)
+send_value(PyObject *args, tess_status (*send)(tess_ticket *, tess_value))
 {
     PyObject *capsule;
     PyObject *object = NULL;
     tess_value value;
     tess_status status = TESS_EINVAL;
-    (void)module;
     tess_ticket *ticket =
-        PyArg_ParseTuple(args, "OO:ticket_report", &capsule, &object) ? ticket_of(capsule) : NULL;
+        PyArg_ParseTuple(args, "OO", &capsule, &object) ? ticket_of(capsule) : NULL;
     PyObject *keep = ticket != NULL ? PyList_New(0) : NULL;
     if (tsi_py_value_of(object, Py_None, keep, &value)) {
         PyThreadState *state = PyEval_SaveThread();
-        status = tess_ticket_report(ticket, value);
+        status = send(ticket, value);
         PyEval_RestoreThread(state);
     }
     Py_XDECREF(keep);
     return status == TESS_OK ? Py_NewRef(Py_None) : tsi_py_raise(status, tess_status_text(status));
+}
+
+static PyObject *
+ticket_report(PyObject *module, PyObject *args)
+{
+    (void)module;
+    return send_value(args, tess_ticket_report);
+}
+
+static PyObject *
+ticket_replace(PyObject *module, PyObject *args)
+{
+    (void)module;
+    return send_value(args, tess_ticket_replace);
+}
+
+static PyObject *
+ticket_id(PyObject *module, PyObject *capsule)
+{
+    const tess_ticket *ticket = ticket_of(capsule);
+    (void)module;
+    return ticket != NULL ? PyLong_FromLongLong(tess_ticket_value(ticket).integer) : NULL;
 }
 
 static PyObject *
@@ -374,6 +395,9 @@ PyMethodDef tsi_py_call_methods[] = {
      "ticket_report(ticket, value)\n--\n\nAttach a value to its unfinished task."},
     {"ticket_progress", ticket_progress, METH_O,
      "Return that value. Two threads must not call this at once."},
+    {"ticket_replace", ticket_replace, METH_VARARGS,
+     "ticket_replace(ticket, value)\n--\n\nGive the scheduler a smaller form of its result."},
+    {"ticket_id", ticket_id, METH_O, "Return the id of its task, as a signed number."},
     {"ticket_forget", ticket_forget, METH_O, "Lets the scheduler drop its result."},
     {NULL, NULL, 0, NULL},
 };

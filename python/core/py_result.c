@@ -130,7 +130,8 @@ static void
 read_machine(void)
 {
     processors = tsi_number_smaller(tsi_machine_processors(), TSI_THREADS_MAX);
-    memory_bytes = tsi_machine_memory_bytes();
+    const char *share = getenv("TESSERA_RUNNER_MEMORY"); // as in engine/task/runner.h
+    memory_bytes = share != NULL ? strtoull(share, NULL, 10) : tsi_machine_memory_bytes();
 }
 
 static size_t

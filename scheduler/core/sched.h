@@ -117,7 +117,8 @@ struct tsi_sched_event {
             uint64_t token;                    // the client's own name of the job
             const struct tsi_program *program; // valid; stays until JOB_DROPPED gives it back
             bool detached;                     // goes on without its client
-            uint32_t job; // its number, higher than all before; 0: the next one
+            uint32_t job;  // its number, higher than all before; 0: the next one
+            uint32_t home; // the worker that should run its tasks if it can, or TSI_PEER_NONE
         } job_submitted;
         struct {
             uint32_t job;

@@ -20,9 +20,9 @@
 
 #include "engine/base/check.h"
 #include "engine/base/hash.h"
+#include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_place.h"
-#include "scheduler/core/sched_state.h"
 #include "scheduler/core/sched_trouble.h"
 #include "scheduler/core/sched_want.h"
 
@@ -47,11 +47,25 @@ tsi_sched_activate_demand(struct tsi_sched *sched, struct tsi_sched_job *job, ui
 {
     const struct tsi_sched_visit visit = {task, rank, is_ranked};
     sched->policy_due = true;
+    if (job->ended) {
+        tsi_sched_active_add(sched, job);
+    }
     if (!tsi_vec_push(&job->stack, visit)) {
         tsi_sched_job_doom_memory(sched, job);
         return false;
     }
     return true;
+}
+
+// The slot of the worker that should get the job's chunks, if there is one and it takes tasks now.
+static uint32_t
+find_home(const struct tsi_sched *sched, const struct tsi_sched_job *job)
+{
+    const struct tsi_sched_worker *home =
+        job->home != TSI_PEER_NONE ? tsi_sched_peer_worker(sched, job->home) : NULL;
+    return home != NULL && !job->is_pickled && tsi_sched_worker_is_open(sched, home)
+               ? home->slot
+               : TSI_SLOT_NONE;
 }
 
 // A task of which all inputs are there finds its place. With `is_new` it may go into a stripe,
@@ -64,10 +78,11 @@ find_place(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
     sched->queued++;
     const uint32_t squeezes = tsi_sched_trouble_squeezes(job, task);
     const bool is_steered = squeezes > 0 || tsi_sched_link_hampers(sched, job, op, task);
-    const uint32_t roomiest =
-        is_steered ? tsi_sched_place_roomiest(sched, job, op, task, squeezes) : TSI_SLOT_NONE;
-    if (roomiest != TSI_SLOT_NONE) {
-        if (!tsi_sched_ready_steer(sched, job, task, roomiest)) {
+    const uint32_t chosen = is_steered ? tsi_sched_place_roomiest(sched, job, op, task, squeezes)
+                            : is_loose ? TSI_SLOT_NONE
+                                       : find_home(sched, job);
+    if (chosen != TSI_SLOT_NONE) {
+        if (!tsi_sched_ready_steer(sched, job, task, chosen)) {
             tsi_sched_job_doom_memory(sched, job);
         }
         return;

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "engine/base/check.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_active.h"
 
 // A shorter pause is not worth a timer.
 static const uint64_t free_pause_min_ns = 1000000;
@@ -295,6 +295,8 @@ emit_dropped(struct tsi_sched *sched, struct tsi_sched_job *job, struct tsi_sche
     }
     tsi_map_remove(&sched->job_slots, job->id);
     sched->jobs.items[job->slot] = NULL;
+    sched->jobs_taken = job->slot < sched->jobs_taken ? job->slot : sched->jobs_taken;
+    tsi_sched_active_remove(sched, job);
     tsi_sched_job_free(job);
 }
 
@@ -371,8 +373,8 @@ tsi_sched_emit(struct tsi_sched *sched, struct tsi_sched_action *action)
     if (!sched->emit_due) {
         return false;
     }
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        if (sched->jobs.items[i] != NULL && emit_job(sched, sched->jobs.items[i], action)) {
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
+        if (emit_job(sched, job, action)) {
             return true;
         }
     }

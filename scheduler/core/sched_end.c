@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "engine/base/check.h"
+#include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_lineage.h"
-#include "scheduler/core/sched_state.h"
 
 // Takes the job's attempts from a worker.
 static void
@@ -176,10 +176,12 @@ tsi_sched_job_settle(struct tsi_sched *sched)
     bool dropped = false;
     while (sched->settle_due) {
         sched->settle_due = false;
-        for (size_t i = 0; i < sched->jobs.count; i++) {
-            if (sched->jobs.items[i] != NULL && settle_one(sched, sched->jobs.items[i])) {
+        TSI_SCHED_EACH_ACTIVE (sched, job) {
+            if (settle_one(sched, job)) {
                 sched->settle_due = true;
                 dropped = true;
+            } else if (tsi_sched_job_is_dormant(job)) {
+                tsi_sched_active_remove(sched, job);
             }
         }
     }

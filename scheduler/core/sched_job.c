@@ -12,8 +12,8 @@
 #include "engine/base/check.h"
 #include "engine/base/text.h"
 #include "engine/program/move.h"
+#include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_pickle.h"
-#include "scheduler/core/sched_state.h"
 #include "scheduler/core/sched_want.h"
 
 enum {
@@ -327,6 +327,7 @@ tsi_sched_job_doom(struct tsi_sched *sched, struct tsi_sched_job *job, tess_stat
     va_end(arguments);
     job->status = status;
     job->doomed = true;
+    tsi_sched_active_add(sched, job);
     sched->settle_due = true;
 }
 

@@ -95,6 +95,7 @@ struct tsi_sched_job {
     uint32_t id;
     uint32_t slot;
     uint32_t client; // its peer
+    uint32_t home;   // as it was submitted
     uint64_t token;
     bool detached;
     bool is_pickled; // it calls pickled functions, so only workers that allow them run its tasks

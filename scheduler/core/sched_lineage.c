@@ -7,7 +7,7 @@
 #include "scheduler/core/sched_lineage.h"
 
 #include "engine/base/planted.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_active.h"
 
 static bool
 is_present(const struct tsi_sched_job *job)
@@ -24,6 +24,9 @@ is_released(const struct tsi_sched_job *job, const struct tsi_sched_op *op)
 void
 tsi_sched_lineage_note(struct tsi_sched *sched, struct tsi_sched_job *job)
 {
+    if (!TSI_PLANTED(dormant_release)) {
+        tsi_sched_active_add(sched, job);
+    }
     job->lineage_due = true;
     sched->lineage_due = true;
     sched->policy_due = true;
@@ -93,9 +96,8 @@ static void
 mark_needed(struct tsi_sched *sched)
 {
     sched->lineage_looks++;
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        const struct tsi_sched_job *user = sched->jobs.items[i];
-        if (user == NULL || user->dropping || tsi_sched_job_is_done(user)) {
+    TSI_SCHED_EACH_ACTIVE (sched, user) {
+        if (user->dropping || tsi_sched_job_is_done(user)) {
             continue;
         }
         for (int k = 0; k < user->program->op_count; k++) {
@@ -218,9 +220,8 @@ look_at_all(struct tsi_sched *sched)
 {
     bool has_freed = false;
     mark_needed(sched);
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        struct tsi_sched_job *job = sched->jobs.items[i];
-        if (job == NULL || !job->lineage_due || !is_present(job)) {
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
+        if (!job->lineage_due || !is_present(job)) {
             continue;
         }
         const uint32_t awake = tsi_sched_job_is_done(job) ? 0 : count_awake(job);

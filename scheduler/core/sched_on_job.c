@@ -5,19 +5,21 @@
 // A program that was submitted is the core's until JOB_DROPPED gives it back, whatever comes of it;
 // so a job that is refused is one that ends at once.
 
+#include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_lineage.h"
-#include "scheduler/core/sched_state.h"
 
 // A place in the list of jobs, TSI_SLOT_NONE when memory is out.
 static uint32_t
 free_job_slot(struct tsi_sched *sched)
 {
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        if (sched->jobs.items[i] == NULL) {
-            return (uint32_t)i;
+    for (; sched->jobs_taken < sched->jobs.count; sched->jobs_taken++) {
+        if (sched->jobs.items[sched->jobs_taken] == NULL) {
+            return sched->jobs_taken;
         }
     }
-    if (!tsi_vec_push(&sched->jobs, NULL)) {
+    const bool has_bit =
+        sched->jobs.count / 64 < sched->active.count || tsi_vec_push(&sched->active, 0);
+    if (!has_bit || !tsi_vec_push(&sched->jobs, NULL)) {
         return TSI_SLOT_NONE;
     }
     return (uint32_t)(sched->jobs.count - 1);
@@ -105,6 +107,7 @@ tsi_sched_job_add(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t c
     job->client = client;
     job->progress_ns = sched->now_ns;
     sched->jobs.items[slot] = job;
+    tsi_sched_active_add(sched, job);
     sched->emit_due = true;
     sched->settle_due = true;
     sched->policy_due = true;
@@ -151,6 +154,7 @@ tsi_sched_on_job_submitted(struct tsi_sched *sched, const struct tsi_sched_event
     }
     job->token = event->job_submitted.token;
     job->detached = event->job_submitted.detached;
+    job->home = event->job_submitted.home;
     job->accept_due = true;
 }
 

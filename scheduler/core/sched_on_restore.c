@@ -16,7 +16,7 @@
 
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_active.h"
 
 // The client that stands for those that are not back yet; NULL when memory is out.
 static struct tsi_sched_client *
@@ -168,6 +168,7 @@ tsi_sched_on_job_claimed(struct tsi_sched *sched, const struct tsi_sched_event *
     }
     give(sched, job, event->peer);
     tell_targets(sched, job);
+    tsi_sched_active_add(sched, job);
     job->accept_due = true;
     job->end_due = job->ended;
     job->progress_workers = -1;

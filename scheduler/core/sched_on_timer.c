@@ -9,7 +9,7 @@
 #include "engine/base/number.h"
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_active.h"
 
 // How many times within suspect_ns silence is looked for.
 enum { LOOKS = 5 };
@@ -214,9 +214,8 @@ tsi_sched_on_timer(struct tsi_sched *sched)
         sched->policy_due = true;
         sched->balance_due_ns = 0;
     }
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        const struct tsi_sched_job *job = sched->jobs.items[i];
-        if (job != NULL && tsi_sched_timer_has_progress(sched, job) &&
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
+        if (tsi_sched_timer_has_progress(sched, job) &&
             tsi_sched_timer_progress_ns(job) <= sched->now_ns) {
             sched->emit_due = true;
         }
@@ -243,9 +242,8 @@ tsi_sched_timer_deadline(const struct tsi_sched *sched)
     if (sched->balance_due_ns > 0) {
         due = tsi_number_smaller_u64(due, sched->balance_due_ns);
     }
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        const struct tsi_sched_job *job = sched->jobs.items[i];
-        if (job != NULL && tsi_sched_timer_has_progress(sched, job)) {
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
+        if (tsi_sched_timer_has_progress(sched, job)) {
             due = tsi_number_smaller_u64(due, tsi_sched_timer_progress_ns(job));
         }
     }

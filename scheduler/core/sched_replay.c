@@ -13,12 +13,13 @@
 #include <stdio.h>
 
 #include "engine/base/planted.h"
+#include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_lineage.h"
-#include "scheduler/core/sched_state.h"
 
 void
 tsi_sched_replay_note(struct tsi_sched *sched, struct tsi_sched_job *job)
 {
+    tsi_sched_active_add(sched, job);
     job->wake_due = true;
     sched->wake_due = true;
     sched->lineage_due = true;
@@ -120,9 +121,8 @@ static struct tsi_sched_job *
 newest_to_wake(const struct tsi_sched *sched)
 {
     struct tsi_sched_job *newest = NULL;
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        struct tsi_sched_job *job = sched->jobs.items[i];
-        if (job != NULL && job->wake_due && (newest == NULL || job->id > newest->id)) {
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
+        if (job->wake_due && (newest == NULL || job->id > newest->id)) {
             newest = job;
         }
     }
@@ -153,9 +153,8 @@ tsi_sched_replay_order(struct tsi_sched *sched)
         sched->clients.items[i].replayed = UINT32_MAX;
     }
     for (int pass = 0; pass < 2; pass++) {
-        for (size_t i = 0; i < sched->jobs.count; i++) {
-            struct tsi_sched_job *job = sched->jobs.items[i];
-            if (job == NULL || !job->is_replayed) {
+        TSI_SCHED_EACH_ACTIVE (sched, job) {
+            if (!job->is_replayed) {
                 continue;
             }
             struct tsi_sched_client *client = tsi_sched_peer_client(sched, job->client);

@@ -13,7 +13,7 @@
 
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_active.h"
 
 uint64_t
 tsi_sched_result_bytes(const struct tsi_program *program)
@@ -89,8 +89,7 @@ static struct tsi_sched_job *
 find_oldest(const struct tsi_sched *sched)
 {
     struct tsi_sched_job *oldest = NULL;
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        struct tsi_sched_job *job = sched->jobs.items[i];
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
         if (waits(job) && (oldest == NULL || is_older(job, oldest))) {
             oldest = job;
         }
@@ -129,8 +128,7 @@ tsi_sched_result_wait(struct tsi_sched *sched, struct tsi_sched_job *job)
 void
 tsi_sched_result_timer(struct tsi_sched *sched)
 {
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        struct tsi_sched_job *job = sched->jobs.items[i];
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
         if (waits(job) && job->expires_ns <= sched->now_ns) {
             give_up(sched, job, TESS_ETIMEOUT);
         }
@@ -141,8 +139,7 @@ uint64_t
 tsi_sched_result_deadline(const struct tsi_sched *sched)
 {
     uint64_t due = UINT64_MAX;
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        const struct tsi_sched_job *job = sched->jobs.items[i];
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
         if (waits(job) && job->expires_ns < due) {
             due = job->expires_ns;
         }

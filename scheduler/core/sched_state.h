@@ -85,6 +85,8 @@ struct tsi_sched {
     TSI_VEC(struct tsi_sched_worker *) workers; // by slot
     TSI_VEC(struct tsi_sched_client) clients;   // in order of joining
     TSI_VEC(struct tsi_sched_job *) jobs;       // by slot; NULL: free
+    TSI_VEC(uint64_t) active;                   // a bit for each slot (sched_active.h)
+    uint32_t jobs_taken;                        // no slot below this is free
     struct tsi_map job_slots;                   // by identity
     uint32_t last_job;                          // slot of one that is looked up often
     uint32_t next_job;

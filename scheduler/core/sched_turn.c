@@ -14,8 +14,8 @@
 // delivered wait until the client has taken earlier ones.
 
 #include "engine/base/number.h"
+#include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_link.h"
-#include "scheduler/core/sched_state.h"
 
 enum {
     RESERVE_US = 50000,
@@ -160,7 +160,7 @@ run_job(struct tsi_sched *sched, struct tsi_sched_job *job, uint64_t queued_max,
 static bool
 may_want(const struct tsi_sched_job *job)
 {
-    return job != NULL && !job->doomed && !job->dropping && !job->away && !job->is_held_back &&
+    return !job->doomed && !job->dropping && !job->away && !job->is_held_back &&
            !job->awaits_client && (job->stack.count > 0 || job->cursors_open > 0);
 }
 
@@ -172,8 +172,7 @@ next_client(const struct tsi_sched *sched, uint32_t turn, uint32_t *count)
     uint32_t after = TSI_PEER_NONE;
     uint32_t first = TSI_PEER_NONE;
     *count = 0;
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        const struct tsi_sched_job *job = sched->jobs.items[i];
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
         if (!may_want(job)) {
             continue;
         }
@@ -192,8 +191,7 @@ static struct tsi_sched_job *
 next_job(const struct tsi_sched *sched, uint32_t client, uint32_t after)
 {
     struct tsi_sched_job *oldest = NULL;
-    for (size_t i = 0; i < sched->jobs.count; i++) {
-        struct tsi_sched_job *job = sched->jobs.items[i];
+    TSI_SCHED_EACH_ACTIVE (sched, job) {
         if (may_want(job) && job->client == client && job->id > after &&
             (oldest == NULL || job->id < oldest->id)) {
             oldest = job;

@@ -31,6 +31,7 @@
 
 #include "scheduler/core/sched_verify.h"
 #include "engine/base/check.h"
+#include "scheduler/core/sched_active.h"
 
 bool
 tsi_verify_that(struct tsi_verify *verify, bool holds, const char *name)
@@ -128,6 +129,10 @@ check_shallow(struct tsi_verify *verify)
     }
     for (size_t i = 0; i < sched->jobs.count; i++) {
         const struct tsi_sched_job *job = sched->jobs.items[i];
+        tsi_verify_that(verify,
+                        job == NULL || tsi_sched_job_is_dormant(job) ||
+                            tsi_sched_active_from(sched, i) == job,
+                        "I21: a job that is not dormant is active");
         if (job != NULL && !job->dropping) {
             assigned += job->counts[TSI_TASK_ASSIGNED];
             queued += job->counts[TSI_TASK_QUEUED];

@@ -106,3 +106,20 @@ tsi_sched_view_job(const struct tsi_sched *sched, uint32_t number)
                                        .assigned = job->counts[TSI_TASK_ASSIGNED],
                                        .why = explain_wait(sched, job)};
 }
+
+uint32_t
+tsi_sched_view_holder(const struct tsi_sched *sched, uint32_t number, uint32_t task)
+{
+    struct tsi_sched_job *job = tsi_sched_job_find(sched, number);
+    if (job == NULL || tsi_sched_task_state(&job->tasks[task]) != TSI_TASK_MEMORY) {
+        return TSI_PEER_NONE;
+    }
+    const uint32_t op = tsi_sched_job_op(job, task);
+    if (job->ops[op].work == TSI_WORK_KEPT) {
+        const struct tsi_chunk_op *alias = &job->program->ops[op];
+        return tsi_sched_view_holder(sched, (uint32_t)alias->kept.job,
+                                     alias->kept.base + (task - alias->task_base));
+    }
+    const uint32_t slot = tsi_sched_chunk_holder(sched, &job->tasks[task], 0);
+    return slot != TSI_SLOT_NONE ? sched->workers.items[slot]->peer : TSI_PEER_NONE;
+}

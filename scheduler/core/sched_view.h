@@ -37,4 +37,7 @@ struct tsi_sched_job_view {
 // All zero if there is no such job.
 struct tsi_sched_job_view tsi_sched_view_job(const struct tsi_sched *sched, uint32_t number);
 
+// A worker that holds the chunk of a task, or TSI_PEER_NONE.
+uint32_t tsi_sched_view_holder(const struct tsi_sched *sched, uint32_t number, uint32_t task);
+
 #endif

@@ -88,7 +88,7 @@ void
 tsi_detached_attach(struct tsi_loop *loop, struct tsi_member *member, uint64_t token)
 {
     tsi_loop_act(loop); // what is about to go is gone
-    struct tsi_daemon_job *job = tsi_loop_job_by_token(loop, token);
+    struct tsi_daemon_job *job = tsi_jobs_by_token(loop, token);
     if (job != NULL && job->is_shared && tsi_shared_lend(job, member->peer)) {
         send_program(loop, member, job);
         return;

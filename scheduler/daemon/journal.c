@@ -124,14 +124,14 @@ restore_job(struct tsi_loop *loop, const struct tsi_journal_job *record, uint32_
             struct tsi_error *error)
 {
     struct tsi_daemon_job *job = copy_job(record);
-    if (job == NULL || !tsi_vec_push(&loop->jobs, job)) {
+    if (job == NULL || !tsi_jobs_add(loop, job)) {
         return tsi_error_set(error, TESS_ENOMEM, "out of memory for the jobs of the journal");
     }
     if (tsi_program_decode(job->bytes, job->count, &job->program, error) != TESS_OK) {
         tsi_log(TSI_LOG_ERROR, "job not restored", "job=%u its program cannot be read: %s",
                 job->number, error->text);
         remember(loop, job->number, job->token, TESS_ELOST, false, NULL);
-        tsi_loop_free_job(loop, job);
+        tsi_jobs_free(loop, job);
         return TESS_OK;
     }
     job->client = peer;
@@ -324,53 +324,41 @@ write_one(struct tsi_loop *loop, const struct tsi_journal_record *record)
     }
 }
 
-static bool
-is_pending(const struct tsi_loop *loop)
+// Jobs are admitted in the order of their numbers, so the pending ones have the highest.
+static uint32_t
+first_pending(const struct tsi_loop *loop)
 {
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        if (loop->jobs.items[i]->pending) {
-            return true;
-        }
+    uint32_t first = loop->next_job;
+    const struct tsi_daemon_job *job;
+    while ((job = tsi_jobs_by_number(loop, first - 1)) != NULL && job->pending) {
+        first--;
     }
-    return false;
-}
-
-static void
-refuse_pending(struct tsi_loop *loop, const struct tsi_error *error)
-{
-    for (size_t i = loop->jobs.count; i-- > 0;) {
-        struct tsi_daemon_job *job = loop->jobs.items[i];
-        if (job->pending) {
-            tsi_loop_refuse_job(loop, job->client, job->token, error->status, error->text);
-            tsi_loop_free_job(loop, job);
-        }
-    }
+    return first;
 }
 
 void
 tsi_journal_admit(struct tsi_loop *loop)
 {
     struct tsi_error error = {.status = TESS_OK};
-    if (!loop->has_journal || !is_pending(loop)) {
+    const uint32_t first = loop->has_journal ? first_pending(loop) : loop->next_job;
+    if (first == loop->next_job) {
         return;
     }
-    // Numbers rise in the journal; jobs may have changed their places in the list.
-    qsort((void *)loop->jobs.items, loop->jobs.count, sizeof *loop->jobs.items, compare_jobs);
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        if (loop->jobs.items[i]->pending) {
-            put_job(loop, loop->jobs.items[i]);
-        }
+    for (uint32_t number = first; number < loop->next_job; number++) {
+        put_job(loop, tsi_jobs_by_number(loop, number));
     }
-    if (flush(loop, true, &error) != TESS_OK) {
+    const bool is_recorded = flush(loop, true, &error) == TESS_OK;
+    if (!is_recorded) {
         tsi_error_prefix(&error, "the scheduler cannot record the job in its journal");
-        refuse_pending(loop, &error);
-        return;
     }
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        struct tsi_daemon_job *job = loop->jobs.items[i];
-        if (job->pending) {
-            job->pending = false;
+    for (uint32_t number = first; number < loop->next_job; number++) {
+        struct tsi_daemon_job *job = tsi_jobs_by_number(loop, number);
+        job->pending = false;
+        if (is_recorded) {
             tsi_loop_admit_job(loop, job);
+        } else {
+            tsi_loop_refuse_job(loop, job->client, job->token, error.status, error.text);
+            tsi_jobs_free(loop, job);
         }
     }
 }

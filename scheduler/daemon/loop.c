@@ -306,10 +306,7 @@ finish(struct tsi_loop *loop)
     tsi_members_free(loop);
     tsi_recorder_close(loop->recorder, loop->recorder != NULL ? tsi_sched_digest(loop->sched) : 0);
     tsi_sched_free(loop->sched);
-    while (loop->jobs.count > 0) {
-        tsi_loop_free_job(loop, tsi_vec_last(&loop->jobs));
-    }
-    tsi_vec_fini(&loop->jobs);
+    tsi_jobs_fini(loop);
     tsi_past_forget(loop);
     tsi_journal_close(loop);
     tsi_arena_fini(&loop->scratch);

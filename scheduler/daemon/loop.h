@@ -79,6 +79,7 @@ struct tsi_daemon_job {
     TSI_VEC(struct tsi_task_range) taken; // only with a journal
     bool is_shared;                       // and not released; see shared.c
     bool is_in_value;
+    LIST_ENTRY(tsi_daemon_job) of_unused; // `le_prev` is NULL if it is not in that list
     TSI_VEC(uint32_t) borrowers;
 };
 
@@ -119,6 +120,8 @@ struct tsi_loop {
     struct tsi_map by_route;
     struct tsi_map by_peer;
     TSI_VEC(struct tsi_daemon_job *) jobs;
+    struct tsi_map jobs_by_token;
+    struct tsi_map jobs_by_number;
     uint32_t next_job;
     TSI_VEC(struct tsi_past_job) past; // the oldest first
     struct tsi_job_log job_log;
@@ -247,9 +250,6 @@ void tsi_members_free(struct tsi_loop *loop);
 void tsi_loop_receive(struct tsi_loop *loop);
 void tsi_loop_event(struct tsi_loop *loop, struct tsi_sched_event *event);
 
-// The job that has this token, NULL if there is none.
-struct tsi_daemon_job *tsi_loop_job_by_token(const struct tsi_loop *loop, uint64_t token);
-
 // Gives a submitted job to the core.
 void tsi_loop_admit_job(struct tsi_loop *loop, struct tsi_daemon_job *job);
 void tsi_loop_refuse_job(struct tsi_loop *loop, uint32_t peer, uint64_t token, tess_status status,
@@ -271,8 +271,24 @@ void tsi_loop_flush(struct tsi_loop *loop);
 void tsi_loop_send_stranger(struct tsi_loop *loop, const struct tsi_route *route,
                             struct tsi_message *message);
 
-// The job whose program is `program`, NULL if there is none.
-struct tsi_daemon_job *tsi_loop_job(const struct tsi_loop *loop, const struct tsi_program *program);
-void tsi_loop_free_job(struct tsi_loop *loop, struct tsi_daemon_job *job);
+// jobs.c
+
+// These return NULL if there is no such job.
+struct tsi_daemon_job *tsi_jobs_by_token(const struct tsi_loop *loop, uint64_t token);
+struct tsi_daemon_job *tsi_jobs_by_number(const struct tsi_loop *loop, uint32_t number);
+// Takes a job that has its token and number. If memory is out, frees it and returns false.
+bool tsi_jobs_add(struct tsi_loop *loop, struct tsi_daemon_job *job);
+void tsi_jobs_free(struct tsi_loop *loop, struct tsi_daemon_job *job);
+void tsi_jobs_fini(struct tsi_loop *loop);
+
+// locate.c
+
+// The queue's `has_worker`; `context` is the loop.
+bool tsi_locate_has_worker(void *context, const char *name);
+// The worker of the runner whose result this job stores, or TSI_PEER_NONE.
+uint32_t tsi_locate_home(const struct tsi_loop *loop, const struct tsi_daemon_job *job);
+// Answers HOLDERS or MAKERS. A long answer covers only the first items of the question.
+void tsi_locate_answer(const struct tsi_loop *loop, const struct tsi_question *question,
+                       struct tsi_put *answer);
 
 #endif

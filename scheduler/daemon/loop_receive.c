@@ -46,7 +46,7 @@ keep_job(struct tsi_loop *loop, const struct tsi_message *message)
 {
     struct tsi_daemon_job *job = tsi_calloc(1, sizeof *job);
     unsigned char *bytes = tsi_alloc(message->submit.count + 1);
-    if (job == NULL || bytes == NULL || !tsi_vec_push(&loop->jobs, job)) {
+    if (job == NULL || bytes == NULL) {
         tsi_free(job);
         tsi_free(bytes);
         return NULL;
@@ -57,29 +57,8 @@ keep_job(struct tsi_loop *loop, const struct tsi_message *message)
     job->token = message->submit.token;
     job->detached = message->submit.detached;
     job->start_ns = tsi_clock_ns();
-    return job;
-}
-
-struct tsi_daemon_job *
-tsi_loop_job_by_token(const struct tsi_loop *loop, uint64_t token)
-{
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        if (loop->jobs.items[i]->token == token) {
-            return loop->jobs.items[i];
-        }
-    }
-    return NULL;
-}
-
-static struct tsi_daemon_job *
-job_by_number(const struct tsi_loop *loop, uint32_t number)
-{
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        if (loop->jobs.items[i]->number == number) {
-            return loop->jobs.items[i];
-        }
-    }
-    return NULL;
+    job->number = loop->next_job;
+    return tsi_jobs_add(loop, job) ? job : NULL;
 }
 
 // A client that has not heard how its job ended.
@@ -111,7 +90,7 @@ claim(struct tsi_loop *loop, struct tsi_member *member, uint64_t token, bool is_
 {
     // What happened before in this turn may have ended the job: then that is what there is to tell.
     tsi_loop_act(loop);
-    struct tsi_daemon_job *job = tsi_loop_job_by_token(loop, token);
+    struct tsi_daemon_job *job = tsi_jobs_by_token(loop, token);
     if (job == NULL) {
         tell_past(loop, member, token);
         return;
@@ -144,6 +123,7 @@ tsi_loop_admit_job(struct tsi_loop *loop, struct tsi_daemon_job *job)
     event.job_submitted.program = job->program;
     event.job_submitted.detached = job->detached;
     event.job_submitted.job = job->number;
+    event.job_submitted.home = tsi_locate_home(loop, job);
     tsi_watch_begin_job(&loop->watch, job);
     tsi_loop_event(loop, &event);
 }
@@ -153,7 +133,7 @@ submit(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_messag
 {
     struct tsi_error error;
     struct tsi_program *program = NULL;
-    if (tsi_loop_job_by_token(loop, message->submit.token) != NULL) {
+    if (tsi_jobs_by_token(loop, message->submit.token) != NULL) {
         claim(loop, member, message->submit.token, false); // it was sent before, and is sent again
         return;
     }
@@ -182,8 +162,8 @@ submit(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_messag
     job->program = program;
     job->client = member->peer;
     job->keeper = member->peer;
-    job->number = loop->next_job++;
     job->pending = loop->has_journal;
+    loop->next_job++;
     if (!job->pending) {
         tsi_loop_admit_job(loop, job);
     }
@@ -192,7 +172,7 @@ submit(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_messag
 static void
 taken(struct tsi_loop *loop, const struct tsi_member *member, const struct tsi_message *message)
 {
-    struct tsi_daemon_job *job = job_by_number(loop, message->taken.job);
+    struct tsi_daemon_job *job = tsi_jobs_by_number(loop, message->taken.job);
     struct tsi_sched_event event = {.kind = TSI_SCHED_TARGETS_TAKEN, .peer = member->peer};
     event.targets_taken.job = message->taken.job;
     event.targets_taken.tasks = message->taken.tasks;
@@ -206,7 +186,7 @@ taken(struct tsi_loop *loop, const struct tsi_member *member, const struct tsi_m
 static void
 release(struct tsi_loop *loop, const struct tsi_member *member, uint32_t number)
 {
-    struct tsi_daemon_job *job = job_by_number(loop, number);
+    struct tsi_daemon_job *job = tsi_jobs_by_number(loop, number);
     struct tsi_sched_event event = {.kind = TSI_SCHED_JOB_RELEASED, .peer = member->peer};
     event.job.job = number;
     if (job != NULL && job->is_shared) {
@@ -219,7 +199,7 @@ release(struct tsi_loop *loop, const struct tsi_member *member, uint32_t number)
 static void
 amend(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_message *message)
 {
-    struct tsi_daemon_job *job = tsi_loop_job_by_token(loop, message->amend.token);
+    struct tsi_daemon_job *job = tsi_jobs_by_token(loop, message->amend.token);
     if (job == NULL || job->pending) {
         struct tsi_message gone = {.type = TSI_MESSAGE_GONE,
                                    .job_ended = {.token = message->amend.token, .text = ""}};
@@ -287,7 +267,7 @@ holds(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_message
     const struct tsi_task_range *ranges = message->holds.ranges;
     for (size_t i = 0; i < message->holds.count; i++) {
         const struct tsi_holding *holding = &message->holds.items[i];
-        const struct tsi_daemon_job *job = job_by_number(loop, holding->job);
+        const struct tsi_daemon_job *job = tsi_jobs_by_number(loop, holding->job);
         struct tsi_sched_event event = {.kind = TSI_SCHED_WORKER_HOLDS, .peer = member->peer};
         event.holds.job = holding->job;
         event.holds.ranges = ranges;

@@ -113,40 +113,11 @@ tsi_loop_send_later(struct tsi_loop *loop, struct tsi_member *member, struct tsi
     }
 }
 
-struct tsi_daemon_job *
-tsi_loop_job(const struct tsi_loop *loop, const struct tsi_program *program)
-{
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        if (loop->jobs.items[i]->program == program) {
-            return loop->jobs.items[i];
-        }
-    }
-    return NULL;
-}
-
-void
-tsi_loop_free_job(struct tsi_loop *loop, struct tsi_daemon_job *job)
-{
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        if (loop->jobs.items[i] == job) {
-            loop->jobs.items[i] = tsi_vec_last(&loop->jobs);
-            loop->jobs.count--;
-            break;
-        }
-    }
-    tsi_program_free(job->program);
-    tsi_vec_fini(&job->taken);
-    tsi_vec_fini(&job->borrowers);
-    tsi_free(job->bytes);
-    tsi_free(job->end_text);
-    tsi_free(job);
-}
-
 static void
 send_program(struct tsi_loop *loop, struct tsi_member *member,
              const struct tsi_sched_action *action)
 {
-    const struct tsi_daemon_job *job = tsi_loop_job(loop, action->program.program);
+    const struct tsi_daemon_job *job = tsi_jobs_by_number(loop, action->job);
     if (job != NULL) {
         struct tsi_message message = {
             .type = TSI_MESSAGE_PROGRAM,
@@ -188,12 +159,8 @@ send_ready(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_sc
 static const struct tsi_program *
 program_of(const struct tsi_loop *loop, uint32_t number)
 {
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        if (loop->jobs.items[i]->number == number) {
-            return loop->jobs.items[i]->program;
-        }
-    }
-    return NULL;
+    const struct tsi_daemon_job *job = tsi_jobs_by_number(loop, number);
+    return job != NULL ? job->program : NULL;
 }
 
 // Whether all chunks of the job together are so small that nobody misses their memory for a moment.
@@ -262,7 +229,7 @@ send_ended(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_sc
 static void
 send_accepted(struct tsi_loop *loop, struct tsi_member *member, struct tsi_message *message)
 {
-    const struct tsi_daemon_job *job = tsi_loop_job_by_token(loop, message->accepted.token);
+    const struct tsi_daemon_job *job = tsi_jobs_by_token(loop, message->accepted.token);
     if (job != NULL && is_small(job->program)) {
         tsi_loop_send_later(loop, member, message);
     } else {
@@ -361,19 +328,18 @@ drop_worker(struct tsi_loop *loop, struct tsi_member *member, const char *text)
 static void
 follow_job(struct tsi_loop *loop, const struct tsi_sched_action *action)
 {
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        struct tsi_daemon_job *job = loop->jobs.items[i];
-        if (action->kind == TSI_SCHED_JOB_ENDED && job->number == action->job && !job->ended) {
-            job->ended = true;
-            tsi_job_log_end(&loop->job_log, job, action->ended.status,
-                            action->ended.costs.tasks_run, action->ended.text);
-            if (!only_delivers(loop, job->number)) { // its client waits for this end, and may look
-                tsi_job_log_flush(&loop->job_log);
-            }
-            tsi_detached_note_end(job, action->ended.status, action->ended.text);
-            if (action->ended.status == TESS_OK) {
-                tsi_journal_note_ended(loop, job);
-            }
+    struct tsi_daemon_job *job =
+        action->kind == TSI_SCHED_JOB_ENDED ? tsi_jobs_by_number(loop, action->job) : NULL;
+    if (job != NULL && !job->ended) {
+        job->ended = true;
+        tsi_job_log_end(&loop->job_log, job, action->ended.status, action->ended.costs.tasks_run,
+                        action->ended.text);
+        if (!only_delivers(loop, job->number)) { // its client waits for this end, and may look
+            tsi_job_log_flush(&loop->job_log);
+        }
+        tsi_detached_note_end(job, action->ended.status, action->ended.text);
+        if (action->ended.status == TESS_OK) {
+            tsi_journal_note_ended(loop, job);
         }
     }
     if (action->kind == TSI_SCHED_JOB_DROPPED) {
@@ -405,7 +371,7 @@ act(struct tsi_loop *loop, const struct tsi_sched_action *action)
     follow_job(loop, action);
     tsi_watch_action(&loop->watch, action);
     if (action->kind == TSI_SCHED_JOB_DROPPED) {
-        struct tsi_daemon_job *job = tsi_loop_job(loop, action->program.program);
+        struct tsi_daemon_job *job = tsi_jobs_by_number(loop, action->job);
         if (job != NULL) {
             if (!job->ended) { // its client left before it could be told
                 tsi_job_log_end(&loop->job_log, job, action->program.status,
@@ -421,7 +387,7 @@ act(struct tsi_loop *loop, const struct tsi_sched_action *action)
             }
             send_gone(loop, job, action);
             tsi_journal_note_dropped(loop, job, action->program.status);
-            tsi_loop_free_job(loop, job);
+            tsi_jobs_free(loop, job);
         }
         return;
     }

@@ -216,6 +216,19 @@ tell_log(struct tsi_loop *loop, struct tsi_member *guest, uint64_t count_max)
     tsi_text_fini(&text);
 }
 
+static void
+tell_places(struct tsi_loop *loop, struct tsi_member *guest, const struct tsi_question *question)
+{
+    struct tsi_put places = {0};
+    tsi_locate_answer(loop, question, &places);
+    if (places.failed) {
+        refuse_for_memory(loop, guest);
+    } else {
+        answer(loop, guest, TESS_OK, places.bytes, places.count);
+    }
+    tsi_free(places.bytes);
+}
+
 bool
 tsi_operate_ask(struct tsi_loop *loop, struct tsi_member *guest,
                 const struct tsi_question *question)
@@ -226,6 +239,10 @@ tsi_operate_ask(struct tsi_loop *loop, struct tsi_member *guest,
         return true;
     case TSI_ASK_CHANGE_PLUGIN:
         change_plugins(loop, guest, question);
+        return true;
+    case TSI_ASK_HOLDERS:
+    case TSI_ASK_MAKERS:
+        tell_places(loop, guest, question);
         return true;
     case TSI_ASK_SET_PLUGINS:
         return false;

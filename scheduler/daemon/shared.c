@@ -15,6 +15,22 @@ tell_core(struct tsi_loop *loop, enum tsi_sched_event_kind kind, uint32_t job)
     tsi_loop_event(loop, &event);
 }
 
+void
+tsi_shared_unlist(struct tsi_daemon_job *job)
+{
+    if (job->of_unused.le_prev != NULL) {
+        LIST_REMOVE(job, of_unused);
+        job->of_unused.le_prev = NULL;
+    }
+}
+
+static void
+note_unused(struct tsi_loop *loop, struct tsi_daemon_job *job)
+{
+    tsi_shared_unlist(job);
+    LIST_INSERT_HEAD(&loop->tasks.unused, job, of_unused);
+}
+
 bool
 tsi_shared_lend(struct tsi_daemon_job *job, uint32_t client)
 {
@@ -32,7 +48,7 @@ tsi_shared_return(struct tsi_loop *loop, struct tsi_daemon_job *job, uint32_t cl
     for (size_t i = 0; i < job->borrowers.count; i++) {
         if (job->borrowers.items[i] == client) {
             job->borrowers.items[i] = tsi_vec_pop(&job->borrowers);
-            loop->tasks.may_release = true;
+            note_unused(loop, job);
         }
     }
 }
@@ -56,13 +72,14 @@ void
 tsi_shared_hold(void *context, uint64_t token, bool is_held)
 {
     struct tsi_loop *loop = context;
-    struct tsi_daemon_job *job = tsi_loop_job_by_token(loop, token);
+    struct tsi_daemon_job *job = tsi_jobs_by_token(loop, token);
     if (job == NULL || job->pending) {
         return;
     }
     job->is_in_value = is_held;
-    loop->tasks.may_release = loop->tasks.may_release || !is_held;
-    if (is_held && job->client != TSI_SCHED_COMMONS) {
+    if (!is_held) {
+        note_unused(loop, job);
+    } else if (job->client != TSI_SCHED_COMMONS) {
         take_over(loop, job);
     }
 }
@@ -72,18 +89,13 @@ void
 tsi_shared_sweep(struct tsi_loop *loop, uint64_t now)
 {
     const bool may_come_back = now - loop->watch.start_ns < loop->options->client_lease_ns;
-    if (!loop->tasks.may_release) {
-        return;
-    }
-    loop->tasks.may_release = false;
-    for (size_t i = 0; i < loop->jobs.count; i++) {
-        struct tsi_daemon_job *job = loop->jobs.items[i];
+    struct tsi_daemon_job *next;
+    for (struct tsi_daemon_job *job = LIST_FIRST(&loop->tasks.unused); job != NULL; job = next) {
+        next = LIST_NEXT(job, of_unused);
         if (!job->is_shared || job->is_in_value || job->borrowers.count > 0) {
-            continue;
-        }
-        if (may_come_back && job->number < loop->tasks.first_new_job) {
-            loop->tasks.may_release = true;
-        } else {
+            tsi_shared_unlist(job);
+        } else if (!may_come_back || job->number >= loop->tasks.first_new_job) {
+            tsi_shared_unlist(job);
             job->is_shared = false;
             tell_core(loop, TSI_SCHED_JOB_RELEASED, job->number);
         }

@@ -19,7 +19,8 @@ tsi_tasks_open(struct tsi_loop *loop, struct tsi_error *error)
     const struct tsi_queue_config config = {.lease_ns = loop->options->result_lease_ns,
                                             .bytes_max = loop->options->queue_bytes_max,
                                             .on_kept = tsi_shared_hold,
-                                            .context = loop};
+                                            .context = loop,
+                                            .has_worker = tsi_locate_has_worker};
     tasks->first_new_job = loop->next_job;
     tasks->offset_ns = tsi_clock_wall_ns() - tsi_clock_ns();
     tasks->missed_ns = tsi_clock_missed_ns();

@@ -6,6 +6,8 @@
 #ifndef TSI_SCHEDULER_TASKS_H
 #define TSI_SCHEDULER_TASKS_H
 
+#include <sys/queue.h>
+
 #include "scheduler/daemon/journal_file.h"
 #include "scheduler/queue/queue.h"
 
@@ -18,9 +20,9 @@ struct tsi_tasks {
     uint64_t offset_ns; // of the queue's time from tsi_clock_ns()
     uint64_t missed_ns; // tsi_clock_missed_ns() when that was set
     uint64_t due_ns;
-    bool has_commons;       // the core knows the client that has the shared jobs
-    bool may_release;       // one of them
-    uint32_t first_new_job; // those before are from the journal
+    bool has_commons;                   // the core knows the client that has the shared jobs
+    LIST_HEAD(, tsi_daemon_job) unused; // shared jobs that may have lost their last user
+    uint32_t first_new_job;             // those before are from the journal
 
     char path[TSI_PATH_MAX + 8]; // of the journal; "": none
     bool is_open;                // it is made with the first task
@@ -58,6 +60,8 @@ void tsi_shared_hold(void *context, uint64_t token, bool is_held);
 // A client has a shared job from now on; false when memory is out. And it has it no more.
 bool tsi_shared_lend(struct tsi_daemon_job *job, uint32_t client);
 void tsi_shared_return(struct tsi_loop *loop, struct tsi_daemon_job *job, uint32_t client);
+// Takes a job out of the list of unused ones.
+void tsi_shared_unlist(struct tsi_daemon_job *job);
 // Releases the shared jobs that nobody has.
 void tsi_shared_sweep(struct tsi_loop *loop, uint64_t now);
 

@@ -21,6 +21,8 @@ struct tsi_queue_config {
     // Hears when a value has the token of a kept array and none had, and the reverse.
     void (*on_kept)(void *context, uint64_t token, bool is_held);
     void *context;
+    // Whether a worker of this name is in the cluster. NULL: only its runners show that.
+    bool (*has_worker)(void *context, const char *name);
 };
 
 // NULL when memory is out.
@@ -44,6 +46,9 @@ void tsi_queue_extend_leases(struct tsi_queue *queue, uint64_t pause_ns);
 // A function on chunks has just ended a worker. Runners that died with that are no reason to
 // suspect their tasks.
 void tsi_queue_excuse(struct tsi_queue *queue, uint64_t now_ns);
+
+// The peer that has run a task last; 0 if there is none.
+uint32_t tsi_queue_maker(const struct tsi_queue *queue, uint64_t id);
 
 // Starts what may start. Returns when it has to run again though nothing comes.
 uint64_t tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns);

@@ -88,6 +88,8 @@ replay_note(struct tsi_queue *queue, const struct tsi_note *note)
         return task != NULL || tsi_queue_task_submit(queue, note) == TESS_OK;
     case TSI_NOTE_STORED:
         return tsi_queue_task_store(queue, note) == TESS_OK;
+    case TSI_NOTE_REPLACED:
+        return tsi_queue_task_replace(queue, note);
     case TSI_NOTE_RESULT:
         if (task != NULL && task->state != TESS_TICKET_ENDED) {
             tsi_queue_task_end(queue, task, *note);

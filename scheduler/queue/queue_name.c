@@ -2,11 +2,18 @@
 //
 // Names are found by their checksum. One goes when nothing refers to it, but a function that has
 // run stays, for its counters. Needs of resources may differ from call to call, so those do not.
+//
+// Calls of "tessera.pickled~X" prefer the runners that offer "tessera.pickled@X". Any runner takes
+// them if X does not exist, or if it is a worker that has kept them waiting.
+
+#include <stdio.h>
 
 #include "engine/base/checksum.h"
+#include "engine/base/clock.h"
 #include "scheduler/queue/queue_state.h"
 
 #define PICKLED "tessera.pickled" // as in engine/task/runner.h
+#define PATIENCE_NS TSI_SECOND
 
 void
 tsi_queue_name_wake(struct tsi_queue *queue, struct tsi_queue_name *name)
@@ -23,6 +30,38 @@ tsi_queue_name_find(const struct tsi_queue *queue, const char *text)
     struct tsi_queue_name *name =
         tsi_queue_find(&queue->names, tsi_checksum(text, strlen(text) + 1) + TSI_VERB_CALL);
     return name != NULL && strcmp(name->text, text) == 0 ? name : NULL;
+}
+
+static bool
+prefers_worker(const struct tsi_queue *queue, const struct tsi_queue_name *name)
+{
+    return name->preferred != NULL && queue->config.has_worker != NULL &&
+           queue->config.has_worker(queue->config.context, name->preferred);
+}
+
+struct tsi_queue_name *
+tsi_queue_name_offered(const struct tsi_queue *queue, const struct tsi_queue_name *name)
+{
+    char text[TSI_ORDER_NAME_MAX + 1];
+    if (name->preferred == NULL) {
+        return tsi_queue_name_find(queue, name->function);
+    }
+    snprintf(text, sizeof text, PICKLED "@%s", name->preferred);
+    struct tsi_queue_name *own = tsi_queue_name_find(queue, text);
+    if (own != NULL && own->runners.count > 0) {
+        return own;
+    }
+    return prefers_worker(queue, name) ? NULL : tsi_queue_name_find(queue, PICKLED);
+}
+
+struct tsi_queue_name *
+tsi_queue_name_overflow(const struct tsi_queue *queue, struct tsi_queue_name *name)
+{
+    if (name->impatient_ns == 0 && prefers_worker(queue, name)) {
+        name->impatient_ns = queue->now_ns + PATIENCE_NS;
+    }
+    const bool is_due = name->impatient_ns != 0 && name->impatient_ns <= queue->now_ns;
+    return is_due ? tsi_queue_name_find(queue, PICKLED) : NULL;
 }
 
 void
@@ -49,6 +88,9 @@ new_name(uint8_t kind, const char *text)
     name->function =
         kind == TSI_VERB_CALL ? tsi_queue_resource_parse(name->text, &needs) : name->text;
     name->is_pickled = strncmp(name->function, PICKLED, strlen(PICKLED)) == 0;
+    if (kind == TSI_VERB_CALL && name->is_pickled && name->function[strlen(PICKLED)] == '~') {
+        name->preferred = name->function + strlen(PICKLED) + 1;
+    }
     if (name->function == name->text) {
         return name;
     }
@@ -91,6 +133,7 @@ void
 tsi_queue_name_rest(struct tsi_queue *queue, struct tsi_queue_name *name)
 {
     name->is_active = false;
+    name->impatient_ns = 0;
     TAILQ_REMOVE(&queue->active, name, of_active);
     if (name->open > 0 || name->runners.count > 0 ||
         (name->needs == NULL && (name->duration_ns > 0 || name->keeps_counts))) {
@@ -111,9 +154,9 @@ explain_wait(const struct tsi_queue *queue, const struct tsi_queue_name *name)
                                                             : "its resources or a runner";
     }
     if (name->counts[TESS_TICKET_READY] > 0) {
-        return name->runners.count == 0              ? "a worker that offers it"
-               : name->next_start_ns > queue->now_ns ? "its rate limit"
-                                                     : "runners: all are busy";
+        return tsi_queue_resource_runners(queue, name) == 0 ? "a worker that offers it"
+               : name->next_start_ns > queue->now_ns        ? "its rate limit"
+                                                            : "runners: all are busy";
     }
     return name->counts[TESS_TICKET_DELAYED] > 0   ? "its time, or that of a retry"
            : name->counts[TESS_TICKET_BLOCKED] > 0 ? "the results of other tasks"

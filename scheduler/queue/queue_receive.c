@@ -266,6 +266,8 @@ take_note(struct tsi_queue *queue, struct tsi_queue_peer *peer, const struct tsi
         return tsi_queue_task_store(queue, note) == TESS_OK && hold(queue, peer, note->id);
     case TSI_NOTE_SUBMIT:
         return task == NULL ? submit(queue, peer, note) : watch(queue, peer, note->id);
+    case TSI_NOTE_REPLACED:
+        return tsi_queue_task_replace(queue, note);
     case TSI_NOTE_WATCH:
         return watch(queue, peer, note->id);
     case TSI_NOTE_OFFER:

@@ -87,10 +87,10 @@ tsi_queue_resource_fits(const struct tsi_queue_peer *runner, const struct tsi_qu
 size_t
 tsi_queue_resource_runners(const struct tsi_queue *queue, const struct tsi_queue_name *name)
 {
+    const struct tsi_queue_name *offered = tsi_queue_name_offered(queue, name);
     if (name->needs == NULL) {
-        return name->runners.count;
+        return offered != NULL ? offered->runners.count : 0;
     }
-    const struct tsi_queue_name *offered = tsi_queue_name_find(queue, name->function);
     size_t count = 0;
     for (size_t i = 0; offered != NULL && i < offered->runners.count; i++) {
         count += covers(offered->runners.items[i]->stock, name->needs, false) ? 1 : 0;

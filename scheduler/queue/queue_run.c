@@ -51,11 +51,18 @@ give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_name
         tsi_saturate_add(is_in_step ? offered->next_start_ns : queue->now_ns, offered->interval_ns);
 }
 
-// A name with needs stays active while its calls wait, because no offer wakes it.
+// Whether runners offer its calls under another name.
+static bool
+is_indirect(const struct tsi_queue_name *name)
+{
+    return name->needs != NULL || name->preferred != NULL;
+}
+
+// Such a name stays active while its calls wait, because no offer wakes it.
 static bool
 has_work(const struct tsi_queue *queue, const struct tsi_queue_name *name)
 {
-    return name->ready != NULL && (name->runners.count > 0 || name->needs != NULL) &&
+    return name->ready != NULL && (name->runners.count > 0 || is_indirect(name)) &&
            !queue->is_draining;
 }
 
@@ -130,9 +137,10 @@ fill_runners(struct tsi_queue *queue, uint64_t below_ns)
     }
     while ((name = pick_function(queue)) != NULL) {
         struct tsi_queue_name *offered =
-            name->needs != NULL ? tsi_queue_name_find(queue, name->function) : name;
+            is_indirect(name) ? tsi_queue_name_offered(queue, name) : name;
         if (offered == NULL) {
             name->is_exhausted = true;
+            name->impatient_ns = 0;
             continue;
         }
         if (offered->next_start_ns > queue->now_ns) {
@@ -141,6 +149,9 @@ fill_runners(struct tsi_queue *queue, uint64_t below_ns)
         }
         struct tsi_queue_peer *runner = pick_maker(queue, name, offered);
         runner = runner != NULL ? runner : pick_runner(name, offered, below_ns);
+        if (runner == NULL && (offered = tsi_queue_name_overflow(queue, name)) != NULL) {
+            runner = pick_runner(name, offered, below_ns);
+        }
         if (runner != NULL) {
             give(queue, tsi_queue_first(name->ready), offered, runner);
         }
@@ -206,6 +217,9 @@ find_deadline(const struct tsi_queue *queue)
          name = TAILQ_NEXT(name, of_active)) {
         if (name->next_start_ns > queue->now_ns && name->next_start_ns < due) {
             due = name->next_start_ns;
+        }
+        if (name->impatient_ns > queue->now_ns && name->impatient_ns < due) {
+            due = name->impatient_ns;
         }
     }
     return due;

@@ -87,6 +87,8 @@ struct tsi_queue_name {
     TSI_VEC(struct tsi_queue_peer *) runners;
     struct tsi_amounts *needs; // of each call; NULL: nothing. It then has no runners of its own.
     const char *function;      // what runners offer: `text` without the needs
+    const char *preferred;     // the worker or runner that its calls prefer, or NULL
+    uint64_t impatient_ns;     // from when they go elsewhere if that worker is busy; 0: it is not
     size_t turn;               // of its runners
     uint64_t interval_ns;      // between two starts
     uint64_t next_start_ns;
@@ -191,6 +193,8 @@ bool tsi_queue_task_knows_inputs(const struct tsi_queue *queue, struct tsi_take 
 tess_status tsi_queue_task_submit(struct tsi_queue *queue, const struct tsi_note *note);
 // A STORED of a known task brings its result back if that was forgotten.
 tess_status tsi_queue_task_store(struct tsi_queue *queue, const struct tsi_note *note);
+// Takes a REPLACED. False if it is malformed.
+bool tsi_queue_task_replace(struct tsi_queue *queue, const struct tsi_note *note);
 // The one place that changes a state; the task leaves its heap.
 void tsi_queue_task_move(struct tsi_queue_task *task, tess_ticket_state state);
 // Makes a task that has its inputs DELAYED or READY.
@@ -216,6 +220,12 @@ struct tsi_note tsi_queue_task_result(const struct tsi_queue_task *task);
 struct tsi_queue_name *tsi_queue_name(struct tsi_queue *queue, uint8_t verb, const char *text);
 // The function with this name, or NULL.
 struct tsi_queue_name *tsi_queue_name_find(const struct tsi_queue *queue, const char *text);
+// The function whose runners take the calls of `name`, or NULL if nobody has offered it.
+struct tsi_queue_name *tsi_queue_name_offered(const struct tsi_queue *queue,
+                                              const struct tsi_queue_name *name);
+// The function whose runners take the calls of `name` if its own are busy, or NULL.
+struct tsi_queue_name *tsi_queue_name_overflow(const struct tsi_queue *queue,
+                                               struct tsi_queue_name *name);
 void tsi_queue_name_free(struct tsi_queue_name *name);
 // Has the next run look at it, and free it if it is of no use.
 void tsi_queue_name_wake(struct tsi_queue *queue, struct tsi_queue_name *name);

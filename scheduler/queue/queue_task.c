@@ -363,3 +363,23 @@ tsi_queue_task_store(struct tsi_queue *queue, const struct tsi_note *note)
     tsi_queue_write(queue, *note);
     return TESS_OK;
 }
+
+// A result that is leaving is counted by its size, and its callers may send the old value back.
+bool
+tsi_queue_task_replace(struct tsi_queue *queue, const struct tsi_note *note)
+{
+    struct tsi_queue_task *task = tsi_queue_find(&queue->tasks, note->id);
+    struct tsi_value_summary summary;
+    struct tsi_queue_value value;
+    if (!tsi_value_check(note->bytes, note->count, &summary) || summary.tickets > 0) {
+        return false;
+    }
+    if (task != NULL && task->state == TESS_TICKET_ENDED && task->status == TESS_OK &&
+        !task->is_leaving && note->count <= task->value.count &&
+        tsi_queue_value_init(queue, &value, note->bytes, note->count, summary.kept > 0)) {
+        tsi_queue_value_fini(queue, &task->value);
+        task->value = value;
+        tsi_queue_write(queue, *note);
+    }
+    return true;
+}

@@ -61,3 +61,10 @@ tsi_queue_running(struct tsi_queue *queue, uint32_t number, uint64_t now_ns,
                                       .duration_ns = now_ns - peer->first_since_ns};
     return true;
 }
+
+uint32_t
+tsi_queue_maker(const struct tsi_queue *queue, uint64_t id)
+{
+    const struct tsi_queue_task *task = tsi_queue_find(&queue->tasks, id);
+    return task != NULL ? task->maker : 0;
+}

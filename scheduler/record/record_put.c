@@ -167,7 +167,11 @@ static void
 put_submitted(struct tsi_put *put, const struct tsi_sched_event *event)
 {
     tsi_put_u64(put, event->job_submitted.token);
-    tsi_put_u8(put, event->job_submitted.detached);
+    const bool has_home = event->job_submitted.home != TSI_PEER_NONE;
+    tsi_put_u8(put, (uint8_t)((event->job_submitted.detached ? 1 : 0) | (has_home ? 2 : 0)));
+    if (has_home) {
+        tsi_put_u32(put, event->job_submitted.home);
+    }
     tsi_put_u32(put, event->job_submitted.job);
     tsi_record_put_program(put, event->job_submitted.program);
 }

@@ -205,7 +205,9 @@ static void
 take_submitted(struct tsi_take *take, struct tsi_sched_event *event)
 {
     event->job_submitted.token = tsi_take_u64(take);
-    event->job_submitted.detached = tsi_take_u8(take) != 0;
+    const uint8_t flags = tsi_take_u8(take);
+    event->job_submitted.detached = (flags & 1) != 0;
+    event->job_submitted.home = (flags & 2) != 0 ? tsi_take_u32(take) : TSI_PEER_NONE;
     event->job_submitted.job = tsi_take_u32(take);
     event->job_submitted.program = tsi_record_take_program(take);
 }

@@ -124,6 +124,9 @@ enum tsi_ask {
     TSI_ASK_PLUGIN_REPORT,
     TSI_ASK_RETIRE,
     TSI_ASK_RESTART,
+    // The scheduler answers the following ones with the numbers of workers.
+    TSI_ASK_HOLDERS, // of the chunks of the jobs whose tokens are the bytes
+    TSI_ASK_MAKERS,  // of the results of the tasks whose ids are the bytes
     TSI_ASK_COUNT
 };
 

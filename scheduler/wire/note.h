@@ -33,6 +33,7 @@ enum tsi_note_kind {
                         // caller: it is asked to hold that result alone
     TSI_NOTE_PROGRESS,  // caller, and to one that asks: a value that an open task carries
     TSI_NOTE_RESOURCES, // runner: the amounts that it shares with all runners that give this `id`
+    TSI_NOTE_REPLACED, // caller, journal: another value for the result of a task that has succeeded
 };
 
 // The number of a CANCEL.

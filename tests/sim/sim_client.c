@@ -107,6 +107,8 @@ sim_client_submit(struct sim_client *client, struct sim_job *job)
     mail->to_sched.job_submitted.token = job->token;
     mail->to_sched.job_submitted.program = program;
     mail->to_sched.job_submitted.detached = job->detached;
+    // Small jobs ask for a home, which may be a worker, a client or nobody.
+    mail->to_sched.job_submitted.home = program->task_count < 16 ? program->task_count / 2 : 0;
     sim_mail_send(world, mail);
     return job;
 }

@@ -70,7 +70,8 @@ ignore_kept(void *context, uint64_t token, bool is_held)
 static struct tsi_queue *
 new_queue(void)
 {
-    return tsi_queue_new(&(struct tsi_queue_config){3600 * TSI_SECOND, 1 << 30, ignore_kept, NULL});
+    return tsi_queue_new(
+        &(struct tsi_queue_config){3600 * TSI_SECOND, 1 << 30, ignore_kept, NULL, NULL});
 }
 
 static void

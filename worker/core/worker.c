@@ -188,7 +188,9 @@ take_program(struct tsi_worker *worker, uint32_t number, uint64_t token,
     }
     for (int i = 0; i < program->op_count; i++) {
         needs[i].workspace = UINT64_MAX;
+        job->reads_kept = job->reads_kept || program->ops[i].work == TSI_WORK_KEPT;
     }
+    worker->kept_readers += job->reads_kept ? 1 : 0;
     const int first_changing = tsi_program_first_changing(program);
     for (int i = 0; i < program->target_count; i++) {
         const struct tsi_target *target = &program->targets[i];

@@ -71,6 +71,8 @@ tsi_worker_job_settle(struct tsi_worker *worker, struct tsi_worker_job *job)
         (void)tsi_vec_push(&worker->programs, job->program); // reserved when it came
         worker->programs_live--;
         job->program = NULL;
+        worker->kept_readers -= job->reads_kept ? 1 : 0;
+        job->reads_kept = false;
         tsi_readers_fini(&job->readers);
         tsi_free(job->needs);
         job->needs = NULL;

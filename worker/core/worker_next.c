@@ -98,8 +98,11 @@ later(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
         }
         least = distance_in(chunk->job, (uint32_t)op, task - program->ops[op].task_base);
     }
-    for (struct tsi_worker_job *job = worker->job_list; job != NULL; job = job->next) {
-        if (job != chunk->job && find_readers(job)) {
+    // The list starts with the newest jobs, and may end with thousands that only hold chunks.
+    size_t left = worker->kept_readers;
+    for (struct tsi_worker_job *job = worker->job_list; left > 0; job = job->next) {
+        left -= job->reads_kept ? 1 : 0;
+        if (job->reads_kept && job != chunk->job && find_readers(job)) {
             const uint32_t distance = distance_as_kept(job, chunk->key);
             least = distance < least ? distance : least;
         }

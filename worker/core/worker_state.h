@@ -61,6 +61,7 @@ struct tsi_worker_job {
     struct tsi_worker_chunk *chunks;
     struct tsi_worker_task *tasks;
     size_t running;
+    bool reads_kept;     // its program reads chunks of other jobs
     bool tells_others;   // some chunk of another job is known by this one
     uint64_t peak_bytes; // counted since the program came, to the last call of fold_peaks()
 };
@@ -189,6 +190,7 @@ struct tsi_worker {
     struct tsi_table chunks;         // by key
     struct tsi_table sequences;      // assignments that have not started
     struct tsi_worker_job *job_list;
+    size_t kept_readers; // jobs with `reads_kept`
     struct tsi_worker_queue ready;
     struct tsi_worker_queue fetches;
     uint64_t fetch_order;

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
+#include "engine/base/machine.h"
 #include "engine/base/vec.h"
 #include "engine/function/module.h"
 #include "engine/net/net.h"
@@ -136,6 +137,18 @@ pass_resources(const struct tsi_worker_options *options, const char *name)
     setenv(TSI_RUNNER_RESOURCES, text, 1);
 }
 
+static void
+pass_memory(const struct tsi_worker_options *options)
+{
+    char text[32];
+    const uint64_t most = tsi_machine_memory_bytes();
+    const uint64_t limit =
+        options->memory_bytes != 0 && options->memory_bytes < most ? options->memory_bytes : most;
+    const int count = options->runners > 0 ? options->runners : tsi_worker_options_threads(options);
+    snprintf(text, sizeof text, "%" PRIu64, limit / (uint64_t)count);
+    setenv(TSI_RUNNER_MEMORY, text, 1);
+}
+
 int
 tsi_runner_process_run(const struct tsi_worker_options *options, bool is_python)
 {
@@ -145,7 +158,9 @@ tsi_runner_process_run(const struct tsi_worker_options *options, bool is_python)
     tsi_worker_options_name(options, getppid(), name);
     setenv("TESSERA_SCHEDULER", options->scheduler[0] != '\0' ? options->scheduler : "default", 1);
     setenv("TESSERA_INSECURE", options->insecure ? "1" : "0", 1);
+    setenv(TSI_RUNNER_WORKER, name, 1);
     pass_resources(options, name);
+    pass_memory(options);
     const char *place = getenv(TSI_RUNNER_PLACE);
     if (is_python && place != NULL && strcmp(place, TSI_RUNNER_SENTINEL) == 0) {
         await_call(name);

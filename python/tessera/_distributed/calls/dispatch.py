@@ -19,11 +19,13 @@ from typing import Any, NamedTuple
 from tessera import _core
 from tessera._distributed.calls import payloads, pickled, threads
 from tessera._distributed.calls.in_process import InProcess, Memo, private
-from tessera._distributed.calls.pickled import PAYLOAD, PLAIN
+from tessera._distributed.calls.inputs import PAYLOAD, PLAIN
+from tessera._distributed.calls.offload import Offloader
 from tessera._distributed.calls.task_state import (
     INPUTS,
     LOCAL,
     USUAL,
+    Item,
     Ready,
     Registry,
     TaskState,
@@ -50,14 +52,38 @@ is_in_sync = contextvars.ContextVar("is_in_sync", default=False)  # on the loop 
 by_session: dict[_core.Session, Dispatcher] = sessions.dispatchers
 
 
+Source = TaskState | Item
+
+
 class _Pickle(NamedTuple):
     data: bytes
     digest: bytes | None
-    references: list[PersistedArray | TaskState]
+    references: list[PersistedArray | Source]
 
 
 def as_list(*values: Any) -> list[Any]:
     return list(values)
+
+
+def _runs_of(sources: Sequence[Source]) -> tuple[list[TaskState], Any]:
+    """Return the runs that make some inputs, and the `picks` of the header."""
+    numbers: dict[TaskState, int] = {}
+    pairs = ((x.task, x.index) if isinstance(x, Item) else (x, None) for x in sources)
+    picks = [(numbers.setdefault(run, len(numbers)), index) for run, index in pairs]
+    return list(numbers), picks if Item in map(type, sources) else None
+
+
+def _routed(name: str, runs: Sequence[TaskState], picks: Any) -> tuple[str, str | None]:
+    """Return the name for a call, and the runner that has an input which cannot be pickled."""
+    for number, index in picks or ((number, None) for number in range(len(runs))):
+        if (run := runs[number]).form != PAYLOAD or run._status != "finished":
+            continue
+        if runner := payloads.runner_of(run.result if index is None else run.result[index]):
+            needs, _, place = name.partition(pickled.NAME)
+            if place.startswith("@") and place[1:].partition("#")[0] != runner.rpartition("/")[0]:
+                return name, place  # the call fails there, with the error of pickling
+            return needs + pickled.name_near(runner), runner
+    return name, None
 
 
 class Dispatcher(Registry):
@@ -70,6 +96,7 @@ class Dispatcher(Registry):
         self.is_asynchronous = self.is_dask = self.wants_threads = False
         self.watcher = Watcher()
         self.watch = self.watcher.add
+        self.offload = Offloader(self).add
         self.futures = weakref.WeakSet[Any]()
         self.started = weakref.WeakValueDictionary[
             Hashable, TaskState
@@ -128,9 +155,12 @@ class Dispatcher(Registry):
         if task.form != LOCAL and task.registry.home is self.home:
             return task
         if task.portable is None or task.portable.registry is not self:
-            pack = functools.partial(payloads.pack, home=lambda: self.home)
+            pack = functools.partial(payloads.pack_in_client, home=self.home)
             task.portable = self.here.handed_over(task, pack, PAYLOAD)
         return task.portable
+
+    def _source(self, value: Any) -> Source:
+        return value if type(value) is Item else self.portable(value)
 
     def exported(self, task: TaskState) -> TaskState:
         """Return a run whose result is the same as a plain value, for a task that has a name."""
@@ -143,7 +173,7 @@ class Dispatcher(Registry):
     def _pickle(self, value: Any, memo: Memo, arrays: Callable[[Any], Any] | None) -> _Pickle:
         def reference(part: Any) -> Any:
             if isinstance(part, INPUTS):
-                return self.portable(part)
+                return self._source(part)
             return (
                 payloads.kept(self.home, part.array) if type(part) is payloads.Persisted else None
             )
@@ -153,7 +183,7 @@ class Dispatcher(Registry):
         data, references = payloads.dumps(value, reference, arrays)
         digest = hashlib.sha256(data).digest() if len(data) > SMALL_BYTES else None
         made = _Pickle(data, digest, references)
-        if not any(type(one) is TaskState for one in references):  # which would keep their results
+        if not any(isinstance(one, Source) for one in references):  # which would keep results
             memo[id(value)] = value, made
         return made
 
@@ -177,27 +207,27 @@ class Dispatcher(Registry):
 
     def _parts(
         self, values: Sequence[Any], memo: Memo, arrays: Callable[[Any], Any] | None
-    ) -> tuple[list[Any], list[TaskState]]:
+    ) -> tuple[list[Any], list[Source]]:
         """Return the payloads of a function and its arguments, and the inputs that they name."""
-        inputs: dict[TaskState, int] = {}
+        inputs: dict[Source, int] = {}
         parts, capacity = [], CALL_BYTES_MAX
         for value in values:
             if payloads.is_scalar(value):
                 parts.append(value)
             elif isinstance(value, INPUTS):
-                parts.append([inputs.setdefault(self.portable(value), len(inputs))])
+                parts.append([inputs.setdefault(self._source(value), len(inputs))])
             else:
                 one = self._pickle(value, memo, arrays)
                 data = self._shipped(one, capacity)
                 capacity -= len(data) if type(data) is bytes else 0
                 references = [
-                    inputs.setdefault(x, len(inputs)) if isinstance(x, TaskState) else x
+                    inputs.setdefault(x, len(inputs)) if isinstance(x, Source) else x
                     for x in one.references
                 ]
                 parts.append((data, one.digest, references))
         return parts, list(inputs)
 
-    def _bundled(self, inputs: Sequence[TaskState], options: tickets.Options) -> list[TaskState]:
+    def _bundled(self, inputs: Sequence[Source], options: tickets.Options) -> list[Source]:
         """Collect many inputs in lists, which are stored on the workers if they are large."""
         starts = range(0, len(inputs), INPUTS_MAX)
         return [self.pickled(as_list, inputs[i : i + INPUTS_MAX], {}, options) for i in starts]
@@ -213,27 +243,30 @@ class Dispatcher(Registry):
         name: str = pickled.NAME,
         arrays: Callable[[Any], Any] | None = None,
         is_export: bool = False,
+        is_lazy: bool = False,
     ) -> TaskState:
         """Submit a call to the workers. Arguments in `memo` are not pickled again."""
         values = [function, *args, *keywords.values()]
         parts, inputs = self._parts(values, {} if memo is None else memo, arrays)
-        levels = 0
-        while len(inputs) > INPUTS_MAX:
+        levels, (runs, picks) = 0, _runs_of(inputs) if inputs else ([], None)
+        while len(runs) > INPUTS_MAX:
             inputs, levels = self._bundled(inputs, options), levels + 1
+            runs, picks = _runs_of(inputs)
         depth, options = threads.nested(options)
-        header, names = (self.secret, options[1], depth, levels, is_export), list(keywords)
-        label = label_of_call(function, args)  # which only the scheduler reads
+        header = self.secret, options[1], depth, levels, is_export, picks, is_lazy and not levels
+        label, names = label_of_call(function, args), list(keywords)  # the scheduler reads labels
 
         def start(task: TaskState) -> object:
             given, forms = [one.argument for one in task.inputs], [one.form for one in task.inputs]
-            arguments = label, header, parts, names, given, forms
-            return tickets.call(self.home, name, arguments, {}, options)
+            route, runner = _routed(name, task.inputs, picks) if given else (name, None)
+            arguments = label, (*header, runner), parts, names, given, forms
+            return tickets.call(self.home, route, arguments, {}, options)
 
-        return TaskState.started(self, PLAIN if is_export else PAYLOAD, start, inputs)
+        return TaskState.started(self, PLAIN if is_export else PAYLOAD, start, runs)
 
     def scattered(self, value: Any) -> TaskState:
         if self.pickles_calls():
-            payload = payloads.pack(value, lambda: self.home, recovers=True)
+            payload = payloads.pack_in_client(value, self.home, recovers=True)
             return TaskState.of(self, PAYLOAD, Ready(payload))
         return TaskState.of(self, LOCAL, Ready(_values.copied(value, private)))
 

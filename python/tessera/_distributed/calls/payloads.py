@@ -1,9 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Python objects as values of the task queue.
 
-A payload is a small scalar itself, or a tuple of a pickle, its hash and its references. A large
+A payload is a small scalar itself, or a tuple of a pickle, a detail and the references. A large
 pickle is stored on the workers as an array of bytes, so the scheduler sees only its token. The
 references are the persisted arrays and the inputs of a call that the object contains.
+
+The detail of an argument is the hash of its pickle. That of a result is one of these:
+
+- None;
+- a span, if the array is a pack (packs.py): the start and end of a chunk, and those of the pickle;
+- the name of a runner, if the result could not be pickled (residents.py).
+
+A call with several results returns a dict of their payloads.
 """
 
 from __future__ import annotations
@@ -11,13 +19,15 @@ from __future__ import annotations
 import functools
 import io
 import itertools
+import marshal
 import pickle
 import threading
 from collections.abc import Callable, Sequence
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import handover
+from tessera._distributed.calls import failures, handover
+from tessera._distributed.calls.cache import cache
 from tessera._runtime import memory
 from tessera._serialize import pickling
 from tessera._serialize.secrets import for_cluster
@@ -38,6 +48,17 @@ class Lost(RuntimeError):
 
     def __str__(self) -> str:
         return "a value was lost with a worker or the scheduler, and cannot be computed again"
+
+
+class Unpicklable(Exception):
+    """Pickling a value has raised `error`."""
+
+    def __init__(self, error: Exception) -> None:
+        self.error = error
+
+
+class Parts(dict[int, Any]):
+    """The payloads of the results of a call that has several."""
 
 
 def is_scalar(value: Any) -> bool:
@@ -134,7 +155,16 @@ def stored(home: _core.Session, *pieces: bytes | memoryview, recovers: bool) -> 
     return kept(home, persisted(home, x) if recovers else x)
 
 
+def stored_chunks(home: _core.Session, data: bytes, chunks: tuple[int, ...]) -> PersistedArray:
+    """Put bytes on the workers, in chunks of these sizes."""
+    import tessera.array  # noqa: F401 - it gives the extension its class of arrays
+
+    return kept(home, _core.from_buffer(home, data, "uint8", (-1,)).rechunk((chunks,)))
+
+
 def borrowed(home: _core.Session, array: PersistedArray) -> Any:
+    if array.array is not None and array.array.session is home:  # the queue may not know it
+        return _core.alias(array.array)
     try:
         return array.borrowed(home)
     except (ConnectionError, TimeoutError):
@@ -143,14 +173,23 @@ def borrowed(home: _core.Session, array: PersistedArray) -> Any:
         raise Lost(array.token) from error
 
 
-def _elements(home: _core.Session, x: Any, array: PersistedArray) -> Any:
-    out = memory.empty(x.shape, x.dtype)
+def _computed(home: _core.Session, arrays: Sequence[Any]) -> list[Any]:
+    """Raises Lost without tokens."""
+    outs = [memory.empty(x.shape, x.dtype) for x in arrays]
     try:
-        _core.compute(home, (x,), (out,), None)
+        _core.compute(home, tuple(arrays), tuple(outs), None)
     except (ConnectionError, TimeoutError):
         raise
     except (OSError, ValueError, RuntimeError) as error:
-        raise Lost(array.token) from error
+        raise Lost() from error
+    return outs
+
+
+def _elements(home: _core.Session, x: Any, array: PersistedArray) -> Any:
+    try:
+        (out,) = _computed(home, [x])
+    except Lost as error:
+        raise Lost(array.token) from error.__cause__
     return out if out.ndim > 0 else out[()]
 
 
@@ -159,11 +198,35 @@ def fetched(home: _core.Session, array: PersistedArray) -> memoryview:
     return memoryview(_elements(home, borrowed(home, array), array))
 
 
+def pickles_of(home: _core.Session, wanted: Sequence[Any]) -> list[memoryview]:
+    """Fetch the pickles of stored results in one compute. Those that are shared are read-only."""
+    keys = [(array.token, span and span[:2]) for array, span, _ in wanted]
+    found = {key: cache.find(key) for key in keys}
+    missing = {key: one[0] for key, one in zip(keys, wanted, strict=True) if found[key] is None}
+    arrays = {array.token: array for array in missing.values()}
+    wholes = {token: borrowed(home, array) for token, array in arrays.items()}
+    parts = [wholes[token][slice(*ends)] if ends else wholes[token] for token, ends in missing]
+    try:
+        found.update(zip(missing, _computed(home, parts) if parts else (), strict=True))
+    except Lost as error:
+        raise Lost(*(arrays if len(arrays) == 1 else ())) from error.__cause__
+    pickles = []
+    for key, (_, span, _) in zip(keys, wanted, strict=True):
+        data = memoryview(found[key])
+        if span is not None:
+            if len(data) - (span[3] - span[2]) >= pickling.ALIGNMENT:  # it has other results too
+                data = cache.add(key, data.toreadonly(), len(data))
+            data = data[span[2] - span[0] : span[3] - span[0]]
+        pickles.append(data)
+    return pickles
+
+
 def is_lost(home: _core.Session, array: PersistedArray) -> bool:
-    """Whether a chunk of stored bytes is gone."""
+    """Whether a chunk of an array is gone."""
     try:
         x = borrowed(home, array)
-        _elements(home, x[[0, *itertools.accumulate(x.chunks[0][:-1])]], array)
+        if x.ndim == 1 and x.size > 0:
+            _elements(home, x[[0, *itertools.accumulate(x.chunks[0][:-1])]], array)
     except Lost:
         return True
     return False
@@ -180,37 +243,72 @@ def pack(
     *,
     recovers: bool = False,
     spares: list[handover.Spare] | None = None,
+    inline_max: int = INLINE_BYTES_MAX,
 ) -> Any:
     """Return the payload of a result. What could be handed over of it is added to `spares`."""
-    if is_scalar(value):
+    if is_scalar(value) or type(value) is Parts:
         return value
 
     def reference(part: Any) -> PersistedArray | None:
         return kept(home(), part.array) if type(part) is Persisted else None
 
     buffers: list[memoryview] = []
-    data, arrays = dumps(value, reference, buffers=None if recovers else buffers)
-    if buffers:
-        whole = stored(home(), *pickling.with_buffers(data, buffers), recovers=False)
-        if spares is not None:
-            spares += handover.spares_of(whole.token, data, buffers)
-        return whole, None, arrays
-    is_small = len(data) <= INLINE_BYTES_MAX
-    return data if is_small else stored(home(), data, recovers=recovers), None, arrays
+    try:
+        data, arrays = dumps(value, reference, buffers=None if recovers else buffers)
+    except (ConnectionError, TimeoutError, MemoryError):
+        raise
+    except Exception as error:
+        raise Unpicklable(error) from None
+    pieces = pickling.with_buffers(data, buffers) if buffers else [data]
+    if sum(map(len, pieces)) <= inline_max:
+        return b"".join(pieces), None, arrays
+    whole = stored(home(), *pieces, recovers=recovers)
+    if buffers and spares is not None:
+        spares += handover.spares_of(whole.token, data, buffers)
+    return whole, None, arrays
+
+
+def pack_in_client(value: Any, home: _core.Session, *, recovers: bool = False) -> Any:
+    """Return the payload of a value that cannot stay where it is."""
+    try:
+        return pack(value, lambda: home, recovers=recovers)
+    except Unpicklable as failure:
+        raise failure.error from None
+
+
+def runner_of(payload: Any) -> str | None:
+    """Return the runner that has a result which could not be pickled."""
+    return payload[1] if type(payload) is tuple and type(payload[1]) is str else None
+
+
+def is_stored(payload: Any) -> bool:
+    """Whether the pickle of a result is on the workers."""
+    return type(payload) is tuple and type(payload[0]) is PersistedArray and not runner_of(payload)
+
+
+def inline_bytes(payload: Any) -> int:
+    """Return the size of the pickles that travel through the scheduler."""
+    if type(payload) is dict:
+        return sum(map(inline_bytes, payload.values()))
+    return len(payload[0]) if type(payload) is tuple and type(payload[0]) is bytes else 0
 
 
 def unpack(payload: Any, home: Callable[[], _core.Session]) -> Any:
     """Return the value that `pack` was given."""
+    if type(payload) is dict:
+        return {index: unpack(part, home) for index, part in payload.items()}
     if type(payload) is not tuple:
         return payload
-    data, _, arrays = payload
-    apart: Sequence[Any] = ()
-    if type(data) is PersistedArray:
-        data, apart = handover.take(data.token) or (fetched(home(), data), ())
-    return loads(data, [borrowed(home(), array) for array in arrays], is_own=True, apart=apart)
+    if runner_of(payload):
+        raise failures.rebuild(marshal.loads(fetched(home(), payload[0])))
+    data = pickles_of(home(), [payload])[0] if is_stored(payload) else memoryview(payload[0])
+    arrays = [borrowed(home(), array) for array in payload[2]]
+    return loads(data, arrays, is_own=not data.readonly)
 
 
-def tokens_of(payload: Any) -> list[int]:
-    """The tokens of the arrays without which a payload cannot be read."""
+def arrays_of(payload: Any) -> list[PersistedArray]:
+    """Return the arrays without which a payload cannot be read."""
+    if type(payload) is dict:
+        return [array for part in payload.values() for array in arrays_of(part)]
     parts = [payload[0], *payload[2]] if type(payload) is tuple else []
-    return [part.token for part in parts if type(part) is PersistedArray]
+    return [part for part in parts if type(part) is PersistedArray]

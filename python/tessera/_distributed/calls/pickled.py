@@ -9,30 +9,42 @@ import os
 import threading
 import time
 import zlib
-from collections import deque
-from collections.abc import Callable, Hashable
-from typing import Any
+from collections.abc import Sequence
+from typing import Any, NamedTuple
 
 from tessera import _core
-from tessera._distributed.calls import failures, handover, payloads, threads
+from tessera._distributed.calls import failures, handover, inputs, payloads, residents, threads
+from tessera._distributed.calls.cache import cache
+from tessera._distributed.calls.inputs import PAYLOAD, Input
 from tessera._runtime import memory, tickets
 from tessera._serialize.values import PersistedArray
-from tessera._util.nested import mapped
 
 NAME = "tessera.pickled"  # as in engine/task/runner.h
 
-# How the input of a call is given: as a value of the queue, a payload, or the payload of an array
-# whose elements the call takes.
-PLAIN, PAYLOAD, ELEMENTS = range(3)
-
-CACHE_BYTES_MAX, CACHE_ITEMS_MAX = 2**28, 256
-CACHE_SECONDS = 5  # for which an unused item stays
 TRACE_MAX, PICKLE_MAX = 5000, 8000  # bytes; with the message they fit the text of a failure
+
+
+class Header(NamedTuple):
+    """How a call is run. Calls in older journals lack the fields that have defaults."""
+
+    secret: str
+    retries: int
+    depth: int
+    levels: int  # of the lists in which many inputs were collected
+    is_export: bool
+    picks: Sequence[tuple[int, int | None]] | None = None  # for each input, a value and its part
+    is_lazy: bool = False  # the function gets its inputs before they are fetched
+    runner: str | None = None  # that the client knows to have an input which cannot be pickled
 
 
 def name_at(worker: str, runner: int | None = None) -> str:
     """The name of the calls for one worker, or of those that one of its runners takes at once."""
     return f"{NAME}@{worker}" + ("" if runner is None else f"#{runner}")
+
+
+def name_near(place: str) -> str:
+    """The name of the calls that prefer a worker or runner (scheduler/queue/queue_name.c)."""
+    return f"{NAME}~{place}"
 
 
 def runner_place() -> tuple[int, int]:
@@ -41,113 +53,69 @@ def runner_place() -> tuple[int, int]:
     return int(number), int(count)
 
 
-class _Cache:
-    """Functions and large values that were used recently."""
-
-    def __init__(self) -> None:
-        self._items: dict[Hashable, tuple[Any, int, float]] = {}  # the oldest first
-        self._tokens = deque[int](maxlen=CACHE_ITEMS_MAX)
-        self._bytes = 0
-        self._lock = threading.Lock()
-
-    def get(self, key: Hashable, load: Callable[[], tuple[Any, int]]) -> Any:
-        with self._lock:
-            if found := self._items.pop(key, None):
-                self._items[key] = (found[0], found[1], time.monotonic())
-                return found[0]
-        value, size = load()
-        with self._lock:
-            self._bytes += 0 if key in self._items else size
-            self._items[key] = (value, size, time.monotonic())
-            while len(self._items) > (1 if self._bytes > CACHE_BYTES_MAX else CACHE_ITEMS_MAX):
-                self._bytes -= self._items.pop(next(iter(self._items)))[1]
-        return value
-
-    def is_repeated(self, token: int) -> bool:
-        """Whether a stored result was read before. Most are read once, and are not worth keeping."""
-        with self._lock:
-            if not (is_known := token in self._tokens):
-                self._tokens.append(token)
-            return is_known
-
-    def _drop_unused(self) -> None:
-        with self._lock:
-            limit = time.monotonic() - CACHE_SECONDS
-            for key, (_, size, used) in list(self._items.items()):
-                if used < limit and size > payloads.INLINE_BYTES_MAX:
-                    self._bytes -= size
-                    del self._items[key]
-
-    def expire(self) -> None:
-        while True:
-            time.sleep(1)
-            self._drop_unused()
-            handover.drop(handover.KEPT_SECONDS)
+def _expire() -> None:
+    while True:
+        time.sleep(1)
+        cache.drop_unused()
+        handover.drop(handover.KEPT_SECONDS)
+        residents.sweep()
 
 
-_cache = _Cache()
-
-
-def _bytes_of(data: Any) -> tuple[Any, int]:
-    found = payloads.fetched(tickets.session(), data) if type(data) is PersistedArray else data
+def _bytes_of(array: PersistedArray) -> tuple[Any, int]:
+    found = payloads.fetched(tickets.session(), array)
     return found, len(found)
 
 
-def _lazy(leaf: Any) -> Any:
-    return payloads.borrowed(tickets.session(), leaf) if type(leaf) is PersistedArray else leaf
+def _referenced(reference: Any, given: list[Any]) -> Any:
+    value = given[reference] if type(reference) is int else inputs.lazy(reference)
+    return inputs.load([value])[0] if type(value) is Input else value
 
 
-def _loaded(data: Any) -> tuple[Any, int]:
-    found, size = _bytes_of(data)
-    return payloads.loads(found, [], is_own=found is not data), size
-
-
-def _input(value: Any, form: int) -> Any:
-    if form == ELEMENTS:
-        return payloads.elements(value, tickets.session())
-    if form == PLAIN:
-        return mapped(_lazy, value)
-    is_large = type(value) is tuple and type(value[0]) is PersistedArray and not value[2]
-    if is_large and _cache.is_repeated(value[0].token):
-        return _cache.get(value[0].token, lambda: _loaded(value[0]))
-    return payloads.unpack(value, tickets.session)
-
-
-def _inputs(values: list[Any], forms: list[int]) -> list[Any]:
-    """All lost values are reported together, so that the client replaces them in one go."""
-    found = []
-    lost: list[int] = []
-    for value, form in zip(values, forms, strict=True):
-        try:
-            found.append(_input(value, form))
-        except payloads.Lost as error:
-            lost += error.args
-    if lost:
-        raise payloads.Lost(*lost)
-    return found
-
-
-def _argument(part: Any, inputs: list[Any], *, is_function: bool = False) -> Any:
+def _argument(part: Any, given: list[Any], *, is_function: bool = False) -> Any:
     """A call may change its arguments and its function, so it gets copies of its own.
 
     Only a large function is unpickled once for all calls.
     """
     if type(part) is not tuple:
-        return inputs[part[0]] if type(part) is list else part
+        return given[part[0]] if type(part) is list else part
     data, digest, references = part
     if type(data) is PersistedArray:
-        data = _cache.get(digest, lambda: _bytes_of(part[0]))
+        if is_function and (function := cache.find(("function", digest))) is not None:
+            return function
+        data = cache.get(digest, lambda: _bytes_of(part[0]))
         if is_function and not references and len(data) > payloads.INLINE_BYTES_MAX:
-            return _cache.get(("function", digest), lambda: _loaded(data))
-    return payloads.loads(data, [inputs[x] if type(x) is int else _lazy(x) for x in references])
+            return cache.add(("function", digest), payloads.loads(data, []), len(data))
+    return payloads.loads(data, [_referenced(one, given) for one in references])
 
 
-def _with_workers(transfer: Callable[..., Any], *args: Any) -> Any:
-    """If the last worker stops while a value is moved, the client submits the call again."""
-    try:
-        return transfer(*args)
-    except (ConnectionError, TimeoutError) as error:
-        raise payloads.Lost() from error
+def _inputs(header: Header, values: list[Any], forms: list[int]) -> list[Input]:
+    if header.picks is None:
+        return list(map(Input, values, forms))
+    return [
+        Input(values[number] if index is None else values[number][index], forms[number])
+        for number, index in header.picks
+    ]
+
+
+def _check_residents(header: Header, given: list[Input]) -> None:
+    """The client may not have known yet that an input is in another runner."""
+    for payload in (one.value for one in given if one.form == PAYLOAD):
+        if (runner := payloads.runner_of(payload)) is None or residents.is_here(payload):
+            continue
+        if header.runner in (None, runner):
+            kind = "lost" if header.runner else "elsewhere"
+            text = f"\f{header.secret} {kind} {payload[0].token}"
+            raise threads.Failed(text.encode(), may_retry=False)
+
+
+def _packed(result: Any, spares: list[handover.Spare]) -> Any:
+    if payloads.is_scalar(result):
+        return result
+    with inputs.transferring():
+        try:
+            return payloads.pack(result, tickets.session, spares=spares)
+        except payloads.Unpicklable as failure:
+            return residents.keep(result, failure.error)
 
 
 def _failure(error: BaseException, secret: str, retries: int) -> list[Any]:
@@ -165,41 +133,46 @@ def _failure(error: BaseException, secret: str, retries: int) -> list[Any]:
 def _run(
     worker: threads.Worker,
     spares: list[handover.Spare],
-    header: tuple[str, int, int, int, bool],
+    fields: tuple[Any, ...],
     parts: list[Any],
     keywords: list[str],
     values: list[Any],
     forms: list[int],
 ) -> Any:
-    secret, retries, depth, levels, is_export = header
-    threads.task.worker, threads.task.depth = worker, depth
+    header = Header(*fields)
+    threads.task.worker, threads.task.depth = worker, header.depth
     for value, form in zip(values, forms, strict=True):
         if form == PAYLOAD and type(value) is list:
-            if is_export:
+            if header.is_export:
                 raise threads.Failed(value[1])
             return value
+    given: list[Any] = []
+    if wanted := values and _inputs(header, values, forms):
+        _check_residents(header, given := wanted)
     try:
-        inputs = _with_workers(_inputs, values, forms) if values else []
-        handover.drop()
-        for _ in range(levels):  # of the lists in which many inputs were collected
-            inputs = [one for some in inputs for one in some]
-        function = _argument(parts[0], inputs, is_function=True)
-        args = [_argument(part, inputs) for part in parts[1:]]
+        if not header.is_lazy:
+            given = given and inputs.load(given)
+            handover.drop()
+        for _ in range(header.levels):
+            given = [one for some in given for one in some]
+        function = _argument(parts[0], given, is_function=True)
+        args = [_argument(part, given) for part in parts[1:]]
         named = {name: args.pop(i - len(keywords)) for i, name in enumerate(keywords)}
         result = threads.awaited(function(*args, **named))
-        if is_export:
-            return result
-        return _with_workers(lambda: payloads.pack(result, tickets.session, spares=spares))
+        del given, args, named
+        return result if header.is_export else _packed(result, spares)
     except payloads.Lost as error:
-        tail = f"\f{secret} lost {' '.join(map(str, error.args[:256]))}"
+        tokens = sorted({*error.args, *inputs.lost_among(wanted)})
+        tail = f"\f{header.secret} lost {' '.join(map(str, tokens[:256]))}"
         raise threads.Failed(str(error).encode() + tail.encode(), may_retry=False) from None
     except BaseException as error:
-        return _failure(error, secret, retries)
+        return _failure(error, header.secret, header.retries)
 
 
 def _call(worker: threads.Worker, *arguments: Any) -> Any:
     spares: list[handover.Spare] = []
     payload = memory.reusing(_run, worker, spares, *arguments)
+    handover.drop()
     for spare in spares:
         handover.keep(spare)
     return payload
@@ -212,10 +185,9 @@ def start(name: str) -> threads.Worker:
     """
     # The first of six arguments is a label. Calls in older journals have only the other five.
     registration = threads.Registration(lambda *arguments: _call(worker, *arguments[-5:]))
-    worker: threads.Worker = threads.Worker(
-        name, None, {NAME: registration, name_at(name): registration}
-    )
+    names = NAME, name_at(name), name_at(residents.own_name())
+    worker: threads.Worker = threads.Worker(name, None, dict.fromkeys(names, registration))
     worker._is_runner = True
     worker._add_thread({name_at(name, runner_place()[0]): registration})
-    threading.Thread(target=_cache.expire, daemon=True).start()
+    threading.Thread(target=_expire, daemon=True).start()
     return worker

@@ -20,12 +20,14 @@ from typing import Any, NamedTuple
 
 from tessera import _core
 from tessera._distributed.calls import failures, payloads, threads
-from tessera._distributed.calls.pickled import ELEMENTS, PAYLOAD, PLAIN
+from tessera._distributed.calls.inputs import ELEMENTS, PAYLOAD, PLAIN
 from tessera._runtime import tickets
 from tessera._serialize import values
 
 LOCAL = 3  # a further form of a result: an object of this process
 LOSSES_MAX, MISSES_MAX = 10, 3
+SMALL_BYTES_MAX = 2**11  # of a result that is no larger than the record of its call
+INLINE_BYTES_MAX = 2**24  # of all other results that stay in the client and the scheduler
 USUAL: tickets.Options = (0, 0, 0, 0, 0, 0)
 STATUSES = {"TESS_OK": "finished", "TESS_ECANCELLED": "cancelled"}
 
@@ -42,7 +44,7 @@ Start = Callable[["TaskState"], object]  # returns the handle of a ticket, or Re
 class Call:
     """How a result is made. It may outlive its TaskState."""
 
-    __slots__ = ("form", "inputs", "losses", "run", "start")
+    __slots__ = ("__weakref__", "form", "inputs", "losses", "run", "start")
 
     def __init__(self, start: Start, inputs: Sequence[TaskState], form: int) -> None:
         self.start, self.form = start, form
@@ -63,6 +65,20 @@ class Registry:
         self.local = weakref.WeakValueDictionary[int, TaskState]()
         self.lock = threading.RLock()
         self.watch: Callable[[TaskState], None] = lambda task: None
+        self.offload: Callable[[TaskState], None] = lambda task: None
+        self._inline_bytes = 0
+        self._freed: list[int] = []
+
+    def admits(self, owner: Call, size: int) -> bool:
+        """Whether a small result may stay for as long as `owner` exists. The registry is locked."""
+        if size <= SMALL_BYTES_MAX:
+            return True
+        while self._freed:
+            self._inline_bytes -= self._freed.pop()
+        if fits := self._inline_bytes + size <= INLINE_BYTES_MAX:
+            self._inline_bytes += size
+            weakref.finalize(owner, self._freed.append, size).atexit = False
+        return fits
 
 
 class TaskState:
@@ -78,6 +94,7 @@ class TaskState:
         "handle",
         "inputs",
         "job",
+        "pack",
         "portable",
         "registry",
         "result",
@@ -88,6 +105,7 @@ class TaskState:
     ):
         self.registry, self.form, self.call, self.inputs = registry, form, call, inputs
         self.handle: Any = None
+        self.pack: Any = None  # the handle that keeps an offloaded result on the workers
         self.job: Callable[[TaskState], Any] | None = None  # of a call in this process
         self.portable: TaskState | None = None  # a copy of the result that workers can read
         self.result: Any = None  # a payload or a local object
@@ -126,9 +144,9 @@ class TaskState:
 
     def _start(self) -> None:
         assert self.call is not None
-        self.failure = None
+        self.failure = self.pack = None
         self._take(self.call.start(self))
-        if self.inputs or self.form == LOCAL:
+        if self.inputs or self.form in (LOCAL, PAYLOAD):
             self.registry.watch(self)
 
     @property
@@ -145,8 +163,11 @@ class TaskState:
             self.result = result = _core.ticket_outcome(self.handle, values.TOKENS)
             if type(result) is list:
                 return "error"
-            if self.call is not None and not payloads.tokens_of(result):
-                self.call.start, self.call.inputs = lambda _: Ready(result), ()
+            if (call := self.call) is not None:
+                if not self.registry.admits(call, payloads.inline_bytes(result)):
+                    self.registry.offload(self)
+                elif not payloads.arrays_of(result):
+                    call.start, call.inputs = lambda _: Ready(result), ()
         else:
             self.call = None
         self.inputs, self.job = (), None
@@ -169,15 +190,15 @@ class TaskState:
             kind, detail = self._tail()
             if kind == "lost":
                 self.registry.lost.update(map(int, detail.split()))
-                self._missed += (detail,)
             # What is missed again and again cannot be replaced.
-            can_repeat = kind == "lost" and self.call and self._missed.count(detail) <= MISSES_MAX
+            self._missed += (detail,) if (is_missed := kind in ("lost", "elsewhere")) else ()
+            can_repeat = is_missed and self.call and self._missed.count(detail) <= MISSES_MAX
             self._status = "lost" if can_repeat else STATUSES.get(code, "error")
         return self._status
 
     def _is_stale(self, states: Sequence[str]) -> bool:
         if (status := self._look()) == "finished" and self.form in (PAYLOAD, ELEMENTS):
-            is_lost = not self.registry.lost.isdisjoint(payloads.tokens_of(self.result))
+            is_lost = any(x.token in self.registry.lost for x in payloads.arrays_of(self.result))
             return is_lost and self.call is not None and self.call.losses < LOSSES_MAX
         return status in states and self.call is not None
 
@@ -233,6 +254,8 @@ class TaskState:
             text, (kind, detail) = _core.ticket_outcome(self.handle, home), self._tail()
         if kind == "local" and (origin := self.registry.local.get(int(detail))) and origin.failure:
             return origin.failure[0].with_traceback(origin.failure[1])
+        if kind in ("lost", "elsewhere"):
+            text = text.partition("\f")[0].removesuffix(str(payloads.Lost())) + str(payloads.Lost())
         try:
             if kind in ("raised", "large"):
                 data = base64.b64decode(detail) or payloads.unpack(self.result[0], lambda: home)
@@ -250,21 +273,21 @@ class TaskState:
             self.failure = error, error.__traceback__
         return self.failure[0].with_traceback(self.failure[1])
 
-    def _read(self) -> Any:
+    def _read(self, part: int | None) -> Any:
         home = self.registry.home
         if self.form == PAYLOAD:
-            return payloads.unpack(self.result, lambda: home)
+            return payloads.unpack(self.result if part is None else self.result[part], lambda: home)
         if self.form == ELEMENTS:
             return payloads.elements(self.result, home)
         if self.form == LOCAL:
             return values.copied(self.result)
         return _core.ticket_outcome(self.handle, home)
 
-    def value(self, timeout: float | None = None) -> Any:
+    def value(self, timeout: float | None = None, part: int | None = None) -> Any:
         """Wait for the end, and return the result or raise the failure."""
         while (error := self.error(timeout)) is None:
             try:
-                return self._read()
+                return self._read(part)
             except payloads.Lost as lost:
                 if self.registry.home.closed:
                     raise CancelledError(
@@ -281,7 +304,17 @@ class TaskState:
             _core.ticket_terminate(self.handle, tickets.CANCEL_GRACE_MS)
 
 
-INPUTS = (TaskState, tickets.Promise, tickets.Ticket)  # what stands for a result among arguments
+class Item:
+    """One of the results of a call that has several."""
+
+    __slots__ = ("index", "task")
+
+    def __init__(self, task: TaskState, index: int) -> None:
+        self.task, self.index = task, index
+
+
+# What stands for a result among arguments.
+INPUTS = (TaskState, Item, tickets.Promise, tickets.Ticket)
 
 
 def ended(tasks: Sequence[TaskState]) -> list[int]:
@@ -298,6 +331,7 @@ class Watcher:
 
     def __init__(self) -> None:
         self._callbacks: dict[TaskState, list[Callable[[], object]]] = {}
+        self._loose: list[weakref.ref[TaskState]] = []  # only the size of their results matters
         self._held: dict[Any, float] = {}
         self._lock = threading.Lock()
         self._thread: threading.Thread | None = None
@@ -305,7 +339,10 @@ class Watcher:
 
     def add(self, task: TaskState, callback: Callable[[], object] | None = None) -> None:
         with self._lock:
-            self._callbacks.setdefault(task, []).extend([callback] if callback else [])
+            if callback or task.inputs or task.form == LOCAL:
+                self._callbacks.setdefault(task, []).extend([callback] if callback else [])
+            else:
+                self._loose.append(weakref.ref(task))
             self._wake()
 
     def hold(self, value: Any, seconds: float) -> None:
@@ -324,6 +361,12 @@ class Watcher:
         with self._lock:
             tasks, now = list(self._callbacks), time.monotonic()
             self._held = {value: end for value, end in self._held.items() if end > now}
+            loose, self._loose = self._loose, []
+        pending = [x for one in loose if (x := one()) is not None and x._status == "pending"]
+        ended(pending)
+        with self._lock:
+            self._loose[:0] = [weakref.ref(one) for one in pending if one._status == "pending"]
+        del pending
         for index in ended(tasks):
             with self._lock:
                 callbacks, self._news = self._callbacks.pop(tasks[index]), now
@@ -333,9 +376,9 @@ class Watcher:
     def _watch(self) -> None:
         while True:
             quiet = time.monotonic() - self._news
-            time.sleep(min(0.002 + quiet / 20, 0.05) + 4e-6 * len(self._callbacks))
+            time.sleep(min(0.002 + quiet / 20, 0.05) + 4e-6 * (len(self._callbacks) + len(self._loose)))
             self._look()
             with self._lock:
-                if not self._callbacks and not self._held and quiet > 1:
+                if not (self._callbacks or self._loose or self._held) and quiet > 1:
                     self._thread = None
                     return

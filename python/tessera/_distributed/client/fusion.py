@@ -4,14 +4,22 @@
 A task joins the nearest task through which all its uses pass, so a group has one result, and the
 others are never pickled. Small groups that have the same readers are then bundled. Both steps keep
 the graph acyclic. Only chains grow beyond `size_max`, since they lose no parallelism.
+
+If all readers of a task only select items of its result, as in a shuffle, they run with that task.
+Later tasks then fetch their items, and not the whole result.
 """
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+import operator
+from collections import Counter
+from collections.abc import Container, Iterator, Sequence
 from typing import NamedTuple
 
+from tessera._distributed.calls.task_state import Item, TaskState
 from tessera._graph.nodes import Node, Template
+
+TASKS_MAX = 2048  # of a group
 
 
 class Group(NamedTuple):
@@ -24,6 +32,26 @@ class Group(NamedTuple):
 def _is_fusable(node: Node) -> bool:
     """The user's delayed calls stay apart: they may wait for each other, or have options."""
     return type(node.function) is not Template and (node.origin is None or not node.origin._queued)
+
+
+def _selections(tasks: Sequence[Node]) -> dict[Node, list[Node]]:
+    """Return the tasks that are only read item by item, with the tasks that select the items."""
+    found: dict[Node, list[Node]] = {}
+    for node in tasks:
+        is_selection = node.function is operator.getitem and len(node.args) == 2
+        if is_selection and node.inputs and type(node.args[1]) in (int, str) and _is_fusable(node):
+            found.setdefault(node.inputs[0], []).append(node)
+    if not found:
+        return found
+    reads = Counter(one for node in tasks for one in node.inputs)
+    return {
+        node: items
+        for node in tasks
+        if len(items := found.get(node, [])) == node.readers > 1
+        and _is_fusable(node)
+        and node.function is not operator.getitem
+        and all(reads[item] == item.readers for item in items)
+    }
 
 
 def _post_dominators(readers: list[list[int]], is_exported: list[bool]) -> list[int]:
@@ -60,12 +88,18 @@ def _heads(tasks: Sequence[Node], parents: list[int], size_max: int) -> list[int
     return heads
 
 
-def groups_of(tasks: Sequence[Node], gathered: Container[Node], size_max: int) -> list[Group]:
+def groups_of(tasks: Sequence[Node], gathered: Container[Node], count_min: int) -> list[Group]:
     """Return groups in an order in which they can be submitted.
 
-    `gathered` has the tasks whose results nothing but the client reads.
+    `gathered` has the tasks whose results nothing but the client reads. Groups are small enough
+    that there are about `count_min` of them or more.
     """
+    selections = _selections(tasks)
+    sources = {item: node for node, items in selections.items() for item in items}
+    tasks = [node for node in tasks if node not in sources]
+    size_max = min(len(tasks) // count_min, TASKS_MAX)
     numbers = {node: number for number, node in enumerate(tasks)}
+    numbers |= {item: numbers[node] for item, node in sources.items()}
     readers: list[list[int]] = [[] for _ in tasks]
     for number, node in enumerate(tasks):
         for one in node.inputs:
@@ -90,4 +124,27 @@ def groups_of(tasks: Sequence[Node], gathered: Container[Node], size_max: int) -
                 bundles[key] = bundle
         bundle.tasks.extend(own)
         bundle.outputs.append(node)
-    return sorted(groups, key=lambda group: numbers[group.outputs[-1]])
+    return [
+        Group(
+            [one for node in group.tasks for one in (node, *selections.get(node, ()))],
+            [one for node in group.outputs for one in selections.get(node, [node])],
+        )
+        for group in sorted(groups, key=lambda group: numbers[group.outputs[-1]])
+    ]
+
+
+def cut(group: Group, inputs_max: int) -> Iterator[Group]:
+    """Divide a group so that each part reads the results of few other calls.
+
+    Each part must be submitted before the next one is asked for.
+    """
+    tasks, start, runs = group.tasks, 0, set[TaskState]()
+    for end, node in enumerate([*tasks, Node()]):
+        own = {x.value.task if type(x.value) is Item else x.value for x in node.inputs if type(x.value) in (Item, TaskState)}
+        if start == 0 and end == len(tasks):
+            yield group
+        elif end == len(tasks) or (end > start and own and len(runs | own) > inputs_max):
+            read = {*group.outputs, *(x for later in tasks[end:] for x in later.inputs)}
+            yield Group(tasks[start:end], [x for x in tasks[start:end] if x in read])
+            start, runs = end, set()
+        runs |= own

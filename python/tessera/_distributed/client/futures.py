@@ -13,7 +13,7 @@ from typing import Any
 from tessera import _core
 from tessera._distributed.calls import dispatch, threads
 from tessera._distributed.calls.current_client import get_client
-from tessera._distributed.calls.pickled import PLAIN
+from tessera._distributed.calls.inputs import PLAIN
 from tessera._distributed.calls.task_state import LOCAL, Call, Registry, TaskState
 from tessera._graph.delayed import _itself
 from tessera._graph.task_graph import futures_in

@@ -19,17 +19,18 @@ from typing import Any
 
 from tessera import _core
 from tessera._distributed.calls import dispatch, pickled, task_state
-from tessera._distributed.calls.task_state import LOSSES_MAX, TaskState
-from tessera._distributed.client.fusion import Group, groups_of
+from tessera._distributed.calls.fused import _run_group
+from tessera._distributed.calls.task_state import LOSSES_MAX, Item, TaskState
+from tessera._distributed.client.fusion import Group, cut, groups_of
 from tessera._distributed.client.futures import Future
-from tessera._distributed.client.remote_values import Item, RemoteValues
+from tessera._distributed.client.remote_values import RemoteValues
 from tessera._distributed.client.submit import queue_options
 from tessera._distributed.client.waiting import as_completed
 from tessera._graph.annotations import annotated
 from tessera._graph.cluster import Queue, Tick
 from tessera._graph.delayed import Delayed, _itself
 from tessera._graph.discovery import Choices, Discovery
-from tessera._graph.nodes import Node, Template, _run_fused, fused, postorder
+from tessera._graph.nodes import Node, Template, fused, postorder
 from tessera._graph.placement import needs_this_process, only_assembles
 from tessera._graph.program import Program
 from tessera._graph.reuse import worker_logs
@@ -47,7 +48,6 @@ from tessera._util.nested import mapped
 from tessera.tasks._task import options_of
 
 GROUPS_PER_THREAD = 8  # that fusion leaves at least, so that the workers end at about the same time
-GROUP_TASKS_MAX = 2048
 FETCHED_BYTES_MAX = 2**28  # of the result logs of all workers
 
 
@@ -140,7 +140,7 @@ class ClientQueue(Queue):
         options = _options(queued) if queued else task_state.USUAL
         name = resources.name_with_needs("compute", pickled.NAME, queued.get("resources"))
         made: TaskState = self._dispatcher.pickled(
-            *call, options, self._memo, name=name, arrays=self._equivalent
+            *call, options, self._memo, name=name, arrays=self._equivalent, is_lazy=call[0] is _run_group
         )
         self._submitted.append((weakref.ref(made), size))
         return made
@@ -159,27 +159,26 @@ class ClientQueue(Queue):
             return [self._start_task(tasks[0])]
         numbers = {node: number for number, node in enumerate(tasks)}
         # A constant that several groups read is an argument of its own, which is pickled once.
-        inputs = (x for node in tasks for x in node.inputs if x not in numbers)
-        read = list(dict.fromkeys(x for x in inputs if type(x.value) is not Item))
+        read = list(dict.fromkeys(x for node in tasks for x in node.inputs if x not in numbers))
         shared = [x for key, x in _constants(group).items() if users[key] > 1]
         given = [*shared, *read]
-        wanted = [len(given) + numbers[node] for node in outputs] if len(outputs) > 1 else None
+        wanted = [len(given) + numbers[node] for node in outputs] if outputs != tasks[-1:] else None
         args = [fused(tasks, given), wanted, *shared, *(node.value for node in read)]
-        made = self._send((_run_fused, args, {}), len(tasks))
+        made = self._send((_run_group, args, {}), len(tasks))
         self._memo.pop(id(args[0]), None)
         return [made] if wanted is None else [Item(made, index) for index in range(len(wanted))]
 
-    def _group_size(self, count: int) -> int:
-        if count < 2 * GROUPS_PER_THREAD:
-            return 1
+    def _group_count(self, task_count: int) -> int:
+        if task_count < 2 * GROUPS_PER_THREAD:
+            return max(1, task_count)
         workers = self._dispatcher.status(dispatch.STATUS_SECONDS)["workers"]
         threads: int = max(2, sum(one["threads"] for one in workers))
-        return min(count // (threads * GROUPS_PER_THREAD), GROUP_TASKS_MAX)
+        return threads * GROUPS_PER_THREAD
 
     def submit(self, tasks: Sequence[Node]) -> None:
-        groups = groups_of(tasks, self._gathered, self._group_size(len(tasks)))
+        groups = groups_of(tasks, self._gathered, self._group_count(len(tasks)))
         users = Counter(key for group in groups for key in _constants(group))
-        for group in groups:
+        for group in (part for whole in groups for part in cut(whole, dispatch.INPUTS_MAX // 2)):
             values = dict(zip(group.outputs, self._start(group, users), strict=True))
             for node in group.tasks:
                 node.finish(values.get(node))

@@ -7,32 +7,18 @@ bytes on the workers, which becomes an input of the engine's tasks.
 
 from __future__ import annotations
 
-import operator
 import weakref
 from collections.abc import Sequence
 from typing import Any
 
 from tessera._distributed.calls import dispatch, payloads
-from tessera._distributed.calls.pickled import ELEMENTS, PAYLOAD
-from tessera._distributed.calls.task_state import Ready, TaskState
+from tessera._distributed.calls.inputs import ELEMENTS, PAYLOAD
+from tessera._distributed.calls.task_state import Item, Ready, TaskState
 from tessera._graph import plan
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Constant, Stored
-from tessera._serialize.values import PersistedArray
 
 STORED_MAX = 2  # inputs that are added to one function; more are collected in a list
-
-
-class Item:
-    """One of the results of a task that has several. In the arguments of a call it becomes that."""
-
-    __slots__ = ("index", "task")
-
-    def __init__(self, task: TaskState, index: int) -> None:
-        self.task, self.index = task, index
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return operator.getitem, (self.task, self.index)
 
 
 def _is_stored(value: Any) -> bool:
@@ -40,11 +26,7 @@ def _is_stored(value: Any) -> bool:
         return False
     if (error := value.error()) is not None:
         raise error
-    return (
-        value.form == PAYLOAD
-        and type(value.result) is tuple
-        and type(value.result[0]) is PersistedArray
-    )
+    return value.form == PAYLOAD and payloads.is_stored(value.result) and value.result[1] is None
 
 
 class RemoteValues:
@@ -61,7 +43,7 @@ class RemoteValues:
     def value(self, result: Any) -> Any:
         """Fetch a result, unless it is in this process."""
         if type(result) is Item:
-            return self.value(result.task)[result.index]
+            return result.task.value(part=result.index)
         if type(result) is not TaskState:
             return result
         if result not in self._values:
@@ -98,7 +80,7 @@ class RemoteValues:
 
         def start(task: TaskState) -> Ready:
             made = first.pop() if first else plan.persisted([x], how)[0]
-            return Ready(payloads.pack(made, lambda: home))
+            return Ready(payloads.pack_in_client(made, home))
 
         task = TaskState.started(dispatch.by_session[home], ELEMENTS, start)
         self._blocks[task] = x._node, persisted

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from tessera._distributed.calls import dispatch, pickled
-from tessera._distributed.calls.pickled import PLAIN
+from tessera._distributed.calls.inputs import PLAIN
 from tessera._distributed.client.futures import Future
 from tessera._graph.annotations import annotated
 from tessera._runtime import resources, tickets

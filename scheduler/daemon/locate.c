@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where results are stored. The connections of a runner have the name of its worker.
+
+#include <string.h>
+
+#include "scheduler/core/sched_view.h"
+#include "scheduler/daemon/loop.h"
+
+static uint32_t
+find_worker(const struct tsi_loop *loop, const char *name)
+{
+    for (size_t i = 0; i < loop->members.count; i++) {
+        const struct tsi_member *member = loop->members.items[i];
+        if (tsi_member_is_worker(member) && strcmp(member->name, name) == 0) {
+            return member->peer;
+        }
+    }
+    return TSI_PEER_NONE;
+}
+
+bool
+tsi_locate_has_worker(void *context, const char *name)
+{
+    return find_worker(context, name) != TSI_PEER_NONE;
+}
+
+static uint32_t
+worker_of(const struct tsi_loop *loop, uint32_t peer)
+{
+    const struct tsi_member *member = tsi_members_by_peer(loop, peer);
+    return member != NULL ? find_worker(loop, member->name) : TSI_PEER_NONE;
+}
+
+// Whether the program only persists a sequence of bytes that its client has.
+static bool
+stores_bytes(const struct tsi_program *program)
+{
+    const struct tsi_chunk_op *last = &program->ops[program->op_count - 1];
+    bool stores = last->dtype == TESS_U8 && last->array.ndim == 1;
+    for (int i = 0; stores && i < program->op_count - 1; i++) {
+        stores = program->ops[i].work == TSI_WORK_FOREIGN;
+    }
+    return stores;
+}
+
+uint32_t
+tsi_locate_home(const struct tsi_loop *loop, const struct tsi_daemon_job *job)
+{
+    return tsi_program_keeps(job->program) && stores_bytes(job->program)
+               ? worker_of(loop, job->client)
+               : TSI_PEER_NONE;
+}
+
+static void
+put_holders(const struct tsi_loop *loop, uint64_t token, struct tsi_put *answer)
+{
+    const struct tsi_daemon_job *job = tsi_jobs_by_token(loop, token);
+    if (job == NULL || job->program->target_count == 0) {
+        tsi_put_u32(answer, 0);
+        return;
+    }
+    const struct tsi_chunk_op *op = &job->program->ops[job->program->targets[0].op];
+    tsi_put_u32(answer, op->task_count);
+    for (uint32_t i = 0; i < op->task_count; i++) {
+        tsi_put_u32(answer, tsi_sched_view_holder(loop->sched, job->number, op->task_base + i));
+    }
+}
+
+void
+tsi_locate_answer(const struct tsi_loop *loop, const struct tsi_question *question,
+                  struct tsi_put *answer)
+{
+    struct tsi_take take = tsi_take_of(question->bytes, question->count);
+    while (tsi_take_left(&take) >= sizeof(uint64_t) && answer->count <= TESS_VALUE_BYTES_MAX) {
+        const uint64_t id = tsi_take_u64(&take);
+        if (question->what == TSI_ASK_HOLDERS) {
+            put_holders(loop, id, answer);
+        } else {
+            tsi_put_u32(answer, 1);
+            tsi_put_u32(answer, worker_of(loop, tsi_queue_maker(loop->tasks.queue, id)));
+        }
+    }
+}
