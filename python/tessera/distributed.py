@@ -5,7 +5,7 @@ While a `Client` is open, its cluster computes all arrays, including those that 
 earlier. `Client()` starts a cluster on this machine, and `Client(address)` connects to a running
 one.
 
-Actors, scheduler plugins and published datasets are not supported. A few defaults differ from
+Actors and scheduler plugins are not supported. A few defaults differ from
 Dask's, as the docstrings note. Under `python -m tessera`, those follow Dask.
 """
 
@@ -33,10 +33,12 @@ from tessera._distributed.client import tunnel as _tunnel
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.coordination import Event, Lock, Queue, Semaphore, Variable
 from tessera._distributed.client.deployment import Deployment
-from tessera._distributed.client.futures import Future, fire_and_forget, futures_of
+from tessera._distributed.client.futures import Future, fire_and_forget
 from tessera._distributed.client.graphs import ClientQueue
 from tessera._distributed.client.methods import Work
+from tessera._distributed.client.multi_lock import MultiLock
 from tessera._distributed.client.named import close_sessions
+from tessera._distributed.client.persisted import futures_of
 from tessera._distributed.client.report import performance_report
 from tessera._distributed.client.waiting import as_completed, progress, wait
 from tessera._distributed.cluster import launching as _launching
@@ -64,6 +66,7 @@ __all__ = [
     "KilledWorker",
     "LocalCluster",
     "Lock",
+    "MultiLock",
     "Nanny",
     "Queue",
     "SLURMCluster",

@@ -58,7 +58,9 @@ def place(order: Sequence[Node], roots: Sequence[Node], queue: Queue, keeps_resu
     working = [node for node in tasks if not only_assembles(node)]
     marked = list(filter(needs_this_process, order))
     local: set[Node] = set()
-    if not working or marked or not queue.takes_calls():
+    # Chunks that are only put into containers for later calls need not come to the client.
+    is_trivial = not working and not (keeps_results and len(tasks) < len(order))
+    if is_trivial or marked or not queue.takes_calls():
         local.update(postorder([*roots, *marked], direct_inputs))
         local.intersection_update(tasks)
         tied = set(marked)

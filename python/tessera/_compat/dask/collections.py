@@ -6,11 +6,9 @@ Dask optimizes their graphs, and Tessera runs the tasks as delayed calls.
 
 from __future__ import annotations
 
-import contextlib
 import importlib
 import math
 from collections.abc import Sequence
-from concurrent.futures import CancelledError
 from itertools import accumulate, pairwise
 from typing import Any
 
@@ -19,12 +17,14 @@ import numpy as np
 from tessera._compat.dask import installed
 from tessera._graph.collections import ARRAYS, variables_of
 from tessera._graph.compute import persist
-from tessera._graph.delayed import Delayed, delayed
+from tessera._graph.delayed import Delayed
 from tessera._graph.evaluation import evaluate
 from tessera._graph.explicit import Lazy, delayed_of
+from tessera._graph.reuse.memo import holding
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Constant, Deferred
+from tessera._runtime import sessions
 from tessera._runtime.tickets import Promise
 from tessera._util.nested import leaves, mapped
 
@@ -115,10 +115,13 @@ def as_delayed(values: Any, optimize_graph: bool = True) -> Any:
 def _persisted_tasks(graph: Any, keys: list[Any], how: Scheduling) -> list[Any]:
     """Compute keys of a graph, and return tasks that give their results."""
     results = evaluate(delayed_of(graph, keys), (), how, keeps_results=True)[0]
-    for future in (one for one in results if isinstance(one, Promise)):
-        with contextlib.suppress(CancelledError):
-            future.exception()  # type: ignore[attr-defined]  # which waits
-    return [(Lazy(delayed(x)) if isinstance(x, Promise) else Constant(x),) for x in results]
+    for key, result in zip(keys, results, strict=True):
+        if isinstance(result, Promise):
+            future: Any = result
+            future.key = key
+            future._settled()
+    has_client = how.session in sessions.dispatchers
+    return [(Lazy(holding(x)) if has_client else Constant(x),) for x in results]
 
 
 def persisted(values: Any, how: Scheduling, options: dict[str, Any]) -> Any:

@@ -14,6 +14,7 @@ from warnings import warn
 from tessera import distributed
 from tessera._distributed.client import futures as _futures
 from tessera._distributed.client import waiting
+from tessera._distributed.client.administration import identity_of
 from tessera._util.positions import with_positions
 
 __all__ = ["Client", "Future", "as_completed", "print", "wait", "warn"]
@@ -59,14 +60,7 @@ class Client(distributed.Client):
 
     def scheduler_info(self, n_workers: int = -1) -> dict[str, Any]:
         """The same as in Tessera, but the workers are a dict by address."""
-        info = super().scheduler_info()
-        workers = info["workers"].items()
-        totals = {
-            "n_workers": len(workers),
-            "total_threads": sum(row["nthreads"] for _, row in workers),
-            "total_memory": sum(row["memory_limit"] for _, row in workers),
-        }
-        return info | totals | {"workers": dict(workers if n_workers < 0 else workers[:n_workers])}
+        return identity_of(super().scheduler_info(), n_workers)
 
     def _close(self) -> None:
         super()._close()
@@ -122,4 +116,4 @@ def _wait(futures: list[Any], timeout: Any, return_when: str) -> waiting.DoneAnd
 
 def wait(fs: Any, timeout: Any = None, return_when: str = "ALL_COMPLETED") -> Any:
     """Wait for futures. Raises TimeoutError after `timeout`, and CancelledError for cancelled ones."""
-    return waiting.soon_or_now(_futures.futures_of(fs), _wait, timeout, return_when)
+    return waiting.soon_or_now(_futures.calls_in(fs), _wait, timeout, return_when)

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import contextvars
 import functools
 import hashlib
@@ -104,6 +105,7 @@ class Dispatcher(Registry):
         self._stored = weakref.WeakValueDictionary[bytes, PersistedArray]()
         self._sent: dict[bytes, int] = {}
         self.here = InProcess(self)
+        self.closing = contextlib.ExitStack()
         self._status: tuple[float, dict[str, Any]] = (-STATUS_SECONDS, {})
         self._has_seen_pickle = False
         self._callbacks = concurrent.futures.ThreadPoolExecutor(1, "tessera-callbacks")
@@ -264,7 +266,13 @@ class Dispatcher(Registry):
 
         return TaskState.started(self, PLAIN if is_export else PAYLOAD, start, runs)
 
-    def scattered(self, value: Any) -> TaskState:
+    def scattered(self, value: Any, worker: str | None = None) -> TaskState:
+        if worker is not None:
+            task = self.pickled(_itself, [value], {}, name=pickled.name_at(worker, 0))
+            task.call = None  # which would keep a second copy on the workers
+            if (error := task.error()) is not None:
+                raise error
+            return task
         if self.pickles_calls():
             payload = payloads.pack_in_client(value, self.home, recovers=True)
             return TaskState.of(self, PAYLOAD, Ready(payload))
@@ -272,7 +280,7 @@ class Dispatcher(Registry):
 
     def cancel_all(self) -> None:
         """Cancel the calls of all futures, and the calls that those wait for."""
-        stack, seen = [future._task for future in list(self.futures)], {None}
+        stack, seen = [vars(future).get("_task") for future in list(self.futures)], {None}
         while stack:
             if (task := stack.pop()) not in seen:
                 seen.add(task)
@@ -318,3 +326,4 @@ class Dispatcher(Registry):
     def close(self) -> None:
         by_session.pop(self.home, None)
         self.here.close()
+        self.closing.close()

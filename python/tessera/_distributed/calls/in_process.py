@@ -7,7 +7,6 @@ results stay in the process: a task has only the number of its run.
 
 from __future__ import annotations
 
-import concurrent.futures
 import copy
 import itertools
 import logging
@@ -140,7 +139,7 @@ class InProcess:
         name = self._registered("client.results", 1)
         return self._submit(name, lambda own: convert(own.inputs[0].value()), [task], form, USUAL)
 
-    def awaited(self, future: concurrent.futures.Future[Any]) -> TaskState:
+    def awaited(self, future: tickets.Promise) -> TaskState:
         """Return a run that ends with a compute of this process.
 
         One thread waits for all of them in turn. That cannot deadlock, since a future is older than
@@ -148,7 +147,8 @@ class InProcess:
         """
 
         def job(task: TaskState) -> None:
-            task.result = concurrent.futures.Future.result(future)
+            _threads.task.worker = None  # so that no further thread takes its place
+            task.result = future._value()
 
         return self._submit(self._registered("client.computes", 1), job, (), LOCAL, USUAL)
 

@@ -376,7 +376,9 @@ class Watcher:
     def _watch(self) -> None:
         while True:
             quiet = time.monotonic() - self._news
-            time.sleep(min(0.002 + quiet / 20, 0.05) + 4e-6 * (len(self._callbacks) + len(self._loose)))
+            time.sleep(
+                min(0.002 + quiet / 20, 0.05) + 4e-6 * (len(self._callbacks) + len(self._loose))
+            )
             self._look()
             with self._lock:
                 if not (self._callbacks or self._loose or self._held) and quiet > 1:

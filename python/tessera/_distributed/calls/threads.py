@@ -9,7 +9,7 @@ import os
 import threading
 import traceback
 from collections.abc import Callable, Mapping
-from types import CoroutineType
+from types import CoroutineType, SimpleNamespace
 from typing import Any
 
 from tessera import _core
@@ -151,6 +151,18 @@ class Worker:
         return str(next((row["address"] for row in rows if row["name"] == self.name), self.name))
 
     @functools.cached_property
+    def state(self) -> Any:
+        """An object with the worker's `nthreads` and `total_resources`."""
+        from tessera._distributed.calls.current_client import get_client
+
+        rows = get_client()._dispatcher.status()["workers"]
+        own = [row for row in rows if row["name"] == self.name] or rows
+        return SimpleNamespace(
+            nthreads=sum(row["threads"] for row in own),
+            total_resources=own[0]["resources"] if own else {},
+        )
+
+    @functools.cached_property
     def local_directory(self) -> str:
         """A directory for temporary files, which is removed when the worker ends normally."""
         import tempfile
@@ -205,8 +217,8 @@ def get_worker() -> Worker:
     Returns
     -------
     Worker
-        An object with the attributes `name`, `id`, `address`, `local_directory` and `plugins`.
-        Your code may store its own attributes on it.
+        An object with the attributes `name`, `id`, `address`, `local_directory`, `plugins` and
+        `state.nthreads`. Your code may store its own attributes on it.
 
     Raises
     ------

@@ -8,7 +8,6 @@ import functools
 import html
 import time
 from collections.abc import Callable, Iterable
-from types import SimpleNamespace
 from typing import Any, ParamSpec, cast
 
 from tessera import _core
@@ -82,6 +81,18 @@ def _limits(row: dict[str, Any]) -> dict[str, Any]:
     return {"memory_limit": row["memory_limit_bytes"] or 0, "metrics": metrics}
 
 
+def identity_of(status: dict[str, Any], n_workers: int) -> dict[str, Any]:
+    """Return the status of a cluster with the keys that Dask has."""
+    workers = Workers(status["workers"]).items()
+    return status | {
+        "type": "Scheduler",
+        "n_workers": len(workers),
+        "total_threads": sum(row["nthreads"] for _, row in workers),
+        "total_memory": sum(row["memory_limit"] for _, row in workers),
+        "workers": dict(workers if n_workers < 0 else workers[:n_workers]),
+    }
+
+
 def _run_function(function: Any, args: Any, kwargs: Any) -> Any:
     return threads.call_with_worker(function, args, kwargs, threads.get_worker())
 
@@ -116,16 +127,11 @@ class Administration:
         """The state of the client: "running" or "closed"."""
         return "closed" if self.session.closed else "running"
 
-    @property
-    def scheduler(self) -> Any:
-        """An object whose attribute `address` is the scheduler's address.
-
-        Unlike in Dask, it has no methods.
-        """
-        return SimpleNamespace(address=self._dispatcher.status(float("inf"))["address"])
-
     def _is_at(self, address: str) -> bool:
-        return address in (self._dispatcher.address, self.scheduler.address)
+        return address in (
+            self._dispatcher.address,
+            self._dispatcher.status(float("inf"))["address"],
+        )
 
     def scheduler_info(self, n_workers: int = -1) -> dict[str, Any]:
         """Return the state of the scheduler and its workers.

@@ -10,12 +10,14 @@ import functools
 from collections.abc import Iterator
 from typing import Any
 
-from tessera import _core
 from tessera._distributed.calls.dispatch import Dispatcher
 from tessera._distributed.client import graphs
-from tessera._distributed.client.futures import Computed
+from tessera._distributed.client.futures import Computed, Future, OnWorkers
 from tessera._graph.annotations import QUEUE_OPTIONS, annotate, annotated
 from tessera._graph.collections import with_arrays_changed
+from tessera._graph.delayed import Delayed
+from tessera._graph.evaluation import evaluate
+from tessera._graph.scheduling import scheduling_of
 from tessera._graph.task_graph import Deferred
 from tessera._runtime import progress, sessions
 from tessera._util import hooks
@@ -39,9 +41,26 @@ def _picked(futures: list[Any], indices: Any) -> Any:
     return indices[0] if type(indices) is tuple else futures[indices]
 
 
+def _results(dispatcher: Dispatcher, values: list[Any], options: dict[str, Any]) -> Any:
+    """As in Dask, the results of delayed calls stay on the workers, where other calls read them."""
+    if not dispatcher.is_dask or not all(isinstance(one, Delayed) for one in values):
+        return compute(*values, **options)
+    how = scheduling_of({k: v for k, v in options.items() if k != "traverse"}, may_have_calls=True)
+    results = evaluate(values, (), how, keeps_results=True)[0]
+    queue = graphs.ClientQueue(dispatcher, how)
+    runs = [one._task for one in results if isinstance(one, Future)]
+    try:
+        queue.wait(runs, progress.go_on)
+    except BaseException:
+        for run in runs:
+            run.cancel()
+        raise
+    return [OnWorkers(one) if isinstance(one, Future) else one for one in results]
+
+
 def _begin(
     executor: concurrent.futures.Executor,
-    session: _core.Session,
+    dispatcher: Dispatcher,
     options: dict[str, Any],
     futures: list[Computed],
 ) -> None:
@@ -54,8 +73,12 @@ def _begin(
     def fulfil() -> None:
         wanted = [one for one in futures if one._start()]
         try:
-            with sessions.using(session), annotate(**annotations), progress.stopped_by(check):
-                results = compute(*[one._wanted for one in wanted], **options)
+            with (
+                sessions.using(dispatcher.home),
+                annotate(**annotations),
+                progress.stopped_by(check),
+            ):
+                results = _results(dispatcher, [one._wanted for one in wanted], options)
         except BaseException as error:
             for future in wanted:
                 with contextlib.suppress(concurrent.futures.InvalidStateError):  # it is cancelled
@@ -92,7 +115,7 @@ def futures_for(
     if values and is_queued and all(isinstance(one, Deferred) for one in values):
         futures = graphs.submitted(dispatcher, values, options)
     if futures is None:
-        begin = functools.partial(_begin, executor, dispatcher.home, options)
+        begin = functools.partial(_begin, executor, dispatcher, options)
         futures = [Computed(dispatcher, begin, value) for value in values]
         begin(futures)
     for future, value in zip(futures, values, strict=True):

@@ -140,7 +140,11 @@ def cut(group: Group, inputs_max: int) -> Iterator[Group]:
     """
     tasks, start, runs = group.tasks, 0, set[TaskState]()
     for end, node in enumerate([*tasks, Node()]):
-        own = {x.value.task if type(x.value) is Item else x.value for x in node.inputs if type(x.value) in (Item, TaskState)}
+        own = {
+            x.value.task if type(x.value) is Item else x.value
+            for x in node.inputs
+            if type(x.value) in (Item, TaskState)
+        }
         if start == 0 and end == len(tasks):
             yield group
         elif end == len(tasks) or (end > start and own and len(runs | own) > inputs_max):

@@ -8,7 +8,7 @@ import functools
 import os
 from collections.abc import Callable, Generator, Iterator, Mapping, MappingView
 from types import TracebackType
-from typing import Any
+from typing import Any, NamedTuple
 
 from tessera import _core
 from tessera._distributed.calls import dispatch, threads
@@ -82,6 +82,13 @@ class _Common(Promise):
         Unlike in Dask, reading this property fetches the result.
         """
         return self._value().__class__ if self.status == "finished" else None
+
+    def _settled(self: Any) -> Any:
+        """Wait for the end, even in a coroutine, and return the run."""
+        if isinstance(self, concurrent.futures.Future):
+            concurrent.futures.wait([self])
+        (task := self._task_in(self._dispatcher)).wait(None)
+        return task
 
     def _as_argument(self) -> Any:
         if self._dispatcher is None:
@@ -280,6 +287,12 @@ class Future(_Common, tickets.Ticket):
         self._dispatcher.call_back(self._task, lambda: fn(self))
 
 
+class OnWorkers(NamedTuple):
+    """The result of a compute that has not been fetched."""
+
+    future: Future
+
+
 class Computed(_Common, concurrent.futures.Future[Any]):
     """The future of a computation that a thread of the client waits for.
 
@@ -310,13 +323,20 @@ class Computed(_Common, concurrent.futures.Future[Any]):
 
     def _task_in(self, dispatcher: Any) -> TaskState:
         if self._task is None:
-            self._task = self._dispatcher.here.awaited(self)
+            remote = self._remote()
+            self._task = self._dispatcher.here.awaited(self) if remote is None else remote._task
         return self._task
+
+    def _remote(self) -> Future | None:
+        """Return the future of the call that has left the result on the workers, if one has."""
+        found = concurrent.futures.Future.result(self) if self.status == "finished" else None
+        return found.future if type(found) is OnWorkers else None
 
     def _value(self, timeout: float | None = None) -> Any:
         if not self.done():
             threads.before_waiting()
-        return concurrent.futures.Future.result(self, timeout)
+        found = concurrent.futures.Future.result(self, timeout)
+        return found.future._value() if type(found) is OnWorkers else found
 
     def result(self, timeout: Any = None) -> Any:
         """Wait for the computation, and return its result or raise its exception.
@@ -406,6 +426,7 @@ class Computed(_Common, concurrent.futures.Future[Any]):
 
 
 FUTURES = (Future, concurrent.futures.Future)
+CONTAINERS = (list, tuple, set, frozenset, Mapping, MappingView, Iterator)
 
 _shared: dict[str, Any] = {}  # futures of this process that a queue or a variable refers to
 
@@ -438,38 +459,23 @@ def attached(name: str, form: int, secret: str, key: Any) -> Any:
     return future
 
 
-def find_futures(value: Any, kinds: tuple[type, ...] = FUTURES) -> Iterator[Any]:
-    """The futures in `value`, at any depth of its containers and in its delayed values."""
+def find_futures(
+    value: Any, kinds: tuple[type, ...] = FUTURES, inside: Callable[[Any], Any] = futures_in
+) -> Iterator[Any]:
+    """The futures in `value`, at any depth of its containers, and `inside` its other objects."""
     if isinstance(value, kinds):
         yield value
-    elif isinstance(value, (list, tuple, set, frozenset, Mapping, MappingView, Iterator)):
+    elif not hasattr(type(value), "__dask_graph__") and isinstance(value, CONTAINERS):
         parts: Any = value.values() if isinstance(value, Mapping) else value
         for part in parts:
-            yield from find_futures(part, kinds)
+            yield from find_futures(part, kinds, inside)
     else:
-        yield from futures_in(value)
+        yield from inside(value)
 
 
-def futures_of(o: Any, client: Any = None) -> list[Any]:
-    """Find the futures in containers and in persisted delayed values.
-
-    Parameters
-    ----------
-    o : object
-        The object to search.
-    client : Client, optional
-        Accepted for compatibility with Dask. It has no effect.
-
-    Returns
-    -------
-    list of Future
-        Each future once.
-
-    Notes
-    -----
-    Unlike in Dask, a persisted array contains no futures, because `persist` waits for it.
-    """
-    return list(dict.fromkeys(find_futures(o)))
+def calls_in(value: Any) -> list[Any]:
+    """Return the futures in containers and delayed values. Other collections persist at once."""
+    return list(dict.fromkeys(find_futures(value)))
 
 
 def fire_and_forget(obj: Any) -> None:
@@ -487,6 +493,6 @@ def fire_and_forget(obj: Any) -> None:
     Dask needs this function to run a call whose future is dropped. In Tessera, every submitted call
     runs.
     """
-    for future in futures_of(obj)[-1:]:
+    for future in calls_in(obj)[-1:]:
         if isinstance(future, Future) and future.handle is not None:
             _core.ticket_ask(future.handle)

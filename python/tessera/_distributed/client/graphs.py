@@ -140,7 +140,12 @@ class ClientQueue(Queue):
         options = _options(queued) if queued else task_state.USUAL
         name = resources.name_with_needs("compute", pickled.NAME, queued.get("resources"))
         made: TaskState = self._dispatcher.pickled(
-            *call, options, self._memo, name=name, arrays=self._equivalent, is_lazy=call[0] is _run_group
+            *call,
+            options,
+            self._memo,
+            name=name,
+            arrays=self._equivalent,
+            is_lazy=call[0] is _run_group,
         )
         self._submitted.append((weakref.ref(made), size))
         return made

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import concurrent.futures
+import itertools
 import os
 from collections.abc import Callable, Iterator, ValuesView
 from typing import Any
@@ -11,15 +12,16 @@ from typing import Any
 from tessera._distributed.client import submit as _submit
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.computes import futures_for
-from tessera._distributed.client.futures import FUTURES, Future, find_futures, futures_of
-from tessera._distributed.client.registration import Registration
+from tessera._distributed.client.datasets import Publishing
+from tessera._distributed.client.futures import FUTURES, Future, calls_in, find_futures
+from tessera._distributed.client.persisted import futures_of
 from tessera._graph import explicit
 from tessera._graph.explicit import get
 from tessera._runtime import sessions, tickets
 from tessera.array import compute, persist
 
 
-class Work(Registration):
+class Work(Publishing):
     """The methods of Client that start work and fetch its results."""
 
     _executor: concurrent.futures.ThreadPoolExecutor
@@ -118,8 +120,8 @@ class Work(Registration):
             Keyword arguments for `func`, and these options. `retries` is how often a failed call is
             repeated, and calls with a higher `priority` start first. If a future with the same
             `key` exists, it is returned instead of a new one. With `pure=True`, so is the future of
-            an equal call. `workers` restricts a pickled call to the given workers, unless
-            `allow_other_workers` is true. With `resources`, such as `{"GPU": 1}`, the call waits
+            an equal call. `workers` restricts a pickled call to the given workers, or prefers them
+            if `allow_other_workers` is true. With `resources`, such as `{"GPU": 1}`, the call waits
             for a worker that has these amounts free, and holds them while it runs.
 
         Returns
@@ -201,8 +203,9 @@ class Work(Registration):
         ----------
         data : object
             The value. The items of a list, tuple, set or dict get one future each.
-        workers : None, optional
-            Not supported. Any other value raises NotImplementedError.
+        workers : str, int or list, optional
+            The addresses or names of the workers that get the values in turn. They must allow
+            pickle. Unlike other scattered values, a large one is then lost if its worker dies.
         broadcast : bool, default False
             Accepted for compatibility with Dask. It has no effect.
         direct : bool, optional
@@ -221,11 +224,13 @@ class Work(Registration):
         Future or container of Future
             A future, or a container of the same type with futures.
         """
-        if workers is not None:
-            raise NotImplementedError("scatter: the option 'workers' is not supported")
+        names = [] if workers is None else [row["name"] for row in self._workers(workers)]
+        if names and not self._dispatcher.may_pickle():
+            raise NotImplementedError("scatter: the option 'workers' needs pickled calls")
+        places = itertools.cycle(names or [None])
 
         def future_of(value: Any, key: Any = None) -> Future:
-            future = Future(self.session, self._dispatcher.scattered(value))
+            future = Future(self.session, self._dispatcher.scattered(value, next(places)))
             future.key = f"{type(value).__name__}-{os.urandom(16).hex()}" if key is None else key
             self._dispatcher.futures.add(future)
             return future
@@ -333,11 +338,11 @@ class Work(Registration):
             If true, return an awaitable instead of waiting. An asynchronous client always does
             that.
         """
-        for future in futures_of(futures):
+        for future in calls_in(futures):
             future.retry()
 
     def futures_of(self, futures: Any) -> list[Any]:
-        """Find the futures in containers and in persisted delayed values.
+        """Find the futures in containers and in persisted collections. See `futures_of`.
 
         Parameters
         ----------

@@ -6,12 +6,13 @@ from __future__ import annotations
 import enum
 import os
 import struct
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from tessera._runtime.errors import exception_of
 
 WORKERS_MAX = 64  # in one question
+SUBJECTS_MAX = 2**16
 SILENCE_MS = 7000  # after which the scheduler has answered for silent workers too
 LOG_BYTES = 2**18  # that a daemon keeps
 BYTES_PER_MS = 50  # of the slowest link that is waited for
@@ -32,6 +33,8 @@ class Ask(enum.IntEnum):
     PLUGIN_REPORT = 15
     RETIRE = 16
     RESTART = 17
+    HOLDERS = 18
+    MAKERS = 19
 
 
 class Questions(NamedTuple):
@@ -71,6 +74,17 @@ class Questions(NamedTuple):
                 at += 8 + count
                 answers[peer] = data[at - count : at]
         return {address: answers[peer] for peer, address in addresses.items() if peer in answers}
+
+    def locate(self, what: Ask, subjects: Iterable[int]) -> dict[int, tuple[int, ...]]:
+        """Return the numbers of the workers that have the chunks of arrays, or made results."""
+        wanted, found = list(subjects), dict[int, tuple[int, ...]]()
+        while some := wanted[len(found) : len(found) + SUBJECTS_MAX]:
+            data, at = self.ask(what, data=struct.pack(f"<{len(some)}q", *some)), 0
+            while at < len(data):
+                (count,) = struct.unpack_from("<I", data, at)
+                found[wanted[len(found)]] = struct.unpack_from(f"<{count}I", data, at + 4)
+                at += 4 + 4 * count
+        return found
 
 
 def log_entries(answer: bytes) -> tuple[tuple[str, str], ...]:

@@ -14,6 +14,7 @@ import numpy as np
 
 from tessera._distributed.calls import dispatch, pickled
 from tessera._distributed.calls.inputs import PLAIN
+from tessera._distributed.client.administration import worker_names
 from tessera._distributed.client.futures import Future
 from tessera._graph.annotations import annotated
 from tessera._runtime import resources, tickets
@@ -59,7 +60,7 @@ def take_dask_keywords(
             placement[name] = kwargs.pop(name)
         elif kwargs.pop(name) and name in UNSUPPORTED:
             raise NotImplementedError(f"{method}: the option {name!r} is not supported")
-    return placement | {"workers": None} if is_loose else placement
+    return placement | {"is_loose": is_loose}
 
 
 def queue_options(kwargs: dict[str, Any]) -> dict[str, Any]:
@@ -135,7 +136,7 @@ class Submission:
         self._places: Iterator[str] = itertools.repeat(self._with_needs(pickled.NAME))
         self._pickles = self._pickles or (bool(self._needs) and self._dispatcher.may_pickle())
         if (workers := placement.get("workers")) or workers == 0:
-            self._bind(workers)
+            (self._prefer if placement["is_loose"] else self._bind)(workers)
 
     def _with_needs(self, name: str) -> str:
         return resources.name_with_needs(self._method, name, self._needs)
@@ -143,13 +144,21 @@ class Submission:
     def _bind(self, workers: Any) -> None:
         if self._must_be_named() or not self._dispatcher.may_pickle():
             raise NotImplementedError(f"{self._method}: the option 'workers' needs pickled calls")
-        rows = self._client._workers(workers)
-        rows = [row for row in rows if resources.covers(row["resources"], self._needs or {})]
-        if not rows:
+        if not self._place(self._client._workers(workers), pickled.name_at):
             raise ValueError(f"{self._method}: none of the given workers has {self._needs}")
-        names = [self._with_needs(pickled.name_at(row["name"])) for row in rows]
+
+    def _prefer(self, workers: Any) -> None:
+        if self._pickles and not self._must_be_named():
+            known = self._client._by_name(self._client._workers())
+            self._place([known[x] for x in worker_names(workers) if x in known], pickled.name_near)
+
+    def _place(self, rows: list[dict[str, Any]], name_for: Callable[[str], str]) -> bool:
+        rows = [row for row in rows if resources.covers(row["resources"], self._needs or {})]
+        if not (names := [self._with_needs(name_for(row["name"])) for row in rows]):
+            return False
         self._name, self._pickles = None, True
         self._places = (names[next(_turns) % len(names)] for _ in itertools.count())
+        return True
 
     def _must_be_named(self) -> bool:
         return isinstance(self._function, (str, Task))

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 from tessera._distributed.calls import dispatch, task_state, threads
-from tessera._distributed.client.futures import FUTURES, Future, futures_of
+from tessera._distributed.client.futures import FUTURES, Future, calls_in
 from tessera._runtime import clock
 from tessera._runtime import tickets as _tickets
 from tessera._runtime.clock import seconds_of
@@ -295,7 +295,7 @@ def wait(fs: Any, timeout: Any = None, return_when: str = "ALL_COMPLETED") -> An
     This function returns after the timeout, whereas Dask raises TimeoutError. It does not raise for
     cancelled futures either.
     """
-    return soon_or_now(futures_of(fs), wait_for, timeout, return_when)
+    return soon_or_now(calls_in(fs), wait_for, timeout, return_when)
 
 
 def progress(*arrays: Any, notebook: Any = None, multi: bool = True, **options: Any) -> None:
@@ -321,7 +321,7 @@ def progress(*arrays: Any, notebook: Any = None, multi: bool = True, **options: 
     from tessera.diagnostics import ProgressBar
 
     warn_unknown("progress", options, ("complete", "interval"))
-    futures, start = futures_of(arrays), time.monotonic()
+    futures, start = calls_in(arrays), time.monotonic()
     bar, done, shown = ProgressBar(), 0, 0.0
     for batch in as_completed(futures).batches():
         done, seconds = done + len(batch), time.monotonic() - start

@@ -7,6 +7,7 @@ also take several *attempts*, if declarations turn out to be false. Each of thos
 
 from __future__ import annotations
 
+import weakref
 from collections.abc import Hashable, Sequence
 from typing import Any
 
@@ -17,11 +18,16 @@ from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._runtime.tickets import Promise
 
+holders = weakref.WeakValueDictionary[Hashable, Delayed]()  # of results in this process
+
 
 def holding(result: Any, length: int | None = None) -> Delayed:
     """Return a delayed value for the result of a call, or for the future of one."""
-    given = result if isinstance(result, Promise) else Captured(result, by_reference=True)
-    return delayed(given, nout=length)
+    if isinstance(result, Promise):
+        return delayed(result, nout=length)
+    made = delayed(Captured(result, by_reference=True), nout=length)
+    holders[made._key] = made
+    return made
 
 
 class Memo:
