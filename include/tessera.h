@@ -71,6 +71,7 @@
 #include "tessera/apply.h"
 #include "tessera/buffer.h"
 #include "tessera/compute.h"
+#include "tessera/dlpack.h"
 #include "tessera/store.h"
 #include "tessera/profile.h"
 #include "tessera/expression.h"

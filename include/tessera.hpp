@@ -83,7 +83,21 @@ using if_in_order = std::enable_if_t<!mixes_up<Function, std::tuple<const Argume
 
 class place;
 
+struct tensor_deleter {
+    void operator()(DLManagedTensorVersioned *tensor) const
+    {
+        tess_dlpack_free(tensor);
+    }
+    void operator()(DLManagedTensor *tensor) const
+    {
+        tess_dlpack_free_legacy(tensor);
+    }
+};
+
 } // namespace detail
+
+// Owns a DLPack tensor. Call `release()` to pass the tensor to a consumer.
+template <class Tensor> using dlpack_ptr = std::unique_ptr<Tensor, detail::tensor_deleter>;
 
 #define TESSERA_MIXED_UP [[deprecated("a set of axes is TESS_AXIS(1), and an axis number is 1")]]
 
@@ -124,6 +138,11 @@ class session
     template <class T>
     array from(std::vector<T> elements, tess_shape shape,
                tess_chunks chunks = TESS_CHUNKS_AUTO) const;
+
+    // Returns an array that takes ownership of a DLManagedTensorVersioned or a DLManagedTensor,
+    // even if it throws. See tess_from_dlpack().
+    template <class Tensor>
+    array from_dlpack(Tensor *tensor, tess_chunks chunks = TESS_CHUNKS_AUTO) const;
 
   private:
     std::shared_ptr<tess_session> handle_;
@@ -226,6 +245,17 @@ class array
         T element{};
         compute_into(&element, 1);
         return element;
+    }
+    // Computes the array into a DLManagedTensorVersioned or a DLManagedTensor.
+    template <class Tensor = DLManagedTensorVersioned> dlpack_ptr<Tensor> to_dlpack() const
+    {
+        Tensor *tensor = nullptr;
+        if constexpr (std::is_same_v<Tensor, DLManagedTensor>) {
+            home_.check((tess_to_dlpack_legacy)(get(), &tensor));
+        } else {
+            home_.check((tess_to_dlpack)(get(), &tensor));
+        }
+        return dlpack_ptr<Tensor>(tensor);
     }
 
   private:
@@ -401,6 +431,17 @@ session::from(std::vector<T> elements, tess_shape shape, tess_chunks chunks) con
     const auto release = [](void *user) { delete static_cast<std::vector<T> *>(user); };
     return make(tess_from_memory_with, kept->data(), dtype_of<T>, shape, nullptr, chunks, release,
                 kept);
+}
+
+template <class Tensor>
+array
+session::from_dlpack(Tensor *tensor, tess_chunks chunks) const
+{
+    if constexpr (std::is_same_v<Tensor, DLManagedTensor>) {
+        return make(tess_from_dlpack_legacy, tensor, chunks);
+    } else {
+        return make(tess_from_dlpack, tensor, chunks);
+    }
 }
 
 // Calls a C function and returns the resulting array. At least one argument must be an array.

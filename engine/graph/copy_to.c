@@ -7,14 +7,15 @@
 // So is a cut with a long history. Other cuts, and some calls that were planned for the embedded
 // session, are replaced by substitutes.
 
-#include <stdatomic.h>
 #include <string.h>
 
+#include "engine/base/buf.h"
 #include "engine/base/map.h"
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
 #include "engine/graph/create.h"
 #include "engine/graph/history.h"
+#include "engine/graph/lent.h"
 #include "engine/graph/node.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
@@ -22,12 +23,6 @@
 #include "tessera/expression.h"
 
 #define VALUES_BYTES_MAX ((size_t)256 << 20)
-
-// The elements of a persisted array, shared by its copies in all sessions.
-struct values {
-    atomic_int readers;
-    max_align_t elements[];
-};
 
 struct copying {
     struct tess_session *session;
@@ -41,18 +36,9 @@ struct copying {
 };
 
 static void
-keep_values(void *user)
+keep_share(void *buf)
 {
-    atomic_fetch_add_explicit(&((struct values *)user)->readers, 1, memory_order_relaxed);
-}
-
-static void
-release_values(void *user)
-{
-    struct values *values = user;
-    if (atomic_fetch_sub_explicit(&values->readers, 1, memory_order_acq_rel) == 1) {
-        tsi_free(values);
-    }
+    tsi_buf_ref(buf);
 }
 
 static struct tess_array *
@@ -108,7 +94,7 @@ copy_lease(const struct copying *copying, const struct tess_array *node, struct 
     struct tsi_node_lease *lease = tsi_alloc(sizeof *lease);
     if (lease != NULL) {
         *lease = *node->memory.lease;
-        (lease->is_own ? keep_values : copying->keep)(lease->user);
+        (lease->is_own ? keep_share : copying->keep)(lease->user);
         draft->memory.lease = lease;
     }
     return lease != NULL;
@@ -160,24 +146,25 @@ static struct tess_array *
 copy_values(const struct copying *copying, struct tess_array *node)
 {
     const size_t bytes = tess_array_bytes(node);
-    struct values *values = tsi_alloc(sizeof *values + bytes);
+    unsigned char *values = tsi_alloc(bytes + 1);
     if (values == NULL) {
         return NULL;
     }
-    atomic_init(&values->readers, 1);
-    struct tsi_node_lease lease = {.release = release_values, .user = values, .is_own = true};
-    struct tess_array held = {
-        .name = "persist",
-        .site = node->site,
-        .kind = TSI_NODE_MEMORY,
-        .dtype = node->dtype,
-        .is_constant = true,
-        .grid = node->grid,
-        .memory = {.data = (const unsigned char *)values->elements, .lease = &lease}};
+    struct tsi_node_lease lease = tsi_lent_share(tsi_free, values);
+    if (lease.user == NULL) {
+        return NULL;
+    }
+    struct tess_array held = {.name = "persist",
+                              .site = node->site,
+                              .kind = TSI_NODE_MEMORY,
+                              .dtype = node->dtype,
+                              .is_constant = true,
+                              .grid = node->grid,
+                              .memory = {.data = values, .lease = &lease}};
     tsi_create_steps(&held.grid, (int64_t)tess_dtype_bytes(held.dtype), held.memory.stride);
     struct tess_array *copy =
-        node->session->read_kept(node, values->elements, bytes) ? copy_node(copying, &held) : NULL;
-    release_values(values);
+        node->session->read_kept(node, values, bytes) ? copy_node(copying, &held) : NULL;
+    lease.release(lease.user);
     return copy;
 }
 

@@ -5,8 +5,11 @@
 // what is kept must not be taken for what the memory has by then. Memory that somebody wants back
 // is an array of its own each time.
 
+#include "engine/graph/lent.h"
+
 #include <string.h>
 
+#include "engine/base/buf.h"
 #include "engine/base/limits.h"
 #include "engine/base/memory.h"
 #include "engine/base/text.h"
@@ -138,6 +141,41 @@ tess_array_set_constant(tess_array *x)
     }
 }
 
+static void
+release_share(void *buf)
+{
+    tsi_buf_unref(buf);
+}
+
+struct tsi_node_lease
+tsi_lent_share(void (*release)(void *owner), void *owner)
+{
+    struct tsi_buf *buf = tsi_buf_wrap(NULL, 0, release, owner);
+    if (buf == NULL) {
+        release(owner);
+    }
+    return (struct tsi_node_lease){.release = release_share, .user = buf, .is_own = true};
+}
+
+struct tess_array *
+tsi_lent_array(struct tess_session *session, const void *data, tess_dtype dtype,
+               const tess_shape *shape, const int64_t *strides, const tess_chunks *chunks,
+               struct tsi_node_lease terms)
+{
+    struct tsi_node_lease *lease = tsi_alloc(sizeof *lease);
+    if (lease == NULL) {
+        terms.release(terms.user);
+        return tsi_owner_give(tsi_node_fail(session, TESS_ENOMEM, "from_memory", "out of memory"));
+    }
+    *lease = terms;
+    struct tess_array *array = make_array(session, data, dtype, shape, strides, chunks, lease);
+    if (array->status != TESS_OK) {
+        tsi_free(lease);
+        terms.release(terms.user);
+    }
+    return tsi_owner_give(tsi_cast_truth(array));
+}
+
 tess_array *(tess_from_memory_with)(tess_session *session, const void *data, tess_dtype dtype,
                                     tess_shape shape, const int64_t *strides, tess_chunks chunks,
                                     void (*release)(void *user), void *user)
@@ -145,16 +183,6 @@ tess_array *(tess_from_memory_with)(tess_session *session, const void *data, tes
     if (release == NULL) {
         return (tess_from_memory)(session, data, dtype, shape, strides, chunks);
     }
-    struct tsi_node_lease *lease = tsi_alloc(sizeof *lease);
-    if (lease == NULL) {
-        release(user);
-        return tsi_owner_give(tsi_node_fail(session, TESS_ENOMEM, "from_memory", "out of memory"));
-    }
-    *lease = (struct tsi_node_lease){.release = release, .user = user};
-    struct tess_array *array = make_array(session, data, dtype, &shape, strides, &chunks, lease);
-    if (array->status != TESS_OK) {
-        tsi_free(lease);
-        release(user);
-    }
-    return tsi_owner_give(tsi_cast_truth(array));
+    return tsi_lent_array(session, data, dtype, &shape, strides, &chunks,
+                          (struct tsi_node_lease){.release = release, .user = user});
 }

@@ -73,6 +73,7 @@ int tsi_py_operator_init(PyObject *module);
 // Functions of the module, each file's own.
 extern PyMethodDef tsi_py_session_methods[];
 extern PyMethodDef tsi_py_lend_methods[];
+extern PyMethodDef tsi_py_dlpack_methods[];
 extern PyMethodDef tsi_py_array_methods[];
 extern PyMethodDef tsi_py_create_methods[];
 extern PyMethodDef tsi_py_operation_methods[];

@@ -131,6 +131,18 @@ no_part_of_a_number_is_lost(const tessera::session &session)
                .compute<int>() == ints{1, 2});
 }
 
+static void
+arrays_pass_through_dlpack(const tessera::array &x)
+{
+    const tessera::session other("embedded");
+    auto tensor = (x * 2).to_dlpack();
+    tensor = (x * 3).to_dlpack();
+    const auto y = other.from_dlpack(tensor.release(), TESS_CHUNKS(1));
+    auto legacy = (y + 1).to_dlpack<DLManagedTensor>();
+    EXPECT(other.from_dlpack(legacy.release()).compute<int>() == ints{4, 10, 19});
+    EXPECT(throws(TESS_EINVAL, "from_dlpack", [&] { other.from_dlpack(tensor.release()); }));
+}
+
 int
 main()
 {
@@ -142,5 +154,6 @@ main()
     failures_are_thrown(x);
     assignment_changes_only_the_variable(x.home());
     no_part_of_a_number_is_lost(x.home());
+    arrays_pass_through_dlpack(x);
     return failures > 0;
 }

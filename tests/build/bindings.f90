@@ -11,6 +11,7 @@ program bindings
     type(tess_session) :: session
     type(tess_array) :: x, both(2)
     type(tess_shape) :: sizes
+    type(c_ptr) :: tensor
 
     a = reshape([(i, i=1, 12)], shape(a))
     session = tess_session_open_with("embedded"//c_null_char, c_null_ptr)
@@ -39,6 +40,14 @@ program bindings
     both(1) = tess_ones(session, tess_shape([3, 1]), TESS_CHUNKS_AUTO, TESS_F16)
     sizes = tess_array_shape(tess_concatenate(both, 2_c_int64_t, 1))
     call expect(sizes%ndim == 2 .and. all(sizes%size(:2) == [3, 5]), "lists and shapes")
+
+    call expect(tess_to_dlpack(x * 2, tensor) == TESS_OK, "to DLPack")
+    both(1) = tess_from_dlpack(session, tensor, TESS_CHUNKS_AUTO)
+    call expect(tess_to_dlpack_legacy(both(1) + 1, tensor) == TESS_OK, "to legacy DLPack")
+    call expect(tess_get(tess_from_dlpack_legacy(session, tensor, TESS_CHUNKS_AUTO), got) == TESS_OK, "get")
+    call expect(all(got == a * 2 + 1), "through DLPack")
+    call expect(tess_to_dlpack(x, tensor) == TESS_OK, "an unused tensor")
+    call tess_dlpack_free(tensor)
 
     call expect(tess_get(x, turned) == TESS_ESHAPE, "another shape")
     call expect(index(tess_text(tess_session_error(session)), "(4, 3)") > 0, "its message")

@@ -36,4 +36,15 @@ for header in "$include"/tessera.h "$include"/tessera/*.h; do
         fi
     done
 done
+
+# DLPack's own header may come before or after Tessera's.
+theirs='#include <dlpack/dlpack.h>'
+ours='#include "tessera.h"'
+for language in "$cc -x c -std=c11" "$cxx -x c++ -std=c++17"; do
+    for both in "$theirs\n$ours" "$ours\n$theirs"; do
+        # shellcheck disable=SC2086
+        printf '%b\nvoid (*call)(DLManagedTensor *) = tess_dlpack_free_legacy;\n' "$both" |
+            $language $strict - || failures=$((failures + 1))
+    done
+done
 exit $((failures > 0))

@@ -265,6 +265,8 @@ NAMES = {
     "array._object_rules:_is_missing": "array._grid.ufuncs:_is_missing",
     "array._object_grid:boxed": "array._base.chunk_types:boxed",
     "array._reduce:axes_of": "array._base.chunks:axes_of",
+    "array._convert:from_dlpack": "array._ops.io.dlpack:from_dlpack",
+    "array._ops.convert:from_dlpack": "array._ops.io.dlpack:from_dlpack",
     "array._take:index_array": "array._ops.convert:index_array",
     "celery._offers:ErrbackOffer": "celery._execution:ErrbackRegistration",
     "celery._offers:Offer": "celery._execution:Registration",

@@ -78,6 +78,7 @@ from tessera.array._ops.exported import *
 from tessera.array._ops.indexing.select import *
 from tessera.array._ops.indexing.take import *
 from tessera.array._ops.inspection import *
+from tessera.array._ops.io.dlpack import *
 from tessera.array._ops.io.hdf5_write import *
 from tessera.array._ops.io.open import *
 from tessera.array._ops.io.store import from_delayed as from_delayed

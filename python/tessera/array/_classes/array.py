@@ -40,7 +40,7 @@ from tessera.array._ops.elementwise.table import FUNCTIONS
 from tessera.array._ops.indexing import keys, select
 from tessera.array._ops.indexing import take as _take
 from tessera.array._ops.indexing.blocks import Blocks
-from tessera.array._ops.io import hdf5_write, zarr
+from tessera.array._ops.io import dlpack, hdf5_write, zarr
 from tessera.array._ops.io import store as _store
 from tessera.array._ops.linalg import products
 from tessera.array._ops.manipulation import join, routines, shape
@@ -464,11 +464,10 @@ class Array(_core.Array):
         dl_device: tuple[int, int] | None = None,
         copy: bool | None = None,
     ) -> Any:
-        # The elements are new memory, so nobody needs a copy of them.
-        return np.asarray(self.compute()).__dlpack__()
+        return dlpack.to_capsule(self, stream, max_version, dl_device, copy)
 
     def __dlpack_device__(self) -> tuple[int, int]:
-        return (1, 0)  # the processor's memory
+        return dlpack.CPU
 
     all = method(sums.all)
     any = method(sums.any)

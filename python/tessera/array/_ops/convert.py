@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
     from tessera.array._classes.masked import MaskedArray
 
-__all__ = ["from_array", "from_dlpack"]
+__all__ = ["from_array"]
 
 # Numbers of Python's own are weak: they take the dtype of the array that they meet.
 WEAK = (bool, int, float, complex)
@@ -297,32 +297,6 @@ def asarray(
     if copy and made._backing is None and data.dtype.isnative:
         made._alternative = data
     return made
-
-
-def from_dlpack(x: Any, /, *, device: str | None = None, copy: bool | None = None) -> Array:
-    """Wrap an array of another library by the DLPack protocol.
-
-    Parameters
-    ----------
-    x : object
-        An object in main memory that has a `__dlpack__` method.
-    device : str, optional
-        Must be "cpu" or None.
-    copy : bool, optional
-        If true, copy the elements. Otherwise the result shares the memory of `x`.
-
-    Returns
-    -------
-    Array
-        An array with automatic chunks.
-
-    Notes
-    -----
-    Dask does not have this function.
-    """
-    check_device(device)
-    data = np.from_dlpack(x)
-    return from_array(data.copy() if copy else data)
 
 
 def optional(x: Any) -> Array | None:

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Memory whose readers the library counts itself, so that several sessions can share it.
+
+#ifndef TSI_GRAPH_LENT_H
+#define TSI_GRAPH_LENT_H
+
+#include "engine/graph/node.h"
+
+// Returns a lease with `is_own`, whose `user` is a reference to a tsi_buf. The last reference calls
+// `release(owner)`. If there is no memory, that is called at once, and `user` is NULL.
+struct tsi_node_lease tsi_lent_share(void (*release)(void *owner), void *owner);
+
+// tess_from_memory_with() for any lease, which it takes over.
+struct tess_array *tsi_lent_array(struct tess_session *session, const void *data, tess_dtype dtype,
+                                  const tess_shape *shape, const int64_t *strides,
+                                  const tess_chunks *chunks, struct tsi_node_lease terms);
+
+#endif
