@@ -20,6 +20,7 @@
 #include <complex>
 #include <memory>
 #include <stdexcept>
+#include <string>
 #include <tuple>
 #include <type_traits>
 #include <utility>
@@ -443,6 +444,40 @@ session::from_dlpack(Tensor *tensor, tess_chunks chunks) const
         return make(tess_from_dlpack, tensor, chunks);
     }
 }
+
+// Files that are joined along their time coordinate. See tess_series_open().
+class series
+{
+  public:
+    series(const session &home, const std::vector<std::string> &locations,
+           const char *time = "time", const tess_open_options *options = nullptr)
+        : home_(home)
+    {
+        std::vector<const char *> texts;
+        for (const std::string &location : locations) {
+            texts.push_back(location.c_str());
+        }
+        tess_series *opened = nullptr;
+        home.check((tess_series_open)(home.get(), texts.data(), static_cast<int64_t>(texts.size()),
+                                      time, options, &opened));
+        handle_.reset(opened, tess_series_close);
+    }
+
+    // Returns the C handle, which this object still owns.
+    const tess_series *get() const
+    {
+        return handle_.get();
+    }
+    // Returns a variable of all files. See tess_series_array().
+    array variable(const char *name, tess_chunks chunks = TESS_CHUNKS_AUTO) const
+    {
+        return home_.make(tess_series_array, get(), name, chunks);
+    }
+
+  private:
+    session home_;
+    std::shared_ptr<tess_series> handle_;
+};
 
 // Calls a C function and returns the resulting array. At least one argument must be an array.
 template <class... Parameter, class... Argument>

@@ -281,3 +281,11 @@ tsi_array_splice(struct tsi_builder *builder, tess_array *x, struct tsi_grid *gr
     *grid = tsi_chunking_splice(grid, axis, count, middle);
     return true;
 }
+
+tess_array *
+tsi_array_replace_nan(tess_array *x, tess_array *like, double value)
+{
+    return tsi_dtype_kind(like->dtype) == TSI_KIND_FLOAT
+               ? tess_where(tess_isnan(like), tsi_array_number(like, value), x)
+               : x;
+}

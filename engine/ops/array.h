@@ -40,6 +40,9 @@ tess_array *tsi_array_full(tess_array *like, const struct tsi_grid *grid, tess_d
 // A weak scalar in the session of `x`.
 tess_array *tsi_array_number(const tess_array *x, double value);
 
+// `x` with `value` where `like` is NaN.
+tess_array *tsi_array_replace_nan(tess_array *x, tess_array *like, double value);
+
 // The size of an axis, which may count from the last; 0 if there is none.
 int64_t tsi_array_size(const tess_array *x, int axis);
 

@@ -143,6 +143,21 @@ arrays_pass_through_dlpack(const tessera::array &x)
     EXPECT(throws(TESS_EINVAL, "from_dlpack", [&] { other.from_dlpack(tensor.release()); }));
 }
 
+static void
+times_have_labels(const tessera::session &session)
+{
+    const char *units = "days since 2000-01-01";
+    const tess_date dates[] = {{2000, 2, 30, 0, 0, 0, 0}, {2001, 1, 1, 0, 0, 0, 0}};
+    const auto times = session.make(tess_time_encode, dates, 2, units, "360_day", TESS_I64);
+    int64_t groups = 0;
+    const auto months = call(tess_time_labels, times, units, "360_day", TESS_PERIOD_MONTH, &groups);
+    EXPECT(months.compute<int>() == ints{1, 0} && groups == 12);
+    EXPECT(call(tess_rolling, times, TESS_STATISTIC_SUM, 2, 0, false, 1).compute<int>() ==
+           ints{59, 419});
+    EXPECT(throws(TESS_EIO, "absent*.nc",
+                  [&] { tessera::series(session, {"absent*.nc"}).variable("t"); }));
+}
+
 int
 main()
 {
@@ -152,6 +167,7 @@ main()
     numbers_are_weak(x);
     slices_are_numpys(x.home());
     failures_are_thrown(x);
+    times_have_labels(x.home());
     assignment_changes_only_the_variable(x.home());
     no_part_of_a_number_is_lost(x.home());
     arrays_pass_through_dlpack(x);

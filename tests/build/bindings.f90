@@ -49,6 +49,8 @@ program bindings
     call expect(tess_to_dlpack(x, tensor) == TESS_OK, "an unused tensor")
     call tess_dlpack_free(tensor)
 
+    call check_times()
+
     call expect(tess_get(x, turned) == TESS_ESHAPE, "another shape")
     call expect(index(tess_text(tess_session_error(session)), "(4, 3)") > 0, "its message")
     call expect(tess_get(tess_sum(x, tess_axis(99)), i) == TESS_EINVAL, "no axis")
@@ -64,5 +66,25 @@ contains
         if (holds) return
         print '(3a)', what, ": ", tess_text(tess_session_error(session))
         error stop
+    end subroutine
+
+    subroutine check_times()
+        character(*), parameter :: units = "days since 2000-01-01"//c_null_char
+        character(len=16, kind=c_char), target :: pattern = "absent*.nc"//c_null_char
+        type(tess_array) :: times, months
+        type(tess_date) :: dates(2)
+        type(tess_series) :: series
+        integer(c_int64_t) :: groups
+        times = tess_time_encode(session, [tess_date(2000, 2, 29), tess_date(2001, 1, 1, 6)], &
+                                 2_c_int64_t, units, dtype=TESS_F64)
+        call expect(tess_time_decode(times, units, "noleap"//c_null_char, dates, 2_c_int64_t) == TESS_OK, "decode")
+        call expect(all(dates%day == [1, 2]) .and. dates(2)%hour == 6, "dates")
+        months = tess_time_labels(times, units, period=TESS_PERIOD_MONTH, groups=groups)
+        call expect(tess_get(months, row) == TESS_OK, "get")
+        call expect(all(row == [1, 0]) .and. groups == 12, "labels")
+        call expect(tess_series_open(session, [c_loc(pattern)], 1_c_int64_t, "time"//c_null_char, &
+                                     c_null_ptr, series) == TESS_EIO, "no files")
+        call expect(index(tess_text(tess_session_error(session)), "absent*.nc") > 0, "its message")
+        call tess_series_close(series)
     end subroutine
 end program

@@ -19,15 +19,6 @@ reduce(struct tsi_builder *builder, enum tsi_reduction reduction, tess_array *x,
                : builder->failed;
 }
 
-// `x` with `value` where `like` is NaN.
-static tess_array *
-replace_nan(tess_array *x, tess_array *like, double value)
-{
-    return tsi_dtype_kind(like->dtype) == TSI_KIND_FLOAT
-               ? tess_where(tess_isnan(like), tsi_array_number(like, value), x)
-               : x;
-}
-
 static tess_array *
 count_numbers(struct tsi_builder *builder, tess_array *x, tess_axes axes)
 {
@@ -40,7 +31,7 @@ static tess_array *
 mean(struct tsi_builder *builder, tess_array *x, tess_axes axes)
 {
     tess_array *sum =
-        reduce(builder, TSI_REDUCE_SUM, tsi_array_widen(replace_nan(x, x, 0.0)), axes);
+        reduce(builder, TSI_REDUCE_SUM, tsi_array_widen(tsi_array_replace_nan(x, x, 0.0)), axes);
     return tess_divide(sum, count_numbers(builder, x, axes));
 }
 
@@ -51,7 +42,7 @@ variance(struct tsi_builder *builder, tess_array *x, tess_axes axes, double ddof
     tess_array *apart = tess_subtract(x, mean(builder, x, axes | TESS_KEEPDIMS));
     apart = tsi_complex_is(apart) ? tess_abs(apart) : apart;
     tess_array *sum =
-        reduce(builder, TSI_REDUCE_SUM, tess_square(replace_nan(apart, x, 0.0)), axes);
+        reduce(builder, TSI_REDUCE_SUM, tess_square(tsi_array_replace_nan(apart, x, 0.0)), axes);
     tess_array *left = tess_subtract(count_numbers(builder, x, axes), tsi_array_number(x, ddof));
     tess_array *is_enough = tess_greater(left, tsi_array_number(x, 0.0));
     return tess_divide(sum, tess_where(is_enough, left, tsi_array_number(x, NAN)));
@@ -67,12 +58,12 @@ narrow(tess_array *result, const tess_array *x)
 
 TSI_BUILD(nansum, tess_array *x, tess_axes axes)
 {
-    return reduce(builder, TSI_REDUCE_SUM, replace_nan(x, x, 0.0), axes);
+    return reduce(builder, TSI_REDUCE_SUM, tsi_array_replace_nan(x, x, 0.0), axes);
 }
 
 TSI_BUILD(nanprod, tess_array *x, tess_axes axes)
 {
-    return reduce(builder, TSI_REDUCE_PROD, replace_nan(x, x, 1.0), axes);
+    return reduce(builder, TSI_REDUCE_PROD, tsi_array_replace_nan(x, x, 1.0), axes);
 }
 
 TSI_BUILD(nanmean, tess_array *x, tess_axes axes)

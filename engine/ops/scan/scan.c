@@ -8,6 +8,8 @@
 // total before it. Either way a chunk waits only for what is before the end of its segment, and its
 // last row is exactly what the next one starts from: sums of positive numbers never fall.
 
+#include <math.h>
+
 #include "engine/ops/builder.h"
 #include "engine/ops/scan/running_kernel.h"
 
@@ -131,4 +133,26 @@ TSI_BUILD(cummax, tess_array *x, int axis)
 TSI_BUILD(fill_forward, tess_array *x, int axis)
 {
     return scan_any(&(struct scan){builder, axis, TSI_RUNNING_FILL}, x);
+}
+
+TSI_BUILD(nancumsum, tess_array *x, int axis)
+{
+    return tess_cumsum(tsi_array_replace_nan(x, x, 0), axis);
+}
+
+TSI_BUILD(nancumprod, tess_array *x, int axis)
+{
+    return tess_cumprod(tsi_array_replace_nan(x, x, 1), axis);
+}
+
+TSI_BUILD(nancummin, tess_array *x, int axis)
+{
+    tess_array *least = tess_cummin(tsi_array_replace_nan(x, x, INFINITY), axis);
+    return tess_fill_forward(tsi_array_replace_nan(least, x, NAN), axis);
+}
+
+TSI_BUILD(nancummax, tess_array *x, int axis)
+{
+    tess_array *most = tess_cummax(tsi_array_replace_nan(x, x, -INFINITY), axis);
+    return tess_fill_forward(tsi_array_replace_nan(most, x, NAN), axis);
 }

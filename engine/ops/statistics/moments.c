@@ -18,6 +18,17 @@ TSI_BUILD(average, tess_array *x, tess_axes axes, tess_array *weights)
                      dtype);
 }
 
+TSI_BUILD(nanaverage, tess_array *x, tess_axes axes, tess_array *weights)
+{
+    if (weights == NULL) {
+        return tess_nanmean(x, axes);
+    }
+    tess_array *each = tsi_array_rechunk(tess_broadcast_to(weights, tess_array_shape(x)), &x->grid);
+    tess_array *none = tess_cast(tsi_array_number(x, 0), weights->dtype);
+    return tess_average(tsi_array_replace_nan(x, x, 0), axes,
+                        tess_where(tess_isnan(x), none, each));
+}
+
 static tess_array *
 raise_to(tess_array *x, int order)
 {

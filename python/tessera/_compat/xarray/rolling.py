@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import itertools
 import math
 import sys
 from typing import Any
@@ -13,25 +14,15 @@ from xarray.core.options import OPTIONS
 import tessera.array as da
 from tessera._compat.flox.groups import is_missing
 from tessera._compat.xarray.backend import runs_python
-
-# For each reduction, the function on whole windows and the element that does not change it.
-MOVING = {
-    "sum": (da.moving_sum, 0),
-    "mean": (da.moving_mean, 0),
-    "min": (da.moving_min, np.inf),
-    "max": (da.moving_max, -np.inf),
-}
+from tessera.array._base.calls import make
+from tessera.array._ops.reduction.table import STATISTICS
 
 
-def _moved(windows: Any, x: Any, move: Any, outside: Any) -> Any:
-    for dim, length, is_centred in zip(windows.dim, windows.window, windows.center, strict=True):
-        axis, before = windows.obj.get_axis_num(dim), length // 2 if is_centred else length - 1
-        widths = [(before, length - 1 - before) if a == axis else (0, 0) for a in range(x.ndim)]
-        # Each chunk gets the elements before it, so that results have the chunks of `x`.
-        sizes = (*x.chunks[axis][:-1], x.chunks[axis][-1] + length - 1)
-        padded = da.pad(x, widths, constant_values=outside).rechunk({axis: sizes})
-        x = move(padded, length, axis).rechunk(x.chunks) if x.size else x
-    return x
+def _rolled(windows: Any, x: Any, name: str, min_count: int) -> Any:
+    axes = windows.obj.get_axis_num(windows.dim)
+    centered = tuple(itertools.compress(axes, windows.center))
+    sizes = tuple(windows.window)
+    return make.rolling_axes(x, STATISTICS.index(name), sizes, axes, centered, min_count)
 
 
 def _labelled(windows: Any, data: Any, keep_attrs: Any) -> Any:
@@ -41,8 +32,9 @@ def _labelled(windows: Any, data: Any, keep_attrs: Any) -> Any:
 
 def count(windows: Any, keep_attrs: Any) -> Any:
     """Return how many elements of each window are not missing."""
-    counts = _moved(windows, ~is_missing(windows.obj.data), da.moving_sum, 0)
-    return _labelled(windows, counts.astype(np.int64, copy=False), keep_attrs)
+    x = windows.obj.data
+    numbers = x if x.dtype.kind in "biufc" else da.where(is_missing(x), np.nan, 0)
+    return _labelled(windows, _rolled(windows, numbers, "count", 0), keep_attrs)
 
 
 def reduce(windows: Any, given: Any) -> Any:
@@ -54,7 +46,7 @@ def reduce(windows: Any, given: Any) -> Any:
     name = (given["array_agg_func"] or given["rolling_agg_func"]).__name__.strip("_")
     if x.dtype.kind not in "biuf" or options.get("skipna") is False:
         return None
-    if name not in MOVING:
+    if name not in ("sum", "mean", "min", "max"):
         is_quick = (
             OPTIONS["use_bottleneck"]
             and "bottleneck" in sys.modules
@@ -65,12 +57,4 @@ def reduce(windows: Any, given: Any) -> Any:
         return function and windows._bottleneck_reduce(function, keep_attrs)
     if options.keys() - {"skipna"}:
         return None
-    is_narrow = x.dtype.kind in "iu" and x.dtype.itemsize <= 2 and name in ("min", "max")
-    floats = x.astype(x.dtype if x.dtype.kind == "f" else "f4" if is_narrow else "f8", copy=False)
-    if windows.min_periods == math.prod(windows.window):  # one NaN makes the result NaN
-        return _labelled(windows, _moved(windows, floats, MOVING[name][0], np.nan), keep_attrs)
-    move, neutral = MOVING["sum" if name == "mean" else name]
-    made = _moved(windows, da.where(da.isnan(floats), neutral, floats), move, neutral)
-    counts = _moved(windows, ~is_missing(x), da.moving_sum, 0)
-    made = (made / counts).astype(made.dtype) if name == "mean" else made
-    return _labelled(windows, da.where(counts >= windows.min_periods, made, np.nan), keep_attrs)
+    return _labelled(windows, _rolled(windows, x, name, math.ceil(windows.min_periods)), keep_attrs)

@@ -26,6 +26,9 @@ def _scan(
     if method not in ("sequential", "blelloch"):  # which say how Dask makes its graph
         raise ValueError(f"{name}: method must be 'sequential' or 'blelloch', not {method!r}")
     line, axis = along(x, axis if asarray(x).ndim > 0 else None, name)
+    if dtype is None and line.dtype.kind in "fc" and line._backing is None:
+        return assigned_to_out(name, getattr(make, name)(line, axis), out)
+    # The library knows no masks or objects, and a cast could hide NaN from it.
     if for_nan is not None and line.dtype.kind not in "bium":
         line = where(
             line != line if line.dtype.hasobject else FUNCTIONS["isnan"](line), for_nan, line

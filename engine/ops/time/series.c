@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Opening a series: its files are found, their times are read, and they are put in order.
+
+#include "engine/ops/time/series.h"
+
+#include <glob.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "engine/base/file_name.h"
+#include "engine/ops/io/store.h"
+
+tess_entry *
+tsi_series_describe(struct tsi_builder *builder, const struct tsi_series_file *file,
+                    const char *name, bool is_optional)
+{
+    struct tsi_entry *entry = NULL;
+    struct tsi_error error;
+    tsi_store_watch(builder->session);
+    const tess_status status = tsi_dataset_describe(file->dataset, name, &entry, &error);
+    tsi_store_watch(NULL);
+    if (status == TESS_OK &&
+        (!is_optional || (!entry->told.is_group && entry->told.refusal == NULL))) {
+        return &entry->told;
+    }
+    if (status != TESS_OK && (!is_optional || status != TESS_EINVAL)) {
+        tsi_builder_ok(builder, tsi_store_fail(builder->session, status, &error));
+    }
+    tess_entry_free((tess_entry *)entry);
+    return NULL;
+}
+
+static void
+read_times(struct tsi_builder *builder, struct tsi_series_file *file, const char *name)
+{
+    const char *path = file->dataset->path;
+    tess_array *times = tess_dataset_array(builder->session, file->dataset, name, TESS_CHUNKS_AUTO);
+    file->time =
+        tsi_builder_ok(builder, times) ? tsi_series_describe(builder, file, name, false) : NULL;
+    if (file->time == NULL) {
+        return;
+    }
+    struct tsi_error error;
+    if (file->time->shape.ndim != 1 || file->time->dimensions[0] == NULL) {
+        tsi_builder_fail(builder, NULL, TESS_ESHAPE, "%s: '%s' must have one named dimension", path,
+                         name);
+    } else if (tsi_units_parse(tess_entry_attribute_text(file->time, "units", 0),
+                               tess_entry_attribute_text(file->time, "calendar", 0), &file->units,
+                               &error) != TESS_OK) {
+        tsi_builder_fail(builder, NULL, error.status, "%s: %s", path, error.text);
+    }
+    const tsi_instant *instants = tsi_times_read(builder, times, &file->units, path);
+    for (int64_t i = 0; instants != NULL && i < tess_array_count(times); i++) {
+        if (instants[i] <= file->last) {
+            tsi_builder_fail(builder, NULL, TESS_EINVAL, "%s: time %" PRId64 " is %s", path, i,
+                             instants[i] == TSI_INSTANT_MISSING ? "missing"
+                                                                : "not later than the one before");
+            return;
+        }
+        file->first = instants[0];
+        file->last = instants[i];
+    }
+}
+
+static void
+add_file(struct tsi_builder *builder, tess_series *series, const char *location,
+         const tess_open_options *options)
+{
+    const struct tsi_series_file empty = {.dataset = tsi_calloc(1, sizeof(tess_dataset)),
+                                          .first = TSI_INSTANT_MAX + 1,
+                                          .last = TSI_INSTANT_MISSING};
+    if (empty.dataset == NULL || !tsi_vec_push(&series->files, empty)) {
+        tsi_free(empty.dataset);
+        tsi_builder_fail(builder, NULL, TESS_ENOMEM, "out of memory");
+        return;
+    }
+    struct tsi_error error;
+    tsi_store_watch(builder->session);
+    const tess_status status = tsi_dataset_open(empty.dataset, location, options, &error);
+    tsi_store_watch(NULL);
+    if (status != TESS_OK) {
+        tsi_builder_ok(builder, tsi_store_fail(builder->session, status, &error));
+        return;
+    }
+    read_times(builder, &tsi_vec_last(&series->files), series->time);
+}
+
+static void
+add_location(struct tsi_builder *builder, tess_series *series, const char *location,
+             const tess_open_options *options)
+{
+    char expanded[TSI_PATH_MAX];
+    const char *pattern = tsi_file_name_expand(location, expanded);
+    if (pattern == NULL || strpbrk(pattern, "*?[") == NULL || strstr(pattern, "://") != NULL ||
+        access(pattern, F_OK) == 0) {
+        add_file(builder, series, location, options);
+        return;
+    }
+    glob_t found = {0};
+    const int problem = glob(pattern, GLOB_ERR, NULL, &found);
+    if (problem != 0) {
+        tsi_builder_fail(builder, NULL, problem == GLOB_NOSPACE ? TESS_ENOMEM : TESS_EIO, "%s %s",
+                         problem == GLOB_NOMATCH ? "no file matches" : "cannot list", location);
+    }
+    for (size_t i = 0; i < found.gl_pathc && builder->failed == NULL; i++) {
+        add_file(builder, series, found.gl_pathv[i], options);
+    }
+    globfree(&found);
+}
+
+static int
+compare_files(const void *left, const void *right)
+{
+    const struct tsi_series_file *a = left;
+    const struct tsi_series_file *b = right;
+    return a->first != b->first ? (a->first > b->first) - (a->first < b->first)
+                                : strcmp(a->dataset->path, b->dataset->path);
+}
+
+static void
+sort_files(struct tsi_builder *builder, struct tsi_series_file *files, size_t count)
+{
+    qsort(files, count, sizeof *files, compare_files);
+    for (size_t i = 1; i < count && builder->failed == NULL; i++) {
+        const struct tsi_series_file *a = &files[i - 1];
+        const struct tsi_series_file *b = &files[i];
+        if (a->units.calendar != b->units.calendar) {
+            tsi_builder_fail(builder, NULL, TESS_EINVAL, "the calendar is %s in %s, but %s in %s",
+                             tsi_units_calendar_name(a->units.calendar), a->dataset->path,
+                             tsi_units_calendar_name(b->units.calendar), b->dataset->path);
+        } else if (b->first <= a->last) {
+            const tess_date date = tsi_calendar_date(b->units.calendar, b->first);
+            tsi_builder_fail(builder, NULL, TESS_EINVAL,
+                             "the times overlap from %04d-%02d-%02d in %s and %s", date.year,
+                             date.month, date.day, a->dataset->path, b->dataset->path);
+        }
+    }
+}
+
+static tess_series *
+open_series(struct tsi_builder *builder, const char *const *locations, int64_t count,
+            const char *time, const tess_open_options *given)
+{
+    tess_open_options options = {0};
+    struct tsi_error error;
+    tess_series *series = tsi_calloc(1, sizeof *series);
+    if (locations == NULL || count < 1 || time == NULL) {
+        tsi_builder_fail(builder, NULL, TESS_EINVAL, "there are no files, or `time` is NULL");
+    } else if (series == NULL) {
+        tsi_builder_fail(builder, NULL, TESS_ENOMEM, "out of memory");
+    } else if (tsi_store_options(&options, sizeof options, given, &error) != TESS_OK ||
+               tsi_dataset_name(series->time, time, &error) != TESS_OK) {
+        tsi_builder_fail(builder, NULL, error.status, "%s", error.text);
+    } else {
+        options.decode_cf = true;
+        for (int64_t i = 0; i < count && builder->failed == NULL; i++) {
+            add_location(builder, series, locations[i], &options);
+        }
+        if (builder->failed == NULL && series->files.count > 1) {
+            sort_files(builder, series->files.items, series->files.count);
+        }
+    }
+    if (builder->failed != NULL) {
+        tess_series_close(series);
+        return NULL;
+    }
+    return series;
+}
+
+tess_status(tess_series_open)(tess_session *session, const char *const *locations, int64_t count,
+                              const char *time, const tess_open_options *options,
+                              tess_series **series)
+{
+    struct tsi_builder builder;
+    const bool ok = tsi_builder_begin_in(&builder, session, "series_open");
+    if (series != NULL) {
+        *series = ok ? open_series(&builder, locations, count, time, options) : NULL;
+    } else {
+        tsi_builder_fail(&builder, NULL, TESS_EINVAL, "the output pointer for the series is NULL");
+    }
+    return tsi_builder_end_all(&builder, NULL, 0);
+}
+
+void
+tess_series_close(tess_series *series)
+{
+    if (series == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < series->files.count; i++) {
+        tess_entry_free(series->files.items[i].time);
+        tess_dataset_close(series->files.items[i].dataset);
+    }
+    tsi_vec_fini(&series->files);
+    tsi_free(series);
+}
+
+const char *
+tess_series_units(const tess_series *series)
+{
+    return series != NULL ? tess_entry_attribute_text(series->files.items->time, "units", 0) : NULL;
+}
+
+const char *
+tess_series_calendar(const tess_series *series)
+{
+    return series != NULL ? tsi_units_calendar_name(series->files.items->units.calendar) : NULL;
+}
+
+const tess_dataset *
+tess_series_first(const tess_series *series)
+{
+    return series != NULL ? series->files.items->dataset : NULL;
+}

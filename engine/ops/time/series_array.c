@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A variable of a series is the concatenation of its decoded parts. Each file is compared with the
+// earliest one, since a part on another grid or in other units would give a wrong result silently.
+
+#include <string.h>
+
+#include "engine/base/text.h"
+#include "engine/ops/time/series.h"
+
+struct variable {
+    struct tsi_builder *builder;
+    const tess_series *series;
+    const char *name;
+    const tess_entry *first;
+    int axis;     // of time
+    bool is_time; // the time coordinate or its bounds
+    tess_chunks chunks;
+};
+
+static const char *
+or_empty(const char *text)
+{
+    return text != NULL ? text : "";
+}
+
+static bool
+is_same(const char *a, const char *b)
+{
+    return strcmp(or_empty(a), or_empty(b)) == 0;
+}
+
+static const char *
+units_of(const tess_entry *entry)
+{
+    return tess_entry_attribute_text(entry, "units", 0);
+}
+
+// Bounds usually have no units of their own.
+static const char *
+time_units_of(const tess_entry *entry, const struct tsi_series_file *file)
+{
+    return units_of(units_of(entry) != NULL ? entry : file->time);
+}
+
+static void
+check_part(const struct variable *variable, const struct tsi_series_file *file,
+           const tess_entry *part)
+{
+    const tess_entry *first = variable->first;
+    const char *path = file->dataset->path;
+    const char *first_path = tess_series_first(variable->series)->path;
+    tess_shape shape = first->shape;
+    shape.size[variable->axis] = file->time->shape.size[0];
+    if (part->shape.ndim != shape.ndim ||
+        memcmp(part->shape.size, shape.size, (size_t)shape.ndim * sizeof *shape.size) != 0) {
+        char text[2][TSI_SHAPE_TEXT_MAX];
+        tsi_builder_fail(variable->builder, NULL, TESS_ESHAPE,
+                         "'%s' has the shape %s instead of %s in %s", variable->name,
+                         tsi_text_shape(text[0], part->shape.ndim, part->shape.size),
+                         tsi_text_shape(text[1], shape.ndim, shape.size), path);
+    }
+    for (int a = 0; a < shape.ndim; a++) {
+        if (!is_same(part->dimensions[a], first->dimensions[a])) {
+            tsi_builder_fail(variable->builder, NULL, TESS_ESHAPE,
+                             "axis %d of '%s' is '%s' in %s, but '%s' in %s", a, variable->name,
+                             or_empty(first->dimensions[a]), first_path,
+                             or_empty(part->dimensions[a]), path);
+        }
+    }
+    if (!variable->is_time && !is_same(units_of(part), units_of(first))) {
+        tsi_builder_fail(variable->builder, NULL, TESS_EINVAL,
+                         "the units of '%s' are '%s' in %s, but '%s' in %s", variable->name,
+                         or_empty(units_of(first)), first_path, or_empty(units_of(part)), path);
+    }
+}
+
+static tess_array *
+open_part(const struct variable *variable, const struct tsi_series_file *file)
+{
+    struct tsi_builder *builder = variable->builder;
+    tess_array *x =
+        tess_dataset_array(builder->session, file->dataset, variable->name, variable->chunks);
+    tess_entry *part = tsi_builder_ok(builder, x)
+                           ? tsi_series_describe(builder, file, variable->name, false)
+                           : NULL;
+    if (part == NULL) {
+        return builder->failed;
+    }
+    check_part(variable, file, part);
+    const char *wanted = time_units_of(variable->first, variable->series->files.items);
+    if (builder->failed == NULL && variable->is_time &&
+        !is_same(time_units_of(part, file), wanted)) {
+        x = tess_time_convert(x, time_units_of(part, file), tess_series_calendar(variable->series),
+                              wanted, TESS_F64);
+    }
+    tess_entry_free(part);
+    return x;
+}
+
+// Compares the coordinate `name` of all files in one compute, if the earliest file has it.
+static void
+check_coordinate(struct tsi_builder *builder, const tess_series *series, const char *name)
+{
+    const struct tsi_series_file *files = series->files.items;
+    const int64_t count = (int64_t)series->files.count;
+    tess_entry *entry = tsi_series_describe(builder, files, name, true);
+    const bool is_coordinate =
+        entry != NULL && entry->shape.ndim == 1 && is_same(entry->dimensions[0], name);
+    tess_entry_free(entry);
+    tess_array **rows =
+        is_coordinate ? tsi_builder_alloc(builder, count, sizeof(tess_array *)) : NULL;
+    if (rows == NULL) {
+        return;
+    }
+    for (int64_t i = 0; i < count; i++) {
+        rows[i] = tess_dataset_array(builder->session, files[i].dataset, name, TESS_CHUNKS_AUTO);
+        if (!tsi_builder_ok(builder, rows[i])) {
+            return;
+        }
+    }
+    tess_array *all = tess_stack(rows, count, 0);
+    tess_array *same = tess_logical_or(tess_equal(all, rows[0]),
+                                       tess_logical_and(tess_isnan(all), tess_isnan(rows[0])));
+    const int64_t *agrees = tsi_builder_compute(builder, tess_all(same, TESS_AXIS(1)));
+    for (int64_t i = 1; i < count && agrees != NULL; i++) {
+        if (agrees[i] == 0) {
+            tsi_builder_fail(builder, NULL, TESS_EINVAL,
+                             "the coordinate '%s' differs between %s and %s", name,
+                             files->dataset->path, files[i].dataset->path);
+        }
+    }
+}
+
+static tess_array *
+join(const struct variable *variable)
+{
+    struct tsi_builder *builder = variable->builder;
+    const int64_t count = (int64_t)variable->series->files.count;
+    tess_array **parts = tsi_builder_alloc(builder, count, sizeof(tess_array *));
+    for (int64_t i = 0; i < count && builder->failed == NULL; i++) {
+        parts[i] = open_part(variable, &variable->series->files.items[i]);
+        tsi_builder_ok(builder, parts[i]);
+    }
+    for (int a = 0; a < variable->first->shape.ndim && count > 1 && builder->failed == NULL; a++) {
+        if (a != variable->axis && variable->first->dimensions[a] != NULL) {
+            check_coordinate(builder, variable->series, variable->first->dimensions[a]);
+        }
+    }
+    return builder->failed == NULL ? tess_concatenate(parts, count, variable->axis) : NULL;
+}
+
+static tess_array *
+open_variable(struct tsi_builder *builder, const tess_series *series, const char *given,
+              tess_chunks chunks)
+{
+    char name[TSI_PATH_MAX];
+    struct tsi_error error;
+    if (series == NULL || tsi_dataset_name(name, given, &error) != TESS_OK) {
+        return tsi_builder_fail(builder, NULL, TESS_EINVAL, "%s",
+                                series == NULL ? "the series is NULL" : error.text);
+    }
+    const struct tsi_series_file *file = series->files.items;
+    tess_entry *first = tsi_series_describe(builder, file, name, false);
+    if (first == NULL) {
+        return builder->failed;
+    }
+    struct variable variable = {builder, series, name, first, .chunks = chunks};
+    variable.is_time = is_same(name, series->time) ||
+                       is_same(name, tess_entry_attribute_text(file->time, "bounds", 0)) ||
+                       is_same(name, tess_entry_attribute_text(file->time, "climatology", 0));
+    while (variable.axis < first->shape.ndim &&
+           !is_same(first->dimensions[variable.axis], file->time->dimensions[0])) {
+        variable.axis++;
+    }
+    tess_array *x = variable.axis < first->shape.ndim
+                        ? join(&variable)
+                        : tess_dataset_array(builder->session, file->dataset, name, chunks);
+    tess_entry_free(first);
+    return x;
+}
+
+tess_array *(tess_series_array)(tess_session *session, const tess_series *series, const char *name,
+                                tess_chunks chunks)
+{
+    struct tsi_builder builder;
+    const bool ok = tsi_builder_begin_in(&builder, session, "series_array");
+    return tsi_builder_end(&builder, ok ? open_variable(&builder, series, name, chunks) : NULL);
+}
