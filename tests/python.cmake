@@ -54,7 +54,7 @@ foreach(shard RANGE 1 ${shards})
 endforeach()
 
 tess_add_python_tiers(served --served ${PROJECT_BINARY_DIR}
-    served_chunks.py served_frames.py test_dask_meanings.py test_dask_protocols.py
+    served_chunks.py served_frames.py served_placement.py test_dask_meanings.py test_dask_protocols.py
     test_identity.py test_run_once.py test_scalars.py test_task_limit.py test_task_model.py
     test_xarray_chunk_types.py)
 

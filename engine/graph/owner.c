@@ -144,6 +144,15 @@ drop_operands(struct tess_array *node, struct tess_array **gone)
 }
 
 static void
+end_lease(struct tess_session *session, struct tess_array *node)
+{
+    if (node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL) {
+        node->memory.lease->next = session->leases;
+        session->leases = node->memory.lease;
+    }
+}
+
+static void
 free_listed(struct tess_session *session, struct tess_array *gone)
 {
     while (gone != NULL) {
@@ -151,10 +160,7 @@ free_listed(struct tess_session *session, struct tess_array *gone)
         gone = node->next;
         tsi_intern_remove(session, node);
         drop_operands(node, &gone);
-        if (node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL) {
-            node->memory.lease->next = session->leases;
-            session->leases = node->memory.lease;
-        }
+        end_lease(session, node);
         tsi_node_free(node);
     }
 }
@@ -358,12 +364,13 @@ tess_array_free(tess_array *x)
     tsi_owner_unhold(x);
 }
 
-static void
-forget_origin(struct tess_array *x)
+void
+tsi_owner_forget_origin(struct tess_array *x)
 {
     struct tess_array *gone = NULL;
     tsi_intern_remove(x->session, x);
     drop_operands(x, &gone);
+    end_lease(x->session, x);
     x->kind = TSI_NODE_FORGOTTEN;
     x->steps = 1;
     x->burden = (struct tsi_node_burden){0};
@@ -409,7 +416,7 @@ tsi_owner_keep_beside(struct tess_array *x, uint64_t job, uint32_t base, struct 
     }
     update(x);
     if (x->steps > TSI_OWNER_STEPS_MAX && x->session->frees_kept) {
-        forget_origin(x);
+        tsi_owner_forget_origin(x);
     }
 }
 
@@ -428,7 +435,7 @@ tsi_owner_burden(struct tess_array *x, uint64_t bytes)
     x->burden.bytes += bytes;
     x->burden.steps++;
     if (x->burden.steps > TSI_OWNER_BURDEN_STEPS && x->burden.bytes > TSI_OWNER_BURDEN_BYTES) {
-        forget_origin(x);
+        tsi_owner_forget_origin(x);
     }
 }
 

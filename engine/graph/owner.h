@@ -86,6 +86,9 @@ void tsi_owner_cache(struct tess_array *cut, uint64_t job, uint32_t base,
 // before, hold more than TSI_OWNER_BURDEN_BYTES.
 void tsi_owner_burden(struct tess_array *x, uint64_t bytes);
 
+// Frees the operands or the leased memory of the persisted `x`, which cannot be computed again.
+void tsi_owner_forget_origin(struct tess_array *x);
+
 #define TSI_OWNER_STEPS_MAX 256
 #define TSI_OWNER_BURDEN_STEPS 4
 #define TSI_OWNER_BURDEN_BYTES ((uint64_t)4 << 20)

@@ -200,6 +200,12 @@ await_file(const char *path, uint64_t deadline_ns, bool (*stop)(void),
 static bool
 names_address(const char *where, char *address, size_t bytes)
 {
+    static const char with_host[] = "ipc://127.0.0.1/"; // as programs for Dask see a Unix socket
+    char plain[TSI_PATH_MAX];
+    if (strncmp(where, with_host, strlen(with_host)) == 0) {
+        snprintf(plain, sizeof plain, "ipc:///%s", where + strlen(with_host));
+        where = plain;
+    }
     return tsi_address_read(where, address, bytes) &&
            (tsi_address_has_scheme(where) || access(where, F_OK) != 0);
 }

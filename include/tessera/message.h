@@ -53,6 +53,10 @@ TESS_API tess_ticket *tess_receive_value(tess_session *session, const char *name
 // result, name or session refers to them.
 TESS_NODISCARD TESS_API tess_status tess_value_keep(tess_array *x, tess_value *value);
 
+// Like tess_value_keep(), and frees the expression of `x`, with any lent memory that no other array
+// reads. If the chunks are released or lost, `x` cannot be computed again.
+TESS_NODISCARD TESS_API tess_status tess_value_move(tess_array *x, tess_value *value);
+
 // Returns the array that `value` represents. The chunks of a TESS_VALUE_KEPT are read in place, and
 // a TESS_VALUE_ARRAY is copied. Fails with TESS_EINVAL for other kinds, or if the chunks no longer
 // exist.

@@ -178,14 +178,17 @@ keep_array(PyObject *module, PyObject *args)
     struct tsi_py_array *x;
     char text[TSI_PY_TEXT_MAX];
     tess_value value;
+    int frees_source = 0;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&O&:keep", tsi_py_home, &home, tsi_py_handle, &x) ||
+    if (!PyArg_ParseTuple(args, "O&O&|p:keep", tsi_py_home, &home, tsi_py_handle, &x,
+                          &frees_source) ||
         !tsi_py_join_in(home, &x, 1)) {
         return NULL;
     }
     tess_array *array = tsi_py_joined(x);
     PyThreadState *state = PyEval_SaveThread();
-    const tess_status status = tess_value_keep(array, &value);
+    const tess_status status =
+        frees_source != 0 ? tess_value_move(array, &value) : tess_value_keep(array, &value);
     PyEval_RestoreThread(state);
     snprintf(text, sizeof text, "%s", tess_session_error(home->session));
     tsi_py_leave(home);
@@ -213,7 +216,8 @@ borrow_array(PyObject *module, PyObject *args)
 }
 
 PyMethodDef tsi_py_value_methods[] = {
-    {"keep", keep_array, METH_VARARGS, "keep(session, x)\n--\n\nThe token of tess_value_keep()."},
+    {"keep", keep_array, METH_VARARGS,
+     "keep(session, x, frees_source=False)\n--\n\nThe token of tess_value_keep()."},
     {"borrow", borrow_array, METH_VARARGS,
      "borrow(session, dtype, token)\n--\n\nThe array of such a token."},
     {NULL, NULL, 0, NULL},

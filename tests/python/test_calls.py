@@ -102,7 +102,8 @@ def test_what_cannot_be_pickled_stays_in_this_process(cluster):
     with Client(cluster, allow_pickle=True) as client:
         with pytest.raises(TypeError, match="pickle"):
             client.submit(bool, lock)
-        assert isinstance(client.submit(threading.Lock).exception(), TypeError)
+        with pytest.raises(TypeError, match="pickle"):
+            client.submit(threading.Lock).result()
 
 
 def test_large_values_avoid_the_scheduler_and_are_freed(either):

@@ -33,6 +33,21 @@ tess_value_keep(tess_array *x, tess_value *value)
     return status;
 }
 
+tess_status
+tess_value_move(tess_array *x, tess_value *value)
+{
+    const tess_status status = tess_value_keep(x, value);
+    if (status != TESS_OK) {
+        return status;
+    }
+    struct tess_array *stored = tsi_half_stored(x);
+    const bool is_read = stored->kind == TSI_NODE_MEMORY && stored->users > 0;
+    if (!is_read && stored->kind != TSI_NODE_ATTACHED && stored->kind != TSI_NODE_CUT) {
+        tsi_owner_forget_origin(stored);
+    }
+    return TESS_OK;
+}
+
 static tess_status
 post_elements(tess_array *x, const char *name, const char *call, poster *post)
 {

@@ -59,7 +59,11 @@ def for_cluster() -> contextlib.AbstractContextManager[None]:
 
 @functools.cache
 def _vault() -> int:
-    file = os.memfd_create(VAULT)
+    """Builds of Python for an old C library, as conda's are, lack `os.memfd_create`."""
+    import ctypes
+
+    file: int = ctypes.CDLL(None).memfd_create(VAULT.encode(), 0)
+    os.set_inheritable(file, False)
     fcntl.fcntl(file, fcntl.F_SETFL, os.O_APPEND)
     return file
 

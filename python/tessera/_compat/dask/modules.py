@@ -97,6 +97,7 @@ WITHOUT_DASK: dict[str, tuple[str, ...]] = {
 ADAPTERS = {
     "joblib": "joblib",
     "xarray": "xarray",
+    "distributed.comm.registry": "addresses",
     "subprocess": "launchers.commands",
     "dask_jobqueue": "launchers.jobqueue",
     **dict.fromkeys(

@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
-import json
 import marshal
 import threading
 from collections.abc import Callable
@@ -20,6 +19,7 @@ from typing import Any
 from tessera import _core
 from tessera._distributed.calls import failures, threads
 from tessera._distributed.calls.task_state import USUAL
+from tessera._distributed.status import status_of
 from tessera._runtime import tickets
 from tessera._serialize import pickling
 
@@ -46,7 +46,7 @@ class Companion:
 
     def _status(self) -> Any:
         with contextlib.closing(_core.Session(self._place)) as session:
-            return json.loads(_core.cluster(session))
+            return status_of(session)
 
     @property
     def address(self) -> str:

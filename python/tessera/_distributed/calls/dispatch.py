@@ -8,7 +8,6 @@ import contextlib
 import contextvars
 import functools
 import hashlib
-import json
 import logging
 import os
 import threading
@@ -32,6 +31,7 @@ from tessera._distributed.calls.task_state import (
     TaskState,
     Watcher,
 )
+from tessera._distributed.status import status_of
 from tessera._graph.delayed import _itself
 from tessera._graph.labels import label_of_call
 from tessera._runtime import sessions, tickets
@@ -122,7 +122,7 @@ class Dispatcher(Registry):
     def status(self, age: float = 0) -> dict[str, Any]:
         """What the scheduler says about the cluster, or said at most `age` seconds ago."""
         if not self._status[1] or time.monotonic() - self._status[0] >= age:
-            self._status = time.monotonic(), json.loads(_core.cluster(self.home))
+            self._status = time.monotonic(), status_of(self.home)
         return self._status[1]
 
     def may_pickle(self) -> bool:

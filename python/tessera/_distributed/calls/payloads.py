@@ -140,10 +140,10 @@ def persisted(home: _core.Session, x: Any) -> Any:
     return plan.persisted([x], scheduling.Scheduling(home, is_chosen=True))[0]
 
 
-def kept(home: _core.Session, x: Any) -> PersistedArray:
+def kept(home: _core.Session, x: Any, *, frees_source: bool = False) -> PersistedArray:
     """Let the queue refer to the chunks of an array, which is persisted for that."""
     x = _core.alias(x)
-    return PersistedArray(x.dtype.name, _core.keep(home, x), x)
+    return PersistedArray(x.dtype.name, _core.keep(home, x, frees_source), x)
 
 
 def stored(home: _core.Session, *pieces: bytes | memoryview, recovers: bool) -> PersistedArray:
@@ -152,14 +152,15 @@ def stored(home: _core.Session, *pieces: bytes | memoryview, recovers: bool) -> 
 
     parts = [_core.from_buffer(home, piece, "uint8", (CHUNK_BYTES,)) for piece in pieces]
     x = concatenate(parts) if len(parts) > 1 else parts[0]
-    return kept(home, persisted(home, x) if recovers else x)
+    return kept(home, persisted(home, x) if recovers else x, frees_source=not recovers)
 
 
 def stored_chunks(home: _core.Session, data: bytes, chunks: tuple[int, ...]) -> PersistedArray:
     """Put bytes on the workers, in chunks of these sizes."""
     import tessera.array  # noqa: F401 - it gives the extension its class of arrays
 
-    return kept(home, _core.from_buffer(home, data, "uint8", (-1,)).rechunk((chunks,)))
+    x = _core.from_buffer(home, data, "uint8", (-1,)).rechunk((chunks,))
+    return kept(home, x, frees_source=True)
 
 
 def borrowed(home: _core.Session, array: PersistedArray) -> Any:

@@ -13,6 +13,7 @@ from types import CoroutineType, SimpleNamespace
 from typing import Any
 
 from tessera import _core
+from tessera._distributed.status import shown
 from tessera._runtime import tickets
 
 MESSAGE_MAX, TRACE_MAX = 2000, 12000  # bytes; of a trace the end is what matters
@@ -146,7 +147,7 @@ class Worker:
         from tessera._distributed.calls.current_client import get_client
 
         if self._address:
-            return self._address
+            return shown(self._address)
         rows = get_client()._dispatcher.status()["workers"]
         return str(next((row["address"] for row in rows if row["name"] == self.name), self.name))
 

@@ -16,6 +16,7 @@ from tessera._distributed.calls.dispatch import Dispatcher
 from tessera._distributed.client import tunnel
 from tessera._distributed.client.executors import Executor, Loop
 from tessera._distributed.client.questions import Questions
+from tessera._distributed.status import host_of
 from tessera._runtime import clock, tickets
 from tessera._runtime.clock import seconds_of
 
@@ -84,8 +85,14 @@ def _limits(row: dict[str, Any]) -> dict[str, Any]:
 def identity_of(status: dict[str, Any], n_workers: int) -> dict[str, Any]:
     """Return the status of a cluster with the keys that Dask has."""
     workers = Workers(status["workers"]).items()
+    for address, row in workers:
+        row["host"] = host_of(address)
+        row["status"] = "closing_gracefully" if row["state"] == "draining" else "running"
+    port = status["page"] and int(status["page"].split("/")[2].rpartition(":")[2])
     return status | {
         "type": "Scheduler",
+        "id": f"Scheduler-{status['epoch']}",
+        "services": {"dashboard": port} if port else {},
         "n_workers": len(workers),
         "total_threads": sum(row["nthreads"] for _, row in workers),
         "total_memory": sum(row["memory_limit"] for _, row in workers),

@@ -76,6 +76,8 @@ class SchedulerProxy:
 class SchedulerCalls(Locations):
     """The methods of Client that use the scheduler."""
 
+    _is_launched: bool  # the process that has started the scheduler is its companion
+
     @property
     def scheduler(self) -> Any:
         """An object with the scheduler's `address`, and coroutine functions that query it.
@@ -96,17 +98,17 @@ class SchedulerCalls(Locations):
         from tessera._distributed.calls.companion import Companion
 
         dispatcher, address = self._dispatcher, self.scheduler.address
-        if not _is_on_this_host(address):
+        if not self._is_launched and not _is_on_this_host(address):
             raise NotImplementedError(
                 f"run_on_scheduler: the scheduler at {address} is on another host and runs no "
                 "Python; start it with `python -m tessera -m dask scheduler`"
             )
         with Lock("tessera.companion", self):
-            if not self._has_companion():
+            if not self._is_launched and not self._has_companion():
                 dispatcher.closing.callback(Companion(dispatcher.address)._close)
-                deadline = tickets.Deadline(self._timeout)
-                while not self._has_companion() and deadline.left() > 0:
-                    clock.sleep(0.005)
+            deadline = tickets.Deadline(self._timeout)
+            while not self._has_companion() and deadline.left() > 0:
+                clock.sleep(0.005)
 
     def _handle(self, name: str, /, **kwargs: Any) -> Any:
         from tessera._distributed.calls import companion

@@ -21,6 +21,7 @@ from tessera._distributed.calls.current_client import client_class
 from tessera._distributed.client import tunnel
 from tessera._distributed.client.administration import Workers
 from tessera._distributed.cluster.daemons import Daemon, WorkDirectory
+from tessera._distributed.status import shown, status_of
 from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
 from tessera._util import policy
@@ -140,7 +141,7 @@ class Cluster:
 
     def _status(self) -> dict[str, Any]:
         with contextlib.closing(_core.Session(self.scheduler_file)) as session:
-            return dict(json.loads(_core.cluster(session)))
+            return status_of(session)
 
     def _expect_workers(self, count: int) -> None:
         """Somebody waits for `count` workers. Raises if they will not come."""
@@ -230,7 +231,7 @@ class Cluster:
     def scheduler_address(self) -> str:
         """The address at which the scheduler listens."""
         with open(self.scheduler_file, encoding="utf-8") as file:
-            return str(json.load(file)["address"])
+            return shown(json.load(file)["address"])
 
     def logs(self) -> str:
         """Return all logs as one text.

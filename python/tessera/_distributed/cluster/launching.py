@@ -10,7 +10,7 @@ from collections.abc import Callable, Generator
 from typing import Any, Self
 
 from tessera._distributed import keys
-from tessera._distributed.client.administration import Workers
+from tessera._distributed.client import administration
 from tessera._distributed.client.questions import Ask, Questions
 from tessera._distributed.cluster import base
 from tessera.utils import parse_bytes
@@ -41,23 +41,12 @@ def status_at(place: str) -> dict[str, Any]:
 
 
 def identity_of(status: dict[str, Any], n_workers: int) -> dict[str, Any]:
-    """Convert a status to the form of Dask's `Scheduler.identity`."""
-    workers = dict(Workers(status["workers"]).items())
-    for address, row in workers.items():
+    """Return Dask's `Scheduler.identity`. Launchers name their workers by numbers."""
+    identity = administration.identity_of(status, n_workers)
+    for row in identity["workers"].values():
         name = row["name"]
         row["name"] = int(name) if name.isdecimal() and str(int(name)) == name else name
-        row["host"] = address.removeprefix("tcp://").rpartition(":")[0]
-        row["status"] = "closing_gracefully" if row["state"] == "draining" else "running"
-    port = status["page"] and int(status["page"].split("/")[2].rpartition(":")[2])
-    return status | {
-        "type": "Scheduler",
-        "id": f"Scheduler-{status['epoch']}",
-        "services": {"dashboard": port} if port else {},
-        "workers": workers if n_workers < 0 else dict(list(workers.items())[:n_workers]),
-        "n_workers": len(workers),
-        "total_threads": sum(row["nthreads"] for row in workers.values()),
-        "total_memory": sum(row["memory_limit"] for row in workers.values()),
-    }
+    return identity
 
 
 def shut_down(place: str) -> None:

@@ -53,10 +53,11 @@ USUAL_PORT, USUAL_DASHBOARD = 8786, ":8787"
 ABSENT_PARTS = ("dashboard", "dashboard_address", "loop")
 
 
-def _end_cluster(cluster: base.Cluster, copies: list[str]) -> None:
+def _end_cluster(cluster: base.Cluster, copies: list[str], parts: contextlib.ExitStack) -> None:
     """As in Dask, the work and the workers end with their scheduler."""
     if os.getpid() != cluster._workdir.owner:
         return
+    parts.close()
     for path in copies:
         pathlib.Path(path).unlink(missing_ok=True)
     shut_down(cluster.scheduler_file)
@@ -133,10 +134,9 @@ class Scheduler(Server):
         flags += flags_of(idle_timeout=seconds_of(idle_timeout), worker_ttl=seconds_of(worker_ttl))
         self._cluster = cluster = base.Cluster(WorkDirectory())
         self._copies: list[str] = []
-        self._finalizer = weakref.finalize(self, _end_cluster, cluster, self._copies)
-        if (
-            policy.serves_launchers and page == USUAL_DASHBOARD
-        ):  # the launcher's choice, not a user's
+        parts = contextlib.ExitStack()
+        self._finalizer = weakref.finalize(self, _end_cluster, cluster, self._copies, parts)
+        if policy.serves_launchers and page == USUAL_DASHBOARD:  # which no user has chosen
             (token := pathlib.Path(cluster._workdir.path, "token")).touch(0o600)
             token.write_text(os.urandom(16).hex())
             flags += flags_of(dashboard_token_file=token)
@@ -147,6 +147,10 @@ class Scheduler(Server):
         self.contact_address = contact_address or settings.get(
             "distributed.scheduler.contact-address"
         )
+        if policy.serves_launchers and not insecure:
+            from tessera._distributed.calls.companion import Companion
+
+            parts.callback(Companion(cluster.scheduler_file)._close)
         self._hand_out(keys.read(cluster.scheduler_file))
 
     def _hand_out(self, connection: dict[str, Any]) -> None:

@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The scheduler's report on its cluster, with addresses in the form that programs expect."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from tessera import _core
+from tessera._util import policy
+
+LOCAL_HOST = "127.0.0.1"  # as in engine/net/connection_find.c
+
+
+def shown(address: str) -> str:
+    """Libraries for Dask take the host from an address, so that of a Unix socket gets one."""
+    if not policy.serves_launchers or not address.startswith("ipc:///"):
+        return address
+    return f"ipc://{LOCAL_HOST}{address.removeprefix('ipc://')}"
+
+
+def host_of(address: str) -> str:
+    is_local = address.startswith("ipc://")
+    return LOCAL_HOST if is_local else address.removeprefix("tcp://").rpartition(":")[0].strip("[]")
+
+
+def status_of(session: _core.Session) -> dict[str, Any]:
+    status: dict[str, Any] = json.loads(_core.cluster(session))
+    for row in status, *status["workers"]:
+        row["address"] = shown(row["address"])
+    return status

@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Python results that exceed the memory of the workers, the client or the scheduler."""
+
+import operator
+import os
+import threading
+import weakref
+
+import numpy as np
+import pytest
+from calling import LOCAL, log  # noqa: F401
+from daemons import PATIENCE, until
+from tessera import delayed
+from tessera.distributed import Client, Event, get_worker, wait
+
+# ruff: noqa: F811
+MIB = 2**17  # in float64 elements
+
+
+@pytest.fixture(scope="module")
+def client():
+    options = {"threads_per_worker": 1, "memory_limit": "128MiB", "allow_pickle": True}
+    with Client(n_workers=2, **options, **LOCAL) as opened:
+        yield opened
+
+
+def stored_bytes(client):
+    return sum(
+        row["memory_bytes"] + row["disk_bytes"] for row in client.scheduler_info()["workers"]
+    )
+
+
+def restart(client):
+    client.restart_workers(list(client.nthreads()))
+
+
+@pytest.mark.parametrize(("count", "size"), [(3, 1), (40, 50), (20, MIB), (3, 3 * MIB + 1)])
+def test_a_shuffle_runs_each_task_once(client, log, count, size):
+    def split(i):
+        return log({j: np.full(size * (j % 3), 100.0 * i + j) for j in range(count)})
+
+    def join(parts):
+        for part in parts:
+            np.add(part, 1, out=part)
+        return sum(part.sum() for part in parts)
+
+    graph = {("split", i): (split, i) for i in range(count)}
+    for j in range(count):
+        graph |= {("item", i, j): (operator.getitem, ("split", i), j) for i in range(count)}
+        graph["join", j] = join, [("item", i, j) for i in range(count)]
+    found = client.get(graph, [("join", j) for j in range(count)])
+    assert found == [
+        sum(size * (j % 3) * (100 * i + j + 1) for i in range(count)) for j in range(count)
+    ]
+    assert log.count() == count
+    until(lambda: stored_bytes(client) == 0)
+
+
+def test_results_that_are_read_again_do_not_fill_a_runner(client):
+    parts = [delayed(np.full)(8 * MIB, float(i)) for i in range(40)]
+    assert delayed(sum)([part[k] for part in parts for k in range(3)]).compute() == 3 * 780
+
+
+def test_fused_tasks_spill_what_is_between_them(client, log):
+    """The many trivial tasks let the two passes over 240 MiB become one group."""
+    graph = {("small", i): (abs, i) for i in range(3000)}
+    for i in range(60):
+        graph["block", i] = lambda value: log(np.full(4 * MIB, float(value))), i
+        graph["first", i] = np.max, ("block", i)
+        graph["second", i] = lambda x, top: (top - x).mean(), ("block", i), "top"
+    graph["top"] = max, [("first", i) for i in range(60)]
+    graph["total"] = sum, [("second", i) for i in range(60)]
+    found = client.get(graph, ["total", [("small", i) for i in range(3000)]])
+    assert found == [sum(range(60)), list(range(3000))] and log.count() == 60
+
+
+def test_a_chain_of_fused_tasks_reads_many_results(client):
+    futures = client.map(np.full, [100] * 300, range(300))
+    graph = {("small", i): (abs, i) for i in range(8000)} | {("sum", 0): 0.0}
+    graph |= {("sum", i + 1): (np.add, ("sum", i), one) for i, one in enumerate(futures)}
+    total, _ = client.get(graph, [("sum", 300), [("small", i) for i in range(8000)]])
+    assert total.tolist() == [sum(range(300))] * 100
+
+
+def test_many_small_results_move_to_the_workers_and_survive_them(client):
+    blocks, event = client.map(np.full, [12_000] * 600, range(600)), Event()
+    gate = client.submit(event.wait, PATIENCE)
+    sums = client.map(lambda block, _: block.sum(), blocks, [gate] * 600)
+    until(lambda: stored_bytes(client) > 384 * 96_000)
+    until(lambda: client.scheduler_info()["queue_bytes"] < 250 * 96_000)
+    event.set()
+    assert client.gather(sums) == [12_000 * i for i in range(600)]
+    restart(client)
+    assert client.submit(np.sum, blocks[400:450]).result() == 12_000 * sum(range(400, 450))
+    assert [one[-1] for one in client.gather(blocks[::7])] == list(range(0, 600, 7))
+    del blocks, sums
+    until(lambda: stored_bytes(client) == 0)
+
+
+def test_a_result_that_cannot_be_pickled_is_made_again_and_freed(client, log):
+    def make():
+        weakref.finalize(event := threading.Event(), log, None, "freed").atexit = False
+        return log((event, os.getpid()))
+
+    def is_at_home(pair, _=None):
+        return pair[1] == os.getpid()
+
+    pair = client.submit(make)
+    assert all(client.gather(client.map(is_at_home, [pair] * 9, range(9)))) and log.count() == 1
+    (other,) = set(client.nthreads()) - set(client.who_has(pair)[pair.key])
+    for refused in pair, client.submit(is_at_home, pair, workers=[other]):
+        with pytest.raises(TypeError, match="cannot pickle"):
+            refused.result()
+    restart(client)
+    assert client.submit(is_at_home, pair).result() and log.count() == 2
+    before = log.count("freed")
+    pair.release()
+    refused.release()
+    until(lambda: log.count("freed") > before)
+
+
+def test_calls_leave_a_preferred_worker_that_stays_busy(client):
+    (first, second), event = client.nthreads(), Event()
+    busy = client.submit(event.wait, PATIENCE, workers=[first])
+    moved = client.submit(lambda: get_worker().address, workers=[first], allow_other_workers=True)
+    assert moved.result(PATIENCE) == second
+    event.set()
+    wait(busy)
