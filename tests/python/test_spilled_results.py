@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Python results that exceed the memory of the workers, the client or the scheduler."""
 
+import gc
 import operator
 import os
 import threading
@@ -116,6 +117,7 @@ def test_a_result_that_cannot_be_pickled_is_made_again_and_freed(client, log):
     before = log.count("freed")
     pair.release()
     refused.release()
+    gc.collect()  # the tracebacks refer to the futures
     until(lambda: log.count("freed") > before)
 
 

@@ -6,6 +6,7 @@
 #include "engine/base/memory.h"
 #include "engine/graph/complex.h"
 #include "engine/graph/half.h"
+#include "engine/graph/owner.h"
 #include "engine/ops/builder.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/detached.h"
