@@ -37,6 +37,8 @@ static const struct bench benches[] = {
     JOB("many-files", "xr.open_mfdataset(months, chunks={}).t.mean('time')"),
     LONG_JOB("to-zarr", "(t - 273.15).to_zarr(out / 'maps.zarr')"),
     JOB("to-netcdf", "(t - 273.15).to_netcdf(out / 'maps.nc')"),
+    LONG_JOB("to-netcdf-zlib", "(t - 273.15).to_netcdf(out / 'maps.nc', "
+                               "encoding={'t': {'zlib': True, 'complevel': 1}})"),
     {0},
 };
 

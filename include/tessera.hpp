@@ -601,6 +601,57 @@ array::at(Index... indices) &
     return detail::place(*this, tess_indices_of(index_of(indices)...));
 }
 
+// The description of a NetCDF-4 file. Each method calls the function of tessera/netcdf.h that has
+// its name, and throws `error` on failure. Options need not have their `struct_bytes` set.
+class netcdf
+{
+  public:
+    explicit netcdf(const session &home)
+        : home_(home), handle_(tess_netcdf_new(home.get()),
+                               [home](tess_netcdf *file) { tess_netcdf_free(file); })
+    {
+    }
+
+    // Returns the C handle, which this object still owns.
+    tess_netcdf *get() const
+    {
+        return handle_.get();
+    }
+    // Adds a variable. `dimensions`, such as "lat,lon", overrides that option unless it is null.
+    void add(const char *name, const array &x, const char *dimensions = nullptr,
+             tess_netcdf_options options = {})
+    {
+        options.struct_bytes = sizeof options;
+        options.dimensions = dimensions != nullptr ? dimensions : options.dimensions;
+        home_.check((tess_netcdf_add)(get(), name, x.get(), &options));
+    }
+    // Adds attributes to a group, or to the file if `name` is null.
+    void group(const char *name, tess_netcdf_options options)
+    {
+        options.struct_bytes = sizeof options;
+        home_.check((tess_netcdf_group)(get(), name, &options));
+    }
+    // Copies an array of a dataset, or the attributes of a group.
+    void copy(const tess_dataset *dataset, const char *name)
+    {
+        home_.check((tess_netcdf_copy)(get(), dataset, name));
+    }
+    // Copies the coordinates of the variables that were added so far.
+    void copy_coordinates(const tess_dataset *dataset)
+    {
+        home_.check((tess_netcdf_copy_coordinates)(get(), dataset));
+    }
+    // Computes the variables and writes the file.
+    void save(const char *path) const
+    {
+        home_.check((tess_netcdf_save)(get(), path));
+    }
+
+  private:
+    session home_;
+    std::shared_ptr<tess_netcdf> handle_;
+};
+
 #undef TESSERA_UPDATE
 #undef TESSERA_MIXED_UP
 #undef TESSERA_BINARY

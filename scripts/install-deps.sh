@@ -32,7 +32,7 @@ packages_of()
         packages_of python
         echo ccache g++ gfortran make dpkg-dev file libcriterion-dev python3-numpy python3-cloudpickle
         echo python3-yaml hdf5-filter-plugin openssl iproute2 graphviz openmpi-bin redis-server tzdata
-        echo libdlpack-dev
+        echo libdlpack-dev netcdf-bin cdo
         ;;
     check)
         packages_of test

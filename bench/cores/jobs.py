@@ -120,6 +120,13 @@ def to_zarr(session):
 
 
 @job
+def to_netcdf(session):
+    t = maps(session, "maps.zarr", {})
+    stored = {"t": {"zlib": True, "complevel": 1, "chunksizes": (1, *MAPS[1:])}}
+    return lambda: (t - 273.15).to_netcdf(session.data / "out.nc", encoding=stored)
+
+
+@job
 def groupby(session):
     t = maps(session, "maps.zarr", {})
     return lambda: t.groupby("time.month").mean().compute()

@@ -24,6 +24,7 @@
 #include "engine/runtime/compute.h"
 #include "engine/runtime/planning.h"
 #include "engine/storage/npy/npy_pairs.h"
+#include "tessera/filling.h"
 #include "tessera/selection.h"
 
 #define GATHER_PART 16
@@ -268,7 +269,8 @@ without_last_rechunk(struct tess_array *x)
 
 static tess_status
 start_compute(const char *call, struct tess_array *const *arrays, void *const *outs,
-              const size_t *bytes, int count, bool is_awaited, struct tess_future **future)
+              const size_t *bytes, tess_sink *const *sinks, int count, bool is_awaited,
+              struct tess_future **future)
 {
     tess_status status = tsi_compute_check_all(call, arrays, count);
     if (status != TESS_OK) {
@@ -288,8 +290,10 @@ start_compute(const char *call, struct tess_array *const *arrays, void *const *o
     for (int i = 0; i < count && status == TESS_OK; i++) {
         targets[i] = (struct tsi_plan_target){.array = without_last_rechunk(arrays[i]),
                                               .mode = TSI_TARGET_DELIVER};
-        outputs[i] = (struct tsi_future_output){outs[i], bytes[i]};
-        status = check_output(call, arrays[i], outs[i], bytes[i]);
+        outputs[i] = (struct tsi_future_output){outs[i], bytes[i], sinks != NULL ? sinks[i] : NULL};
+        if (outputs[i].sink == NULL || outs[i] != NULL) {
+            status = check_output(call, arrays[i], outs[i], bytes[i]);
+        }
     }
     if (status == TESS_OK) {
         status = start(call, targets, count, outputs, is_awaited, future);
@@ -303,7 +307,8 @@ tess_status(tess_compute_many)(tess_array *const *arrays, void *const *outs, con
                                int count)
 {
     struct tess_future *future = NULL;
-    const tess_status status = start_compute("compute", arrays, outs, bytes, count, true, &future);
+    const tess_status status =
+        start_compute("compute", arrays, outs, bytes, NULL, count, true, &future);
     if (status != TESS_OK) {
         return status;
     }
@@ -314,15 +319,23 @@ tess_status(tess_compute_many)(tess_array *const *arrays, void *const *outs, con
 tess_status(tess_compute)(tess_array *x, void *out, size_t out_bytes)
 {
     struct tess_future *future = NULL;
-    const tess_status status = start_compute("compute", &x, &out, &out_bytes, 1, true, &future);
+    const tess_status status =
+        start_compute("compute", &x, &out, &out_bytes, NULL, 1, true, &future);
     return status != TESS_OK ? status : finish(future);
 }
 
 tess_future *(tess_submit)(tess_array *const *arrays, void *const *outs, const size_t *bytes,
                            int count)
 {
+    return (tess_submit_into)(arrays, outs, bytes, NULL, count);
+}
+
+tess_future *(tess_submit_into)(tess_array *const *arrays, void *const *outs, const size_t *bytes,
+                                tess_sink *const *sinks, int count)
+{
     struct tess_future *future = NULL;
-    const tess_status status = start_compute("submit", arrays, outs, bytes, count, false, &future);
+    const tess_status status =
+        start_compute("submit", arrays, outs, bytes, sinks, count, false, &future);
     if (status == TESS_OK) {
         tsi_compute_doubt_buffers(arrays, bytes, count);
         return future;

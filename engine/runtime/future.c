@@ -214,6 +214,10 @@ tsi_future_end(struct tess_future *future, tess_status status, const char *text)
     char broken[TSI_ERROR_TEXT_MAX];
     pthread_mutex_lock(&future->lock);
     if (!future->ended) {
+        if (future->error.status != TESS_OK) {
+            status = future->error.status;
+            text = memcpy(broken, future->error.text, sizeof broken);
+        }
         if (status == TESS_OK && checks_memory() &&
             broke_prediction(future, broken, sizeof broken)) {
             status = TESS_EINTERNAL;

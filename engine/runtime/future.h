@@ -17,10 +17,11 @@
 #include "engine/program/exchange.h"
 
 // Where the chunks of one target go: `out` is the whole array in C order, NULL if it is not
-// delivered.
+// delivered or goes to a sink.
 struct tsi_future_output {
     void *out;
     size_t bytes;
+    struct tess_sink *sink;
 };
 
 // What an output needs that lies over memory that is read (outputs.c): chunks come only when they
@@ -64,9 +65,9 @@ struct tess_future {
 
     pthread_mutex_t lock; // of all that follows
     pthread_cond_t ended_cond;
-    atomic_bool ended;  // set under the lock; may be looked at without it
-    tess_status status; // TESS_RUNNING until it has ended
-    struct tsi_error error;
+    atomic_bool ended;      // set under the lock; may be looked at without it
+    tess_status status;     // TESS_RUNNING until it has ended
+    struct tsi_error error; // is set before the end only by a sink
     uint64_t started_ns;
     uint64_t job; // once accepted
     struct tess_progress progress;
@@ -111,8 +112,9 @@ bool tsi_future_has_target(const struct tess_future *future, int op);
 
 // Copies chunk `chunk` of target operation `op` into the outputs of all targets that are this
 // operation. `data` is the chunk in C order, `bytes` long; nothing is copied if it is in its place.
-// False if the size is not that of the chunk. May be called for different chunks from several
-// threads at once, with a helper each, or NULL.
+// False if the size is not that of the chunk, or if a sink has failed; the caller then ends the
+// job. May be called for different chunks from several threads at once, with a helper each, or
+// NULL.
 bool tsi_future_deliver(struct tess_future *future, int op, int64_t chunk, const void *data,
                         size_t bytes, struct tsi_helper *helper);
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where the chunks of a future's targets go in the caller's memory.
+// Where the chunks of a future's targets go in the caller's process: to its memory, or to sinks.
 
 #include "engine/base/memory.h"
+#include "engine/base/sink.h"
 #include "engine/runtime/future.h"
 #include "engine/runtime/scatter.h"
 
@@ -55,6 +56,9 @@ find_output(const struct tess_future *future, int op)
 {
     void *found = NULL;
     for (int i = next_target(future, op, -1); i >= 0; i = next_target(future, op, i)) {
+        if (future->outputs[i].sink != NULL) {
+            return NULL;
+        }
         if (future->outputs[i].out != NULL) {
             if (found != NULL || (future->cares != NULL && future->cares[i].comes_whole)) {
                 return NULL;
@@ -73,6 +77,28 @@ tsi_future_place(const struct tess_future *future, int op)
     return (uintptr_t)out % tess_dtype_bytes((tess_dtype)source->dtype) == 0 ? out : NULL;
 }
 
+static bool
+deliver_to_sink(struct tess_future *future, struct tess_sink *sink,
+                const struct tsi_chunk_op *source, int64_t chunk, const void *data)
+{
+    struct tsi_error error;
+    tess_box box = {
+        .data = (void *)data, .dtype = (tess_dtype)source->dtype, .ndim = source->array.ndim};
+    box.count = tsi_grid_box(&source->array, chunk, box.start, box.size);
+    for (int a = 0; a < box.ndim; a++) {
+        box.shape[a] = source->array.axis[a].size;
+    }
+    if (sink->take(sink, &box, &error) == TESS_OK) {
+        return true;
+    }
+    pthread_mutex_lock(&future->lock);
+    if (future->error.status == TESS_OK) {
+        future->error = error;
+    }
+    pthread_mutex_unlock(&future->lock);
+    return false;
+}
+
 bool
 tsi_future_deliver(struct tess_future *future, int op, int64_t chunk, const void *data,
                    size_t bytes, struct tsi_helper *helper)
@@ -82,6 +108,10 @@ tsi_future_deliver(struct tess_future *future, int op, int64_t chunk, const void
         return false;
     }
     for (int i = next_target(future, op, -1); i >= 0; i = next_target(future, op, i)) {
+        struct tess_sink *sink = future->outputs[i].sink;
+        if (sink != NULL && !deliver_to_sink(future, sink, source, chunk, data)) {
+            return false;
+        }
         if (future->outputs[i].out != NULL) {
             tsi_scatter_chunk(&source->array, chunk, tess_dtype_bytes((tess_dtype)source->dtype),
                               data, future->outputs[i].out, helper);

@@ -62,14 +62,18 @@ copy_chunks(struct tsi_local *local, const struct deliveries *taken)
     const struct tsi_program *program = job->plan.program;
     job->pins++;
     tsi_local_unlock(local, TSI_LOCAL_IS_BUSY);
-    for (size_t i = 0; i < taken->count; i++) {
+    bool is_taken = true;
+    for (size_t i = 0; i < taken->count && is_taken; i++) {
         const uint32_t task = taken->tasks[i];
         const int op = tsi_program_op_of(program, task);
         const int64_t chunk = task - program->ops[op].task_base;
-        tsi_future_deliver(job->future, op, chunk, taken->items[i].chunk->data,
-                           tsi_chunk_op_bytes(&program->ops[op], chunk), NULL);
+        is_taken = tsi_future_deliver(job->future, op, chunk, taken->items[i].chunk->data,
+                                      tsi_chunk_op_bytes(&program->ops[op], chunk), NULL);
     }
     pthread_mutex_lock(&local->lock);
+    if (!is_taken) {
+        tsi_local_fail_job(local, job, "compute: a chunk of the result was refused");
+    }
     job->pins--;
 }
 

@@ -181,5 +181,8 @@ tsi_shell_copy(struct tsi_shell *shell, const char *name, const tess_entry *entr
                                shell->target);
     }
     tell_omissions(shell, name, whole);
+    if (shell->netcdf != NULL) {
+        return tsi_shell_add_to_netcdf(shell, name, entry);
+    }
     return (entry->is_group ? copy_group : copy_array)(shell, name, whole);
 }

@@ -58,25 +58,31 @@ tsi_shell_describe_target(struct tsi_shell *shell, const char *name)
 static tess_status
 check_name(struct tsi_shell *shell, const tess_entry *entry)
 {
-    static const char *const others[] = {".nc", ".nc4", ".h5", ".hdf5", ".npz"};
+    static const char *const others[] = {".h5", ".hdf5", ".npz"};
     const char *source = shell->source->path;
     struct tsi_location location;
     char path[TSI_PATH_MAX];
     struct stat info;
     for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
         if (ends_with(shell->target, others[i])) {
-            return tsi_error_set(&shell->error, TESS_EINVAL, "Zarr and NPY are written, not %s",
-                                 others[i]);
+            return tsi_error_set(&shell->error, TESS_EINVAL,
+                                 "Zarr, NetCDF and NPY are written, not %s", others[i]);
         }
     }
-    if (!tsi_shell_writes_npy(shell)) {
+    if (!tsi_shell_writes_npy(shell) && shell->netcdf == NULL) {
         const tess_status status = tsi_dataset_locate(
             &location, path, shell->target, &shell->writing.server, NULL, NULL, &shell->error);
         return status == TESS_OK && strstr(path, source) == path && path[strlen(source)] == '/'
                    ? tsi_error_set(&shell->error, TESS_EINVAL, "%s is inside of the source", path)
                    : status;
     }
-    if (entry->is_group) {
+    const char *codec = shell->writing.codecs != NULL ? shell->writing.codecs : "zlib";
+    if (shell->netcdf != NULL && (shell->shards != NULL || shell->writing.format != 3 ||
+                                  (strcmp(codec, "zlib") != 0 && strcmp(codec, "none") != 0))) {
+        return tsi_error_set(&shell->error, TESS_EINVAL,
+                             "NetCDF takes --codec zlib or none, and no --shards or --format");
+    }
+    if (entry->is_group && shell->netcdf == NULL) {
         return tsi_error_set(&shell->error, TESS_EINVAL,
                              "an NPY file takes one array: name it as STORE/NAME");
     }
@@ -180,7 +186,7 @@ tess_status
 tsi_shell_validate(struct tsi_shell *shell, const char *name, const tess_entry *entry)
 {
     tess_status status = name[0] == '\0' ? check_name(shell, entry) : TESS_OK;
-    if (status != TESS_OK || tsi_shell_writes_npy(shell) ||
+    if (status != TESS_OK || tsi_shell_writes_npy(shell) || shell->netcdf != NULL ||
         !is_copied((const struct tsi_entry *)entry)) {
         return status;
     }

@@ -15,7 +15,8 @@ struct tsi_shell {
     tess_dataset *source;
     tess_dataset *plain_source; // the same without decode_cf, if a copy has that
     const char *target;
-    const char *chunks; // as the flags have them, or NULL
+    tess_netcdf *netcdf; // of a target in that format
+    const char *chunks;  // as the flags have them, or NULL
     const char *shards;
     bool has_used_chunks;
     bool has_used_shards;
@@ -29,8 +30,8 @@ struct tsi_shell {
 typedef tess_status tsi_shell_command(struct tsi_shell *shell, const char *name,
                                       const tess_entry *entry);
 
-// Of look.c, and of copy.c.
-tsi_shell_command tsi_shell_list, tsi_shell_check, tsi_shell_copy;
+// Of look.c, copy.c and copy_netcdf.c.
+tsi_shell_command tsi_shell_list, tsi_shell_check, tsi_shell_copy, tsi_shell_add_to_netcdf;
 
 // Whether the copy of an entry may go where it would. Of copy_target.c, as the next two.
 tsi_shell_command tsi_shell_validate;

@@ -16,6 +16,7 @@
 #include "engine/shell/shell.h"
 #include "engine/storage/backend/disk.h"
 #include "engine/storage/backend/url.h"
+#include "engine/storage/netcdf/netcdf4.h"
 
 #define EXIT_USAGE 2
 // Links may make a ring of groups.
@@ -30,7 +31,8 @@ static const char help[] =
     "\n"
     "  list    list groups and arrays, with their dtypes, dimensions and chunks\n"
     "  check   read and decode every chunk\n"
-    "  copy    copy to Zarr (a directory, NAME.zip or a URL), or copy one array to NAME.npy\n"
+    "  copy    copy to Zarr (a directory, NAME.zip or a URL) or to NetCDF-4 (NAME.nc), or\n"
+    "          copy one array to NAME.npy\n"
     "\n"
     "STORE is a path or an http, https, s3 or gs URL. STORE/NAME is a group or an array in it.\n"
     "\n"
@@ -39,10 +41,11 @@ static const char help[] =
     "                        (-1,32) for arrays with that many axes; -1 is the whole axis\n"
     "                        (default: unchanged)\n"
     "  --shards SIZES        copy: shard sizes in the same form, as multiples of the chunks\n"
-    "  --codec NAME          copy: zstd (default), blosc, gzip, zlib, lz4, bz2, lzma or none\n"
+    "  --codec NAME          copy: zstd (default), blosc, gzip, zlib, lz4, bz2, lzma or none;\n"
+    "                        for NetCDF zlib or none (default: zlib if the array is compressed)\n"
     "  --level NUMBER        copy: the compression level\n"
     "  --format 2|3          copy: the Zarr format (default 3)\n"
-    "  --overwrite           copy: replace existing arrays\n"
+    "  --overwrite           copy: replace existing arrays, or the whole NetCDF file\n"
     "  --decode-cf           apply masks, scale and offset\n"
     "  --missing-is-error    treat a missing Zarr chunk as an error, not as the fill value\n"
     "  --anonymous           do not sign requests for STORE\n"
@@ -80,6 +83,7 @@ struct program {
     const char *scheduler;
     tess_session_options session;
     bool has_group; // the command was done to one
+    bool has_root;  // it was done to the root
     bool has_failed;
 };
 
@@ -190,11 +194,14 @@ visit(struct program *program, const char *name, int depth)
                          is_good(program, name, status) &&
                          is_good(program, name, run_command(program, name, entry));
     bool continues = stopped_by == 0;
+    program->has_root = depth == 0 ? is_done : program->has_root;
     program->has_group |= is_done && entry->is_group;
     for (int64_t i = 0; is_done && continues && i < entry->member_count; i++) {
         char member[TSI_PATH_MAX];
+        const char *const *members =
+            shell->netcdf != NULL ? entry->ordered_members : entry->members;
         continues =
-            is_good(program, name, tsi_disk_join(member, name, entry->members[i], &shell->error)) &&
+            is_good(program, name, tsi_disk_join(member, name, members[i], &shell->error)) &&
             visit(program, member, depth + 1);
     }
     tess_entry_free(entry);
@@ -209,7 +216,9 @@ finish_copy(struct program *program)
     const char *unused = shell->chunks != NULL && !shell->has_used_chunks ? shell->chunks
                          : !shell->has_used_shards                        ? shell->shards
                                                                           : NULL;
-    if (program->has_group && !tsi_url_is(shell->target)) {
+    if (shell->netcdf != NULL && program->has_root) {
+        is_good(program, "", (tess_netcdf_save)(shell->netcdf, shell->target));
+    } else if (program->has_group && !tsi_url_is(shell->target)) {
         is_good(program, "", (tess_consolidate)(shell->session, shell->target));
     }
     if (unused != NULL && !program->has_failed) {
@@ -229,6 +238,10 @@ copy(struct program *program, const char *source)
         is_good(program, "",
                 (tess_dataset_open)(shell->session, source, &plain, &shell->plain_source));
     }
+    if (tsi_netcdf4_is_file_name(shell->target)) {
+        shell->netcdf = tess_netcdf_new(shell->session);
+        is_good(program, "", shell->netcdf != NULL ? TESS_OK : tsi_entry_no_memory(&shell->error));
+    }
     program->command = tsi_shell_validate;
     if (visit(program, "", 0) && !program->has_failed) {
         program->command = tsi_shell_copy;
@@ -238,6 +251,7 @@ copy(struct program *program, const char *source)
         }
     }
     program->has_failed |= shell->has_left_out;
+    tess_netcdf_free(shell->netcdf);
     tess_dataset_close(shell->plain_source);
 }
 

@@ -13,7 +13,7 @@
 static tess_status
 load(struct tsi_library *library, struct tsi_error *error)
 {
-    void *handle = tsi_loader_open(library->files);
+    void *handle = library->handle != NULL ? library->handle : tsi_loader_open(library->files);
     if (handle == NULL) {
         return tsi_error_unsupported(error, TESS_EINVAL, "the library %s is needed: %s",
                                      library->files, dlerror());
@@ -22,8 +22,10 @@ load(struct tsi_library *library, struct tsi_error *error)
     for (const char *symbol = library->symbols; *symbol != '\0'; symbol += strlen(symbol) + 1) {
         void *address = dlsym(handle, symbol);
         if (address == NULL) {
-            return tsi_error_unsupported(error, TESS_EINVAL, "the library %s has no %s",
-                                         library->files, symbol);
+            return tsi_error_unsupported(
+                error, TESS_EINVAL, "the library %s has no %s",
+                library->handle != NULL ? "that this program is linked with" : library->files,
+                symbol);
         }
         memcpy(field, &address, sizeof address);
         field += sizeof address;

@@ -18,7 +18,7 @@ struct tsi_library {
     void *table;         // gets their addresses
     void (*start)(void); // is called once it is loaded; may be NULL
     atomic_bool is_loaded;
-    void *handle; // of the file that was loaded; `start` may use it
+    void *handle; // of the file that was loaded; if it is set before, `files` are not tried
 };
 
 // Defines the struct `name`, with a pointer for each row of SYMBOLS, and name_library to fill it.

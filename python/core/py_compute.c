@@ -19,6 +19,7 @@ struct job {
     tess_array **arrays;
     void **outs;
     size_t *bytes;
+    tess_sink **sinks;
     Py_buffer *views;
     PyObject *progress; // called with (done, total, seconds), or None
     tess_progress last; // how far it had come when it ended
@@ -34,6 +35,7 @@ fini_job(struct job *job)
     PyMem_Free(job->arrays);
     PyMem_Free(job->outs);
     PyMem_Free(job->bytes);
+    PyMem_Free(job->sinks);
     PyMem_Free(job->views);
 }
 
@@ -41,8 +43,10 @@ static bool
 add_to_job(struct job *job, PyObject *array, PyObject *out)
 {
     const int i = job->count;
+    job->sinks[i] =
+        PyCapsule_IsValid(out, TSI_PY_SINK) ? PyCapsule_GetPointer(out, TSI_PY_SINK) : NULL;
     if (!tsi_py_any_handle(array, &job->handles[i]) ||
-        PyObject_GetBuffer(out, &job->views[i], PyBUF_WRITABLE) < 0) {
+        (job->sinks[i] == NULL && PyObject_GetBuffer(out, &job->views[i], PyBUF_WRITABLE) < 0)) {
         return false;
     }
     job->outs[i] = job->views[i].buf;
@@ -63,9 +67,10 @@ init_job(struct job *job, PyObject *arrays, PyObject *outs)
     job->arrays = PyMem_Calloc(count, sizeof(tess_array *));
     job->outs = PyMem_Calloc(count, sizeof(void *));
     job->bytes = PyMem_Calloc(count, sizeof(size_t));
+    job->sinks = PyMem_Calloc(count, sizeof(tess_sink *));
     job->views = PyMem_Calloc(count, sizeof(Py_buffer));
     if (job->handles == NULL || job->arrays == NULL || job->outs == NULL || job->bytes == NULL ||
-        job->views == NULL) {
+        job->sinks == NULL || job->views == NULL) {
         PyErr_NoMemory();
         return false;
     }
@@ -117,7 +122,8 @@ static bool
 run(struct job *job, tess_status *status)
 {
     tess_future *future = NULL;
-    Py_BEGIN_ALLOW_THREADS future = (tess_submit)(job->arrays, job->outs, job->bytes, job->count);
+    Py_BEGIN_ALLOW_THREADS future =
+        (tess_submit_into)(job->arrays, job->outs, job->bytes, job->sinks, job->count);
     *status = (tess_future_wait)(future, SHORT_MS);
     Py_END_ALLOW_THREADS const bool ended = *status != TESS_RUNNING || wait_long(job, future);
     if (ended && *status == TESS_RUNNING) {

@@ -78,9 +78,8 @@ mark_unsupported(void)
     PyErr_Restore(type, error, trace);
 }
 
-// Ends a call into the session; false with an exception set if it failed.
-static bool
-leave(struct tsi_py_session *home, tess_status status)
+bool
+tsi_py_store_leave(struct tsi_py_session *home, tess_status status)
 {
     char text[TSI_PY_TEXT_MAX];
     snprintf(text, sizeof text, "%s", tess_session_error(home->session));
@@ -137,7 +136,8 @@ dataset_open(PyObject *module, PyObject *args)
     PyThreadState *state = begin_waiting(home);
     const tess_status status = (tess_dataset_open)(home->session, location, &options, &dataset);
     end_waiting(home, state);
-    PyObject *capsule = leave(home, status) ? PyCapsule_New(dataset, DATASET, close_dataset) : NULL;
+    PyObject *capsule =
+        tsi_py_store_leave(home, status) ? PyCapsule_New(dataset, DATASET, close_dataset) : NULL;
     if (capsule == NULL) {
         tess_dataset_close(dataset);
     }
@@ -209,7 +209,7 @@ dataset_describe(PyObject *module, PyObject *args)
     PyThreadState *state = begin_waiting(home);
     const tess_status status = (tess_dataset_describe)(home->session, dataset, name, &entry);
     end_waiting(home, state);
-    PyObject *dict = leave(home, status) ? dict_of(entry) : NULL;
+    PyObject *dict = tsi_py_store_leave(home, status) ? dict_of(entry) : NULL;
     tess_entry_free(entry);
     return dict;
 }
@@ -234,7 +234,7 @@ dataset_read(PyObject *module, PyObject *args)
         (tess_dataset_read)(home->session, dataset, key, offset, bytes, &object);
     end_waiting(home, state);
     PyObject *made = NULL;
-    if (leave(home, status)) {
+    if (tsi_py_store_leave(home, status)) {
         made = object != NULL ? Py_BuildValue("y#L", object->data, (Py_ssize_t)object->bytes,
                                               (long long)object->file_bytes)
                               : Py_NewRef(Py_None);
@@ -360,7 +360,7 @@ store_group(PyObject *module, PyObject *args)
     PyThreadState *state = begin_waiting(home);
     const tess_status status = (tess_store_group)(home->session, location, name, &writing.options);
     end_waiting(home, state);
-    return leave(home, status) ? Py_NewRef(Py_None) : NULL;
+    return tsi_py_store_leave(home, status) ? Py_NewRef(Py_None) : NULL;
 }
 
 static PyObject *
@@ -378,7 +378,7 @@ consolidate(PyObject *module, PyObject *args)
     PyThreadState *state = begin_waiting(home);
     const tess_status status = (tess_consolidate_with)(home->session, location, &writing.options);
     end_waiting(home, state);
-    return leave(home, status) ? Py_NewRef(Py_None) : NULL;
+    return tsi_py_store_leave(home, status) ? Py_NewRef(Py_None) : NULL;
 }
 
 static void
@@ -441,7 +441,7 @@ store_commit(PyObject *module, PyObject *args)
     PyThreadState *state = PyEval_SaveThread();
     const tess_status status = (tess_store_commit)(home->session, storing);
     PyEval_RestoreThread(state);
-    return leave(home, status) ? Py_NewRef(Py_None) : NULL;
+    return tsi_py_store_leave(home, status) ? Py_NewRef(Py_None) : NULL;
 }
 
 static PyObject *

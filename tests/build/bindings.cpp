@@ -3,6 +3,7 @@
 // tessera.hpp: each operator against that of C++ on numbers, slices, lifetimes and exceptions.
 
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 
 #include "tessera.hpp"
@@ -158,6 +159,19 @@ times_have_labels(const tessera::session &session)
                   [&] { tessera::series(session, {"absent*.nc"}).variable("t"); }));
 }
 
+static void
+netcdf_is_written(const tessera::array &x)
+{
+    tessera::netcdf file(x.home());
+    tess_netcdf_options options = {};
+    options.deflate_level = 1;
+    file.add("v", x * 2, "x", options);
+    file.save("a.nc");
+    EXPECT(std::system("ncdump a.nc | grep -q 'v = 2, 6, 12 ;'") == 0);
+    EXPECT(
+        throws(TESS_ESHAPE, "'x' has size 3", [&] { file.add("w", x[tessera::range(1)], "x"); }));
+}
+
 int
 main()
 {
@@ -171,5 +185,6 @@ main()
     assignment_changes_only_the_variable(x.home());
     no_part_of_a_number_is_lost(x.home());
     arrays_pass_through_dlpack(x);
+    netcdf_is_written(x);
     return failures > 0;
 }

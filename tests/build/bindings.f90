@@ -56,9 +56,34 @@ program bindings
     call expect(tess_get(tess_sum(x, tess_axis(99)), i) == TESS_EINVAL, "no axis")
     call expect(tess_array_status(tess_from(session, a(2, :))) == TESS_EINVAL, "memory with gaps")
     call expect(tess_get(tess_array(), i) == TESS_EINVAL, "no array")
+    call write_netcdf()
     call tess_session_close(session)
 
 contains
+
+    subroutine write_netcdf()
+        character(4), target :: names = "y,x"//c_null_char
+        type(tess_netcdf_options), target :: options
+        type(tess_netcdf) :: file
+        type(tess_dataset) :: input
+        options = tess_netcdf_options(dimensions=c_loc(names), dtype=TESS_I16, scale_factor=0.5d0, &
+                                      deflate_level=3)
+        call expect(options%struct_bytes == c_sizeof(options), "the size of the options")
+        file = tess_netcdf_new(session)
+        call expect(tess_netcdf_add(file, "v"//c_null_char, x, c_loc(options)) == TESS_OK, "add")
+        call expect(tess_netcdf_save(file, "a.nc"//c_null_char) == TESS_OK, "save")
+        call tess_netcdf_free(file)
+
+        call expect(tess_dataset_open(session, "a.nc"//c_null_char, c_null_ptr, input) == TESS_OK, "open")
+        file = tess_netcdf_new(session)
+        call expect(tess_netcdf_copy(file, input, "v"//c_null_char) == TESS_OK, "copy")
+        call tess_dataset_close(input)
+        call expect(tess_netcdf_save(file, "b.nc"//c_null_char) == TESS_OK, "save the copy")
+        call tess_netcdf_free(file)
+        call execute_command_line("ncdump -s b.nc | tr -d '\n' | grep -q " // &
+                                  "'short v(y, x).*_DeflateLevel = 3.* 2, 8, 14, 20,'", exitstat=i)
+        call expect(i == 0, "ncdump")
+    end subroutine
 
     subroutine expect(holds, what)
         logical, intent(in) :: holds

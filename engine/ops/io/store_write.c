@@ -7,10 +7,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/log.h"
 #include "engine/graph/session.h"
 #include "engine/ops/io/source.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/backend/url.h"
+#include "engine/storage/netcdf/netcdf4.h"
 #include "engine/storage/zarr/storing.h"
 
 // Names a temporary array inside of the one that is written into.
@@ -128,6 +130,11 @@ begin(tess_array *x, const char *location, const char *name, const tess_store_op
                                : status;
     status = status == TESS_OK ? tsi_storing_prepare(storing, &draft, &own, &error) : status;
     tsi_store_watch(NULL);
+    if (status == TESS_OK && tsi_netcdf4_is_file_name(location)) {
+        tsi_log(TSI_LOG_WARNING, "not a NetCDF file",
+                "tess_store() writes Zarr, whatever the name ends in; tess_netcdf_save() writes "
+                "NetCDF");
+    }
     if (status == TESS_OK) {
         tess_array *bytes = write_chunks(make_independent(x, storing, &own), storing);
         tsi_store_watch_write(x->session);

@@ -12,8 +12,6 @@
 #include "engine/storage/hdf5/hdf5_driver.h"
 #include "engine/storage/hdf5/hdf5_names.h"
 
-#define BARE_DIMENSION "This is a netCDF dimension but not a netCDF variable"
-
 // Only numbers, text and references are read; what has variable length is checked first.
 static bool
 is_safe(const struct tsi_hdf5_values *values, size_t count)
@@ -152,11 +150,11 @@ tsi_hdf5_is_scale(hid_t object)
 bool
 tsi_hdf5_is_bare_dimension(hid_t object)
 {
-    return has_text(object, "NAME", BARE_DIMENSION);
+    return has_text(object, "NAME", TSI_HDF5_BARE_DIMENSION);
 }
 
-static bool
-is_hidden(const char *name, bool is_of_scale)
+bool
+tsi_hdf5_is_reserved(const char *name, bool is_of_scale)
 {
     static const char *const hidden[] = {"DIMENSION_LIST", "DIMENSION_LABELS",    "REFERENCE_LIST",
                                          "_Netcdf4Dimid",  "_Netcdf4Coordinates", "_nc3_strict",
@@ -229,7 +227,7 @@ tsi_hdf5_attributes(hid_t object, struct tsi_entry *entry, struct tsi_error *err
     tess_status status = tsi_hdf5_names_of_attributes(object, &names, error);
     for (size_t i = 0; i < names.list.count && status == TESS_OK; i++) {
         const char *name = names.list.items[i].text;
-        if (!is_hidden(name, is_scale)) {
+        if (!tsi_hdf5_is_reserved(name, is_scale)) {
             tess_dtype dtype = TESS_NONE;
             json_t *value = tsi_hdf5_value_of(object, name, &dtype);
             status = tsi_entry_set_attribute(entry, name, value, dtype, error);

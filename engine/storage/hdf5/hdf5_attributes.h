@@ -10,6 +10,8 @@
 
 // NetCDF puts this before the name of a variable that has a dimension's name and is not its scale.
 #define TSI_HDF5_NO_SCALE "_nc4_non_coord_"
+// The NAME of a scale that is only a dimension begins with this.
+#define TSI_HDF5_BARE_DIMENSION "This is a netCDF dimension but not a netCDF variable"
 
 // The elements of an attribute in memory.
 struct tsi_hdf5_values {
@@ -31,6 +33,9 @@ json_t *tsi_hdf5_value_of(hid_t object, const char *name, tess_dtype *dtype);
 
 // Gives the entry those that are numbers or text, but for NetCDF's own bookkeeping.
 tess_status tsi_hdf5_attributes(hid_t object, struct tsi_entry *entry, struct tsi_error *error);
+
+// Whether an attribute of this name is such bookkeeping. It does not call the library.
+bool tsi_hdf5_is_reserved(const char *name, bool is_of_scale);
 
 // Whether it only stands for a dimension of NetCDF that has no variable.
 bool tsi_hdf5_is_bare_dimension(hid_t object);

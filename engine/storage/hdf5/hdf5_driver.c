@@ -2,24 +2,18 @@
 //
 // The driver checks metadata before the library sees it, and never waits for a server: a read of
 // blocks that are missing fails, and the caller fetches them outside of the lock and tries again.
-//
-// The struct that describes a driver differs between versions of the library, so it is put together
-// here for the version that was loaded, whichever headers were at hand.
 
 #include "engine/storage/hdf5/hdf5_driver.h"
 
-#include <dlfcn.h>
 #include <errno.h>
 #include <string.h>
 #include <sys/file.h>
 
 #include "engine/base/checksum.h"
 #include "engine/storage/hdf5/hdf5_check.h"
+#include "engine/storage/hdf5/hdf5_class.h"
 
 #define NAME "tessera"
-// In the range that the library leaves to drivers that are not registered with its makers.
-#define NUMBER 470
-#define FIRST_VERSION_WITH_NUMBERS 113
 
 struct file {
     H5FD_t base;  // the first member
@@ -33,34 +27,6 @@ struct file {
     struct tsi_ranges ranges;
     struct tsi_hdf5_check check;
     char name[];
-};
-
-// The members of H5FD_class_t that all versions have, before and after those that later ones
-// insert.
-struct class_start {
-    const char *name;
-    haddr_t address_max;
-    H5F_close_degree_t degree;
-    herr_t (*terminate)(void);
-    void *unused_for_settings[10];
-    H5FD_t *(*open)(const char *, unsigned, hid_t, haddr_t);
-    herr_t (*close)(H5FD_t *);
-    int (*compare)(const H5FD_t *, const H5FD_t *);
-    herr_t (*query)(const H5FD_t *, unsigned long *);
-    void *unused_for_allocation[3];
-    haddr_t (*get_end)(const H5FD_t *, H5FD_mem_t);
-    herr_t (*set_end)(H5FD_t *, H5FD_mem_t, haddr_t);
-    haddr_t (*get_size)(const H5FD_t *, H5FD_mem_t);
-    herr_t (*get_handle)(H5FD_t *, hid_t, void **);
-    herr_t (*read)(H5FD_t *, H5FD_mem_t, hid_t, haddr_t, size_t, void *);
-    herr_t (*write)(H5FD_t *, H5FD_mem_t, hid_t, haddr_t, size_t, const void *);
-};
-
-struct class_end {
-    void *unused_for_writing[2];
-    herr_t (*lock)(H5FD_t *, bool);
-    herr_t (*unlock)(H5FD_t *);
-    void *unused[8]; // later functions and the map of free lists
 };
 
 // Under TSI_LOCK_HDF5.
@@ -259,34 +225,22 @@ keep_stored(hid_t from, hid_t to, H5T_cdata_t *state, size_t count, size_t strid
 static hid_t
 register_class(void)
 {
-    const struct class_start start = {.name = NAME,
-                                      .address_max = INT64_MAX,
-                                      .degree = H5F_CLOSE_WEAK,
-                                      .terminate = terminate,
-                                      .open = open_file,
-                                      .close = close_file,
-                                      .compare = compare_files,
-                                      .query = query,
-                                      .get_end = get_end,
-                                      .set_end = set_end,
-                                      .get_size = get_size,
-                                      .get_handle = get_handle,
-                                      .read = read_file,
-                                      .write = write_file};
-    const struct {
-        struct class_start start;
-        struct class_end end;
-    } plain = {.start = start, .end = {.lock = lock_file}};
-    const struct {
-        unsigned version;
-        int number;
-        struct class_start start;
-        void *unused_for_vectors[4];
-        struct class_end end;
-    } numbered = {.version = 1, .number = NUMBER, .start = start, .end = plain.end};
-    return tsi_hdf5.H5FDregister(tsi_hdf5_version >= FIRST_VERSION_WITH_NUMBERS
-                                     ? (const void *)&numbered
-                                     : (const void *)&plain);
+    const struct tsi_hdf5_class_start start = {.name = NAME,
+                                               .address_max = INT64_MAX,
+                                               .degree = H5F_CLOSE_WEAK,
+                                               .terminate = terminate,
+                                               .open = open_file,
+                                               .close = close_file,
+                                               .compare = compare_files,
+                                               .query = query,
+                                               .get_end = get_end,
+                                               .set_end = set_end,
+                                               .get_size = get_size,
+                                               .get_handle = get_handle,
+                                               .read = read_file,
+                                               .write = write_file};
+    return tsi_hdf5_class_register(TSI_HDF5_CLASS_INPUT, &start,
+                                   &(struct tsi_hdf5_class_end){.lock = lock_file});
 }
 
 static hid_t
@@ -294,11 +248,6 @@ get_settings(void)
 {
     if (settings > 0) {
         return settings;
-    }
-    // The library calls the driver when the program ends, so this code must stay loaded.
-    Dl_info self;
-    if (dladdr(&settings, &self) != 0) {
-        (void)dlopen(self.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
     }
     const hid_t sequence = tsi_hdf5.H5Tvlen_create(*tsi_hdf5.H5T_NATIVE_INT_g);
     const hid_t opaque = tsi_hdf5.H5Tcreate(H5T_OPAQUE, 1);

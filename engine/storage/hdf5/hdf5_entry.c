@@ -13,6 +13,7 @@
 #include "engine/kernel/kernel.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
 #include "engine/storage/hdf5/hdf5_names.h"
+#include "engine/storage/netcdf/netcdf4.h"
 
 // Of the pieces in which the library reads what has no chunks.
 #define PIECE_BYTES (INT64_C(1) << 20)
@@ -146,28 +147,12 @@ set_virtual(struct tsi_entry *entry, hid_t dataset)
 static void
 set_fill_of_netcdf(struct tsi_layout *layout, hid_t dataset)
 {
-    static const struct {
-        tess_dtype dtype;
-        uint64_t bits;
-    } usual[] = {
-        {TESS_I8, 0x81},
-        {TESS_U8, 0xFF},
-        {TESS_I16, 0x8001},
-        {TESS_U16, 0xFFFF},
-        {TESS_I32, 0x80000001},
-        {TESS_U32, 0xFFFFFFFF},
-        {TESS_I64, 0x8000000000000002},
-        {TESS_U64, 0xFFFFFFFFFFFFFFFE},
-        {TESS_F32, 0x7CF00000},
-        {TESS_F64, 0x479E000000000000},
-    };
     const hid_t creation = tsi_hdf5.H5Dget_create_plist(dataset);
     H5D_fill_value_t kind = H5D_FILL_VALUE_ERROR;
     tsi_hdf5.H5Pfill_value_defined(creation, &kind);
     tsi_hdf5_drop(creation);
-    for (size_t i = 0; i < sizeof usual / sizeof *usual && kind != H5D_FILL_VALUE_USER_DEFINED;
-         i++) {
-        layout->fill[0] = usual[i].dtype == layout->dtype ? usual[i].bits : layout->fill[0];
+    if (kind != H5D_FILL_VALUE_USER_DEFINED) {
+        layout->fill[0] = tsi_netcdf4_default_fill(layout->dtype);
     }
 }
 
@@ -316,8 +301,8 @@ describe_dataset(struct tsi_hdf5_scales *scales, hid_t dataset, struct tsi_entry
     return status;
 }
 
-static hid_t
-open_object(hid_t file, const char *name)
+hid_t
+tsi_hdf5_entry_open(hid_t file, const char *name)
 {
     char path[TSI_PATH_MAX + sizeof TSI_HDF5_NO_SCALE];
     const char *slash = strrchr(name, '/');
@@ -332,7 +317,7 @@ tess_status
 tsi_hdf5_entry_fill(struct tsi_hdf5_scales *scales, hid_t file, const char *name,
                     struct tsi_entry *entry, struct tsi_error *error)
 {
-    const hid_t object = open_object(file, name);
+    const hid_t object = tsi_hdf5_entry_open(file, name);
     if (object < 0) {
         struct tsi_error cause;
         tsi_hdf5_fail(&cause);

@@ -12,4 +12,7 @@
 tess_status tsi_hdf5_entry_fill(struct tsi_hdf5_scales *scales, hid_t file, const char *name,
                                 struct tsi_entry *entry, struct tsi_error *error);
 
+// Opens the group or dataset that NetCDF calls `name`. The result is negative if that fails.
+hid_t tsi_hdf5_entry_open(hid_t file, const char *name);
+
 #endif

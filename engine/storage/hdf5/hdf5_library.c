@@ -8,6 +8,7 @@
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -34,6 +35,15 @@ find(const char *name, void *function)
 {
     void *const found = dlsym(library.handle, name);
     memcpy(function, &found, sizeof found);
+}
+
+// If the program is linked with an HDF5, for example through libnetcdf, that one is used. The
+// dynamic linker would bind the internal calls of any other copy to it, which crashes.
+static void
+find_linked_library(void)
+{
+    void *program = dlopen(NULL, RTLD_NOW);
+    library.handle = dlsym(program, "H5open") != NULL ? program : NULL;
 }
 
 // Packages of Python point HDF5_PLUGIN_PATH at plug-ins for an HDF5 of their own, which hides the
@@ -78,6 +88,8 @@ tsi_hdf5_lock_input(struct tsi_hdf5_input *input, struct tsi_error *error)
 tess_status
 tsi_hdf5_enter(struct tsi_hdf5_input *input, struct tsi_error *error)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, find_linked_library);
     tess_status status = tsi_library_load(&library, error);
     if (status == TESS_OK && (iterate == NULL || read_chunk == NULL)) {
         status =

@@ -12,6 +12,7 @@
 #endif
 
 #include "engine/storage/entry.h"
+#include "engine/storage/hdf5/hdf5_enter.h"
 #include "engine/storage/library.h"
 #include "engine/storage/ranges.h"
 
@@ -56,7 +57,15 @@
     ROW(H5Pget_virtual_filename) ROW(H5Pget_virtual_dsetname) ROW(H5Pfill_value_defined) \
     ROW(H5Pget_virtual_vspace) ROW(H5Sget_select_bounds) ROW(H5FDregister) ROW(H5Tregister) \
     ROW(H5Tget_tag) ROW(H5Tset_tag) ROW(H5Iget_file_id) ROW(H5Fget_vfd_handle) ROW(H5Tget_offset) \
-    ROW(H5Tget_member_value)
+    ROW(H5Tget_member_value) ROW(H5Fcreate) ROW(H5Gcreate2) ROW(H5Dcreate2) ROW(H5Dset_extent) \
+    ROW(H5Dwrite) ROW(H5Dwrite_chunk) ROW(H5Acreate2) ROW(H5Awrite) ROW(H5Screate) ROW(H5Tcopy) \
+    ROW(H5Tset_size) ROW(H5Tset_cset) ROW(H5Pset_libver_bounds) ROW(H5Pset_link_creation_order) \
+    ROW(H5Pset_attr_creation_order) ROW(H5Pset_obj_track_times) ROW(H5Pset_chunk) \
+    ROW(H5Pset_deflate) ROW(H5Pset_shuffle) ROW(H5Pset_fletcher32) ROW(H5Pset_fill_value) \
+    ROW(H5Pset_fill_time) ROW(H5P_CLS_FILE_CREATE_ID_g) ROW(H5P_CLS_GROUP_CREATE_ID_g) \
+    ROW(H5P_CLS_DATASET_CREATE_ID_g) ROW(H5T_C_S1_g) ROW(H5T_IEEE_F32LE_g) ROW(H5T_IEEE_F64LE_g) \
+    ROW(H5T_STD_I8LE_g) ROW(H5T_STD_I16LE_g) ROW(H5T_STD_I32LE_g) ROW(H5T_STD_I64LE_g) \
+    ROW(H5T_STD_U8LE_g) ROW(H5T_STD_U16LE_g) ROW(H5T_STD_U32LE_g) ROW(H5T_STD_U64LE_g)
 // clang-format on
 
 extern struct tsi_hdf5 {
@@ -84,12 +93,7 @@ extern struct tsi_hdf5_input *tsi_hdf5_input;
 // TESS_EIO if a writer has the file locked.
 tess_status tsi_hdf5_lock_input(struct tsi_hdf5_input *input, struct tsi_error *error);
 
-// All else is called between these two. `input` may be NULL if handles are only closed. Fails as
-// tsi_library_load() and tsi_hdf5_lock_input(); it is not left then.
-tess_status tsi_hdf5_enter(struct tsi_hdf5_input *input, struct tsi_error *error);
-
-// Returns the failure of the input if it has one, and else `status`.
-tess_status tsi_hdf5_leave(tess_status status, struct tsi_error *error);
+// All else is called between tsi_hdf5_enter() and tsi_hdf5_leave().
 
 // Gives the input a failure. Missing blocks come before any other, and else the first one stays.
 void tsi_hdf5_note_failure(const struct tsi_error *failure);

@@ -190,10 +190,16 @@ def _sharing_context(arrays: Sequence[Any], how: Scheduling) -> Iterator[None]:
                 handle.context = None
 
 
-def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = None) -> list[Any]:
+def elements(
+    arrays: Sequence[Any],
+    how: Scheduling,
+    results: Results | None = None,
+    sinks: Sequence[object] = (),
+) -> list[Any]:
     """Compute arrays, and return NumPy arrays, or scalars for those without axes.
 
-    Within a compute that has a memo, the arrays must be real and bound.
+    Within a compute that has a memo, the arrays must be real and bound. The last arrays go to
+    `sinks` instead of being returned.
     """
     if not arrays:
         return []
@@ -201,11 +207,14 @@ def elements(arrays: Sequence[Any], how: Scheduling, results: Results | None = N
     if is_open or _needs_staging(arrays, how, results):
         from tessera._graph.evaluation import computed, evaluate
 
+        if sinks:
+            return elements(persisted(arrays, how, results), how, sinks=sinks)
         return computed(arrays, how) if is_open else list(evaluate(arrays, (), how)[0])
     own = tuple([_private(x, how, results) for x in arrays])
-    outs = tuple([memory.empty(x.shape, x.dtype) for x in own])
+    outs = [memory.empty(x.shape, x.dtype) for x in own[: len(own) - len(sinks)]]
+    ends = (*outs, *sinks)
     with _sharing_context(own, how):
-        _run(lambda progress: _core.compute(how.session, own, outs, progress), own, how, results)
+        _run(lambda progress: _core.compute(how.session, own, ends, progress), own, how, results)
     return [out if out.ndim > 0 else out[()] for out in outs]
 
 
@@ -263,19 +272,21 @@ def run_plan(
     `bind` returns arrays with the results of earlier stages in place of what made those.
     """
     read = Sources([*wanted, *to_persist, *(x for write in writes for x in write.sources)])
-    staged = [write for write in writes if write.needs_staging(read)]
     with contextlib.ExitStack() as begun:
         for write in writes:
             begun.callback(write.close)
+        staged = [write for write in writes if write.needs_staging(read)]
         writers = [x for write in writes if write not in staged for x in write.begin()]
         arrays = [*wanted, *to_persist, *(x for write in staged for x in write.sources), *writers]
-        arrays = bind(arrays)
+        arrays = bind([*arrays, *(x for write in writes for x, _ in write.streams)])
+        sinks = [sink for write in writes for _, sink in write.streams]
         if not to_persist and not staged:
-            blocks, held = elements(arrays, how, results)[: len(wanted)], []
+            blocks, held = elements(arrays, how, results, sinks)[: len(wanted)], []
         else:
             made = iter(persisted(arrays, how, results))
             blocks = elements(list(islice(made, len(wanted))), how)
             held = list(islice(made, len(to_persist)))
             for write in staged:
                 write.begin_staged(list(islice(made, len(write.sources))))
+            elements(list(made)[len(writers) :], how, sinks=sinks)
         return blocks, held, [write.commit() for write in writes]

@@ -18,6 +18,9 @@ class Write(abc.ABC):
     One thread calls all steps of one performance.
     """
 
+    # After `begin`: further arrays to compute, each with the sink of the library that it goes to.
+    streams: Sequence[tuple[Any, object]] = ()
+
     @property
     @abc.abstractmethod
     def sources(self) -> Sequence[Any]:

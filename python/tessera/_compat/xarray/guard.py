@@ -63,6 +63,16 @@ def note_manager(manager: Any, is_copy: bool) -> None:
         manager._tessera_opened = _opened.get(key)
 
 
+def unshared_path(manager: Any) -> str | None:
+    """Return the local file of a manager, unless another manager may open it too."""
+    own: _Opened | None = getattr(manager, "_tessera_opened", None)
+    if own is None or (state := state_of(own.path)) is None:
+        return None
+    others = (x for x in list(_opened.values()) if x is not own)
+    suspects = (x for x in others if x.state is None or x.state[0] == state[0])
+    return None if any(state_of(x.path) == state for x in suspects) else own.path
+
+
 def backend_of(data: Any) -> Any:
     """Return the array of an engine that xarray's lazy `data` wraps, or else `data`."""
     while hasattr(data, "get_duck_array") and hasattr(data, "array"):

@@ -16,6 +16,7 @@ from xarray.namedarray.utils import is_duck_dask_array
 import tessera.array as da
 from tessera._compat.xarray.backend import array_behind, loaded, runs_python, unchunked
 from tessera._compat.xarray.native import with_true_dtype
+from tessera._compat.xarray.netcdf import store
 from tessera._compat.xarray.quantities import (
     is_lazy_quantity,
     with_units_inside,
@@ -97,7 +98,7 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
     compute = staticmethod(_compute)
     normalize_chunks = staticmethod(normalize_chunks)
     persist = staticmethod(_late(da.persist, "dask"))
-    store = staticmethod(da.store)
+    store = staticmethod(store)
     unify_chunks = staticmethod(da.unify_chunks)
 
     @property

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib
 import inspect
@@ -16,6 +17,7 @@ from tessera import _core
 from tessera._compat.patches import Function, with_globals, with_module, wraps
 from tessera._compat.releases import has, internal
 from tessera._compat.xarray.guard import check_target, check_targets, note_manager
+from tessera._compat.xarray.netcdf import close_file, replacing
 from tessera._compat.xarray.overwrite import overwrite
 from tessera._compat.xarray.quantities import (
     is_lazy_quantity,
@@ -341,12 +343,7 @@ def _pick_points(usual: Function, /, adapter: Any, indexer: Any) -> Any:
 
 
 def _close(writes: Any, store: Any) -> None:
-    """Before 2026, xarray closes a NetCDF-4 file without the lock that its C library needs."""
-    if hasattr(store, "autoclose"):
-        with store.lock:
-            store.close(needs_lock=False)
-    else:
-        store.close()
+    close_file(store)
 
 
 @wraps(f"{WRITERS}:delayed_close_after_writes", everywhere=True, optional=True)
@@ -391,6 +388,9 @@ def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
         usual = _deferring(usual)
     if replaces_store and lazy_variables(args[0]):
         return overwrite(usual, *args, **keywords)
+    for name in given.keys() & {"path_or_file", "filepath"}:
+        with replacing(args[0], given[name], given) as target:
+            return usual(**given | {name: target})
     return usual(*args, **keywords)
 
 
@@ -409,11 +409,16 @@ def _may_defer(*datasets: Any) -> bool:
 @wraps("xarray:save_mfdataset", everywhere=True, reads=("paths", "mode", "compute"))
 def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) -> Any:
     """One dataset may be saved over the source of another, and `compute=False` needs Dask."""
-    given = inspect.signature(usual).bind(datasets, *args, **keywords).arguments
+    call = inspect.signature(usual).bind(datasets, *args, **keywords)
+    given = call.arguments
     check_targets(datasets, given["paths"], given.get("mode", "w"))
     if not given.get("compute", True) and _may_defer(*datasets):
         usual = _deferring(usual)
-    return usual(datasets, *args, **keywords)
+    with contextlib.ExitStack() as stack:
+        if len(datasets) == len(given["paths"]) == len(set(given["paths"])):
+            pairs = zip(datasets, given["paths"], strict=True)
+            given["paths"] = [stack.enter_context(replacing(*pair, given)) for pair in pairs]
+        return usual(*call.args, **call.kwargs)
 
 
 @wraps(

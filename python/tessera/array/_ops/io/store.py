@@ -189,7 +189,7 @@ def _write_and_give_target(writer: _Destination, nonce: bytes, pid: int, task: T
     return [writer.target]
 
 
-class _ObjectWrite(Write):
+class ObjectWrite(Write):
     """A write to objects of this process.
 
     Tasks write the chunks. But the workers of a cluster cannot reach the targets, and a target that
@@ -219,12 +219,12 @@ class _ObjectWrite(Write):
     def sources(self) -> Sequence[Any]:
         return [x for destination in self._planned for x in destination.parts]
 
-    def with_arrays(self, change: Callable[[Any], Any]) -> _ObjectWrite:
+    def with_arrays(self, change: Callable[[Any], Any]) -> ObjectWrite:
         made = copy.copy(self)
         made.arrays = [with_arrays_changed(change, x) for x in self.arrays]
         return made
 
-    def bound(self, *targets: Any) -> _ObjectWrite:
+    def bound(self, *targets: Any) -> ObjectWrite:
         made = copy.copy(self)
         make = partial(_Destination, lock=self.lock, is_given=self.is_lock_given)
         made.destinations = list(map(make, self.arrays, targets, self.regions))
@@ -343,7 +343,7 @@ def store(
     options = {name: value for name, value in options.items() if name in OPTIONS}
     if options and not compute:
         warn(f"store: with compute=False, pass {', '.join(options)} to compute() instead")
-    write = _ObjectWrite([x.copy() for x in arrays], regions, lock)
+    write = ObjectWrite([x.copy() for x in arrays], regions, lock)
     if any(is_unknown(x.shape) for x in arrays):
         raise ValueError("store: the chunk sizes are unknown; call x.compute_chunk_sizes() first")
     if return_stored:

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Describing a NetCDF-4 file. Packing and masking are ordinary element-wise operations.
+
+#include "engine/ops/io/netcdf.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/graph/owner.h"
+#include "engine/storage/dataset.h"
+#include "engine/storage/netcdf/netcdf4_options.h"
+
+tess_netcdf *
+tess_netcdf_new(tess_session *session)
+{
+    tess_netcdf *file = session != NULL ? tsi_calloc(1, sizeof *file) : NULL;
+    if (file != NULL) {
+        file->session = session;
+        tsi_netcdf4_add_group(&file->schema, "", &(int){0}, &file->failure);
+    }
+    return file;
+}
+
+void
+tess_netcdf_free(tess_netcdf *file)
+{
+    if (file == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < file->arrays.count; i++) {
+        tsi_owner_unhold(file->arrays.items[i].stored);
+        if (file->arrays.items[i].overflows != NULL) {
+            tsi_owner_unhold(file->arrays.items[i].overflows);
+        }
+    }
+    tsi_vec_fini(&file->arrays);
+    tsi_netcdf4_fini(&file->schema);
+    tsi_free(file);
+}
+
+tess_status
+tsi_netcdf_status(const tess_netcdf *file)
+{
+    const tess_status status = file != NULL ? tess_session_status(file->session) : TESS_EINVAL;
+    return status == TESS_OK && file->failure.status != TESS_OK
+               ? tsi_session_fail(file->session, file->failure.status, file->failure.text)
+               : status;
+}
+
+// Keeps a failure that the session has been told of.
+static tess_status
+remember(tess_netcdf *file, tess_status status)
+{
+    return status != TESS_OK
+               ? tsi_error_set(&file->failure, status, "%s", tess_session_error(file->session))
+               : TESS_OK;
+}
+
+static tess_array *
+fill_of(tess_session *session, const struct tsi_netcdf4_conversion *conversion)
+{
+    const tess_dtype dtype = conversion->dtype;
+    const struct tsi_scalar fill = {conversion->fill[0]};
+    return tsi_dtype_kind(dtype) == TSI_KIND_FLOAT
+               ? tess_scalar(session, tsi_scalar_to_f64(dtype, fill))
+               : tess_full_int(session, (tess_shape){0}, TESS_CHUNKS_AUTO, dtype,
+                               (int64_t)fill.bits);
+}
+
+// The steps and their precision are those of xarray.
+static struct tsi_netcdf_arrays
+convert(tess_array *x, const tess_netcdf_options *options,
+        const struct tsi_netcdf4_conversion *conversion)
+{
+    tess_session *session = x->session;
+    const bool is_float = conversion->is_packed || tsi_dtype_kind(x->dtype) == TSI_KIND_FLOAT;
+    const bool may_overflow =
+        tsi_dtype_kind(conversion->dtype) != TSI_KIND_FLOAT &&
+        (is_float || tess_dtype_promote(x->dtype, conversion->dtype) != conversion->dtype);
+    tess_array *y = tsi_dtype_is_half(x->dtype) ? tess_cast(x, TESS_F32) : x;
+    y = options->add_offset != 0 ? tess_subtract(y, tess_scalar(session, options->add_offset)) : y;
+    y = options->scale_factor != 0 ? tess_divide(y, tess_scalar(session, options->scale_factor))
+                                   : y;
+    y = may_overflow && is_float ? tess_round(y) : y;
+    struct tsi_netcdf_arrays arrays = {.stored = tess_cast(y, conversion->dtype)};
+    if (may_overflow) {
+        arrays.overflows = tess_any(
+            tess_logical_and(tess_not_equal(arrays.stored, y), tess_equal(y, y)), TESS_AXES_ALL);
+    }
+    if (conversion->replaces_nan) {
+        arrays.stored = tess_where(tess_isnan(y), fill_of(session, conversion), arrays.stored);
+    }
+    return arrays;
+}
+
+static tess_array *
+add(struct tsi_builder *builder, tess_netcdf *file, const char *name, tess_array *x,
+    const tess_netcdf_options *options)
+{
+    struct tsi_zarr_draft draft = {x->dtype, tsi_grid_shape(&x->grid), {.ndim = x->grid.ndim}};
+    for (int a = 0; a < x->grid.ndim; a++) {
+        draft.chunks.size[a] = tsi_axis_chunk_size_max(&x->grid.axis[a]);
+    }
+    char path[TSI_PATH_MAX];
+    tess_netcdf_options own = {0};
+    struct tsi_netcdf4_conversion conversion;
+    struct tsi_error error;
+    tess_status status = tsi_store_options(&own, sizeof own, options, &error);
+    status = status == TESS_OK ? tsi_dataset_name(path, name, &error) : status;
+    if (status == TESS_OK) {
+        status =
+            tsi_netcdf4_define_variable(&file->schema, path, &draft, &own, &conversion, &error);
+    }
+    if (status != TESS_OK) {
+        return tsi_builder_fail(builder, NULL, status, "the variable '%s': %s",
+                                name != NULL ? name : "", error.text);
+    }
+    const struct tsi_netcdf_arrays arrays = convert(x, &own, &conversion);
+    if (!tsi_builder_ok(builder, arrays.stored) ||
+        (arrays.overflows != NULL && !tsi_builder_ok(builder, arrays.overflows))) {
+        return builder->failed;
+    }
+    if (!tsi_vec_push(&file->arrays, arrays)) {
+        return tsi_builder_fail(builder, NULL, TESS_ENOMEM, "out of memory");
+    }
+    tsi_owner_hold(arrays.stored);
+    if (arrays.overflows != NULL) {
+        tsi_owner_hold(arrays.overflows);
+    }
+    return arrays.stored;
+}
+
+tess_status(tess_netcdf_add)(tess_netcdf *file, const char *name, tess_array *x,
+                             const tess_netcdf_options *options)
+{
+    const tess_status status = tsi_netcdf_status(file);
+    if (status != TESS_OK) {
+        return status;
+    }
+    struct tsi_builder builder;
+    const bool ok = tsi_builder_begin_in(&builder, file->session, "netcdf_add") &&
+                    tsi_builder_operands(&builder, &x, 1);
+    tess_array *stored =
+        tsi_builder_end(&builder, ok ? add(&builder, file, name, x, options) : NULL);
+    if (stored->status != TESS_OK) {
+        tsi_error_set(&file->failure, stored->status, "%s", tess_array_error(stored));
+    }
+    tess_array_free(stored);
+    return file->failure.status;
+}
+
+tess_status(tess_netcdf_group)(tess_netcdf *file, const char *name,
+                               const tess_netcdf_options *options)
+{
+    tess_status status = tsi_netcdf_status(file);
+    if (status != TESS_OK) {
+        return status;
+    }
+    char path[TSI_PATH_MAX];
+    tess_netcdf_options own = {0};
+    struct tsi_error error;
+    status = tsi_store_options(&own, sizeof own, options, &error);
+    status = status == TESS_OK ? tsi_dataset_name(path, name, &error) : status;
+    status =
+        status == TESS_OK ? tsi_netcdf4_define_group(&file->schema, path, &own, &error) : status;
+    return remember(file, tsi_store_report(file->session, "netcdf_group", status, &error));
+}
+
+tess_status(tess_netcdf_copy)(tess_netcdf *file, const tess_dataset *dataset, const char *name)
+{
+    tess_status status = tsi_netcdf_status(file);
+    if (status != TESS_OK) {
+        return status;
+    }
+    tess_dataset undecoded;
+    if (dataset != NULL) {
+        undecoded = *dataset;
+        undecoded.decodes_cf = false;
+        dataset = &undecoded;
+    }
+    tess_entry *entry = NULL;
+    status = tess_dataset_describe(file->session, dataset, name, &entry);
+    if (status != TESS_OK) {
+        return remember(file, status);
+    }
+    const tess_netcdf_options options = tsi_netcdf4_options_like(entry);
+    if (entry->is_group) {
+        status = tess_netcdf_group(file, name, &options);
+    } else {
+        tess_array *x = tess_dataset_array(file->session, dataset, name, (tess_chunks){0});
+        status = tess_netcdf_add(file, name, x, &options);
+        tess_array_free(x);
+    }
+    tess_entry_free(entry);
+    return status;
+}
+
+// Copies the array beside `object` whose name is the first `length` characters of `word`.
+static void
+copy_sibling(tess_netcdf *file, const tess_dataset *dataset,
+             const struct tsi_netcdf4_object *object, const char *word, size_t length)
+{
+    char path[TSI_PATH_MAX];
+    snprintf(path, sizeof path, "%.*s%.*s", (int)(object->name - object->path), object->path,
+             (int)length, word);
+    if (length == 0 || file->failure.status != TESS_OK ||
+        tsi_netcdf4_has_variable(&file->schema, path)) {
+        return;
+    }
+    // Only its group tells a variable from a dimension of HDF5 that has none.
+    struct tsi_entry *group = NULL;
+    struct tsi_error error;
+    tess_status status = tsi_dataset_describe(
+        dataset, file->schema.groups.items[object->parent].path, &group, &error);
+    if (status == TESS_OK && group->refusal.status != TESS_OK) {
+        remember(file, tsi_store_report(file->session, "netcdf_copy", group->refusal.status,
+                                        &group->refusal));
+    } else if (status != TESS_EINVAL) { // which means that there is no such group
+        remember(file, tsi_store_report(file->session, "netcdf_copy", status, &error));
+    }
+    for (int64_t i = 0; status == TESS_OK && i < group->told.member_count; i++) {
+        if (strcmp(group->told.members[i], path + (object->name - object->path)) == 0) {
+            status = tess_netcdf_copy(file, dataset, path);
+        }
+    }
+    tess_entry_free((tess_entry *)group);
+}
+
+tess_status(tess_netcdf_copy_coordinates)(tess_netcdf *file, const tess_dataset *dataset)
+{
+    static const char *const links[] = {"coordinates", "bounds", "climatology", "grid_mapping"};
+    const tess_status status =
+        dataset != NULL ? tsi_netcdf_status(file) : tess_netcdf_copy(file, NULL, NULL);
+    if (status != TESS_OK) {
+        return status;
+    }
+    // The list grows, so the bounds of copied coordinates are copied too.
+    for (size_t i = 0; i < file->arrays.count; i++) {
+        const struct tsi_netcdf4_variable variable = file->schema.variables.items[i];
+        for (int a = 0; a < variable.chunk.ndim; a++) {
+            const char *name = file->schema.dimensions.items[variable.dimensions[a]].name;
+            copy_sibling(file, dataset, &variable.object, name, strlen(name));
+        }
+        for (size_t k = 0; k < sizeof links / sizeof *links; k++) {
+            for (const char *word = tsi_json_text(variable.object.attributes, links[k]);
+                 *word != '\0';) {
+                const size_t length = strcspn(word, " :");
+                copy_sibling(file, dataset, &variable.object, word, length);
+                word += length + (word[length] != '\0');
+            }
+        }
+    }
+    return file->failure.status;
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The description of a NetCDF-4 file: its schema, and the arrays of its variables.
+
+#ifndef TSI_OPS_IO_NETCDF_H
+#define TSI_OPS_IO_NETCDF_H
+
+#include "engine/ops/io/store.h"
+#include "engine/storage/netcdf/netcdf4.h"
+
+struct tsi_netcdf_arrays {
+    tess_array *stored;
+    tess_array *overflows; // whether a value does not fit the stored dtype; NULL if all must
+};
+
+struct tess_netcdf {
+    tess_session *session;
+    struct tsi_netcdf4 schema;
+    TSI_VEC(struct tsi_netcdf_arrays) arrays; // one for each variable, unless there is a failure
+    struct tsi_error failure;
+};
+
+// Returns the first failure of `file`, which may be NULL, and makes it the session's last.
+tess_status tsi_netcdf_status(const tess_netcdf *file);
+
+#endif

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The schema of a new NetCDF-4 file: its groups, dimensions and variables, without any elements.
+
+#ifndef TSI_STORAGE_NETCDF_NETCDF4_H
+#define TSI_STORAGE_NETCDF_NETCDF4_H
+
+#include "engine/storage/entry.h"
+
+#define TSI_NETCDF4_NAME_MAX 255
+
+// What groups and variables have in common.
+struct tsi_netcdf4_object {
+    const char *path; // empty for the root
+    const char *name; // the last part of the path
+    int parent;       // the index of its group; −1 for the root
+    json_t *attributes;
+    json_t *attribute_dtypes;
+};
+
+struct tsi_netcdf4_dimension {
+    const char *name;
+    int group;
+    int64_t size;
+    bool is_unlimited;
+    int coordinate; // the index of its variable, or −1
+};
+
+struct tsi_netcdf4_variable {
+    struct tsi_netcdf4_object object;
+    tess_dtype dtype;
+    tess_shape chunk; // has the variable's number of axes, also if it stays contiguous
+    int dimensions[TESS_NDIM_MAX];
+    bool is_chunked; // also without an unlimited dimension
+    int deflate_level;
+    bool has_shuffle;
+    bool has_fletcher32;
+};
+
+// All zero is empty. A group comes after its parent.
+struct tsi_netcdf4 {
+    struct tsi_arena arena;
+    TSI_VEC(struct tsi_netcdf4_object) groups;
+    TSI_VEC(struct tsi_netcdf4_dimension) dimensions;
+    TSI_VEC(struct tsi_netcdf4_variable) variables;
+};
+
+void tsi_netcdf4_fini(struct tsi_netcdf4 *schema);
+
+// Whether a location ends in ".nc" or ".nc4".
+bool tsi_netcdf4_is_file_name(const char *location);
+
+// The dtype with NumPy's name `name`, or TESS_NONE if NetCDF does not have it.
+tess_dtype tsi_netcdf4_dtype_called(const char *name);
+
+// The bits of NetCDF's default fill value, or 0 if NetCDF does not have `dtype`.
+uint64_t tsi_netcdf4_default_fill(tess_dtype dtype);
+
+// Fails with TESS_EINVAL unless NetCDF allows the name.
+tess_status tsi_netcdf4_check_name(const char *name, struct tsi_error *error);
+
+// Paths are in the form of tsi_dataset_name().
+bool tsi_netcdf4_has_variable(const struct tsi_netcdf4 *schema, const char *path);
+
+// Returns the index of a dimension of that very group, or −1.
+int tsi_netcdf4_find_dimension(const struct tsi_netcdf4 *schema, int group, const char *name);
+
+// Finds a group, or adds it and its missing parents.
+tess_status tsi_netcdf4_add_group(struct tsi_netcdf4 *schema, const char *path, int *index,
+                                  struct tsi_error *error);
+
+// Appends a variable of which only `object` is set.
+tess_status tsi_netcdf4_add_variable(struct tsi_netcdf4 *schema, const char *path,
+                                     struct tsi_error *error);
+
+// Gives an axis of the last variable a dimension with the name, size and limit of `wanted`.
+tess_status tsi_netcdf4_set_axis(struct tsi_netcdf4 *schema, int axis,
+                                 struct tsi_netcdf4_dimension wanted, struct tsi_error *error);
+
+// Writes a schema that has a root group to the empty file `path`. Of netcdf4_create.c.
+tess_status tsi_netcdf4_create(const struct tsi_netcdf4 *schema, const char *path,
+                               struct tsi_error *error);
+
+#endif

@@ -1,0 +1,351 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The attributes of a variable come from `like`, then from `attributes`, and then from its packing
+// and its fill value. The defaults are those of xarray.
+
+#include "engine/storage/netcdf/netcdf4_options.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/dtype.h"
+#include "engine/storage/hdf5/hdf5_attributes.h"
+#include "engine/storage/netcdf/cf.h"
+
+#define CHUNK_BYTES_MIN (64 << 10)
+#define CHUNK_BYTES_MAX (4 << 20)
+
+// Updates `object` from JSON text, which may be NULL, and removes the same keys from `stale`.
+static tess_status
+merge(json_t *object, json_t *stale, const char *text, const char *option, struct tsi_error *error)
+{
+    json_t *given = NULL;
+    if (text == NULL) {
+        return TESS_OK;
+    }
+    tess_status status = tsi_json_parse(
+        (struct tsi_span){(const unsigned char *)text, strlen(text)}, option, &given, error);
+    if (status == TESS_OK && !json_is_object(given)) {
+        status = tsi_error_set(error, TESS_EINVAL, "%s is not a JSON object", option);
+    }
+    for (void *at = json_object_iter(given); at != NULL; at = json_object_iter_next(given, at)) {
+        const char *key = json_object_iter_key(at);
+        json_object_del(stale, key);
+        if (json_is_null(json_object_iter_value(at))) {
+            json_object_del(object, key);
+        } else if (json_object_set(object, key, json_object_iter_value(at)) != 0) {
+            status = tsi_entry_no_memory(error);
+        }
+    }
+    json_decref(given);
+    return status == TESS_EFORMAT ? TESS_EINVAL : status;
+}
+
+static tess_status
+merge_options(const struct tsi_netcdf4_object *object, const tess_netcdf_options *options,
+              struct tsi_error *error)
+{
+    const tess_status status = merge(object->attributes, object->attribute_dtypes,
+                                     options->attributes, "`attributes`", error);
+    return status == TESS_OK ? merge(object->attribute_dtypes, NULL, options->attribute_dtypes,
+                                     "`attribute_dtypes`", error)
+                             : status;
+}
+
+// An attribute keeps its dtype, unless it was decoded, has several axes or has a dtype that NetCDF
+// lacks. Another format may have kept NetCDF's own bookkeeping, which is out of date.
+static tess_status
+inherit(const struct tsi_netcdf4_object *object, const char *attributes, const tess_entry *like,
+        struct tsi_error *error)
+{
+    const struct tsi_entry *entry = (const struct tsi_entry *)like;
+    tess_status status =
+        merge(object->attributes, object->attribute_dtypes, attributes, "`like`", error);
+    for (void *at = json_object_iter(entry->attributes); at != NULL && status == TESS_OK;
+         at = json_object_iter_next(entry->attributes, at)) {
+        const char *key = json_object_iter_key(at);
+        json_t *dtype = json_object_get(entry->attribute_dtypes, key);
+        if (tsi_hdf5_is_reserved(key, false)) {
+            json_object_del(object->attributes, key);
+        } else if (tsi_netcdf4_dtype_called(tsi_json_text(entry->attribute_dtypes, key)) !=
+                       TESS_NONE &&
+                   json_object_get(entry->encoding, key) == NULL &&
+                   !json_is_array(json_array_get(json_object_iter_value(at), 0)) &&
+                   json_object_set(object->attribute_dtypes, key, dtype) != 0) {
+            status = tsi_entry_no_memory(error);
+        }
+    }
+    return status;
+}
+
+tess_status
+tsi_netcdf4_define_group(struct tsi_netcdf4 *schema, const char *path,
+                         const tess_netcdf_options *options, struct tsi_error *error)
+{
+    int index = 0;
+    tess_status status = tsi_netcdf4_add_group(schema, path, &index, error);
+    if (status == TESS_OK && options->like != NULL) {
+        status =
+            inherit(&schema->groups.items[index], options->like->attributes, options->like, error);
+    }
+    return status == TESS_OK ? merge_options(&schema->groups.items[index], options, error) : status;
+}
+
+static tess_status
+inherit_from_array(const struct tsi_netcdf4_object *object, const struct tsi_zarr_draft *draft,
+                   const tess_netcdf_options *options, bool is_packed, struct tsi_error *error)
+{
+    struct tsi_cf_copy copy = {.format = 3};
+    tess_store_options own = {.like = options->like,
+                              .dimensions =
+                                  options->dimensions != NULL ? &options->dimensions : NULL};
+    tess_status status = tsi_cf_apply_like(draft, &own, &copy, error);
+    if (status == TESS_OK && own.time_type != NULL) {
+        status = tsi_error_set(error, TESS_EDTYPE, "NetCDF has no %s", own.time_type);
+    }
+    status = status == TESS_OK ? inherit(object, own.attributes, options->like, error) : status;
+    if (is_packed) {
+        json_object_del(object->attributes, "valid_range");
+        json_object_del(object->attributes, "valid_min");
+        json_object_del(object->attributes, "valid_max");
+    }
+    tsi_arena_fini(&copy.arena);
+    return status;
+}
+
+// Returns 0, or −1 if memory is out.
+static int
+set_element(const struct tsi_netcdf4_object *object, const char *name, const void *element,
+            tess_dtype dtype)
+{
+    return json_object_set_new(object->attributes, name,
+                               tsi_json_of_element(element, dtype, false)) |
+           json_object_set_new(object->attribute_dtypes, name, json_string(tess_dtype_name(dtype)));
+}
+
+static tess_status
+set_fill(const struct tsi_netcdf4_object *object, tess_dtype given,
+         const tess_netcdf_options *options, struct tsi_netcdf4_conversion *conversion,
+         struct tsi_error *error)
+{
+    const tess_dtype dtype = conversion->dtype;
+    const json_t *mask = json_object_get(object->attributes, "_FillValue");
+    const json_t *missing = json_object_get(object->attributes, "missing_value");
+    const bool is_copy =
+        options->like != NULL && !((const struct tsi_entry *)options->like)->is_decoded;
+    const bool has_nan = tsi_dtype_kind(given) == TSI_KIND_FLOAT;
+    const bool keeps_nan = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT;
+    int failures = 0;
+    conversion->replaces_nan = has_nan && (options->fill_value != NULL || !keeps_nan);
+    // xarray cannot save a variable whose two masks differ.
+    if (tsi_json_is_text(missing) || !tsi_json_element(missing, dtype, conversion->fill)) {
+        conversion->fill[0] =
+            keeps_nan ? tsi_scalar_from_f64(dtype, NAN).bits : tsi_netcdf4_default_fill(dtype);
+    } else if (json_object_get(object->attribute_dtypes, "missing_value") == NULL) {
+        failures |= set_element(object, "missing_value", conversion->fill, dtype);
+    }
+    if (options->fill_value != NULL) {
+        memcpy(conversion->fill, options->fill_value, tess_dtype_bytes(dtype));
+    } else if (mask != NULL && !tsi_cf_mask_element(mask, dtype, conversion->fill)) {
+        return tsi_error_set(error, TESS_EDTYPE, "_FillValue is not a value of %s",
+                             tess_dtype_name(dtype));
+    }
+    if (options->fill_value != NULL || mask != NULL || (has_nan && !(is_copy && keeps_nan))) {
+        failures |= set_element(object, "_FillValue", conversion->fill, dtype);
+    }
+    return failures == 0 ? TESS_OK : tsi_entry_no_memory(error);
+}
+
+static tess_status
+set_packing(const struct tsi_netcdf4_object *object, tess_dtype given,
+            const tess_netcdf_options *options, struct tsi_error *error)
+{
+    static const char *const names[] = {"add_offset", "scale_factor"};
+    const double values[] = {options->add_offset, options->scale_factor};
+    int failures = 0;
+    for (int i = 0; i < 2 && (values[0] != 0 || values[1] != 0); i++) {
+        if (!isfinite(values[i]) || json_object_get(object->attributes, names[i]) != NULL) {
+            return tsi_error_set(error, TESS_EINVAL,
+                                 isfinite(values[i]) ? "it is already packed, by its attribute %s"
+                                                     : "%s is not finite",
+                                 names[i]);
+        }
+        failures |= values[i] != 0
+                        ? json_object_set_new(object->attributes, names[i], json_real(values[i]))
+                        : 0;
+    }
+    if (given == TESS_BOOL && options->dtype <= TESS_BOOL) {
+        failures |= json_object_set_new(object->attributes, "dtype", json_string("bool"));
+    }
+    return failures == 0 ? TESS_OK : tsi_entry_no_memory(error);
+}
+
+struct names {
+    int count; // may be one more than an array can have axes
+    char name[TESS_NDIM_MAX + 1][TSI_NETCDF4_NAME_MAX + 2];
+};
+
+static void
+split_names(const char *text, struct names *names)
+{
+    for (names->count = 0; text != NULL && *text != '\0' && names->count <= TESS_NDIM_MAX;) {
+        text += strspn(text, " ");
+        const int length = (int)strcspn(text, ",");
+        snprintf(names->name[names->count++], sizeof *names->name, "%.*s", length, text);
+        text += length + (text[length] == ',');
+    }
+}
+
+// Returns a bit for each place at which `name` is listed.
+static uint32_t
+places_of(const char *name, const struct names *names)
+{
+    uint32_t places = 0;
+    for (int i = 0; i < names->count; i++) {
+        places |= (uint32_t)(strcmp(name, names->name[i]) == 0) << i;
+    }
+    return places;
+}
+
+static void
+choose_names(const tess_shape *shape, const tess_entry *like, struct names *names)
+{
+    names->count = shape->ndim;
+    for (int a = 0; a < shape->ndim; a++) {
+        if (like != NULL && like->dimensions[a] != NULL) {
+            snprintf(names->name[a], sizeof *names->name, "%s", like->dimensions[a]);
+        } else {
+            snprintf(names->name[a], sizeof *names->name, "dim_%d_%" PRId64, a, shape->size[a]);
+        }
+    }
+}
+
+static tess_status
+set_dimensions(struct tsi_netcdf4 *schema, const tess_shape *shape,
+               const tess_netcdf_options *options, struct tsi_error *error)
+{
+    const tess_entry *like = options->like;
+    struct names names;
+    struct names unlimited;
+    split_names(options->dimensions, &names);
+    split_names(options->unlimited, &unlimited);
+    if (options->dimensions == NULL) {
+        choose_names(shape, like, &names);
+    } else if (names.count != shape->ndim) {
+        return tsi_error_set(error, TESS_ESHAPE, "the dimensions '%s' do not fit %d axes",
+                             options->dimensions, shape->ndim);
+    }
+    uint32_t axes = 0;
+    for (int i = 0; i < unlimited.count; i++) {
+        if (places_of(unlimited.name[i], &names) == 0) {
+            return tsi_error_set(error, TESS_EINVAL, "it has no dimension '%s'", unlimited.name[i]);
+        }
+        axes |= places_of(unlimited.name[i], &names);
+    }
+    for (int a = 0; options->unlimited == NULL && like != NULL && a < like->shape.ndim; a++) {
+        const bool is_unlimited = (like->unlimited >> a & 1) != 0 && like->dimensions[a] != NULL;
+        axes |= is_unlimited ? places_of(like->dimensions[a], &names) : 0;
+    }
+    tess_status status = TESS_OK;
+    for (int a = 0; a < names.count && status == TESS_OK; a++) {
+        const struct tsi_netcdf4_dimension wanted = {
+            .name = names.name[a], .size = shape->size[a], .is_unlimited = (axes >> a & 1) != 0};
+        status = tsi_netcdf4_set_axis(schema, a, wanted, error);
+    }
+    return status;
+}
+
+// Most programs read one map at a time, so the axes before the last two get chunks of 1 if that
+// leaves enough to compress.
+static void
+divide_chunk(tess_shape *chunk, uint32_t axes, double bytes)
+{
+    for (int a = 0; a < chunk->ndim; a++) {
+        const double layer_bytes = bytes / (double)chunk->size[a];
+        const bool is_thin = a < chunk->ndim - 2 && layer_bytes >= CHUNK_BYTES_MIN;
+        while ((axes >> a & 1) != 0 && chunk->size[a] > 1 && (is_thin || bytes > CHUNK_BYTES_MAX)) {
+            chunk->size[a] = (chunk->size[a] + 1) / 2;
+            bytes = layer_bytes * (double)chunk->size[a];
+        }
+    }
+}
+
+static tess_status
+set_storage(struct tsi_netcdf4_variable *variable, const struct tsi_zarr_draft *draft,
+            const tess_netcdf_options *options, struct tsi_error *error)
+{
+    const tess_chunks *chunks = &options->chunks;
+    if (options->deflate_level < 0 || options->deflate_level > 9) {
+        return tsi_error_set(error, TESS_EINVAL, "the deflate level %d is not from 0 to 9",
+                             options->deflate_level);
+    }
+    bool is_valid =
+        chunks->ndim == 0 || chunks->ndim == TESS_EVERY_AXIS || chunks->ndim == draft->shape.ndim;
+    double bytes = (double)tess_dtype_bytes(variable->dtype);
+    uint32_t open_axes = 0;
+    variable->chunk.ndim = draft->shape.ndim;
+    for (int a = 0; a < draft->shape.ndim; a++) {
+        const int64_t step =
+            chunks->ndim != 0 ? chunks->step[chunks->ndim > 0 ? a : 0] : TESS_AUTO_CHUNK;
+        const int64_t size = step > 0   ? step
+                             : step < 0 ? draft->shape.size[a]
+                                        : draft->chunks.size[a];
+        is_valid &= step >= TESS_WHOLE_AXIS && (chunks->ndim <= 0 || chunks->list[a] == NULL);
+        open_axes |= (uint32_t)(step == TESS_AUTO_CHUNK) << a;
+        variable->chunk.size[a] = size > 0 ? size : 1;
+        bytes *= (double)variable->chunk.size[a];
+    }
+    divide_chunk(&variable->chunk, open_axes, bytes);
+    variable->is_chunked = chunks->ndim != 0 || options->deflate_level > 0 || options->fletcher32;
+    variable->deflate_level = options->deflate_level;
+    variable->has_shuffle = options->deflate_level > 0 && !options->no_shuffle;
+    variable->has_fletcher32 = options->fletcher32;
+    return is_valid
+               ? TESS_OK
+               : tsi_error_set(error, TESS_ECHUNKS, "the chunks need one size for each of %d axes",
+                               draft->shape.ndim);
+}
+
+tess_status
+tsi_netcdf4_define_variable(struct tsi_netcdf4 *schema, const char *path,
+                            const struct tsi_zarr_draft *draft, const tess_netcdf_options *options,
+                            struct tsi_netcdf4_conversion *conversion, struct tsi_error *error)
+{
+    tess_dtype dtype = options->dtype != TESS_NONE ? options->dtype : draft->dtype;
+    dtype = dtype == TESS_BOOL && draft->dtype == TESS_BOOL ? TESS_I8 : dtype;
+    if (tsi_netcdf4_default_fill(dtype) == 0) {
+        return tsi_error_set(error, TESS_EDTYPE, "NetCDF has no %s", tess_dtype_name(dtype));
+    }
+    tess_status status = tsi_netcdf4_add_variable(schema, path, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    struct tsi_netcdf4_variable *variable = &tsi_vec_last(&schema->variables);
+    const struct tsi_netcdf4_object *object = &variable->object;
+    *conversion = (struct tsi_netcdf4_conversion){dtype, .is_packed = options->scale_factor != 0 ||
+                                                                      options->add_offset != 0};
+    variable->dtype = dtype;
+    status = set_storage(variable, draft, options, error);
+    if (status == TESS_OK && options->like != NULL) {
+        status = inherit_from_array(object, draft, options, conversion->is_packed, error);
+    }
+    status = status == TESS_OK ? set_dimensions(schema, &draft->shape, options, error) : status;
+    status = status == TESS_OK ? merge_options(object, options, error) : status;
+    status = status == TESS_OK ? set_packing(object, draft->dtype, options, error) : status;
+    return status == TESS_OK ? set_fill(object, draft->dtype, options, conversion, error) : status;
+}
+
+tess_netcdf_options
+tsi_netcdf4_options_like(const tess_entry *entry)
+{
+    tess_netcdf_options options = {.struct_bytes = sizeof options,
+                                   .like = entry,
+                                   .chunks = {.ndim = entry->chunks.ndim},
+                                   .deflate_level = entry->deflate_level,
+                                   .no_shuffle = entry->deflate_level > 0 && !entry->has_shuffle,
+                                   .fletcher32 = entry->has_fletcher32};
+    memcpy(options.chunks.step, entry->chunks.size, sizeof options.chunks.step);
+    return options;
+}

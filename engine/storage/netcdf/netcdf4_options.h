@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// From the public options to the schema of a NetCDF-4 file.
+
+#ifndef TSI_STORAGE_NETCDF_NETCDF4_OPTIONS_H
+#define TSI_STORAGE_NETCDF_NETCDF4_OPTIONS_H
+
+#include "engine/storage/netcdf/netcdf4.h"
+#include "engine/storage/zarr/zarr.h"
+#include "tessera/netcdf.h"
+
+// How the elements of an array become those of its variable.
+struct tsi_netcdf4_conversion {
+    tess_dtype dtype;
+    bool is_packed;
+    bool replaces_nan;
+    uint64_t fill[2];
+};
+
+tess_status tsi_netcdf4_define_group(struct tsi_netcdf4 *schema, const char *path,
+                                     const tess_netcdf_options *options, struct tsi_error *error);
+
+// Adds a variable for the array that `draft` describes.
+tess_status tsi_netcdf4_define_variable(struct tsi_netcdf4 *schema, const char *path,
+                                        const struct tsi_zarr_draft *draft,
+                                        const tess_netcdf_options *options,
+                                        struct tsi_netcdf4_conversion *conversion,
+                                        struct tsi_error *error);
+
+// The options that keep the metadata, the chunks and the filters of an entry.
+tess_netcdf_options tsi_netcdf4_options_like(const tess_entry *entry);
+
+#endif

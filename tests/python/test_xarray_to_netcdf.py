@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""to_netcdf of lazy variables, beside the same call on NumPy's arrays."""
+
+import os
+import pathlib
+
+import numpy as np
+import pytest
+import tessera
+import tessera.array as da
+import xarray as xr
+from netcdf_readers import assert_same_file
+from tessera.array._ops.io.store import _Destination
+from test_store_program import climate, in_a_room  # noqa: F401
+
+ENGINES = pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf"])
+
+
+def lazy(dataset):
+    return dataset.chunk(3, chunked_array_type="tessera")
+
+
+def compressed(**more):
+    made = climate()
+    for name in "packed", "masked":
+        made[name].encoding |= {"zlib": True, "chunksizes": (4, 5)} | more
+    return made
+
+
+@pytest.fixture
+def natively(monkeypatch):
+    monkeypatch.delattr(_Destination, "write")
+
+
+@ENGINES
+@pytest.mark.usefixtures("anywhere", "natively")
+@pytest.mark.parametrize("unlimited", [[], ["time"]])
+def test_the_engine_writes_the_file_of_xarray(engine, unlimited):
+    dataset = compressed(fletcher32=not unlimited).drop_vars(unlimited)
+    dataset["flags"] = dataset.counts > 0
+    dataset["empty"] = ("none", "x"), np.zeros((0, 12))
+    lazy(dataset).to_netcdf("made.nc", engine=engine, unlimited_dims=unlimited)
+    dataset.to_netcdf("wanted.nc", engine=engine, unlimited_dims=unlimited)
+    assert_same_file("made.nc", "wanted.nc")
+
+
+@ENGINES
+@pytest.mark.usefixtures("anywhere", "natively")
+@pytest.mark.parametrize("compute", [True, False])
+def test_several_files_are_saved(engine, compute):
+    datasets = [lazy(compressed())] * 2
+    tessera.compute(xr.save_mfdataset(datasets, ["a.nc", "b.nc"], engine=engine, compute=compute))
+    compressed().to_netcdf("wanted.nc", engine=engine)
+    assert_same_file("a.nc", "wanted.nc")
+    assert_same_file("b.nc", "wanted.nc")
+
+
+@ENGINES
+@pytest.mark.usefixtures("natively")
+def test_a_tree_is_saved(engine):
+    for path, dataset in ("made.nc", lazy(compressed())), ("wanted.nc", compressed()):
+        xr.DataTree.from_dict({"/": dataset, "a/b": dataset * 2}).to_netcdf(path, engine=engine)
+    assert_same_file("made.nc", "wanted.nc")
+
+
+@pytest.mark.usefixtures("anywhere")
+@pytest.mark.parametrize(
+    "more", [{"least_significant_digit": 0}, {"significant_digits": 1, "quantize_mode": "BitRound"}]
+)
+def test_rounding_is_left_to_the_netcdf_library(more):
+    dataset = compressed(**more).drop_vars("packed")
+    lazy(dataset).to_netcdf("made.nc", engine="netcdf4")
+    dataset.to_netcdf("wanted.nc", engine="netcdf4")
+    assert_same_file("made.nc", "wanted.nc")
+
+
+@ENGINES
+def test_deferred_writes_may_share_a_file_and_be_repeated(engine):
+    for path, dataset in ("made.nc", lazy(compressed())), ("wanted.nc", compressed()):
+        how = {"engine": engine, "compute": path == "wanted.nc"}
+        writes = [dataset.to_netcdf(path, **how)]
+        tessera.compute(writes)
+        tessera.compute(writes)
+        tessera.compute([dataset.to_netcdf(path, "a", group=name, **how) for name in "ab"])
+    assert_same_file("made.nc", "wanted.nc")
+
+
+@pytest.mark.usefixtures("natively", "untranslated")
+@pytest.mark.parametrize("with_staging", [False, True])
+def test_a_shared_input_is_computed_once(with_staging):
+    calls, values = [], np.arange(12.0)
+    x = da.from_array(values, chunks=3).map_blocks(lambda b: calls.append(1) or b, meta=values[:0])
+    dataset = xr.Dataset({"a": ("x", x + 1, {}, {"zlib": True}), "b": ("x", x * 2)})
+    later = dataset.to_netcdf("a.nc", compute=False)
+    _, total = (tessera.persist if with_staging else tessera.compute)(later, x.sum())
+    assert (float(total), len(calls)) == (66, 4)
+    np.testing.assert_array_equal(xr.load_dataset("a.nc").to_array(), [values + 1, values * 2])
+
+
+@ENGINES
+def test_only_a_complete_file_replaces_the_old_one(engine):
+    (old := pathlib.Path("old.nc")).write_text("old")
+    old.chmod(0o640)
+    os.symlink(old, "link.nc")
+    dataset = lazy(compressed())
+    broken = dataset.assign(bad=("x", da.ones(12).map_blocks(lambda _: 1 // 0, dtype=float)))
+    with pytest.raises(ZeroDivisionError):
+        broken.to_netcdf("link.nc", engine=engine)
+    with pytest.raises(ZeroDivisionError):
+        xr.save_mfdataset([dataset, broken], ["link.nc", "new.nc"], engine=engine)
+    assert (old.read_text(), sorted(os.listdir())) == ("old", ["link.nc", "old.nc"])
+    dataset.to_netcdf("link.nc", engine=engine)
+    assert old.stat().st_mode & 0o777 == 0o640
+    xr.testing.assert_identical(xr.load_dataset(old), climate())
