@@ -86,6 +86,7 @@ MISFITS = {
     "EINVAL.*overlap from 2000-01-03": part([2, 3]),
     "EINVAL.*overlap from 2000-01-02": part([1]),
     "EINVAL.*calendar is": part([5], calendar="360_day"),
+    "EINVAL.*month_lengths": LATER.assign(time=LATER.time.assign_attrs(month_lengths=[9] * 12)),
     "EINVAL.*time 1 is not later": part([6, 5]),
     "EINVAL.*time 0 is missing": part([np.nan]),
     "EINVAL.*not of the form": part([5], "days"),

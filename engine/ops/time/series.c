@@ -47,6 +47,9 @@ read_times(struct tsi_builder *builder, struct tsi_series_file *file, const char
     if (file->time->shape.ndim != 1 || file->time->dimensions[0] == NULL) {
         tsi_builder_fail(builder, NULL, TESS_ESHAPE, "%s: '%s' must have one named dimension", path,
                          name);
+    } else if (tess_entry_attribute_count(file->time, "month_lengths") >= 0) {
+        tsi_builder_fail(builder, NULL, TESS_EINVAL,
+                         "%s: a calendar with month_lengths is not supported", path);
     } else if (tsi_units_parse(tess_entry_attribute_text(file->time, "units", 0),
                                tess_entry_attribute_text(file->time, "calendar", 0), &file->units,
                                &error) != TESS_OK) {
