@@ -60,7 +60,7 @@ struct bench {
     // A unit of SI without prefix: s, B, tasks/s, s/element; empty for a plain number.
     const char *unit;
     bool more_is_better;
-    // Counts once only, without a run before that warms up: it takes long, or is about beginnings.
+    // Each process runs it once, without a warm-up, because it takes long or measures a start.
     bool once;
     // Each run is a new process, so the first one counts too, unless only one is asked for.
     bool starts_cold;

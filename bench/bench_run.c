@@ -238,13 +238,25 @@ run_round(struct contest *contest, bool counts)
 }
 
 static void
+restart(struct contest *contest)
+{
+    for (int i = 0; i < contest->count; i++) {
+        struct contestant *contestant = &contest->contestants[i];
+        if (contestant->answer == BENCH_ANSWERED) {
+            (void)bench_process_end(contestant->process);
+            contestant->process = NULL;
+            start(contest, contestant);
+        }
+    }
+}
+
+static void
 run_rounds(struct contest *contest)
 {
     const struct bench *bench = contest->bench;
     const double start_s = bench_now();
     int rounds = contest->options->repeat;
     rounds = bench->repeat > 0 && bench->repeat < rounds ? bench->repeat : rounds;
-    rounds = bench->once ? 1 : rounds;
     const bool first_counts = bench->starts_cold && rounds > 1;
     if (contest->contestants[0].answer != BENCH_ANSWERED ||
         (!bench->once && !run_round(contest, first_counts))) {
@@ -252,7 +264,13 @@ run_rounds(struct contest *contest)
     }
     for (int i = first_counts; i < rounds && i < REPEAT_MAX; i++) {
         const bool is_late = bench_now() - start_s > contest->options->seconds;
-        if ((is_late && i >= ROUNDS_MIN) || !run_round(contest, true)) {
+        if (is_late && i >= ROUNDS_MIN) {
+            return;
+        }
+        if (bench->once && i > 0) {
+            restart(contest);
+        }
+        if (!run_round(contest, true)) {
             return;
         }
     }

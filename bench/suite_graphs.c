@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Programs that consist of Python tasks, on two threads and on two workers. Tessera and Dask run
-// the same file, peer/graph_programs.py.
+// the same file, peer/graph_programs.py or peer/spill_programs.py.
 
 #include "bench/bench.h"
 
@@ -16,6 +16,8 @@
     }
 #define JOB(title, job, text, count)                                                               \
     ROW(title, "threads", job, text, count), ROW(title, "workers", job, text, count)
+#define SPILL(job, text, megabytes)                                                                \
+    ROW("spill-" job, "workers", "spill_" job, text ", on workers with n / 5 MB in all", megabytes)
 
 static const struct bench benches[] = {
     JOB("graph-sum", "graph_sum", "the sum of an array from a graph of n small tasks", 100000),
@@ -23,6 +25,10 @@ static const struct bench benches[] = {
     JOB("graph-get", "graph_get", "get() of n small tasks and a tree of sums", 100000),
     JOB("frame-groups", "groups", "the means of 1,000 groups in a data frame of n rows", 64000000),
     JOB("sparse-normalise", "sparse", "n sparse rows of 1,200 bytes, scaled and summed", 840000),
+    SPILL("shuffle", "a shuffle of a data frame of n MB", 4000),
+    SPILL("large", "two passes over n MB of delayed blocks of 16 MB", 4000),
+    SPILL("medium", "two passes over n MB of delayed blocks of 1 MB", 4000),
+    SPILL("small", "two passes over n MB of futures of 100 kB", 2000),
     {0},
 };
 

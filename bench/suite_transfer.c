@@ -223,14 +223,14 @@ static const struct bench benches[] = {
     {
         MOVES("gather-1GB-ipc", "gather-1GB, sent over ipc instead of lent", GATHER,
               BENCH_IPC_SENT),
-        .repeat = 1,
+        .repeat = 3,
         .rivals = {{BENCH_LIMIT, "unix-socket", "stream", "unix", 0},
                    {BENCH_LIMIT, "xxh3", "checksum", "xxh3", 0},
                    {BENCH_SELF, "lent", "gather-1GB", NULL, 0}},
     },
     {
         MOVES("gather-1GB-tcp", "gather-1GB over tcp, without encryption", GATHER, BENCH_TCP_OPEN),
-        .repeat = 1,
+        .repeat = 3,
         .rivals = {{BENCH_LIMIT, "tcp-socket", "stream", "tcp", 0},
                    {BENCH_SELF, "ipc", "gather-1GB-ipc", NULL, 0}},
     },

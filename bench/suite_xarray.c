@@ -14,8 +14,8 @@
         .rivals = {{BENCH_PEER, "dask-flox", PROGRAM, "dask-xarray", 0}},                          \
     }
 #define JOB(name, source) ROW(name, source, 0)
-// Dask takes so long for these that they are measured only twice.
-#define LONG_JOB(name, source) ROW(name, source, 2)
+// Dask takes so long for these that they are measured three times at most.
+#define LONG_JOB(name, source) ROW(name, source, 3)
 
 static const struct bench benches[] = {
     JOB("mean", "t.mean('time')"),

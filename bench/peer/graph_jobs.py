@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Times programs that consist of Python tasks (bench/suite_graphs.c).
 
-Each run is a new process of graph_programs.py, which Tessera runs with `python -m tessera`. The
-name of a job is LIBRARY-PLACE-PROGRAM, where PLACE is `threads` or `workers`.
+Each run is a new process of graph_programs.py or spill_programs.py, which Tessera runs with
+`python -m tessera`. A job is named LIBRARY-PLACE-PROGRAM, where PLACE is `threads` or `workers`.
 """
 
 import importlib.util
@@ -16,7 +16,8 @@ SECONDS_MAX = 300  # for Dask
 
 
 def measure():
-    script = os.path.join(os.path.dirname(os.path.realpath(__file__)), "graph_programs.py")
+    name = "spill_programs.py" if "spill" in JOB else "graph_programs.py"
+    script = os.path.join(os.path.dirname(os.path.realpath(__file__)), name)
     mode = ["-m", "tessera"] if IS_TESSERA else []
     command = [sys.executable, *mode, script, JOB, str(SIZE), str(THREADS)]
     with time_limit(SECONDS_MAX):
@@ -28,7 +29,13 @@ def measure():
 
 if __name__ == "__main__":
     os.environ.pop("TESSERA_SCHEDULER", None)
-    packages = ["dask", "numpy", "scipy", *(["pandas", "pyarrow"] * JOB.endswith("groups"))]
+    packages = [
+        "dask",
+        "numpy",
+        "scipy",
+        *(["pandas", "pyarrow"] * JOB.endswith(("groups", "shuffle"))),
+    ]
+    packages += ["psutil"] * ("spill" in JOB)
     packages += ["distributed"] * JOB.startswith("dask-workers")
     # Importing them here would add to the peak of memory.
     need(*(name for name in packages if importlib.util.find_spec(name) is None))

@@ -1,19 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Programs whose Python results exceed the memory of two workers (bench/suite_graphs.c).
 
-    python [-m tessera] spill_programs.py PROGRAM MEGABYTES [LIMIT]
-
-The last line of the output is the time. The line before it has the growth of the peak memory of
-the client and of the scheduler; Dask's scheduler is in the client's process.
+The results are five times as large as the memory limits together. Besides the time, a program
+reports how much the peak memory of the client and the scheduler has grown.
 """
 
-import sys
 import time
 
 import dask
 import numpy as np
 import psutil
 from dask.distributed import Client, wait
+from peer import JOB, SIZE
 
 
 def table(seed, rows):
@@ -63,25 +61,26 @@ def small(client, megabytes):
 
 
 def peaks():
+    """Dask's scheduler is in the process of the client."""
     own = psutil.Process()
     found = []
     for process in own, *(one for one in own.children(True) if "scheduler" in one.name()):
         with open(f"/proc/{process.pid}/status") as file:
-            found += [int(line.split()[1]) >> 10 for line in file if line.startswith("VmHWM")]
-    return np.array(found)
+            found += [int(line.split()[1]) << 10 for line in file if line.startswith("VmHWM")]
+    return sum(found)
 
 
-def main(job, megabytes, limit="600MB"):
-    program = globals()[job]
+def main():
+    program = {x.__name__: x for x in (shuffle, large, medium, small)}[JOB.rpartition("_")[2]]
+    limit = f"{SIZE // 10}MB" if SIZE >= 2000 else "400MB"  # the libraries need memory too
     options = {"threads_per_worker": 1, "memory_limit": limit, "dashboard_address": None}
     with Client(n_workers=2, **options) as client:
         program(client, 32)
         before, start = peaks(), time.perf_counter()
-        program(client, int(megabytes))
-        seconds = time.perf_counter() - start
-        print("growth in MiB:", *(peaks() - before))
-    print(seconds)
+        program(client, SIZE)
+        seconds, growth = time.perf_counter() - start, peaks() - before
+    print(f"{seconds} growth={growth}B")
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

@@ -195,6 +195,7 @@ class Client(Work, Deployment):
         if address is None and scheduler_file is None:
             address = _configured_address(cluster)
         self.name, self._timeout = name, _seconds(timeout)
+        self.scheduler_file = scheduler_file
         self._own = address is None and scheduler_file is None
         wants_threads = self._own and cluster.pop("processes", None) is False
         if self._own:

@@ -165,6 +165,51 @@ exchange_arrays(const struct test_cluster *cluster, tess_session *reader)
 }
 
 static void
+count_release(void *count)
+{
+    ++*(int *)count;
+}
+
+static void
+move_arrays(tess_session *session)
+{
+    for (int is_derived = 0; is_derived <= 1; is_derived++) {
+        int32_t memory[] = {1, 2, 3, 4, 5};
+        int releases = 0;
+        tess_array *x = tess_from_memory_with(session, memory, TESS_I32, TESS_SHAPE(5), NULL,
+                                              TESS_CHUNKS(2), count_release, &releases);
+        if (is_derived) {
+            tess_array *source = x;
+            x = tess_rechunk(source, TESS_CHUNKS(3));
+            tess_array_free(source);
+        }
+        tess_value value;
+        test_check(tess_value_move(x, &value) == TESS_OK && releases == 1, "%d releases", releases);
+        memory[4] = 0;
+        test_check(tess_compute(x, memory, sizeof memory) == TESS_OK && memory[4] == 5, "moved");
+        tess_release(x);
+        test_check(tess_compute(x, memory, sizeof memory) == TESS_EINVAL, "released");
+        tess_array_free(x);
+        test_check(releases == 1, "%d releases", releases);
+    }
+}
+
+static void
+replace_result(tess_session *session)
+{
+    const tess_value text = tess_value_text("a result that is longer than its replacement");
+    char id[TESS_DETACHED_ID_BYTES];
+    tess_ticket *ticket = tess_call(session, "echo", &text, 1);
+    test_check(tess_ticket_wait(ticket, -1) == TESS_OK &&
+                   tess_ticket_replace(ticket, tess_value_int(9)) == TESS_OK &&
+                   tess_ticket_result(ticket)->kind == TESS_VALUE_LIST &&
+                   tess_ticket_detach(ticket, id) == TESS_OK,
+               "%s", tess_ticket_error(ticket));
+    tess_ticket_free(ticket);
+    test_check(expect(tess_ticket_attach(session, id), TESS_OK, "") == 9, "the replacement");
+}
+
+static void
 look(tess_session *session)
 {
     tess_profile profile;
@@ -273,6 +318,8 @@ main(int argc, char **argv)
     outlive_a_session(&cluster, session);
     exchange_arrays(&cluster, session);
     look(session);
+    move_arrays(session);
+    replace_result(session);
     tess_session_close(session);
     test_cluster_stop(&cluster);
     steer_one_runner();

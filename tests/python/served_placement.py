@@ -176,3 +176,23 @@ def test_datasets_and_metadata_outlive_their_client(client):
     assert client.gather(client.map(np.sum, futures)) == [2, 100_000]
     assert client.get_dataset("futures", default=None) is None
     assert list(client.get_metadata("a")["b"]) == [1] and client.get_metadata("c", 3) == 3
+
+
+def test_libraries_can_inspect_a_client(client):
+    from distributed.cfexecutor import ClientExecutor
+
+    future = client.submit(lambda: get_worker().memory_manager.memory_limit)
+    limits = {row["memory_limit"] for row in client.scheduler_info()["workers"].values()}
+    assert future.result() in limits and future.key in client.futures
+    assert isinstance(client.get_executor(), ClientExecutor) and client.id.startswith("Client-")
+    assert ClientExecutor(client, pure=True).submit(abs, -3).result() == 3
+    assert client.cluster.scheduler.address == client.scheduler.address
+    assert set(client.cluster.scheduler.workers) == set(client.nthreads())
+
+
+def test_clients_and_workers_log_events(client):
+    address = min(client.nthreads())
+    client.log_event(["steps", "others"], "start")
+    client.submit(lambda: get_worker().log_event("steps", {"n": 1}), workers=[address]).result()
+    assert [msg for _, msg in client.get_events("steps")] == ["start", {"n": 1, "worker": address}]
+    assert len(client.get_events()["others"]) == 1 and client.get_events("none") == ()

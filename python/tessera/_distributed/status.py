@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
+from types import SimpleNamespace
 from typing import Any
 
 from tessera import _core
@@ -29,3 +31,31 @@ def status_of(session: _core.Session) -> dict[str, Any]:
     for row in status, *status["workers"]:
         row["address"] = shown(row["address"])
     return status
+
+
+class SchedulerView:
+    """The attributes of Dask's `Scheduler` that programs read. `place` is a connection file."""
+
+    def __init__(self, place: str) -> None:
+        self._place = place
+
+    def _status(self) -> Any:
+        with contextlib.closing(_core.Session(self._place)) as session:
+            return status_of(session)
+
+    @property
+    def address(self) -> str:
+        return str(self._status()["address"])
+
+    @property
+    def workers(self) -> dict[str, Any]:
+        return {
+            row["address"]: SimpleNamespace(
+                address=row["address"],
+                name=row["name"],
+                nthreads=row["threads"],
+                memory_limit=row["memory_limit_bytes"] or 0,
+                resources=row["resources"],
+            )
+            for row in self._status()["workers"]
+        }

@@ -62,6 +62,7 @@ SOURCES: dict[str, tuple[str, ...]] = {
     "distributed": CLIENT,
     **{f"distributed.{name}": CLIENT for name in imports.DISTRIBUTED_PARTS},
     **{f"distributed.{name}": CLIENT for name in CLIENT_FILES.split()},
+    "distributed.cfexecutor": ("_distributed.client.executors",),
     "distributed.shuffle": ("_compat.dask.shuffle",),
 }
 

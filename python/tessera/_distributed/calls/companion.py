@@ -13,13 +13,12 @@ import inspect
 import marshal
 import threading
 from collections.abc import Callable
-from types import SimpleNamespace
 from typing import Any
 
 from tessera import _core
 from tessera._distributed.calls import failures, threads
 from tessera._distributed.calls.task_state import USUAL
-from tessera._distributed.status import status_of
+from tessera._distributed.status import SchedulerView
 from tessera._runtime import tickets
 from tessera._serialize import pickling
 
@@ -32,38 +31,18 @@ def _parameters(function: Any) -> list[str]:
     return []
 
 
-class Companion:
-    """What a function receives as `dask_scheduler`. `place` is the scheduler's connection file."""
+class Companion(SchedulerView):
+    """What a function receives as `dask_scheduler`."""
 
     def __init__(self, place: str) -> None:
         self.handlers: dict[str, Callable[..., Any]] = {}
         self.extensions: dict[str, Any] = {}
-        self._place, self._loop = place, asyncio.new_event_loop()
+        super().__init__(place)
+        self._loop = asyncio.new_event_loop()
         self._looping = threading.Thread(target=self._loop.run_forever, daemon=True)
         self._looping.start()
         self._server = threads.Worker("scheduler", place, {NAME: threads.Registration(self._serve)})
         self._server._add_thread()
-
-    def _status(self) -> Any:
-        with contextlib.closing(_core.Session(self._place)) as session:
-            return status_of(session)
-
-    @property
-    def address(self) -> str:
-        return str(self._status()["address"])
-
-    @property
-    def workers(self) -> dict[str, Any]:
-        return {
-            row["address"]: SimpleNamespace(
-                address=row["address"],
-                name=row["name"],
-                nthreads=row["threads"],
-                memory_limit=row["memory_limit_bytes"] or 0,
-                resources=row["resources"],
-            )
-            for row in self._status()["workers"]
-        }
 
     def __getattr__(self, name: str) -> Any:
         raise AttributeError(

@@ -141,26 +141,39 @@ class Worker:
         self._lock = threading.Lock()
         self._client: Callable[[], Any] = lambda: None
 
+    def _get_client(self) -> Any:
+        from tessera._distributed.calls.current_client import get_client
+
+        return get_client()
+
     @property
     def address(self) -> str:
         """The key of this worker in the results of Client.run() and Client.nthreads()."""
-        from tessera._distributed.calls.current_client import get_client
-
         if self._address:
             return shown(self._address)
-        rows = get_client()._dispatcher.status()["workers"]
+        rows = self._get_client()._dispatcher.status()["workers"]
         return str(next((row["address"] for row in rows if row["name"] == self.name), self.name))
 
     @functools.cached_property
     def state(self) -> Any:
-        """An object with the worker's `nthreads` and `total_resources`."""
-        from tessera._distributed.calls.current_client import get_client
-
-        rows = get_client()._dispatcher.status()["workers"]
+        """An object with the worker's `nthreads`, `memory_limit` and `total_resources`."""
+        rows = self._get_client()._dispatcher.status()["workers"]
         own = [row for row in rows if row["name"] == self.name] or rows
         return SimpleNamespace(
             nthreads=sum(row["threads"] for row in own),
             total_resources=own[0]["resources"] if own else {},
+            memory_limit=sum(row["memory_limit_bytes"] or 0 for row in own) or None,
+        )
+
+    @property
+    def memory_manager(self) -> Any:
+        """An object with the worker's `memory_limit`."""
+        return self.state
+
+    def log_event(self, topic: Any, msg: Any) -> None:
+        """Call Client.log_event(). A dict also gets the address of this worker."""
+        self._get_client()._log_event(
+            topic, msg | {"worker": self.address} if type(msg) is dict else msg
         )
 
     @functools.cached_property

@@ -6,6 +6,7 @@ from __future__ import annotations
 import concurrent.futures
 import functools
 import html
+import os
 import time
 from collections.abc import Callable, Iterable
 from typing import Any, ParamSpec, cast
@@ -14,7 +15,7 @@ from tessera import _core
 from tessera._distributed.calls import pickled, threads
 from tessera._distributed.calls.dispatch import Dispatcher
 from tessera._distributed.client import tunnel
-from tessera._distributed.client.executors import Executor, Loop
+from tessera._distributed.client.executors import ClientExecutor, Loop
 from tessera._distributed.client.questions import Questions
 from tessera._distributed.status import host_of
 from tessera._runtime import clock, tickets
@@ -86,6 +87,7 @@ def identity_of(status: dict[str, Any], n_workers: int) -> dict[str, Any]:
     """Return the status of a cluster with the keys that Dask has."""
     workers = Workers(status["workers"]).items()
     for address, row in workers:
+        row["type"], row["services"] = "Worker", {}
         row["host"] = host_of(address)
         row["status"] = "closing_gracefully" if row["state"] == "draining" else "running"
     port = status["page"] and int(status["page"].split("/")[2].rpartition(":")[2])
@@ -133,6 +135,11 @@ class Administration:
     def status(self) -> str:
         """The state of the client: "running" or "closed"."""
         return "closed" if self.session.closed else "running"
+
+    @functools.cached_property
+    def id(self) -> str:
+        """A text that no other client has."""
+        return f"Client-{os.urandom(16).hex()}"
 
     def _is_at(self, address: str) -> bool:
         return address in (
@@ -396,10 +403,7 @@ class Administration:
         concurrent.futures.Executor
             The executor. Shutting it down does not close the client.
         """
-        known = {"pure", "workers", "allow_other_workers", "resources", "retries"}
-        if unknown := kwargs.keys() - known:
-            raise TypeError(f"get_executor: unsupported arguments {sorted(unknown)}")
-        return Executor(self, kwargs)
+        return ClientExecutor(self, **kwargs)
 
     def _repr_html_(self) -> str:
         if self.session.closed:

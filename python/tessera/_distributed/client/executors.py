@@ -13,11 +13,16 @@ from typing import Any
 
 from tessera._distributed.calls import dispatch
 
+__all__ = ["ClientExecutor", "Loop"]
 
-class Executor(concurrent.futures.Executor):
+
+class ClientExecutor(concurrent.futures.Executor):
     """A client as an executor of concurrent.futures."""
 
-    def __init__(self, client: Any, options: dict[str, Any]) -> None:
+    def __init__(self, client: Any, **options: Any) -> None:
+        known = {"pure", "workers", "allow_other_workers", "resources", "retries"}
+        if unknown := options.keys() - known:
+            raise TypeError(f"get_executor: unsupported arguments {sorted(unknown)}")
         self._client, self._options = client, {"pure": False} | options
         self._open: set[concurrent.futures.Future[Any]] = set()
         self._is_shut = False

@@ -65,6 +65,11 @@ class Locations(Registration):
     def _own_futures(self) -> list[Any]:
         return [one for one in list(self._dispatcher.futures) if not one.cancelled()]
 
+    @property
+    def futures(self) -> dict[Any, Any]:
+        """The futures that this client has, by their keys."""
+        return {one.key: one for one in self._own_futures()}
+
     @awaitable
     def who_has(
         self, futures: Any = None, *, asynchronous: bool | None = None

@@ -7,6 +7,7 @@ import contextlib
 import functools
 import operator
 import socket
+import time
 import urllib.parse
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -17,6 +18,7 @@ from tessera._distributed.client.locations import Locations
 from tessera._runtime import clock, tickets
 
 NO_DEFAULT = "__no_default__"
+EVENTS_MAX = 1000  # of a topic, as in Dask
 
 
 def _is_on_this_host(address: str) -> bool:
@@ -224,3 +226,48 @@ class SchedulerCalls(Locations):
         with contextlib.suppress(*(() if default is NO_DEFAULT else (KeyError,))):
             return functools.reduce(operator.getitem, path, self._table("metadata"))
         return default
+
+    def _log_event(self, topic: Any, msg: Any) -> None:
+        for name in [topic] if isinstance(topic, str) else topic:
+            with self._changing(f"events:{name}") as log:
+                log[name] = [*log.get(name, ()), (time.time(), msg)][-EVENTS_MAX:]
+            if len(log[name]) == 1:
+                with self._changing("topics") as topics:
+                    topics[name] = None
+
+    @awaitable
+    def log_event(self, topic: Any, msg: Any, *, asynchronous: bool | None = None) -> None:
+        """Record an event on the scheduler, which keeps the last 1,000 of each topic.
+
+        Parameters
+        ----------
+        topic : str or list of str
+            One or more topics.
+        msg : object
+            Plain data, as for a `Variable`.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+        """
+        self._log_event(topic, msg)
+
+    @awaitable
+    def get_events(self, topic: str | None = None, *, asynchronous: bool | None = None) -> Any:
+        """Return what `log_event` has recorded. Unlike Dask's, the scheduler adds no events.
+
+        Parameters
+        ----------
+        topic : str, optional
+            The topic. If you omit it, the result is a dict of all topics.
+        asynchronous : bool, optional
+            If true, return an awaitable instead of waiting. An asynchronous client always does
+            that.
+
+        Returns
+        -------
+        tuple or dict
+            Pairs of a time and a message, the oldest first.
+        """
+        names = self._table("topics") if topic is None else [topic]
+        found = {name: tuple(self._table(f"events:{name}").get(name, ())) for name in names}
+        return found if topic is None else found[topic]

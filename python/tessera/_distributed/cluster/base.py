@@ -21,7 +21,7 @@ from tessera._distributed.calls.current_client import client_class
 from tessera._distributed.client import tunnel
 from tessera._distributed.client.administration import Workers
 from tessera._distributed.cluster.daemons import Daemon, WorkDirectory
-from tessera._distributed.status import shown, status_of
+from tessera._distributed.status import SchedulerView, shown, status_of
 from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
 from tessera._util import policy
@@ -232,6 +232,11 @@ class Cluster:
         """The address at which the scheduler listens."""
         with open(self.scheduler_file, encoding="utf-8") as file:
             return shown(json.load(file)["address"])
+
+    @property
+    def scheduler(self) -> Any:
+        """An object with the scheduler's `address`, and its `workers` by their addresses."""
+        return SchedulerView(self.scheduler_file)
 
     def logs(self) -> str:
         """Return all logs as one text.
