@@ -44,12 +44,30 @@ stores_bytes(const struct tsi_program *program)
     return stores;
 }
 
-uint32_t
-tsi_locate_home(const struct tsi_loop *loop, const struct tsi_daemon_job *job)
+// The core gives the first task of every job to the same worker, so it would get all small values.
+static uint32_t
+take_turn(struct tsi_loop *loop)
 {
-    return tsi_program_keeps(job->program) && stores_bytes(job->program)
-               ? worker_of(loop, job->client)
-               : TSI_PEER_NONE;
+    for (size_t i = 0; i < loop->members.count; i++) {
+        const struct tsi_member *member = loop->members.items[loop->turn++ % loop->members.count];
+        if (tsi_member_is_worker(member) &&
+            tsi_sched_view_worker(loop->sched, member->peer).assigned == 0) {
+            return member->peer;
+        }
+    }
+    return TSI_PEER_NONE;
+}
+
+uint32_t
+tsi_locate_home(struct tsi_loop *loop, const struct tsi_daemon_job *job)
+{
+    const struct tsi_program *program = job->program;
+    if (!tsi_program_keeps(program) || !stores_bytes(program)) {
+        return TSI_PEER_NONE;
+    }
+    const uint32_t own = worker_of(loop, job->client);
+    const bool is_one_chunk = program->ops[program->op_count - 1].task_count == 1;
+    return own == TSI_PEER_NONE && is_one_chunk ? take_turn(loop) : own;
 }
 
 static void

@@ -117,6 +117,7 @@ struct tsi_loop {
     struct tsi_recorder *recorder; // NULL: nothing is recorded
     uint32_t next_peer;
     TSI_VEC(struct tsi_member *) members;
+    size_t turn; // of the member that is next to store a value of a client
     struct tsi_map by_route;
     struct tsi_map by_peer;
     TSI_VEC(struct tsi_daemon_job *) jobs;
@@ -286,7 +287,7 @@ void tsi_jobs_fini(struct tsi_loop *loop);
 // The queue's `has_worker`; `context` is the loop.
 bool tsi_locate_has_worker(void *context, const char *name);
 // The worker of the runner whose result this job stores, or TSI_PEER_NONE.
-uint32_t tsi_locate_home(const struct tsi_loop *loop, const struct tsi_daemon_job *job);
+uint32_t tsi_locate_home(struct tsi_loop *loop, const struct tsi_daemon_job *job);
 // Answers HOLDERS or MAKERS. A long answer covers only the first items of the question.
 void tsi_locate_answer(const struct tsi_loop *loop, const struct tsi_question *question,
                        struct tsi_put *answer);

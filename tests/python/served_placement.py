@@ -138,6 +138,7 @@ def test_the_scheduler_keeps_state_and_handlers_for_all_clients(client):
 
 
 def test_several_locks_are_taken_together_or_not_at_all(client):
+    """This one does not pass on Dask 2026.11, which raises KeyError."""
     with MultiLock(["b", "c"]):
         failed, some = MultiLock(["a", "b"]), MultiLock(["a", "b"])
         assert not failed.acquire(timeout=0.05)
@@ -196,3 +197,35 @@ def test_clients_and_workers_log_events(client):
     client.submit(lambda: get_worker().log_event("steps", {"n": 1}), workers=[address]).result()
     assert [msg for _, msg in client.get_events("steps")] == ["start", {"n": 1, "worker": address}]
     assert len(client.get_events()["others"]) == 1 and client.get_events("none") == ()
+
+
+def test_graphs_run_on_the_chosen_workers(client):
+    import dask.bag as db
+
+    def where(_):
+        return get_worker().address
+
+    for address, row in client.scheduler_info()["workers"].items():
+        calls = [dask.delayed(where)(i) for i in range(6)]
+        bag = db.from_sequence([address] * 6, npartitions=6).map(where)
+        with dask.annotate(workers=[address]):
+            annotated = [dask.delayed(where)(i) for i in range(6)]
+            submitted = client.map(where, range(6), pure=False)
+        assert client.gather(submitted) == [address] * 6
+        assert client.gather(client.compute(calls, workers=address)) == [address] * 6
+        assert dask.compute(*annotated, optimize_graph=False) == (address,) * 6
+        assert bag.compute(workers=[address]) == [address] * 6
+        assert client.persist(bag, workers=[address]).compute() == [address] * 6
+        assert client.submit(abs, -4, workers=[row["host"]], pure=False).result() == 4
+
+
+def test_scattered_values_are_spread_over_the_workers(client):
+    futures = client.scatter([np.full(100_000, i) for i in range(16)])
+    assert {one for some in client.who_has(futures).values() for one in some} == {
+        *client.nthreads()
+    }
+
+
+def test_a_result_that_cannot_be_pickled_has_a_type(client):
+    wait(future := client.submit(threading.Event, pure=False))
+    assert future.type is threading.Event

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""annotate(): retries, priorities and resources for the calls that are made in a with-statement."""
+"""annotate(): retries, priorities and placement for the calls that are made in a with-statement."""
 
 from __future__ import annotations
 
@@ -14,9 +14,11 @@ from tessera._runtime import resources, sessions
 from tessera._util import scoped
 from tessera._util.warnings import warn, warn_unknown
 
-QUEUE_OPTIONS = ("priority", "resources", "retries")
+PLACEMENT = ("allow_other_workers", "resources", "workers")
+QUEUE_OPTIONS = ("priority", "retries", *PLACEMENT)
 NOT_RETRIED = "annotate: retries apply only to submitted calls and to delayed calls on the workers"
 NO_RESOURCES = "{}: resources apply to submitted and delayed calls on workers, not to {}"
+NO_WORKERS = "{}: the option 'workers' has no effect on {}"
 
 
 @dataclass
@@ -65,8 +67,8 @@ def annotate(**annotations: Any) -> Iterator[None]:
     **annotations
         `retries` is the number of times that a failed call is repeated. Calls with a higher
         `priority` start first. `resources`, such as `{"GPU": 1}`, are held on a worker while a call
-        runs. Other annotations, and functions in place of values, have no effect and cause a
-        warning.
+        runs. `workers` and `allow_other_workers` are as in `Client.submit`. Other annotations, and
+        functions in place of values, have no effect and cause a warning.
 
     Yields
     ------
@@ -93,5 +95,7 @@ def annotate(**annotations: Any) -> Iterator[None]:
         yield
     if options.get("retries") and not block.is_used:
         warn(NOT_RETRIED)
+    if options.get("workers") is not None and not block.is_used:
+        warn(NO_WORKERS.format("annotate", "arrays"))
     if options.get("resources") and not block.is_used:
         warn(NO_RESOURCES.format("annotate", "arrays"))

@@ -4,10 +4,10 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
-from tessera._graph.annotations import NO_RESOURCES, refuse_resources
+from tessera._graph.annotations import NO_RESOURCES, NO_WORKERS, refuse_resources
 from tessera._graph.delayed import option_of
 from tessera._graph.nodes import Node, Request
 from tessera._graph.scheduling import Scheduling
@@ -38,8 +38,13 @@ class Queue:
     def tell_of_local_calls(self) -> None:
         """Tell the user that calls stay in this process."""
 
-    def check_resources(self, order: Sequence[Node], local: Iterable[Node]) -> None:
-        """Only calls that go through the queue can hold resources."""
+    def check_resources(self, order: Sequence[Node], local: Sequence[Node]) -> None:
+        """Only calls that go through the queue can hold resources, or choose their workers."""
+        is_placed = "workers" in (self._how.queued or {})
+        if is_placed and any(isinstance(node, Request) for node in order):
+            warn(NO_WORKERS.format("compute", "arrays"))
+        elif any(is_placed or option_of(node.origin, "workers") is not None for node in local):
+            warn(NO_WORKERS.format("compute", "calls that run in this process"))
         for_all = (self._how.queued or {}).get("resources")
         if for_all and any(isinstance(node, Request) for node in order):
             refuse_resources("arrays", self._how.session)

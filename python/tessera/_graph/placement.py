@@ -74,7 +74,7 @@ def place(order: Sequence[Node], roots: Sequence[Node], queue: Queue, keeps_resu
             queue.tell_of_local_calls()
         if any(has_retries(node.origin) for node in working if node in local):
             warn(NOT_RETRIED)
-    queue.check_resources(order, (node for node in working if node in local))
+    queue.check_resources(order, [node for node in working if node in local])
     for node in (*working, *(x for x in roots if keeps_results and not isinstance(x, Request))):
         node.is_remote = node not in local
     for node in reversed(order):

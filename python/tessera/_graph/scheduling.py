@@ -23,7 +23,9 @@ from tessera._util import hooks, policy, scoped
 from tessera._util.warnings import warn, warn_unknown
 
 OPTIONS = ("initializer", "num_workers", "optimize_graph", "pool", "scheduler", "sync")
-NOT_QUEUED = "compute: retries, priority and resources apply only to delayed calls on the workers"
+NOT_QUEUED = (
+    "compute: workers, retries, priority and resources apply only to delayed calls on the workers"
+)
 
 Job = Callable[[], Any]
 Gate = Callable[[Job], Any]  # runs a function on chunks
@@ -150,6 +152,7 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
     is_foreign = not str(getattr(scheduler, "__module__", "")).startswith("tessera.")
     through = scheduler if callable(scheduler) and is_foreign else None
     queued = {name: options[name] for name in QUEUE_OPTIONS if options.get(name)}
+    queued |= {"workers": [0]} if options.get("workers") == 0 else {}
     if "resources" in queued and not may_have_calls:
         refuse_resources("arrays", session)
     elif queued and not may_have_calls:

@@ -3,18 +3,20 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import sys
 import warnings
 from collections.abc import Container, Iterable
 
 PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
+SKIPPED = PACKAGE, contextlib.__file__
 
 
 def warn(message: str) -> None:
     """Issue a UserWarning at the innermost caller that is outside this package."""
     frame, level = sys._getframe(), 1
-    while frame.f_back is not None and frame.f_code.co_filename.startswith(PACKAGE):
+    while frame.f_back is not None and frame.f_code.co_filename.startswith(SKIPPED):
         frame, level = frame.f_back, level + 1
     warnings.warn(message, stacklevel=level)
 

@@ -17,7 +17,7 @@ from tessera._distributed.calls.dispatch import Dispatcher
 from tessera._distributed.client import tunnel
 from tessera._distributed.client.executors import ClientExecutor, Loop
 from tessera._distributed.client.questions import Questions
-from tessera._distributed.status import host_of
+from tessera._distributed.status import LOCAL_HOST, host_of
 from tessera._runtime import clock, tickets
 from tessera._runtime.clock import seconds_of
 
@@ -234,8 +234,8 @@ class Administration:
             known |= dict(enumerate(sorted(rows, key=lambda row: row["name"])))
         return known
 
-    def _workers(self, names: Any = None) -> list[dict[str, Any]]:
-        """The rows of all workers, or of those with these addresses or names.
+    def _workers(self, names: Any = None, *, may_be_absent: bool = False) -> list[dict[str, Any]]:
+        """The rows of all workers, or of those with these addresses, names or hosts.
 
         It waits for the workers that a LocalCluster has started.
         """
@@ -245,11 +245,14 @@ class Administration:
         )
         if names is None:
             return rows
-        known = self._by_name(rows)
-        names = worker_names(names)
-        if unknown := [name for name in names if name not in known]:
-            raise ValueError(f"there is no worker {unknown[0]!r}; nthreads() lists the addresses")
-        return [known[name] for name in names]
+        known, found = self._by_name(rows), []
+        for name in worker_names(names):
+            host = LOCAL_HOST if name == "localhost" else name
+            on_host = (row for row in rows if host_of(row["address"]) == host)
+            found += (some := [known[name]] if name in known else list(on_host))
+            if not some and not may_be_absent:
+                raise ValueError(f"there is no worker {name!r}; nthreads() lists the addresses")
+        return found
 
     @awaitable
     def nthreads(self, workers: Any = None, *, asynchronous: bool | None = None) -> dict[str, int]:

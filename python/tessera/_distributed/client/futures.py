@@ -11,7 +11,7 @@ from types import TracebackType
 from typing import Any, NamedTuple
 
 from tessera import _core
-from tessera._distributed.calls import dispatch, threads
+from tessera._distributed.calls import dispatch, payloads, threads
 from tessera._distributed.calls.current_client import get_client
 from tessera._distributed.calls.inputs import PLAIN
 from tessera._distributed.calls.task_state import LOCAL, Call, Registry, TaskState
@@ -81,7 +81,14 @@ class _Common(Promise):
 
         Unlike in Dask, reading this property fetches the result.
         """
-        return self._value().__class__ if self.status == "finished" else None
+        if self.status != "finished":
+            return None
+        try:
+            return self._value().__class__
+        except Exception:
+            if not payloads.runner_of((task := self._settled()).result):
+                raise
+        return self._dispatcher.pickled(type, [task], {}).value()  # where the result has stayed
 
     def _settled(self: Any) -> Any:
         """Wait for the end, even in a coroutine, and return the run."""

@@ -23,10 +23,11 @@ from tessera._distributed.calls.fused import _run_group
 from tessera._distributed.calls.task_state import LOSSES_MAX, Item, TaskState
 from tessera._distributed.client.fusion import Group, cut, groups_of
 from tessera._distributed.client.futures import Future
+from tessera._distributed.client.places import names_of
 from tessera._distributed.client.remote_values import RemoteValues
 from tessera._distributed.client.submit import queue_options
 from tessera._distributed.client.waiting import as_completed
-from tessera._graph.annotations import annotated
+from tessera._graph.annotations import PLACEMENT, annotated
 from tessera._graph.cluster import Queue, Tick
 from tessera._graph.delayed import Delayed, _itself
 from tessera._graph.discovery import Choices, Discovery
@@ -41,7 +42,7 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.staging import Staged, connected
 from tessera._graph.task_graph import Awaited, ResultReference
 from tessera._graph.tasks import _as_array, task
-from tessera._runtime import resources, tickets
+from tessera._runtime import tickets
 from tessera._serialize import pickling
 from tessera._serialize.identity import unique_key
 from tessera._util.nested import mapped
@@ -82,6 +83,7 @@ class ClientQueue(Queue):
         super().__init__(how)
         self._dispatcher = dispatcher
         self._queued: dict[str, Any] = {}
+        self._names: dict[str, Iterator[str]] = {}  # by the options that place a call
         self._is_shared = False  # with later computes
         self._gathered: set[Node] = set()
         self._blocks = weakref.WeakKeyDictionary[TaskState, Any]()
@@ -138,12 +140,13 @@ class ClientQueue(Queue):
     def _send(self, call: Any, size: int, own: dict[str, Any] | None = None) -> TaskState:
         queued = self._queued | (own or {})
         options = _options(queued) if queued else task_state.USUAL
-        name = resources.name_with_needs("compute", pickled.NAME, queued.get("resources"))
+        if (key := repr([queued.get(x) for x in PLACEMENT]) if queued else "") not in self._names:
+            self._names[key] = names_of(self._dispatcher.client(), "compute", queued)
         made: TaskState = self._dispatcher.pickled(
             *call,
             options,
             self._memo,
-            name=name,
+            name=next(self._names[key]),
             arrays=self._equivalent,
             is_lazy=call[0] is _run_group,
         )

@@ -36,8 +36,8 @@ class Work(Publishing):
         sync : bool, default False
             Whether to wait, and return the results instead of futures.
         **options
-            Options of `tessera.compute`. `retries` and `priority` apply to delayed calls on the
-            workers.
+            Options of `tessera.compute`. `workers`, `resources`, `retries` and `priority` apply to
+            Python tasks on the workers, as in `submit`, but not to the engine's arrays.
 
         Returns
         -------
@@ -65,8 +65,8 @@ class Work(Publishing):
         collections : lazy object or list
             An array, a delayed value or an xarray object, or a list of them.
         **options
-            Options of `tessera.compute`. `retries` and `priority` apply to delayed calls on the
-            workers.
+            Options of `tessera.compute`. `workers`, `resources`, `retries` and `priority` apply to
+            Python tasks on the workers, as in `submit`, but not to the engine's arrays.
 
         Returns
         -------

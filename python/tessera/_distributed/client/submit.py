@@ -14,9 +14,9 @@ import numpy as np
 
 from tessera._distributed.calls import dispatch, pickled
 from tessera._distributed.calls.inputs import PLAIN
-from tessera._distributed.client.administration import worker_names
 from tessera._distributed.client.futures import Future
-from tessera._graph.annotations import annotated
+from tessera._distributed.client.places import names_for, names_of
+from tessera._graph.annotations import NO_WORKERS, annotated
 from tessera._runtime import resources, tickets
 from tessera._runtime.errors import NOT_ON_WORKERS
 from tessera._runtime.tickets import Promise
@@ -30,8 +30,6 @@ from tessera.tasks._task import Task, options_of
 HINTS = ("allow_other_workers", "batch_size", "fifo_timeout")  # no result depends on them
 UNSUPPORTED = ("actor", "actors")
 PLACEMENT = ("workers", "resources")
-
-_turns = itertools.count()  # of the workers that calls are bound to
 
 
 def _accepts(function: Callable[..., Any], keyword: str) -> bool:
@@ -136,29 +134,25 @@ class Submission:
         self._places: Iterator[str] = itertools.repeat(self._with_needs(pickled.NAME))
         self._pickles = self._pickles or (bool(self._needs) and self._dispatcher.may_pickle())
         if (workers := placement.get("workers")) or workers == 0:
-            (self._prefer if placement["is_loose"] else self._bind)(workers)
+            self._place(workers, bool(placement["is_loose"]))
+        elif "workers" in annotations and self._pickles and not self._must_be_named():
+            self._name = None
+            self._places = names_of(client, method, annotations | {"resources": self._needs})
+        elif "workers" in annotations:
+            warn(NO_WORKERS.format(method, "calls that are not pickled"))
 
     def _with_needs(self, name: str) -> str:
         return resources.name_with_needs(self._method, name, self._needs)
 
-    def _bind(self, workers: Any) -> None:
-        if self._must_be_named() or not self._dispatcher.may_pickle():
+    def _place(self, workers: Any, is_loose: bool) -> None:
+        can_place = self._pickles if is_loose else self._dispatcher.may_pickle()
+        if self._must_be_named() or not can_place:
+            if is_loose:
+                return
             raise NotImplementedError(f"{self._method}: the option 'workers' needs pickled calls")
-        if not self._place(self._client._workers(workers), pickled.name_at):
-            raise ValueError(f"{self._method}: none of the given workers has {self._needs}")
-
-    def _prefer(self, workers: Any) -> None:
-        if self._pickles and not self._must_be_named():
-            known = self._client._by_name(self._client._workers())
-            self._place([known[x] for x in worker_names(workers) if x in known], pickled.name_near)
-
-    def _place(self, rows: list[dict[str, Any]], name_for: Callable[[str], str]) -> bool:
-        rows = [row for row in rows if resources.covers(row["resources"], self._needs or {})]
-        if not (names := [self._with_needs(name_for(row["name"])) for row in rows]):
-            return False
-        self._name, self._pickles = None, True
-        self._places = (names[next(_turns) % len(names)] for _ in itertools.count())
-        return True
+        if rows := self._client._workers(workers, may_be_absent=is_loose):
+            self._name, self._pickles = None, True
+            self._places = names_for(self._method, rows, self._needs, is_loose)
 
     def _must_be_named(self) -> bool:
         return isinstance(self._function, (str, Task))
