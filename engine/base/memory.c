@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 // Since Linux 5.14; the headers may be older.
 #ifndef MADV_POPULATE_WRITE
@@ -157,8 +158,9 @@ tsi_alloc_aligned_pages(size_t bytes)
 void
 tsi_drop_pages(void *pages, size_t bytes)
 {
-    // Where pages are larger than what is dropped this fails, and the pages stay, as they are.
-    (void)madvise(pages, bytes, MADV_DONTNEED);
+    // The kernel would round the length up, and erase the rest of a page of 64 KiB. It refuses an
+    // address inside a page, which then stays as it is.
+    (void)madvise(pages, bytes - bytes % (size_t)sysconf(_SC_PAGESIZE), MADV_DONTNEED);
 }
 
 bool

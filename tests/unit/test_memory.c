@@ -69,6 +69,19 @@ Test(memory, pages_are_zero)
 }
 
 // Little of it is from the heap, where the bytes of another may have been.
+Test(memory, dropping_part_of_a_page_keeps_the_rest)
+{
+    enum { BYTES = 1 << 20, DROPPED = BYTES / 2 + 1024 };
+    unsigned char *pages = tsi_alloc_pages(BYTES);
+    cr_assert(pages != NULL);
+    memset(pages, 1, BYTES);
+
+    tsi_drop_pages(pages, DROPPED);
+
+    cr_assert(pages[0] == 0 && pages[DROPPED] == 1);
+    tsi_free_pages(pages, BYTES);
+}
+
 Test(memory, few_zeros_are_zeros_again)
 {
     for (size_t bytes = 1; bytes <= 8192; bytes *= 2) {
