@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # A toolchain file for AArch64 on another machine: Debian's cross compiler, libraries under
-# TESSERA_ROOT, tests by qemu-user. scripts/aarch64.sh uses it.
+# TESSERA_ROOT, and tests under scripts/with-aarch64.sh.
 
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
@@ -10,7 +10,7 @@ set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
 list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES TESSERA_ROOT)
 
 set(CMAKE_SYSROOT ${TESSERA_ROOT})
-set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -L ${TESSERA_ROOT})
+set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64)
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
 set(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)

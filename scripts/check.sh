@@ -27,8 +27,8 @@
 #   fuzz     the fuzz targets pass their corpus, with --long a minute each of new inputs
 #   instructions  the scheduler's core and tile programs need no more instructions than before
 #            (scripts/instructions.sh; its --update takes the counts of now as the new ones)
-#   aarch64  with --long or when named: it builds for AArch64, and what computes passes its tests under
-#            qemu-user (scripts/aarch64.sh)
+#   aarch64  with --long or when named: the build and the wheel for AArch64 pass their tests under QEMU,
+#            with the bits of x86-64 (scripts/aarch64.sh, and aarch64-wheel.sh, which needs micromamba)
 #
 # What a gate printed is in build/check/GATE.log; the end of it is shown when the gate fails. What a
 # run has built serves the next one.
@@ -177,7 +177,7 @@ gate_instructions()
 
 gate_aarch64()
 {
-    sh scripts/aarch64.sh
+    sh scripts/aarch64.sh && sh scripts/aarch64-wheel.sh
 }
 
 gates=

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Adds the licences of the bundled libraries to a wheel. The last step of scripts/wheel.sh.
 
-    wheel_licenses.py WHEEL CONDA-PREFIX CZMQ-SOURCE OUTPUT-DIRECTORY
+    wheel_licenses.py WHEEL OUTPUT-DIRECTORY conda PREFIX CZMQ-SOURCE
+    wheel_licenses.py WHEEL OUTPUT-DIRECTORY debian DIRECTORY     (as aarch64-root.sh leaves it)
 
 It fails if the wheel holds a library of unknown origin, if a licence text is missing, or if the
 wheel is too large.
 """
 
+import email
 import hashlib
 import json
 import pathlib
@@ -18,7 +20,7 @@ import tempfile
 from typing import Any
 
 BYTES_MAX = 60_000_000
-HEAD = """\
+CONDA_HEAD = """\
 This wheel contains the following libraries. The text of each licence is in the directory that has
 the library's name. Each project publishes its source at the address given. Except for CZMQ, the
 binaries are those of conda-forge, whose recipes name the exact source and patches of each build.
@@ -28,32 +30,31 @@ libgcc. The others are shared libraries in tessera_array.libs, which you may rep
 Several licences refer to the GNU GPL 3, whose text is in gnutls/COPYING. libquadmath, a part of
 libgcc, is under the GNU LGPL 2.1, whose text is in gnutls/COPYING.LESSERv2.
 """
+DEBIAN_HEAD = """\
+This wheel contains the following libraries, as Debian 12 builds them. `apt-get source NAME=VERSION`
+fetches the source of each. The copyright notices and licences are in the directory that has the
+library's name, and the texts that they refer to are in common-licenses. OpenBLAS is linked
+statically. The others are shared libraries in tessera_array.libs, which you may replace.
+"""
 
 Package = dict[str, Any]
 
 
-def packages_by_digest(prefix: pathlib.Path) -> dict[str, Package]:
-    """Map the digest that auditwheel appends to a library's name to its conda package."""
-    found = {}
-    for record in (prefix / "conda-meta").glob("*.json"):
-        package = json.loads(record.read_text("utf-8"))
-        for name in package["files"]:
-            if re.fullmatch(r"lib/[^/]+\.so[.\d]*", name) and not (prefix / name).is_symlink():
-                found[hashlib.sha256((prefix / name).read_bytes()).hexdigest()[:8]] = package
-    return found
-
-
-def bundled_packages(root: pathlib.Path, prefix: pathlib.Path) -> list[Package]:
-    known = packages_by_digest(prefix)
-    packages = {"libopenblas": next(p for p in known.values() if p["name"] == "libopenblas")}
-    (xbyak,) = (prefix / "conda-meta").glob("xbyak-*.json")
-    packages["xbyak"] = json.loads(xbyak.read_text("utf-8"))
+def bundled_names(root: pathlib.Path, files: dict[str, list[pathlib.Path]]) -> set[str]:
+    """Find the packages of the wheel's libraries, by the digests that auditwheel put in their names."""
+    known = {
+        hashlib.sha256(path.read_bytes()).hexdigest()[:8]: name
+        for name, paths in files.items()
+        for path in paths
+        if re.search(r"\.so[.\d]*$", path.name) and path.is_file() and not path.is_symlink()
+    }
+    names = set()
     for library in (root / "tessera_array.libs").iterdir():
         digests = [word for word in re.findall(r"-([0-9a-f]{8})\b", library.name) if word in known]
         if not digests:
-            sys.exit(f"wheel_licenses.py: {library.name} is not from {prefix}")
-        packages[known[digests[0]]["name"]] = known[digests[0]]
-    return [packages[name] for name in sorted(packages)]
+            sys.exit(f"wheel_licenses.py: {library.name} is not from a known package")
+        names.add(known[digests[0]])
+    return names
 
 
 def copy_license(package: Package, target: pathlib.Path) -> str:
@@ -71,6 +72,34 @@ def copy_license(package: Package, target: pathlib.Path) -> str:
     return f"{name} {version} (build {build}): {about['license']}; {about.get('home', '')}"
 
 
+def add_conda(
+    root: pathlib.Path, target: pathlib.Path, prefix: pathlib.Path, czmq: pathlib.Path
+) -> list[str]:
+    records = [json.loads(path.read_text("utf-8")) for path in prefix.glob("conda-meta/*.json")]
+    files = {one["name"]: [prefix / name for name in one["files"]] for one in records}
+    names = bundled_names(root, files) | {"libopenblas", "xbyak"}
+    packages = {one["name"]: one for one in records}
+    lines = [copy_license(packages[name], target) for name in names]
+    (target / "czmq").mkdir()
+    shutil.copyfile(czmq / "LICENSE", target / "czmq" / "LICENSE")
+    return [*lines, "czmq 4.2.1: MPL-2.0; https://github.com/zeromq/czmq"]
+
+
+def add_debian(root: pathlib.Path, target: pathlib.Path, home: pathlib.Path) -> list[str]:
+    files = {
+        path.stem: [home / "root" / name for name in path.read_text("utf-8").splitlines()]
+        for path in home.glob("packages/*.list")
+    }
+    shutil.copytree("/usr/share/common-licenses", target / "common-licenses")
+    lines = []
+    for name in bundled_names(root, files) | {"libopenblas0-pthread"}:
+        (target / name).mkdir()
+        shutil.copy(home / "root/usr/share/doc" / name / "copyright", target / name)
+        fields = email.message_from_string((home / f"packages/{name}.control").read_text("utf-8"))
+        lines.append(f"{name} {fields['Version']} {fields.get('Homepage', '')}".strip())
+    return lines
+
+
 def declare_bundled(metadata: pathlib.Path) -> None:
     """Add the bundled libraries to the licence expression, which covers only Tessera's source."""
     own = "\nLicense-Expression: Apache-2.0"
@@ -81,18 +110,16 @@ def declare_bundled(metadata: pathlib.Path) -> None:
 
 
 def main() -> None:
-    wheel, prefix, czmq, output = map(pathlib.Path, sys.argv[1:])
+    wheel, output, _, *places = map(pathlib.Path, sys.argv[1:])
+    head, add = {"conda": (CONDA_HEAD, add_conda), "debian": (DEBIAN_HEAD, add_debian)}[sys.argv[3]]
     with tempfile.TemporaryDirectory() as scratch:
         tool = [sys.executable, "-m", "wheel"]
         subprocess.run([*tool, "unpack", "--dest", scratch, str(wheel)], check=True)
         (root,) = pathlib.Path(scratch).iterdir()
         (info,) = root.glob("*.dist-info")
         target = info / "licenses" / "bundled"
-        lines = [copy_license(package, target) for package in bundled_packages(root, prefix)]
-        (target / "czmq").mkdir()
-        shutil.copyfile(czmq / "LICENSE", target / "czmq" / "LICENSE")
-        lines.append("czmq 4.2.1: MPL-2.0; https://github.com/zeromq/czmq")
-        (target / "README").write_text("\n".join([HEAD, *sorted(lines), ""]), "utf-8")
+        lines = add(root, target, *places)
+        (target / "README").write_text("\n".join([head, *sorted(lines), ""]), "utf-8")
         declare_bundled(info / "METADATA")
         subprocess.run([*tool, "pack", "--dest-dir", str(output), str(root)], check=True)
     made = output / wheel.name

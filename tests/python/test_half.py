@@ -51,7 +51,8 @@ def test_operations_are_those_of_float32_rounded(half):
             with pytest.raises(TypeError, match=f"{name}.*not defined for {half}"):
                 getattr(da, name)(*operands[:arity])
         elif name not in ("nextafter", "sinc", "i0"):  # of which NumPy's float32 is no measure
-            want = getattr(np, name)(*(x.astype("float32") for x in operands[:arity]))
+            # The product makes NaNs quiet. On AArch64, NumPy's fmin does not skip the others.
+            want = getattr(np, name)(*(x.astype("float32") * 1 for x in operands[:arity]))
             check(
                 getattr(da, name)(*operands[:arity]),
                 rounded(want, half),
