@@ -92,6 +92,8 @@ def cast_exactly(values: Any, dtype: DTypeLike) -> Any:
             return None if overflows else cast
         # Neither comparison is enough: the first rounds integers, the second wraps them.
         is_exact = (cast == source).all() and (cast.real.astype(source.dtype) == source).all()
+    if is_exact and cast.size:  # On AArch64 both accept 2**63 - 1 for 2.0**63, as casts saturate.
+        is_exact = cast.real.max().item() == source.max().item()
     return cast if is_exact else None
 
 
