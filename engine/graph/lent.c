@@ -176,6 +176,16 @@ tsi_lent_array(struct tess_session *session, const void *data, tess_dtype dtype,
     return tsi_owner_give(tsi_cast_truth(array));
 }
 
+struct tess_array *
+tsi_lent_adopt(struct tess_session *session, void *data, tess_dtype dtype, tess_shape shape,
+               tess_chunks chunks)
+{
+    const struct tsi_node_lease lease = tsi_lent_share(tsi_free, data);
+    return lease.user != NULL ? tsi_lent_array(session, data, dtype, &shape, NULL, &chunks, lease)
+                              : tsi_owner_give(tsi_node_fail(session, TESS_ENOMEM, "from_memory",
+                                                             "out of memory"));
+}
+
 tess_array *(tess_from_memory_with)(tess_session *session, const void *data, tess_dtype dtype,
                                     tess_shape shape, const int64_t *strides, tess_chunks chunks,
                                     void (*release)(void *user), void *user)

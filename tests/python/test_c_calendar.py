@@ -6,7 +6,7 @@ import contextlib
 import cftime
 import numpy as np
 import pytest
-from c_library import DTYPES, LibraryError, Session
+from c_library import DTYPES, LibraryError, Session, call
 
 pytestmark = pytest.mark.filterwarnings("ignore::cftime.CFWarning")
 
@@ -173,3 +173,14 @@ def test_bad_arguments_are_refused(c):
     ]:
         with pytest.raises(LibraryError, match=message):
             function(c, *arguments)
+
+
+def test_labels_outlive_their_session_in_a_copy(c):
+    with contextlib.closing(Session()) as other:
+        copy = call(
+            "array_copy_to",
+            c,
+            call("time_labels", other.array([0, 800]), DAYS, None, 0, None),
+            None,
+        )
+    assert c.compute("positive", copy).tolist() == [0, 2]

@@ -6,6 +6,7 @@
 #include "engine/base/memory.h"
 #include "engine/graph/complex.h"
 #include "engine/graph/half.h"
+#include "engine/graph/lent.h"
 #include "engine/graph/owner.h"
 #include "engine/ops/builder.h"
 #include "engine/runtime/compute.h"
@@ -129,8 +130,7 @@ from_elements(tess_session *session, const tess_value *value)
         return tsi_node_fail(session, TESS_ENOMEM, "from_value", "out of memory");
     }
     memcpy(copy, value->data, tess_array_bytes(view));
-    return tess_from_memory_with(session, copy, value->dtype, shape, NULL, TESS_CHUNKS_NONE,
-                                 tsi_free, copy);
+    return tsi_lent_adopt(session, copy, value->dtype, shape, TESS_CHUNKS_NONE);
 }
 
 static tess_array *

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/graph/lent.h"
 
 union number {
     double real;
@@ -116,8 +117,7 @@ new_result(struct tsi_builder *builder, tess_dtype dtype, tess_shape shape, int6
     if (*numbers == NULL) {
         return tsi_builder_fail(builder, NULL, TESS_ENOMEM, "out of memory");
     }
-    tess_array *result = (tess_from_memory_with)(builder->session, *numbers, dtype, shape, NULL,
-                                                 TESS_CHUNKS_AUTO, tsi_free, *numbers);
+    tess_array *result = tsi_lent_adopt(builder->session, *numbers, dtype, shape, TESS_CHUNKS_AUTO);
     *numbers = tsi_builder_ok(builder, result) ? *numbers : NULL;
     return result;
 }
