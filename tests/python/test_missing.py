@@ -82,3 +82,13 @@ def test_windows_over_two_axes_are_those_of_xarray(name):
 def test_bad_windows_are_refused(message, name, window, axes, least):
     with pytest.raises(ValueError, match=f"rolling.*{message}"):
         make.rolling_axes(sample("f8")[1], STATISTICS.index(name), window, axes, (), least)
+
+
+@pytest.mark.parametrize("name", ["nanmean", "nanmax", "nansum", "nanvar"])
+def test_groups_with_a_few_labels_in_memory_skip_nan(name):
+    (a, x), labels = sample("f8"), np.array([1, 0, 1, -1, 0])
+    expected = getattr(
+        xr.DataArray(a, {"g": ("dim_1", labels)}, ("dim_0", "dim_1")).groupby("g"), name[3:]
+    )()
+    found = da.groupby(x, labels, func=name, axis=-1, groups=2)
+    np.testing.assert_allclose(found, expected.sel(g=[0, 1]))
