@@ -6,7 +6,6 @@ import pathlib
 import subprocess
 
 import numpy as np
-import pandas as pd
 import pytest
 import xarray as xr
 from daemons import PATIENCE, Daemons, until
@@ -66,23 +65,55 @@ def test_heat_steps_as_numpy_does(run, tmp_path):
     assert printed == f"highest {u.max():.6f}, mean {u.mean():.6f}\n"
 
 
-@pytest.mark.parametrize("form", ["NETCDF4", "NETCDF3_CLASSIC"])
-def test_climatology_is_that_of_xarray(run, tmp_path, form):
-    values = np.random.default_rng(2).normal(280, 5, size=(900, 3, 4))
-    values[::7, 1] = np.nan
-    coords = {"time": pd.date_range("1959-12-30T18", periods=900, freq="21h"), "lat": [1.0, 2, 3]}
-    data = xr.Dataset({"t": (("time", "lat", "lon"), values, {"units": "K"})}, coords)
-    packed = {"dtype": "int16", "scale_factor": 0.01, "add_offset": 280.0, "_FillValue": -32768}
-    data.to_netcdf(tmp_path / "in.nc", format=form, encoding={"t": packed})
-    run("climatology", tmp_path / "in.nc", "t", tmp_path / "out.zarr")
-    with xr.open_dataset(tmp_path / "in.nc", engine="netcdf4") as source:
-        expected = source.t.groupby("time.month").mean()
-    got = xr.open_dataset(tmp_path / "out.zarr", engine="zarr").t
-    xr.testing.assert_allclose(got, expected, rtol=1e-12)
-    assert got.attrs == {"units": "K"}
+def write_years(folder, calendar):
+    """Write three files that differ in time units, packing and format. Their names do not sort."""
+    rng = np.random.default_rng(2)
+    edges = xr.date_range(
+        "1899-12-30T18", periods=1201, freq="21h", calendar=calendar, use_cftime=True
+    )
+    values = rng.normal(280, 5, size=(1200, 3, 4))
+    values[::7, 1] = values[:, 0, 0] = values[edges[:-1].month == 2, 2, 2] = np.nan
+    attrs = {"units": "K", "valid_range": np.array([-30000, 30000], "i2")}
+    data = xr.Dataset(
+        {
+            "t": (("time", "lat", "lon"), values, attrs),
+            "edges": (("time", "bnds"), np.c_[edges[:-1], edges[1:]]),
+        },
+        {"time": ("time", edges[:-1], {"bounds": "edges"}), "lat": [1.0, 2, 3]},
+    )
+    for i, unit in enumerate(["days", "hours", "minutes"]):
+        part = data.isel(time=slice(400 * i, 400 * (i + 1)))
+        part.time.encoding = {"units": f"{unit} since {1890 + i}-01-01", "dtype": "f8"}
+        part.edges.encoding = dict(part.time.encoding)
+        packed = {"dtype": "i2", "scale_factor": 0.01 * (i + 1), "add_offset": 280.0 - i}
+        encoding = {"t": packed | {"_FillValue": i - 32768, "zlib": i == 0}}
+        form = "NETCDF3_CLASSIC" if i == 1 else "NETCDF4"
+        part.to_netcdf(folder / f"in{9 + i}.nc", format=form, engine="netcdf4", encoding=encoding)
+        yield folder / f"in{9 + i}.nc"
 
 
-def test_climatology_refuses_a_calendar_that_it_does_not_know(run, tmp_path):
-    time = ("time", [0, 30], {"units": "days since 2000-01-01", "calendar": "360_day"})
-    xr.Dataset({"t": ("time", [1.0, 2])}, {"time": time}).to_netcdf(tmp_path / "in.nc")
-    assert "calendar" in run("climatology", tmp_path / "in.nc", "t", tmp_path / "o.zarr", code=1)
+@pytest.mark.parametrize("calendar", ["standard", "noleap", "360_day"])
+def test_climatology_is_that_of_xarray(run, tmp_path, calendar):
+    parts = [xr.load_dataset(path, engine="netcdf4") for path in write_years(tmp_path, calendar)]
+    source = xr.concat(parts, "time")
+    months = source.t.groupby("time.month")
+    run("climatology", "t", tmp_path / "out.nc", tmp_path / "in*.nc")
+    got = xr.load_dataset(tmp_path / "out.nc", engine="netcdf4")
+    expected = source.assign(t=months - months.mean()).drop_vars("month")
+    xr.testing.assert_allclose(got, expected, rtol=0, atol=1e-11)
+    assert got.t.attrs == {"units": "K"}
+    assert got.t.encoding["zlib"]
+
+
+def test_climatology_writes_nothing_after_a_mistake(run, tmp_path):
+    first, *_ = write_years(tmp_path, "noleap")
+    assert "overlap" in run("climatology", "t", tmp_path / "out.nc", first, first, code=1)
+    assert "absent" in run("climatology", "absent", tmp_path / "out.nc", first, code=1)
+    assert not (tmp_path / "out.nc").exists()
+
+
+def test_the_tutorial_shows_all_of_climatology():
+    root = pathlib.Path(__file__).resolve().parents[2]
+    source = (root / "examples/climatology.c").read_text()
+    assert source.count("\n") <= 80
+    assert source[source.index("#include") :] in (root / "docs/start/tutorial-c.md").read_text()

@@ -22,8 +22,7 @@ tsi_series_describe(struct tsi_builder *builder, const struct tsi_series_file *f
     tsi_store_watch(builder->session);
     const tess_status status = tsi_dataset_describe(file->dataset, name, &entry, &error);
     tsi_store_watch(NULL);
-    if (status == TESS_OK &&
-        (!is_optional || (!entry->told.is_group && entry->told.refusal == NULL))) {
+    if (status == TESS_OK && (!is_optional || entry->told.refusal == NULL)) {
         return &entry->told;
     }
     if (status != TESS_OK && (!is_optional || status != TESS_EINVAL)) {

@@ -22,8 +22,8 @@ struct tess_series {
     char time[TSI_PATH_MAX];
 };
 
-// Returns a new entry of the array `name`, or NULL after a failure. If `is_optional` is set, an
-// absent or unreadable array gives NULL without a failure.
+// Returns a new entry of `name`, or NULL after a failure. If `is_optional` is set, an absent or
+// unreadable one gives NULL without a failure.
 tess_entry *tsi_series_describe(struct tsi_builder *builder, const struct tsi_series_file *file,
                                 const char *name, bool is_optional);
 

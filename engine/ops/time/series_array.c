@@ -98,18 +98,32 @@ open_part(const struct variable *variable, const struct tsi_series_file *file)
     return x;
 }
 
+// In NetCDF-4, a dimension without a coordinate is an array too, but not a member of its group. The
+// members of a group on a server may be unknown.
+static bool
+has_coordinate(struct tsi_builder *builder, const struct tsi_series_file *file, const char *name)
+{
+    tess_entry *group = tsi_series_describe(builder, file, "", true);
+    bool may_exist = group == NULL;
+    for (int64_t i = 0; !may_exist && i < group->member_count; i++) {
+        may_exist = is_same(group->members[i], name);
+    }
+    tess_entry *entry = may_exist ? tsi_series_describe(builder, file, name, true) : NULL;
+    const bool has = entry != NULL && entry->shape.ndim == 1 && is_same(entry->dimensions[0], name);
+    tess_entry_free(entry);
+    tess_entry_free(group);
+    return has;
+}
+
 // Compares the coordinate `name` of all files in one compute, if the earliest file has it.
 static void
 check_coordinate(struct tsi_builder *builder, const tess_series *series, const char *name)
 {
     const struct tsi_series_file *files = series->files.items;
     const int64_t count = (int64_t)series->files.count;
-    tess_entry *entry = tsi_series_describe(builder, files, name, true);
-    const bool is_coordinate =
-        entry != NULL && entry->shape.ndim == 1 && is_same(entry->dimensions[0], name);
-    tess_entry_free(entry);
-    tess_array **rows =
-        is_coordinate ? tsi_builder_alloc(builder, count, sizeof(tess_array *)) : NULL;
+    tess_array **rows = has_coordinate(builder, files, name)
+                            ? tsi_builder_alloc(builder, count, sizeof(tess_array *))
+                            : NULL;
     if (rows == NULL) {
         return;
     }
