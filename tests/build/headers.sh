@@ -37,10 +37,11 @@ for header in "$include"/tessera.h "$include"/tessera/*.h; do
     done
 done
 
-# DLPack's own header may come before or after Tessera's.
+# DLPack's own header, if it is installed, may come before or after Tessera's.
 theirs='#include <dlpack/dlpack.h>'
 ours='#include "tessera.h"'
 for language in "$cc -x c -std=c11" "$cxx -x c++ -std=c++17"; do
+    echo "$theirs" | $language -E - >/dev/null 2>&1 || continue
     for both in "$theirs\n$ours" "$ours\n$theirs"; do
         # shellcheck disable=SC2086
         printf '%b\nvoid (*call)(DLManagedTensor *) = tess_dlpack_free_legacy;\n' "$both" |
