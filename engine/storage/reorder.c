@@ -119,7 +119,8 @@ next_lane(const struct tsi_reorder *reorder)
 static void
 put_in_memory(const struct tsi_reorder *reorder, struct slot *slot, const unsigned char *data)
 {
-    const bool fits = (copied_bytes += slot->bytes) <= reorder->memory_bytes;
+    const bool fits =
+        atomic_fetch_add(&copied_bytes, slot->bytes) + slot->bytes <= reorder->memory_bytes;
     slot->copy = fits ? tsi_alloc(slot->bytes) : NULL;
     if (slot->copy == NULL) {
         copied_bytes -= slot->bytes;

@@ -238,6 +238,16 @@ def test_bad_paths_and_failed_computes_leave_nothing(file):
     assert not os.listdir()
 
 
+def test_a_cancelled_write_leaves_nothing(file):
+    stop = c.CFUNCTYPE(c.c_int, c.c_void_p, c.c_void_p)(lambda *_: 0)
+    call("session_watch", file.session, stop, None)
+    ends = map(c.c_double, (0, 1))
+    x = call("linspace", file.session, *ends, c.c_int64(2**35), (2**18,), F32)
+    file.add("v", x, "x", deflate_level=1)
+    assert "cancelled" in file.save()
+    assert not os.listdir()
+
+
 def test_zarr_under_the_name_of_netcdf_warns(file, capfd):
     for name in "a.zarr", "a.nc":
         assert call("store", file.array(MAPS), name, None, None, returns=c.c_int) == 0
@@ -298,3 +308,13 @@ def test_a_write_that_runs_out_of_room_keeps_the_old_file(scheduler, blocks, fla
     if not is_killed:
         assert (done.returncode, sorted(os.listdir())) == (1, ["a.nc", "a.npy"]), done.stderr
         assert "File too large" in done.stderr
+
+
+def test_a_program_may_be_linked_with_another_hdf5(monkeypatch):
+    (other,) = pathlib.Path(netCDF4.__file__).parents[1].glob("h5py.libs/libhdf5-*")
+    climate().to_netcdf("a.nc", engine="netcdf4", encoding={"counts": {"zlib": True}})
+    with monkeypatch.context() as patch:
+        patch.setenv("LD_PRELOAD", str(other))
+        patch.setenv("LD_LIBRARY_PATH", str(other.parent), prepend=":")
+        run("copy a.nc b.nc")
+    assert_same_file("b.nc", "a.nc")

@@ -29,10 +29,7 @@ tess_netcdf_free(tess_netcdf *file)
         return;
     }
     for (size_t i = 0; i < file->arrays.count; i++) {
-        tsi_owner_unhold(file->arrays.items[i].stored);
-        if (file->arrays.items[i].overflows != NULL) {
-            tsi_owner_unhold(file->arrays.items[i].overflows);
-        }
+        tsi_owner_unhold(file->arrays.items[i]);
     }
     tsi_vec_fini(&file->arrays);
     tsi_netcdf4_fini(&file->schema);
@@ -69,8 +66,8 @@ fill_of(tess_session *session, const struct tsi_netcdf4_conversion *conversion)
 }
 
 // The steps and their precision are those of xarray.
-static struct tsi_netcdf_arrays
-convert(tess_array *x, const tess_netcdf_options *options,
+static tess_array *
+convert(tess_array *x, const char *name, const tess_netcdf_options *options,
         const struct tsi_netcdf4_conversion *conversion)
 {
     tess_session *session = x->session;
@@ -83,15 +80,19 @@ convert(tess_array *x, const tess_netcdf_options *options,
     y = options->scale_factor != 0 ? tess_divide(y, tess_scalar(session, options->scale_factor))
                                    : y;
     y = may_overflow && is_float ? tess_round(y) : y;
-    struct tsi_netcdf_arrays arrays = {.stored = tess_cast(y, conversion->dtype)};
-    if (may_overflow) {
-        arrays.overflows = tess_any(
-            tess_logical_and(tess_not_equal(arrays.stored, y), tess_equal(y, y)), TESS_AXES_ALL);
+    tess_array *cast = tess_cast(y, conversion->dtype);
+    tess_array *stored = conversion->replaces_nan
+                             ? tess_where(tess_isnan(y), fill_of(session, conversion), cast)
+                             : cast;
+    if (!may_overflow) {
+        return stored;
     }
-    if (conversion->replaces_nan) {
-        arrays.stored = tess_where(tess_isnan(y), fill_of(session, conversion), arrays.stored);
-    }
-    return arrays;
+    const struct tsi_call_input inputs[] = {
+        tsi_call_elements(stored),
+        tsi_call_elements(tess_logical_and(tess_not_equal(cast, y), tess_equal(y, y)))};
+    const struct tsi_step step = {
+        TSI_RUN(refuse_overflow, {.bytes = name, .byte_count = strlen(name)})};
+    return tsi_step_make(step, inputs, 2);
 }
 
 static tess_array *
@@ -116,19 +117,15 @@ add(struct tsi_builder *builder, tess_netcdf *file, const char *name, tess_array
         return tsi_builder_fail(builder, NULL, status, "the variable '%s': %s",
                                 name != NULL ? name : "", error.text);
     }
-    const struct tsi_netcdf_arrays arrays = convert(x, &own, &conversion);
-    if (!tsi_builder_ok(builder, arrays.stored) ||
-        (arrays.overflows != NULL && !tsi_builder_ok(builder, arrays.overflows))) {
+    tess_array *stored = convert(x, path, &own, &conversion);
+    if (!tsi_builder_ok(builder, stored)) {
         return builder->failed;
     }
-    if (!tsi_vec_push(&file->arrays, arrays)) {
+    if (!tsi_vec_push(&file->arrays, stored)) {
         return tsi_builder_fail(builder, NULL, TESS_ENOMEM, "out of memory");
     }
-    tsi_owner_hold(arrays.stored);
-    if (arrays.overflows != NULL) {
-        tsi_owner_hold(arrays.overflows);
-    }
-    return arrays.stored;
+    tsi_owner_hold(stored);
+    return stored;
 }
 
 tess_status(tess_netcdf_add)(tess_netcdf *file, const char *name, tess_array *x,

@@ -8,15 +8,10 @@
 #include "engine/ops/io/store.h"
 #include "engine/storage/netcdf/netcdf4.h"
 
-struct tsi_netcdf_arrays {
-    tess_array *stored;
-    tess_array *overflows; // whether a value does not fit the stored dtype; NULL if all must
-};
-
 struct tess_netcdf {
     tess_session *session;
     struct tsi_netcdf4 schema;
-    TSI_VEC(struct tsi_netcdf_arrays) arrays; // one for each variable, unless there is a failure
+    TSI_VEC(tess_array *) arrays; // one for each variable, unless there is a failure
     struct tsi_error failure;
 };
 

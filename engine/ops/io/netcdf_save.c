@@ -13,71 +13,45 @@
 
 #define CALL "netcdf_save"
 
-// The arguments of the compute: first the variables, and then their checks for overflow.
-struct targets {
-    tess_array **arrays;
-    void **outs;
-    size_t *bytes;
-    tess_sink **sinks;
-    bool *overflows; // for each variable
-};
-
 static tess_status
-compute(const tess_netcdf *file, tess_filling *filling, const struct targets *targets)
+compute(const tess_netcdf *file, tess_filling *filling)
 {
-    const struct tsi_netcdf4_variable *variables = file->schema.variables.items;
-    int count = (int)file->arrays.count;
-    for (size_t i = 0; i < file->arrays.count; i++) {
-        const struct tsi_netcdf_arrays *own = &file->arrays.items[i];
-        targets->arrays[i] =
-            tess_filling_add(filling, variables[i].object.path, own->stored, &targets->sinks[i]);
-        if (own->overflows != NULL) {
-            targets->arrays[count] = own->overflows;
-            targets->outs[count] = &targets->overflows[i];
-            targets->bytes[count++] = sizeof(bool);
+    const size_t count = file->arrays.count;
+    tess_array **arrays = tsi_calloc(count, sizeof(tess_array *));
+    tess_sink **sinks = tsi_calloc(count, sizeof(tess_sink *));
+    void **outs = tsi_calloc(count, sizeof *outs);
+    size_t *bytes = tsi_calloc(count, sizeof *bytes);
+    struct tsi_error error;
+    tess_status status = TESS_OK;
+    if (arrays == NULL || sinks == NULL || outs == NULL || bytes == NULL) {
+        status = tsi_store_report(file->session, CALL, tsi_entry_no_memory(&error), &error);
+    } else {
+        for (size_t i = 0; i < count; i++) {
+            const char *name = file->schema.variables.items[i].object.path;
+            arrays[i] = tess_filling_add(filling, name, file->arrays.items[i], &sinks[i]);
+        }
+        tess_future *future = tess_submit_into(arrays, outs, bytes, sinks, (int)count);
+        status = tess_future_wait(future, -1);
+        tess_future_free(future);
+        for (size_t i = 0; i < count; i++) {
+            tess_array_free(arrays[i]);
         }
     }
-    tess_future *future =
-        tess_submit_into(targets->arrays, targets->outs, targets->bytes, targets->sinks, count);
-    tess_status status = tess_future_wait(future, -1);
-    tess_future_free(future);
-    for (size_t i = 0; i < file->arrays.count; i++) {
-        tess_array_free(targets->arrays[i]);
-        if (status == TESS_OK && targets->overflows[i]) {
-            struct tsi_error error;
-            tsi_error_set(&error, TESS_EDTYPE, "the variable '%s' has values that do not fit %s",
-                          variables[i].object.path, tess_dtype_name(variables[i].dtype));
-            status = tsi_store_report(file->session, CALL, error.status, &error);
-        }
-    }
+    tsi_free(arrays);
+    tsi_free(sinks);
+    tsi_free(outs);
+    tsi_free(bytes);
     return status;
 }
 
 static tess_status
 fill(const tess_netcdf *file, const char *path)
 {
-    const size_t count = 2 * file->arrays.count;
-    const struct targets targets = {
-        tsi_calloc(count, sizeof(tess_array *)), tsi_calloc(count, sizeof(void *)),
-        tsi_calloc(count, sizeof(size_t)), tsi_calloc(count, sizeof(tess_sink *)),
-        tsi_calloc(count, sizeof(bool))};
     tess_filling *filling = NULL;
-    struct tsi_error error;
-    tess_status status = TESS_OK;
-    if (targets.arrays == NULL || targets.outs == NULL || targets.bytes == NULL ||
-        targets.sinks == NULL || targets.overflows == NULL) {
-        status = tsi_store_report(file->session, CALL, tsi_entry_no_memory(&error), &error);
-    } else {
-        status = tess_filling_open(file->session, path, &filling);
-        status = status == TESS_OK ? compute(file, filling, &targets) : status;
-        status = status == TESS_OK ? tess_filling_commit(file->session, filling) : status;
-    }
+    tess_status status = tess_filling_open(file->session, path, &filling);
+    status = status == TESS_OK ? compute(file, filling) : status;
+    status = status == TESS_OK ? tess_filling_commit(file->session, filling) : status;
     tess_filling_free(filling);
-    tsi_free(targets.arrays);
-    tsi_free(targets.outs);
-    tsi_free(targets.bytes);
-    tsi_free(targets.sinks);
-    tsi_free(targets.overflows);
     return status;
 }
 
@@ -94,7 +68,7 @@ check_target(const tess_netcdf *file, const char *path, struct tsi_error *error)
         return tsi_npy_file_failed(error, "replace", path);
     }
     for (size_t i = 0; i < file->arrays.count; i++) {
-        if (tess_store_is_source(&file->arrays.items[i].stored, 1, path)) {
+        if (tess_store_is_source(&file->arrays.items[i], 1, path)) {
             return tsi_error_set(error, TESS_EINVAL,
                                  "the variable '%s' is computed from %s; write to another path",
                                  file->schema.variables.items[i].object.path, path);
