@@ -5,9 +5,10 @@
 // Describe the file first, and then save it. All variables are computed together:
 //
 //     tess_netcdf *file = tess_netcdf_new(session);
-//     tess_netcdf_add(file, "mean", mean, TESS_NETCDF(.dimensions = "lat,lon", .deflate_level =
-//     1)); tess_netcdf_copy_coordinates(file, input); tess_status status = tess_netcdf_save(file,
-//     "mean.nc"); tess_netcdf_free(file);
+//     tess_netcdf_add(file, "mean", mean, TESS_NETCDF(.dimensions = "lat,lon"));
+//     tess_netcdf_copy_coordinates(file, input);
+//     tess_status status = tess_netcdf_save(file, "mean.nc");
+//     tess_netcdf_free(file);
 //
 // A description remembers its first failure, and all later calls return it. It is therefore enough
 // to check tess_netcdf_save(). tess_session_error() returns the message.
@@ -108,7 +109,7 @@ TESS_API tess_status tess_netcdf_copy_coordinates(tess_netcdf *file, const tess_
 // when it is complete. The call does not wait for the disk, and may be repeated after a failure.
 //
 // Fails with TESS_EINVAL if a variable is computed from `path`, with TESS_EDTYPE if a value does
-// not fit its stored integer type, and as tess_compute() does.
+// not fit its stored integer type or would become the fill value, and as tess_compute() does.
 TESS_NODISCARD TESS_API tess_status tess_netcdf_save(tess_netcdf *file, const char *path);
 
 TESS_END

@@ -11,24 +11,18 @@ import netCDF4
 import numpy as np
 import pytest
 import xarray as xr
+from c_library import DTYPES, Chunks, Handle, call
 from daemons import PATIENCE, Daemons, until
 from netcdf_readers import assert_same_file
-from tessera import _core
 from tessera._runtime.programs import path_of
 from test_store_program import climate, in_a_room, run  # noqa: F401
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 
-LIBRARY = c.CDLL(_core.__file__)
-NUMBERS = ["i1", "i2", "i4", "i8", "u1", "u2", "u4", "u8", "f4", "f8"]
-I8, I16, F32 = (2 + NUMBERS.index(name) for name in ("i1", "i2", "f4"))
+I8, I16, F32 = map(DTYPES.index, ("i1", "i2", "f4"))
 MAPS = np.random.default_rng(0).uniform(0, 100, (5, 7, 9))
 HOLES = np.where(MAPS < 20, np.nan, MAPS)
 AXES = ("time", "y", "x")
-
-
-class Chunks(c.Structure):
-    _fields_ = [("ndim", c.c_int), ("step", c.c_int64 * 48)]
 
 
 class Options(c.Structure):
@@ -51,10 +45,6 @@ class Opening(c.Structure):
     _fields_ = [("struct_bytes", c.c_size_t), ("chunks", Chunks), ("decode_cf", c.c_bool)]
 
 
-class Handle(c.c_void_p):
-    """A pointer that ctypes does not turn into an int."""
-
-
 def converted(value):
     if isinstance(value, tuple):
         return Chunks(len(value), value)
@@ -66,12 +56,6 @@ def options(kind=Options, **fields):
     return c.byref(kind(c.sizeof(kind), **{k: converted(x) for k, x in fields.items()}))
 
 
-def call(name, *arguments, returns=Handle):
-    function = LIBRARY["tess_" + name]
-    function.restype = returns
-    return function(*map(converted, arguments))
-
-
 class File:
     def __init__(self, where):
         self.session = call("session_open_with", where, None)
@@ -79,7 +63,7 @@ class File:
 
     def array(self, values):
         np.save(path := f"{len(os.listdir())}.npy", values)
-        return call("load_npy", self.session, path, (3,) * np.ndim(values))
+        return call("load_npy", self.session, path, converted((3,) * np.ndim(values)))
 
     def add(self, name, x, dimensions="time,y,x", **fields):
         x = x if isinstance(x, Handle) else self.array(x)
@@ -88,8 +72,8 @@ class File:
 
     def save(self, path="made.nc"):
         """Return the message of a failure."""
-        failed = call("netcdf_save", self.handle, path, returns=c.c_int)
-        return call("session_error", self.session, returns=c.c_char_p).decode() if failed else ""
+        failed = call("netcdf_save", self.handle, path, result=c.c_int)
+        return call("session_error", self.session, result=c.c_char_p).decode() if failed else ""
 
 
 @pytest.fixture(scope="module")
@@ -113,7 +97,7 @@ def file(request, scheduler):
 
 def test_every_dtype_and_storage_gives_the_file_of_xarray(file):
     wanted = xr.Dataset()
-    for dtype in [*NUMBERS, "?"]:
+    for dtype in DTYPES[1:]:
         values = MAPS.astype(dtype)
         for level, chunks, has_sum in (0, (), False), (0, (2, 7, 4), False), (3, (4, 2, 9), True):
             name = f"{values.dtype}_{level}_{len(chunks)}"
@@ -186,7 +170,9 @@ def test_coordinates_and_attributes_are_carried_over(file):
     dataset, entry = Handle(), Handle()
     call("dataset_open", file.session, "in.nc", options(Opening, decode_cf=True), c.byref(dataset))
     call("dataset_describe", file.session, dataset, "packed", c.byref(entry))
-    file.add("packed", call("dataset_array", file.session, dataset, "packed", ()), None, like=entry)
+    file.add(
+        "packed", call("dataset_array", file.session, dataset, "packed", Chunks()), None, like=entry
+    )
     call("netcdf_copy_coordinates", file.handle, dataset)
     call("netcdf_copy", file.handle, dataset, None)
     call("entry_free", entry)
@@ -217,6 +203,7 @@ def test_coordinates_and_attributes_are_carried_over(file):
         ("w", MAPS, {"attributes": {"CLASS": 1}}, "reserves"),
         ("w", MAPS, {"attributes": {"a": 300}, "attribute_dtypes": {"a": "int8"}}, "as int8"),
         ("w", MAPS, {"dtype": I8, "scale_factor": 0.1}, "do not fit int8"),
+        ("w", MAPS - 127, {"dtype": I8}, "its fill value"),
         ("w", MAPS.astype(int) * 9, {"dtype": I8}, "do not fit int8"),
     ],
 )
@@ -242,7 +229,7 @@ def test_a_cancelled_write_leaves_nothing(file):
     stop = c.CFUNCTYPE(c.c_int, c.c_void_p, c.c_void_p)(lambda *_: 0)
     call("session_watch", file.session, stop, None)
     ends = map(c.c_double, (0, 1))
-    x = call("linspace", file.session, *ends, c.c_int64(2**35), (2**18,), F32)
+    x = call("linspace", file.session, *ends, 2**35, Chunks(1, (2**18,)), F32)
     file.add("v", x, "x", deflate_level=1)
     assert "cancelled" in file.save()
     assert not os.listdir()
@@ -250,7 +237,7 @@ def test_a_cancelled_write_leaves_nothing(file):
 
 def test_zarr_under_the_name_of_netcdf_warns(file, capfd):
     for name in "a.zarr", "a.nc":
-        assert call("store", file.array(MAPS), name, None, None, returns=c.c_int) == 0
+        assert call("store", file.array(MAPS), name, None, None, result=c.c_int) == 0
         assert os.path.exists(f"{name}/zarr.json")
         assert ("tess_netcdf_save" in capfd.readouterr().err) == (name == "a.nc")
 

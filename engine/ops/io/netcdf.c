@@ -87,9 +87,12 @@ convert(tess_array *x, const char *name, const tess_netcdf_options *options,
     if (!may_overflow) {
         return stored;
     }
+    tess_array *is_lost = tess_not_equal(cast, y);
+    if (conversion->replaces_nan || (conversion->is_packed && options->fill_value != NULL)) {
+        is_lost = tess_logical_or(is_lost, tess_equal(cast, fill_of(session, conversion)));
+    }
     const struct tsi_call_input inputs[] = {
-        tsi_call_elements(stored),
-        tsi_call_elements(tess_logical_and(tess_not_equal(cast, y), tess_equal(y, y)))};
+        tsi_call_elements(stored), tsi_call_elements(tess_logical_and(is_lost, tess_equal(y, y)))};
     const struct tsi_step step = {
         TSI_RUN(refuse_overflow, {.bytes = name, .byte_count = strlen(name)})};
     return tsi_step_make(step, inputs, 2);

@@ -19,7 +19,9 @@ tsi_function_refuse_overflow(tess_task *task)
         return tsi_function_refuse(task);
     }
     if (memchr(overflows->data, true, (size_t)overflows->count) != NULL) {
-        return task->fail(task, TESS_EDTYPE, "the variable '%.*s' has values that do not fit %s",
+        return task->fail(task, TESS_EDTYPE,
+                          "the variable '%.*s' has values that do not fit %s, or that would become "
+                          "its fill value",
                           (int)task->arguments.byte_count, task->arguments.bytes,
                           tess_dtype_name(out->dtype));
     }
