@@ -23,6 +23,8 @@ set(seconds_max 300)
 if(TESSERA_SANITIZE MATCHES "thread")
     set(with_tsan ON)
     set(seconds_max 1200) # naive oracles are some twenty times slower
+elseif(CMAKE_CROSSCOMPILING)
+    set(seconds_max 1200) # and so is an emulator
 endif()
 
 # An entry of ctest with what holds for all of them. A leak, or an assertion after the test's own end,
