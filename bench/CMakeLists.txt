@@ -69,6 +69,14 @@ set_target_properties(instructions PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${libexec
 target_link_libraries(instructions PRIVATE tess_settings tess_warnings tess_ops tess_plan
                                            tess_exec tess_scheduler_core)
 
+# The example that the rows `climatology` run.
+add_executable(bench_climatology ${PROJECT_SOURCE_DIR}/examples/climatology.c)
+set_target_properties(bench_climatology PROPERTIES
+    OUTPUT_NAME climatology RUNTIME_OUTPUT_DIRECTORY ${libexec})
+target_link_libraries(bench_climatology PRIVATE tess_settings tess_warnings tess_ops)
+add_dependencies(tessera-bench bench_climatology)
+install(TARGETS bench_climatology RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/tessera)
+
 # The tasks that the suite `queue` calls.
 add_library(bench_tasks MODULE ${PROJECT_SOURCE_DIR}/examples/module/tasks.c)
 set_target_properties(bench_tasks PROPERTIES

@@ -203,6 +203,17 @@ run_stack(void *state)
                 {BENCH_RATIO, "dask", 1, 0}                                                        \
             }                                                                                      \
     }
+#define CLIMATOLOGY(title, about, level, days)                                                     \
+    {                                                                                              \
+        .name = (title), .work = (about), .unit = "s", .size = (days), .quick_size = 40,           \
+        .python_program = "climatology_jobs.py", .python_job = "tessera-" level,                   \
+        .starts_cold = true, .repeat = 3,                                                          \
+        .rivals = {{BENCH_PEER, "dask", "climatology_jobs.py", "dask-" level, 0},                  \
+                   {BENCH_PEER, "cdo", "climatology_jobs.py", "cdo-" level, 0}},                   \
+        .targets = {{BENCH_RATIO, "dask", 3, 0},                                                   \
+                    {BENCH_RATIO, "cdo", 1, 0},                                                    \
+                    {BENCH_NOTED, "peak", 256e6, 0}},                                              \
+    }
 
 static const struct bench benches[] = {
     ZARR("zarr-mean-blosc", "mean over n maps of 4 MiB in Zarr, blosc, cached", 0, "blosc", "mean"),
@@ -248,6 +259,9 @@ static const struct bench benches[] = {
         .run = run_stack,
         .targets = {{BENCH_AT_MOST, NULL, 50e-3, 0}},
     },
+    CLIMATOLOGY("climatology", "monthly anomalies of n packed maps of 130 kB, NetCDF to NetCDF",
+                "0", 7665),
+    CLIMATOLOGY("climatology-zlib", "climatology with zlib at level 1 in all files", "1", 1825),
     {0},
 };
 

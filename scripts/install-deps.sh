@@ -48,7 +48,7 @@ packages_of()
         ;;
     bench)
         packages_of python
-        echo openmpi-bin redis-server
+        echo cdo openmpi-bin redis-server
         ;;
     *)
         echo "install-deps.sh: no group is called $1; there are build, python, test, check, aarch64, docs, bench" >&2

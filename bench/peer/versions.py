@@ -24,7 +24,7 @@ for title, name in titles.items():
 if not workflow_packages.missing():  # this is the environment of the suite `workflows`
     versions |= {name: text for name, text in workflow_packages.installed().items()
                  if name not in titles.values()}
-for title, program in (("Open MPI", "mpirun"), ("Redis", "redis-server")):
+for title, program in (("Open MPI", "mpirun"), ("Redis", "redis-server"), ("CDO", "cdo")):
     if shutil.which(program):
         answer = subprocess.run([program, "--version"], capture_output=True, text=True,
                                 check=False)
