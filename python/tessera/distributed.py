@@ -198,6 +198,8 @@ class Client(Work, Deployment):
         self.scheduler_file = scheduler_file
         self._own = address is None and scheduler_file is None
         wants_threads = self._own and cluster.pop("processes", None) is False
+        if wants_threads and not allow_pickle:  # whose calls run in this process
+            warn_unknown("Client(processes=False)", filter(cluster.get, ("env", "preload")))
         if self._own:
             address = LocalCluster(allow_pickle=allow_pickle, **cluster)
         else:

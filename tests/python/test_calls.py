@@ -359,9 +359,13 @@ def test_annotations_without_effect_warn():
         da.from_delayed(call + 1, (3,), float)
     with pytest.warns(UserWarning, match="retries apply only"), tessera.annotate(retries=1):
         da.ones(3)
-    for options in ({"workers": ["a"]}, {"priority": len}):
+    for options in ({"colour": "red"}, {"priority": len}):
         with pytest.warns(UserWarning, match="no effect"), tessera.annotate(**options):
             delayed(abs)(-1)
+    with tessera.annotate(workers=["a"]):
+        placed = delayed(abs)(-1)
+    with pytest.warns(UserWarning, match="'workers' has no effect"):
+        assert placed.compute(scheduler="threads") == 1
 
 
 def test_large_buffers_arrive_whole_aligned_and_writable(client):

@@ -5,6 +5,7 @@ import gc
 import operator
 import os
 import threading
+import time
 import weakref
 
 import numpy as np
@@ -128,3 +129,14 @@ def test_calls_leave_a_preferred_worker_that_stays_busy(client):
     assert moved.result(PATIENCE) == second
     event.set()
     wait(busy)
+
+
+def test_a_call_outlasts_many_inputs_that_miss_the_same_value(client, log):
+    """The readers are not inputs of one another, and start one by one."""
+    wait(block := client.submit(lambda: log(np.ones(MIB))))
+    restart(client)
+    gates = [None]
+    for _ in range(11):
+        gates.append(client.submit(lambda _: time.sleep(0.05), gates[-1]))
+    readers = client.map(lambda x, _: x.sum(), [block] * 12, gates)
+    assert client.submit(sum, readers).result() == 12 * MIB and log.count() == 2

@@ -20,6 +20,41 @@
 #define NAME "tessera-vault"
 #define LINK "/memfd:" NAME " "
 
+// Lists the descriptors of the client that has started this process, or else its own.
+static DIR *
+open_folder(void)
+{
+    const char *path = getenv("_TESSERA_VAULT");
+    return opendir(path != NULL ? path : "/proc/self/fd");
+}
+
+// Returns -1 if the folder has no further vault.
+static int
+open_next(DIR *folder, int flags)
+{
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        char link[sizeof LINK] = "";
+        if (readlinkat(dirfd(folder), entry->d_name, link, sizeof link - 1) > 0 &&
+            strcmp(link, LINK) == 0) {
+            return openat(dirfd(folder), entry->d_name, flags | O_CLOEXEC);
+        }
+    }
+    return -1;
+}
+
+// A task that opens a store appends to the vault of the client, which all workers read.
+static int
+open_for_writing(void)
+{
+    DIR *folder = open_folder();
+    int file = -1;
+    if (folder != NULL) {
+        file = open_next(folder, O_RDWR);
+        closedir(folder);
+    }
+    return file >= 0 ? file : memfd_create(NAME, MFD_CLOEXEC);
+}
+
 void
 tsi_vault_put(uint64_t id, const char **const *texts, size_t count)
 {
@@ -30,24 +65,17 @@ tsi_vault_put(uint64_t id, const char **const *texts, size_t count)
         const char *text = *texts[i] != NULL ? *texts[i] : "";
         tsi_text_append(&record, text, strlen(text) + 1);
     }
-    file = file >= 0 ? file : memfd_create(NAME, MFD_CLOEXEC);
+    file = file >= 0 ? file : open_for_writing();
     if (file >= 0 && !record.failed && fcntl(file, F_SETFL, O_APPEND) == 0) {
         (void)!write(file, record.chars, record.count);
     }
     tsi_text_fini(&record);
 }
 
-// Returns what follows `id` if the descriptor `name` is that of a vault, with `count` zeros more.
+// Closes a vault, and returns what follows `id` in it, with `count` zeros more.
 static const char *
-find_record(int folder, const char *name, uint64_t id, size_t count, struct tsi_arena *arena)
+find_record(int file, uint64_t id, size_t count, struct tsi_arena *arena)
 {
-    char link[sizeof LINK] = "";
-    const bool is_vault =
-        readlinkat(folder, name, link, sizeof link - 1) > 0 && strcmp(link, LINK) == 0;
-    const int file = is_vault ? openat(folder, name, O_RDONLY | O_CLOEXEC) : -1;
-    if (file < 0) {
-        return NULL;
-    }
     struct stat info;
     char *all =
         fstat(file, &info) == 0 ? tsi_arena_alloc(arena, (size_t)info.st_size + count) : NULL;
@@ -60,14 +88,13 @@ find_record(int folder, const char *name, uint64_t id, size_t count, struct tsi_
 bool
 tsi_vault_get(uint64_t id, const char **const *texts, size_t count, struct tsi_arena *arena)
 {
-    const char *path = getenv("_TESSERA_VAULT");
-    DIR *folder = path != NULL ? opendir(path) : NULL;
+    DIR *folder = open_folder();
     if (folder == NULL) {
         return false;
     }
     const char *text = NULL;
-    for (const struct dirent *entry; text == NULL && (entry = readdir(folder)) != NULL;) {
-        text = find_record(dirfd(folder), entry->d_name, id, count, arena);
+    for (int file; text == NULL && (file = open_next(folder, O_RDONLY)) >= 0;) {
+        text = find_record(file, id, count, arena);
     }
     closedir(folder);
     for (size_t i = 0; i < count && text != NULL; i++) {

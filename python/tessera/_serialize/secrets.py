@@ -14,7 +14,7 @@ import fcntl
 import functools
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from importlib import import_module
 from typing import Any
 
@@ -28,7 +28,7 @@ SECRET_NAME = re.compile(
 # These only choose a key, or a way to log in.
 PUBLIC_NAMES = ("SSEKMSKeyId", "BucketKeyEnabled")
 PUBLIC_TOKENS = ("anon", "google_default", "cloud", "cache")
-VAULT = "tessera-options"
+VAULT, NATIVE_VAULT = "tessera-options", "tessera-vault"
 
 _is_for_cluster = contextvars.ContextVar("is_for_cluster", default=False)
 _known: dict[bytes, dict[str, Any]] = {}  # the options that are in a vault, by their names
@@ -57,15 +57,35 @@ def for_cluster() -> contextlib.AbstractContextManager[None]:
     return scoped.variable(_is_for_cluster, True)
 
 
+def _paths_of(name: str) -> Iterator[str]:
+    """Find a vault in the client that has started this process, or else in this one."""
+    folder = os.environ.get(VAULT_VARIABLE, "/proc/self/fd")
+    with contextlib.suppress(OSError):
+        for path in [f"{folder}/{number}" for number in os.listdir(folder)]:
+            with contextlib.suppress(FileNotFoundError):  # the descriptor was closed meanwhile
+                if os.readlink(path).startswith(f"/memfd:{name} "):
+                    yield path
+
+
 @functools.cache
-def _vault() -> int:
+def _vault(name: str) -> int:
     """Builds of Python for an old C library, as conda's are, lack `os.memfd_create`."""
     import ctypes
 
-    file: int = ctypes.CDLL(None).memfd_create(VAULT.encode(), 0)
+    for path in _paths_of(name):
+        with contextlib.suppress(OSError):
+            return os.open(path, os.O_RDWR | os.O_APPEND)
+    file: int = ctypes.CDLL(None).memfd_create(name.encode(), 0)
     os.set_inheritable(file, False)
     fcntl.fcntl(file, fcntl.F_SETFL, os.O_APPEND)
     return file
+
+
+def create_vaults() -> None:
+    """Let the tasks on the workers of this process add the options of the stores that they open."""
+    with contextlib.suppress(OSError):
+        _vault(VAULT)
+        _vault(NATIVE_VAULT)
 
 
 def _snapshot(value: Any) -> Any:
@@ -82,7 +102,7 @@ def _deposit(options: dict[str, Any]) -> bytes:
             return name
     name = os.urandom(16)
     try:
-        os.write(_vault(), name + cloudpickle.dumps(options))
+        os.write(_vault(VAULT), name + cloudpickle.dumps(options))
     except Exception as error:  # a credential object may hold a lock or a connection
         warn(
             f"storage_options: the credentials cannot be passed on ({type(error).__name__}), so "
@@ -94,13 +114,9 @@ def _deposit(options: dict[str, Any]) -> bytes:
 
 
 def _content_of_vault() -> bytes:
-    """Read the vault of the client that has started this process, if there is one."""
-    with contextlib.suppress(KeyError, OSError), os.scandir(os.environ[VAULT_VARIABLE]) as entries:
-        for entry in entries:
-            with contextlib.suppress(FileNotFoundError):  # the descriptor was closed meanwhile
-                if os.readlink(entry).startswith(f"/memfd:{VAULT} "):
-                    with open(entry, "rb") as file:
-                        return file.read()
+    for path in _paths_of(VAULT):
+        with contextlib.suppress(OSError), open(path, "rb") as file:
+            return file.read()
     return b""
 
 

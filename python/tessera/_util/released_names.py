@@ -264,6 +264,7 @@ NAMES = {
     "array._object_moves:gathered": "array._grid.released:gathered",
     "array._object_rules:_is_missing": "array._grid.ufuncs:_is_missing",
     "array._object_grid:boxed": "array._base.chunk_types:boxed",
+    "_futures:futures_of": "_distributed.client.persisted:futures_of",
     "array._reduce:axes_of": "array._base.chunks:axes_of",
     "array._convert:from_dlpack": "array._ops.io.dlpack:from_dlpack",
     "array._ops.convert:from_dlpack": "array._ops.io.dlpack:from_dlpack",

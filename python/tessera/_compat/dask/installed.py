@@ -125,6 +125,11 @@ def _origins(module: str, name: str) -> set[Place]:
     return found
 
 
+def names_of(module: str) -> list[str]:
+    """Return the names that a module of `distributed` imports from the others."""
+    return [name for name in _bindings(module) if source_of(module, name)]
+
+
 def is_exported(module: str, name: str) -> bool:
     """Whether a name of Dask's module is the object that `dask.array` has under that name."""
     if not _bindings("dask.array").get(name, set()).isdisjoint(_bindings(module)[name]):

@@ -159,6 +159,9 @@ class _Module(ModuleType):
     def __getattr__(self, name: str) -> Any:
         """Look for a submodule, a name that a source loads on demand, or one of Dask's own."""
         full = f"{self.__name__}.{name}"
+        if name == "__all__" and self.__name__ in ("distributed", "dask.distributed"):
+            names = sorted({*vars(self), *installed.names_of("distributed")})
+            return [one for one in names if not one.startswith("_") and hasattr(self, one)]
         if full in SOURCES:
             return importlib.import_module(full)
         for source in () if name.startswith("_") else SOURCES[self.__name__]:

@@ -97,6 +97,12 @@ def _inputs(header: Header, values: list[Any], forms: list[int]) -> list[Input]:
     ]
 
 
+def _tail_of_miss(header: Header, kind: str, tokens: Sequence[int]) -> bytes:
+    """Dependent tasks inherit this text, so it names the task that has missed the values."""
+    numbers = (_core.request() or (0,))[0], *tokens[:256]
+    return f"\f{header.secret} {kind} {' '.join(map(str, numbers))}".encode()
+
+
 def _check_residents(header: Header, given: list[Input]) -> None:
     """The client may not have known yet that an input is in another runner."""
     for payload in (one.value for one in given if one.form == PAYLOAD):
@@ -104,8 +110,7 @@ def _check_residents(header: Header, given: list[Input]) -> None:
             continue
         if header.runner in (None, runner):
             kind = "lost" if header.runner else "elsewhere"
-            text = f"\f{header.secret} {kind} {payload[0].token}"
-            raise threads.Failed(text.encode(), may_retry=False)
+            raise threads.Failed(_tail_of_miss(header, kind, [payload[0].token]), may_retry=False)
 
 
 def _packed(result: Any, spares: list[handover.Spare]) -> Any:
@@ -163,8 +168,8 @@ def _run(
         return result if header.is_export else _packed(result, spares)
     except payloads.Lost as error:
         tokens = sorted({*error.args, *inputs.lost_among(wanted)})
-        tail = f"\f{header.secret} lost {' '.join(map(str, tokens[:256]))}"
-        raise threads.Failed(str(error).encode() + tail.encode(), may_retry=False) from None
+        tail = _tail_of_miss(header, "lost", tokens)
+        raise threads.Failed(str(error).encode() + tail, may_retry=False) from None
     except BaseException as error:
         return _failure(error, header.secret, header.retries)
 

@@ -9,12 +9,13 @@ made the result. For that, a Call remembers the calls of its inputs, but not the
 from __future__ import annotations
 
 import base64
+import contextlib
 import marshal
 import threading
 import time
 import weakref
 import zlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import CancelledError
 from typing import Any, NamedTuple
 
@@ -23,9 +24,11 @@ from tessera._distributed.calls import failures, payloads, threads
 from tessera._distributed.calls.inputs import ELEMENTS, PAYLOAD, PLAIN
 from tessera._runtime import tickets
 from tessera._serialize import values
+from tessera._serialize.values import PersistedArray
 
 LOCAL = 3  # a further form of a result: an object of this process
 LOSSES_MAX, MISSES_MAX = 10, 3
+PROBE_SECONDS = 5
 SMALL_BYTES_MAX = 2**11  # of a result that is no larger than the record of its call
 INLINE_BYTES_MAX = 2**24  # of all other results that stay in the client and the scheduler
 USUAL: tickets.Options = (0, 0, 0, 0, 0, 0)
@@ -66,8 +69,25 @@ class Registry:
         self.lock = threading.RLock()
         self.watch: Callable[[TaskState], None] = lambda task: None
         self.offload: Callable[[TaskState], None] = lambda task: None
+        self._loss_time = 0.0
+        self._probed = weakref.WeakKeyDictionary[PersistedArray, float]()
         self._inline_bytes = 0
         self._freed: list[int] = []
+
+    def note_loss(self, tokens: Iterable[int]) -> None:
+        if news := set(tokens) - self.lost:
+            self.lost |= news
+            self._loss_time = time.monotonic()
+
+    def is_lost(self, array: PersistedArray) -> bool:
+        """Soon after a loss, ask the cluster. Results that are replaced together share inputs."""
+        now = time.monotonic()
+        is_suspect = self._probed.get(array, 0) <= now - PROBE_SECONDS < self._loss_time
+        if is_suspect and array.token not in self.lost:
+            self._probed[array] = now
+            with contextlib.suppress(ConnectionError, TimeoutError):
+                self.note_loss([array.token] if payloads.is_lost(self.home, array) else [])
+        return array.token in self.lost
 
     def admits(self, owner: Call, size: int) -> bool:
         """Whether a small result may stay for as long as `owner` exists. The registry is locked."""
@@ -180,6 +200,16 @@ class TaskState:
         kind, _, detail = rest.partition(" ")
         return (kind, detail) if secret and secret == self.registry.secret else ("", "")
 
+    def _note_miss(self, kind: str, detail: str) -> bool:
+        """Return whether another attempt may succeed, which it does not after several equal ones.
+
+        Many inputs may miss the same value in turn, so inherited failures differ by their origins.
+        """
+        origin, _, tokens = detail.partition(" ")
+        self.registry.note_loss(map(int, tokens.split()) if kind == "lost" else ())
+        self._missed += (tokens if int(origin) == _core.ticket_id(self.handle) else detail,)
+        return self.call is not None and self._missed.count(self._missed[-1]) <= MISSES_MAX
+
     def _look(self) -> str:
         """Bring the state up to date. The registry is locked."""
         if self._status != "pending":
@@ -188,17 +218,13 @@ class TaskState:
             self._status = self._succeed()
         elif code != "TESS_RUNNING":
             kind, detail = self._tail()
-            if kind == "lost":
-                self.registry.lost.update(map(int, detail.split()))
-            # What is missed again and again cannot be replaced.
-            self._missed += (detail,) if (is_missed := kind in ("lost", "elsewhere")) else ()
-            can_repeat = is_missed and self.call and self._missed.count(detail) <= MISSES_MAX
+            can_repeat = kind in ("lost", "elsewhere") and self._note_miss(kind, detail)
             self._status = "lost" if can_repeat else STATUSES.get(code, "error")
         return self._status
 
     def _is_stale(self, states: Sequence[str]) -> bool:
         if (status := self._look()) == "finished" and self.form in (PAYLOAD, ELEMENTS):
-            is_lost = any(x.token in self.registry.lost for x in payloads.arrays_of(self.result))
+            is_lost = any(map(self.registry.is_lost, payloads.arrays_of(self.result)))
             return is_lost and self.call is not None and self.call.losses < LOSSES_MAX
         return status in states and self.call is not None
 

@@ -33,7 +33,7 @@ from tessera._distributed.cluster.base import (
 from tessera._distributed.cluster.daemons import WorkDirectory
 from tessera._runtime import clock, machine, sessions, settings
 from tessera._runtime.resources import text_of
-from tessera._serialize import pickling
+from tessera._serialize import pickling, secrets
 from tessera._util import policy
 from tessera._util.warnings import warn, warn_unknown
 
@@ -253,6 +253,7 @@ class LocalCluster(Cluster):
             *configured_worker_flags(),
             *logs,
         ]
+        secrets.create_vaults()
         self._commands = [command + own for _, own in places]
         try:
             self._start_scheduler(flags + logs, is_silent=self._is_silent)

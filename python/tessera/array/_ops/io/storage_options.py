@@ -8,7 +8,13 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
-from tessera._runtime.fsspec_config import ALIASES, S3_OPTIONS, configured_options, flattened
+from tessera._runtime.fsspec_config import (
+    ALIASES,
+    S3_OPTIONS,
+    VAULT_VARIABLE,
+    configured_options,
+    flattened,
+)
 from tessera._runtime.sessions import current, is_embedded
 from tessera._serialize.pickling import rule_of
 from tessera._util.warnings import warn
@@ -107,7 +113,7 @@ def needs_gcsfs_to_write(location: str, storage_options: Mapping[str, Any] | Non
 
 def reach_workers() -> bool:
     """Whether the tasks of the current session get the secrets in the options of a call."""
-    return is_embedded() or rule_of(current()).is_local
+    return is_embedded() or VAULT_VARIABLE in os.environ or rule_of(current()).is_local
 
 
 def _are_configured(settings: list[Any]) -> bool:
