@@ -164,13 +164,21 @@ def test_a_signal_ends_the_wait_for_credentials(platform, use):
 
 
 def test_local_workers_get_the_options_of_a_call(server, platform, tmp_path, capfd):
-    with Server(server.root) as other, Client(n_workers=1, threads_per_worker=1) as client:
+    with (
+        Server(server.root) as other,
+        Client(n_workers=1, threads_per_worker=1, allow_pickle=True) as client,
+    ):
         other.hook, options = platform, OPTIONS | {"endpoint_url": other.url}
         with warnings.catch_warnings(action="error", category=UserWarning):
             x = da.from_zarr("s3://plain", None, options)
             y = da.from_zarr(f"{other.url}/plain", None, HEADERS)
         (x + y).to_zarr("s3://b", None, options)
         equal(client.submit(lambda lazy: lazy.compute(), x + y).result(PATIENCE), A + A)
+        for url, own in (
+            ("s3://plain", options | {"region_name": "eu-west-3"}),
+            (f"{other.url}/plain", HEADERS),
+        ):
+            same(client.submit(da.from_zarr, url, None, own).result(PATIENCE), A)
         assert server.asked() == []
         account = {"token": service_account(tmp_path / "key", server.url)}
         same(da.from_zarr("gs://plain", None, account), A)

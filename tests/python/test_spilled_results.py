@@ -58,6 +58,15 @@ def test_a_shuffle_runs_each_task_once(client, log, count, size):
     until(lambda: stored_bytes(client) == 0)
 
 
+def test_a_bag_of_small_objects_is_shuffled(client):
+    import dask.bag as db
+
+    records = db.range(30_000, npartitions=64).map(lambda i: (i % 997, bytes([i % 256]) * 10_000))
+    groups = records.groupby(lambda record: record[0], shuffle="tasks")
+    sizes = dict(groups.starmap(lambda key, some: (key, len(some))).compute(scheduler=client.get))
+    assert sizes == {key: len(range(key, 30_000, 997)) for key in range(997)}
+
+
 def test_results_that_are_read_again_do_not_fill_a_runner(client):
     parts = [delayed(np.full)(8 * MIB, float(i)) for i in range(40)]
     assert delayed(sum)([part[k] for part in parts for k in range(3)]).compute() == 3 * 780

@@ -28,6 +28,15 @@ def _private_bytes() -> int:
     return (int(resident) - int(shared)) * mmap.PAGESIZE
 
 
+def _trimmed_bytes() -> int:
+    """Return the same, after the allocator has given free pages back to the system."""
+    import ctypes
+
+    with contextlib.suppress(AttributeError):  # only glibc has it
+        ctypes.CDLL(None).malloc_trim(0)
+    return _private_bytes()
+
+
 class _Results:
     """The arguments of a group, and the results of its tasks that later ones will read."""
 
@@ -48,14 +57,16 @@ class _Results:
         self._sources.pop(number, None)
 
     def make_room(self, needed: Sequence[int]) -> None:
-        """The allocator keeps what is freed, so only further growth causes another spill."""
         if (now := time.monotonic()) < self._looked + LOOK_SECONDS:
             return
-        self._looked, used = now, _private_bytes()
-        self._bytes_max = self._bytes_max or used + runner_bytes() // 4
-        if used > self._bytes_max:
+        self._looked, used, share = now, _private_bytes(), runner_bytes()
+        if not self._bytes_max:
+            used = _trimmed_bytes() if used > share // 2 else used
+            self._bytes_max = used + max((share - used) // 4, share // 16)
+        elif used > self._bytes_max:
             self._spill(self.values.keys() - set(needed))
-            self._bytes_max = max(self._bytes_max, _private_bytes())
+            # Spilling does not help against what a task has imported or cached.
+            self._bytes_max = max(self._bytes_max, _trimmed_bytes())
 
     def _spill(self, numbers: set[int]) -> None:
         packer, stored = Packer(), dict[int, Any]()

@@ -115,7 +115,8 @@ def prepare(
         getattr(one, "name", f"{type(one).__name__}-{i}"): (0, pickling.dumps(one))
         for i, one in enumerate(first)
     }
-    (path := pathlib.Path(folder, "startup")).write_bytes(marshal.dumps(table))
+    (path := pathlib.Path(folder, "startup")).touch(0o600)
+    path.write_bytes(marshal.dumps(table))
     variables = {**(settings.get("distributed.nanny.environ") or {}), **(env or {}), VARIABLE: path}
     return {name: str(value) for name, value in variables.items() if value is not None}
 

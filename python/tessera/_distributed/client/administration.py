@@ -230,6 +230,7 @@ class Administration:
 
     def _by_name(self, rows: list[dict[str, Any]]) -> dict[Any, dict[str, Any]]:
         known = {row[column]: row for row in rows for column in ("address", "name")}
+        known |= {int(row["name"]): row for row in rows if row["name"].isdecimal()}
         if self._cluster is not None:  # Dask names the workers of a local cluster by numbers
             known |= dict(enumerate(sorted(rows, key=lambda row: row["name"])))
         return known

@@ -17,6 +17,7 @@ from collections.abc import Container, Iterator, Sequence
 from typing import NamedTuple
 
 from tessera._distributed.calls.task_state import Item, TaskState
+from tessera._graph import explicit
 from tessera._graph.nodes import Node, Template
 
 TASKS_MAX = 2048  # of a group
@@ -34,12 +35,22 @@ def _is_fusable(node: Node) -> bool:
     return type(node.function) is not Template and (node.origin is None or not node.origin._queued)
 
 
+def _selects(node: Node) -> bool:
+    """Whether a task only looks up an item in the result of another."""
+    function, args = node.function, node.args
+    if type(function) is explicit.Node:
+        function, args = getattr(function.node, "func", None), getattr(function.node, "args", ())
+    if function is not operator.getitem and function is not dict.get:
+        return False
+    is_plain = len(args) > 1 and type(args[1]) in (int, str) and not hasattr(args[0], "func")
+    return is_plain and len(node.inputs) == 1
+
+
 def _selections(tasks: Sequence[Node]) -> dict[Node, list[Node]]:
     """Return the tasks that are only read item by item, with the tasks that select the items."""
     found: dict[Node, list[Node]] = {}
     for node in tasks:
-        is_selection = node.function is operator.getitem and len(node.args) == 2
-        if is_selection and node.inputs and type(node.args[1]) in (int, str) and _is_fusable(node):
+        if _selects(node) and _is_fusable(node):
             found.setdefault(node.inputs[0], []).append(node)
     if not found:
         return found
@@ -49,7 +60,7 @@ def _selections(tasks: Sequence[Node]) -> dict[Node, list[Node]]:
         for node in tasks
         if len(items := found.get(node, [])) == node.readers > 1
         and _is_fusable(node)
-        and node.function is not operator.getitem
+        and not _selects(node)
         and all(reads[item] == item.readers for item in items)
     }
 
