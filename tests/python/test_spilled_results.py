@@ -94,9 +94,14 @@ def test_a_chain_of_fused_tasks_reads_many_results(client):
 
 
 def test_many_small_results_move_to_the_workers_and_survive_them(client):
-    blocks, event = client.map(np.full, [12_000] * 600, range(600)), Event()
-    gate = client.submit(event.wait, PATIENCE)
+    start, event = Event(), Event()
+    size = client.submit(lambda: start.wait(PATIENCE) and 12_000)
+    blocks, gate = (
+        client.map(np.full, [size] * 600, range(600)),
+        client.submit(event.wait, PATIENCE),
+    )
     sums = client.map(lambda block, _: block.sum(), blocks, [gate] * 600)
+    start.set()  # only now, so that the calls refer to the blocks and do not contain them
     until(lambda: stored_bytes(client) > 384 * 96_000)
     until(lambda: client.scheduler_info()["queue_bytes"] < 250 * 96_000)
     event.set()

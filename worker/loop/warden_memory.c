@@ -31,6 +31,7 @@ struct account {
     uint64_t runners_bytes; // of that
     uint64_t largest_bytes; // of that, in one runner
     size_t largest;
+    uint64_t unplanned_bytes; // of the worker's process: functions, or the records of many jobs
 };
 
 // The functions that run.
@@ -68,8 +69,8 @@ make_account(struct tsi_worker_loop *loop)
         tsi_pages_bytes(), stats.bytes_held + stats.bytes_reserved + stats.bytes_fetching);
     const uint64_t reserve = less(loop->room.limit_bytes, loop->room.pages_bytes_now);
     struct account account = {0};
-    memory->outside_bytes =
-        memory->has_functions ? less(loop->usage.process_bytes, planned + reserve) : 0;
+    account.unplanned_bytes = less(loop->usage.process_bytes, planned + reserve);
+    memory->outside_bytes = memory->has_functions ? account.unplanned_bytes : 0;
     memory->before_bytes = tsi_number_smaller_u64(memory->before_bytes, memory->outside_bytes);
     for (size_t i = 0; i < loop->options->children.count; i++) {
         const uint64_t bytes =
@@ -212,7 +213,12 @@ tsi_warden_memory_look(struct tsi_worker_loop *loop, uint64_t now_ns)
     const struct account account = make_account(loop);
     const uint64_t outside = memory->outside_bytes + account.runners_bytes;
     const uint64_t limit = loop->room.limit_bytes;
-    give_up_room(loop, yields ? 0 : outside);
+    const uint64_t room_before = loop->room.chunk_bytes_now;
+    give_up_room(loop,
+                 yields || outside == 0 ? 0 : account.unplanned_bytes + account.runners_bytes);
+    if (loop->room.chunk_bytes_now < room_before) { // the chunks have not yet made way for this
+        memory->looks_over = 0;
+    }
     if (outside > 0 && account.total_bytes + tsi_pages_kept_bytes() > limit) {
         tsi_pages_trim();
         (void)malloc_trim(0);
