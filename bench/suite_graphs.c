@@ -25,10 +25,10 @@ static const struct bench benches[] = {
     JOB("graph-get", "graph_get", "get() of n small tasks and a tree of sums", 100000),
     JOB("frame-groups", "groups", "the means of 1,000 groups in a data frame of n rows", 64000000),
     JOB("sparse-normalise", "sparse", "n sparse rows of 1,200 bytes, scaled and summed", 840000),
-    SPILL("shuffle", "a shuffle of a data frame of n MB", 4000),
-    SPILL("large", "two passes over n MB of delayed blocks of 16 MB", 4000),
-    SPILL("medium", "two passes over n MB of delayed blocks of 1 MB", 4000),
-    SPILL("small", "two passes over n MB of futures of 100 kB", 2000),
+    SPILL("shuffle", "a shuffle of a data frame of n MB", 6000),
+    SPILL("large", "two passes over n MB of delayed blocks of 16 MB", 6000),
+    SPILL("medium", "two passes over n MB of delayed blocks of 1 MB", 6000),
+    SPILL("small", "two passes over n MB of futures of 100 kB", 6000),
     {0},
 };
 

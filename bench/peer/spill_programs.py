@@ -72,7 +72,7 @@ def peaks():
 
 def main():
     program = {x.__name__: x for x in (shuffle, large, medium, small)}[JOB.rpartition("_")[2]]
-    limit = f"{SIZE // 10}MB" if SIZE >= 2000 else "400MB"  # the libraries need memory too
+    limit = f"{max(SIZE // 10, 600)}MB"  # the libraries need memory too
     options = {"threads_per_worker": 1, "memory_limit": limit, "dashboard_address": None}
     with Client(n_workers=2, **options) as client:
         program(client, 32)

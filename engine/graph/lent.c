@@ -181,9 +181,12 @@ tsi_lent_adopt(struct tess_session *session, void *data, tess_dtype dtype, tess_
                tess_chunks chunks)
 {
     const struct tsi_node_lease lease = tsi_lent_share(tsi_free, data);
-    return lease.user != NULL ? tsi_lent_array(session, data, dtype, &shape, NULL, &chunks, lease)
-                              : tsi_owner_give(tsi_node_fail(session, TESS_ENOMEM, "from_memory",
-                                                             "out of memory"));
+    if (lease.user == NULL) {
+        return tsi_owner_give(tsi_node_fail(session, TESS_ENOMEM, "from_memory", "out of memory"));
+    }
+    struct tess_array *array = tsi_lent_array(session, data, dtype, &shape, NULL, &chunks, lease);
+    tess_array_set_constant(array);
+    return array;
 }
 
 tess_array *(tess_from_memory_with)(tess_session *session, const void *data, tess_dtype dtype,

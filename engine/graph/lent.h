@@ -16,7 +16,7 @@ struct tess_array *tsi_lent_array(struct tess_session *session, const void *data
                                   const tess_shape *shape, const int64_t *strides,
                                   const tess_chunks *chunks, struct tsi_node_lease terms);
 
-// An array of the elements at `data`, in C order. It frees them with tsi_free(), also on failure.
+// A constant array of `data`, in C order. It frees that with tsi_free(), also on failure.
 struct tess_array *tsi_lent_adopt(struct tess_session *session, void *data, tess_dtype dtype,
                                   tess_shape shape, tess_chunks chunks);
 

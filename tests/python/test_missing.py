@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The functions of missing.h beside NumPy, pandas and xarray."""
 
+import contextlib
+import ctypes
 import itertools
 
 import numpy as np
@@ -8,6 +10,7 @@ import pandas as pd
 import pytest
 import tessera.array as da
 import xarray as xr
+from c_library import Session, call
 from tessera.array._base.calls import make
 from tessera.array._ops.reduction.table import STATISTICS
 
@@ -92,3 +95,11 @@ def test_groups_with_a_few_labels_in_memory_skip_nan(name):
     )()
     found = da.groupby(x, labels, func=name, axis=-1, groups=2)
     np.testing.assert_allclose(found, expected.sel(g=[0, 1]))
+
+
+def test_groups_follow_labels_that_change_between_computes():
+    with contextlib.closing(Session()) as c:
+        x, labels = c.array(np.ones((3, 50))), c.array([0, 0, 1])
+        sums = call("groupby", x, labels, 0, 2, STATISTICS.index("sum"), 0, ctypes.c_double(0))
+        c.lent[1][:] = 1
+        assert c.compute("positive", sums)[:, 0].tolist() == [0, 3]

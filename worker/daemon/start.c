@@ -123,7 +123,7 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
     // Freed arrays that are kept for reuse would count against the limit of functions and runners.
     if (options.memory_bytes != 0 && options.memory_bytes != UINT64_MAX &&
         !options.has_soft_limit) {
-        (void)setenv("TESSERA_REUSE_RESULTS", "0", 1);
+        (void)setenv("_TESSERA_STRICT_MEMORY", "1", 1);
     }
     // Pickled code can reach any address, so there is nothing to keep the native reader from.
     tsi_url_restrict(options.allow_pickle ? NULL : options.allow_urls, options.allow_url_count);

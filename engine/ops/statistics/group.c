@@ -313,14 +313,15 @@ groupby(tess_array *x, struct grouping by, tess_statistic statistic)
                : tess_transpose(cut_as_operand(of_any_dtype(x, &by, statistic), x, &by), back);
 }
 
-// Labels in memory give the better plan of a list, if they are few beside the elements of `x`.
+// Constant labels give the better plan of a list, if they are few beside the elements of `x`.
 TSI_BUILD(groupby, tess_array *x, tess_array *labels, int axis, int64_t groups,
           tess_statistic statistic, bool skip_nan, double ddof)
 {
     const int64_t count = tsi_node_count(labels);
     const bool is_short = labels->grid.ndim == 1 && count > 0 && count == tsi_array_size(x, axis) &&
                           count <= tsi_node_count(x) / count;
-    const int64_t *list = is_short && groups >= 0 ? tsi_points_read(builder, labels) : NULL;
+    const int64_t *list =
+        is_short && labels->is_constant && groups >= 0 ? tsi_points_read(builder, labels) : NULL;
     if (list != NULL) {
         return tess_groupby_list(x, list, axis, groups, statistic, skip_nan, ddof);
     }

@@ -17,9 +17,10 @@ T = TypeVar("T")
 REUSED_BYTES_MIN = 2**22  # as in the extension
 
 
-def is_reused() -> bool:
+def is_reused(*, is_small: bool = False) -> bool:
     """Whether this process may briefly keep memory that it does not need."""
-    return os.environ.get("TESSERA_REUSE_RESULTS") != "0"
+    has_room = is_small or "_TESSERA_STRICT_MEMORY" not in os.environ  # see worker/daemon/start.c
+    return has_room and os.environ.get("TESSERA_REUSE_RESULTS") != "0"
 
 
 def reusing(function: Callable[..., T], *args: Any) -> T:

@@ -8,6 +8,7 @@ then closed and handed over. If any variable needs that engine, it writes all of
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import shutil
 import weakref
@@ -94,14 +95,15 @@ def _suits_engine(x: Any, target: Any, region: Any) -> bool:
     )
 
 
-def store(sources: Any, targets: Any, **options: Any) -> Any:
+@functools.wraps(objects.store, assigned=("__doc__",))
+def store(sources: Any, targets: Any, *args: Any, **options: Any) -> Any:
     """`store` for xarray's writers, which pass the variables of one file or store at a time."""
-    if not (
+    if args or not (
         options.keys() == {"lock", "compute", "flush", "regions"}
         and all(map(_suits_engine, sources, targets, options["regions"]))
         and len({id(target.datastore._manager) for target in targets}) == 1
     ):
-        return objects.store(sources, targets, **options)
+        return objects.store(sources, targets, *args, **options)
     write = _FileWrite([x.copy() for x in sources], options["regions"], options["lock"])
     later = deferred(write, *(Captured(target, by_reference=True) for target in targets))
     return later.compute() if options["compute"] else later

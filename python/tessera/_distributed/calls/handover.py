@@ -14,6 +14,7 @@ import weakref
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
+from tessera._distributed.calls.cache import runner_bytes
 from tessera._runtime import memory
 
 KEPT_SECONDS = 1.0
@@ -45,7 +46,8 @@ def _chain(buffer: memoryview) -> list[Any]:
 def spares_of(token: int, data: bytes, buffers: Sequence[memoryview]) -> list[Spare]:
     """Return the spare of a result that was just stored, or nothing if it cannot have one."""
     chains = [_chain(buffer) for buffer in buffers]
-    return [Spare(token, data, buffers, chains)] if memory.is_reused() and all(chains) else []
+    is_wanted = memory.is_reused(is_small=sum(map(len, buffers)) <= runner_bytes() // 8)
+    return [Spare(token, data, buffers, chains)] if is_wanted and all(chains) else []
 
 
 def _references(chain: list[Any]) -> set[int]:
