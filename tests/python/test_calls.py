@@ -364,8 +364,10 @@ def test_annotations_without_effect_warn():
             delayed(abs)(-1)
     with tessera.annotate(workers=["a"]):
         placed = delayed(abs)(-1)
-    with pytest.warns(UserWarning, match="'workers' has no effect"):
-        assert placed.compute(scheduler="threads") == 1
+    for allow_pickle, words in (None, "'workers' has no effect"), (True, "none of the workers"):
+        options = {"n_workers": 1, "allow_pickle": allow_pickle, **LOCAL}
+        with Client(**options), pytest.warns(UserWarning, match=words):
+            assert placed.compute() == 1
 
 
 def test_large_buffers_arrive_whole_aligned_and_writable(client):

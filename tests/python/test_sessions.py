@@ -62,8 +62,8 @@ def test_a_cluster_ends_its_daemons():
         room = os.path.dirname(client.cluster.scheduler_file)
         assert client.cluster.scheduler_address.startswith("ipc://")
         assert da.ones(10).sum().compute() == 10
-        with pytest.raises(AttributeError, match="no attribute 'run_on_scheduler'"):
-            client.run_on_scheduler(sum)
+        with pytest.raises(AttributeError, match="no attribute 'subscribe_topic'"):
+            client.subscribe_topic("a", print)
     assert not os.path.exists(room)
 
 

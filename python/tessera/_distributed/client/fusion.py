@@ -39,7 +39,8 @@ def _selects(node: Node) -> bool:
     """Whether a task only looks up an item in the result of another."""
     function, args = node.function, node.args
     if type(function) is explicit.Node:
-        function, args = getattr(function.node, "func", None), getattr(function.node, "args", ())
+        inner = function.node
+        function, args = getattr(inner, "func", function), getattr(inner, "args", ())
     if function is not operator.getitem and function is not dict.get:
         return False
     is_plain = len(args) > 1 and type(args[1]) in (int, str) and not hasattr(args[0], "func")
