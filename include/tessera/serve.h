@@ -15,6 +15,9 @@
 
 TESS_BEGIN
 
+// The size above which a result counts towards `is_queue_crowded`.
+#define TESS_CROWDED_RESULT_BYTES 16384
+
 // The task that is passed to a function. Later releases may append fields.
 typedef struct tess_request {
     const tess_value *arguments; // as passed by the caller; check their kinds before use
@@ -31,6 +34,9 @@ typedef struct tess_request {
     // Returns true if the task was cancelled or has exceeded its time limit. A long-running
     // function should then return.
     bool (*is_cancelled)(const struct tess_request *request);
+    // Whether the scheduler holds many results of more than TESS_CROWDED_RESULT_BYTES. If so,
+    // return such a result as a persisted array where possible; see tess_value_move().
+    bool is_queue_crowded;
 } tess_request;
 
 // A named function that a worker offers. If `run` calls neither `give` nor `fail`, the task ends

@@ -105,7 +105,17 @@ request(PyObject *module, PyObject *unused)
                          PyBool_FromLong(current->is_cancelled(current)));
 }
 
+static PyObject *
+result_bytes_max(PyObject *module, PyObject *usual)
+{
+    (void)module;
+    return current != NULL && current->is_queue_crowded ? PyLong_FromLong(TESS_CROWDED_RESULT_BYTES)
+                                                        : Py_NewRef(usual);
+}
+
 PyMethodDef tsi_py_serve_methods[] = {
+    {"result_bytes_max", result_bytes_max, METH_O,
+     "result_bytes_max(usual, /)\n--\n\nThe size above which this task should store its result."},
     {"serve", serve, METH_VARARGS,
      "serve(offers, scheduler, name, stop_fd, may_exit)\n--\n\n"
      "Runs tasks; an offer is a name, a function and a rate."},

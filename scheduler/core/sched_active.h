@@ -46,7 +46,7 @@ tsi_sched_active_from(const struct tsi_sched *sched, size_t slot)
 
 // Visits the active jobs in the order of their slots. The body may change the set.
 #define TSI_SCHED_EACH_ACTIVE(sched, job)                                                          \
-    for (struct tsi_sched_job *job = tsi_sched_active_from(sched, 0); (job) != NULL;               \
+    for (struct tsi_sched_job * (job) = tsi_sched_active_from(sched, 0); (job) != NULL;            \
          (job) = tsi_sched_active_from(sched, (size_t)(job)->slot + 1))
 
 #endif

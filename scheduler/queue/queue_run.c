@@ -14,6 +14,9 @@
 // What any task costs a runner, and each byte of its arguments.
 enum { TASK_NS = 2000, BYTE_NS = 2 };
 
+// With more bulky results than this, runners are asked to store further ones on the workers.
+enum { CROWDED_BYTES = 64 << 20 };
+
 // Timers ring late by so much; a rate above theirs is kept by starting several tasks at once.
 #define LATE_NS (2 * TSI_MILLISECOND)
 
@@ -26,8 +29,9 @@ give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_name
 {
     const struct tsi_queue_name *name = task->name;
     struct tsi_put *notes = tsi_queue_peer_notes(queue, runner);
-    const size_t start = tsi_note_put(
-        notes, &(struct tsi_note){.kind = TSI_NOTE_RUN, .id = task->id, .number = task->retries});
+    struct tsi_note note = {.kind = TSI_NOTE_RUN, .id = task->id, .number = task->retries};
+    note.time_ns = queue->bulky_bytes > CROWDED_BYTES ? queue->now_ns : 0;
+    const size_t start = tsi_note_put(notes, &note);
     tsi_order_put(notes, &(struct tsi_order){task->verb, task->options, offered->text});
     tsi_queue_value_put(task, notes);
     tsi_note_close(notes, start);

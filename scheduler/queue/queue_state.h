@@ -30,6 +30,7 @@ struct tsi_queue_value {
     unsigned char *bytes;
     size_t count;
     bool has_kept;
+    bool is_bulky; // a result that would cost the scheduler less as a persisted array
 };
 
 // One ticket in the value of `user`.
@@ -143,6 +144,7 @@ struct tsi_queue {
     struct tsi_queue_tasks ended;     // and are not forgotten, the oldest first
     struct tsi_queue_tasks leaving;   // have ended, and wait for their holders to let go
     uint64_t leaving_bytes;           // of those whose holders were asked to
+    uint64_t bulky_bytes;             // the total of the bulky values
     struct tsi_queue_tasks forgotten; // have ended, and are still pinned
     struct tsi_heap_node *delayed;
     TAILQ_HEAD(, tsi_queue_name) active;

@@ -7,6 +7,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
 #include "scheduler/queue/queue_state.h"
+#include "tessera/serve.h"
 
 static size_t
 record_bytes(size_t input_count)
@@ -134,6 +135,8 @@ keep_result(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_not
             ? (tess_status)result.number
             : TESS_ENOMEM;
     tsi_queue_value_fini(queue, &order);
+    task->value.is_bulky = task->value.count > TESS_CROWDED_RESULT_BYTES;
+    queue->bulky_bytes += task->value.is_bulky ? task->value.count : 0;
     task->due_ns = tsi_saturate_add(queue->now_ns, queue->config.lease_ns);
     TAILQ_INSERT_TAIL(task->is_forgotten ? &queue->forgotten : &queue->ended, task, of_queue);
 }

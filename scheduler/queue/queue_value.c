@@ -42,6 +42,7 @@ tsi_queue_value_fini(struct tsi_queue *queue, struct tsi_queue_value *value)
 {
     count_kept(queue, value, false);
     queue->stats.bytes -= value->count;
+    queue->bulky_bytes -= value->is_bulky ? value->count : 0;
     tsi_free(value->bytes);
 }
 

@@ -113,6 +113,13 @@ def test_many_small_results_move_to_the_workers_and_survive_them(client):
     until(lambda: stored_bytes(client) == 0)
 
 
+def test_runners_store_small_results_if_the_client_falls_behind(client, monkeypatch):
+    monkeypatch.setattr(client._dispatcher, "offload", lambda task: None)
+    wait(blocks := client.map(np.full, [15_000] * 1000, range(1000)))
+    assert client.scheduler_info()["queue_bytes"] < 100e6
+    assert [one[-1] for one in client.gather(blocks[::50])] == list(range(0, 1000, 50))
+
+
 def test_a_result_that_cannot_be_pickled_is_made_again_and_freed(client, log):
     def make():
         weakref.finalize(event := threading.Event(), log, None, "freed").atexit = False

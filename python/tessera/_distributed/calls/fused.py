@@ -13,6 +13,7 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
+from tessera import _core
 from tessera._distributed.calls import inputs, payloads, residents
 from tessera._distributed.calls.cache import runner_bytes
 from tessera._distributed.calls.inputs import Input
@@ -112,5 +113,5 @@ def _run_group(calls: Sequence[FusedCall], wanted: Sequence[int] | None, *given:
         if number in indices:
             _add_output(packer, parts, indices[number], value)
     with inputs.transferring():
-        packer.close()
+        packer.close(_core.result_bytes_max(payloads.INLINE_BYTES_MAX))
     return value if wanted is None else parts

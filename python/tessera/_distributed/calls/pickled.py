@@ -118,7 +118,8 @@ def _packed(result: Any, spares: list[handover.Spare]) -> Any:
         return result
     with inputs.transferring():
         try:
-            return payloads.pack(result, tickets.session, spares=spares)
+            inline_max = _core.result_bytes_max(payloads.INLINE_BYTES_MAX)
+            return payloads.pack(result, tickets.session, spares=spares, inline_max=inline_max)
         except payloads.Unpicklable as failure:
             return residents.keep(result, failure.error)
 
