@@ -29,6 +29,7 @@ from tessera._serialize.values import PersistedArray
 LOCAL = 3  # a further form of a result: an object of this process
 LOSSES_MAX, MISSES_MAX = 10, 3
 PROBE_SECONDS = 5
+LOOSE_SECONDS = 0.5
 SMALL_BYTES_MAX = 2**11  # of a result that is no larger than the record of its call
 INLINE_BYTES_MAX = 2**24  # of all other results that stay in the client and the scheduler
 USUAL: tickets.Options = (0, 0, 0, 0, 0, 0)
@@ -358,6 +359,7 @@ class Watcher:
     def __init__(self) -> None:
         self._callbacks: dict[TaskState, list[Callable[[], object]]] = {}
         self._loose: list[weakref.ref[TaskState]] = []  # only the size of their results matters
+        self._loose_time = 0.0  # of the next look at them
         self._held: dict[Any, float] = {}
         self._lock = threading.Lock()
         self._thread: threading.Thread | None = None
@@ -383,16 +385,23 @@ class Watcher:
             self._thread = threading.Thread(target=self._watch, name="tessera-watcher", daemon=True)
             self._thread.start()
 
-    def _look(self) -> None:
+    def _take_loose(self) -> None:
+        """Tiny results can wait, and taking them early would slow down a thread that submits."""
         with self._lock:
-            tasks, now = list(self._callbacks), time.monotonic()
-            self._held = {value: end for value, end in self._held.items() if end > now}
             loose, self._loose = self._loose, []
         pending = [x for one in loose if (x := one()) is not None and x._status == "pending"]
         ended(pending)
         with self._lock:
             self._loose[:0] = [weakref.ref(one) for one in pending if one._status == "pending"]
-        del pending
+        if not pending or not pending[0].registry._inline_bytes:
+            self._loose_time = time.monotonic() + LOOSE_SECONDS
+
+    def _look(self) -> None:
+        with self._lock:
+            tasks, now = list(self._callbacks), time.monotonic()
+            self._held = {value: end for value, end in self._held.items() if end > now}
+        if now >= self._loose_time:
+            self._take_loose()
         for index in ended(tasks):
             with self._lock:
                 callbacks, self._news = self._callbacks.pop(tasks[index]), now
