@@ -3,14 +3,17 @@
 
 import os
 import pathlib
+import signal
 
 import numpy as np
 import pytest
 import tessera
 import tessera.array as da
 import xarray as xr
+from calling import LOCAL
 from netcdf_readers import assert_same_file
 from tessera.array._ops.io.store import _Destination
+from tessera.distributed import Client
 from test_store_program import climate, in_a_room  # noqa: F401
 
 ENGINES = pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf"])
@@ -112,3 +115,83 @@ def test_only_a_complete_file_replaces_the_old_one(engine):
     dataset.to_netcdf("link.nc", engine=engine)
     assert old.stat().st_mode & 0o777 == 0o640
     xr.testing.assert_identical(xr.load_dataset(old), climate())
+
+
+@pytest.mark.usefixtures("natively")
+def test_a_lost_worker_does_not_change_the_file():
+    flag = os.path.abspath("alive")
+
+    def die_once(block):
+        if block[0] == 20_000 and os.path.exists(flag):
+            os.remove(flag)
+            os.kill(os.getpid(), signal.SIGKILL)
+        return np.sqrt(block)
+
+    def save(path):
+        x = da.arange(40_000.0, chunks=1000).map_blocks(die_once, dtype=float)
+        how = {"a": {"zlib": True, "chunksizes": (1500,)}}
+        xr.Dataset({"a": ("x", x), "b": ("x", -x)}).to_netcdf(path, encoding=how)
+        return pathlib.Path(path).read_bytes()
+
+    wanted = save("wanted.nc")
+    pathlib.Path(flag).touch()
+    with Client(n_workers=2, allow_pickle=True, **LOCAL):
+        assert save("made.nc") == wanted
+    assert not os.path.exists(flag)
+    np.testing.assert_array_equal(xr.load_dataset("made.nc").a, np.sqrt(np.arange(40_000)))
+
+
+def failing_while(flag):
+    """A lazy variable of ones whose last chunk fails while the file `flag` exists."""
+    (flag := pathlib.Path(flag).absolute()).touch()
+
+    def check(block):
+        return np.ones(block.shape) * (1 // int(block[-1] < 11 or not flag.exists()))
+
+    return da.arange(12, chunks=3).map_blocks(check, dtype=float)
+
+
+WRITERS = pytest.mark.parametrize(
+    "how",
+    [
+        {"engine": "netcdf4"},
+        {"engine": "h5netcdf"},
+        {"engine": "netcdf4", "format": "NETCDF3_64BIT"},
+        {"engine": "scipy"},
+    ],
+    ids=lambda how: "-".join(how.values()),
+)
+
+
+@WRITERS
+@pytest.mark.parametrize("fails_early", [False, True])
+def test_a_failed_append_renames_its_variables(how, fails_early):
+    old = xr.Dataset({"old": ("x", np.arange(12.0))}, {"x": np.arange(12.0)})
+    old.to_netcdf("a.nc", **how)
+    x = failing_while("broken")
+    if fails_early:
+        x = da.from_delayed(tessera.delayed(np.asarray)(x), (12,), float)
+    more = xr.Dataset({"new": ("x", x)})
+    for name in "new_incomplete", "new_incomplete_2":
+        with pytest.raises(ZeroDivisionError) as caught:
+            more.to_netcdf("a.nc", "a", **how)
+        assert f"'new' has been renamed to '{name}'" in caught.value.__notes__[-1]
+        xr.testing.assert_identical(
+            xr.load_dataset("a.nc").drop_vars({"new_incomplete", name}), old
+        )
+    os.remove("broken")
+    more.to_netcdf("a.nc", "a", **how)
+    assert xr.load_dataset("a.nc").new.values.tolist() == [1] * 12
+
+
+@WRITERS
+def test_a_failed_deferred_write_renames_its_variables_until_it_succeeds(how):
+    dataset = xr.Dataset({"a": ("x", failing_while("broken")), "b": ("x", da.zeros(12))})
+    later = dataset.to_netcdf("a.nc", compute=False, **how)
+    for _ in range(2):
+        with pytest.raises(ZeroDivisionError):
+            later.compute()
+        assert set(xr.load_dataset("a.nc")) == {"a_incomplete", "b_incomplete"}
+    os.remove("broken")
+    later.compute()
+    xr.testing.assert_identical(xr.load_dataset("a.nc"), dataset.compute())

@@ -11,12 +11,14 @@ import contextlib
 import functools
 import os
 import shutil
+import sys
 import weakref
 from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tessera import _core
 from tessera._compat.xarray.guard import unshared_path
+from tessera._compat.xarray.incomplete import Incomplete, close_file
 from tessera._graph.collections import is_expression, lazy_variables
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources
@@ -25,29 +27,28 @@ from tessera._runtime import sessions
 from tessera.array._base.chunks import is_unknown
 from tessera.array._ops.io import store as objects
 
-WRAPPERS = ("NetCDF4ArrayWrapper", "H5NetCDFArrayWrapper")
+HDF5_WRAPPERS = ("NetCDF4ArrayWrapper", "H5NetCDFArrayWrapper")
+WRAPPERS = (*HDF5_WRAPPERS, "ScipyArrayWrapper")
+TEMPORARY = ".partial"  # the suffix of a file that replaces its target when it is complete
 OPEN_FILES_MAX = 128  # as in xarray's cache, which serves any further files of a compute
 
 _open_writes: weakref.WeakSet[_FileWrite] = weakref.WeakSet()
-
-
-def close_file(datastore: Any) -> None:
-    """Before 2026, xarray closes a NetCDF-4 file without the lock that its C library needs."""
-    if hasattr(datastore, "autoclose"):
-        with datastore.lock:
-            datastore.close(needs_lock=False)
-    else:
-        datastore.close()
 
 
 class _FileWrite(objects.ObjectWrite):
     """A write of whole variables of one file."""
 
     _filling: object = None
+    _is_committed = False
+
+    def __init__(self, arrays: Sequence[Any], targets: Sequence[Any], lock: Any) -> None:
+        super().__init__(arrays, [None] * len(arrays), lock)
+        self.incomplete = Incomplete([one for one in targets if _is_in_place(one)])
+        self._suits_engine = all(map(_suits_engine, arrays, targets))
 
     def _hand_over(self) -> None:
         datastore = self.destinations[0].target.datastore
-        path = unshared_path(datastore._manager)
+        path = unshared_path(datastore._manager) if self._suits_engine else None
         if path is None or len(_open_writes) >= OPEN_FILES_MAX:
             return
         close_file(datastore)  # xarray opens it again if it is needed
@@ -60,9 +61,14 @@ class _FileWrite(objects.ObjectWrite):
             ]
             _open_writes.add(self)
         except (OSError, ValueError):  # xarray's engine either can do more, or fails too
-            self.close()
+            self._take_back()
+
+    def _take_back(self) -> None:
+        self.streams, self._filling = (), None
+        _open_writes.discard(self)
 
     def needs_staging(self, read: Sources) -> bool:
+        self.incomplete.restore()
         if not self._is_read(read):
             self._hand_over()
         return not self.streams and super().needs_staging(read)
@@ -73,25 +79,34 @@ class _FileWrite(objects.ObjectWrite):
     def commit(self) -> None:
         if self.streams:
             _core.filling_commit(sessions.current(), self._filling)
+        self._is_committed = True
 
     def close(self) -> None:
-        self.streams, self._filling = (), None
-        _open_writes.discard(self)
+        self._take_back()
+        if not self._is_committed and (error := sys.exception()) is not None:
+            self.incomplete.mark(error)
 
 
 def _path_in_file(target: Any) -> str:
     return f"{target.datastore._group or ''}/{target.variable_name}"
 
 
-def _suits_engine(x: Any, target: Any, region: Any) -> bool:
+def _is_in_place(target: Any) -> bool:
+    path = next(iter(getattr(target.datastore._manager, "_args", ())), None)
+    return isinstance(path, str) and not path.endswith(TEMPORARY)
+
+
+def _is_whole_variable(x: Any, target: Any, region: Any) -> bool:
+    return type(target).__name__ in WRAPPERS and region is None and not is_unknown(x.shape)
+
+
+def _suits_engine(x: Any, target: Any) -> bool:
     return (
-        type(target).__name__ in WRAPPERS
+        type(target).__name__ in HDF5_WRAPPERS
         and not str(target.datastore.format).startswith("NETCDF3")
-        and region is None
         and is_expression(x)
         and x.dtype.kind in "iuf"
         and x.dtype.isnative
-        and not is_unknown(x.shape)
     )
 
 
@@ -100,13 +115,19 @@ def store(sources: Any, targets: Any, *args: Any, **options: Any) -> Any:
     """`store` for xarray's writers, which pass the variables of one file or store at a time."""
     if args or not (
         options.keys() == {"lock", "compute", "flush", "regions"}
-        and all(map(_suits_engine, sources, targets, options["regions"]))
+        and all(map(_is_whole_variable, sources, targets, options["regions"]))
         and len({id(target.datastore._manager) for target in targets}) == 1
     ):
         return objects.store(sources, targets, *args, **options)
-    write = _FileWrite([x.copy() for x in sources], options["regions"], options["lock"])
+    write = _FileWrite([x.copy() for x in sources], targets, options["lock"])
     later = deferred(write, *(Captured(target, by_reference=True) for target in targets))
-    return later.compute() if options["compute"] else later
+    if not options["compute"]:
+        return later
+    try:
+        return later.compute()
+    except BaseException as error:  # it may come from a task that runs before the write begins
+        write.incomplete.mark(error)
+        raise
 
 
 def _replaceable(target: Any) -> str | None:
@@ -131,7 +152,7 @@ def replacing(dataset: Any, target: Any, arguments: dict[str, Any]) -> Iterator[
     if not is_computed or (path := _replaceable(target)) is None:
         yield target
         return
-    temporary = os.path.join(os.path.dirname(path), f".{os.urandom(8).hex()}.partial")
+    temporary = os.path.join(os.path.dirname(path), f".{os.urandom(8).hex()}{TEMPORARY}")
     try:
         if os.path.exists(path):
             os.close(os.open(temporary, os.O_CREAT | os.O_EXCL, 0o600))

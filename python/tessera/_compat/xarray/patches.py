@@ -17,7 +17,8 @@ from tessera import _core
 from tessera._compat.patches import Function, with_globals, with_module, wraps
 from tessera._compat.releases import has, internal
 from tessera._compat.xarray.guard import check_target, check_targets, note_manager
-from tessera._compat.xarray.netcdf import close_file, replacing
+from tessera._compat.xarray.incomplete import close_file
+from tessera._compat.xarray.netcdf import replacing
 from tessera._compat.xarray.overwrite import overwrite
 from tessera._compat.xarray.quantities import (
     is_lazy_quantity,
