@@ -6,7 +6,9 @@ import json
 import os
 import pathlib
 import subprocess
+import zlib
 
+import h5py
 import netCDF4
 import numpy as np
 import pytest
@@ -23,6 +25,7 @@ I8, I16, F32 = map(DTYPES.index, ("i1", "i2", "f4"))
 MAPS = np.random.default_rng(0).uniform(0, 100, (5, 7, 9))
 HOLES = np.where(MAPS < 20, np.nan, MAPS)
 AXES = ("time", "y", "x")
+THREADS = ("--nthreads 1", "--nthreads 5 --memory-limit 32MB", "--nthreads 40")
 
 
 class Options(c.Structure):
@@ -107,6 +110,35 @@ def test_every_dtype_and_storage_gives_the_file_of_xarray(file):
     wanted.to_netcdf("wanted.nc", engine="netcdf4")
     assert not file.save()
     assert_same_file("made.nc", "wanted.nc")
+
+
+def bytes_of_all_kinds(seed, count):
+    """Stretches for which deflate chooses stored blocks, long codes, runs and distant matches."""
+    draw, parts = np.random.default_rng(seed), []
+    kinds = (
+        lambda n: draw.integers(0, 256, n),
+        lambda n: draw.integers(0, 9, n),
+        lambda n: draw.geometric(draw.uniform(0.02, 0.7), n),
+        lambda n: np.full(n, n),
+        lambda n: np.resize(draw.integers(0, 256, draw.integers(1, 32768)), n),
+        lambda n: np.repeat(draw.integers(0, 256, n // 99), draw.integers(1, 300, n // 99)),
+    )
+    while sum(map(len, parts)) < count:
+        parts.append(kinds[draw.integers(len(kinds))](int(2 ** draw.uniform(7, 19))))
+    return np.concatenate(parts)[:count].astype("u1")
+
+
+@pytest.mark.parametrize("level", [1, 2, 5, 9])
+def test_zlib_reads_a_chunk_that_was_compressed_in_pieces(file, level):
+    values = bytes_of_all_kinds(level, 5_000_003)
+    np.save("a.npy", values)
+    x = call("load_npy", file.session, "a.npy", converted((10**6,)))
+    file.add("v", x, "x", chunks=values.shape, deflate_level=level)
+    assert not file.save()
+    with h5py.File("made.nc") as made:
+        _, stored = made["v"].id.read_direct_chunk((0,))
+    assert zlib.decompress(stored) == values.tobytes()
+    assert stored.count(b"\0\0\xff\xff") >= len(values) // 2**18 - 1  # each ends a piece
 
 
 def test_packing_and_attributes_are_those_of_xarray(file):
@@ -270,11 +302,19 @@ def large_store():
     return made
 
 
-@pytest.mark.parametrize("codec", ["zlib", "none"])
-def test_the_bytes_do_not_depend_on_workers_or_memory(scheduler, codec):
+@pytest.mark.parametrize(
+    "storage",
+    [
+        "zlib --chunks time=2,x=200",
+        "none --chunks time=2,x=200",
+        "zlib --level 1 --chunks time=5",
+        "zlib --level 1 --chunks time=1,y=50",
+    ],
+)
+def test_the_bytes_do_not_depend_on_workers_or_memory(scheduler, storage):
     wanted, contents = large_store(), set()
-    for flags in "--nthreads 1", "--nthreads 5 --memory-limit 32MB", f"--scheduler {scheduler}":
-        run(f"copy a.zarr a.nc --overwrite --codec {codec} --chunks time=2,x=200 {flags}")
+    for flags in *THREADS, f"--scheduler {scheduler}":
+        run(f"copy a.zarr a.nc --overwrite --codec {storage} {flags}")
         contents.add(pathlib.Path("a.nc").read_bytes())
     assert len(contents) == 1
     xr.testing.assert_identical(xr.load_dataset("a.nc"), wanted)

@@ -5,6 +5,7 @@
 
 #include "tessera/filling.h"
 
+#include <limits.h>
 #include <string.h>
 
 #include "engine/base/saturate.h"
@@ -19,6 +20,8 @@
 // Memory for blocks that arrive early: this much, or this part of the session's limit.
 #define EARLY_BYTES (UINT64_C(64) << 20)
 #define EARLY_PART 16
+// A variable with fewer chunks is compressed in about this many pieces, enough for a large machine.
+#define PIECES 128
 
 struct tess_filling {
     struct tsi_arena arena;
@@ -131,11 +134,29 @@ choose_tasks(const tess_array *x, const struct tsi_hdf5_coding *coding, struct t
     return chunk_count;
 }
 
+// Joining pieces takes time, so there are none if the chunks give all threads work.
+static void
+choose_pieces(const tess_array *x, struct tsi_hdf5_coding *coding)
+{
+    int64_t chunk_count = 1;
+    int64_t bytes = (int64_t)tess_dtype_bytes(coding->dtype);
+    for (int a = 0; a < x->grid.ndim; a++) {
+        chunk_count *= (x->grid.axis[a].size - 1) / coding->chunk.size[a] + 1;
+        bytes = tsi_saturate_multiply_i64(bytes, coding->chunk.size[a]);
+    }
+    const int64_t count = PIECES / chunk_count;
+    for (int i = 0; i < coding->codecs.count && count > 1 && bytes <= INT_MAX; i++) {
+        coding->codecs.codec[i].block_bytes =
+            (int)tsi_number_larger(bytes / count, TSI_CODEC_PIECE_BYTES_MIN);
+    }
+}
+
 static tess_array *
 encode(struct tsi_builder *builder, tess_array *x, struct tsi_hdf5_coding *coding,
        struct variable *variable)
 {
     struct tsi_recipe recipe = {0};
+    choose_pieces(x, coding);
     tsi_hdf5_block_pass(&recipe, coding);
     if (recipe.has_failed) {
         tsi_recipe_fini(&recipe);

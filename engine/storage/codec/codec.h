@@ -18,6 +18,9 @@
 // Bytes of a chunk, decoded or at any step: several of the libraries count in 32 bits.
 #define TSI_CODEC_BYTES_MAX ((size_t)INT32_MAX)
 
+// A piece cannot refer to earlier ones, so smaller pieces would compress noticeably worse.
+#define TSI_CODEC_PIECE_BYTES_MIN ((size_t)256 << 10)
+
 // The numbers travel in programs: rows are appended, never moved.
 enum tsi_codec_kind {
     TSI_CODEC_SWAP,     // the bytes of each `width`
@@ -37,7 +40,7 @@ enum tsi_codec_kind {
     TSI_CODEC_BLOSC, // `variant`: of tsi_codec_blosc_names; `shuffle`, `width`, `block_bytes`
     TSI_CODEC_LZ4,
     TSI_CODEC_GZIP,
-    TSI_CODEC_ZLIB,
+    TSI_CODEC_ZLIB, // `block_bytes`: if set, idle threads compress pieces of at least this size
     TSI_CODEC_BZ2,
     TSI_CODEC_LZMA,
     TSI_CODEC_LZF, // of h5py; is only decoded

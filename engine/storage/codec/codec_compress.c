@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The compressors, each by its library: from buffer to buffer, on the calling thread, without a
-// lock.
+// The compressors, each by its library: from buffer to buffer, without a lock. Only the pieces of a
+// zlib stream leave the calling thread.
 
 #include <blosc.h>
 #include <bzlib.h>
+#include <endian.h>
 #include <libdeflate.h>
 #include <lz4.h>
 #include <lzf.h>
@@ -13,8 +14,11 @@
 #include <zstd.h>
 
 #include "engine/base/check.h"
+#include "engine/base/team.h"
 #include "engine/storage/codec/codec_step.h"
+#include "engine/storage/codec/deflate_join.h"
 #include "engine/storage/library.h"
+#include "engine/storage/parallel_io.h"
 
 #define ZSTD_SYMBOLS(ROW)                                                                          \
     ROW(ZSTD_createDCtx)                                                                           \
@@ -38,7 +42,9 @@ TSI_LIBRARY(lz4, "liblz4.so.1", LZ4_SYMBOLS);
     ROW(libdeflate_gzip_decompress_ex)                                                             \
     ROW(libdeflate_zlib_decompress_ex)                                                             \
     ROW(libdeflate_alloc_compressor)                                                               \
-    ROW(libdeflate_free_compressor) ROW(libdeflate_gzip_compress) ROW(libdeflate_zlib_compress)
+    ROW(libdeflate_free_compressor)                                                                \
+    ROW(libdeflate_adler32)                                                                        \
+    ROW(libdeflate_deflate_compress) ROW(libdeflate_gzip_compress) ROW(libdeflate_zlib_compress)
 TSI_LIBRARY(flate, "libdeflate.so.0", FLATE_SYMBOLS);
 
 #define BZ2_SYMBOLS(ROW)                                                                           \
@@ -56,6 +62,20 @@ TSI_LIBRARY(lzf, "liblzf.so.1", LZF_SYMBOLS);
 #define KEPT_CONTEXT_BYTES ((size_t)2 << 20)
 // Twice what the strongest preset of xz needs to be decoded.
 #define XZ_MEMORY_BYTES ((uint64_t)130 << 20)
+
+#define DEFLATE_BYTE_NS 5
+#define DEFLATE_LIBRARY_BYTES ((uint64_t)1 << 20)
+
+// A zlib stream has a header of two bytes, and ends with a checksum.
+enum { ZLIB_HEADER_BYTES = 2, ZLIB_TRAILER_BYTES = 4 };
+
+// A zlib stream in the making. Each piece has a slot of the output, which starts with its size.
+struct pieces {
+    const struct tsi_codec_step *step;
+    int level;
+    int64_t count;
+    size_t slot_bytes;
+};
 
 static struct tsi_library_spares zstd_decoders;
 static struct tsi_library_spares zstd_encoders;
@@ -178,12 +198,67 @@ decode_deflate(struct tsi_codec_step *step)
 }
 
 static tess_status
+encode_some_pieces(void *context, int64_t first, int64_t end, unsigned char *workspace,
+                   struct tsi_error *error)
+{
+    const struct pieces *pieces = context;
+    const struct tsi_span in = pieces->step->in;
+    struct libdeflate_compressor *compressor = flate.libdeflate_alloc_compressor(pieces->level);
+    tess_status status = compressor != NULL ? TESS_OK : TESS_ENOMEM;
+    (void)workspace;
+    for (int64_t i = first; i < end && status == TESS_OK; i++) {
+        const int64_t start = tsi_team_border((int64_t)in.bytes, 1, i, pieces->count);
+        const int64_t stop = tsi_team_border((int64_t)in.bytes, 1, i + 1, pieces->count);
+        unsigned char *slot = pieces->step->out + (size_t)i * pieces->slot_bytes;
+        size_t bytes = flate.libdeflate_deflate_compress(
+            compressor, in.data + start, (size_t)(stop - start), slot + sizeof bytes,
+            pieces->slot_bytes - sizeof bytes - TSI_DEFLATE_SLACK_BYTES);
+        bytes = i + 1 < pieces->count ? tsi_deflate_leave_open(slot + sizeof bytes, bytes) : bytes;
+        memcpy(slot, &bytes, sizeof bytes);
+        status = bytes > 0 ? TESS_OK : TESS_EFORMAT;
+    }
+    flate.libdeflate_free_compressor(compressor);
+    return status == TESS_OK ? TESS_OK : tsi_error_set(error, status, "zlib cannot encode a piece");
+}
+
+static tess_status
+encode_pieces(struct tsi_codec_step *step, int level, int64_t count)
+{
+    struct pieces pieces = {step, level, count, step->room_bytes / (size_t)count};
+    const struct tsi_parallel_io io = {.count = count,
+                                       .cost_ns = step->in.bytes * DEFLATE_BYTE_NS,
+                                       .library_bytes = DEFLATE_LIBRARY_BYTES};
+    const tess_status status = tsi_parallel_io_run(&io, encode_some_pieces, &pieces, step->error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    size_t bytes = ZLIB_HEADER_BYTES;
+    for (int64_t i = 0; i < count; i++) {
+        const unsigned char *slot = step->out + (size_t)i * pieces.slot_bytes;
+        size_t more = 0;
+        memcpy(&more, slot, sizeof more);
+        memmove(step->out + bytes, slot + sizeof more, more);
+        bytes += more;
+    }
+    // The header declares a window of 32 KiB. Its hint at the level has no effect on readers.
+    memcpy(step->out, (unsigned char[]){0x78, 0x9C}, ZLIB_HEADER_BYTES);
+    const uint32_t sum = htobe32(flate.libdeflate_adler32(1, step->in.data, step->in.bytes));
+    memcpy(step->out + bytes, &sum, ZLIB_TRAILER_BYTES);
+    return made(step, true, bytes + ZLIB_TRAILER_BYTES);
+}
+
+static tess_status
 encode_deflate(struct tsi_codec_step *step)
 {
     // To zlib a level of −1 means 6.
     const int level = step->codec->level == -1 ? 6 : step->codec->level;
     if (level < 0 || level > 9) {
         return TESS_EFORMAT;
+    }
+    const size_t piece_bytes = (size_t)step->codec->block_bytes;
+    if (step->codec->kind == TSI_CODEC_ZLIB && piece_bytes >= TSI_CODEC_PIECE_BYTES_MIN &&
+        step->in.bytes / piece_bytes > 1) {
+        return encode_pieces(step, level, (int64_t)(step->in.bytes / piece_bytes));
     }
     struct libdeflate_compressor *context = flate.libdeflate_alloc_compressor(level);
     if (context == NULL) {

@@ -6,10 +6,14 @@
 #include <math.h>
 #include <string.h>
 
+#include "engine/base/number.h"
+#include "engine/base/team.h"
 #include "engine/kernel/kernel.h"
 #include "engine/storage/codec/codec_step.h"
 
 #define BLOCK 512
+// One step splits this many elements into planes. They stay in the cache from plane to plane.
+#define SPLIT_ELEMENTS (INT64_C(1) << 16)
 // So far ahead the lines of a result are fetched while planes are joined.
 #define AHEAD_BYTES 2048
 
@@ -82,6 +86,19 @@ tsi_codec_shuffle_is_fast(size_t width)
     return width == 2 || width == 4 || width == 8;
 }
 
+static tess_status
+split_some(void *context, int64_t index, struct tsi_error *error)
+{
+    const struct tsi_codec_step *step = context;
+    const int64_t width = step->codec->width;
+    const int64_t count = (int64_t)step->in.bytes / width;
+    const int64_t first = index * SPLIT_ELEMENTS;
+    (void)error;
+    tsi_kernel_copy(width, tsi_number_smaller(SPLIT_ELEMENTS, count - first), 1, step->out + first,
+                    count, 1, step->in.data + first * width, 1, width);
+    return TESS_OK;
+}
+
 tess_status
 tsi_codec_shuffle(struct tsi_codec_step *step)
 {
@@ -89,7 +106,7 @@ tsi_codec_shuffle(struct tsi_codec_step *step)
     const int64_t width = step->codec->width;
     const int64_t count = (int64_t)step->in.bytes / width;
     if (step->encodes) {
-        tsi_kernel_copy(width, count, 1, step->out, count, 1, in, 1, width);
+        tsi_team_for((count + SPLIT_ELEMENTS - 1) / SPLIT_ELEMENTS, split_some, step, NULL);
     } else if (width == 2) {
         join_all(step->out, in, (size_t)count, 2);
     } else if (width == 4) {

@@ -4,12 +4,23 @@
 
 #include "engine/storage/hdf5/hdf5_block.h"
 
+#include <limits.h>
 #include <string.h>
 
 #include "engine/base/saturate.h"
+#include "engine/storage/parallel_io.h"
 #include "engine/storage/part.h"
 
 #define WORD sizeof(uint64_t)
+
+// A block in the making. Each chunk has a slot of the largest size that it can have.
+struct encoding {
+    const struct tsi_hdf5_coding *coding;
+    const int64_t *start; // of the elements in the dataset
+    struct tsi_part elements;
+    unsigned char *slots;
+    size_t slot_bytes;
+};
 
 void
 tsi_hdf5_block_pass(struct tsi_recipe *recipe, struct tsi_hdf5_coding *coding)
@@ -24,6 +35,7 @@ tsi_hdf5_block_pass(struct tsi_recipe *recipe, struct tsi_hdf5_coding *coding)
         codec->kind =
             (enum tsi_codec_kind)tsi_recipe_int(recipe, (int)codec->kind, 0, TSI_CODEC_ZLIB);
         codec->level = tsi_recipe_int(recipe, codec->level, 0, 9);
+        codec->block_bytes = tsi_recipe_int(recipe, codec->block_bytes, 0, INT_MAX);
         codec->width = (int)width;
         recipe->has_failed |= codec->kind > TSI_CODEC_SHUFFLE && codec->kind != TSI_CODEC_ZLIB &&
                               codec->kind != TSI_CODEC_FLETCHER32;
@@ -59,36 +71,84 @@ gather_chunk(const struct tsi_hdf5_coding *coding, const struct tsi_part *part, 
     return room;
 }
 
-tess_status
-tsi_hdf5_block_encode(const struct tsi_hdf5_coding *coding, const tess_box *box,
-                      const tess_box *block, unsigned char *workspace, struct tsi_error *error)
+static tess_status
+encode_chunks(void *context, int64_t first, int64_t end, unsigned char *workspace,
+              struct tsi_error *error)
 {
+    const struct encoding *encoding = context;
+    const struct tsi_hdf5_coding *coding = encoding->coding;
     const struct tsi_codecs *codecs = &coding->codecs;
-    const struct tsi_part whole =
-        tsi_part_whole(box->ndim, box->size, tess_dtype_bytes(box->dtype), box->data);
-    if (tsi_hdf5_block_bytes(coding, tsi_part_cell_count(&whole, coding->chunk.size)) >
-        block->count) {
-        return tsi_error_set(error, TESS_EINVAL, "the result is too small for the encoded chunks");
-    }
-    unsigned char *const first = block->data;
-    unsigned char *end = first + WORD;
-    for (struct tsi_part_walk walk = {.whole = &whole, .cell = coding->chunk.size};
-         tsi_part_next(&walk);) {
+    struct tsi_part_walk walk = tsi_part_walk_from(&encoding->elements, coding->chunk.size, first);
+    for (int64_t i = first; i < end && tsi_part_next(&walk); i++) {
         struct tsi_span chunk = {gather_chunk(coding, &walk.part, workspace), codecs->bytes[0]};
         const tess_status status =
             tsi_codecs_encode(codecs, &chunk, workspace + codecs->room_bytes, error);
         if (status != TESS_OK) {
             return status;
         }
-        for (int a = 0; a < box->ndim; a++) {
-            end = mempcpy(end, &(int64_t){box->start[a] + walk.place[a] * walk.cell[a]}, WORD);
+        unsigned char *out = encoding->slots + (size_t)i * encoding->slot_bytes;
+        for (int a = 0; a < coding->chunk.ndim; a++) {
+            out = mempcpy(out, &(int64_t){encoding->start[a] + walk.place[a] * walk.cell[a]}, WORD);
         }
-        end = mempcpy(end, &(uint64_t){chunk.bytes}, WORD);
-        end = mempcpy(end, chunk.data, chunk.bytes);
+        out = mempcpy(out, &(uint64_t){chunk.bytes}, WORD);
+        memcpy(out, chunk.data, chunk.bytes);
     }
-    memcpy(first, &(uint64_t){(uint64_t)(end - first) - WORD}, WORD);
-    memset(end, 0, (size_t)(first + block->count - end));
     return TESS_OK;
+}
+
+// Moves the chunks from their slots to the front, and returns the end of the last one.
+static unsigned char *
+close_gaps(const struct encoding *encoding, int64_t count)
+{
+    unsigned char *end = encoding->slots;
+    for (int64_t i = 0; i < count; i++) {
+        const unsigned char *slot = encoding->slots + (size_t)i * encoding->slot_bytes;
+        struct tsi_span rest = {slot, encoding->slot_bytes};
+        int64_t start[TESS_NDIM_MAX];
+        tsi_hdf5_block_next(&rest, encoding->coding->chunk.ndim, start);
+        memmove(end, slot, (size_t)(rest.data - slot));
+        end += rest.data - slot;
+    }
+    return end;
+}
+
+static tess_status
+clear_bytes(void *context, int64_t first, int64_t end, unsigned char *workspace,
+            struct tsi_error *error)
+{
+    (void)workspace, (void)error;
+    memset((unsigned char *)context + first, 0, (size_t)(end - first));
+    return TESS_OK;
+}
+
+tess_status
+tsi_hdf5_block_encode(const struct tsi_hdf5_coding *coding, const tess_box *box,
+                      const tess_box *block, unsigned char *workspace, struct tsi_error *error)
+{
+    const struct tsi_codecs *codecs = &coding->codecs;
+    unsigned char *const first = block->data;
+    struct encoding encoding = {
+        coding, box->start,
+        tsi_part_whole(box->ndim, box->size, tess_dtype_bytes(box->dtype), box->data), first + WORD,
+        (size_t)tsi_hdf5_block_bytes(coding, 1) - WORD};
+    const struct tsi_parallel_io io = {
+        .count = tsi_part_cell_count(&encoding.elements, coding->chunk.size),
+        .cost_ns = (uint64_t)box->count * tess_dtype_bytes(box->dtype),
+        .workspace = workspace,
+        .workspace_bytes = codecs->room_bytes + codecs->spare_bytes,
+        .library_bytes = tsi_codecs_library_bytes(codecs, true)};
+    if (tsi_hdf5_block_bytes(coding, io.count) > block->count) {
+        return tsi_error_set(error, TESS_EINVAL, "the result is too small for the encoded chunks");
+    }
+    const tess_status status = tsi_parallel_io_run(&io, encode_chunks, &encoding, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    unsigned char *end = close_gaps(&encoding, io.count);
+    memcpy(first, &(uint64_t){(uint64_t)(end - first) - WORD}, WORD);
+    const int64_t padding = first + block->count - end;
+    const struct tsi_parallel_io clearing = {.count = padding, .cost_ns = (uint64_t)padding / 2};
+    return tsi_parallel_io_run(&clearing, clear_bytes, end, error);
 }
 
 struct tsi_span
