@@ -12,13 +12,17 @@
 
 // Zlib takes the place of the compressors that NetCDF does not always have.
 static int
-choose_level(const tess_store_options *writing, const struct tsi_entry *entry)
+choose_level(const struct tsi_shell *shell, const struct tsi_entry *entry)
 {
+    const tess_store_options *writing = &shell->writing;
+    if (shell->has_level) {
+        return writing->level;
+    }
     if (writing->codecs != NULL && strcmp(writing->codecs, "none") == 0) {
         return 0;
     }
     const struct tsi_codecs *codecs = &entry->layout.codecs;
-    const int level = writing->level != 0 ? writing->level : entry->told.deflate_level;
+    const int level = entry->told.deflate_level;
     return level != 0 ? level : writing->codecs != NULL || codecs->exact_count < codecs->count;
 }
 
@@ -38,12 +42,13 @@ add_array(struct tsi_shell *shell, const tess_dataset *source, const char *name,
 {
     char root[TSI_PATH_MAX];
     tess_netcdf_options options = tsi_netcdf4_options_like(entry);
-    options.deflate_level = choose_level(&shell->writing, (const struct tsi_entry *)entry);
-    if (shell->chunks != NULL && tsi_shell_sizes(shell->chunks, entry, &options.chunks) > 0) {
+    options.deflate_level = choose_level(shell, (const struct tsi_entry *)entry);
+    if (shell->chunks != NULL && entry->refusal == NULL &&
+        tsi_shell_sizes(shell->chunks, entry, &options.chunks) > 0) {
         options.chunks.ndim = entry->shape.ndim;
         shell->has_used_chunks = true;
     }
-    tess_array *x = (tess_dataset_array)(shell->session, source, name, (tess_chunks){0});
+    tess_array *x = tsi_shell_elements(shell, source, name, entry);
     options.dtype = tsi_dtype_is_half(tess_array_dtype(x)) ? TESS_F32 : TESS_NONE;
     return (tess_netcdf_add)(shell->netcdf, name[0] != '\0' ? name : name_of_root(source, root), x,
                              &options);

@@ -7,6 +7,7 @@
 
 #include "engine/shell/shell.h"
 #include "engine/storage/dataset.h"
+#include "engine/storage/netcdf/cf.h"
 
 #define OVERWRITE_HINT "; to replace it, pass --overwrite"
 
@@ -82,6 +83,11 @@ check_name(struct tsi_shell *shell, const tess_entry *entry)
         return tsi_error_set(&shell->error, TESS_EINVAL,
                              "NetCDF takes --codec zlib or none, and no --shards or --format");
     }
+    const int level_max = strcmp(codec, "zlib") == 0 ? 9 : 0;
+    if (shell->netcdf != NULL && (shell->writing.level < 0 || shell->writing.level > level_max)) {
+        return tsi_error_set(&shell->error, TESS_EINVAL,
+                             "NetCDF takes a --level from 0 to 9, and only for zlib");
+    }
     if (entry->is_group && shell->netcdf == NULL) {
         return tsi_error_set(&shell->error, TESS_EINVAL,
                              "an NPY file takes one array: name it as STORE/NAME");
@@ -112,7 +118,8 @@ has_coordinate(const struct tsi_entry *entry, const char *member)
 static bool
 is_copied(const struct tsi_entry *entry)
 {
-    return entry != NULL && entry->told.refusal == NULL && entry->told.time_type == NULL;
+    return entry != NULL && entry->told.time_type == NULL &&
+           (entry->told.refusal == NULL || tsi_cf_is_text_mapping(&entry->told));
 }
 
 // Whether the copy gives the array `name` of the target other values or units.

@@ -16,6 +16,7 @@
 #include "engine/shell/shell.h"
 #include "engine/storage/backend/disk.h"
 #include "engine/storage/backend/url.h"
+#include "engine/storage/netcdf/cf.h"
 #include "engine/storage/netcdf/netcdf4.h"
 
 #define EXIT_USAGE 2
@@ -128,6 +129,7 @@ set_option(struct program *program, int id, const char *value)
         shell->writing.codecs = value;
         return *value != '\0';
     case 'l':
+        shell->has_level = true;
         return parse_int(value, INT_MIN, INT_MAX, &shell->writing.level);
     case 'f':
         return parse_int(value, 2, 3, &shell->writing.format);
@@ -170,8 +172,11 @@ is_good(struct program *program, const char *name, tess_status status)
 static tess_status
 run_command(struct program *program, const char *name, const tess_entry *entry)
 {
-    if (entry->refusal != NULL && program->command != tsi_shell_list &&
-        program->command != tsi_shell_validate) {
+    const bool needs_elements =
+        program->command == tsi_shell_copy
+            ? !tsi_cf_is_text_mapping(entry) || tsi_shell_writes_npy(&program->shell)
+            : program->command == tsi_shell_check;
+    if (entry->refusal != NULL && needs_elements) {
         return tsi_error_set(&program->shell.error, TESS_EFORMAT, "left out: %s", entry->refusal);
     }
     return program->command(&program->shell, name, entry);

@@ -34,12 +34,15 @@ typedef struct tess_netcdf_options {
     // NetCDF, an empty dimension is always unlimited.
     const char *unlimited;
     // A JSON object of strings, numbers and lists of either. Other values are stored as JSON text,
-    // except that null removes an attribute of `like`. Attributes never change the elements.
+    // except that null removes an attribute of `like` or the default `_FillValue`. NaN is stored as
+    // the `_FillValue` or `missing_value` given here. No other attribute changes the elements.
     const char *attributes;
     // A JSON object with the dtypes of numeric attributes, such as {"height": "float32"}. The
     // default is int64 or float64, but the stored dtype for `_FillValue` and `missing_value`.
     const char *attribute_dtypes;
-    // An array whose attributes and dimensions are inherited, as in tess_store_options.
+    // An array whose attributes and dimensions are inherited, as in tess_store_options. Many
+    // readers mask values outside `valid_range`, `valid_min` and `valid_max`, so remove these if
+    // they do not hold for the new array.
     const tess_entry *like;
 
     // The stored dtype. The default is that of the array. Floats are rounded to the nearest integer
@@ -50,7 +53,8 @@ typedef struct tess_netcdf_options {
     double scale_factor;
     double add_offset;
     // One element of the stored dtype, which replaces NaN and becomes `_FillValue`. The default for
-    // an array of floats is NaN, or NetCDF's default fill value if it is stored as integers.
+    // an array of floats is NaN, or NetCDF's default fill value if it is stored as integers. It
+    // must equal that of `like` if that was opened without `decode_cf`.
     const void *fill_value;
 
     // The stored chunk shape, which need not match the chunks of the array. If it has no axes, the
@@ -86,13 +90,15 @@ TESS_API tess_status tess_netcdf_add(tess_netcdf *file, const char *name, tess_a
                                      const tess_netcdf_options *options);
 
 // Adds attributes to the group `name`, and creates it if necessary. NULL names the root, which has
-// the global attributes. Only `attributes`, `attribute_dtypes` and `like` apply to a group.
+// the global attributes. Only `attributes`, `attribute_dtypes` and `like` apply to a group. An
+// attribute replaces an earlier one of the same name, also in tess_netcdf_copy().
 TESS_API tess_status tess_netcdf_group(tess_netcdf *file, const char *name,
                                        const tess_netcdf_options *options);
 
 // Adds the array `name` of a dataset as it is stored there, with its attributes, packing, chunks
 // and zlib compression. Of a group, only the attributes are copied, so a NULL name copies the
-// global attributes. The dataset may be closed afterwards.
+// global attributes. A grid mapping of type `char` becomes a scalar of int32 with the same
+// attributes. The dataset may be closed afterwards.
 TESS_API tess_status tess_netcdf_copy(tess_netcdf *file, const tess_dataset *dataset,
                                       const char *name);
 

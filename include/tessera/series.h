@@ -47,7 +47,8 @@ TESS_API void tess_series_close(tess_series *series);
 //
 // The coordinates of the other dimensions are read immediately. Fails with TESS_ESHAPE if the files
 // differ in the names or sizes of those dimensions, and with TESS_EINVAL if they differ in those
-// coordinates or in the `units` of the variable.
+// coordinates or in the `units` of the variable. Logs a warning if they differ in an array without
+// the time dimension that the attribute `coordinates` names.
 TESS_API tess_array *tess_series_array(tess_session *session, const tess_series *series,
                                        const char *name, tess_chunks chunks);
 

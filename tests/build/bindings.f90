@@ -64,6 +64,7 @@ contains
     subroutine write_netcdf()
         character(4), target :: names = "y,x"//c_null_char
         type(tess_netcdf_options), target :: options
+        type(tess_open_options), target :: opening
         type(tess_netcdf) :: file
         type(tess_dataset) :: input
         options = tess_netcdf_options(dimensions=c_loc(names), dtype=TESS_I16, scale_factor=0.5d0, &
@@ -83,6 +84,11 @@ contains
         call execute_command_line("ncdump -s b.nc | tr -d '\n' | grep -q " // &
                                   "'short v(y, x).*_DeflateLevel = 3.* 2, 8, 14, 20,'", exitstat=i)
         call expect(i == 0, "ncdump")
+
+        opening = tess_open_options(decode_cf=.true.)
+        call expect(opening%struct_bytes == c_sizeof(opening), "the size of the open options")
+        call expect(tess_array_dtype(tess_open(session, "a.nc"//c_null_char, "v"//c_null_char, &
+                                               c_loc(opening))) == TESS_F64, "decode_cf")
     end subroutine
 
     subroutine expect(holds, what)

@@ -90,6 +90,7 @@ MISFITS = {
     "EINVAL.*time 1 is not later": part([6, 5]),
     "EINVAL.*time 0 is missing": part([np.nan]),
     "EINVAL.*not of the form": part([5], "days"),
+    "EINVAL.*days or a smaller unit": part([5], "years since 2000-01-01"),
     "EINVAL.*coordinate 'x' differs": LATER.isel(x=[1, 0]),
     "EINVAL.*units of 't'": LATER.assign(t=LATER.t.assign_attrs(units="K")),
     "EINVAL.*'t'": LATER.drop_vars("t"),
@@ -107,6 +108,22 @@ def test_a_file_that_does_not_fit_is_named(c, tmp_path, message):
     with pytest.raises(LibraryError, match=message) as caught:
         read(c, "t", tmp_path / "*.nc")
     assert "b.nc" in str(caught.value)
+
+
+def test_auxiliary_coordinates_that_differ_cause_a_warning(c, tmp_path, capfd):
+    own = {"height": 2.0, "lat": ("x", [np.nan, 5]), "label": ("x", ["a", "b"])}
+    part([0]).assign_coords(**own, lead=("time", [0])).to_netcdf(tmp_path / "a.nc")
+    later = part([1]).assign_coords(**own, lead=("time", [6]))
+    for name, other in {
+        "": later,
+        "height": later.assign_coords(height=10.0),
+        "lat": later.assign_coords(lat=("x", [np.nan, 6])),
+        "height'": later.drop_vars("height"),
+    }.items():
+        other.to_netcdf(tmp_path / "b.nc")
+        assert read(c, "t", tmp_path / "*.nc").shape == (2, 2)
+        printed = capfd.readouterr().err
+        assert f"'{name}" in printed and "b.nc" in printed if name else not printed
 
 
 def test_absent_files_are_an_error(c, tmp_path):

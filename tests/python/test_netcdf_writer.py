@@ -162,6 +162,72 @@ def test_packing_and_attributes_are_those_of_xarray(file):
     assert_same_file("made.nc", "wanted.nc")
 
 
+def test_attributes_set_or_remove_the_mask(file):
+    cases = {
+        "fill": (HOLES, {"_FillValue": 1e20}, {}),
+        "missing": (HOLES, {"missing_value": -9.0, "_FillValue": None}, {}),
+        "both": (HOLES, {"missing_value": -9.0}, {"_FillValue": -9.0}),
+        "none": (HOLES, {"_FillValue": None}, {}),
+        "whole": (MAPS, {"_FillValue": None}, {"dtype": "i2"}),
+    }
+    for name, (values, given, more) in cases.items():
+        file.add(name, values, attributes=given, dtype=I16 if "dtype" in more else 0)
+    wanted = {name: (AXES, x, {}, given | more) for name, (x, given, more) in cases.items()}
+    xr.Dataset(wanted).to_netcdf("wanted.nc", engine="netcdf4")
+    assert not file.save()
+    assert_same_file("made.nc", "wanted.nc")
+
+
+def stored(file, name):
+    """The array and the entry of a variable of in.nc that is not decoded."""
+    dataset, entry = Handle(), Handle()
+    call("dataset_open", file.session, "in.nc", None, c.byref(dataset))
+    call("dataset_describe", file.session, dataset, name, c.byref(entry))
+    return dataset, call("dataset_array", file.session, dataset, name, Chunks()), entry
+
+
+@pytest.mark.parametrize(
+    "fields", [{"fill_value": np.int16(-7).tobytes()}, {"attributes": {"_FillValue": -7}}]
+)
+def test_the_fill_value_of_undecoded_elements_cannot_be_changed(file, fields):
+    xr.Dataset({"v": (AXES, HOLES, {}, {"dtype": "i2", "_FillValue": -1})}).to_netcdf("in.nc")
+    dataset, x, entry = stored(file, "v")
+    file.add("v", x, like=entry, **fields)
+    call("entry_free", entry)
+    call("dataset_close", dataset)
+    assert "decode_cf" in file.save()
+
+
+@pytest.mark.parametrize("kind", ["NETCDF4", "NETCDF3_CLASSIC"])
+@pytest.mark.parametrize("axes", [(), ("letters",)])
+def test_a_grid_mapping_of_characters_keeps_its_attributes(file, kind, axes):
+    notes = {"grid_mapping_name": "rotated_latitude_longitude", "grid_north_pole_latitude": 39.25}
+    with netCDF4.Dataset("in.nc", "w", format=kind) as source:
+        source.createDimension("letters", 1), source.createDimension("x", 3)
+        source.createVariable("crs", "S1", axes, fill_value=b"-").setncatts(notes)
+        source.createVariable("v", "f4", "x").grid_mapping = "crs"
+    dataset, x, entry = stored(file, "v")
+    file.add("v", x, "x", like=entry)
+    call("netcdf_copy_coordinates", file.handle, dataset)
+    call("entry_free", entry)
+    call("dataset_close", dataset)
+    assert not file.save()
+    for target in "a.nc", "a.zarr", "b.zarr --format 2":
+        run(f"copy in.nc {target} --chunks -1")
+    for path in "made.nc", "a.nc", "a.zarr", "b.zarr":
+        xr.testing.assert_identical(xr.load_dataset(path).crs.variable, xr.Variable((), 0, notes))
+
+
+def test_a_coordinate_that_cannot_be_copied_is_named(file):
+    xr.Dataset({"v": ("x", [1, 2])}, {"label": ("x", ["a", "b"])}).to_netcdf("in.nc")
+    dataset, x, entry = stored(file, "v")
+    file.add("v", x, "x", like=entry)
+    call("netcdf_copy_coordinates", file.handle, dataset)
+    call("entry_free", entry)
+    call("dataset_close", dataset)
+    assert "'v' refers to 'label'" in file.save()
+
+
 def test_dimensions_and_groups_are_those_of_xarray(file):
     variables = {
         "v": (AXES, MAPS),
@@ -235,6 +301,7 @@ def test_coordinates_and_attributes_are_carried_over(file):
         ("w", MAPS, {"attributes": {"CLASS": 1}}, "reserves"),
         ("w", MAPS, {"attributes": {"a": 300}, "attribute_dtypes": {"a": "int8"}}, "as int8"),
         ("w", MAPS, {"dtype": I8, "scale_factor": 0.1}, "do not fit int8"),
+        ("w", HOLES, {"dtype": I8, "attributes": {"_FillValue": None}}, "do not fit int8"),
         ("w", MAPS - 127, {"dtype": I8}, "its fill value"),
         ("w", MAPS.astype(int) * 9, {"dtype": I8}, "do not fit int8"),
     ],
@@ -288,6 +355,10 @@ def test_a_dataset_is_copied_to_zarr_and_back(version):
         ("chunksizes", (10, 5)),
     }
     assert "--overwrite" in run("copy a.nc b.nc", 1)
+    for flags in "--level 12", "--codec none --level 4":
+        assert run(f"copy a.zarr d.nc {flags}", 1).count("--level from 0 to 9") == 1
+    run("copy a.zarr d.nc --level 0")
+    assert not xr.load_dataset("d.nc").packed.encoding["zlib"]
     assert "computed from" in run("copy a.nc a.nc --overwrite", 1)
     run("copy a.nc b.nc --overwrite")
     assert_same_file("b.nc", "a.nc")

@@ -9,6 +9,7 @@
 
 #include "engine/graph/owner.h"
 #include "engine/storage/dataset.h"
+#include "engine/storage/netcdf/cf.h"
 #include "engine/storage/netcdf/netcdf4_options.h"
 
 tess_netcdf *
@@ -91,8 +92,8 @@ convert(tess_array *x, const char *name, const tess_netcdf_options *options,
     if (conversion->replaces_nan || (conversion->is_packed && options->fill_value != NULL)) {
         is_lost = tess_logical_or(is_lost, tess_equal(cast, fill_of(session, conversion)));
     }
-    const struct tsi_call_input inputs[] = {
-        tsi_call_elements(stored), tsi_call_elements(tess_logical_and(is_lost, tess_equal(y, y)))};
+    is_lost = conversion->replaces_nan ? tess_logical_and(is_lost, tess_equal(y, y)) : is_lost;
+    const struct tsi_call_input inputs[] = {tsi_call_elements(stored), tsi_call_elements(is_lost)};
     const struct tsi_step step = {
         TSI_RUN(refuse_overflow, {.bytes = name, .byte_count = strlen(name)})};
     return tsi_step_make(step, inputs, 2);
@@ -188,7 +189,9 @@ tess_status(tess_netcdf_copy)(tess_netcdf *file, const tess_dataset *dataset, co
     if (entry->is_group) {
         status = tess_netcdf_group(file, name, &options);
     } else {
-        tess_array *x = tess_dataset_array(file->session, dataset, name, (tess_chunks){0});
+        tess_array *x = tsi_cf_is_text_mapping(entry)
+                            ? tess_zeros(file->session, (tess_shape){0}, TESS_CHUNKS_AUTO, TESS_I32)
+                            : tess_dataset_array(file->session, dataset, name, (tess_chunks){0});
         status = tess_netcdf_add(file, name, x, &options);
         tess_array_free(x);
     }
@@ -225,6 +228,10 @@ copy_sibling(tess_netcdf *file, const tess_dataset *dataset,
         }
     }
     tess_entry_free((tess_entry *)group);
+    if (file->failure.status != TESS_OK) {
+        tsi_error_prefix(&file->failure, "netcdf_copy_coordinates: '%s' refers to '%s'",
+                         object->path, path);
+    }
 }
 
 tess_status(tess_netcdf_copy_coordinates)(tess_netcdf *file, const tess_dataset *dataset)
@@ -251,5 +258,5 @@ tess_status(tess_netcdf_copy_coordinates)(tess_netcdf *file, const tess_dataset 
             }
         }
     }
-    return file->failure.status;
+    return tsi_netcdf_status(file);
 }

@@ -3,8 +3,10 @@
 // A variable of a series is the concatenation of its decoded parts. Each file is compared with the
 // earliest one, since a part on another grid or in other units would give a wrong result silently.
 
+#include <stdio.h>
 #include <string.h>
 
+#include "engine/base/log.h"
 #include "engine/base/text.h"
 #include "engine/ops/time/series.h"
 
@@ -43,6 +45,13 @@ time_units_of(const tess_entry *entry, const struct tsi_series_file *file)
     return units_of(units_of(entry) != NULL ? entry : file->time);
 }
 
+static bool
+has_shape(const tess_entry *entry, const tess_shape *shape)
+{
+    return entry != NULL && entry->shape.ndim == shape->ndim &&
+           memcmp(entry->shape.size, shape->size, (size_t)shape->ndim * sizeof *shape->size) == 0;
+}
+
 static void
 check_part(const struct variable *variable, const struct tsi_series_file *file,
            const tess_entry *part)
@@ -52,8 +61,7 @@ check_part(const struct variable *variable, const struct tsi_series_file *file,
     const char *first_path = tess_series_first(variable->series)->path;
     tess_shape shape = first->shape;
     shape.size[variable->axis] = file->time->shape.size[0];
-    if (part->shape.ndim != shape.ndim ||
-        memcmp(part->shape.size, shape.size, (size_t)shape.ndim * sizeof *shape.size) != 0) {
+    if (!has_shape(part, &shape)) {
         char text[2][TSI_SHAPE_TEXT_MAX];
         tsi_builder_fail(variable->builder, NULL, TESS_ESHAPE,
                          "'%s' has the shape %s instead of %s in %s", variable->name,
@@ -115,22 +123,22 @@ has_coordinate(struct tsi_builder *builder, const struct tsi_series_file *file, 
     return has;
 }
 
-// Compares the coordinate `name` of all files in one compute, if the earliest file has it.
-static void
-check_coordinate(struct tsi_builder *builder, const tess_series *series, const char *name)
+// Compares the array `name` of all files in one compute. Returns the first file in which it differs
+// from that of the earliest one, or NULL.
+static const struct tsi_series_file *
+find_difference(struct tsi_builder *builder, const tess_series *series, const char *name)
 {
     const struct tsi_series_file *files = series->files.items;
     const int64_t count = (int64_t)series->files.count;
-    tess_array **rows = has_coordinate(builder, files, name)
-                            ? tsi_builder_alloc(builder, count, sizeof(tess_array *))
-                            : NULL;
+    tess_array **rows = tsi_builder_alloc(builder, count, sizeof(tess_array *));
     if (rows == NULL) {
-        return;
+        return NULL;
     }
     for (int64_t i = 0; i < count; i++) {
-        rows[i] = tess_dataset_array(builder->session, files[i].dataset, name, TESS_CHUNKS_AUTO);
+        rows[i] = tess_ravel(
+            tess_dataset_array(builder->session, files[i].dataset, name, TESS_CHUNKS_AUTO));
         if (!tsi_builder_ok(builder, rows[i])) {
-            return;
+            return NULL;
         }
     }
     tess_array *all = tess_stack(rows, count, 0);
@@ -139,10 +147,77 @@ check_coordinate(struct tsi_builder *builder, const tess_series *series, const c
     const int64_t *agrees = tsi_builder_compute(builder, tess_all(same, TESS_AXIS(1)));
     for (int64_t i = 1; i < count && agrees != NULL; i++) {
         if (agrees[i] == 0) {
-            tsi_builder_fail(builder, NULL, TESS_EINVAL,
-                             "the coordinate '%s' differs between %s and %s", name,
-                             files->dataset->path, files[i].dataset->path);
+            return &files[i];
         }
+    }
+    return NULL;
+}
+
+static void
+check_coordinate(struct tsi_builder *builder, const tess_series *series, const char *name)
+{
+    const struct tsi_series_file *files = series->files.items;
+    const struct tsi_series_file *other =
+        has_coordinate(builder, files, name) ? find_difference(builder, series, name) : NULL;
+    if (other != NULL) {
+        tsi_builder_fail(builder, NULL, TESS_EINVAL,
+                         "the coordinate '%s' differs between %s and %s", name,
+                         files->dataset->path, other->dataset->path);
+    }
+}
+
+// Returns the number of axes if none is time.
+static int
+find_time_axis(const tess_series *series, const tess_entry *entry)
+{
+    int axis = 0;
+    while (axis < entry->shape.ndim &&
+           !is_same(entry->dimensions[axis], series->files.items->time->dimensions[0])) {
+        axis++;
+    }
+    return axis;
+}
+
+// Such a coordinate may also describe its file, as the start of a forecast does, so this only
+// warns.
+static void
+check_auxiliary(struct tsi_builder *builder, const tess_series *series, const char *name)
+{
+    const struct tsi_series_file *files = series->files.items;
+    const struct tsi_series_file *other = NULL;
+    tess_entry *first = tsi_series_describe(builder, files, name, true);
+    if (first != NULL && !first->is_group && find_time_axis(series, first) == first->shape.ndim) {
+        for (size_t i = 1; i < series->files.count && other == NULL; i++) {
+            tess_entry *entry = tsi_series_describe(builder, &files[i], name, true);
+            other = has_shape(entry, &first->shape) ? NULL : &files[i];
+            tess_entry_free(entry);
+        }
+        other = other != NULL ? other : find_difference(builder, series, name);
+    }
+    if (other != NULL && builder->failed == NULL) {
+        tsi_log(TSI_LOG_WARNING, "coordinates differ", "'%s' is not the same in %s and %s", name,
+                files->dataset->path, other->dataset->path);
+    }
+    tess_entry_free(first);
+}
+
+static void
+check_coordinates(const struct variable *variable)
+{
+    struct tsi_builder *builder = variable->builder;
+    const tess_entry *first = variable->first;
+    for (int a = 0; a < first->shape.ndim && builder->failed == NULL; a++) {
+        if (a != variable->axis && first->dimensions[a] != NULL) {
+            check_coordinate(builder, variable->series, first->dimensions[a]);
+        }
+    }
+    for (const char *word = or_empty(tess_entry_attribute_text(first, "coordinates", 0));
+         *word != '\0' && builder->failed == NULL; word += strspn(word, " ")) {
+        char name[TSI_PATH_MAX];
+        const size_t length = strcspn(word, " ");
+        snprintf(name, sizeof name, "%.*s", (int)length, word);
+        check_auxiliary(builder, variable->series, name);
+        word += length;
     }
 }
 
@@ -156,10 +231,8 @@ join(const struct variable *variable)
         parts[i] = open_part(variable, &variable->series->files.items[i]);
         tsi_builder_ok(builder, parts[i]);
     }
-    for (int a = 0; a < variable->first->shape.ndim && count > 1 && builder->failed == NULL; a++) {
-        if (a != variable->axis && variable->first->dimensions[a] != NULL) {
-            check_coordinate(builder, variable->series, variable->first->dimensions[a]);
-        }
+    if (count > 1) {
+        check_coordinates(variable);
     }
     return builder->failed == NULL ? tess_concatenate(parts, count, variable->axis) : NULL;
 }
@@ -179,14 +252,11 @@ open_variable(struct tsi_builder *builder, const tess_series *series, const char
     if (first == NULL) {
         return builder->failed;
     }
-    struct variable variable = {builder, series, name, first, .chunks = chunks};
+    struct variable variable = {builder,         series, name, first, find_time_axis(series, first),
+                                .chunks = chunks};
     variable.is_time = is_same(name, series->time) ||
                        is_same(name, tess_entry_attribute_text(file->time, "bounds", 0)) ||
                        is_same(name, tess_entry_attribute_text(file->time, "climatology", 0));
-    while (variable.axis < first->shape.ndim &&
-           !is_same(first->dimensions[variable.axis], file->time->dimensions[0])) {
-        variable.axis++;
-    }
     tess_array *x = variable.axis < first->shape.ndim
                         ? join(&variable)
                         : tess_dataset_array(builder->session, file->dataset, name, chunks);

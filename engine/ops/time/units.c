@@ -186,6 +186,10 @@ tsi_units_parse(const char *text, const char *calendar, struct tsi_units *units,
     while (step < COUNT(steps) && !take_word(&at, steps[step].names)) {
         step++;
     }
+    if (step == COUNT(steps) && strstr(text, " since ") != NULL) {
+        return tsi_error_set(error, TESS_EINVAL,
+                             "the units '%s' must count days or a smaller unit of time", text);
+    }
     tess_date date = {.month = 1, .day = 1};
     int offset_minutes = 0;
     if (step == COUNT(steps) || !take_word(&at, (const char *[NAMES_MAX]){"since"}) ||

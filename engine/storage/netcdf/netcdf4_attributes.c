@@ -143,6 +143,9 @@ tsi_netcdf4_put_all(hid_t holder, const struct tsi_netcdf4_object *object, struc
     for (void *at = json_object_iter(object->attributes); at != NULL && error->status == TESS_OK;
          at = json_object_iter_next(object->attributes, at)) {
         const char *name = json_object_iter_key(at);
+        if (json_is_null(json_object_iter_value(at))) {
+            continue;
+        }
         if (tsi_hdf5_is_reserved(name, true)) {
             tsi_error_set(error, TESS_EINVAL, "NetCDF reserves this name");
         } else if (tsi_netcdf4_check_name(name, error) == TESS_OK) {

@@ -115,8 +115,8 @@ create_dataset(struct creation *creation, const char *name,
     const hid_t space = tsi_hdf5.H5Screate_simple(ndim, size, limit);
     const hid_t properties = new_properties(*tsi_hdf5.H5P_CLS_DATASET_CREATE_ID_g);
     uint64_t fill[2];
-    if (!tsi_json_element(json_object_get(variable->object.attributes, "_FillValue"),
-                          variable->dtype, fill)) {
+    const json_t *mask = json_object_get(variable->object.attributes, "_FillValue");
+    if (json_is_null(mask) || !tsi_json_element(mask, variable->dtype, fill)) {
         fill[0] = tsi_netcdf4_default_fill(variable->dtype);
     }
     checked(creation, tsi_hdf5.H5Pset_fill_value(properties, type, fill));

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The attributes of a variable come from `like`, then from `attributes`, and then from its packing
-// and its fill value. The defaults are those of xarray.
+// and its fill value. The defaults are those of xarray. A removed attribute stays as null, which
+// keeps its default away and is not written.
 
 #include "engine/storage/netcdf/netcdf4_options.h"
 
@@ -16,6 +17,20 @@
 
 #define CHUNK_BYTES_MIN (64 << 10)
 #define CHUNK_BYTES_MAX (4 << 20)
+
+// The mask of elements that were not decoded.
+struct stored_mask {
+    bool exists;   // also if it is only a `missing_value`
+    bool has_fill; // which is not NaN
+    double fill;
+};
+
+static const json_t *
+attribute_of(const struct tsi_netcdf4_object *object, const char *name)
+{
+    const json_t *value = json_object_get(object->attributes, name);
+    return json_is_null(value) ? NULL : value;
+}
 
 // Updates `object` from JSON text, which may be NULL, and removes the same keys from `stale`.
 static tess_status
@@ -33,9 +48,7 @@ merge(json_t *object, json_t *stale, const char *text, const char *option, struc
     for (void *at = json_object_iter(given); at != NULL; at = json_object_iter_next(given, at)) {
         const char *key = json_object_iter_key(at);
         json_object_del(stale, key);
-        if (json_is_null(json_object_iter_value(at))) {
-            json_object_del(object, key);
-        } else if (json_object_set(object, key, json_object_iter_value(at)) != 0) {
+        if (json_object_set(object, key, json_object_iter_value(at)) != 0) {
             status = tsi_entry_no_memory(error);
         }
     }
@@ -97,6 +110,11 @@ static tess_status
 inherit_from_array(const struct tsi_netcdf4_object *object, const struct tsi_zarr_draft *draft,
                    const tess_netcdf_options *options, bool is_packed, struct tsi_error *error)
 {
+    if (tsi_cf_is_text_mapping(options->like)) {
+        const tess_status status = inherit(object, options->like->attributes, options->like, error);
+        json_object_del(object->attributes, "_FillValue");
+        return status;
+    }
     struct tsi_cf_copy copy = {.format = 3};
     tess_store_options own = {.like = options->like,
                               .dimensions =
@@ -125,22 +143,46 @@ set_element(const struct tsi_netcdf4_object *object, const char *name, const voi
            json_object_set_new(object->attribute_dtypes, name, json_string(tess_dtype_name(dtype)));
 }
 
+static bool
+is_copy(const tess_netcdf_options *options)
+{
+    return options->like != NULL && !((const struct tsi_entry *)options->like)->is_decoded;
+}
+
+// `object` has only the inherited attributes.
+static struct stored_mask
+find_stored_mask(const struct tsi_netcdf4_object *object, tess_dtype given,
+                 const tess_netcdf_options *options)
+{
+    const json_t *mask = attribute_of(object, "_FillValue");
+    struct stored_mask stored = {0};
+    uint64_t element[2];
+    stored.exists =
+        is_copy(options) && (mask != NULL || attribute_of(object, "missing_value") != NULL);
+    if (stored.exists && tsi_cf_mask_element(mask, given, element)) {
+        stored.fill = tsi_scalar_to_f64(given, (struct tsi_scalar){element[0]});
+        stored.has_fill = !isnan(stored.fill);
+    }
+    return stored;
+}
+
 static tess_status
 set_fill(const struct tsi_netcdf4_object *object, tess_dtype given,
-         const tess_netcdf_options *options, struct tsi_netcdf4_conversion *conversion,
-         struct tsi_error *error)
+         const tess_netcdf_options *options, struct stored_mask stored,
+         struct tsi_netcdf4_conversion *conversion, struct tsi_error *error)
 {
     const tess_dtype dtype = conversion->dtype;
-    const json_t *mask = json_object_get(object->attributes, "_FillValue");
-    const json_t *missing = json_object_get(object->attributes, "missing_value");
-    const bool is_copy =
-        options->like != NULL && !((const struct tsi_entry *)options->like)->is_decoded;
+    const json_t *mask = attribute_of(object, "_FillValue");
+    const json_t *missing = attribute_of(object, "missing_value");
+    const bool is_removed = json_is_null(json_object_get(object->attributes, "_FillValue"));
+    const bool is_named = options->fill_value != NULL || mask != NULL;
     const bool has_nan = tsi_dtype_kind(given) == TSI_KIND_FLOAT;
     const bool keeps_nan = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT;
-    int failures = 0;
-    conversion->replaces_nan = has_nan && (options->fill_value != NULL || !keeps_nan);
     // xarray cannot save a variable whose two masks differ.
-    if (tsi_json_is_text(missing) || !tsi_json_element(missing, dtype, conversion->fill)) {
+    const bool has_missing = missing != NULL && !tsi_json_is_text(missing) &&
+                             tsi_json_element(missing, dtype, conversion->fill);
+    int failures = 0;
+    if (!has_missing) {
         conversion->fill[0] =
             keeps_nan ? tsi_scalar_from_f64(dtype, NAN).bits : tsi_netcdf4_default_fill(dtype);
     } else if (json_object_get(object->attribute_dtypes, "missing_value") == NULL) {
@@ -152,7 +194,19 @@ set_fill(const struct tsi_netcdf4_object *object, tess_dtype given,
         return tsi_error_set(error, TESS_EDTYPE, "_FillValue is not a value of %s",
                              tess_dtype_name(dtype));
     }
-    if (options->fill_value != NULL || mask != NULL || (has_nan && !(is_copy && keeps_nan))) {
+    const double fill = tsi_scalar_to_f64(dtype, (struct tsi_scalar){conversion->fill[0]});
+    if (stored.has_fill && !is_removed &&
+        fill != (dtype == TESS_F32 ? (double)(float)stored.fill : stored.fill)) {
+        return tsi_error_set(error, TESS_EINVAL,
+                             "`like` marks missing values with another _FillValue; open its "
+                             "dataset with decode_cf to change that");
+    }
+    // A copy keeps its elements, even NaN beside another mask.
+    const bool is_unchanged = keeps_nan && options->fill_value == NULL &&
+                              (stored.has_fill || (stored.exists && !is_named));
+    conversion->replaces_nan =
+        has_nan && !isnan(fill) && !is_unchanged && (is_named || has_missing || !is_removed);
+    if (is_named || (has_nan && !is_removed && !(is_copy(options) && keeps_nan))) {
         failures |= set_element(object, "_FillValue", conversion->fill, dtype);
     }
     return failures == 0 ? TESS_OK : tsi_entry_no_memory(error);
@@ -166,7 +220,7 @@ set_packing(const struct tsi_netcdf4_object *object, tess_dtype given,
     const double values[] = {options->add_offset, options->scale_factor};
     int failures = 0;
     for (int i = 0; i < 2 && (values[0] != 0 || values[1] != 0); i++) {
-        if (!isfinite(values[i]) || json_object_get(object->attributes, names[i]) != NULL) {
+        if (!isfinite(values[i]) || attribute_of(object, names[i]) != NULL) {
             return tsi_error_set(error, TESS_EINVAL,
                                  isfinite(values[i]) ? "it is already packed, by its attribute %s"
                                                      : "%s is not finite",
@@ -331,21 +385,24 @@ tsi_netcdf4_define_variable(struct tsi_netcdf4 *schema, const char *path,
     if (status == TESS_OK && options->like != NULL) {
         status = inherit_from_array(object, draft, options, conversion->is_packed, error);
     }
+    const struct stored_mask stored = find_stored_mask(object, draft->dtype, options);
     status = status == TESS_OK ? set_dimensions(schema, &draft->shape, options, error) : status;
     status = status == TESS_OK ? merge_options(object, options, error) : status;
     status = status == TESS_OK ? set_packing(object, draft->dtype, options, error) : status;
-    return status == TESS_OK ? set_fill(object, draft->dtype, options, conversion, error) : status;
+    return status == TESS_OK ? set_fill(object, draft->dtype, options, stored, conversion, error)
+                             : status;
 }
 
 tess_netcdf_options
 tsi_netcdf4_options_like(const tess_entry *entry)
 {
-    tess_netcdf_options options = {.struct_bytes = sizeof options,
-                                   .like = entry,
-                                   .chunks = {.ndim = entry->chunks.ndim},
-                                   .deflate_level = entry->deflate_level,
-                                   .no_shuffle = entry->deflate_level > 0 && !entry->has_shuffle,
-                                   .fletcher32 = entry->has_fletcher32};
+    tess_netcdf_options options = {
+        .struct_bytes = sizeof options,
+        .like = entry,
+        .chunks = {.ndim = entry->refusal == NULL ? entry->chunks.ndim : 0},
+        .deflate_level = entry->deflate_level,
+        .no_shuffle = entry->deflate_level > 0 && !entry->has_shuffle,
+        .fletcher32 = entry->has_fletcher32};
     memcpy(options.chunks.step, entry->chunks.size, sizeof options.chunks.step);
     return options;
 }
