@@ -36,7 +36,7 @@ def _rename(datastore: Any, old: str, new: str) -> None:
 
 
 def _free_name(target: Any) -> str:
-    stem, taken = target.variable_name + SUFFIX, target.datastore.ds.variables
+    stem, taken = f"{target.variable_name}{SUFFIX}", target.datastore.ds.variables
     names = itertools.chain([stem], (f"{stem}_{number}" for number in itertools.count(2)))
     return next(name for name in names if name not in taken)
 
