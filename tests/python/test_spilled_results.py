@@ -161,3 +161,12 @@ def test_a_call_outlasts_many_inputs_that_miss_the_same_value(client, log):
         gates.append(client.submit(lambda _: time.sleep(0.05), gates[-1]))
     readers = client.map(lambda x, _: x.sum(), [block] * 12, gates)
     assert client.submit(sum, readers).result() == 12 * MIB and log.count() == 2
+
+
+def test_requests_to_move_results_only_wait(client):
+    client.replicate(first := client.submit(np.ones, MIB))
+    with pytest.warns(UserWarning, match="replicate: n ignored"):
+        client.replicate(second := client.submit(np.zeros, MIB), 2)
+    with pytest.warns(UserWarning, match="rebalance: workers ignored"):
+        client.rebalance([third := client.submit(np.arange, MIB)], list(client.nthreads()))
+    assert first.done() and second.done() and third.done()

@@ -19,6 +19,7 @@ from tessera._distributed.client.persisted import ChunkFuture, futures_of
 from tessera._distributed.client.questions import Ask
 from tessera._distributed.client.registration import Registration
 from tessera._distributed.client.waiting import wait_for
+from tessera._util.warnings import warn
 
 # A question to the scheduler, its subject, and the one chunk that matters, if there is one.
 Place = tuple[Ask, int, int | None]
@@ -36,6 +37,12 @@ def _place_of(future: Any) -> Place | None:
         if not payloads.runner_of(task.result):
             return Ask.HOLDERS, arrays[0].token, number
     return None if task.handle is None else (Ask.MAKERS, _core.ticket_id(task.handle), None)
+
+
+def _wait_in_place(method: str, futures: Any, **options: Any) -> None:
+    if given := [name for name, value in options.items() if value is not None]:
+        warn(f"{method}: {', '.join(given)} ignored, because workers fetch results when needed")
+    wait_for(calls_in(futures), None, "ALL_COMPLETED")
 
 
 class Locations(Registration):
@@ -130,7 +137,9 @@ class Locations(Registration):
         }
 
     @awaitable
-    def rebalance(self, futures: Any = None, *, asynchronous: bool | None = None) -> None:
+    def rebalance(
+        self, futures: Any = None, workers: Any = None, *, asynchronous: bool | None = None
+    ) -> None:
         """Wait for futures. Unlike in Dask, their results are not moved.
 
         Calls run on any free worker, wherever their inputs are, and a full worker spills to disk.
@@ -139,22 +148,35 @@ class Locations(Registration):
         ----------
         futures : object, optional
             Futures or persisted collections.
+        workers : list, optional
+            Accepted for compatibility with Dask. It has no effect, and causes a warning.
         asynchronous : bool, optional
             If true, return an awaitable instead of waiting. An asynchronous client always does
             that.
         """
-        wait_for(calls_in(futures), None, "ALL_COMPLETED")
+        _wait_in_place("rebalance", futures, workers=workers)
 
     @awaitable
-    def replicate(self, futures: Any, *, asynchronous: bool | None = None) -> None:
+    def replicate(
+        self,
+        futures: Any,
+        n: int | None = None,
+        workers: Any = None,
+        branching_factor: int | None = None,
+        *,
+        asynchronous: bool | None = None,
+    ) -> None:
         """Wait for futures. Unlike in Dask, a worker copies a result only when it first needs it.
 
         Parameters
         ----------
         futures : object
             Futures or persisted collections.
+        n, workers, branching_factor : optional
+            Accepted for compatibility with Dask. They have no effect, and cause a warning.
         asynchronous : bool, optional
             If true, return an awaitable instead of waiting. An asynchronous client always does
             that.
         """
-        wait_for(calls_in(futures), None, "ALL_COMPLETED")
+        options = {"n": n, "workers": workers, "branching_factor": branching_factor}
+        _wait_in_place("replicate", futures, **options)
