@@ -18,6 +18,7 @@ import offered_tasks as offered
 import pytest
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until
+from tessera import _core
 from tessera.distributed import Client
 
 MODULE = ("--python-module", offered.__file__)
@@ -167,11 +168,22 @@ def test_a_scheduler_that_was_stopped_for_long_loses_nothing_unless_it_is_replac
             lost.sum().compute(scheduler=other)
 
 
-def test_a_scattered_value_that_was_lost_with_the_scheduler_fails_its_calls(tmp_path):
+def client_with_ids(daemons, are_high):
+    """The task ids of a client start at a random 64-bit number, whose top bit is chosen here."""
+    for _ in range(64):
+        client = Client(daemons.file, timeout=PATIENCE, allow_pickle=True)
+        if (_core.ticket_id(client.submit(int).handle) % 2**64 >= 2**63) == are_high:
+            return client
+        client.close()
+    raise AssertionError("the ids are not random")
+
+
+@pytest.mark.parametrize("are_high", [False, True])
+def test_a_scattered_value_that_was_lost_with_the_scheduler_fails_its_calls(tmp_path, are_high):
     with Daemons(tmp_path) as daemons:
         scheduler = daemons.scheduler()
         daemons.worker("--allow-pickle")
-        with Client(daemons.file, timeout=PATIENCE, allow_pickle=True) as client:
+        with client_with_ids(daemons, are_high) as client:
             source = da.arange(10, chunks=5)
             kept, scattered = source.persist(), client.scatter(np.ones(10**5))
             scheduler.kill()

@@ -208,7 +208,8 @@ class TaskState:
         """
         origin, _, tokens = detail.partition(" ")
         self.registry.note_loss(map(int, tokens.split()) if kind == "lost" else ())
-        self._missed += (tokens if int(origin) == _core.ticket_id(self.handle) else detail,)
+        is_own = int(origin) == _core.ticket_id(self.handle) % 2**64  # a runner's ids are unsigned
+        self._missed += (tokens if is_own else detail,)
         return self.call is not None and self._missed.count(self._missed[-1]) <= MISSES_MAX
 
     def _look(self) -> str:
