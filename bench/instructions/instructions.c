@@ -145,7 +145,7 @@ schedule(tess_array *x, enum tsi_target_mode mode)
     step(&crew, (struct tsi_sched_event){.kind = TSI_SCHED_CLIENT_JOINED, .peer = CLIENT});
     step(&crew, (struct tsi_sched_event){.kind = TSI_SCHED_JOB_SUBMITTED,
                                          .peer = CLIENT,
-                                         .job_submitted = {1, plan.program, false, 0}});
+                                         .job_submitted = {1, .program = plan.program}});
     play(&crew);
     printf("%llu tasks\n", (unsigned long long)crew.done);
     tsi_sched_free(crew.sched);

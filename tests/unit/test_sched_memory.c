@@ -110,7 +110,7 @@ play(struct run *run, const struct tsi_program *program)
 {
     feed(run, (struct tsi_sched_event){.kind = TSI_SCHED_JOB_SUBMITTED,
                                        .peer = 1,
-                                       .job_submitted = {5, program, false, 0}});
+                                       .job_submitted = {5, .program = program}});
     bool lost = false;
     for (int quiet = 0, round = 0; quiet < 3 && !run->given_back; round++) {
         size_t moved = obey(run);
