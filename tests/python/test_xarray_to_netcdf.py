@@ -195,3 +195,13 @@ def test_a_failed_deferred_write_renames_its_variables_until_it_succeeds(how):
     os.remove("broken")
     later.compute()
     xr.testing.assert_identical(xr.load_dataset("a.nc"), dataset.compute())
+
+
+def test_a_file_that_the_user_calls_partial_is_marked_too():
+    dataset = xr.Dataset({"a": ("x", failing_while("broken"))})
+    with pytest.raises(ZeroDivisionError) as caught:
+        dataset.to_netcdf("a.partial", engine="netcdf4")
+    assert "renamed" not in str(getattr(caught.value, "__notes__", ""))
+    with pytest.raises(ZeroDivisionError):
+        dataset.to_netcdf("a.partial", engine="netcdf4", compute=False).compute()
+    assert set(xr.load_dataset("a.partial", engine="netcdf4")) == {"a_incomplete"}

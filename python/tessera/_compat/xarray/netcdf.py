@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
+import re
 import shutil
 import sys
 import weakref
@@ -29,7 +30,7 @@ from tessera.array._ops.io import store as objects
 
 HDF5_WRAPPERS = ("NetCDF4ArrayWrapper", "H5NetCDFArrayWrapper")
 WRAPPERS = (*HDF5_WRAPPERS, "ScipyArrayWrapper")
-TEMPORARY = ".partial"  # the suffix of a file that replaces its target when it is complete
+TEMPORARY = r"/\.[0-9a-f]{16}\.partial$"  # the paths that `replacing` makes
 OPEN_FILES_MAX = 128  # as in xarray's cache, which serves any further files of a compute
 
 _open_writes: weakref.WeakSet[_FileWrite] = weakref.WeakSet()
@@ -93,7 +94,7 @@ def _path_in_file(target: Any) -> str:
 
 def _is_in_place(target: Any) -> bool:
     path = next(iter(getattr(target.datastore._manager, "_args", ())), None)
-    return isinstance(path, str) and not path.endswith(TEMPORARY)
+    return isinstance(path, str) and not re.search(TEMPORARY, path)
 
 
 def _is_whole_variable(x: Any, target: Any, region: Any) -> bool:
@@ -152,7 +153,7 @@ def replacing(dataset: Any, target: Any, arguments: dict[str, Any]) -> Iterator[
     if not is_computed or (path := _replaceable(target)) is None:
         yield target
         return
-    temporary = os.path.join(os.path.dirname(path), f".{os.urandom(8).hex()}{TEMPORARY}")
+    temporary = os.path.join(os.path.dirname(path), f".{os.urandom(8).hex()}.partial")
     try:
         if os.path.exists(path):
             os.close(os.open(temporary, os.O_CREAT | os.O_EXCL, 0o600))
