@@ -12,7 +12,7 @@ import sys
 
 from peer import IS_TESSERA, JOB, SIZE, THREADS, find_built_package, need, serve, time_limit
 
-SECONDS_MAX = 300  # for Dask
+SECONDS_MAX = 170  # for Dask, and below the default of `tessera-bench --timeout`
 
 
 def measure():
