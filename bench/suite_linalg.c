@@ -47,8 +47,8 @@ run_product(void *state)
     const tess_chunks chunks = TESS_CHUNKS(CHUNK, CHUNK);
     const tess_dtype dtype = job->setup.variant == F64 ? TESS_F64 : TESS_F32;
     const double start = bench_now();
-    tess_array *a = tess_from_memory(job->session, job->in[0], dtype, shape, NULL, chunks);
-    tess_array *b = tess_from_memory(job->session, job->in[1], dtype, shape, NULL, chunks);
+    tess_array *a = tess_from_memory(job->session, (void *)job->in[0], dtype, shape, NULL, chunks);
+    tess_array *b = tess_from_memory(job->session, (void *)job->in[1], dtype, shape, NULL, chunks);
     const double seconds = bench_job_compute(job, tess_matmul(a, b), start);
     return seconds < 0 ? seconds : 2.0 * (double)n * (double)n * (double)n / seconds;
 }

@@ -14,7 +14,8 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parent.parent
 RESULTS = TOP / "bench/results/run.json"
 # Each of these suites is published as a run of its own, so that it can be measured alone.
-SEPARATE = {suite: RESULTS.with_stem(suite) for suite in ("solvers", "functions", "workflows")}
+SEPARATE = {suite: RESULTS.with_stem(suite)
+            for suite in ("solvers", "functions", "workflows", "graphs")}
 SOURCE_SUITES = ("expressions", "cluster", "xarray", "programs", "solvers", "functions", "workloads")
 HEADLINES = ("python-main-rng", "python-cluster-rng", "program-heat", "program-runge-kutta",
              "python-chunks", "python-map", "python-tasks")
@@ -27,6 +28,8 @@ SWEEPS = {
     "Solvers": lambda row: row["suite"] == "solvers",
     "Functions on chunks": lambda row: row["suite"] == "functions",
     "Workflows of libraries": lambda row: row["suite"] == "workflows",
+    "Jobs larger than memory": lambda row: row["suite"] == "workloads",
+    "Graphs of Python tasks": lambda row: row["suite"] == "graphs",
 }
 COLOURS = {"dask-threads": "#e69f00", "numpy": "#0072b2", "dask-distributed": "#d55e00",
            "frisky": "#009e73", "dask-flox": "#cc79a7", "others": "#666666"}
@@ -207,21 +210,21 @@ def headlines(run):
 
 
 def time_and_memory(side):
-    peak = side.get("peak_resident_bytes")
-    return own(side | {"unit": "s"}) + (f", {peak / 1e6:,.0f} MB" if peak else "")
+    if side["status"] != "measured":
+        return side["why"]
+    time, peak = own(side | {"unit": "s"}), side.get("peak_resident_bytes")
+    if growth := note(side, "growth"):
+        return f"{time}, growth {growth}"
+    return time + (f", {peak / 1e6:,.0f} MB" if peak else "")
 
 
-def xarray_table(run):
-    lines = [{"Benchmark": f"`{row['name']}`", "Job": work(row),
-              "Dask": "".join(map(time_and_memory, peers(row))), "Tessera": time_and_memory(row)}
-             for row in run["benches"] if row["suite"] == "xarray"]
+def beside_dask(run, suite):
+    """Return a table of the times and the memory of a suite whose only peer is Dask."""
+    lines = [{"Row": f"`{row['name']}`", "Work": "" if suite == "workflows" else work(row),
+              "Dask": "".join(map(time_and_memory, peers(row))), "Tessera": time_and_memory(row),
+              "Speed-up": "".join(ratio(peer) for peer in peers(row) if "ratio" in peer)}
+             for row in run["benches"] if row["suite"] == suite]
     return markdown(lines) if lines else ""
-
-
-def workflow_table(run):
-    return markdown([{"Row": f"`{row['name']}`", "Dask": "".join(map(time_and_memory, peers(row))),
-                      "Tessera": time_and_memory(row), "Speed-up": "".join(map(ratio, peers(row)))}
-                     for row in run["benches"]])
 
 
 def chart(run):
@@ -284,14 +287,16 @@ def command_and_versions(run):
 
 
 def details(suite, run):
-    rows = workflow_table(run) if suite == "workflows" else table(run["benches"])
+    rows = beside_dask(run, suite) if suite in ("workflows", "graphs") else table(run["benches"])
     return [origin(run), summary(run["benches"]), rows, *command_and_versions(run)]
 
 
-def separate_origins(runs):
+def separate_origins(runs, usual):
+    """Return a sentence for each build, machine or day other than the usual one."""
     suites = {}
     for suite, run in runs.items():
-        suites.setdefault(origin(run), []).append(suite)
+        if origin(run) != usual:
+            suites.setdefault(origin(run), []).append(suite)
     return [f"The {' and the '.join(names)} are from a separate run of {where}"
             for where, names in suites.items()]
 
@@ -303,13 +308,15 @@ def main(paths):
         raise ValueError(f"{RESULTS} is missing")
     others = {suite: found for suite, path in SEPARATE.items() if (found := renewed(path, documents))}
     rows = [row for one in (run, *others.values()) for row in one["benches"]]
-    where, overview = origin(run), [summary(rows), *separate_origins(others)]
+    where = origin(run)
+    overview = [summary(rows), *separate_origins(others, where)]
     figure = "![All ratios against peers, sorted](reference/ratios.svg)"
     files = {
         RESULTS: as_lines(run),
         "docs/reference/ratios.svg": chart(run),
         "README.md": filled("README.md", bench=[where, headlines(run), *overview]),
-        "docs/reference/xarray.md": filled("docs/reference/xarray.md", xarray=[xarray_table(run)]),
+        "docs/reference/xarray.md": filled(
+            "docs/reference/xarray.md", xarray=[beside_dask(run, "xarray")]),
         "docs/PERFORMANCE.md": filled("docs/PERFORMANCE.md", summary=[where, *overview, figure]),
         "docs/reference/benchmarks.md": filled(
             "docs/reference/benchmarks.md",

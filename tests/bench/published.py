@@ -43,7 +43,7 @@ def publish(room, *parts):
 def check_one_run_is_published():
     path = TOP / "bench/results/run.json"
     for published in path.parent.iterdir():
-        assert published.name in ("run.json", "solvers.json", "functions.json", "workflows.json")
+        assert published.stem in ("run", "solvers", "functions", "workflows", "graphs")
         run("report", published)
     page = (TOP / "docs/reference/benchmarks.md").read_text("utf-8")
     tables = page.split("<!-- bench: begin -->")[1].split("<!-- bench: end -->")[0]
@@ -101,9 +101,23 @@ def check_a_document_is_divided_by_suites(room):
     for text in (answer.stdout, *((room / name).read_text("utf-8") for name in PAGES[:3])):
         assert "| Functions on chunks (3) | 0 of 3 | 4.00 × | 4.00 × | `functions-2.0` 2.00 × |" in text
         assert "| Solvers (1) | 0 of 1 | 3.00 × |" in text and "Workflows of libraries (3)" in text
+    readme = (room / "README.md").read_text("utf-8")
+    assert "The workflows are from a separate run" in readme and "The solvers" not in readme
     counts = {path.stem: len(json.loads(path.read_bytes())["benches"])
               for path in (room / "bench/results").iterdir()}
     assert counts == {"run": 1, "solvers": 1, "functions": 3, "workflows": 3}
+
+
+def check_graphs_have_their_own_table(room):
+    slow = {"name": "dask", "kind": "peer", "status": "slow", "why": "more than 170 s"}
+    spill = bench("spill", [2.0], suite="graphs", rivals=[slow],
+                  notes=[{"name": "growth", "value": 55e6, "unit": "B"}])
+    answer = publish(room, part(beside_dask("graphs", "get", 4.0), spill))
+    assert answer.returncode == 0, answer.stderr
+    assert "| Graphs of Python tasks (2) | 0 of 1 | 4.00 × |" in answer.stdout
+    page = (room / PAGES[2]).read_text("utf-8")
+    assert "| 4.00 s, 10 MB | 1.00 s, 10 MB | 4.00 × |" in page
+    assert "| more than 170 s | 2.00 s, growth 55.0 MB |  |" in page
 
 
 def check_refusals(room):
@@ -128,6 +142,7 @@ def main():
         check_tables(room)
         check_workflows_are_a_separate_run(room)
         check_a_document_is_divided_by_suites(room)
+        check_graphs_have_their_own_table(room)
         check_refusals(room)
 
 
