@@ -40,7 +40,7 @@ UNLISTED_OUTPUTS = {
 }
 SIDES = "tessera,numpy,numba_n,numba_np,numba_npr"
 SAMPLES = 4096
-ENOUGH_SECONDS = 2  # after which a program is not repeated
+ENOUGH_SECONDS = 2  # after which two runs of a program are enough
 
 
 class Program:
@@ -141,7 +141,7 @@ def time_side(program, side, arguments, repeat):
     run = load_tessera(program) if side == "tessera" else load_peer(program, side)
     run(program.arguments("S"))  # compiles, and loads libraries
     times = []
-    while len(times) < repeat and sum(times) < ENOUGH_SECONDS:
+    while len(times) < repeat and (len(times) < 2 or sum(times) < ENOUGH_SECONDS):
         results = None
         given = arguments | {name: arguments[name].copy() for name in program.outputs}
         start = time.perf_counter()
