@@ -300,6 +300,7 @@ def test_coordinates_and_attributes_are_carried_over(file):
         ("w", MAPS, {"attributes": "[]"}, "not a JSON object"),
         ("w", MAPS, {"attributes": {"CLASS": 1}}, "reserves"),
         ("w", MAPS, {"attributes": {"a": 300}, "attribute_dtypes": {"a": "int8"}}, "as int8"),
+        ("w", MAPS, {"attributes": {"a": 3}, "attribute_dtypes": {"b": "int8"}}, "names 'b'"),
         ("w", MAPS, {"dtype": I8, "scale_factor": 0.1}, "do not fit int8"),
         ("w", HOLES, {"dtype": I8, "attributes": {"_FillValue": None}}, "do not fit int8"),
         ("w", MAPS - 127, {"dtype": I8}, "its fill value"),

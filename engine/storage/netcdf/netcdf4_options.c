@@ -67,6 +67,25 @@ merge_options(const struct tsi_netcdf4_object *object, const tess_netcdf_options
                              : status;
 }
 
+// Call this last, because packing and masking add attributes too.
+static tess_status
+check_attribute_dtypes(const struct tsi_netcdf4_object *object, const tess_netcdf_options *options,
+                       struct tsi_error *error)
+{
+    json_t *given = json_object();
+    tess_status status = merge(given, NULL, options->attribute_dtypes, "`attribute_dtypes`", error);
+    for (void *at = json_object_iter(given); at != NULL && status == TESS_OK;
+         at = json_object_iter_next(given, at)) {
+        const char *key = json_object_iter_key(at);
+        if (attribute_of(object, key) == NULL) {
+            status = tsi_error_set(error, TESS_EINVAL,
+                                   "`attribute_dtypes` names '%s', which is not an attribute", key);
+        }
+    }
+    json_decref(given);
+    return status;
+}
+
 // An attribute keeps its dtype, unless it was decoded, has several axes or has a dtype that NetCDF
 // lacks. Another format may have kept NetCDF's own bookkeeping, which is out of date.
 static tess_status
@@ -99,11 +118,15 @@ tsi_netcdf4_define_group(struct tsi_netcdf4 *schema, const char *path,
 {
     int index = 0;
     tess_status status = tsi_netcdf4_add_group(schema, path, &index, error);
-    if (status == TESS_OK && options->like != NULL) {
-        status =
-            inherit(&schema->groups.items[index], options->like->attributes, options->like, error);
+    if (status != TESS_OK) {
+        return status;
     }
-    return status == TESS_OK ? merge_options(&schema->groups.items[index], options, error) : status;
+    const struct tsi_netcdf4_object *group = &schema->groups.items[index];
+    if (options->like != NULL) {
+        status = inherit(group, options->like->attributes, options->like, error);
+    }
+    status = status == TESS_OK ? merge_options(group, options, error) : status;
+    return status == TESS_OK ? check_attribute_dtypes(group, options, error) : status;
 }
 
 static tess_status
@@ -389,8 +412,9 @@ tsi_netcdf4_define_variable(struct tsi_netcdf4 *schema, const char *path,
     status = status == TESS_OK ? set_dimensions(schema, &draft->shape, options, error) : status;
     status = status == TESS_OK ? merge_options(object, options, error) : status;
     status = status == TESS_OK ? set_packing(object, draft->dtype, options, error) : status;
-    return status == TESS_OK ? set_fill(object, draft->dtype, options, stored, conversion, error)
-                             : status;
+    status = status == TESS_OK ? set_fill(object, draft->dtype, options, stored, conversion, error)
+                               : status;
+    return status == TESS_OK ? check_attribute_dtypes(object, options, error) : status;
 }
 
 tess_netcdf_options
