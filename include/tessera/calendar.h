@@ -55,8 +55,9 @@ TESS_NODISCARD TESS_API tess_status tess_time_decode(tess_array *times, const ch
                                                      const char *calendar, tess_date *dates,
                                                      int64_t count);
 
-// Returns the vector of the times of `count` dates. Fails with TESS_EDTYPE unless `dtype` is
-// TESS_F64, or is TESS_I64 and can represent all times exactly.
+// Returns the vector of the times of `count` dates. `dtype` is TESS_F64, TESS_I64 or TESS_NONE,
+// which selects int64 if all times are whole numbers in its range, and float64 otherwise. Fails
+// with TESS_EDTYPE for other dtypes, and if TESS_I64 cannot represent a time exactly.
 TESS_API tess_array *tess_time_encode(tess_session *session, const tess_date *dates, int64_t count,
                                       const char *units, const char *calendar, tess_dtype dtype);
 

@@ -42,8 +42,8 @@ TESS_API void tess_series_close(tess_series *series);
 
 // Returns the variable `name` of all files, concatenated along the time dimension in the promoted
 // dtype. `chunks` applies to each file. A variable without that dimension comes from the earliest
-// file. The time coordinate and its bounds have the units of the earliest file, and become float64
-// if they have to be converted.
+// file. The time coordinate and its bounds have the units of the earliest file. If they have to be
+// converted, they become float64, unless that file has int64 and all results are whole numbers.
 //
 // The coordinates of the other dimensions are read immediately. Fails with TESS_ESHAPE if the files
 // differ in the names or sizes of those dimensions, and with TESS_EINVAL if they differ in those

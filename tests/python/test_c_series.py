@@ -73,6 +73,16 @@ def test_files_may_differ_in_format_units_and_packing(c, tmp_path):
     np.testing.assert_allclose(read(c, "edges", *paths), np.c_[times, ends], rtol=1e-15)
 
 
+def test_converted_nanoseconds_stay_exact(c, tmp_path):
+    paths = [tmp_path / "a.nc", tmp_path / "b.nc"]
+    part([1, 3], "nanoseconds since 1970-01-01", "standard").to_netcdf(paths[0])
+    part([1, 3], "nanoseconds since 2020-01-01", "standard").to_netcdf(paths[1])
+    expected = xr.concat([xr.load_dataset(path) for path in paths], "time")
+    for name in ("time", "edges"):
+        found = read(c, name, *paths)
+        np.testing.assert_array_equal(found, expected[name].values.view("i8"), strict=True)
+
+
 def test_hundreds_of_files_are_sorted_by_time(c, tmp_path):
     model = bytes(part([0], "days since 0000-01-01").to_netcdf(engine="scipy"))
     for year in range(500):

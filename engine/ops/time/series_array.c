@@ -100,7 +100,7 @@ open_part(const struct variable *variable, const struct tsi_series_file *file)
     if (builder->failed == NULL && variable->is_time &&
         !is_same(time_units_of(part, file), wanted)) {
         x = tess_time_convert(x, time_units_of(part, file), tess_series_calendar(variable->series),
-                              wanted, TESS_F64);
+                              wanted, variable->first->dtype == TESS_I64 ? TESS_NONE : TESS_F64);
     }
     tess_entry_free(part);
     return x;

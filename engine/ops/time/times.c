@@ -138,10 +138,23 @@ find_time(tsi_instant instant, const struct tsi_units *units, tess_dtype dtype, 
     return is_missing || (rest_ns == 0 && whole > INT64_MIN && whole <= INT64_MAX);
 }
 
+static tess_dtype
+choose_dtype(const tsi_instant *instants, int64_t count, const struct tsi_units *units)
+{
+    for (int64_t i = 0; i < count; i++) {
+        if (instants[i] == TSI_INSTANT_MISSING ||
+            !find_time(instants[i], units, TESS_I64, &(union number){0})) {
+            return TESS_F64;
+        }
+    }
+    return TESS_I64;
+}
+
 static tess_array *
 encode(struct tsi_builder *builder, const tsi_instant *instants, tess_shape shape, int64_t count,
        const struct tsi_units *units, tess_dtype dtype)
 {
+    dtype = dtype != TESS_NONE ? dtype : choose_dtype(instants, count, units);
     if (dtype != TESS_F64 && dtype != TESS_I64) {
         return tsi_builder_fail(builder, NULL, TESS_EDTYPE, "the dtype must be float64 or int64");
     }
