@@ -30,6 +30,7 @@ struct loop {
     tsi_team_step *step;
     void *context;
     struct member *owner;
+    uint64_t rank;
     atomic_int members;           // that work on it, with the owner
     struct loop *next, *previous; // in the team's circle, under its lock; NULL once removed
     _Atomic(int64_t) left;        // steps that nobody has taken
@@ -56,11 +57,12 @@ struct tsi_team {
     struct member *top;
     struct member *watcher; // the sleeper that watches the alarm, or NULL
     uint64_t watched_ns;    // when it wakes up; UINT64_MAX without one
-    struct loop *loops;     // the one that gets the next helper
+    struct loop *loops;     // where the search for a loop to help begins
     struct member members[];
 };
 
 static _Thread_local struct member *self;
+static _Thread_local uint64_t own_rank;
 
 struct tsi_team *
 tsi_team_new(int size, tsi_team_demand *demand, void *context)
@@ -100,6 +102,14 @@ void
 tsi_team_join(struct tsi_team *team)
 {
     self = team != NULL ? &team->members[team->joined++] : NULL;
+}
+
+uint64_t
+tsi_team_set_rank(uint64_t rank)
+{
+    const uint64_t previous = own_rank;
+    own_rank = rank;
+    return previous;
 }
 
 int
@@ -310,6 +320,17 @@ run_step(struct loop *loop)
     return true;
 }
 
+// Loops of the same rank take turns. The first loop must have steps left.
+static struct loop *
+choose_loop(const struct tsi_team *team)
+{
+    struct loop *best = team->loops;
+    for (struct loop *loop = best->next; loop != team->loops && best->rank > 0; loop = loop->next) {
+        best = loop->rank < best->rank && loop->left > 0 ? loop : best;
+    }
+    return best;
+}
+
 // The lock is held before and after.
 static void
 help(struct tsi_team *team, struct loop *loop)
@@ -319,8 +340,10 @@ help(struct tsi_team *team, struct loop *loop)
     team->helping++;
     loop->members++;
     wake_and_unlock(team, 1);
+    own_rank = loop->rank; // for nested loops
     while (run_step(loop) && find_demand(team, 0) <= team->sleeping + team->waking) {
     }
+    own_rank = 0;
     if (--loop->members == 0) {
         sem_post(&owner->wake);
     }
@@ -345,7 +368,7 @@ tsi_team_wait(struct tsi_team *team)
         if (team->loops == NULL) {
             is_due = sleep_in(team) && take_alarm(team);
         } else if (team->loops->left > 0) {
-            help(team, team->loops);
+            help(team, choose_loop(team));
         } else {
             remove_loop(team, team->loops);
         }
@@ -386,6 +409,7 @@ tsi_team_for(int64_t count, tsi_team_step *step, void *context, struct tsi_error
     struct loop loop = {.step = step,
                         .context = context,
                         .owner = self,
+                        .rank = own_rank,
                         .members = 1,
                         .left = count,
                         .failed = count,

@@ -27,6 +27,12 @@ typedef tess_status tsi_team_step(void *context, int64_t index, struct tsi_error
 tess_status tsi_team_for(int64_t count, tsi_team_step *step, void *context,
                          struct tsi_error *error);
 
+// Sets the rank of the loops that the calling thread starts, and returns the previous one, which
+// the caller must restore. Idle members help the loops of the lowest rank first, so tasks whose
+// results are consumed in order can finish one after the other, and not all at the end. The default
+// is 0.
+uint64_t tsi_team_set_rank(uint64_t rank);
+
 // The number of threads in the calling thread's team, or 1.
 int tsi_team_size(void);
 

@@ -90,7 +90,7 @@ make_chunk(const struct writer *writer, const struct tsi_part *part, struct tsi_
         *chunk = (struct tsi_span){0};
         return TESS_OK;
     }
-    return tsi_codecs_encode(&layout->codecs, chunk, writer->spare, writer->error);
+    return tsi_codecs_encode(&layout->codecs, chunk, writer->spare, NULL, writer->error);
 }
 
 static tess_status
@@ -211,7 +211,7 @@ make_shard(const struct writer *writer, const struct tsi_part *part, struct tsi_
     const size_t end = status == TESS_OK ? close_gaps(writer, first) : first;
     struct tsi_span index = {writer->index, layout->index_codecs.bytes[0]};
     status = status == TESS_OK ? tsi_codecs_encode(&layout->index_codecs, &index,
-                                                   writer->index_spare, writer->error)
+                                                   writer->index_spare, NULL, writer->error)
                                : status;
     *shard = (struct tsi_span){0};
     if (status == TESS_OK && end > first) {

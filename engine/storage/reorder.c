@@ -192,6 +192,19 @@ unlock(struct tsi_reorder *reorder, struct tsi_error *error)
     return status;
 }
 
+// Writes a block without copying it, and then those that wait for it. Returns false if it is early.
+static bool
+write_if_due(struct tsi_reorder *reorder, struct lane *lane, int64_t index, struct tsi_span block)
+{
+    if (next_lane(reorder) != lane || lane->written != index) {
+        return false;
+    }
+    lane->written++;
+    reorder->write(lane->context, block, &reorder->failure);
+    write_waiting(reorder, TURN_BYTES);
+    return true;
+}
+
 tess_status
 tsi_reorder_put(struct tsi_reorder *reorder, int lane, int64_t index, struct tsi_span block,
                 struct tsi_error *error)
@@ -201,16 +214,19 @@ tsi_reorder_put(struct tsi_reorder *reorder, int lane, int64_t index, struct tsi
     if (atomic_exchange(&slot->has_arrived, true)) {
         return TESS_OK;
     }
+    if (pthread_mutex_trylock(&reorder->lock) == 0) {
+        if (write_if_due(reorder, own, index, block)) {
+            return unlock(reorder, error);
+        }
+        pthread_mutex_unlock(&reorder->lock);
+    }
     slot->bytes = block.bytes;
     put_in_memory(reorder, slot, block.data);
     if ((slot->is_waiting ? pthread_mutex_trylock : pthread_mutex_lock)(&reorder->lock) != 0) {
         return TESS_OK;
     }
     write_waiting(reorder, TURN_BYTES);
-    if (!slot->is_waiting && next_lane(reorder) == own && own->written == index) {
-        own->written++;
-        reorder->write(own->context, block, &reorder->failure);
-    } else if (!slot->is_waiting) {
+    if (!slot->is_waiting && !write_if_due(reorder, own, index, block)) {
         put_in_spool(reorder, slot, block.data);
     }
     return unlock(reorder, error);

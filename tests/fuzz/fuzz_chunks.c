@@ -49,7 +49,7 @@ check_round_trip(const struct tsi_codecs *codecs, struct tsi_span chunk)
     }
     unsigned char *spare = malloc(2 * codecs->spare_bytes + 1);
     chunk.bytes = codecs->bytes[0];
-    require(tsi_codecs_encode(codecs, &chunk, spare + codecs->spare_bytes, NULL) != TESS_OK ||
+    require(tsi_codecs_encode(codecs, &chunk, spare + codecs->spare_bytes, NULL, NULL) != TESS_OK ||
                 tsi_codecs_decode(codecs, &chunk, spare, NULL, NULL) == TESS_OK,
             "what was encoded is refused");
     free(spare);

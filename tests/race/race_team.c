@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A team of 64 threads runs tasks that consist of parallel loops. Every step runs once, idle
-// members help, the lowest failure is reported, and one member gets the alarm. A lost wake-up would
-// hang.
+// members help in the order of ranks, the lowest failure is reported, and one member gets the
+// alarm. A lost wake-up would hang.
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -121,11 +121,54 @@ gather_all(void)
     pthread_barrier_destroy(&barrier);
 }
 
+struct ranking {
+    pthread_barrier_t started;
+    pthread_barrier_t helped;
+    atomic_int tasks;
+    int steps;
+};
+
+static struct ranking ranking;
+
+// The owner waits in the first step, which leaves the second one to the helper.
+static tess_status
+check_rank(void *rank, int64_t index, struct tsi_error *error)
+{
+    (void)error;
+    if (index == 0) {
+        pthread_barrier_wait(&ranking.started);
+    } else {
+        ranking.steps++;
+        TSI_CHECK(*(int *)rank == ranking.steps);
+    }
+    if (index == 0 || ranking.steps == THREADS - 1) {
+        pthread_barrier_wait(&ranking.helped);
+    }
+    return TESS_OK;
+}
+
+// All members but one start loops of shuffled ranks. That one then becomes their only helper.
+static void
+rank_loops(void)
+{
+    int rank = ranking.tasks++ * 27 % THREADS;
+    if (rank == 0) {
+        pthread_barrier_wait(&ranking.started);
+        return;
+    }
+    const uint64_t previous = tsi_team_set_rank((uint64_t)rank);
+    TSI_CHECK(previous == 0);
+    (void)tsi_team_for(2, check_rank, &rank, NULL);
+    tsi_team_set_rank(previous);
+}
+
 int
 main(void)
 {
     pthread_t threads[THREADS];
     sem_init(&done, 0, 0);
+    pthread_barrier_init(&ranking.started, NULL, THREADS);
+    pthread_barrier_init(&ranking.helped, NULL, THREADS);
     team = tsi_team_new(THREADS, find_demand, NULL);
     for (int i = 0; i < THREADS; i++) {
         if (team == NULL || pthread_create(&threads[i], NULL, work, NULL) != 0) {
@@ -138,6 +181,8 @@ main(void)
         run_tasks(nest_loops, 1 + round % 3);
         run_tasks(fail_loop, 1 + 3 * round);
         run_tasks(gather_all, 1);
+        ranking.steps = 0;
+        run_tasks(rank_loops, THREADS);
         tsi_team_set_alarm(team, tsi_clock_ns() + (uint64_t)(round % 2) * TSI_MILLISECOND);
         tsi_team_wake(team, 0);
         sem_wait(&done);

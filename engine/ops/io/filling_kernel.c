@@ -3,6 +3,7 @@
 // The task that encodes chunks for a file of HDF5. It touches no file.
 
 #include "engine/base/saturate.h"
+#include "engine/base/team.h"
 #include "engine/function/function.h"
 #include "engine/storage/hdf5/hdf5_block.h"
 
@@ -24,7 +25,7 @@ tsi_resources_encode_chunks(const tess_task *task)
         return (struct tsi_resources){0};
     }
     return (struct tsi_resources){
-        .workspace_bytes = coding.codecs.room_bytes + coding.codecs.spare_bytes +
+        .workspace_bytes = tsi_hdf5_block_workspace_bytes(&coding) +
                            tsi_codecs_library_bytes(&coding.codecs, true),
         .cost_ns = tsi_saturate_multiply((uint64_t)task->results->count, BYTE_NS)};
 }
@@ -38,9 +39,14 @@ tsi_function_encode_chunks(tess_task *task)
         box->ndim != coding.chunk.ndim || task->results->dtype != TESS_U8) {
         return tsi_function_refuse(task);
     }
-    unsigned char *workspace =
-        task->take(task, coding.codecs.room_bytes + coding.codecs.spare_bytes);
-    return workspace != NULL ? tsi_hdf5_block_encode(&coding, box, task->results, workspace,
-                                                     ((struct tsi_function_task *)task)->error)
-                             : TESS_ENOMEM;
+    unsigned char *workspace = task->take(task, tsi_hdf5_block_workspace_bytes(&coding));
+    if (workspace == NULL) {
+        return TESS_ENOMEM;
+    }
+    // The first blocks can then be written while the others are being compressed.
+    const uint64_t rank = tsi_team_set_rank((uint64_t)task->results->start[0]);
+    const tess_status status = tsi_hdf5_block_encode(&coding, box, task->results, workspace,
+                                                     ((struct tsi_function_task *)task)->error);
+    tsi_team_set_rank(rank);
+    return status;
 }

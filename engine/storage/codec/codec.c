@@ -161,7 +161,9 @@ library_bytes(const struct tsi_codec *codec, uint64_t bytes, bool encodes)
     case TSI_CODEC_LZMA:
         return encodes ? 70 * MIB + 10 * least(bytes, 64 * MIB) : MIB + bytes;
     default:
-        return kinds[codec->kind].run != tsi_codec_compress ? 0 : encodes ? MIB : MIB / 16;
+        return kinds[codec->kind].run != tsi_codec_compress ? 0
+               : encodes                                    ? TSI_CODEC_ENCODER_BYTES
+                                                            : MIB / 16;
     }
 }
 
@@ -236,11 +238,16 @@ tsi_codecs_decode(const struct tsi_codecs *codecs, struct tsi_span *chunk, unsig
 
 tess_status
 tsi_codecs_encode(const struct tsi_codecs *codecs, struct tsi_span *chunk, unsigned char *spare,
-                  struct tsi_error *error)
+                  unsigned char *out, struct tsi_error *error)
 {
     tess_status status = TESS_OK;
     for (int i = 0; i < codecs->count && status == TESS_OK; i++) {
-        status = run_step(codecs, i, true, chunk, free_half(codecs, *chunk, spare), error);
+        const bool is_direct = i == codecs->count - 1 && out != NULL;
+        status = run_step(codecs, i, true, chunk,
+                          is_direct ? out : free_half(codecs, *chunk, spare), error);
+    }
+    if (status == TESS_OK && out != NULL && chunk->data != out) {
+        chunk->data = memcpy(out, chunk->data, chunk->bytes);
     }
     return status;
 }

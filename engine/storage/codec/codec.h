@@ -18,6 +18,9 @@
 // Bytes of a chunk, decoded or at any step: several of the libraries count in 32 bits.
 #define TSI_CODEC_BYTES_MAX ((size_t)INT32_MAX)
 
+// What the libraries of deflate and LZ4 allocate at most to compress a chunk.
+#define TSI_CODEC_ENCODER_BYTES ((uint64_t)1 << 20)
+
 // A piece cannot refer to earlier ones, so smaller pieces would compress noticeably worse.
 #define TSI_CODEC_PIECE_BYTES_MIN ((size_t)256 << 10)
 
@@ -100,9 +103,11 @@ struct tsi_span {
 tess_status tsi_codecs_decode(const struct tsi_codecs *codecs, struct tsi_span *chunk,
                               unsigned char *spare, unsigned char *out, struct tsi_error *error);
 
-// The other way; the result lies in `spare` or where it was.
+// Encodes `*chunk` into `out`, which must have room for the largest encoded chunk. If `out` is
+// NULL, the result lies in `spare` or where the chunk was. Each codec that does not write to `out`
+// needs `room_bytes` of `spare`, up to its `spare_bytes`.
 tess_status tsi_codecs_encode(const struct tsi_codecs *codecs, struct tsi_span *chunk,
-                              unsigned char *spare, struct tsi_error *error);
+                              unsigned char *spare, unsigned char *out, struct tsi_error *error);
 
 // Continues `*sum`, zlib's CRC-32, which begins as 0. Fails as tsi_library_load().
 tess_status tsi_codec_crc32(struct tsi_span span, uint32_t *sum, struct tsi_error *error);

@@ -64,7 +64,6 @@ TSI_LIBRARY(lzf, "liblzf.so.1", LZF_SYMBOLS);
 #define XZ_MEMORY_BYTES ((uint64_t)130 << 20)
 
 #define DEFLATE_BYTE_NS 5
-#define DEFLATE_LIBRARY_BYTES ((uint64_t)1 << 20)
 
 // A zlib stream has a header of two bytes, and ends with a checksum.
 enum { ZLIB_HEADER_BYTES = 2, ZLIB_TRAILER_BYTES = 4 };
@@ -227,7 +226,7 @@ encode_pieces(struct tsi_codec_step *step, int level, int64_t count)
     struct pieces pieces = {step, level, count, step->room_bytes / (size_t)count};
     const struct tsi_parallel_io io = {.count = count,
                                        .cost_ns = step->in.bytes * DEFLATE_BYTE_NS,
-                                       .library_bytes = DEFLATE_LIBRARY_BYTES};
+                                       .library_bytes = TSI_CODEC_ENCODER_BYTES};
     const tess_status status = tsi_parallel_io_run(&io, encode_some_pieces, &pieces, step->error);
     if (status != TESS_OK) {
         return status;

@@ -56,6 +56,14 @@ tsi_hdf5_block_bytes(const struct tsi_hdf5_coding *coding, int64_t chunk_count)
         chunk_count, (int64_t)(head_bytes + coding->codecs.bytes[coding->codecs.count]));
 }
 
+// The last codec writes into the block, so it needs no room here.
+size_t
+tsi_hdf5_block_workspace_bytes(const struct tsi_hdf5_coding *coding)
+{
+    const struct tsi_codecs *codecs = &coding->codecs;
+    return codecs->room_bytes * (size_t)(1 + (codecs->count > 1) + (codecs->count > 2));
+}
+
 // Returns the elements of a whole chunk in C order, which are copied to `room` if necessary.
 static const unsigned char *
 gather_chunk(const struct tsi_hdf5_coding *coding, const struct tsi_part *part, unsigned char *room)
@@ -80,18 +88,17 @@ encode_chunks(void *context, int64_t first, int64_t end, unsigned char *workspac
     const struct tsi_codecs *codecs = &coding->codecs;
     struct tsi_part_walk walk = tsi_part_walk_from(&encoding->elements, coding->chunk.size, first);
     for (int64_t i = first; i < end && tsi_part_next(&walk); i++) {
-        struct tsi_span chunk = {gather_chunk(coding, &walk.part, workspace), codecs->bytes[0]};
-        const tess_status status =
-            tsi_codecs_encode(codecs, &chunk, workspace + codecs->room_bytes, error);
-        if (status != TESS_OK) {
-            return status;
-        }
         unsigned char *out = encoding->slots + (size_t)i * encoding->slot_bytes;
         for (int a = 0; a < coding->chunk.ndim; a++) {
             out = mempcpy(out, &(int64_t){encoding->start[a] + walk.place[a] * walk.cell[a]}, WORD);
         }
-        out = mempcpy(out, &(uint64_t){chunk.bytes}, WORD);
-        memcpy(out, chunk.data, chunk.bytes);
+        struct tsi_span chunk = {gather_chunk(coding, &walk.part, workspace), codecs->bytes[0]};
+        const tess_status status =
+            tsi_codecs_encode(codecs, &chunk, workspace + codecs->room_bytes, out + WORD, error);
+        if (status != TESS_OK) {
+            return status;
+        }
+        memcpy(out, &(uint64_t){chunk.bytes}, WORD);
     }
     return TESS_OK;
 }
@@ -135,7 +142,7 @@ tsi_hdf5_block_encode(const struct tsi_hdf5_coding *coding, const tess_box *box,
         .count = tsi_part_cell_count(&encoding.elements, coding->chunk.size),
         .cost_ns = (uint64_t)box->count * tess_dtype_bytes(box->dtype),
         .workspace = workspace,
-        .workspace_bytes = codecs->room_bytes + codecs->spare_bytes,
+        .workspace_bytes = tsi_hdf5_block_workspace_bytes(coding),
         .library_bytes = tsi_codecs_library_bytes(codecs, true)};
     if (tsi_hdf5_block_bytes(coding, io.count) > block->count) {
         return tsi_error_set(error, TESS_EINVAL, "the result is too small for the encoded chunks");

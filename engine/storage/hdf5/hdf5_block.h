@@ -26,8 +26,9 @@ void tsi_hdf5_block_pass(struct tsi_recipe *recipe, struct tsi_hdf5_coding *codi
 // The size of a block for `chunk_count` chunks.
 int64_t tsi_hdf5_block_bytes(const struct tsi_hdf5_coding *coding, int64_t chunk_count);
 
-// Encodes `box`, which starts at a chunk, into `block`. The workspace has the `room_bytes` and the
-// `spare_bytes` of the codecs.
+size_t tsi_hdf5_block_workspace_bytes(const struct tsi_hdf5_coding *coding);
+
+// Encodes `box`, which starts at a chunk, into `block`. The workspace has the size above.
 tess_status tsi_hdf5_block_encode(const struct tsi_hdf5_coding *coding, const tess_box *box,
                                   const tess_box *block, unsigned char *workspace,
                                   struct tsi_error *error);
