@@ -165,22 +165,24 @@ take_from_spool(struct tsi_reorder *reorder, struct slot *slot)
     return status == TESS_OK;
 }
 
-static void
-write_waiting(struct tsi_reorder *reorder, size_t bytes_max)
+// Writes the blocks that are due, up to about `budget` bytes. Returns the rest of the budget.
+static size_t
+write_waiting(struct tsi_reorder *reorder, size_t budget)
 {
-    for (size_t bytes = 0; bytes < bytes_max;) {
+    while (budget > 0) {
         struct lane *lane = next_lane(reorder);
         if (lane == NULL || !lane->slots[lane->written].is_waiting) {
-            return;
+            break;
         }
         struct slot *slot = &lane->slots[lane->written++];
         if (slot->copy != NULL || take_from_spool(reorder, slot)) {
             reorder->write(lane->context, (struct tsi_span){slot->copy, slot->bytes},
                            &reorder->failure);
         }
-        bytes += slot->bytes;
+        budget -= slot->bytes < budget ? slot->bytes : budget;
         drop_copy(slot);
     }
+    return budget;
 }
 
 static tess_status
@@ -192,7 +194,7 @@ unlock(struct tsi_reorder *reorder, struct tsi_error *error)
     return status;
 }
 
-// Writes a block without copying it, and then those that wait for it. Returns false if it is early.
+// Writes a block without copying it. Returns false if it is early.
 static bool
 write_if_due(struct tsi_reorder *reorder, struct lane *lane, int64_t index, struct tsi_span block)
 {
@@ -201,7 +203,6 @@ write_if_due(struct tsi_reorder *reorder, struct lane *lane, int64_t index, stru
     }
     lane->written++;
     reorder->write(lane->context, block, &reorder->failure);
-    write_waiting(reorder, TURN_BYTES);
     return true;
 }
 
@@ -216,6 +217,7 @@ tsi_reorder_put(struct tsi_reorder *reorder, int lane, int64_t index, struct tsi
     }
     if (pthread_mutex_trylock(&reorder->lock) == 0) {
         if (write_if_due(reorder, own, index, block)) {
+            write_waiting(reorder, TURN_BYTES);
             return unlock(reorder, error);
         }
         pthread_mutex_unlock(&reorder->lock);
@@ -225,10 +227,11 @@ tsi_reorder_put(struct tsi_reorder *reorder, int lane, int64_t index, struct tsi
     if ((slot->is_waiting ? pthread_mutex_trylock : pthread_mutex_lock)(&reorder->lock) != 0) {
         return TESS_OK;
     }
-    write_waiting(reorder, TURN_BYTES);
+    const size_t budget = write_waiting(reorder, TURN_BYTES);
     if (!slot->is_waiting && !write_if_due(reorder, own, index, block)) {
         put_in_spool(reorder, slot, block.data);
     }
+    write_waiting(reorder, budget);
     return unlock(reorder, error);
 }
 
