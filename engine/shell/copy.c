@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/ops/io/netcdf.h"
 #include "engine/shell/shell.h"
 #include "engine/storage/netcdf/cf.h"
 
@@ -45,15 +46,6 @@ tsi_shell_sizes(const char *text, const tess_entry *entry, tess_chunks *chunks)
         }
         text = end + 1;
     }
-}
-
-tess_array *
-tsi_shell_elements(struct tsi_shell *shell, const tess_dataset *source, const char *name,
-                   const tess_entry *entry)
-{
-    return tsi_cf_is_text_mapping(entry)
-               ? (tess_zeros)(shell->session, (tess_shape){0}, TESS_CHUNKS_AUTO, TESS_I32)
-               : (tess_dataset_array)(shell->session, source, name, (tess_chunks){0});
 }
 
 // Automatic ones where none are stored.
@@ -99,8 +91,8 @@ copy_array(struct tsi_shell *shell, const char *name, const struct tsi_entry *en
         options.dimensions = copy.has_dimensions ? entry->told.dimensions : NULL;
         options.nested_keys = entry->layout.keys == TSI_KEYS_PLAIN && entry->layout.has_slashes;
         choose_cut(shell, entry->told.refusal == NULL ? &entry->told : &(tess_entry){0}, &options);
-        tess_array *x = tsi_shell_elements(shell, needs_plain ? shell->plain_source : shell->source,
-                                           name, &entry->told);
+        tess_array *x = tsi_netcdf_elements(
+            shell->session, needs_plain ? shell->plain_source : shell->source, name, &entry->told);
         status = (tess_store)(x, shell->target, name, &options);
     }
     tsi_arena_fini(&copy.arena);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/base/dtype.h"
+#include "engine/ops/io/netcdf.h"
 #include "engine/shell/shell.h"
 #include "engine/storage/dataset.h"
 #include "engine/storage/netcdf/cf.h"
@@ -48,7 +49,7 @@ add_array(struct tsi_shell *shell, const tess_dataset *source, const char *name,
         options.chunks.ndim = entry->shape.ndim;
         shell->has_used_chunks = true;
     }
-    tess_array *x = tsi_shell_elements(shell, source, name, entry);
+    tess_array *x = tsi_netcdf_elements(shell->session, source, name, entry);
     options.dtype = tsi_dtype_is_half(tess_array_dtype(x)) ? TESS_F32 : TESS_NONE;
     return (tess_netcdf_add)(shell->netcdf, name[0] != '\0' ? name : name_of_root(source, root), x,
                              &options);

@@ -41,10 +41,6 @@ bool tsi_shell_writes_npy(const struct tsi_shell *shell);
 // What the target has under `name` by now, or NULL.
 struct tsi_entry *tsi_shell_describe_target(struct tsi_shell *shell, const char *name);
 
-// The array that a copy of `entry` gets from `source`. Of copy.c.
-tess_array *tsi_shell_elements(struct tsi_shell *shell, const tess_dataset *source,
-                               const char *name, const tess_entry *entry);
-
 // Changes `*chunks`, which has a step for each axis of `entry`, by sizes such as "-1,32,32" or
 // "time=-1,x=32". Returns the number of sizes that were for it, or −1 if the text is malformed.
 int tsi_shell_sizes(const char *text, const tess_entry *entry, tess_chunks *chunks);

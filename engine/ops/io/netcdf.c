@@ -168,6 +168,15 @@ tess_status(tess_netcdf_group)(tess_netcdf *file, const char *name,
     return remember(file, tsi_store_report(file->session, "netcdf_group", status, &error));
 }
 
+tess_array *
+tsi_netcdf_elements(tess_session *session, const tess_dataset *source, const char *name,
+                    const tess_entry *entry)
+{
+    return tsi_cf_is_text_mapping(entry)
+               ? tess_zeros(session, (tess_shape){0}, TESS_CHUNKS_AUTO, TESS_I32)
+               : tess_dataset_array(session, source, name, (tess_chunks){0});
+}
+
 tess_status(tess_netcdf_copy)(tess_netcdf *file, const tess_dataset *dataset, const char *name)
 {
     tess_status status = tsi_netcdf_status(file);
@@ -189,9 +198,7 @@ tess_status(tess_netcdf_copy)(tess_netcdf *file, const tess_dataset *dataset, co
     if (entry->is_group) {
         status = tess_netcdf_group(file, name, &options);
     } else {
-        tess_array *x = tsi_cf_is_text_mapping(entry)
-                            ? tess_zeros(file->session, (tess_shape){0}, TESS_CHUNKS_AUTO, TESS_I32)
-                            : tess_dataset_array(file->session, dataset, name, (tess_chunks){0});
+        tess_array *x = tsi_netcdf_elements(file->session, dataset, name, entry);
         status = tess_netcdf_add(file, name, x, &options);
         tess_array_free(x);
     }

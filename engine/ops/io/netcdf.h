@@ -18,4 +18,9 @@ struct tess_netcdf {
 // Returns the first failure of `file`, which may be NULL, and makes it the session's last.
 tess_status tsi_netcdf_status(const tess_netcdf *file);
 
+// Returns the elements of a copy of `entry`, which describes `name` in `source`. A grid mapping of
+// type `char` only carries attributes, and becomes a scalar zero.
+tess_array *tsi_netcdf_elements(tess_session *session, const tess_dataset *source, const char *name,
+                                const tess_entry *entry);
+
 #endif

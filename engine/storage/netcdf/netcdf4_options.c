@@ -189,33 +189,55 @@ find_stored_mask(const struct tsi_netcdf4_object *object, tess_dtype given,
     return stored;
 }
 
+// Reads `missing_value` into `element`. Returns false unless it is a number of that dtype.
+static bool
+read_missing_value(const struct tsi_netcdf4_object *object, tess_dtype dtype, uint64_t element[2])
+{
+    const json_t *missing = attribute_of(object, "missing_value");
+    return missing != NULL && !tsi_json_is_text(missing) &&
+           tsi_json_element(missing, dtype, element);
+}
+
+// The fill value is the first that exists of the option, `_FillValue`, `missing_value` and the
+// default. `missing_value` counts because xarray cannot save a variable whose two masks differ.
 static tess_status
-set_fill(const struct tsi_netcdf4_object *object, tess_dtype given,
-         const tess_netcdf_options *options, struct stored_mask stored,
-         struct tsi_netcdf4_conversion *conversion, struct tsi_error *error)
+choose_fill(const struct tsi_netcdf4_object *object, const tess_netcdf_options *options,
+            struct tsi_netcdf4_conversion *conversion, struct tsi_error *error)
 {
     const tess_dtype dtype = conversion->dtype;
     const json_t *mask = attribute_of(object, "_FillValue");
-    const json_t *missing = attribute_of(object, "missing_value");
-    const bool is_removed = json_is_null(json_object_get(object->attributes, "_FillValue"));
-    const bool is_named = options->fill_value != NULL || mask != NULL;
-    const bool has_nan = tsi_dtype_kind(given) == TSI_KIND_FLOAT;
-    const bool keeps_nan = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT;
-    // xarray cannot save a variable whose two masks differ.
-    const bool has_missing = missing != NULL && !tsi_json_is_text(missing) &&
-                             tsi_json_element(missing, dtype, conversion->fill);
-    int failures = 0;
-    if (!has_missing) {
-        conversion->fill[0] =
-            keeps_nan ? tsi_scalar_from_f64(dtype, NAN).bits : tsi_netcdf4_default_fill(dtype);
-    } else if (json_object_get(object->attribute_dtypes, "missing_value") == NULL) {
-        failures |= set_element(object, "missing_value", conversion->fill, dtype);
+    if (!read_missing_value(object, dtype, conversion->fill)) {
+        conversion->fill[0] = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT
+                                  ? tsi_scalar_from_f64(dtype, NAN).bits
+                                  : tsi_netcdf4_default_fill(dtype);
+    } else if (json_object_get(object->attribute_dtypes, "missing_value") == NULL &&
+               set_element(object, "missing_value", conversion->fill, dtype) != 0) {
+        return tsi_entry_no_memory(error);
     }
     if (options->fill_value != NULL) {
         memcpy(conversion->fill, options->fill_value, tess_dtype_bytes(dtype));
     } else if (mask != NULL && !tsi_cf_mask_element(mask, dtype, conversion->fill)) {
         return tsi_error_set(error, TESS_EDTYPE, "_FillValue is not a value of %s",
                              tess_dtype_name(dtype));
+    }
+    return TESS_OK;
+}
+
+// Decides whether the fill value replaces NaN, and whether it is written as `_FillValue`.
+static tess_status
+set_fill(const struct tsi_netcdf4_object *object, tess_dtype given,
+         const tess_netcdf_options *options, struct stored_mask stored,
+         struct tsi_netcdf4_conversion *conversion, struct tsi_error *error)
+{
+    const tess_dtype dtype = conversion->dtype;
+    const bool is_removed = json_is_null(json_object_get(object->attributes, "_FillValue"));
+    const bool is_named = options->fill_value != NULL || attribute_of(object, "_FillValue") != NULL;
+    const bool has_missing = read_missing_value(object, dtype, (uint64_t[2]){0});
+    const bool has_nan = tsi_dtype_kind(given) == TSI_KIND_FLOAT;
+    const bool keeps_nan = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT;
+    const tess_status status = choose_fill(object, options, conversion, error);
+    if (status != TESS_OK) {
+        return status;
     }
     const double fill = tsi_scalar_to_f64(dtype, (struct tsi_scalar){conversion->fill[0]});
     if (stored.has_fill && !is_removed &&
@@ -229,10 +251,11 @@ set_fill(const struct tsi_netcdf4_object *object, tess_dtype given,
                               (stored.has_fill || (stored.exists && !is_named));
     conversion->replaces_nan =
         has_nan && !isnan(fill) && !is_unchanged && (is_named || has_missing || !is_removed);
-    if (is_named || (has_nan && !is_removed && !(is_copy(options) && keeps_nan))) {
-        failures |= set_element(object, "_FillValue", conversion->fill, dtype);
-    }
-    return failures == 0 ? TESS_OK : tsi_entry_no_memory(error);
+    const bool is_written =
+        is_named || (has_nan && !is_removed && !(is_copy(options) && keeps_nan));
+    return is_written && set_element(object, "_FillValue", conversion->fill, dtype) != 0
+               ? tsi_entry_no_memory(error)
+               : TESS_OK;
 }
 
 static tess_status
