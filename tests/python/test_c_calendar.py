@@ -67,6 +67,13 @@ def test_dates_are_those_of_cftime(c, calendar, origin):
     np.testing.assert_array_equal(found, cftime.date2num(dates, other, calendar))
 
 
+@pytest.mark.parametrize("hour", [0, 6])
+def test_the_default_dtype_is_that_of_cftime(c, hour):
+    dates = [cftime.datetime(1999, 12, 1), cftime.datetime(2004, 2, 29, hour)]
+    found = encode(c, fields(dates), DAYS, dtype=0)
+    np.testing.assert_array_equal(found, cftime.date2num(dates, DAYS), strict=True)
+
+
 @pytest.mark.parametrize("calendar", CALENDARS)
 @pytest.mark.parametrize("year", [1, 1584, 2000])
 def test_labels_follow_the_dates(c, calendar, year):

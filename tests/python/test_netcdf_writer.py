@@ -141,6 +141,24 @@ def test_zlib_reads_a_chunk_that_was_compressed_in_pieces(file, level):
     assert stored.count(b"\0\0\xff\xff") >= len(values) // 2**18 - 1  # each ends a piece
 
 
+@pytest.mark.parametrize("level", [1, 4, 9])
+def test_a_chunk_in_pieces_is_about_as_small_as_with_zlib(file, level):
+    values = np.random.default_rng(0).normal(size=500_000).cumsum().astype("f4")
+    np.save("a.npy", values)
+    x = call("load_npy", file.session, "a.npy", converted(values.shape))
+    file.add("v", x, "x", deflate_level=level)
+    assert not file.save()
+    with h5py.File("made.nc") as made:
+        _, stored = made["v"].id.read_direct_chunk((0,))
+    assert len(stored) < 1.02 * len(zlib.compress(zlib.decompress(stored), level))
+
+
+def test_a_group_refuses_a_dtype_without_an_attribute(file):
+    given = options(attributes={"a": 3}, attribute_dtypes={"b": "int8"})
+    call("netcdf_group", file.handle, "g", given)
+    assert "names 'b'" in file.save()
+
+
 def test_packing_and_attributes_are_those_of_xarray(file):
     notes = {"a": "K", "b": "°C", "c": "", "d": ["x", "yz"], "e": [1, 2], "f": 2.0, "g": np.inf}
     notes |= {"h": 2**63 + 1, "i": "NaN", "j": "x" * 70_000, "k": 0.5}
