@@ -204,16 +204,50 @@ def stored(file, name):
     return dataset, call("dataset_array", file.session, dataset, name, Chunks()), entry
 
 
-@pytest.mark.parametrize(
-    "fields", [{"fill_value": np.int16(-7).tobytes()}, {"attributes": {"_FillValue": -7}}]
-)
-def test_the_fill_value_of_undecoded_elements_cannot_be_changed(file, fields):
-    xr.Dataset({"v": (AXES, HOLES, {}, {"dtype": "i2", "_FillValue": -1})}).to_netcdf("in.nc")
+def add_undecoded(file, encoding, **fields):
+    xr.Dataset({"v": (AXES, 2 * HOLES, {}, encoding)}).to_netcdf("in.nc")
     dataset, x, entry = stored(file, "v")
     file.add("v", x, like=entry, **fields)
     call("entry_free", entry)
     call("dataset_close", dataset)
+
+
+@pytest.mark.parametrize(
+    ("encoding", "fields"),
+    [
+        ({"dtype": "i2", "_FillValue": -1}, {"fill_value": np.int16(-7).tobytes()}),
+        ({"dtype": "i2", "_FillValue": -1}, {"attributes": {"_FillValue": -7}}),
+        ({"_FillValue": -999}, {"dtype": I16, "scale_factor": 0.1}),
+        ({"_FillValue": -999}, {"add_offset": 1}),
+        ({"_FillValue": None, "missing_value": 1e20}, {"dtype": F32}),
+        ({"dtype": "i1", "_FillValue": -1, "_Unsigned": "true"}, {"dtype": I16}),
+    ],
+)
+def test_the_encoding_of_undecoded_elements_cannot_be_changed(file, encoding, fields):
+    add_undecoded(file, encoding, **fields)
     assert "decode_cf" in file.save()
+
+
+def test_undecoded_elements_can_be_widened(file):
+    add_undecoded(file, {"dtype": "i2", "_FillValue": -1}, dtype=F32)
+    assert not file.save()
+    np.testing.assert_array_equal(xr.load_dataset("made.nc").v, np.round(2 * HOLES))
+
+
+def test_a_list_of_missing_values_has_the_stored_dtype(file):
+    file.add("v", MAPS.astype("i2"), attributes={"missing_value": [-1, -2]})
+    assert not file.save()
+    with netCDF4.Dataset("made.nc") as made:
+        np.testing.assert_array_equal(made["v"].missing_value, np.int16([-1, -2]), strict=True)
+
+
+@pytest.mark.parametrize("version", [2, 3])
+def test_a_copy_through_zarr_adds_no_second_mask(version):
+    encoding = {"_FillValue": None, "missing_value": -999.0}
+    xr.Dataset({"v": (AXES, HOLES, {}, encoding)}).to_netcdf("in.nc", engine="netcdf4")
+    run(f"copy in.nc a.zarr --format {version}")
+    run("copy a.zarr made.nc")
+    assert_same_file("made.nc", "in.nc", ["dtype"])
 
 
 @pytest.mark.parametrize("kind", ["NETCDF4", "NETCDF3_CLASSIC"])
@@ -321,6 +355,9 @@ def test_coordinates_and_attributes_are_carried_over(file):
         ("w", MAPS, {"attributes": {"a": 3}, "attribute_dtypes": {"b": "int8"}}, "names 'b'"),
         ("w", MAPS, {"dtype": I8, "scale_factor": 0.1}, "do not fit int8"),
         ("w", HOLES, {"dtype": I8, "attributes": {"_FillValue": None}}, "do not fit int8"),
+        ("w", MAPS + 2.0**63, {"dtype": DTYPES.index("i8")}, "do not fit int64"),
+        ("w", MAPS + 2.0**64, {"dtype": DTYPES.index("u8")}, "do not fit uint64"),
+        ("w", MAPS, {"fill_value": bytes(8), "attributes": {"_FillValue": -2}}, "differs from"),
         ("w", MAPS - 127, {"dtype": I8}, "its fill value"),
         ("w", MAPS.astype(int) * 9, {"dtype": I8}, "do not fit int8"),
     ],

@@ -89,6 +89,11 @@ convert(tess_array *x, const char *name, const tess_netcdf_options *options,
         return stored;
     }
     tess_array *is_lost = tess_not_equal(cast, y);
+    if (is_float && tess_dtype_bytes(conversion->dtype) == sizeof(int64_t)) {
+        // The comparison rounds the largest integer up to the first float that does not fit.
+        const double end = conversion->dtype == TESS_I64 ? 0x1p63 : 0x1p64;
+        is_lost = tess_logical_or(is_lost, tess_equal(y, tess_scalar(session, end)));
+    }
     if (conversion->replaces_nan || (conversion->is_packed && options->fill_value != NULL)) {
         is_lost = tess_logical_or(is_lost, tess_equal(cast, fill_of(session, conversion)));
     }

@@ -81,4 +81,12 @@ tess_status tsi_netcdf4_set_axis(struct tsi_netcdf4 *schema, int axis,
 tess_status tsi_netcdf4_create(const struct tsi_netcdf4 *schema, const char *path,
                                struct tsi_error *error);
 
+// Returns NULL if the attribute is absent or has been removed.
+static inline const json_t *
+tsi_netcdf4_attribute(const struct tsi_netcdf4_object *object, const char *name)
+{
+    const json_t *value = json_object_get(object->attributes, name);
+    return json_is_null(value) ? NULL : value;
+}
+
 #endif

@@ -14,23 +14,10 @@
 #include "engine/base/dtype.h"
 #include "engine/storage/hdf5/hdf5_attributes.h"
 #include "engine/storage/netcdf/cf.h"
+#include "engine/storage/netcdf/netcdf4_mask.h"
 
 #define CHUNK_BYTES_MIN (64 << 10)
 #define CHUNK_BYTES_MAX (4 << 20)
-
-// The mask of elements that were not decoded.
-struct stored_mask {
-    bool exists;   // also if it is only a `missing_value`
-    bool has_fill; // which is not NaN
-    double fill;
-};
-
-static const json_t *
-attribute_of(const struct tsi_netcdf4_object *object, const char *name)
-{
-    const json_t *value = json_object_get(object->attributes, name);
-    return json_is_null(value) ? NULL : value;
-}
 
 // Updates `object` from JSON text, which may be NULL, and removes the same keys from `stale`.
 static tess_status
@@ -77,7 +64,7 @@ check_attribute_dtypes(const struct tsi_netcdf4_object *object, const tess_netcd
     for (void *at = json_object_iter(given); at != NULL && status == TESS_OK;
          at = json_object_iter_next(given, at)) {
         const char *key = json_object_iter_key(at);
-        if (attribute_of(object, key) == NULL) {
+        if (tsi_netcdf4_attribute(object, key) == NULL) {
             status = tsi_error_set(error, TESS_EINVAL,
                                    "`attribute_dtypes` names '%s', which is not an attribute", key);
         }
@@ -156,108 +143,6 @@ inherit_from_array(const struct tsi_netcdf4_object *object, const struct tsi_zar
     return status;
 }
 
-// Returns 0, or −1 if memory is out.
-static int
-set_element(const struct tsi_netcdf4_object *object, const char *name, const void *element,
-            tess_dtype dtype)
-{
-    return json_object_set_new(object->attributes, name,
-                               tsi_json_of_element(element, dtype, false)) |
-           json_object_set_new(object->attribute_dtypes, name, json_string(tess_dtype_name(dtype)));
-}
-
-static bool
-is_copy(const tess_netcdf_options *options)
-{
-    return options->like != NULL && !((const struct tsi_entry *)options->like)->is_decoded;
-}
-
-// `object` has only the inherited attributes.
-static struct stored_mask
-find_stored_mask(const struct tsi_netcdf4_object *object, tess_dtype given,
-                 const tess_netcdf_options *options)
-{
-    const json_t *mask = attribute_of(object, "_FillValue");
-    struct stored_mask stored = {0};
-    uint64_t element[2];
-    stored.exists =
-        is_copy(options) && (mask != NULL || attribute_of(object, "missing_value") != NULL);
-    if (stored.exists && tsi_cf_mask_element(mask, given, element)) {
-        stored.fill = tsi_scalar_to_f64(given, (struct tsi_scalar){element[0]});
-        stored.has_fill = !isnan(stored.fill);
-    }
-    return stored;
-}
-
-// Reads `missing_value` into `element`. Returns false unless it is a number of that dtype.
-static bool
-read_missing_value(const struct tsi_netcdf4_object *object, tess_dtype dtype, uint64_t element[2])
-{
-    const json_t *missing = attribute_of(object, "missing_value");
-    return missing != NULL && !tsi_json_is_text(missing) &&
-           tsi_json_element(missing, dtype, element);
-}
-
-// The fill value is the first that exists of the option, `_FillValue`, `missing_value` and the
-// default. `missing_value` counts because xarray cannot save a variable whose two masks differ.
-static tess_status
-choose_fill(const struct tsi_netcdf4_object *object, const tess_netcdf_options *options,
-            struct tsi_netcdf4_conversion *conversion, struct tsi_error *error)
-{
-    const tess_dtype dtype = conversion->dtype;
-    const json_t *mask = attribute_of(object, "_FillValue");
-    if (!read_missing_value(object, dtype, conversion->fill)) {
-        conversion->fill[0] = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT
-                                  ? tsi_scalar_from_f64(dtype, NAN).bits
-                                  : tsi_netcdf4_default_fill(dtype);
-    } else if (json_object_get(object->attribute_dtypes, "missing_value") == NULL &&
-               set_element(object, "missing_value", conversion->fill, dtype) != 0) {
-        return tsi_entry_no_memory(error);
-    }
-    if (options->fill_value != NULL) {
-        memcpy(conversion->fill, options->fill_value, tess_dtype_bytes(dtype));
-    } else if (mask != NULL && !tsi_cf_mask_element(mask, dtype, conversion->fill)) {
-        return tsi_error_set(error, TESS_EDTYPE, "_FillValue is not a value of %s",
-                             tess_dtype_name(dtype));
-    }
-    return TESS_OK;
-}
-
-// Decides whether the fill value replaces NaN, and whether it is written as `_FillValue`.
-static tess_status
-set_fill(const struct tsi_netcdf4_object *object, tess_dtype given,
-         const tess_netcdf_options *options, struct stored_mask stored,
-         struct tsi_netcdf4_conversion *conversion, struct tsi_error *error)
-{
-    const tess_dtype dtype = conversion->dtype;
-    const bool is_removed = json_is_null(json_object_get(object->attributes, "_FillValue"));
-    const bool is_named = options->fill_value != NULL || attribute_of(object, "_FillValue") != NULL;
-    const bool has_missing = read_missing_value(object, dtype, (uint64_t[2]){0});
-    const bool has_nan = tsi_dtype_kind(given) == TSI_KIND_FLOAT;
-    const bool keeps_nan = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT;
-    const tess_status status = choose_fill(object, options, conversion, error);
-    if (status != TESS_OK) {
-        return status;
-    }
-    const double fill = tsi_scalar_to_f64(dtype, (struct tsi_scalar){conversion->fill[0]});
-    if (stored.has_fill && !is_removed &&
-        fill != (dtype == TESS_F32 ? (double)(float)stored.fill : stored.fill)) {
-        return tsi_error_set(error, TESS_EINVAL,
-                             "`like` marks missing values with another _FillValue; open its "
-                             "dataset with decode_cf to change that");
-    }
-    // A copy keeps its elements, even NaN beside another mask.
-    const bool is_unchanged = keeps_nan && options->fill_value == NULL &&
-                              (stored.has_fill || (stored.exists && !is_named));
-    conversion->replaces_nan =
-        has_nan && !isnan(fill) && !is_unchanged && (is_named || has_missing || !is_removed);
-    const bool is_written =
-        is_named || (has_nan && !is_removed && !(is_copy(options) && keeps_nan));
-    return is_written && set_element(object, "_FillValue", conversion->fill, dtype) != 0
-               ? tsi_entry_no_memory(error)
-               : TESS_OK;
-}
-
 static tess_status
 set_packing(const struct tsi_netcdf4_object *object, tess_dtype given,
             const tess_netcdf_options *options, struct tsi_error *error)
@@ -266,7 +151,7 @@ set_packing(const struct tsi_netcdf4_object *object, tess_dtype given,
     const double values[] = {options->add_offset, options->scale_factor};
     int failures = 0;
     for (int i = 0; i < 2 && (values[0] != 0 || values[1] != 0); i++) {
-        if (!isfinite(values[i]) || attribute_of(object, names[i]) != NULL) {
+        if (!isfinite(values[i]) || tsi_netcdf4_attribute(object, names[i]) != NULL) {
             return tsi_error_set(error, TESS_EINVAL,
                                  isfinite(values[i]) ? "it is already packed, by its attribute %s"
                                                      : "%s is not finite",
@@ -428,15 +313,20 @@ tsi_netcdf4_define_variable(struct tsi_netcdf4 *schema, const char *path,
                                                                       options->add_offset != 0};
     variable->dtype = dtype;
     status = set_storage(variable, draft, options, error);
+    struct tsi_netcdf4_mask stored = {.fill = NAN};
     if (status == TESS_OK && options->like != NULL) {
         status = inherit_from_array(object, draft, options, conversion->is_packed, error);
+        status = status == TESS_OK
+                     ? tsi_netcdf4_check_conversion(options, draft->dtype, conversion, error)
+                     : status;
+        stored = tsi_netcdf4_inherit_mask(object, draft->dtype, options);
     }
-    const struct stored_mask stored = find_stored_mask(object, draft->dtype, options);
     status = status == TESS_OK ? set_dimensions(schema, &draft->shape, options, error) : status;
     status = status == TESS_OK ? merge_options(object, options, error) : status;
     status = status == TESS_OK ? set_packing(object, draft->dtype, options, error) : status;
-    status = status == TESS_OK ? set_fill(object, draft->dtype, options, stored, conversion, error)
-                               : status;
+    status = status == TESS_OK
+                 ? tsi_netcdf4_set_fill(object, draft->dtype, options, stored, conversion, error)
+                 : status;
     return status == TESS_OK ? check_attribute_dtypes(object, options, error) : status;
 }
 
