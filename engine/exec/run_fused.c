@@ -295,6 +295,7 @@ advance_buffers(struct tsi_banding *banding)
         banding->front[i] += band_bytes;
         if (banding->front[i] - banding->memory[i] + band_bytes >
             buffer->rows * buffer->row_bytes) {
+            // NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): take_memory() has succeeded
             memmove(banding->memory[i], banding->front[i] - carry_bytes, (size_t)carry_bytes);
             banding->front[i] = banding->memory[i] + carry_bytes;
         }
