@@ -105,29 +105,40 @@ make_command(const struct contest *contest, const struct bench_rival *rival,
 
 // Contestants of the last row that evaluate source, which take seconds to start.
 static struct {
-    const struct bench *bench;
-    struct bench_process *processes[CONTESTANTS_MAX];
-} waiting;
+    struct command command;
+    struct bench_process *process;
+} waiting[CONTESTANTS_MAX];
 
 void
 bench_run_end(void)
 {
     for (int i = 0; i < CONTESTANTS_MAX; i++) {
-        (void)bench_process_end(waiting.processes[i]);
-        waiting.processes[i] = NULL;
+        (void)bench_process_end(waiting[i].process);
+        waiting[i].process = NULL;
     }
-    waiting.bench = NULL;
 }
 
+static bool
+is_same_command(const struct command *a, const struct command *b)
+{
+    int i = 0;
+    while (a->arguments[i] != NULL && b->arguments[i] != NULL &&
+           strcmp(a->arguments[i], b->arguments[i]) == 0) {
+        i++;
+    }
+    return a->arguments[i] == NULL && b->arguments[i] == NULL;
+}
+
+// Rows differ in their rivals and sizes, so a process is reused only for the same command.
 static void
 take_waiting(struct contest *contest)
 {
-    const struct bench *bench = contest->bench;
-    if (waiting.bench != NULL && bench->work_is_source &&
-        strcmp(waiting.bench->python_job, bench->python_job) == 0) {
-        for (int i = 0; i < contest->count; i++) {
-            contest->contestants[i].process = waiting.processes[i];
-            waiting.processes[i] = NULL;
+    for (int i = 0; i < contest->count && contest->bench->work_is_source; i++) {
+        struct command command;
+        make_command(contest, contest->contestants[i].rival, &command);
+        if (is_same_command(&command, &waiting[i].command)) {
+            contest->contestants[i].process = waiting[i].process;
+            waiting[i].process = NULL;
         }
     }
     bench_run_end();
@@ -140,8 +151,8 @@ dismiss(struct contest *contest)
     for (int i = 0; i < CONTESTANTS_MAX; i++) {
         struct contestant *contestant = &contest->contestants[i];
         if (contest->bench->work_is_source && contestant->process != NULL) {
-            waiting.bench = contest->bench;
-            waiting.processes[i] = contestant->process;
+            make_command(contest, contestant->rival, &waiting[i].command);
+            waiting[i].process = contestant->process;
         } else {
             const int64_t peak_bytes = bench_process_end(contestant->process);
             if (contestant->peak_bytes == 0) { // unless it has reported its own

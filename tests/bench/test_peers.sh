@@ -39,6 +39,12 @@ if grep 'peak 0' run.html; then
     fail "the page shows a peak that was not measured"
 fi
 
+# These two rows have different first rivals, so the second must not inherit that process.
+runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run columns-to-rows gram \
+    --quick --peers --json mixed.json
+runs 0 "$bin/tessera-bench" report mixed.json --csv mixed.csv
+grep -q 'gram,peer,dask-distributed,measured,.*,0.5,,1' mixed.csv || fail "$(cat mixed.csv)"
+
 # The workflows run only by name, and say which packages they lack.
 runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run all --only 'workflow-*' \
     --json none.json
