@@ -15,7 +15,7 @@ TOP = Path(__file__).resolve().parent.parent
 RESULTS = TOP / "bench/results/run.json"
 # Each of these suites is published as a run of its own, so that it can be measured alone.
 SEPARATE = {suite: RESULTS.with_stem(suite)
-            for suite in ("solvers", "functions", "workflows", "graphs")}
+            for suite in ("solvers", "functions", "workloads", "workflows", "graphs")}
 SOURCE_SUITES = ("expressions", "cluster", "xarray", "programs", "solvers", "functions", "workloads")
 HEADLINES = ("python-main-rng", "python-cluster-rng", "program-heat", "program-runge-kutta",
              "python-chunks", "python-map", "python-tasks")
@@ -227,10 +227,10 @@ def beside_dask(run, suite):
     return markdown(lines) if lines else ""
 
 
-def chart(run):
+def chart(rows):
     """Return an SVG with one bar for each ratio against a peer."""
     bars = sorted((peer["ratio"], peer["name"], row["name"])
-                  for row in run["benches"] for peer in peers(row) if peer.get("ratio"))
+                  for row in rows for peer in peers(row) if peer.get("ratio"))
     powers = [math.log10(bar[0]) for bar in bars]
     low, high = math.floor(min([-1, *powers])), math.ceil(max([1, *powers]))
     left, top, width, height = 80, 60, 800, 340
@@ -313,7 +313,7 @@ def main(paths):
     figure = "![All ratios against peers, sorted](reference/ratios.svg)"
     files = {
         RESULTS: as_lines(run),
-        "docs/reference/ratios.svg": chart(run),
+        "docs/reference/ratios.svg": chart(rows),
         "README.md": filled("README.md", bench=[where, headlines(run), *overview]),
         "docs/reference/xarray.md": filled(
             "docs/reference/xarray.md", xarray=[beside_dask(run, "xarray")]),

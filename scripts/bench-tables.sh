@@ -10,7 +10,7 @@
 # Several documents must be parts of one run: from one machine and day, with the same versions. If a
 # row was repeated, its later measurement counts. Without documents, the published run is used.
 #
-# The rows of the suites `solvers`, `functions`, `workflows` and `graphs` replace
+# The rows of the suites `solvers`, `functions`, `workloads`, `workflows` and `graphs` replace
 # bench/results/SUITE.json instead, so each of them can be measured alone. The summary of all suites
 # is also printed.
 #

@@ -124,6 +124,8 @@ def main():
     warnings.simplefilter("ignore")
     if IS_TESSERA:
         find_built_package()
+        # A translated `same` would disappear, and `stored` data would not have to move.
+        need("tessera.config").set({"optimization.translate": False})
     else:  # chunks that Dask chooses are as large as the given ones; its default is for larger workers
         need("dask").config.set({"array.chunk-size": 8 * N * N})
     np, xp, _ = need("numpy", f"{LIBRARY}.array", "cloudpickle")
