@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Saving creates a file without elements under a temporary name, fills it, and renames it.
+// Saving creates a file without elements under a temporary name, fills it, and publishes it.
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "engine/base/file_name.h"
 #include "engine/ops/io/netcdf.h"
+#include "engine/storage/backend/publish.h"
 #include "engine/storage/dataset.h"
 #include "engine/storage/npy/npy_file.h"
 
@@ -56,11 +59,12 @@ fill(const tess_netcdf *file, const char *path)
 }
 
 static tess_status
-check_target(const tess_netcdf *file, const char *path, struct tsi_error *error)
+resolve_target(const tess_netcdf *file, char path[TSI_PATH_MAX], struct tsi_error *error)
 {
     if (path[0] != '/') {
         return tsi_error_set(error, TESS_EINVAL, "NetCDF is written to local files only");
     }
+    tsi_publish_resolve(path);
     if (!tsi_file_name_is_free(AT_FDCWD, path)) {
         return tsi_error_set(error, TESS_EIO, "cannot replace %s: it is not a regular file", path);
     }
@@ -77,19 +81,26 @@ check_target(const tess_netcdf *file, const char *path, struct tsi_error *error)
     return TESS_OK;
 }
 
-// The new file has the permissions of the old one from the start.
+// The successor of an existing file is private until it is published. That file may be writable
+// although its directory is not, for example if it is mounted into a container.
 static tess_status
-create_temporary(const char *path, const char *temporary, struct tsi_error *error)
+create_temporary(const char *path, char temporary[TSI_PATH_MAX], struct tsi_error *error)
 {
-    struct stat old;
-    const bool replaces = stat(path, &old) == 0;
-    const int descriptor =
+    const bool replaces = access(path, F_OK) == 0;
+    const tess_status status = tsi_disk_temporary(temporary, path, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    int descriptor =
         open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, replaces ? 0600 : 0666);
+    if (descriptor < 0 && replaces && (errno == EACCES || errno == EROFS)) {
+        const char *directory = getenv("TMPDIR");
+        snprintf(temporary, TSI_PATH_MAX, "%s/tessera-XXXXXX",
+                 directory != NULL && directory[0] == '/' ? directory : "/var/tmp");
+        descriptor = mkostemp(temporary, O_CLOEXEC);
+    }
     if (descriptor < 0) {
         return tsi_npy_file_failed(error, "create", path);
-    }
-    if (replaces) {
-        fchmod(descriptor, old.st_mode & 0777);
     }
     close(descriptor);
     return TESS_OK;
@@ -107,8 +118,7 @@ tess_status(tess_netcdf_save)(tess_netcdf *file, const char *path)
     struct tsi_error error;
     status =
         tsi_dataset_locate(&location, whole, path, &(tess_server_options){0}, NULL, NULL, &error);
-    status = status == TESS_OK ? check_target(file, whole, &error) : status;
-    status = status == TESS_OK ? tsi_disk_temporary(temporary, whole, &error) : status;
+    status = status == TESS_OK ? resolve_target(file, whole, &error) : status;
     status = status == TESS_OK ? create_temporary(whole, temporary, &error) : status;
     if (status != TESS_OK) {
         return tsi_store_report(file->session, CALL, status, &error);
@@ -116,9 +126,9 @@ tess_status(tess_netcdf_save)(tess_netcdf *file, const char *path)
     status = tsi_store_report(file->session, CALL,
                               tsi_netcdf4_create(&file->schema, temporary, &error), &error);
     status = status == TESS_OK && file->arrays.count > 0 ? fill(file, temporary) : status;
-    if (status == TESS_OK && rename(temporary, whole) != 0) {
-        status = tsi_store_report(file->session, CALL,
-                                  tsi_npy_file_failed(&error, "replace", whole), &error);
+    if (status == TESS_OK) {
+        const struct tsi_publication publication = {AT_FDCWD, temporary, .name = whole};
+        status = tsi_store_report(file->session, CALL, tsi_publish(&publication, &error), &error);
     }
     if (status != TESS_OK) {
         unlink(temporary);

@@ -25,6 +25,7 @@
 #include "engine/base/file_limit.h"
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
+#include "engine/storage/backend/publish.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/spill/uncached.h"
 
@@ -336,27 +337,26 @@ close_old(void *file)
 
 // Gives the finished file its name. What had it goes, and to free the pages of a large file takes a
 // fifth as long as to write them: a quick commit leaves that to a thread of its own.
-static bool
-take_name(const struct tsi_npy_target *target)
+static tess_status
+take_name(const struct tsi_npy_target *target, struct tsi_error *error)
 {
     const int directory = directory_of(target);
     const char *const name = name_of(target, target->path);
     const int old = is_quick(target)
                         ? openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
                         : -1;
-    const bool is_named =
-        renameat(directory, name_of(target, target->temporary), directory, name) == 0;
-    const int saved = errno;
+    const struct tsi_publication publication = {directory, name_of(target, target->temporary), name,
+                                                .is_durable = !is_quick(target)};
+    const tess_status status = tsi_publish(&publication, error);
     struct stat info;
     pthread_t thread;
-    if (old >= 0 && is_named && fstat(old, &info) == 0 && info.st_size >= OLD_BYTES_MIN &&
+    if (old >= 0 && status == TESS_OK && fstat(old, &info) == 0 && info.st_size >= OLD_BYTES_MIN &&
         pthread_create(&thread, NULL, close_old, (void *)(intptr_t)old) == 0) {
         (void)pthread_detach(thread);
     } else if (old >= 0) {
         close(old);
     }
-    errno = saved;
-    return is_named;
+    return status;
 }
 
 static tess_status
@@ -372,9 +372,7 @@ tess_status
 tsi_npy_rename(const struct tsi_npy_target *target, struct tsi_error *error)
 {
     tess_status status = check_name(target, error);
-    if (status == TESS_OK && !take_name(target)) {
-        status = tsi_npy_file_failed(error, "rename the finished file to", target->path);
-    }
+    status = status == TESS_OK ? take_name(target, error) : status;
     return status == TESS_OK && !is_quick(target) ? sync_directory(target, error) : status;
 }
 

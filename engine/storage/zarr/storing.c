@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "engine/base/text.h"
+#include "engine/storage/backend/publish.h"
 #include "engine/storage/backend/zip.h"
 #include "engine/storage/netcdf/cf.h"
 #include "engine/storage/npy/npy_file.h"
@@ -26,6 +27,7 @@ static tess_status
 stand_in_for_zip(struct tess_storing *storing, struct tsi_error *error)
 {
     char directory[TSI_PATH_MAX];
+    tsi_publish_resolve(storing->root);
     if (mark_of(storing->root) != 0 && access(storing->root, W_OK) != 0) {
         return tsi_npy_file_failed(error, "write", storing->root);
     }
@@ -38,7 +40,10 @@ stand_in_for_zip(struct tess_storing *storing, struct tsi_error *error)
     memcpy(storing->root, directory, sizeof storing->root);
     storing->zip_mark = mark_of(storing->zip);
     status = tsi_disk_make(directory, false, error);
-    return status == TESS_OK && storing->zip_mark != 0
+    struct stat info;
+    const bool is_empty =
+        stat(storing->zip, &info) == 0 && S_ISREG(info.st_mode) && info.st_size == 0;
+    return status == TESS_OK && storing->zip_mark != 0 && !is_empty
                ? tsi_zip_unpack(storing->zip, directory, error)
                : status;
 }

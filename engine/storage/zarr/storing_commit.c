@@ -5,7 +5,7 @@
 // - new: its document is written, after all chunks were moved into place;
 // - replaced: its directory, which was filled under another name, is exchanged with the old one;
 // - appended: its document gets the new shape; chunks at the old end kept what they had;
-// - in a zip: the file is renamed, after it was unpacked beside itself, changed and packed.
+// - in a zip: the file is published, after it was unpacked beside itself, changed and packed.
 //
 // A region has no such step: each of its objects is the old or the new one. Before that step the
 // store is read again, since another writer may have finished in the meantime.
@@ -17,6 +17,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "engine/storage/backend/publish.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/backend/zip.h"
 #include "engine/storage/npy/npy_file.h"
@@ -236,12 +237,12 @@ replace_zip(struct tess_storing *storing, const char *packed, struct tsi_error *
         (hold.is_missing ? 0 : tsi_disk_state(&hold.file).mark) != storing->zip_mark) {
         status = TESS_RUNNING;
     }
-    if (status == TESS_OK) {
-        inherit_mode(packed, storing->zip);
-        if (!tsi_disk_rename(AT_FDCWD, packed, storing->zip, !hold.is_missing)) {
-            status =
-                errno == EEXIST ? TESS_RUNNING : tsi_npy_file_failed(error, "write", storing->zip);
-        }
+    if (status == TESS_OK && !hold.is_missing) {
+        const struct tsi_publication publication = {
+            AT_FDCWD, packed, storing->zip, storing->location.is_durable, &hold.file.descriptor};
+        status = tsi_publish(&publication, error);
+    } else if (status == TESS_OK && !tsi_disk_rename(AT_FDCWD, packed, storing->zip, false)) {
+        status = errno == EEXIST ? TESS_RUNNING : tsi_npy_file_failed(error, "write", storing->zip);
     }
     tsi_hold_give(&hold);
     return status == TESS_RUNNING
