@@ -108,6 +108,13 @@ tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat *now
            ((changed & CONTENT_BITS) == 0 && (changed & STATUS_BITS) != 0);
 }
 
+bool
+tsi_file_state_has_contents(const struct tsi_file_state *then, const struct stat *now)
+{
+    return (then->seen_ns & HOST_BITS) == this_host() &&
+           ((then->mark ^ mark_of(now)) & CONTENT_BITS) == 0;
+}
+
 // Whether `path` or a directory above it may have been renamed since `since_ns`. That moves its
 // time of change but not that of writing, and it writes to the directory above. The files inside
 // keep their times.

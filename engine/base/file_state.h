@@ -25,6 +25,10 @@ struct tsi_file_state tsi_file_state_of(const struct stat *info);
 // looked at on this host.
 bool tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat *now);
 
+// Whether `now` has the inode, size and modification time of `then`, which this host has observed.
+// Unlike tsi_file_state_is_same(), it accepts a file that was renamed.
+bool tsi_file_state_has_contents(const struct tsi_file_state *then, const struct stat *now);
+
 // Whether the file of which `now` tells was last changed before `then` was observed.
 bool tsi_file_state_predates(const struct tsi_file_state *then, const struct stat *now);
 

@@ -281,7 +281,8 @@ share_part(const struct reading *reading, const struct tsi_part *part)
 static tess_status
 read_file(struct reading *reading, struct tsi_access access, const struct tsi_part *part)
 {
-    tess_status status = tsi_disk_open(access, reading->flat.path, &reading->file, reading->error);
+    tess_status status = tsi_disk_reopen(access, reading->flat.path, &reading->flat.state,
+                                         &reading->file, reading->error);
     status = status == TESS_OK ? share_part(reading, part) : status;
     status = status == TESS_OK
                  ? tsi_disk_check(&reading->file, &reading->flat.state, reading->error)

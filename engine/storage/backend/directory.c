@@ -11,8 +11,8 @@
 static tess_status
 open_root(struct tsi_objects *objects, struct tsi_error *error)
 {
-    const tess_status status =
-        tsi_disk_open(objects->access, objects->location->path, &objects->root, error);
+    const tess_status status = tsi_disk_reopen(objects->access, objects->location->path,
+                                               &objects->location->state, &objects->root, error);
     return status == TESS_OK ? tsi_objects_check(objects, error) : status;
 }
 

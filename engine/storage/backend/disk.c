@@ -168,6 +168,10 @@ tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *st
     if (fstat(file->descriptor, &now) != 0) {
         return tsi_npy_file_failed(error, "read", file->name);
     }
+    const bool is_unnamed = file->is_held || (now.st_nlink == 0 && state->fingerprint != 0);
+    if (is_unnamed && tsi_file_state_has_contents(state, &now)) {
+        return TESS_OK;
+    }
     const struct stat identity = S_ISDIR(now.st_mode) ? identity_of(file) : now;
     if (now.st_nlink > 0 && tsi_file_state_is_copy(state, &identity, file->name) &&
         (state->fingerprint == 0 || tsi_file_state_is_same(state, &identity) ||
@@ -175,6 +179,53 @@ tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *st
         return TESS_OK;
     }
     return tsi_error_set(error, TESS_EFORMAT, "%s has changed since it was opened", file->name);
+}
+
+// Looks among the descriptors of this process for the file of `state`. It must not be the `named`
+// one, which has failed the stricter check of its path.
+static struct tsi_disk_file
+find_held(struct tsi_access access, const struct tsi_file_state *state,
+          const struct tsi_disk_file *named)
+{
+    struct tsi_disk_file file = {0};
+    DIR *descriptors = opendir("/proc/self/fd");
+    if (descriptors == NULL) {
+        return file;
+    }
+    for (const struct dirent *one; !file.is_open && (one = readdir(descriptors)) != NULL;) {
+        struct stat info;
+        if (fstatat(dirfd(descriptors), one->d_name, &info, 0) != 0 || !S_ISREG(info.st_mode) ||
+            !tsi_file_state_has_contents(state, &info) ||
+            (named->is_open && info.st_ino == named->info.st_ino)) {
+            continue;
+        }
+        if (tsi_disk_find(access, dirfd(descriptors), one->d_name, &file, NULL) == TESS_OK &&
+            file.is_open && fingerprint_of(&file) != state->fingerprint) {
+            tsi_disk_close(&file);
+        }
+    }
+    closedir(descriptors);
+    file.name = named->name;
+    file.is_held = true;
+    return file;
+}
+
+tess_status
+tsi_disk_reopen(struct tsi_access access, const char *path, const struct tsi_file_state *state,
+                struct tsi_disk_file *file, struct tsi_error *error)
+{
+    const tess_status status = tsi_disk_open(access, path, file, error);
+    if (state->fingerprint == 0 ||
+        (status == TESS_OK && tsi_file_state_is_copy(state, &file->info, path))) {
+        return status;
+    }
+    const struct tsi_disk_file held = find_held(access, state, file);
+    if (!held.is_open) {
+        return status;
+    }
+    tsi_disk_close(file);
+    *file = held;
+    return TESS_OK;
 }
 
 tess_status

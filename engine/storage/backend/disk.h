@@ -21,6 +21,7 @@
 // A file or a directory that is open. All zero is none.
 struct tsi_disk_file {
     bool is_open;
+    bool is_held; // its path is gone or has another file, but this process still had it open
     int descriptor;
     struct stat info;
     const char *name; // for messages; the caller's memory
@@ -34,6 +35,14 @@ tess_status tsi_disk_find(struct tsi_access access, int directory, const char *n
 // Opens what must be there.
 tess_status tsi_disk_open(struct tsi_access access, const char *path, struct tsi_disk_file *file,
                           struct tsi_error *error);
+
+// Opens `path` in order to read the version of `state`; call tsi_disk_check() afterwards. A file
+// with a fingerprint that was removed, renamed or replaced is still found while this process has it
+// open.
+tess_status tsi_disk_reopen(struct tsi_access access, const char *path,
+                            const struct tsi_file_state *state, struct tsi_disk_file *file,
+                            struct tsi_error *error);
+
 void tsi_disk_close(struct tsi_disk_file *file);
 
 // What tells a file from its other versions, and a directory from another one of its name.

@@ -104,12 +104,18 @@ compare_files(const H5FD_t *first, const H5FD_t *second)
     return (a > b) - (a < b);
 }
 
-// With a descriptor the library also looks for other files beside what a symbolic link leads to.
+// With a descriptor the library also looks for other files beside what a symbolic link leads to. It
+// then needs the path to exist, which that of a removed file does not.
 static herr_t
 query(const H5FD_t *base, unsigned long *flags)
 {
-    const bool is_local = base != NULL && !((const struct file *)base)->is_remote;
-    *flags = is_local ? H5FD_FEAT_DATA_SIEVE | H5FD_FEAT_POSIX_COMPAT_HANDLE : 0;
+    const struct file *file = (const struct file *)base;
+    struct stat info;
+    *flags = 0;
+    if (file != NULL && !file->is_remote) {
+        const bool is_link = lstat(file->name, &info) == 0 && S_ISLNK(info.st_mode);
+        *flags = H5FD_FEAT_DATA_SIEVE | (is_link ? H5FD_FEAT_POSIX_COMPAT_HANDLE : 0);
+    }
     return 0;
 }
 
