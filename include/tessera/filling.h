@@ -9,6 +9,7 @@
 #define TESSERA_FILLING_H
 
 #include "tessera/compute.h"
+#include "tessera/store.h"
 
 TESS_BEGIN
 
@@ -43,8 +44,23 @@ TESS_NODISCARD TESS_API tess_status tess_filling_commit(tess_session *session,
 // NULL.
 TESS_API void tess_filling_free(tess_filling *filling);
 
+// Receives a range of bytes of a file. It must not call Tessera.
+typedef void tess_extent_visit(void *context, uint64_t offset, uint64_t bytes);
+
+// Calls `visit` for ranges of a local HDF5 file that hold nothing but elements of the variable
+// `name`. A copy that is made in order to add other variables does not need these bytes.
+//
+// The ranges may be incomplete. There are none for other formats, for variables that only HDF5 can
+// decode, and for very small chunks. Fails as tess_dataset_describe().
+TESS_NODISCARD TESS_API tess_status tess_dataset_visit_extents(tess_session *session,
+                                                               const tess_dataset *dataset,
+                                                               const char *name,
+                                                               tess_extent_visit *visit,
+                                                               void *context);
+
 TESS_END
 
+#define tess_dataset_visit_extents(...) TESS_SITED_STATUS((tess_dataset_visit_extents)(__VA_ARGS__))
 #define tess_filling_open(...) TESS_SITED_STATUS((tess_filling_open)(__VA_ARGS__))
 #define tess_filling_add(...) TESS_SITED_ARRAY((tess_filling_add)(__VA_ARGS__))
 #define tess_submit_into(...) TESS_SITED(tess_future, (tess_submit_into)(__VA_ARGS__))

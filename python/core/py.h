@@ -86,6 +86,7 @@ extern PyMethodDef tsi_py_profile_methods[];
 extern PyMethodDef tsi_py_compute_methods[];
 extern PyMethodDef tsi_py_optimize_methods[];
 extern PyMethodDef tsi_py_store_methods[];
+extern PyMethodDef tsi_py_draft_methods[];
 extern PyMethodDef tsi_py_filling_methods[];
 extern PyMethodDef tsi_py_netcdf3_methods[];
 extern PyMethodDef tsi_py_apply_methods[];
@@ -261,6 +262,9 @@ PyObject *tsi_py_encode_like(PyObject *handle, const struct tsi_py_array *model)
 
 // The name of a capsule with a tess_sink, which compute() takes in place of a buffer.
 #define TSI_PY_SINK "tessera.sink"
+
+// A converter for "O&" from a capsule to a tess_dataset.
+int tsi_py_dataset(PyObject *object, void *out);
 
 // Ends a call on a store; false with an exception set if it failed. Of py_store.c.
 bool tsi_py_store_leave(struct tsi_py_session *home, tess_status status);

@@ -40,8 +40,8 @@ convert_flag(PyObject *object, void *out)
     return truth >= 0;
 }
 
-static int
-convert_dataset(PyObject *object, void *out)
+int
+tsi_py_dataset(PyObject *object, void *out)
 {
     *(tess_dataset **)out = PyCapsule_GetPointer(object, DATASET);
     return *(tess_dataset **)out != NULL;
@@ -201,7 +201,7 @@ dataset_describe(PyObject *module, PyObject *args)
     const char *name = NULL;
     tess_entry *entry = NULL;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&O&y:dataset_describe", tsi_py_home, &home, convert_dataset,
+    if (!PyArg_ParseTuple(args, "O&O&y:dataset_describe", tsi_py_home, &home, tsi_py_dataset,
                           &dataset, &name) ||
         !tsi_py_enter(home)) {
         return NULL;
@@ -224,7 +224,7 @@ dataset_read(PyObject *module, PyObject *args)
     long long bytes = 0;
     tess_object *object = NULL;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&O&yLL:dataset_read", tsi_py_home, &home, convert_dataset,
+    if (!PyArg_ParseTuple(args, "O&O&yLL:dataset_read", tsi_py_home, &home, tsi_py_dataset,
                           &dataset, &key, &offset, &bytes) ||
         !tsi_py_enter(home)) {
         return NULL;
@@ -251,7 +251,7 @@ dataset_array(PyObject *module, PyObject *args)
     const char *name = NULL;
     tess_chunks chunks;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&O&yO&:dataset_array", tsi_py_home, &home, convert_dataset,
+    if (!PyArg_ParseTuple(args, "O&O&yO&:dataset_array", tsi_py_home, &home, tsi_py_dataset,
                           &dataset, &name, tsi_py_chunks, &chunks) ||
         !tsi_py_enter(home)) {
         return NULL;

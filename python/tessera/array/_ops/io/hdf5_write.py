@@ -29,6 +29,23 @@ def _require(file: Any, arrays: Mapping[str, Array], chunks: Any, **options: Any
     return datasets
 
 
+def _begin_draft(
+    stack: contextlib.ExitStack, filename: Any, arrays: Mapping[str, Array]
+) -> str | None:
+    """Return the path of a draft, or None for a file object or a file that is open already."""
+    from tessera.array._ops.io.drafts import draft_of
+    from tessera.array._ops.io.working_copy import LockedError
+
+    if (draft := draft_of(filename, sum(x.nbytes for x in arrays.values()))) is None:
+        return None
+    try:
+        return stack.enter_context(
+            draft.writing(keeps_contents=True, changes=list(map(os.fsdecode, arrays)))
+        )
+    except LockedError:
+        return None
+
+
 def _needs_staging(h5py: Any, filename: Any, arrays: Mapping[str, Array]) -> bool:
     """Whether writing in place could change the arrays' source, or damage an existing dataset."""
     if not isinstance(filename, (str, bytes, os.PathLike)) or not h5py.is_hdf5(filename):
@@ -72,9 +89,8 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
 
     Notes
     -----
-    If a dataset exists already, or an array is computed from the same file, the arrays are first
-    computed into a temporary file in the same directory. So a failed computation leaves the
-    datasets as they were. The calling process does all writing, as in `store`.
+    The arrays are first computed into a temporary file, so a failure leaves the file as it was, and
+    an array may be computed from the same file. The calling process does all writing.
 
     Examples
     --------
@@ -97,7 +113,9 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
         filename = os.path.expanduser(filename)
     with contextlib.ExitStack() as stack:
         staged = None
-        if _needs_staging(h5py, filename, arrays):
+        if (draft := _begin_draft(stack, filename, arrays)) is not None:
+            filename = draft
+        elif _needs_staging(h5py, filename, arrays):
             folder = os.path.dirname(os.path.realpath(filename))
             temporary = stack.enter_context(tempfile.TemporaryFile(dir=folder))
             staged = _stage(h5py, filename, arrays, stack.enter_context(h5py.File(temporary, "w")))

@@ -107,7 +107,7 @@ def save_npy(x: Array, path: Any, quick: bool) -> None:
     try:
         save_npy(stored(x), partial, True)
         _relabel(partial, x, quick)
-        os.replace(partial, target)
+        _core.publish_file(os.fsencode(partial), os.fsencode(target), not quick)
     finally:
         if os.path.exists(partial):
             os.unlink(partial)

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the package needs to write a file under a temporary name (array/_ops/io/drafts.py).
+
+#include "python/core/py.h"
+
+#include <fcntl.h>
+
+#include "engine/base/vec.h"
+#include "engine/storage/backend/publish.h"
+
+struct extent {
+    uint64_t start;
+    uint64_t end;
+};
+
+struct extents {
+    TSI_VEC(struct extent) list;
+};
+
+// The list need not be complete, so an extent is dropped if memory runs out.
+static void
+add_extent(void *context, uint64_t offset, uint64_t bytes)
+{
+    struct extents *extents = context;
+    const size_t count = extents->list.count;
+    const struct extent extent = {offset, offset + bytes};
+    if (count > 0 && extents->list.items[count - 1].end == offset) {
+        extents->list.items[count - 1].end = extent.end;
+    } else {
+        (void)tsi_vec_push(&extents->list, extent);
+    }
+}
+
+static PyObject *
+dataset_extents(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    tess_dataset *dataset = NULL;
+    const char *name = NULL;
+    struct extents extents = {0};
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O&y:dataset_extents", tsi_py_home, &home, tsi_py_dataset,
+                          &dataset, &name) ||
+        !tsi_py_enter(home)) {
+        return NULL;
+    }
+    PyThreadState *state = PyEval_SaveThread();
+    const tess_status status =
+        (tess_dataset_visit_extents)(home->session, dataset, name, add_extent, &extents);
+    PyEval_RestoreThread(state);
+    const Py_ssize_t bytes = (Py_ssize_t)(extents.list.count * sizeof(struct extent));
+    PyObject *result = tsi_py_store_leave(home, status)
+                           ? PyBytes_FromStringAndSize((const char *)extents.list.items, bytes)
+                           : NULL;
+    tsi_vec_fini(&extents.list);
+    return result;
+}
+
+static PyObject *
+publish_file(PyObject *module, PyObject *args)
+{
+    struct tsi_publication publication = {.directory = AT_FDCWD};
+    struct tsi_error error;
+    int is_durable = 0;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "yyp:publish_file", &publication.temporary, &publication.name,
+                          &is_durable)) {
+        return NULL;
+    }
+    publication.is_durable = is_durable != 0;
+    PyThreadState *state = PyEval_SaveThread();
+    const tess_status status = tsi_publish(&publication, &error);
+    PyEval_RestoreThread(state);
+    return status == TESS_OK ? Py_NewRef(Py_None) : tsi_py_raise(status, error.text);
+}
+
+PyMethodDef tsi_py_draft_methods[] = {
+    {"dataset_extents", dataset_extents, METH_VARARGS,
+     "dataset_extents(session, dataset, name, /)\n--\n\nReturns the starts and ends as uint64."},
+    {"publish_file", publish_file, METH_VARARGS,
+     "publish_file(temporary, path, is_durable, /)\n--\n\n"},
+    {NULL, NULL, 0, NULL},
+};

@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Lets another library write a local file in such a way that a failure leaves the file unchanged.
+
+The library writes a *draft* under a temporary name, which is published when the write succeeds.
+Writes of one file that overlap in a thread form one transaction, and other threads wait for its end.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import tempfile
+import threading
+import weakref
+from collections.abc import Callable, Collection, Iterator
+from typing import Any
+
+from tessera import _core
+from tessera.array._ops.io.working_copy import WorkingCopy
+
+_drafts: weakref.WeakValueDictionary[str, Draft] = weakref.WeakValueDictionary()
+_registering = threading.Lock()
+
+os.register_at_fork(after_in_child=_drafts.clear)
+
+
+class Draft:
+    """The draft of the file `path`. It is called `name`, and exists only during a transaction."""
+
+    def __init__(self, path: str, folder: str) -> None:
+        self.path, self.name = path, os.path.join(folder, f".{os.urandom(8).hex()}.partial")
+        self._lock = threading.RLock()
+        self._depth = 0
+        self._copy: WorkingCopy | None = None
+        self._failure: BaseException | None = None
+        self._observers: list[Callable[[BaseException | None], object]] = []
+
+    def _begin(self, keeps_contents: bool, merges: bool) -> None:
+        self._merges = merges
+        if os.path.exists(self.path):  # or else the library creates it with the usual permissions
+            os.close(os.open(self.name, os.O_CREAT | os.O_EXCL, 0o600))
+            if keeps_contents:
+                self._copy = WorkingCopy(self.path, self.name, may_be_sparse=merges)
+
+    def _publish(self) -> None:
+        if self._failure is not None:
+            raise OSError(
+                f"cannot write {self.path}: another write to it failed"
+            ) from self._failure
+        if self._copy is not None and self._merges:
+            self._copy.merge()
+            return
+        if self._copy is not None:
+            self._copy.check_original()
+        _core.publish_file(os.fsencode(self.name), os.fsencode(self.path), False)
+
+    def _end(self) -> None:
+        with contextlib.suppress(FileNotFoundError):
+            os.truncate(self.name, 0)  # HDF5 does not close a file that it has failed to write
+            os.unlink(self.name)
+        failure, observers = self._failure, self._observers
+        self._copy, self._failure, self._observers = None, None, []
+        for observer in observers:
+            observer(failure)
+
+    def observe(self, observer: Callable[[BaseException | None], object]) -> None:
+        """After the current transaction, call `observer` with its error or with None."""
+        self._observers.append(observer)
+
+    @contextlib.contextmanager
+    def writing(
+        self, *, keeps_contents: bool, changes: Collection[str] | None = None
+    ) -> Iterator[str]:
+        """Take part in a transaction, and yield the path to write.
+
+        With `keeps_contents` the draft starts as a copy of the file. If `changes` then names the
+        variables that may be written, only what has changed is published, and in place.
+        """
+        with self._lock:
+            self._depth += 1
+            try:
+                if self._depth == 1:
+                    self._begin(keeps_contents, changes is not None)
+                if self._copy is not None:
+                    self._copy.include(changes)
+                yield self.name
+                if self._depth == 1:
+                    self._publish()
+            except BaseException as error:
+                if isinstance(error, OSError) and error.filename == self.name:
+                    error.filename = self.path
+                self._failure = error
+                raise
+            finally:
+                self._depth -= 1
+                if self._depth == 0:
+                    self._end()
+
+
+def _folder_for(path: str, size: int) -> str | None:
+    """Choose the file's directory, unless only the temporary directory can take the draft."""
+    own = os.path.dirname(path)
+    is_writable = os.access(own, os.W_OK | os.X_OK)
+    if not os.path.exists(path):
+        return own if is_writable else None
+    if not is_writable:
+        return tempfile.gettempdir()
+    if shutil.disk_usage(own).free >= size + os.path.getsize(path):
+        return own
+    other = tempfile.gettempdir()
+    is_larger = shutil.disk_usage(other).free > shutil.disk_usage(own).free
+    return other if is_larger and os.stat(other).st_dev != os.stat(own).st_dev else own
+
+
+def draft_of(target: Any, size: int) -> Draft | None:
+    """Return the draft for writing about `size` bytes, or None unless `target` is a writable path."""
+    if not isinstance(target, (str, bytes, os.PathLike)) or hasattr(target, "write"):
+        return None
+    given = os.path.expanduser(os.fsdecode(target))
+    if "://" in given:
+        return None
+    # A link in /proc to a file without a name exists, but its real path does not.
+    path = os.path.realpath(given)
+    is_taken = os.path.exists(given) or os.path.lexists(path)
+    if is_taken and not (os.path.isfile(path) and os.access(path, os.R_OK | os.W_OK)):
+        return None
+    if (folder := _folder_for(path, size)) is None:
+        return None
+    with _registering:
+        return _drafts.setdefault(path, Draft(path, folder))

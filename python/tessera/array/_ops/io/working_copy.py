@@ -1,0 +1,191 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A copy of a file for a library to change, and the merging of those changes into the original.
+
+The copy of a large HDF5 file has holes in place of the variables that are not written. The cost of
+an append therefore depends on what is appended, and not on what the file holds already.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import fcntl
+import os
+import shutil
+import struct
+import time
+import unicodedata
+from collections.abc import Collection, Iterable, Iterator
+
+from tessera import _core
+from tessera._runtime import sessions
+from tessera._util.locations import state_of
+from tessera.array._ops.io.entry import Entry, NativeDataset
+
+Range = tuple[int, int]  # the start and the end of some bytes
+
+BLOCK_BYTES = 2**18
+MOVE_BYTES_MAX = 2**28
+SPARSE_BYTES_MIN = 2**24  # a smaller file is copied faster than it is examined
+ENTRIES_MAX = 2**16  # links of HDF5 can form cycles
+
+
+class LockedError(PermissionError):
+    """Another handle holds the lock that HDF5 takes on an open file."""
+
+
+def canonical_name(name: str) -> str:
+    """Return the same text for all spellings of the path of a variable."""
+    parts = (part for part in name.split("/") if part not in ("", "."))
+    return unicodedata.normalize("NFC", "/".join(parts))
+
+
+def _joined(ranges: Iterable[Range]) -> list[Range]:
+    joined: list[Range] = []
+    for start, end in sorted(ranges):
+        if joined and start <= joined[-1][1]:
+            joined[-1] = joined[-1][0], max(end, joined[-1][1])
+        else:
+            joined.append((start, end))
+    return joined
+
+
+def _complement(ranges: Iterable[Range], size: int) -> list[Range]:
+    edges = [0, *(min(edge, size) for pair in _joined(ranges) for edge in pair), size]
+    return [(start, end) for start, end in zip(edges[::2], edges[1::2], strict=True) if start < end]
+
+
+def _blocks(ranges: Iterable[Range]) -> Iterator[tuple[int, int]]:
+    """Yield the offsets and sizes of the pieces in which ranges are read."""
+    for start, end in ranges:
+        for offset in range(start, end, BLOCK_BYTES):
+            yield offset, min(BLOCK_BYTES, end - offset)
+
+
+def _write(file: int, data: bytes, offset: int) -> None:
+    done = 0
+    while done < len(data):
+        done += os.pwrite(file, memoryview(data)[done:], offset + done)
+
+
+def _copy(source: int, target: int, ranges: Iterable[Range]) -> None:
+    for offset, size in _blocks(ranges):
+        _write(target, os.pread(source, size, offset), offset)
+
+
+def _is_zero(file: int, start: int, end: int) -> bool:
+    while start < end:
+        if (block := os.pread(file, min(4096, end - start), start)).count(0) < len(block):
+            return False
+        try:
+            start = os.lseek(file, start + 4096, os.SEEK_DATA)
+        except OSError as error:
+            if error.errno != errno.ENXIO:  # which means that only a hole follows
+                raise
+            break
+    return True
+
+
+def _extents(path: str) -> dict[str, list[Range]]:
+    """Return where variables have their elements, as far as the engine can tell."""
+    dataset, names, found = NativeDataset(path, None), [""], dict[str, list[Range]]()
+    for name in names:
+        with contextlib.suppress(OSError, ValueError):
+            if not (entry := Entry(dataset, name)).is_group:
+                words = _core.dataset_extents(sessions.current(), dataset.handle, os.fsencode(name))
+                found.setdefault(canonical_name(name), []).extend(struct.iter_unpack("QQ", words))
+            elif len(names) < ENTRIES_MAX:
+                names += [f"{name}/{member}" for member in entry.members]
+    return found
+
+
+def _take_lock(file: int, kind: int) -> bool:
+    try:
+        fcntl.flock(file, kind | fcntl.LOCK_NB)
+    except OSError as error:
+        return not isinstance(error, BlockingIOError)  # a file system may have no locks
+    return True
+
+
+class WorkingCopy:
+    """The copy of the file `path` in the empty file `temporary`."""
+
+    def __init__(self, path: str, temporary: str, may_be_sparse: bool) -> None:
+        self._path, self._temporary = path, temporary
+        self._state, self._size = state_of(path), os.path.getsize(path)
+        self._extents = _extents(path) if may_be_sparse and self._size >= SPARSE_BYTES_MIN else {}
+        self._holes = _joined(one for some in self._extents.values() for one in some)
+        with self._opened(allows_readers=False) as (original, copy):
+            os.ftruncate(copy, self._size)
+            _copy(original, copy, _complement(self._holes, self._size))
+
+    def check_original(self) -> None:
+        if state_of(self._path) != self._state:
+            raise OSError(f"cannot write {self._path}: another writer has changed it meanwhile")
+
+    @contextlib.contextmanager
+    def _opened(self, *, allows_readers: bool) -> Iterator[tuple[int, int]]:
+        """No file stays open between the steps, since a compute may write thousands of them."""
+        with open(self._path, "r+b", 0) as file, open(self._temporary, "r+b", 0) as copy:
+            original = file.fileno()
+            is_locked = _take_lock(original, fcntl.LOCK_EX)
+            if not (is_locked or (allows_readers and _take_lock(original, fcntl.LOCK_SH))):
+                raise LockedError(
+                    f"cannot write {self._path}: it is open elsewhere; close it first"
+                )
+            try:
+                self.check_original()
+                yield original, copy.fileno()
+            except OSError as error:
+                if error.errno is not None:
+                    error.filename = self._path
+                raise
+            finally:
+                _take_lock(original, fcntl.LOCK_UN)  # a forked child would keep the lock
+
+    def include(self, names: Collection[str] | None) -> None:
+        """Copy the elements of some variables too, or of all, so that they can be overwritten."""
+        names = self._extents if names is None else names
+        wanted = [one for name in names for one in self._extents.get(canonical_name(name), ())]
+        if not wanted:
+            return
+        present = _complement(self._holes, self._size)
+        lacking = _complement([*present, *_complement(wanted, self._size)], self._size)
+        with self._opened(allows_readers=True) as (original, copy):
+            _copy(original, copy, lacking)
+        self._holes = _complement([*present, *lacking], self._size)
+
+    def _move_tail(self, original: int, copy: int, end: int) -> None:
+        """The copy shrinks from its end as the original grows, so the disk needs little more room."""
+        step = min(max(shutil.disk_usage(self._path).free // 2, 4096), MOVE_BYTES_MAX)
+        while end > self._size:
+            start = max(self._size, end - step)
+            _copy(copy, original, [(start, end)])
+            os.ftruncate(copy, end := start)
+        os.close(os.dup(original))  # network file systems report a full disk only on closing
+
+    def merge(self) -> None:
+        """Give the original the contents of the copy, or leave it as it was if that fails.
+
+        The new bytes at the end come first, because no reader looks at them yet. Each changed block
+        is then exchanged with the copy's, from which it can be restored.
+        """
+        with self._opened(allows_readers=True) as (original, copy):  # tasks may have opened it
+            if not all(_is_zero(copy, *hole) for hole in self._holes):
+                raise OSError(f"cannot write {self._path}: another variable would change too")
+            size, exchanged = os.fstat(copy).st_size, list[Range]()
+            try:
+                self._move_tail(original, copy, size)
+                for offset, count in _blocks(_complement(self._holes, min(size, self._size))):
+                    old, new = os.pread(original, count, offset), os.pread(copy, count, offset)
+                    if old != new:
+                        _write(copy, old, offset)
+                        exchanged.append((offset, offset + count))
+                        _write(original, new, offset)
+            except BaseException:
+                os.ftruncate(original, self._size)
+                _copy(copy, original, exchanged)
+                raise
+            os.ftruncate(original, size)
+            with contextlib.suppress(OSError):  # the system's own clock may not have ticked
+                os.utime(original, ns=(time.time_ns(),) * 2)
