@@ -16,18 +16,17 @@ Examples
 from __future__ import annotations
 
 import importlib
-import os as _os
 import sys
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from tessera import config as config
-from tessera._core import version as __version__
 from tessera._util import moved as _moved
 
 if TYPE_CHECKING:
     from tessera import base as base
+    from tessera import config as config
     from tessera import utils as utils
+    from tessera._core import version as __version__
     from tessera._graph.delayed import delayed as delayed
     from tessera.array import compute as compute
     from tessera.array import persist as persist
@@ -42,7 +41,8 @@ if TYPE_CHECKING:
 
 __all__ = ["__version__", "chain", "chord", "compute", "delayed", "group", "persist", "task"]
 
-# The modules that have the other names. NumPy is not loaded for a version.
+# The modules that have the other names. Nothing is loaded in advance, because xarray imports this
+# package in programs that do not use it.
 _HOMES = {
     **dict.fromkeys(("compute", "persist"), "array"),
     **dict.fromkeys(("annotate", "is_dask_collection", "optimize", "visualize"), "base"),
@@ -51,7 +51,6 @@ _HOMES = {
 }
 
 sys.meta_path.append(_moved.Finder())
-_os.putenv("_TESSERA_PYTHON", sys.executable or "")  # with which the library gets cloud credentials
 
 
 if not TYPE_CHECKING:
@@ -59,7 +58,9 @@ if not TYPE_CHECKING:
     def __getattr__(name: str) -> Any:
         if name in _HOMES:
             return getattr(importlib.import_module(f"tessera.{_HOMES[name]}"), name)
-        if name in ("base", "utils"):
+        if name == "__version__":
+            return importlib.import_module("tessera._core").version
+        if name in ("base", "config", "utils"):
             return importlib.import_module(f"tessera.{name}")
         raise AttributeError(f"module 'tessera' has no attribute {name!r}")
 

@@ -35,9 +35,9 @@ CHANGES = {
         "sys.modules['tessera._compat.xarray.patches_objects'] = None",
         OURS,
     ),
-    "abstract method": ("never", ABSTRACT, ""),
+    "abstract method": ("last", ABSTRACT, ""),
     "import of the backend": (
-        "never",
+        "last",
         "import xarray; del xarray.backends.BackendArray",
         "import pytest; pytest.raises(ImportError, xarray.open_dataset, 'a', engine='tessera')",
     ),
@@ -49,6 +49,11 @@ CHANGES = {
 def test_changed_library_works_after_one_warning(tmp_path, name):
     (warning,) = warnings_of(tmp_path, *CHANGES[name])
     assert warning.startswith("Tessera is not compatible with ")
+
+
+@pytest.mark.thorough
+def test_changed_library_is_silent_in_a_program_without_tessera(tmp_path):
+    assert warnings_of(tmp_path, "never", ABSTRACT) == []
 
 
 @pytest.fixture

@@ -57,7 +57,7 @@ def test_an_unchanged_file_is_read_without_its_engine(tmp_path, engine, passed):
 
 @pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf"])
 @pytest.mark.parametrize("how", ["renamed", "rewritten", "linked", "folder", "pickled"])
-def test_a_file_that_changed_before_chunking_is_refused(tmp_path, engine, how):
+def test_a_file_that_changed_before_chunking_is_not_read(tmp_path, engine, how):
     for name, value, scale in ("old", 10, 0.5), ("new", 20, 0.25):
         (tmp_path / name).mkdir()
         save_packed(tmp_path / name / "a.nc", value, scale)
@@ -76,6 +76,9 @@ def test_a_file_that_changed_before_chunking_is_refused(tmp_path, engine, how):
             (tmp_path / "new").rename(tmp_path / "old")
         else:
             os.replace(tmp_path / "new/a.nc", path)
+        if how != "rewritten":
+            assert mean_of(ds) == 10  # the engine still has the old file open
+        ds.close()
         with pytest.raises(ValueError, match=r"a\.nc has changed since it was opened"):
             mean_of(pickle.loads(pickled) if how == "pickled" else ds)
 
@@ -96,6 +99,25 @@ def test_a_file_that_was_removed_is_read_through_its_handle(tmp_path):
     with xr.open_dataset(tmp_path / "a.nc") as ds:
         (tmp_path / "a.nc").unlink()
         assert mean_of(ds) == 10
+
+
+@pytest.mark.parametrize("how", ["removed", "moved", "replaced"])
+@pytest.mark.parametrize("layout", [{}, {"encoding": {"v": {"zlib": True}}}, {"engine": "scipy"}])
+def test_a_chunked_file_is_read_for_as_long_as_it_is_open(tmp_path, how, layout):
+    path, other, values = tmp_path / "a.nc", tmp_path / "b.nc", np.arange(2**19 + 5.0) % 7
+    for place, sign in (path, 1), (other, -1):
+        xr.Dataset({"v": ("x", sign * values)}).to_netcdf(place, **layout)
+    with xr.open_dataset(path, chunks={}, **OURS) as ds:
+        assert "reader:" not in ds.v.data.explain()
+        if how == "replaced":
+            other.replace(path)
+        else:
+            path.unlink() if how == "removed" else path.replace(other)
+            (ds + 1).to_netcdf(path)
+            np.testing.assert_array_equal(xr.load_dataset(path).v, values + 1)
+        np.testing.assert_array_equal(ds.v, values)
+    with pytest.raises(ValueError, match="has changed"):
+        ds.v.compute()
 
 
 @pytest.mark.parametrize(
@@ -305,6 +327,7 @@ def test_an_older_file_that_is_moved_into_place_is_noticed(anywhere, tmp_path, n
         (tmp_path / "new" / part).rename(tmp_path / "data" / part)
         if moved == "marked":  # which hides the rename from the times of the directory
             (tmp_path / "data/DONE").touch()
+        ds.close()
         with pytest.raises(ValueError, match="has changed"):
             ds.v.mean().compute()
 

@@ -5,6 +5,7 @@ import os
 import pathlib
 import signal
 
+import netCDF4
 import numpy as np
 import pytest
 import tessera
@@ -165,20 +166,18 @@ WRITERS = pytest.mark.parametrize(
 
 @WRITERS
 @pytest.mark.parametrize("fails_early", [False, True])
-def test_a_failed_append_renames_its_variables(how, fails_early):
+def test_a_failed_append_leaves_the_file_as_it_was(how, fails_early):
     old = xr.Dataset({"old": ("x", np.arange(12.0))}, {"x": np.arange(12.0)})
     old.to_netcdf("a.nc", **how)
     x = failing_while("broken")
     if fails_early:
         x = da.from_delayed(tessera.delayed(np.asarray)(x), (12,), float)
-    more = xr.Dataset({"new": ("x", x)})
-    for name in "new_incomplete", "new_incomplete_2":
-        with pytest.raises(ZeroDivisionError) as caught:
-            more.to_netcdf("a.nc", "a", **how)
-        assert f"'new' has been renamed to '{name}'" in caught.value.__notes__[-1]
-        xr.testing.assert_identical(
-            xr.load_dataset("a.nc").drop_vars({"new_incomplete", name}), old
-        )
+    more = xr.Dataset({"old": ("x", da.zeros(12)), "new": ("x", x)}, attrs={"history": "more"})
+    before = pathlib.Path("a.nc").read_bytes()
+    with pytest.raises(ZeroDivisionError):
+        more.to_netcdf("a.nc", "a", **how)
+    assert pathlib.Path("a.nc").read_bytes() == before
+    assert sorted(os.listdir()) == ["a.nc", "broken"]
     os.remove("broken")
     more.to_netcdf("a.nc", "a", **how)
     assert xr.load_dataset("a.nc").new.values.tolist() == [1] * 12
@@ -205,3 +204,42 @@ def test_a_file_that_the_user_calls_partial_is_marked_too():
     with pytest.raises(ZeroDivisionError):
         dataset.to_netcdf("a.partial", engine="netcdf4", compute=False).compute()
     assert set(xr.load_dataset("a.partial", engine="netcdf4")) == {"a_incomplete"}
+
+
+@WRITERS
+def test_a_failed_deferred_append_renames_only_what_it_has_added(how):
+    xr.Dataset({"old": ("x", np.arange(12.0))}).to_netcdf("a.nc", **how)
+    more = xr.Dataset({"old": ("x", da.zeros(12)), "new": ("x", failing_while("broken"))})
+    later = more.to_netcdf("a.nc", "a", compute=False, **how)
+    with pytest.raises(ZeroDivisionError) as caught:
+        later.compute()
+    assert "'new' has been renamed to 'new_incomplete'" in caught.value.__notes__[-1]
+    found = xr.load_dataset("a.nc")
+    assert set(found) == {"old", "new_incomplete"} and found.old.values.tolist() == [*range(12)]
+    os.remove("broken")
+    later.compute()
+    xr.testing.assert_identical(xr.load_dataset("a.nc"), more.compute())
+
+
+@ENGINES
+@pytest.mark.usefixtures("anywhere")
+@pytest.mark.parametrize("is_encoding", [True, False])
+def test_an_enumeration_keeps_its_labels(engine, is_encoding):
+    labels = {"clear": 0, "cloudy": 3, "missing": -127}
+    dtype = np.dtype("i1", metadata={"enum": labels, "enum_name": "sky"})
+    values = np.array([0, 3, 3, 0, 3], "i1" if is_encoding else dtype)
+    dataset = xr.Dataset({"v": ("x", values, {}, {"dtype": dtype} if is_encoding else {})})
+    lazy(dataset).to_netcdf("a.nc", engine=engine)
+    with netCDF4.Dataset("a.nc") as file:
+        assert file["v"].datatype.enum_dict == labels and file["v"][:].tolist() == values.tolist()
+
+
+@ENGINES
+@pytest.mark.parametrize("compute", [True, False])
+def test_names_are_normalized_as_by_the_engine(engine, compute):
+    name, group = "ho\u0308he", "re\u0301gion"
+    dataset = xr.Dataset({name: ("x", np.arange(5.0), {"unite\u0301": "m"})})
+    tessera.compute(lazy(dataset).to_netcdf("made.nc", group=group, engine=engine, compute=compute))
+    dataset.to_netcdf("wanted.nc", group=group, engine=engine)
+    made, wanted = (xr.load_datatree(path, engine=engine) for path in ("made.nc", "wanted.nc"))
+    xr.testing.assert_identical(made, wanted)

@@ -12,5 +12,8 @@ from other_arrays import warnings_of
 )
 def test_old_xarray_works_after_one_warning(tmp_path, version, order):
     before = f"sys.path.insert(0, '{sys.prefix}/unsupported/{version}')"
+    if order == "never":
+        assert warnings_of(tmp_path, order, before) == []
+        return
     (warning,) = warnings_of(tmp_path, order, before)
     assert warning.startswith(f"Tessera is not compatible with xarray {version}, which ")

@@ -219,6 +219,7 @@ MODULES = {
 
 # Names that are not in the successor of their module, or have another name there.
 NAMES = {
+    "_compat.xarray.backend:TesseraBackend": "_compat.xarray.plugins:TesseraBackend",
     "array._unsized:_run_measured": "array._functions.released:_run_measured",
     "array._unsized:_run_unpadded": "array._functions.released:_run_unpadded",
     "array._functions.unsized:_run_measured": "array._functions.released:_run_measured",

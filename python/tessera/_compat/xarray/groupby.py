@@ -13,6 +13,7 @@ from xarray.core import duck_array_ops
 
 import tessera.array as da
 from tessera._compat.flox import functions
+from tessera._compat.xarray.internals.meanings import is_unchanged
 
 NAMES = ("count", "first", "last", "min", "max", "mean", "sum", "prod", "std", "var", "median")
 FUNCTIONS = {getattr(duck_array_ops, name): name for name in NAMES} | {
@@ -109,6 +110,7 @@ def reduce(groups: Any, name: str, dim: Any, options: Any) -> Any:
             not isinstance(v.dtype, np.dtype) or v.dtype.kind not in kinds
             for v in variables.values()
         )
+        or not is_unchanged(f"grouped {name}")
     ):
         return None
     keep_attrs = _keeps_attrs(options)
@@ -156,6 +158,7 @@ def scan(groups: Any, name: str, dim: Any, options: Any) -> Any:
         or _dims(groups, dim) != codes.dims
         or (codes.data < 0).any()
         or any(x.dtype.kind not in "biufc" or codes.dims[0] not in x.dims for x in variables)
+        or not is_unchanged(f"grouped {name}")
     ):
         return None
 

@@ -12,6 +12,7 @@ import weakref
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
+from tessera._compat.xarray.internals.layers import backend_of
 from tessera._graph.collections import ARRAYS
 from tessera._graph.sources import Sources
 from tessera._util.locations import (
@@ -33,51 +34,6 @@ _readers: dict[str, weakref.WeakSet[Any]] = {}
 def watch(path: str, reader: Any) -> None:
     """Note that `reader` reads the file or directory `path` lazily."""
     _readers.setdefault(location_of(path), weakref.WeakSet()).add(reader)
-
-
-class _Opened:
-    """A local file as it was just before xarray opened it."""
-
-    def __init__(self, path: str) -> None:
-        self.path, self.state = os.path.abspath(path), state_of(path)
-
-
-# By the ids of xarray's file managers. The copies of a manager have its id, and share the entry.
-_opened: weakref.WeakValueDictionary[Any, _Opened] = weakref.WeakValueDictionary()
-
-
-def state_of(path: str) -> tuple[int, int, int] | None:
-    try:
-        info = os.stat(path)
-    except (OSError, ValueError):
-        return None
-    return info.st_ino, info.st_size, info.st_mtime_ns
-
-
-def note_manager(manager: Any, is_copy: bool) -> None:
-    """Record which file a new `CachingFileManager` of xarray is about to open."""
-    key, path = manager._manager_id, next(iter(manager._args), None)
-    if not is_copy and isinstance(path, str):
-        _opened[key] = manager._tessera_opened = _Opened(path)
-    else:
-        manager._tessera_opened = _opened.get(key)
-
-
-def unshared_path(manager: Any) -> str | None:
-    """Return the local file of a manager, unless another manager may open it too."""
-    own: _Opened | None = getattr(manager, "_tessera_opened", None)
-    if own is None or (state := state_of(own.path)) is None:
-        return None
-    others = (x for x in list(_opened.values()) if x is not own)
-    suspects = (x for x in others if x.state is None or x.state[0] == state[0])
-    return None if any(state_of(x.path) == state for x in suspects) else own.path
-
-
-def backend_of(data: Any) -> Any:
-    """Return the array of an engine that xarray's lazy `data` wraps, or else `data`."""
-    while hasattr(data, "get_duck_array") and hasattr(data, "array"):
-        data = data.array
-    return data
 
 
 def _in_dask_graph(graph: Any) -> list[Any]:

@@ -1,71 +1,73 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Renames the variables that a failed write leaves in a NetCDF file.
+"""Renames the variables that a deferred write has added to a NetCDF file, but has failed to fill.
 
-Their unwritten parts read as fill values, so under their own names they would look complete. NetCDF
-cannot delete a variable.
+They read as fill values, so under their own names they would look complete. NetCDF cannot delete a
+variable. A variable that the file had before keeps its name and its values.
 """
 
 from __future__ import annotations
 
 import itertools
+import os
 from collections.abc import Sequence
-from typing import Any
+
+from tessera._compat.xarray.internals.engines import FileVariable
+from tessera._compat.xarray.saving import SavedFile
+from tessera.array._ops.io.entry import Entry, NativeDataset
 
 SUFFIX = "_incomplete"
 
 
-def close_file(datastore: Any) -> None:
-    """Before 2026, xarray closes a NetCDF-4 file without the lock that its C library needs."""
-    if hasattr(datastore, "autoclose"):
-        with datastore.lock:
-            datastore.close(needs_lock=False)
-    else:
-        datastore.close()
+def _is_absent(dataset: NativeDataset, variable: FileVariable) -> bool:
+    """Whether a file is known to lack the variable."""
+    parts = [part for part in variable.path_in_file.split("/") if part]
+    try:
+        return any(x not in Entry(dataset, "/".join(parts[:i])) for i, x in enumerate(parts))
+    except (OSError, ValueError):
+        return False
 
 
-def _rename(datastore: Any, old: str, new: str) -> None:
-    group = datastore.ds
-    with datastore.lock:
-        if hasattr(group, "renameVariable"):  # netCDF4
-            group.renameVariable(old, new)
-        elif hasattr(group, "_h5group"):  # h5netcdf
-            group._h5group.move(old, new)
-        else:  # SciPy
-            group.variables[new] = group.variables.pop(old)
-    close_file(datastore)  # the library may remember the old name
-
-
-def _free_name(target: Any) -> str:
-    stem, taken = f"{target.variable_name}{SUFFIX}", target.datastore.ds.variables
+def _free_name(variable: FileVariable) -> str:
+    stem, taken = f"{variable.name}{SUFFIX}", variable.names_in_group()
     names = itertools.chain([stem], (f"{stem}_{number}" for number in itertools.count(2)))
     return next(name for name in names if name not in taken)
 
 
 class Incomplete:
-    """The names of the variables of one write, which may fail and be repeated."""
+    """The unfilled variables of a deferred write. Create it before their definition is published."""
 
-    def __init__(self, targets: Sequence[Any]) -> None:
-        self._targets = targets
-        self._names: dict[int, str | None] = {}  # None if renaming has failed
-
-    def mark(self, error: BaseException) -> None:
-        """Rename the variables unless that has been done, and say so in a note of `error`."""
-        for index, target in enumerate(self._targets):
-            if index in self._names:
-                continue
-            self._names[index], old = None, target.variable_name
-            try:
-                new = _free_name(target)
-                _rename(target.datastore, old, new)
-            except Exception as failure:  # which must not hide the failure of the write
-                error.add_note(f"The variable {old!r} is incomplete, and keeps its name: {failure}")
-            else:
-                self._names[index] = new
-                error.add_note(f"The variable {old!r} has been renamed to {new!r} in the file.")
+    def __init__(self, file: SavedFile, variables: Sequence[FileVariable]) -> None:
+        if file.changes is not None and os.path.exists(file.draft.path):
+            before = NativeDataset(file.draft.path, None)
+            variables = [one for one in variables if _is_absent(before, one)]
+        self.file, self._unfilled = file, variables
+        self._names: dict[FileVariable, str] = {}  # in the published file
 
     def restore(self) -> None:
-        """Give the variables their own names again."""
-        for index, name in list(self._names.items()):
-            if name is not None:
-                _rename(self._targets[index].datastore, name, self._targets[index].variable_name)
-            del self._names[index]
+        """Give the variables their own names in the current draft, which is about to be filled."""
+        self.file.draft.observe(self._record)
+        for variable, name in self._names.items():
+            variable.rename(name, variable.name)
+
+    def _rename(self) -> dict[FileVariable, str]:
+        names = {}
+        with self.file.transaction():
+            for variable in self._unfilled:
+                names[variable] = _free_name(variable)
+                variable.rename(variable.name, names[variable])
+        return names
+
+    def _record(self, error: BaseException | None) -> None:
+        if error is None:
+            self._unfilled, self._names = (), {}
+            return
+        try:
+            if self._unfilled and not self._names:
+                self._names = self._rename()
+        except Exception as failure:  # which must not hide the failure of the write
+            names = [one.name for one in self._unfilled]
+            error.add_note(f"The variables {names} have no values, but keep their names: {failure}")
+        for variable, name in self._names.items():
+            error.add_note(
+                f"The variable {variable.name!r} has been renamed to {name!r} in the file."
+            )

@@ -11,10 +11,10 @@ from typing import Any
 import numpy as np
 from pandas.api.types import is_extension_array_dtype  # type: ignore[import-untyped]
 from xarray.namedarray.parallelcompat import ChunkManagerEntrypoint
-from xarray.namedarray.utils import is_duck_dask_array
 
 import tessera.array as da
 from tessera._compat.xarray.backend import array_behind, loaded, runs_python, unchunked
+from tessera._compat.xarray.enumerations import with_labels
 from tessera._compat.xarray.native import with_true_dtype
 from tessera._compat.xarray.netcdf import store
 from tessera._compat.xarray.quantities import (
@@ -50,6 +50,11 @@ def _late(function: Callable[..., Any], module: str) -> Any:
         return tuple(map(with_units_of, args, made))
 
     return call
+
+
+def _is_dask_like(data: Any) -> bool:
+    is_array = hasattr(data, "__array_function__") or hasattr(data, "__array_namespace__")
+    return is_array and bool(importlib.import_module("dask.base").is_dask_collection(data))
 
 
 def _stays_in_memory(dtype: Any) -> bool:
@@ -121,7 +126,7 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
             `python -m tessera` for any wrapper that follows Dask's protocol.
         """
         is_ours = isinstance(without_units(data), da.Array)
-        return is_ours or (policy.passes_for_dask and is_duck_dask_array(data))
+        return is_ours or (policy.passes_for_dask and _is_dask_like(data))
 
     def get_auto_chunk_size(self) -> int:
         """Return the target size of automatic chunks.
@@ -165,7 +170,8 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         Array or array_like
             The lazy array, or the data in memory if Tessera cannot hold its dtype.
         """
-        return with_name(self._chunked(data, chunks, **kwargs), kwargs.get("name"))
+        chunked = with_labels(self._chunked(data, chunks, **kwargs), data.dtype)
+        return with_name(chunked, kwargs.get("name"))
 
     def rechunk(self, data: Any, chunks: Any, **kwargs: Any) -> Any:
         """Return an array with new chunk sizes.

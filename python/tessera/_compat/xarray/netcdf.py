@@ -10,55 +10,62 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
-import re
-import shutil
 import sys
 import weakref
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from tessera import _core
-from tessera._compat.xarray.guard import unshared_path
-from tessera._compat.xarray.incomplete import Incomplete, close_file
-from tessera._graph.collections import is_expression, lazy_variables
+from tessera._compat.xarray.incomplete import Incomplete
+from tessera._compat.xarray.internals.engines import FileVariable, close_store, file_variable
+from tessera._compat.xarray.internals.managers import is_shared
+from tessera._compat.xarray.saving import deferred_files
+from tessera._graph.collections import is_expression
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources
 from tessera._graph.writes import deferred
 from tessera._runtime import sessions
+from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import is_unknown
 from tessera.array._ops.io import store as objects
 
-HDF5_WRAPPERS = ("NetCDF4ArrayWrapper", "H5NetCDFArrayWrapper")
-WRAPPERS = (*HDF5_WRAPPERS, "ScipyArrayWrapper")
-TEMPORARY = r"/\.[0-9a-f]{16}\.partial$"  # the paths that `replacing` makes
+OPTIONS = {"compute", "flush", "lock", "regions"}  # those that xarray passes
 OPEN_FILES_MAX = 128  # as in xarray's cache, which serves any further files of a compute
 
 _open_writes: weakref.WeakSet[_FileWrite] = weakref.WeakSet()
 
 
 class _FileWrite(objects.ObjectWrite):
-    """A write of whole variables of one file."""
+    """A write of whole variables of one file. `variables` is empty if the targets are not known."""
 
     _filling: object = None
-    _is_committed = False
+    _transactions: contextlib.ExitStack | None = None
 
-    def __init__(self, arrays: Sequence[Any], targets: Sequence[Any], lock: Any) -> None:
-        super().__init__(arrays, [None] * len(arrays), lock)
-        self.incomplete = Incomplete([one for one in targets if _is_in_place(one)])
-        self._suits_engine = all(map(_suits_engine, arrays, targets))
+    def __init__(
+        self,
+        arrays: Sequence[Any],
+        variables: Sequence[FileVariable],
+        lock: Any,
+        regions: Sequence[Any],
+    ) -> None:
+        super().__init__([x.copy() for x in arrays], regions, lock)
+        self._variables = variables
+        self._suits_engine = bool(variables) and all(map(_suits_engine, arrays, variables))
+        files = deferred_files.get({})
+        paths = {one.opened.path for one in variables if one.opened} or files.keys()
+        self._deferred = [Incomplete(files[path], variables) for path in paths if path in files]
 
     def _hand_over(self) -> None:
-        datastore = self.destinations[0].target.datastore
-        path = unshared_path(datastore._manager) if self._suits_engine else None
-        if path is None or len(_open_writes) >= OPEN_FILES_MAX:
+        opened = self._variables[0].opened if self._suits_engine else None
+        if opened is None or len(_open_writes) >= OPEN_FILES_MAX or is_shared(opened):
             return
-        close_file(datastore)  # xarray opens it again if it is needed
+        close_store(self._variables[0].store)  # xarray opens it again if it is needed
         session = sessions.current()
         try:
-            self._filling = _core.filling_open(session, os.fsencode(path))
+            self._filling = _core.filling_open(session, os.fsencode(opened.path))
             self.streams = [
-                _core.filling_add(session, self._filling, _path_in_file(one.target), one.x)
-                for one in self.destinations
+                _core.filling_add(session, self._filling, variable.path_in_file, one.x)
+                for variable, one in zip(self._variables, self.destinations, strict=True)
             ]
             _open_writes.add(self)
         except (OSError, ValueError):  # xarray's engine either can do more, or fails too
@@ -69,7 +76,10 @@ class _FileWrite(objects.ObjectWrite):
         _open_writes.discard(self)
 
     def needs_staging(self, read: Sources) -> bool:
-        self.incomplete.restore()
+        self._transactions = contextlib.ExitStack()
+        for incomplete in self._deferred:
+            self._transactions.enter_context(incomplete.file.transaction())
+            incomplete.restore()
         if not self._is_read(read):
             self._hand_over()
         return not self.streams and super().needs_staging(read)
@@ -80,88 +90,41 @@ class _FileWrite(objects.ObjectWrite):
     def commit(self) -> None:
         if self.streams:
             _core.filling_commit(sessions.current(), self._filling)
-        self._is_committed = True
+        if self._deferred and self._variables:
+            close_store(self._variables[0].store)
+        if self._transactions is not None:
+            self._transactions.close()
 
     def close(self) -> None:
         self._take_back()
-        if not self._is_committed and (error := sys.exception()) is not None:
-            self.incomplete.mark(error)
+        if self._transactions is not None:
+            self._transactions.__exit__(*sys.exc_info())
 
 
-def _path_in_file(target: Any) -> str:
-    return f"{target.datastore._group or ''}/{target.variable_name}"
+def _suits_engine(x: Any, variable: FileVariable) -> bool:
+    is_plain = is_expression(x) and x.dtype.kind in "iuf" and x.dtype.isnative
+    return is_plain and not x.dtype.metadata and variable.is_hdf5 and variable.is_transparent()
 
 
-def _is_in_place(target: Any) -> bool:
-    path = next(iter(getattr(target.datastore._manager, "_args", ())), None)
-    return isinstance(path, str) and not re.search(TEMPORARY, path)
-
-
-def _is_whole_variable(x: Any, target: Any, region: Any) -> bool:
-    return type(target).__name__ in WRAPPERS and region is None and not is_unknown(x.shape)
-
-
-def _suits_engine(x: Any, target: Any) -> bool:
-    return (
-        type(target).__name__ in HDF5_WRAPPERS
-        and not str(target.datastore.format).startswith("NETCDF3")
-        and is_expression(x)
-        and x.dtype.kind in "iuf"
-        and x.dtype.isnative
-    )
+def _whole_variables(targets: Any, regions: Any) -> list[FileVariable]:
+    """Describe the targets if they are whole variables of one NetCDF file."""
+    variables = [one for one in map(file_variable, targets) if one is not None]
+    is_one_file = len(variables) == len(targets) and len({x.opened for x in variables}) == 1
+    return variables if is_one_file and all(region is None for region in regions) else []
 
 
 @functools.wraps(objects.store, assigned=("__doc__",))
 def store(sources: Any, targets: Any, *args: Any, **options: Any) -> Any:
     """`store` for xarray's writers, which pass the variables of one file or store at a time."""
-    if args or not (
-        options.keys() == {"lock", "compute", "flush", "regions"}
-        and all(map(_is_whole_variable, sources, targets, options["regions"]))
-        and len({id(target.datastore._manager) for target in targets}) == 1
-    ):
+    if args or not isinstance(sources, (list, tuple)) or any(is_unknown(x.shape) for x in sources):
         return objects.store(sources, targets, *args, **options)
-    write = _FileWrite([x.copy() for x in sources], targets, options["lock"])
+    regions = options.get("regions") or [None] * len(sources)
+    variables = _whole_variables(targets, regions)
+    if not deferred_files.get(None) and not (variables and options.keys() <= OPTIONS):
+        return objects.store(sources, targets, **options)
+    warn_unknown("to_netcdf", options, tuple(OPTIONS))
+    for variable in variables:
+        variable.use_stored_names()
+    write = _FileWrite(sources, variables, options.get("lock", True), regions)
     later = deferred(write, *(Captured(target, by_reference=True) for target in targets))
-    if not options["compute"]:
-        return later
-    try:
-        return later.compute()
-    except BaseException as error:  # it may come from a task that runs before the write begins
-        write.incomplete.mark(error)
-        raise
-
-
-def _replaceable(target: Any) -> str | None:
-    """Return the real path of a local file, if renaming another onto it is like rewriting it."""
-    name = os.fspath(target) if isinstance(target, os.PathLike) else target
-    if not isinstance(name, str) or "://" in name or name.endswith(".gz"):
-        return None
-    path = os.path.realpath(os.path.abspath(os.path.expanduser(name)))
-    if os.path.lexists(path):
-        if not os.path.isfile(path) or not os.access(path, os.W_OK):
-            return None
-        if (info := os.stat(path)).st_nlink > 1 or info.st_uid != os.geteuid():
-            return None
-    return path if os.access(os.path.dirname(path), os.W_OK | os.X_OK) else None
-
-
-@contextlib.contextmanager
-def replacing(dataset: Any, target: Any, arguments: dict[str, Any]) -> Iterator[Any]:
-    """Yield where a writer with these arguments should save, so that a failure keeps the old file."""
-    is_whole = arguments.get("mode", "w") == "w" and arguments.get("compute", True)
-    is_computed = is_whole and not arguments.get("multifile") and lazy_variables(dataset)
-    if not is_computed or (path := _replaceable(target)) is None:
-        yield target
-        return
-    temporary = os.path.join(os.path.dirname(path), f".{os.urandom(8).hex()}.partial")
-    try:
-        if os.path.exists(path):
-            os.close(os.open(temporary, os.O_CREAT | os.O_EXCL, 0o600))
-            with contextlib.suppress(OSError):  # not every file system has owners and modes
-                shutil.copymode(path, temporary)
-                os.chown(temporary, -1, os.stat(path).st_gid)
-        yield temporary
-        os.replace(temporary, path)
-    finally:
-        with contextlib.suppress(FileNotFoundError):
-            os.unlink(temporary)
+    return later.compute() if options.get("compute", True) else later

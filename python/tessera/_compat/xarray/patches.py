@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import importlib
 import inspect
@@ -16,9 +15,10 @@ import xarray
 from tessera import _core
 from tessera._compat.patches import Function, with_globals, with_module, wraps
 from tessera._compat.releases import has, internal
-from tessera._compat.xarray.guard import check_target, check_targets, note_manager
-from tessera._compat.xarray.incomplete import close_file
-from tessera._compat.xarray.netcdf import replacing
+from tessera._compat.xarray.guard import check_target, check_targets
+from tessera._compat.xarray.internals.engines import close_store
+from tessera._compat.xarray.internals.managers import note_manager, note_open_files
+from tessera._compat.xarray.internals.meanings import is_unchanged
 from tessera._compat.xarray.overwrite import overwrite
 from tessera._compat.xarray.quantities import (
     is_lazy_quantity,
@@ -26,6 +26,7 @@ from tessera._compat.xarray.quantities import (
     with_units_of,
     without_units,
 )
+from tessera._compat.xarray.saving import drafted
 from tessera._graph.collections import (
     ARRAYS,
     Masked,
@@ -187,7 +188,7 @@ def _choose(usual: Function, /, condition: Any, x: Any, y: Any) -> Any:
 def _fill_forward(
     usual: Function, /, array: Any, n: Any, axis: int, *args: Any, **more: Any
 ) -> Any:
-    if not _is_ours(without_units(array)):
+    if not _is_ours(without_units(array)) or not is_unchanged("ffill"):
         return usual(array, n, axis, *args, **more)
     from tessera.array import push
 
@@ -196,7 +197,7 @@ def _fill_forward(
 
 @wraps("xarray.core.duck_array_ops:least_squares", everywhere=True)
 def _fit(usual: Function, /, lhs: Any, rhs: Any, rcond: Any = None, skipna: bool = False) -> Any:
-    if not _is_ours(rhs) or (skipna and not _runs_python()):
+    if not _is_ours(rhs) or (skipna and not _runs_python()) or not is_unchanged("polyfit"):
         return usual(lhs, rhs, rcond, skipna)
     from tessera._compat.xarray.fitting import least_squares
 
@@ -218,7 +219,7 @@ def _interpolate_linearly(
     usual: Function, /, var: Any, indexes_coords: Any, method: str, **keywords: Any
 ) -> Any:
     """SciPy would transpose each chunk, and run in Python."""
-    if is_expression(var._data) and method == "linear" and not keywords:
+    if is_expression(var._data) and method == "linear" and not keywords and is_unchanged("interp"):
         from tessera._compat.xarray.fitting import interpolated
 
         if (made := interpolated(var, indexes_coords)) is not None:
@@ -275,7 +276,7 @@ def _reduce_windows(usual: Function, /, windows: Any, *args: Any, **keywords: An
 
 @wraps("xarray.computation.rolling:DataArrayRolling._counts")
 def _count_windows(usual: Function, /, windows: Any, keep_attrs: Any) -> Any:
-    if not _is_plain(windows.obj.variable._data):
+    if not _is_plain(windows.obj.variable._data) or not is_unchanged("rolling count"):
         return usual(windows, keep_attrs)
     from tessera._compat.xarray.rolling import count
 
@@ -344,7 +345,7 @@ def _pick_points(usual: Function, /, adapter: Any, indexer: Any) -> Any:
 
 
 def _close(writes: Any, store: Any) -> None:
-    close_file(store)
+    close_store(store)
 
 
 @wraps(f"{WRITERS}:delayed_close_after_writes", everywhere=True, optional=True)
@@ -390,7 +391,7 @@ def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     if replaces_store and lazy_variables(args[0]):
         return overwrite(usual, *args, **keywords)
     for name in given.keys() & {"path_or_file", "filepath"}:
-        with replacing(args[0], given[name], given) as target:
+        with drafted(args[:1], [given[name]], [given.get("group")], given) as (target,):
             return usual(**given | {name: target})
     return usual(*args, **keywords)
 
@@ -402,12 +403,15 @@ def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) ->
     note_manager(manager, is_copy=keywords.get("manager_id") is not None)
 
 
+note_open_files()
+
+
 def _may_defer(*datasets: Any) -> bool:
     """Whether the deferred write of some datasets is Tessera's to do, and not Dask's."""
     return any(map(lazy_variables, datasets)) or not module_available("dask")
 
 
-@wraps("xarray:save_mfdataset", everywhere=True, reads=("paths", "mode", "compute"))
+@wraps("xarray:save_mfdataset", everywhere=True, reads=("paths", "mode", "groups", "compute"))
 def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) -> Any:
     """One dataset may be saved over the source of another, and `compute=False` needs Dask."""
     call = inspect.signature(usual).bind(datasets, *args, **keywords)
@@ -415,10 +419,12 @@ def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) 
     check_targets(datasets, given["paths"], given.get("mode", "w"))
     if not given.get("compute", True) and _may_defer(*datasets):
         usual = _deferring(usual)
-    with contextlib.ExitStack() as stack:
-        if len(datasets) == len(given["paths"]) == len(set(given["paths"])):
-            pairs = zip(datasets, given["paths"], strict=True)
-            given["paths"] = [stack.enter_context(replacing(*pair, given)) for pair in pairs]
+    groups = [None] * len(datasets) if given.get("groups") is None else given["groups"]
+    are_datasets = all(isinstance(one, xarray.Dataset) for one in datasets)
+    if not are_datasets or not len(datasets) == len(given["paths"]) == len(groups):
+        return usual(*call.args, **call.kwargs)  # which raises
+    with drafted(list(datasets), list(given["paths"]), groups, given) as paths:
+        given["paths"] = paths
         return usual(*call.args, **call.kwargs)
 
 

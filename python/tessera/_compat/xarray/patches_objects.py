@@ -79,8 +79,14 @@ def _common_dtype(usual: Function, /, *operands: Any, **keywords: Any) -> Any:
 
 @wraps("xarray.conventions:encode_cf_variable", everywhere=True)
 def _encode(usual: Function, /, var: Any, *args: Any, **keywords: Any) -> Any:
-    """A file needs the width of strings beforehand."""
-    return usual(var.compute() if _has_no_width(var._data) else var, *args, **keywords)
+    """A file needs the width of strings beforehand, and the labels of an enumeration."""
+    encoded = usual(var.compute() if _has_no_width(var._data) else var, *args, **keywords)
+    if _is_ours(encoded._data):
+        from tessera._compat.xarray.enumerations import with_labels
+
+        labelled = with_labels(encoded._data, var.encoding.get("dtype", var.dtype))
+        return encoded if labelled is encoded._data else encoded.copy(deep=False, data=labelled)
+    return encoded
 
 
 @wraps("xarray.core.duck_array_ops:isnull", everywhere=True)

@@ -14,6 +14,7 @@ from xarray.core.options import OPTIONS
 import tessera.array as da
 from tessera._compat.flox.groups import is_missing
 from tessera._compat.xarray.backend import runs_python
+from tessera._compat.xarray.internals.meanings import is_unchanged
 from tessera.array._base.calls import make
 from tessera.array._ops.reduction.table import STATISTICS
 
@@ -55,6 +56,6 @@ def reduce(windows: Any, given: Any) -> Any:
         )
         function = given["bottleneck_move_func"] if is_quick and not options else None
         return function and windows._bottleneck_reduce(function, keep_attrs)
-    if options.keys() - {"skipna"}:
+    if options.keys() - {"skipna"} or not is_unchanged(f"rolling {name}"):
         return None
     return _labelled(windows, _rolled(windows, x, name, math.ceil(windows.min_periods)), keep_attrs)

@@ -9,14 +9,15 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from importlib import import_module
 from typing import Any
 
 import numpy as np
 
-from tessera._compat.xarray.guard import backend_of, state_of
-from tessera._util.locations import plain_directory, store_locations
+from tessera._compat.xarray.internals.engines import FileVariable, file_variable, zarr_array
+from tessera._compat.xarray.internals.layers import backend_of
+from tessera._util.locations import plain_directory, state_of, store_locations
 from tessera.array._ops.io.entry import Entry
 
 # The attributes that decide what the stored numbers mean, besides units of time.
@@ -25,7 +26,6 @@ CODING = (
     *("calendar", "dtype", "_ARRAY_DIMENSIONS"),
 )
 DURATIONS = ("days", "hours", "minutes", "seconds", "milliseconds", "microseconds", "nanoseconds")
-FILE_ARRAYS = ("NetCDF4ArrayWrapper", "H5NetCDFArrayWrapper", "ScipyArrayWrapper")
 ARRAY_DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
 
 # The shape of a variable, which may grow, and a text for everything else.
@@ -93,29 +93,6 @@ class ZarrCheck:
         self.accepted = states if any(states) else None
 
 
-def _is_open(data: Any) -> bool:
-    """Whether the engine has the file of a backend array open. Without a cache it always does."""
-    manager = data.datastore._manager
-    return not hasattr(manager, "_cache") or manager._key in manager._cache
-
-
-def inspected(data: Any, look: Callable[[Any], Any], reopens: bool = False) -> Any:
-    """Return `look` of the engine's variable behind a backend array of NetCDF.
-
-    A file that was closed stays so, because the program may be about to write it.
-    """
-    store, get = data.datastore, getattr(data, "get_array", None) or data.get_variable
-    with store.lock:
-        was_open = _is_open(data)
-        if reopens:
-            store._manager.close(needs_lock=False)
-        try:
-            return look(get(needs_lock=False))
-        finally:
-            if not was_open:
-                store._manager.close(needs_lock=False)
-
-
 def _of_netcdf(variable: Any) -> Description:
     """Describe a variable of netCDF4, h5netcdf or SciPy."""
     attrs = variable.attrs if hasattr(type(variable), "attrs") else variable.__dict__
@@ -134,10 +111,10 @@ class _FileCheck:
         self.data, self.path, self.host = data, opened.path, _host()
         self.first = self.accepted = opened.state
         # If the file was written before this, what xarray saw can no longer be found out.
-        state = state_of(self.path)
-        if state != self.first and not (_is_open(self.data) and not self._is_same_file(state)):
+        state, variable = state_of(self.path), FileVariable(data)
+        if state != self.first and not (variable.is_open() and not self._is_same_file(state)):
             raise changed(self.path)
-        self.then = inspected(data, _of_netcdf)
+        self.then = variable.inspect(_of_netcdf)
 
     def _is_same_file(self, state: Any) -> bool:
         return state is not None and state[0] == self.first[0]
@@ -148,12 +125,13 @@ class _FileCheck:
             return
         # An engine that has a replaced file open still reads the right one. Another host may have
         # a copy. After a write in place, an open engine would use the old header for the new data.
+        variable = FileVariable(self.data)
         is_written = self._is_same_file(state)
         is_copy = state is not None and (state[1:] == self.first[1:] or self.host != _host())
-        if not (is_written or is_copy or _is_open(self.data)):
+        if not (is_written or is_copy or variable.is_open()):
             raise changed(self.path)
         try:
-            now = inspected(self.data, _of_netcdf, reopens=is_written)
+            now = variable.inspect(_of_netcdf, reopens=is_written)
         except KeyError:  # the variable is gone
             raise changed(self.path) from None
         if not _still_holds(self.then, now):
@@ -162,11 +140,10 @@ class _FileCheck:
             self.accepted = state
 
 
-def opened_file(data: Any) -> Any:
-    """Return the record of the local file that a backend array only reads, or None."""
-    manager = data.datastore._manager
-    opened = getattr(manager, "_tessera_opened", None)  # a file object has none
-    return opened if opened and opened.state and manager._mode == "r" else None
+def opened_file(variable: FileVariable) -> Any:
+    """Return the record of the local file from which a variable is only read, or None."""
+    opened = variable.opened
+    return opened if opened and opened.state and variable.is_read_only else None
 
 
 class _CheckedRead:
@@ -185,8 +162,8 @@ class _CheckedRead:
 def checked_getitem(data: Any, getitem: Any) -> Any:
     """Return `getitem` with a check, if xarray's lazy `data` is in a local file or directory."""
     inner = backend_of(data)
-    if type(inner).__name__ == "ZarrArrayWrapper" and (path := plain_directory(inner._array)):
-        return _CheckedRead(ZarrCheck(inner._array, path), getitem)
-    if type(inner).__name__ in FILE_ARRAYS and (opened := opened_file(inner)):
+    if (array := zarr_array(inner)) is not None and (path := plain_directory(array)):
+        return _CheckedRead(ZarrCheck(array, path), getitem)
+    if (variable := file_variable(inner)) and (opened := opened_file(variable)):
         return _CheckedRead(_FileCheck(inner, opened), getitem)
     return getitem

@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Which files xarray's file managers have opened. xarray itself remembers only their paths."""
+
+from __future__ import annotations
+
+import os
+import weakref
+from collections import Counter
+from typing import Any
+
+from tessera._compat import releases
+from tessera._compat.xarray.internals import probes
+from tessera._util.locations import state_of
+
+
+class Opened:
+    """A local file as it was just before xarray opened it."""
+
+    def __init__(self, path: str) -> None:
+        self.path, self.state = os.path.abspath(path), state_of(path)
+        self.managers: weakref.WeakSet[Any] = weakref.WeakSet()
+
+
+# By the ids of the managers. The copies of a manager have its id, and share the entry.
+_opened: weakref.WeakValueDictionary[Any, Opened] = weakref.WeakValueDictionary()
+_opened_earlier: dict[Any, Opened] = {}  # before the program first used Tessera
+
+
+def note_manager(manager: Any, is_copy: bool) -> None:
+    """Record which file a new `CachingFileManager` is about to open."""
+    with releases.Reporting("xarray"):
+        key, path = manager._manager_id, next(iter(manager._args), None)
+        if not is_copy and isinstance(path, str):
+            _opened[key] = manager._tessera_opened = Opened(path)
+        else:
+            manager._tessera_opened = _opened.get(key)
+        if manager._tessera_opened is not None:
+            manager._tessera_opened.managers.add(manager)
+
+
+def note_open_files() -> None:
+    """Record the files that xarray has open already, if they are still at their paths."""
+    with releases.Reporting("xarray"):
+        cache: Any = releases.internal("xarray.backends.file_manager:FILE_CACHE")
+        keys = list(cache)  # each has the opener, its arguments, and finally the manager's id
+        paths = {key[-1]: key[1][0] for key in keys if key[1] and isinstance(key[1][0], str)}
+        if not paths:
+            return
+        held = {state_of(f"/proc/self/fd/{name}") for name in os.listdir("/proc/self/fd")}
+        counts = Counter(paths.values())  # two managers of a path may have different files open
+        for key, path in paths.items():
+            if counts[path] == 1 and (opened := Opened(path)).state in held:
+                _opened[key] = _opened_earlier[key] = opened
+
+
+def opened_by(manager: Any) -> Opened | None:
+    """Return the record of a manager's file. A file object has none."""
+    if (earlier := _opened_earlier.get(getattr(manager, "_manager_id", None))) is not None:
+        earlier.managers.add(manager)
+    return getattr(manager, "_tessera_opened", earlier)
+
+
+def are_tracked() -> bool:
+    """Whether new managers are recorded."""
+    create = releases.internal("xarray.backends:CachingFileManager")
+    return probes.passes(create, lambda: opened_by(create(open, os.devnull, mode="r")) is not None)
+
+
+def is_shared(own: Opened) -> bool:
+    """Whether another manager may open the same file."""
+    if (state := state_of(own.path)) is None:
+        return True
+    others = (x for x in list(_opened.values()) if x is not own)
+    suspects = (x for x in others if x.path == own.path or not x.state or x.state[0] == state[0])
+    return any(state_of(x.path) == state for x in suspects)
+
+
+def close_readers(path: str) -> None:
+    """Close the handles through which xarray reads a file. It opens them again when needed."""
+    if (state := state_of(path)) is None:
+        return
+    for opened in list(_opened.values()):
+        if opened.state and opened.state[0] == state[0] and state_of(opened.path) == state:
+            for manager in list(opened.managers):
+                if getattr(manager, "_mode", None) == "r":
+                    manager.close()
+
+
+def close_writers(path: str) -> None:
+    """Close the handles of a file that has no other name."""
+    for opened in list(_opened.values()):
+        if opened.path == path:
+            for manager in list(opened.managers):
+                manager.close()

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Makes xarray save lazy variables to a draft of the NetCDF file, so that a failure changes nothing.
+
+A deferred write has two kinds of transactions. The call defines the variables, as it does with Dask,
+and each compute fills them. xarray's handles refer to the draft throughout, and are closed between.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import os
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from tessera._compat.xarray.internals import managers
+from tessera._graph.collections import lazy_variables, variables_of
+from tessera.array._ops.io.drafts import Draft, draft_of
+from tessera.array._ops.io.working_copy import LockedError
+
+# While xarray prepares a deferred write: its files, by the names of their drafts.
+deferred_files = contextvars.ContextVar[dict[str, "SavedFile"]]("deferred_files")
+
+
+class SavedFile:
+    """A file that one call of xarray writes. An append has the paths of its variables in `changes`."""
+
+    def __init__(self, draft: Draft, changes: list[str] | None) -> None:
+        self.draft, self.changes = draft, changes
+
+    @contextlib.contextmanager
+    def transaction(self, *, keeps_contents: bool = True) -> Iterator[str]:
+        """Readers of the file are closed, since they would lock it and then miss the changes."""
+        if keeps_contents:
+            managers.close_readers(self.draft.path)
+        with self.draft.writing(keeps_contents=keeps_contents, changes=self.changes) as name:
+            try:
+                yield name
+            except BaseException:
+                with contextlib.suppress(Exception):  # closing fails too if the disk is full
+                    managers.close_writers(name)
+                raise
+            managers.close_writers(name)
+            if keeps_contents:
+                managers.close_readers(self.draft.path)
+
+
+def _paths_of_variables(dataset: Any, group: str | None) -> list[str]:
+    if hasattr(type(dataset), "subtree"):
+        nodes = [(node.path if node is not dataset else "", node) for node in dataset.subtree]
+    else:
+        nodes = [("", dataset)]
+    return [f"{group or ''}/{path}/{name}" for path, node in nodes for name in node.variables]
+
+
+def _draft_for(target: Any, size: int) -> Draft | None:
+    name = os.fspath(target) if isinstance(target, os.PathLike) else target
+    if not isinstance(name, str) or "://" in name or name.endswith(".gz"):
+        return None
+    return draft_of(os.path.abspath(os.path.expanduser(name)), size)  # as xarray resolves ".."
+
+
+@contextlib.contextmanager
+def drafted(
+    datasets: Sequence[Any], targets: Sequence[Any], groups: Sequence[Any], options: dict[str, Any]
+) -> Iterator[list[Any]]:
+    """Yield the targets to which a writer of xarray with these `options` should save instead."""
+    mode, is_deferred = options.get("mode", "w"), not options.get("compute", True)
+    is_ours = (
+        mode in ("w", "a") and not options.get("multifile") and any(map(lazy_variables, datasets))
+    )
+    if is_ours and is_deferred:  # only our own deferred writes know how to fill a draft
+        chunked = (x for one in datasets for x in variables_of(one) if x.chunks is not None)
+        is_ours = all(map(lazy_variables, chunked)) and managers.are_tracked()
+    if not is_ours:
+        yield list(targets)
+        return
+    size = sum(x.nbytes for one in datasets for x in variables_of(one))
+    files, chosen = dict[str, SavedFile](), list(targets)
+    with contextlib.ExitStack() as stack:
+        for index, (dataset, group) in enumerate(zip(datasets, groups, strict=True)):
+            if (draft := _draft_for(targets[index], size)) is None:
+                continue
+            file = files.get(draft.name) or SavedFile(draft, [] if mode == "a" else None)
+            if file.changes is not None:
+                file.changes += _paths_of_variables(dataset, group)
+            # The engine refuses a locked file too, unless it can share the handle that has locked it.
+            with contextlib.suppress(LockedError):
+                chosen[index] = stack.enter_context(file.transaction(keeps_contents=mode == "a"))
+                files[draft.name] = file
+        if is_deferred:
+            stack.callback(deferred_files.reset, deferred_files.set(files))
+        yield chosen

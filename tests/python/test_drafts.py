@@ -1,0 +1,191 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A file that xarray or h5py writes for Tessera keeps its identity, and survives every failure."""
+
+import errno
+import itertools
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+
+import h5py
+import netCDF4
+import numpy as np
+import pytest
+import tessera
+import tessera.array as da
+import xarray as xr
+from daemons import PATIENCE
+from tessera.array._ops.io import working_copy
+from test_store_program import in_a_room  # noqa: F401
+from test_xarray_to_netcdf import ENGINES, WRITERS, failing_while, lazy
+
+OLD = xr.Dataset({"old": ("x", np.arange(12.0))})
+NEW = xr.Dataset({"new": ("x", np.arange(12.0) ** 2)})
+PATH = pathlib.Path("a.nc")
+
+
+@WRITERS
+@pytest.mark.sample(8)
+@pytest.mark.parametrize("mode", ["w", "a"])
+@pytest.mark.parametrize("compute", [True, False])
+def test_an_open_temporary_file_gets_the_contents(how, mode, compute):
+    with tempfile.NamedTemporaryFile(dir=".") as file:
+        OLD.to_netcdf(file.name, **how)
+        tessera.compute(lazy(NEW).to_netcdf(file.name, mode, compute=compute, **how))
+        PATH.write_bytes(file.read())
+    xr.testing.assert_identical(xr.load_dataset(PATH), NEW if mode == "w" else OLD.merge(NEW))
+    assert os.listdir() == [PATH.name]
+
+
+@pytest.mark.parametrize("mode", ["w", "a"])
+@pytest.mark.parametrize("is_linked", [True, False])
+def test_owner_attributes_and_links_are_kept(mode, is_linked):
+    OLD.to_netcdf(PATH)
+    owner = (1234, 5678) if os.geteuid() == 0 else (os.geteuid(), os.getegid())
+    os.chown(PATH, *owner)
+    os.setxattr(PATH, "user.project", b"tides")
+    (os.link if is_linked else os.symlink)(PATH, "link.nc")
+    before = PATH.read_bytes()
+    with pytest.raises(ZeroDivisionError):
+        xr.Dataset({"new": ("x", failing_while("broken"))}).to_netcdf(PATH, mode)
+    assert PATH.read_bytes() == before
+    lazy(NEW).to_netcdf(PATH, mode)
+    assert (PATH.stat().st_uid, PATH.stat().st_gid) == owner
+    assert os.getxattr(PATH, "user.project") == b"tides"
+    assert xr.load_dataset("link.nc").new.equals(NEW.new)
+
+
+WITH_MOUNTS = """
+import os, pathlib, tempfile, numpy as np, pytest, tessera, tessera.array as da, xarray as xr
+
+def ones(name, count):
+    return xr.Dataset({name: (f"{name}_x", da.ones(count, chunks=30_000))})
+
+for mode, name in ("w", "a"), ("a", "b"):
+    ones(name, 5).to_netcdf("mounted.nc", mode)
+assert xr.load_dataset("host.nc").sum().to_array().values.tolist() == [5, 5]
+
+path = pathlib.Path("small/a.nc")
+for tempfile.tempdir in os.getcwd(), os.path.abspath("small"):
+    for how in {"engine": "netcdf4"}, {"engine": "h5netcdf"}, {"format": "NETCDF3_64BIT"}:
+        ones("old", 100).to_netcdf(path, **how)
+        before = path.read_bytes()
+        for mode in "aw":
+            with pytest.raises((OSError, RuntimeError)):
+                ones("new", 300_000).to_netcdf(path, mode, **how)
+            assert path.read_bytes() == before and os.listdir("small") == ["a.nc"], (how, mode)
+        with pytest.raises((OSError, RuntimeError)):
+            ones("new", 300_000).to_netcdf(path, "a", compute=False, **how).compute()
+        ones("fits", 90_000).to_netcdf(path, "a", **how)  # which the disk cannot hold twice
+        assert xr.load_dataset(path)[["old", "fits"]].sum().to_array().sum() == 90_100
+    ones("old", 100).to_netcdf(path)
+    before = path.read_bytes()
+    with pytest.raises((OSError, RuntimeError)):
+        da.ones(300_000, chunks=30_000).to_hdf5(path, "new", chunks=None)
+    assert path.read_bytes() == before
+"""
+
+
+def test_a_mounted_file_and_a_full_disk():
+    script = """mkdir -p small; mount -t tmpfs -o size=1m none small
+        touch host.nc mounted.nc; mount --bind host.nc mounted.nc; exec "$@" """
+    private = ["unshare", "--map-root-user", "--mount", "sh", "-ec", script, "sh"]
+    if subprocess.run([*private, "true"], check=False).returncode:
+        pytest.skip("this system has no private mount namespaces")
+    subprocess.run([*private, sys.executable, "-c", WITH_MOUNTS], check=True, timeout=PATIENCE)
+
+
+def test_an_append_is_undone_whichever_write_fails(monkeypatch):
+    OLD.to_netcdf(PATH)
+    before, write = PATH.read_bytes(), os.pwrite
+
+    def fail_once(file, data, offset):
+        if next(countdown) == 0:
+            write(file, data[:100], offset)
+            raise OSError(errno.ENOSPC, "no space")
+        return write(file, data, offset)
+
+    monkeypatch.setattr(working_copy, "BLOCK_BYTES", 2048)
+    monkeypatch.setattr(os, "pwrite", fail_once)
+    for failures in range(100):
+        countdown = itertools.count(failures, -1)
+        try:
+            lazy(NEW.assign(old=-OLD.old)).to_netcdf(PATH, "a")
+            break
+        except OSError as error:
+            assert PATH.read_bytes() == before and "a.nc" in str(error)
+    assert failures > 6
+    xr.testing.assert_identical(xr.load_dataset(PATH), NEW.assign(old=-OLD.old))
+
+
+@ENGINES
+@pytest.mark.usefixtures("anywhere")
+@pytest.mark.parametrize("encoding", [{}, {"chunksizes": (7001,)}, {"zlib": True}])
+def test_an_append_copies_only_the_variables_that_it_writes(monkeypatch, engine, encoding):
+    noise = np.random.default_rng(0).random(100_000)
+    old = xr.Dataset(
+        {"large": ("y", noise, {}, encoding), "small": ("z", noise[:9000], {}, encoding)}
+    )
+    more = NEW.assign(small=old.small * 2)
+    for path in PATH, "wanted.nc":
+        xr.DataTree.from_dict({"/": old, "g": old}).to_netcdf(path, engine=engine)
+    more.to_netcdf("wanted.nc", "a", group="g", engine=engine)
+    sizes, write = [], os.pwrite
+    monkeypatch.setattr(working_copy, "SPARSE_BYTES_MIN", 0)
+    monkeypatch.setattr(os, "pwrite", lambda *args: sizes.append(len(args[1])) or write(*args))
+    more.chunk(5000, chunked_array_type="tessera").to_netcdf(PATH, "a", group="g", engine=engine)
+    assert 0 < sum(sizes) < noise.nbytes * 0.75
+    xr.testing.assert_identical(xr.load_datatree(PATH), xr.load_datatree("wanted.nc"))
+
+
+def test_a_dataset_with_two_names_is_overwritten_with_zeros(monkeypatch):
+    monkeypatch.setattr(working_copy, "SPARSE_BYTES_MIN", 0)
+    with h5py.File("a.h5", "w") as file:
+        file["alias"] = file.create_dataset("x", data=np.ones(5000))
+    da.zeros(5000).to_hdf5("a.h5", "alias", chunks=None)
+    with h5py.File("a.h5") as file:
+        assert not file["x"][:].any()
+
+
+def test_threads_append_to_one_file_in_turn():
+    OLD.to_netcdf(PATH)
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(lambda name: lazy(NEW.rename(new=name)).to_netcdf(PATH, "a"), "abcd"))
+    np.testing.assert_array_equal(xr.load_dataset(PATH)[[*"abcd"]].to_array(), [NEW.new] * 4)
+
+
+def test_groups_of_one_file_are_saved_together_or_not_at_all():
+    OLD.to_netcdf(PATH)
+    before, last = PATH.read_bytes(), xr.Dataset({"v": ("x", failing_while("broken"))})
+    arguments = {"datasets": [OLD, lazy(NEW), last], "paths": [PATH] * 3, "groups": [*"abc"]}
+    with pytest.raises(ZeroDivisionError):
+        xr.save_mfdataset(mode="a", **arguments)
+    assert PATH.read_bytes() == before
+    os.remove("broken")
+    xr.save_mfdataset(mode="a", **arguments)
+    for group, dataset in zip("abc", arguments["datasets"], strict=True):
+        xr.testing.assert_identical(xr.load_dataset(PATH, group=group), dataset.compute())
+
+
+def test_the_change_of_another_writer_is_not_lost():
+    def interfere(block):
+        NEW.to_netcdf(PATH, "a")
+        return block
+
+    OLD.to_netcdf(PATH)
+    with pytest.raises(OSError, match="another writer has changed it"):
+        xr.Dataset({"v": ("x", da.ones(12).map_blocks(interfere, dtype=float))}).to_netcdf(
+            PATH, "a"
+        )
+    xr.testing.assert_identical(xr.load_dataset(PATH), OLD.merge(NEW))
+
+
+def test_an_append_shares_a_handle_that_the_program_writes_through():
+    OLD.to_netcdf(PATH)
+    with netCDF4.Dataset(PATH, "a") as file:
+        file["old"][:] = 5
+        lazy(NEW).to_netcdf(PATH, "a")
+    xr.testing.assert_identical(xr.load_dataset(PATH), NEW.assign(old=OLD.old * 0 + 5))
