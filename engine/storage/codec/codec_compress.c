@@ -11,7 +11,6 @@
 #include <lzf.h>
 #include <lzma.h>
 #include <string.h>
-#include <zstd.h>
 
 #include "engine/base/check.h"
 #include "engine/base/team.h"
@@ -19,15 +18,6 @@
 #include "engine/storage/codec/deflate_join.h"
 #include "engine/storage/library.h"
 #include "engine/storage/parallel_io.h"
-
-#define ZSTD_SYMBOLS(ROW)                                                                          \
-    ROW(ZSTD_createDCtx)                                                                           \
-    ROW(ZSTD_freeDCtx)                                                                             \
-    ROW(ZSTD_decompressDCtx)                                                                       \
-    ROW(ZSTD_createCCtx)                                                                           \
-    ROW(ZSTD_freeCCtx)                                                                             \
-    ROW(ZSTD_CCtx_setParameter) ROW(ZSTD_compress2) ROW(ZSTD_sizeof_CCtx) ROW(ZSTD_isError)
-TSI_LIBRARY(zstd, "libzstd.so.1", ZSTD_SYMBOLS);
 
 #define BLOSC_SYMBOLS(ROW)                                                                         \
     ROW(blosc_cbuffer_validate) ROW(blosc_decompress_ctx) ROW(blosc_compress_ctx)
@@ -58,8 +48,6 @@ TSI_LIBRARY(xz, "liblzma.so.5", XZ_SYMBOLS);
 #define LZF_SYMBOLS(ROW) ROW(lzf_decompress)
 TSI_LIBRARY(lzf, "liblzf.so.1", LZF_SYMBOLS);
 
-// A context that has grown beyond this is not kept: nobody accounts for it between tasks.
-#define KEPT_CONTEXT_BYTES ((size_t)2 << 20)
 // Twice what the strongest preset of xz needs to be decoded.
 #define XZ_MEMORY_BYTES ((uint64_t)130 << 20)
 
@@ -76,50 +64,11 @@ struct pieces {
     size_t slot_bytes;
 };
 
-static struct tsi_library_spares zstd_decoders;
-static struct tsi_library_spares zstd_encoders;
-
 static tess_status
 made(struct tsi_codec_step *step, bool is_good, size_t bytes)
 {
     step->result.bytes = bytes;
     return is_good ? TESS_OK : TESS_EFORMAT;
-}
-
-static tess_status
-decode_zstd(struct tsi_codec_step *step)
-{
-    ZSTD_DCtx *context = tsi_library_take(&zstd_decoders);
-    context = context != NULL ? context : zstd.ZSTD_createDCtx();
-    if (context == NULL) {
-        return TESS_ENOMEM;
-    }
-    const size_t bytes = zstd.ZSTD_decompressDCtx(context, step->out, step->room_bytes,
-                                                  step->in.data, step->in.bytes);
-    if (!tsi_library_give(&zstd_decoders, context)) {
-        zstd.ZSTD_freeDCtx(context);
-    }
-    return made(step, zstd.ZSTD_isError(bytes) == 0, bytes);
-}
-
-static tess_status
-encode_zstd(struct tsi_codec_step *step)
-{
-    ZSTD_CCtx *context = tsi_library_take(&zstd_encoders);
-    context = context != NULL ? context : zstd.ZSTD_createCCtx();
-    if (context == NULL) {
-        return TESS_ENOMEM;
-    }
-    zstd.ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, step->codec->level);
-    zstd.ZSTD_CCtx_setParameter(context, ZSTD_c_checksumFlag, step->codec->variant == 1);
-    const size_t bytes =
-        zstd.ZSTD_compress2(context, step->out, step->room_bytes, step->in.data, step->in.bytes);
-    const bool is_good = zstd.ZSTD_isError(bytes) == 0;
-    if (!is_good || zstd.ZSTD_sizeof_CCtx(context) > KEPT_CONTEXT_BYTES ||
-        !tsi_library_give(&zstd_encoders, context)) {
-        zstd.ZSTD_freeCCtx(context);
-    }
-    return made(step, is_good, bytes);
 }
 
 static tess_status
@@ -347,7 +296,6 @@ tsi_codec_compress(struct tsi_codec_step *step)
         tsi_codec_run *encode;
         tsi_codec_run *decode;
     } compressors[TSI_CODEC_COUNT] = {
-        [TSI_CODEC_ZSTD] = {&zstd_library, encode_zstd, decode_zstd},
         [TSI_CODEC_BLOSC] = {&blosc_library, run_blosc, run_blosc},
         [TSI_CODEC_LZ4] = {&lz4_library, run_lz4, run_lz4},
         [TSI_CODEC_GZIP] = {&flate_library, encode_deflate, decode_deflate},
@@ -357,6 +305,9 @@ tsi_codec_compress(struct tsi_codec_step *step)
         [TSI_CODEC_LZF] = {&lzf_library, run_lzf, run_lzf},
     };
     const enum tsi_codec_kind kind = step->codec->kind;
+    if (kind == TSI_CODEC_ZSTD) {
+        return tsi_codec_zstd(step);
+    }
     tsi_codec_run *run = step->encodes ? compressors[kind].encode : compressors[kind].decode;
     TSI_CHECK(run != NULL);
     const tess_status status = tsi_library_load(compressors[kind].library, step->error);

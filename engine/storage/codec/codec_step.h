@@ -34,4 +34,7 @@ tsi_codec_run tsi_codec_checksum;
 // Of codec_compress.c.
 tsi_codec_run tsi_codec_compress;
 
+// Of codec_zstd.c, for tsi_codec_compress().
+tsi_codec_run tsi_codec_zstd;
+
 #endif
