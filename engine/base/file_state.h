@@ -16,7 +16,8 @@ struct tsi_file_state {
     uint64_t mark; // equal for a file that nobody has touched; 0 for none
     // When it was looked at, since 1970. For a local file, the lowest bits identify the host.
     int64_t seen_ns;
-    uint64_t fingerprint; // a checksum that its copies have too; 0 for none
+    // A checksum that its copies have too, or the number of the marker in a directory; 0 for none.
+    uint64_t fingerprint;
 };
 
 struct tsi_file_state tsi_file_state_of(const struct stat *info);

@@ -26,7 +26,7 @@
 // The version that this library speaks. A peer of another version is refused with a readable text;
 // the layout of the header, HELLO's first fields and REFUSE never change, so that refusals can be
 // read.
-#define TSI_WIRE_VERSION 7
+#define TSI_WIRE_VERSION 8
 
 // Bytes of a control message at most, and of the part of a chunk in one SEGMENT.
 #define TSI_WIRE_MESSAGE_MAX ((size_t)80 << 20)
@@ -127,6 +127,9 @@ enum tsi_ask {
     // The scheduler answers the following ones with the numbers of workers.
     TSI_ASK_HOLDERS, // of the chunks of the jobs whose tokens are the bytes
     TSI_ASK_MAKERS,  // of the results of the tasks whose ids are the bytes
+    // Passed on to workers: why they cannot write beside the file `pattern`, or nothing if they
+    // can.
+    TSI_ASK_WRITABLE,
     TSI_ASK_COUNT
 };
 

@@ -4,6 +4,8 @@
 // the loop never waits for Python: whoever wants to know how a plugin fared asks again.
 
 #include "engine/base/log_ring.h"
+#include "engine/exec/files.h"
+#include "engine/storage/backend/disk.h"
 #include "scheduler/wire/cursor.h"
 #include "worker/loop/loop.h"
 #include "worker/loop/marks.h"
@@ -32,6 +34,17 @@ restart(struct tsi_worker_loop *loop)
     loop->stopping = true;
 }
 
+static void
+check_writable(const struct tsi_worker_loop *loop, const char *marker, struct tsi_text *answer)
+{
+    struct tsi_access access = {0};
+    struct tsi_error error;
+    access.allowed = tsi_files_allowed(loop->files, &access.count);
+    if (tsi_disk_check_marker(access, marker, &error) != TESS_OK) {
+        tsi_text_append(answer, error.text, strlen(error.text));
+    }
+}
+
 void
 tsi_worker_loop_operate(struct tsi_worker_loop *loop, const struct tsi_question *question)
 {
@@ -56,6 +69,8 @@ tsi_worker_loop_operate(struct tsi_worker_loop *loop, const struct tsi_question 
         retire(loop);
     } else if (question->what == TSI_ASK_RESTART) {
         restart(loop);
+    } else if (question->what == TSI_ASK_WRITABLE) {
+        check_writable(loop, question->pattern, &text);
     }
     struct tsi_message answer = {.type = TSI_MESSAGE_ANSWER,
                                  .body = {(const unsigned char *)text.chars, text.count, TESS_OK}};

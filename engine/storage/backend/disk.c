@@ -160,6 +160,23 @@ tsi_disk_state_with_fingerprint(const struct tsi_disk_file *file)
     return state;
 }
 
+static tess_status
+check_marked(const struct tsi_disk_file *directory, const struct tsi_file_state *state,
+             struct tsi_error *error)
+{
+    const struct stat identity = identity_of(directory);
+    char marker[64];
+    snprintf(marker, sizeof marker, ".%016" PRIx64 TSI_DISK_TEMPORARY_END, state->fingerprint);
+    if ((tsi_file_state_has_contents(state, &identity) &&
+         tsi_file_state_is_same(state, &identity)) ||
+        faccessat(directory->descriptor, marker, F_OK, 0) == 0) {
+        return TESS_OK;
+    }
+    return tsi_error_set(error, TESS_EFORMAT,
+                         "%s has changed since it was opened, or is not the client's directory",
+                         directory->name);
+}
+
 tess_status
 tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *state,
                struct tsi_error *error)
@@ -167,6 +184,9 @@ tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *st
     struct stat now;
     if (fstat(file->descriptor, &now) != 0) {
         return tsi_npy_file_failed(error, "read", file->name);
+    }
+    if (S_ISDIR(now.st_mode) && now.st_nlink > 0 && state->fingerprint != 0) {
+        return check_marked(file, state, error);
     }
     const bool is_unnamed = file->is_held || (now.st_nlink == 0 && state->fingerprint != 0);
     if (is_unnamed && tsi_file_state_has_contents(state, &now)) {
@@ -216,7 +236,8 @@ tsi_disk_reopen(struct tsi_access access, const char *path, const struct tsi_fil
 {
     const tess_status status = tsi_disk_open(access, path, file, error);
     if (state->fingerprint == 0 ||
-        (status == TESS_OK && tsi_file_state_is_copy(state, &file->info, path))) {
+        (status == TESS_OK &&
+         (S_ISDIR(file->info.st_mode) || tsi_file_state_is_copy(state, &file->info, path)))) {
         return status;
     }
     const struct tsi_disk_file held = find_held(access, state, file);

@@ -85,6 +85,16 @@ tess_status tsi_disk_join(char out[TSI_PATH_MAX], const char *first, const char 
 // A name beside `path` that nobody else has.
 tess_status tsi_disk_temporary(char out[TSI_PATH_MAX], const char *path, struct tsi_error *error);
 
+// Tasks may read a copy of a directory on another host, but must not write to one. This creates a
+// marker in the directory `path`, without which tsi_disk_check() refuses `state` on other hosts.
+// The caller removes the file `marker` afterwards. After a failure, it is empty.
+tess_status tsi_disk_mark(const char *path, struct tsi_file_state *state, char marker[TSI_PATH_MAX],
+                          struct tsi_error *error);
+
+// Fails unless this process finds the file `marker`, and may write to its directory.
+tess_status tsi_disk_check_marker(struct tsi_access access, const char *marker,
+                                  struct tsi_error *error);
+
 // Makes the directory `path`, and those on its way, where they are not there.
 tess_status tsi_disk_make(const char *path, bool is_durable, struct tsi_error *error);
 

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -45,6 +46,44 @@ tsi_disk_temporary(char out[TSI_PATH_MAX], const char *path, struct tsi_error *e
                              path);
     }
     return TESS_OK;
+}
+
+tess_status
+tsi_disk_mark(const char *path, struct tsi_file_state *state, char marker[TSI_PATH_MAX],
+              struct tsi_error *error)
+{
+    char name[TSI_PATH_MAX];
+    tess_status status = tsi_disk_temporary(name, "", error);
+    status = status == TESS_OK ? tsi_disk_join(marker, path, name, error) : status;
+    const int file =
+        status == TESS_OK ? open(marker, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666) : -1;
+    if (file < 0) {
+        marker[0] = '\0';
+        return status == TESS_OK ? tsi_npy_file_failed(error, "write", path) : status;
+    }
+    close(file);
+    state->fingerprint = strtoull(name + 1, NULL, 16);
+    return TESS_OK;
+}
+
+tess_status
+tsi_disk_check_marker(struct tsi_access access, const char *marker, struct tsi_error *error)
+{
+    const char *slash = strrchr(marker, '/');
+    if (slash == NULL) {
+        return tsi_error_set(error, TESS_EINVAL, "%s is not an absolute path", marker);
+    }
+    char path[TSI_PATH_MAX];
+    struct tsi_disk_file directory = {0};
+    snprintf(path, sizeof path, "%.*s", (int)(slash - marker), marker);
+    tess_status status = tsi_disk_open(access, path, &directory, error);
+    if (status == TESS_OK && faccessat(directory.descriptor, slash + 1, F_OK, 0) != 0) {
+        status = tsi_error_set(error, TESS_EIO, "%s is not the client's directory", path);
+    } else if (status == TESS_OK && faccessat(directory.descriptor, ".", W_OK, AT_EACCESS) != 0) {
+        status = tsi_npy_file_failed(error, "write", path);
+    }
+    tsi_disk_close(&directory);
+    return status;
 }
 
 // Brings the names in the way's directory to the disk, if that is wanted.

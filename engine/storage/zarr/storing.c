@@ -301,6 +301,19 @@ take_array(struct tess_storing *storing, const char *attributes, struct tsi_erro
     return status == TESS_OK ? parse_node(storing, error) : status;
 }
 
+// A zip file is unpacked under a new name, so no worker can have a copy of that directory.
+static tess_status
+place_change(struct tess_storing *storing, struct tsi_error *error)
+{
+    struct tsi_location *location = &storing->entry->layout.location;
+    const tess_status status =
+        tsi_zarr_place(&storing->objects, storing->name, storing->entry, error);
+    if (status != TESS_OK || tsi_backend_of(location)->is_remote || storing->zip[0] != '\0') {
+        return status;
+    }
+    return tsi_disk_mark(location->path, &location->state, storing->marker, error);
+}
+
 static tess_status
 prepare_change(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
                const tess_store_options *options, struct tsi_error *error)
@@ -333,9 +346,7 @@ prepare_change(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
         return tsi_error_set(error, TESS_EAXIS, "the stored array has no axis %d", options->axis);
     }
     status = find_start(storing, &draft->shape, options->start, appends ? axis : -1, error);
-    return status == TESS_OK
-               ? tsi_zarr_place(&storing->objects, storing->name, storing->entry, error)
-               : status;
+    return status == TESS_OK ? place_change(storing, error) : status;
 }
 
 tess_status

@@ -18,6 +18,7 @@ struct tess_storing {
     char path[TSI_PATH_MAX];    // of a new array's directory
     char fresh[TSI_PATH_MAX];   // the name under which chunks wait for the commit, or ""
     char scratch[TSI_PATH_MAX]; // on a disk, its path; it is removed at the end
+    char marker[TSI_PATH_MAX];  // in the directory of an array that is written into, or ""
     bool keeps_scratch;         // on a server, `fresh` is the only complete array
     bool has_made_root;
     bool has_made_path;

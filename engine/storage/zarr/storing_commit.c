@@ -301,6 +301,9 @@ tidy_up(struct tess_storing *storing)
     if (storing->scratch[0] != '\0') {
         tsi_tree_remove(storing->scratch);
     }
+    if (storing->marker[0] != '\0') {
+        (void)unlink(storing->marker);
+    }
     if (storing->has_made_path) {
         (void)rmdir(storing->path);
     }

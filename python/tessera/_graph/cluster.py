@@ -31,6 +31,10 @@ class Queue:
         """Whether delayed calls may be sent to the workers."""
         return False
 
+    def obstacle_to_writing(self, directory: str) -> str | None:
+        """Return why some worker cannot write to a directory of this process, or None if all can."""
+        return "only a Client can ask the workers whether they share the path"
+
     def takes_code(self) -> bool:
         """Whether the workers allow pickle."""
         return False

@@ -71,6 +71,7 @@ class Report:
         self._created: dict[Account, Account] = {}
         self._notes = Remembered(lambda _: _Note())  # for kernels, delayed calls and recorded calls
         self._obstacles: dict[tuple[Site, str], None] = {}
+        self._routes: dict[tuple[Site, str], None] = {}
         self._grids: dict[str, Account] = {}
         self._replayed: dict[int, Site] = {}  # the site of the call that a thread replays
         self._sizing: set[int] = set()  # the threads that are computing a size
@@ -121,6 +122,11 @@ class Report:
             self._obstacles[account.site if account else _site(), handle.remark] = None
         elif not obstacle:
             self._created.pop(account, None)
+
+    def _route(self, call: Function, *args: Any) -> Any:
+        route = call()
+        self._routes[_site(), route] = None
+        return route
 
     def _new_call(self, call: Function, deferred: Any, *args: Any) -> None:
         call()
@@ -174,6 +180,7 @@ class Report:
         with self._ledger.lock:
             self._ledger.sample(Account(Kind.PROGRAM))
             lines = list(text.lines(self._ledger, list(self._created), list(self._obstacles)))
+            lines += text.routes(list(self._routes))
         if sys.__stderr__ is not None:
             with contextlib.suppress(OSError, ValueError):  # the program has closed the stream
                 print("", *lines, sep="\n", file=sys.__stderr__)
@@ -201,6 +208,7 @@ class Report:
             ("array._grid.grid", "Grid.__init__", self._new_grid),
             ("array._grid.grid", "Grid.counted.func", self._size_of_grid),
             ("array._ops.indexing.select", "_count", self._size),
+            ("array._ops.io.store", "_Destination.choose_route", self._route),
         ]
         for name, path, probe in probes:
             module = f"tessera.{name}"

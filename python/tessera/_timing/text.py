@@ -72,6 +72,11 @@ def _times(what: str, count: int) -> str:
     return f"{what} ({count:,} run{'s' * (count > 1)})" if count else what
 
 
+def routes(found: Sequence[tuple[Site, str]]) -> Iterator[str]:
+    """Yield the table that says who has written the targets of `store` on a cluster."""
+    return _table("Writes on the cluster:", [(None, *one) for one in found], len(found))
+
+
 def lines(
     ledger: Ledger, created: Iterable[Account], obstacles: Iterable[tuple[Site, str]] = ()
 ) -> Iterator[str]:

@@ -25,6 +25,7 @@ from tessera._distributed.client.fusion import Group, cut, groups_of
 from tessera._distributed.client.futures import Future
 from tessera._distributed.client.places import names_of
 from tessera._distributed.client.remote_values import RemoteValues
+from tessera._distributed.client.shared_paths import obstacle_to_writing
 from tessera._distributed.client.submit import queue_options
 from tessera._distributed.client.waiting import as_completed
 from tessera._graph.annotations import PLACEMENT, annotated
@@ -94,6 +95,9 @@ class ClientQueue(Queue):
 
     def takes_calls(self) -> bool:
         return bool(self._dispatcher.pickles_calls())
+
+    def obstacle_to_writing(self, directory: str) -> str | None:
+        return obstacle_to_writing(self._dispatcher, directory)
 
     def takes_code(self) -> bool:
         return pickling.is_open(self._how.session)

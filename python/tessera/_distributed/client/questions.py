@@ -35,6 +35,7 @@ class Ask(enum.IntEnum):
     RESTART = 17
     HOLDERS = 18
     MAKERS = 19
+    WRITABLE = 20
 
 
 class Questions(NamedTuple):
@@ -61,14 +62,15 @@ class Questions(NamedTuple):
         return answer
 
     def ask_workers(
-        self, what: Ask, rows: Sequence[dict[str, Any]], number: int = 0
+        self, what: Ask, rows: Sequence[dict[str, Any]], number: int = 0, name: str = ""
     ) -> dict[str, bytes]:
         """Return the answers by address. Workers that have left or are silent have none."""
         addresses = {row["id"]: row["address"] for row in rows}
         peers, answers = list(addresses), {}
         for start in range(0, len(peers), WORKERS_MAX):
             some = peers[start : start + WORKERS_MAX]
-            data, at = self.ask(what, number=number, data=struct.pack(f"<{len(some)}I", *some)), 0
+            numbers = struct.pack(f"<{len(some)}I", *some)
+            data, at = self.ask(what, number=number, name=name, data=numbers), 0
             while at < len(data):
                 peer, count = struct.unpack_from("<II", data, at)
                 at += 8 + count

@@ -17,11 +17,12 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.annotations import NOT_RETRIED
+from tessera._graph.cluster import queue_of
 from tessera._graph.collections import ARRAYS, Masked, has_grid, with_arrays_changed
 from tessera._graph.compute import compute as compute_all
 from tessera._graph.compute import persist
 from tessera._graph.delayed import Delayed, delayed, has_retries
-from tessera._graph.scheduling import OPTIONS
+from tessera._graph.scheduling import OPTIONS, Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources, unwrapped
 from tessera._graph.task_graph import TaskGraph
@@ -45,6 +46,7 @@ from tessera.array._ops.io.region import Region
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
+    from tessera.array._ops.io.zarr_region import SharedDirectories
 
 __all__ = ["from_delayed", "store"]
 
@@ -84,7 +86,8 @@ class _Destination:
         self.region = Region(region, self.x.shape, target)
         self.spans = [list(pairwise([0, *accumulate(sizes)])) for sizes in self.x.chunks]
         self.turn: Any = _partial_chunks if self._splits_chunks() else contextlib.nullcontext()
-        self.storing: Any = None  # the write of the library, from written() to its end
+        self.storing: Any = None  # the write of the library, from its beginning to its end
+        self.writer: Any = None  # the array whose computation performs that write
 
     def _splits_chunks(self) -> bool:
         """Whether a chunk covers only a part of a chunk or shard of a Zarr target."""
@@ -145,22 +148,31 @@ class _Destination:
             [result],
         )[0]
 
-    def _begin_natively(self) -> tuple[Any, Any] | None:
-        """Whole chunks of Zarr need no lock, but one that the caller gave is still held."""
+    def _begin_natively(self) -> bool:
+        """The engine needs no lock, but one that the caller gave must still be held."""
         spans = self.region.spans.values()
-        if not self.is_zarr or self.turn is _partial_chunks or self.has_own_lock:
-            return None
+        if not self.is_zarr or self.has_own_lock:
+            return False
         if len(self.target.shape) != self.x.ndim or any(step != 1 for _, step in spans):
-            return None
+            return False
         from tessera.array._ops.io.zarr_region import begin
 
-        return begin(self.x, self.target, tuple(start for start, _ in spans))
+        begun = begin(self.x, self.target, tuple(start for start, _ in spans))
+        self.storing, self.writer = begun or (None, None)
+        return begun is not None
+
+    def choose_route(self, shared: SharedDirectories, is_read: bool) -> str:
+        """Let the workers of a cluster write if they can. Return the route in words."""
+        obstacle = "the compute reads a target" if is_read else shared.obstacle(self.target)
+        if obstacle is None and not self._begin_natively():
+            obstacle = "it needs the given lock" if self.has_own_lock else "it needs zarr-python"
+        return f"written by the client: {obstacle}" if obstacle else "written by the workers"
 
     def written(self) -> Any:
-        """An element for each chunk, to compute which writes it."""
-        if (begun := self._begin_natively()) is not None:
-            self.storing, written = begun
-            return written
+        """Return an array whose computation writes the chunks."""
+        # On threads, zarr-python may be writing another part of a chunk, and takes no file locks.
+        if self.writer is not None or (self.turn is not _partial_chunks and self._begin_natively()):
+            return self.writer
         units = tuple((1,) * count for count in self.x.numblocks)
         return apply(self.write, self.parts, [(bool, units)])[0]
 
@@ -192,8 +204,9 @@ def _write_and_give_target(writer: _Destination, nonce: bytes, pid: int, task: T
 class ObjectWrite(Write):
     """A write to objects of this process.
 
-    Tasks write the chunks. But the workers of a cluster cannot reach the targets, and a target that
-    the plan reads must not change until it was read. Then the sources are persisted first.
+    Tasks write the chunks. But the workers of a cluster reach only Zarr arrays in shared directories,
+    and a target that the plan reads must not change until it was read. Otherwise the sources are
+    persisted first, and this thread writes them.
     """
 
     def __init__(self, arrays: Sequence[Any], regions: Sequence[Any], lock: Any) -> None:
@@ -217,7 +230,10 @@ class ObjectWrite(Write):
 
     @property
     def sources(self) -> Sequence[Any]:
-        return [x for destination in self._planned for x in destination.parts]
+        """An array that the workers write is represented by its writer, so it is not persisted."""
+        return [
+            x for one in self._planned for x in (one.parts if one.writer is None else [one.writer])
+        ]
 
     def with_arrays(self, change: Callable[[Any], Any]) -> ObjectWrite:
         made = copy.copy(self)
@@ -241,13 +257,21 @@ class ObjectWrite(Write):
 
     def close(self) -> None:
         for destination in self.destinations:
-            destination.storing = None
+            destination.storing = destination.writer = None
 
     def _is_read(self, read: Sources) -> bool:
         return any(read.include(destination.target) for destination in self.destinations)
 
     def needs_staging(self, read: Sources) -> bool:
-        return not sessions.is_embedded() or self._is_read(read)
+        if (queue := queue_of(Scheduling(sessions.current()))) is None:
+            return self._is_read(read)
+        from tessera.array._ops.io.zarr_region import SharedDirectories
+
+        grids = Sources([one.x for one in self.destinations if has_grid(one.x)])
+        shared, is_read = SharedDirectories(queue), self._is_read(read) or self._is_read(grids)
+        for destination in self._planned:
+            destination.choose_route(shared, is_read)
+        return is_read or any(one.writer is None for one in self._planned)
 
     def _replace_sources(self, arrays: Sequence[Any]) -> None:
         rest = iter(arrays)
@@ -258,7 +282,8 @@ class ObjectWrite(Write):
         self._replace_sources(persisted)
         self._write_objects()
         for destination in self._planned:
-            destination.fetch()
+            if destination.writer is None:
+                destination.fetch()
 
     def passed(self, *, gives_targets: bool) -> list[Any]:
         """Return arrays that write their chunks whenever they are computed."""
@@ -318,9 +343,9 @@ def store(
     -----
     All targets and regions are checked before anything is written.
 
-    Unlike in Dask, the targets are always written by the calling process. On a cluster, or if the
-    arrays are computed from a target, the arrays are persisted first, which needs memory or spill
-    space for all of them. Use `to_zarr` to let workers write in parallel.
+    On a cluster, the workers write Zarr arrays in directories that they share with this process. All
+    other targets are written by the calling process. In that case, or if the arrays are computed
+    from a target, the arrays are persisted first, which needs memory or spill space for all of them.
 
     Examples
     --------
