@@ -160,6 +160,7 @@ describe_hdf5(const struct tess_dataset *dataset, struct tsi_ranges *ranges, con
         if (fresh == NULL) {
             return tsi_entry_no_memory(error);
         }
+        fresh->wants_details = (*entry)->wants_details;
         tess_entry_free((tess_entry *)*entry);
         *entry = fresh;
         status = tsi_hdf5_catalog_describe(dataset->hdf5, ranges, name, fresh, error);
@@ -184,9 +185,9 @@ describe_in(const struct tess_dataset *dataset, const struct tsi_objects *object
     return status;
 }
 
-tess_status
-tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struct tsi_entry **entry,
-                     struct tsi_error *error)
+static tess_status
+describe(const struct tess_dataset *dataset, const char *name, bool wants_details,
+         struct tsi_entry **entry, struct tsi_error *error)
 {
     struct tsi_objects objects = {.location = &dataset->location, .prefix = ""};
     char plain[TSI_PATH_MAX];
@@ -194,6 +195,7 @@ tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struc
     if (*entry == NULL) {
         return tsi_entry_no_memory(error);
     }
+    (*entry)->wants_details = wants_details;
     char whole[TSI_PATH_MAX];
     tess_status status = tsi_disk_join(whole, dataset->inner, name != NULL ? name : "", error);
     status = status == TESS_OK ? tsi_dataset_name(plain, whole, error) : status;
@@ -211,4 +213,18 @@ tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struc
         status = tsi_packing_remove(*entry, error);
     }
     return status == TESS_OK ? tsi_entry_finish(*entry, error) : status;
+}
+
+tess_status
+tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struct tsi_entry **entry,
+                     struct tsi_error *error)
+{
+    return describe(dataset, name, false, entry, error);
+}
+
+tess_status
+tsi_dataset_inspect(const struct tess_dataset *dataset, const char *name, struct tsi_entry **entry,
+                    struct tsi_error *error)
+{
+    return describe(dataset, name, true, entry, error);
 }

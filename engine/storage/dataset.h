@@ -34,6 +34,10 @@ bool tsi_dataset_is_netcdf(const struct tess_dataset *dataset);
 tess_status tsi_dataset_describe(const struct tess_dataset *dataset, const char *name,
                                  struct tsi_entry **entry, struct tsi_error *error);
 
+// The same, but the entry also gets its `details`.
+tess_status tsi_dataset_inspect(const struct tess_dataset *dataset, const char *name,
+                                struct tsi_entry **entry, struct tsi_error *error);
+
 // `name`, which may be NULL, without slashes at its ends or doubled. Fails with TESS_EINVAL for
 // "..".
 tess_status tsi_dataset_name(char out[TSI_PATH_MAX], const char *name, struct tsi_error *error);

@@ -17,6 +17,7 @@ tsi_entry_new(void)
         entry->members.arena = &entry->arena;
         entry->attributes = json_object();
         entry->attribute_dtypes = json_object();
+        entry->stored_texts = json_object();
         entry->layout.name = "";
         entry->layout.witness = "";
     }
@@ -34,6 +35,10 @@ tess_entry_free(tess_entry *told)
         json_decref(entry->encoding);
         json_decref(entry->labels);
         json_decref(entry->enum_attributes);
+        json_decref(entry->stored_texts);
+        json_decref(entry->details.types);
+        tsi_text_fini(&entry->details.text);
+        tsi_vec_fini(&entry->details.dimensions);
         tsi_vec_fini(&entry->members.list);
         tsi_arena_fini(&entry->arena);
         tsi_free(entry);
@@ -70,6 +75,45 @@ tsi_entry_set_attribute(struct tsi_entry *entry, const char *name, json_t *value
     }
     json_decref(key);
     return is_set ? TESS_OK : tsi_entry_no_memory(error);
+}
+
+tess_status
+tsi_entry_set_stored_text(struct tsi_entry *entry, const char *name, json_t *stored,
+                          struct tsi_error *error)
+{
+    return json_object_set_new_nocheck(entry->stored_texts, name, stored) == 0
+               ? TESS_OK
+               : tsi_entry_no_memory(error);
+}
+
+tess_status
+tsi_entry_add_dimension(struct tsi_entry *entry, struct tsi_entry_dimension dimension,
+                        struct tsi_error *error)
+{
+    dimension.name = tsi_arena_strdup(&entry->arena, dimension.name);
+    if (dimension.name == NULL || !tsi_vec_push(&entry->details.dimensions, dimension)) {
+        return tsi_entry_no_memory(error);
+    }
+    struct tsi_entry_dimension *all = entry->details.dimensions.items;
+    for (size_t i = entry->details.dimensions.count - 1; i > 0 && all[i - 1].id > dimension.id;
+         i--) {
+        all[i] = all[i - 1];
+        all[i - 1] = dimension;
+    }
+    return TESS_OK;
+}
+
+void
+tsi_entry_add_strings(struct tsi_entry *entry, const char *chars, size_t count, size_t width)
+{
+    for (size_t i = 0; i < count; i++, chars += width) {
+        size_t length = width;
+        while (length > 0 && (chars[length - 1] == '\0' || chars[length - 1] == ' ')) {
+            length--;
+        }
+        tsi_text_append(&entry->details.text, chars, length);
+        tsi_text_append(&entry->details.text, "", 1);
+    }
 }
 
 void
@@ -144,7 +188,7 @@ tsi_entry_finish(struct tsi_entry *entry, struct tsi_error *error)
         entry->encoding != NULL ? tsi_json_print(&entry->arena, entry->encoding) : "{}";
     told->attribute_dtypes = tsi_json_print(&entry->arena, entry->attribute_dtypes);
     return told->attributes != NULL && told->encoding != NULL && told->attribute_dtypes != NULL &&
-                   (count == 0 || ordered != NULL)
+                   (count == 0 || ordered != NULL) && !entry->details.text.failed
                ? TESS_OK
                : tsi_entry_no_memory(error);
 }

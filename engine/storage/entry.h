@@ -5,6 +5,7 @@
 #ifndef TSI_STORAGE_ENTRY_H
 #define TSI_STORAGE_ENTRY_H
 
+#include "engine/base/text.h"
 #include "engine/storage/flat.h"
 #include "engine/storage/json.h"
 #include "engine/storage/layout.h"
@@ -16,12 +17,38 @@ struct tsi_padding {
     int high_bits;
 };
 
+struct tsi_entry_dimension {
+    const char *name;
+    int64_t size;
+    bool is_unlimited;
+    int64_t id; // gives the order of definition
+};
+
+// What only copies and comparisons need, and takes further reads.
+struct tsi_entry_details {
+    TSI_VEC(struct tsi_entry_dimension) dimensions; // that a NetCDF group defines
+    // The named types of a group, or NULL. An enumeration has "dtype" and "labels"; others are
+    // null.
+    json_t *types;
+    // Bytes that are equal only for arrays of text with equal elements. In NetCDF and HDF5, they
+    // are the strings, each followed by a zero. In Zarr, they also depend on the chunks and codecs.
+    struct tsi_text text;
+    bool has_text;
+    bool has_character_axis; // the last axis counts the characters of each string
+};
+
+// Larger arrays of text are not read.
+#define TSI_ENTRY_TEXT_BYTES_MAX ((size_t)256 << 20)
+
 struct tsi_entry {
     tess_entry told; // the first member
     struct tsi_arena arena;
     struct tsi_names members;
     json_t *attributes; // as they are stored
     json_t *attribute_dtypes;
+    // The exact bytes of the text attributes of NetCDF and HDF5, which need not be UTF-8: a string
+    // for the type `char`, and a list of strings and nulls for the type `string`.
+    json_t *stored_texts;
     // The next four are NULL where they do not apply.
     json_t *decoded_attributes; // if the CF conventions are applied
     json_t *encoding;           // the stored attributes that this removes or changes
@@ -33,8 +60,11 @@ struct tsi_entry {
     // An array that is not understood still has an entry, so that its group can be looked at.
     struct tsi_error refusal;
     struct tsi_padding padding;
-    uint64_t fill[2]; // that of the layout without padding
-    bool is_decoded;  // its dataset applies the CF conventions
+    uint64_t fill[2];       // that of the layout without padding
+    bool is_decoded;        // its dataset applies the CF conventions
+    bool is_bare_dimension; // it stands for a dimension of NetCDF-4, and is not a variable
+    bool wants_details;
+    struct tsi_entry_details details;
     bool is_flat;
     struct tsi_flat_file file;
     struct tsi_layout layout;
@@ -47,6 +77,17 @@ struct tsi_entry *tsi_entry_new(void);
 // is null the attribute cannot be read.
 tess_status tsi_entry_set_attribute(struct tsi_entry *entry, const char *name, json_t *value,
                                     tess_dtype dtype, struct tsi_error *error);
+
+// Takes `stored` over, which is NULL if memory was out, and adds it to `stored_texts`.
+tess_status tsi_entry_set_stored_text(struct tsi_entry *entry, const char *name, json_t *stored,
+                                      struct tsi_error *error);
+
+// Adds a copy of `dimension` to the details, in the order of the ids.
+tess_status tsi_entry_add_dimension(struct tsi_entry *entry, struct tsi_entry_dimension dimension,
+                                    struct tsi_error *error);
+
+// Adds `count` strings of `width` bytes to the details, without the zeros and blanks that pad them.
+void tsi_entry_add_strings(struct tsi_entry *entry, const char *chars, size_t count, size_t width);
 
 // Makes the array, whose dtype and shape are told, one that lies in `file` from `offset` on.
 void tsi_entry_set_flat(struct tsi_entry *entry, const struct tsi_disk_file *file, int64_t offset,

@@ -12,24 +12,89 @@
 
 #include "engine/base/file_name.h"
 #include "engine/ops/io/store.h"
+#include "engine/storage/netcdf/reference.h"
 
-tess_entry *
+// Ends a read of metadata. Returns `entry`, or frees it and returns NULL if the read has failed.
+static tess_entry *
+end_read(struct tsi_builder *builder, tess_status status, struct tsi_entry *entry,
+         const struct tsi_error *error)
+{
+    tsi_store_watch(NULL);
+    if (status != TESS_OK) {
+        tsi_builder_ok(builder, tsi_store_fail(builder->session, status, error));
+        tess_entry_free((tess_entry *)entry);
+        return NULL;
+    }
+    return (tess_entry *)entry;
+}
+
+void
 tsi_series_describe(struct tsi_builder *builder, const struct tsi_series_file *file,
-                    const char *name, bool is_optional)
+                    const char *name, struct tsi_series_part *part)
 {
     struct tsi_entry *entry = NULL;
     struct tsi_error error;
     tsi_store_watch(builder->session);
-    const tess_status status = tsi_dataset_describe(file->dataset, name, &entry, &error);
-    tsi_store_watch(NULL);
-    if (status == TESS_OK && (!is_optional || entry->told.refusal == NULL)) {
-        return &entry->told;
+    tess_status status = tsi_disk_join(part->path, file->dataset->inner, name, &error);
+    status =
+        status == TESS_OK ? tsi_dataset_describe(file->root, part->path, &entry, &error) : status;
+    part->file = file;
+    part->entry = end_read(builder, status, entry, &error);
+}
+
+void
+tsi_series_follow(struct tsi_builder *builder, const struct tsi_series_file *file, const char *name,
+                  const char *word, struct tsi_series_part *part)
+{
+    char from[TSI_PATH_MAX];
+    struct tsi_entry *entry = NULL;
+    struct tsi_error error;
+    tsi_store_watch(builder->session);
+    tess_status status = tsi_disk_join(from, file->dataset->inner, name, &error);
+    status = status == TESS_OK
+                 ? tsi_reference_find(file->root, from, word, part->path, &entry, &error)
+                 : status;
+    part->file = file;
+    part->entry = end_read(builder, status, entry, &error);
+}
+
+struct tsi_entry *
+tsi_series_inspect(struct tsi_builder *builder, const struct tsi_series_file *file,
+                   const char *path)
+{
+    struct tsi_entry *entry = NULL;
+    struct tsi_error error;
+    tsi_store_watch(builder->session);
+    const tess_status status = tsi_dataset_inspect(file->root, path, &entry, &error);
+    return (struct tsi_entry *)end_read(builder, status, entry, &error);
+}
+
+int
+tsi_series_axis(const tess_entry *entry, const char *name)
+{
+    for (int a = 0; a < entry->shape.ndim && name != NULL; a++) {
+        if (entry->dimensions[a] != NULL && strcmp(entry->dimensions[a], name) == 0) {
+            return a;
+        }
     }
-    if (status != TESS_OK && (!is_optional || status != TESS_EINVAL)) {
-        tsi_builder_ok(builder, tsi_store_fail(builder->session, status, &error));
+    return -1;
+}
+
+static tess_status
+find_root(struct tsi_series_file *file, struct tsi_error *error)
+{
+    if (file->dataset->inner[0] == '\0') {
+        file->root = file->dataset;
+        return TESS_OK;
     }
-    tess_entry_free((tess_entry *)entry);
-    return NULL;
+    file->root = tsi_alloc(sizeof *file->root);
+    if (file->root == NULL) {
+        return tsi_entry_no_memory(error);
+    }
+    *file->root = *file->dataset;
+    const tess_status status = tsi_dataset_name(file->dataset->inner, file->root->inner, error);
+    file->root->inner[0] = '\0';
+    return status;
 }
 
 static void
@@ -37,8 +102,12 @@ read_times(struct tsi_builder *builder, struct tsi_series_file *file, const char
 {
     const char *path = file->dataset->path;
     tess_array *times = tess_dataset_array(builder->session, file->dataset, name, TESS_CHUNKS_AUTO);
-    file->time =
-        tsi_builder_ok(builder, times) ? tsi_series_describe(builder, file, name, false) : NULL;
+    if (!tsi_builder_ok(builder, times)) {
+        return;
+    }
+    struct tsi_series_part part;
+    tsi_series_describe(builder, file, name, &part);
+    file->time = part.entry;
     if (file->time == NULL) {
         return;
     }
@@ -81,7 +150,8 @@ add_file(struct tsi_builder *builder, tess_series *series, const char *location,
     }
     struct tsi_error error;
     tsi_store_watch(builder->session);
-    const tess_status status = tsi_dataset_open(empty.dataset, location, options, &error);
+    tess_status status = tsi_dataset_open(empty.dataset, location, options, &error);
+    status = status == TESS_OK ? find_root(&tsi_vec_last(&series->files), &error) : status;
     tsi_store_watch(NULL);
     if (status != TESS_OK) {
         tsi_builder_ok(builder, tsi_store_fail(builder->session, status, &error));
@@ -193,8 +263,10 @@ tess_series_close(tess_series *series)
         return;
     }
     for (size_t i = 0; i < series->files.count; i++) {
-        tess_entry_free(series->files.items[i].time);
-        tess_dataset_close(series->files.items[i].dataset);
+        const struct tsi_series_file *file = &series->files.items[i];
+        tess_entry_free(file->time);
+        tsi_free(file->root != file->dataset ? file->root : NULL);
+        tess_dataset_close(file->dataset);
     }
     tsi_vec_fini(&series->files);
     tsi_free(series);

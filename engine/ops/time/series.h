@@ -11,6 +11,8 @@
 
 struct tsi_series_file {
     tess_dataset *dataset;
+    // The same file from its root. If the location names a group, this is a shallow copy.
+    tess_dataset *root;
     tess_entry *time;
     struct tsi_units units;
     tsi_instant first;
@@ -22,9 +24,26 @@ struct tess_series {
     char time[TSI_PATH_MAX];
 };
 
-// Returns a new entry of `name`, or NULL after a failure. If `is_optional` is set, an absent or
-// unreadable one gives NULL without a failure.
-tess_entry *tsi_series_describe(struct tsi_builder *builder, const struct tsi_series_file *file,
-                                const char *name, bool is_optional);
+// A variable in one file.
+struct tsi_series_part {
+    const struct tsi_series_file *file;
+    char path[TSI_PATH_MAX]; // from the root
+    tess_entry *entry;       // NULL if the file lacks the variable, or after a failure
+};
+
+// Describes the variable or group that the user calls `name`, and fails if there is none.
+void tsi_series_describe(struct tsi_builder *builder, const struct tsi_series_file *file,
+                         const char *name, struct tsi_series_part *part);
+
+// Describes the variable that the variable `name` refers to as `word`, if there is one.
+void tsi_series_follow(struct tsi_builder *builder, const struct tsi_series_file *file,
+                       const char *name, const char *word, struct tsi_series_part *part);
+
+// Returns a new entry of `path`, from the root, with its details; NULL after a failure.
+struct tsi_entry *tsi_series_inspect(struct tsi_builder *builder,
+                                     const struct tsi_series_file *file, const char *path);
+
+// Returns the axis of the dimension `name`, or −1.
+int tsi_series_axis(const tess_entry *entry, const char *name);
 
 #endif

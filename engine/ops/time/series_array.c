@@ -8,16 +8,30 @@
 
 #include "engine/base/log.h"
 #include "engine/base/text.h"
-#include "engine/ops/time/series.h"
+#include "engine/ops/time/series_match.h"
+#include "engine/storage/netcdf/reference.h"
+
+// Times are converted in memory, so there is a limit for variables that are not coordinates.
+#define CONVERTED_TIMES_MAX (INT64_C(1) << 24)
+
+// What the numbers of a variable mean in one file. Either may be NULL.
+struct meaning {
+    const char *units;
+    const char *calendar;
+};
 
 struct variable {
     struct tsi_builder *builder;
     const tess_series *series;
     const char *name;
-    const tess_entry *first;
-    int axis;     // of time
-    bool is_time; // the time coordinate or its bounds
     tess_chunks chunks;
+    struct tsi_series_part first;
+    int axis;               // of time, or −1
+    const char *owner;      // the variable beside it whose bounds it is, or NULL
+    struct meaning meaning; // in the earliest file
+    int64_t converted_count;
+    struct tsi_names coordinates; // the auxiliary ones that any file names
+    struct tsi_arena arena;
 };
 
 static const char *
@@ -26,215 +40,255 @@ or_empty(const char *text)
     return text != NULL ? text : "";
 }
 
-static bool
-is_same(const char *a, const char *b)
+static const char *
+last_name(const char *path)
 {
-    return strcmp(or_empty(a), or_empty(b)) == 0;
+    const char *slash = strrchr(path, '/');
+    return slash != NULL ? slash + 1 : path;
 }
 
 static const char *
-units_of(const tess_entry *entry)
+keep_text(struct variable *variable, const char *text)
 {
-    return tess_entry_attribute_text(entry, "units", 0);
-}
-
-// Bounds usually have no units of their own.
-static const char *
-time_units_of(const tess_entry *entry, const struct tsi_series_file *file)
-{
-    return units_of(units_of(entry) != NULL ? entry : file->time);
-}
-
-static bool
-has_shape(const tess_entry *entry, const tess_shape *shape)
-{
-    return entry != NULL && entry->shape.ndim == shape->ndim &&
-           memcmp(entry->shape.size, shape->size, (size_t)shape->ndim * sizeof *shape->size) == 0;
+    const char *copy = text != NULL ? tsi_arena_strdup(&variable->arena, text) : NULL;
+    if (text != NULL && copy == NULL) {
+        tsi_builder_fail(variable->builder, NULL, TESS_ENOMEM, "out of memory");
+    }
+    return copy;
 }
 
 static void
-check_part(const struct variable *variable, const struct tsi_series_file *file,
-           const tess_entry *part)
+note_coordinate(struct variable *variable, const char *word)
 {
-    const tess_entry *first = variable->first;
-    const char *path = file->dataset->path;
-    const char *first_path = tess_series_first(variable->series)->path;
+    if (tsi_series_axis(variable->first.entry, word) < 0 &&
+        tsi_names_add(&variable->coordinates, word, strlen(word), NULL) != TESS_OK) {
+        tsi_builder_fail(variable->builder, NULL, TESS_ENOMEM, "out of memory");
+    }
+}
+
+static void
+note_coordinates(struct variable *variable, const tess_entry *entry)
+{
+    char word[TSI_PATH_MAX];
+    for (int64_t i = 0; i < tess_entry_attribute_count(entry, "coordinates"); i++) {
+        const char *list = tess_entry_attribute_text(entry, "coordinates", i);
+        while (tsi_reference_next(&list, word)) {
+            note_coordinate(variable, word);
+        }
+    }
+}
+
+static bool
+is_bounded_by(const tess_entry *entry, const char *name)
+{
+    const char *bounds = tess_entry_attribute_text(entry, "bounds", 0);
+    const char *climatology = tess_entry_attribute_text(entry, "climatology", 0);
+    char word[TSI_PATH_MAX];
+    return (tsi_reference_next(&bounds, word) && strcmp(last_name(word), last_name(name)) == 0) ||
+           (tsi_reference_next(&climatology, word) &&
+            strcmp(last_name(word), last_name(name)) == 0);
+}
+
+// Finds the relatives that a variable does not name itself: the one whose bounds it is, and the
+// identifiers of its stations or profiles.
+static void
+search_group(struct variable *variable)
+{
+    struct tsi_builder *builder = variable->builder;
+    struct tsi_series_part group;
+    char name[TSI_PATH_MAX];
+    snprintf(name, sizeof name, "%s", variable->name);
+    tsi_reference_ascend(name);
+    tsi_series_describe(builder, variable->first.file, name, &group);
+    for (int64_t i = 0; builder->failed == NULL && i < group.entry->member_count; i++) {
+        const char *word = group.entry->members[i];
+        struct tsi_series_part member;
+        tsi_series_follow(builder, group.file, variable->name, word, &member);
+        if (is_bounded_by(member.entry, variable->name)) {
+            variable->owner = keep_text(variable, word);
+        }
+        if (tess_entry_attribute_count(member.entry, "cf_role") > 0 &&
+            tsi_series_axis(variable->first.entry, member.entry->dimensions[0]) >= 0) {
+            note_coordinate(variable, word);
+        }
+        tess_entry_free(member.entry);
+    }
+    tess_entry_free(group.entry);
+}
+
+static const char *
+inherited_text(struct variable *variable, const tess_entry *entry, const tess_entry *owner,
+               const char *attribute)
+{
+    const char *own = tess_entry_attribute_text(entry, attribute, 0);
+    return keep_text(variable, own != NULL ? own : tess_entry_attribute_text(owner, attribute, 0));
+}
+
+// Bounds usually have neither units nor a calendar of their own.
+static struct meaning
+find_meaning(struct variable *variable, const struct tsi_series_part *part)
+{
+    struct tsi_series_part owner = {0};
+    const tess_entry *source = NULL;
+    if (variable->owner != NULL) {
+        tsi_series_follow(variable->builder, part->file, variable->name, variable->owner, &owner);
+        source = owner.entry;
+    } else if (is_bounded_by(part->file->time, variable->name)) {
+        source = part->file->time;
+    }
+    const struct meaning meaning = {inherited_text(variable, part->entry, source, "units"),
+                                    inherited_text(variable, part->entry, source, "calendar")};
+    tess_entry_free(owner.entry);
+    return meaning;
+}
+
+static void
+check_axes(const struct variable *variable, const struct tsi_series_part *part)
+{
+    const tess_entry *first = variable->first.entry;
+    const tess_entry *entry = part->entry;
+    const char *path = part->file->dataset->path;
     tess_shape shape = first->shape;
-    shape.size[variable->axis] = file->time->shape.size[0];
-    if (!has_shape(part, &shape)) {
+    shape.size[variable->axis] = part->file->time->shape.size[0];
+    if (entry->shape.ndim != shape.ndim ||
+        memcmp(entry->shape.size, shape.size, (size_t)shape.ndim * sizeof *shape.size) != 0) {
         char text[2][TSI_SHAPE_TEXT_MAX];
         tsi_builder_fail(variable->builder, NULL, TESS_ESHAPE,
                          "'%s' has the shape %s instead of %s in %s", variable->name,
-                         tsi_text_shape(text[0], part->shape.ndim, part->shape.size),
+                         tsi_text_shape(text[0], entry->shape.ndim, entry->shape.size),
                          tsi_text_shape(text[1], shape.ndim, shape.size), path);
     }
     for (int a = 0; a < shape.ndim; a++) {
-        if (!is_same(part->dimensions[a], first->dimensions[a])) {
+        if (!tsi_series_match_text(entry->dimensions[a], first->dimensions[a])) {
             tsi_builder_fail(variable->builder, NULL, TESS_ESHAPE,
                              "axis %d of '%s' is '%s' in %s, but '%s' in %s", a, variable->name,
-                             or_empty(first->dimensions[a]), first_path,
-                             or_empty(part->dimensions[a]), path);
+                             or_empty(first->dimensions[a]), variable->first.file->dataset->path,
+                             or_empty(entry->dimensions[a]), path);
         }
     }
-    if (!variable->is_time && !is_same(units_of(part), units_of(first))) {
+}
+
+// Later files often add flags, so a difference in those is not an error.
+static void
+check_labels(const struct variable *variable, const struct tsi_series_part *part)
+{
+    static const char *const flags[] = {"flag_values", "flag_masks", "flag_meanings"};
+    const char *first_path = variable->first.file->dataset->path;
+    const char *path = part->file->dataset->path;
+    if (!tsi_series_match_type(variable->first.entry, part->entry)) {
         tsi_builder_fail(variable->builder, NULL, TESS_EINVAL,
-                         "the units of '%s' are '%s' in %s, but '%s' in %s", variable->name,
-                         or_empty(units_of(first)), first_path, or_empty(units_of(part)), path);
+                         "'%s' has different enumerations or time types in %s and %s",
+                         variable->name, first_path, path);
+    }
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        const json_t *a =
+            json_object_get(((struct tsi_entry *)variable->first.entry)->attributes, flags[i]);
+        const json_t *b = json_object_get(((struct tsi_entry *)part->entry)->attributes, flags[i]);
+        if (a != NULL && b != NULL && json_equal(a, b) == 0) {
+            tsi_log(TSI_LOG_WARNING, "flags differ", "'%s' has different %s in %s and %s",
+                    variable->name, flags[i], first_path, path);
+            return;
+        }
     }
 }
 
 static tess_array *
-open_part(const struct variable *variable, const struct tsi_series_file *file)
+refuse_meaning(const struct variable *variable, const char *what, const char *wanted,
+               const char *found, const struct tsi_series_part *part)
+{
+    return tsi_builder_fail(variable->builder, NULL, TESS_EINVAL,
+                            "the %s of '%s' are '%s' in %s, but '%s' in %s", what, variable->name,
+                            or_empty(wanted), variable->first.file->dataset->path, or_empty(found),
+                            part->file->dataset->path);
+}
+
+// Returns the elements `x` of a part in the units of the earliest file.
+static tess_array *
+convert(struct variable *variable, const struct tsi_series_part *part, tess_array *x)
+{
+    const struct meaning wanted = variable->meaning;
+    const struct meaning found = find_meaning(variable, part);
+    struct tsi_units from;
+    struct tsi_units to;
+    const bool are_times = tsi_units_parse(found.units, found.calendar, &from, NULL) == TESS_OK &&
+                           tsi_units_parse(wanted.units, wanted.calendar, &to, NULL) == TESS_OK;
+    if (are_times ? from.calendar != to.calendar
+                  : !tsi_series_match_text(wanted.calendar, found.calendar)) {
+        return refuse_meaning(variable, "calendars", wanted.calendar, found.calendar, part);
+    }
+    if (tsi_series_match_text(wanted.units, found.units)) {
+        return x;
+    }
+    variable->converted_count +=
+        tess_array_count(x) > 2 * part->file->time->shape.size[0] ? tess_array_count(x) : 0;
+    if (!are_times || variable->converted_count > CONVERTED_TIMES_MAX) {
+        return refuse_meaning(variable, "units", wanted.units, found.units, part);
+    }
+    return tess_time_convert(x, found.units, found.calendar, wanted.units,
+                             variable->first.entry->dtype == TESS_I64 ? TESS_NONE : TESS_F64);
+}
+
+static tess_array *
+open_part(struct variable *variable, const struct tsi_series_file *file)
 {
     struct tsi_builder *builder = variable->builder;
     tess_array *x =
         tess_dataset_array(builder->session, file->dataset, variable->name, variable->chunks);
-    tess_entry *part = tsi_builder_ok(builder, x)
-                           ? tsi_series_describe(builder, file, variable->name, false)
-                           : NULL;
-    if (part == NULL) {
+    if (!tsi_builder_ok(builder, x)) {
+        return x;
+    }
+    struct tsi_series_part part;
+    tsi_series_describe(builder, file, variable->name, &part);
+    if (part.entry == NULL) {
         return builder->failed;
     }
-    check_part(variable, file, part);
-    const char *wanted = time_units_of(variable->first, variable->series->files.items);
-    if (builder->failed == NULL && variable->is_time &&
-        !is_same(time_units_of(part, file), wanted)) {
-        x = tess_time_convert(x, time_units_of(part, file), tess_series_calendar(variable->series),
-                              wanted, variable->first->dtype == TESS_I64 ? TESS_NONE : TESS_F64);
-    }
-    tess_entry_free(part);
+    check_axes(variable, &part);
+    check_labels(variable, &part);
+    note_coordinates(variable, part.entry);
+    x = builder->failed == NULL ? convert(variable, &part, x) : builder->failed;
+    tess_entry_free(part.entry);
     return x;
 }
 
-// In NetCDF-4, a dimension without a coordinate is an array too, but not a member of its group. The
-// members of a group on a server may be unknown.
-static bool
-has_coordinate(struct tsi_builder *builder, const struct tsi_series_file *file, const char *name)
-{
-    tess_entry *group = tsi_series_describe(builder, file, "", true);
-    bool may_exist = group == NULL;
-    for (int64_t i = 0; !may_exist && i < group->member_count; i++) {
-        may_exist = is_same(group->members[i], name);
-    }
-    tess_entry *entry = may_exist ? tsi_series_describe(builder, file, name, true) : NULL;
-    const bool has = entry != NULL && entry->shape.ndim == 1 && is_same(entry->dimensions[0], name);
-    tess_entry_free(entry);
-    tess_entry_free(group);
-    return has;
-}
-
-// Compares the array `name` of all files in one compute. Returns the first file in which it differs
-// from that of the earliest one, or NULL.
-static const struct tsi_series_file *
-find_difference(struct tsi_builder *builder, const tess_series *series, const char *name)
-{
-    const struct tsi_series_file *files = series->files.items;
-    const int64_t count = (int64_t)series->files.count;
-    tess_array **rows = tsi_builder_alloc(builder, count, sizeof(tess_array *));
-    if (rows == NULL) {
-        return NULL;
-    }
-    for (int64_t i = 0; i < count; i++) {
-        rows[i] = tess_ravel(
-            tess_dataset_array(builder->session, files[i].dataset, name, TESS_CHUNKS_AUTO));
-        if (!tsi_builder_ok(builder, rows[i])) {
-            return NULL;
-        }
-    }
-    tess_array *all = tess_stack(rows, count, 0);
-    tess_array *same = tess_logical_or(tess_equal(all, rows[0]),
-                                       tess_logical_and(tess_isnan(all), tess_isnan(rows[0])));
-    const int64_t *agrees = tsi_builder_compute(builder, tess_all(same, TESS_AXIS(1)));
-    for (int64_t i = 1; i < count && agrees != NULL; i++) {
-        if (agrees[i] == 0) {
-            return &files[i];
-        }
-    }
-    return NULL;
-}
-
 static void
-check_coordinate(struct tsi_builder *builder, const tess_series *series, const char *name)
-{
-    const struct tsi_series_file *files = series->files.items;
-    const struct tsi_series_file *other =
-        has_coordinate(builder, files, name) ? find_difference(builder, series, name) : NULL;
-    if (other != NULL) {
-        tsi_builder_fail(builder, NULL, TESS_EINVAL,
-                         "the coordinate '%s' differs between %s and %s", name,
-                         files->dataset->path, other->dataset->path);
-    }
-}
-
-// Returns the number of axes if none is time.
-static int
-find_time_axis(const tess_series *series, const tess_entry *entry)
-{
-    int axis = 0;
-    while (axis < entry->shape.ndim &&
-           !is_same(entry->dimensions[axis], series->files.items->time->dimensions[0])) {
-        axis++;
-    }
-    return axis;
-}
-
-// Such a coordinate may also describe its file, as the start of a forecast does, so this only
-// warns.
-static void
-check_auxiliary(struct tsi_builder *builder, const tess_series *series, const char *name)
-{
-    const struct tsi_series_file *files = series->files.items;
-    const struct tsi_series_file *other = NULL;
-    tess_entry *first = tsi_series_describe(builder, files, name, true);
-    if (first != NULL && !first->is_group && find_time_axis(series, first) == first->shape.ndim) {
-        for (size_t i = 1; i < series->files.count && other == NULL; i++) {
-            tess_entry *entry = tsi_series_describe(builder, &files[i], name, true);
-            other = has_shape(entry, &first->shape) ? NULL : &files[i];
-            tess_entry_free(entry);
-        }
-        other = other != NULL ? other : find_difference(builder, series, name);
-    }
-    if (other != NULL && builder->failed == NULL) {
-        tsi_log(TSI_LOG_WARNING, "coordinates differ", "'%s' is not the same in %s and %s", name,
-                files->dataset->path, other->dataset->path);
-    }
-    tess_entry_free(first);
-}
-
-static void
-check_coordinates(const struct variable *variable)
+check_coordinates(struct variable *variable)
 {
     struct tsi_builder *builder = variable->builder;
-    const tess_entry *first = variable->first;
-    for (int a = 0; a < first->shape.ndim && builder->failed == NULL; a++) {
+    const tess_series *series = variable->series;
+    const tess_entry *first = variable->first.entry;
+    const char *name = variable->name;
+    for (int a = 0; a < first->shape.ndim; a++) {
         if (a != variable->axis && first->dimensions[a] != NULL) {
-            check_coordinate(builder, variable->series, first->dimensions[a]);
+            tsi_series_match(builder, series, name, first, first->dimensions[a],
+                             TSI_SERIES_DIMENSION);
         }
     }
-    for (const char *word = or_empty(tess_entry_attribute_text(first, "coordinates", 0));
-         *word != '\0' && builder->failed == NULL; word += strspn(word, " ")) {
-        char name[TSI_PATH_MAX];
-        const size_t length = strcspn(word, " ");
-        snprintf(name, sizeof name, "%.*s", (int)length, word);
-        check_auxiliary(builder, variable->series, name);
-        word += length;
+    tsi_names_sort(&variable->coordinates);
+    for (size_t i = 0; i < variable->coordinates.list.count; i++) {
+        tsi_series_match(builder, series, name, first, variable->coordinates.list.items[i],
+                         TSI_SERIES_AUXILIARY);
+    }
+    if (variable->axis < 0 && tsi_series_axis(first, last_name(name)) < 0) {
+        tsi_series_match(builder, series, name, first, last_name(name), TSI_SERIES_RESULT);
     }
 }
 
 static tess_array *
-join(const struct variable *variable)
+join(struct variable *variable)
 {
     struct tsi_builder *builder = variable->builder;
     const int64_t count = (int64_t)variable->series->files.count;
     tess_array **parts = tsi_builder_alloc(builder, count, sizeof(tess_array *));
+    if (count > 1) {
+        search_group(variable);
+    }
+    variable->meaning = find_meaning(variable, &variable->first);
     for (int64_t i = 0; i < count && builder->failed == NULL; i++) {
         parts[i] = open_part(variable, &variable->series->files.items[i]);
         tsi_builder_ok(builder, parts[i]);
     }
-    if (count > 1) {
-        check_coordinates(variable);
-    }
-    return builder->failed == NULL ? tess_concatenate(parts, count, variable->axis) : NULL;
+    return builder->failed == NULL ? tess_concatenate(parts, count, variable->axis)
+                                   : builder->failed;
 }
 
 static tess_array *
@@ -248,19 +302,22 @@ open_variable(struct tsi_builder *builder, const tess_series *series, const char
                                 series == NULL ? "the series is NULL" : error.text);
     }
     const struct tsi_series_file *file = series->files.items;
-    tess_entry *first = tsi_series_describe(builder, file, name, false);
-    if (first == NULL) {
+    struct variable variable = {builder, series, name, chunks,
+                                .coordinates.arena = &variable.arena};
+    tsi_series_describe(builder, file, name, &variable.first);
+    if (variable.first.entry == NULL) {
         return builder->failed;
     }
-    struct variable variable = {builder,         series, name, first, find_time_axis(series, first),
-                                .chunks = chunks};
-    variable.is_time = is_same(name, series->time) ||
-                       is_same(name, tess_entry_attribute_text(file->time, "bounds", 0)) ||
-                       is_same(name, tess_entry_attribute_text(file->time, "climatology", 0));
-    tess_array *x = variable.axis < first->shape.ndim
+    variable.axis = tsi_series_axis(variable.first.entry, file->time->dimensions[0]);
+    tess_array *x = variable.axis >= 0
                         ? join(&variable)
                         : tess_dataset_array(builder->session, file->dataset, name, chunks);
-    tess_entry_free(first);
+    if (tsi_builder_ok(builder, x) && series->files.count > 1) {
+        check_coordinates(&variable);
+    }
+    tess_entry_free(variable.first.entry);
+    tsi_vec_fini(&variable.coordinates.list);
+    tsi_arena_fini(&variable.arena);
     return x;
 }
 

@@ -219,18 +219,52 @@ note_labels(hid_t object, const char *name, tess_dtype dtype, struct tsi_entry *
                : tsi_entry_no_memory(error);
 }
 
+static json_t *
+stored_string_at(const struct tsi_hdf5_values *values, size_t index)
+{
+    if (tsi_hdf5.H5Tis_variable_str(values->type) > 0) {
+        const char *text = ((char **)values->data)[index];
+        return text != NULL ? json_string_nocheck(text) : json_null();
+    }
+    const size_t bytes = tsi_hdf5.H5Tget_size(values->type);
+    return json_stringn_nocheck((char *)values->data + index * bytes, bytes);
+}
+
+// For NetCDF, text of a fixed length without axes has the type `char`.
+static tess_status
+note_stored_text(hid_t object, const char *name, struct tsi_entry *entry, struct tsi_error *error)
+{
+    const struct tsi_hdf5_values values = tsi_hdf5_read_values(object, name, 0);
+    const bool is_char = tsi_hdf5.H5Tis_variable_str(values.type) <= 0 &&
+                         tsi_hdf5.H5Sget_simple_extent_dims(values.space, NULL, NULL) == 0;
+    json_t *stored = !is_char           ? json_array()
+                     : values.count > 0 ? stored_string_at(&values, 0)
+                                        : json_string("");
+    int failures = !values.is_read;
+    for (size_t i = 0; i < values.count && !is_char; i++) {
+        failures |= json_array_append_new(stored, stored_string_at(&values, i));
+    }
+    tsi_hdf5_drop_values(&values);
+    const tess_status status = tsi_entry_set_stored_text(entry, name, stored, error);
+    return failures == 0 ? status : tsi_entry_no_memory(error);
+}
+
 tess_status
 tsi_hdf5_attributes(hid_t object, struct tsi_entry *entry, struct tsi_error *error)
 {
     struct tsi_hdf5_names names = {0};
     const bool is_scale = tsi_hdf5_is_scale(object);
+    entry->is_bare_dimension = is_scale && tsi_hdf5_is_bare_dimension(object);
     tess_status status = tsi_hdf5_names_of_attributes(object, &names, error);
     for (size_t i = 0; i < names.list.count && status == TESS_OK; i++) {
         const char *name = names.list.items[i].text;
         if (!tsi_hdf5_is_reserved(name, is_scale)) {
             tess_dtype dtype = TESS_NONE;
             json_t *value = tsi_hdf5_value_of(object, name, &dtype);
+            const bool is_text = dtype == TESS_NONE && !json_is_null(value);
             status = tsi_entry_set_attribute(entry, name, value, dtype, error);
+            status = status == TESS_OK && is_text ? note_stored_text(object, name, entry, error)
+                                                  : status;
             status = status == TESS_OK ? note_labels(object, name, dtype, entry, error) : status;
         }
     }

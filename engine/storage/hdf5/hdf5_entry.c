@@ -11,6 +11,7 @@
 
 #include "engine/base/dtype.h"
 #include "engine/kernel/kernel.h"
+#include "engine/storage/hdf5/hdf5_details.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
 #include "engine/storage/hdf5/hdf5_names.h"
 #include "engine/storage/netcdf/netcdf4.h"
@@ -334,6 +335,9 @@ tsi_hdf5_entry_fill(struct tsi_hdf5_scales *scales, hid_t file, const char *name
         status = tsi_hdf5.H5Iget_type(object) == H5I_GROUP
                      ? list_members(object, entry, error)
                      : describe_dataset(scales, object, entry, error);
+    }
+    if (status == TESS_OK && entry->wants_details) {
+        status = tsi_hdf5_details_fill(scales, object, entry, error);
     }
     tsi_hdf5_drop(object);
     return status;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/saturate.h"
 #include "engine/storage/netcdf/netcdf3_header.h"
 
 struct tsi_netcdf3 {
@@ -73,12 +74,17 @@ describe_attributes(const struct tsi_netcdf3_header *parsed, struct tsi_netcdf3_
                             ? tsi_json_of_text((const char *)data, one->count)
                             : tsi_json_of_elements(data, one->count, one->dtype, true);
         status = tsi_entry_set_attribute(entry, one->name.chars, value, one->dtype, error);
+        if (status == TESS_OK && one->dtype == TESS_NONE) {
+            status = tsi_entry_set_stored_text(entry, one->name.chars,
+                                               json_stringn_nocheck((const char *)data, one->count),
+                                               error);
+        }
     }
     return status;
 }
 
 static tess_status
-describe_root(const struct tsi_netcdf3_header *parsed, struct tsi_entry *entry,
+describe_root(const struct tsi_netcdf3_header *parsed, int64_t file_bytes, struct tsi_entry *entry,
               struct tsi_error *error)
 {
     entry->has_order = true;
@@ -87,6 +93,16 @@ describe_root(const struct tsi_netcdf3_header *parsed, struct tsi_entry *entry,
         const char *name = tsi_arena_strdup(&entry->arena, parsed->variables.items[i].name.chars);
         if (name == NULL || !tsi_vec_push(&entry->members.list, name)) {
             return tsi_entry_no_memory(error);
+        }
+    }
+    for (size_t i = 0; i < parsed->dimensions.count && entry->wants_details; i++) {
+        const struct tsi_netcdf3_dimension *one = &parsed->dimensions.items[i];
+        const int64_t size =
+            one->size != 0 ? one->size : (int64_t)tsi_netcdf3_header_records(parsed, file_bytes);
+        const struct tsi_entry_dimension dimension = {one->name.chars, size, one->size == 0,
+                                                      (int64_t)i};
+        if (tsi_entry_add_dimension(entry, dimension, error) != TESS_OK) {
+            return TESS_ENOMEM;
         }
     }
     return describe_attributes(parsed, parsed->own_attributes, entry, error);
@@ -126,6 +142,36 @@ describe_array(const struct tsi_netcdf3_header *parsed, const struct tsi_netcdf3
     return TESS_OK;
 }
 
+static tess_status
+read_text(const struct tsi_netcdf3_variable *variable, struct tsi_ranges *ranges,
+          struct tsi_entry *entry, struct tsi_error *error)
+{
+    const tess_shape *shape = &entry->told.shape;
+    size_t bytes = 1;
+    for (int a = 0; a < shape->ndim; a++) {
+        bytes = tsi_saturate_multiply(bytes, (size_t)shape->size[a]);
+    }
+    entry->details.has_character_axis = shape->ndim > 0;
+    entry->details.has_text = bytes <= TSI_ENTRY_TEXT_BYTES_MAX;
+    if (bytes == 0 || !entry->details.has_text) {
+        return TESS_OK;
+    }
+    const size_t records = variable->has_records ? (size_t)shape->size[0] : 1;
+    char *chars = tsi_alloc(bytes);
+    tess_status status = chars != NULL ? TESS_OK : tsi_entry_no_memory(error);
+    for (size_t i = 0; i < records && status == TESS_OK; i++) {
+        const uint64_t offset = (uint64_t)variable->offset + i * (uint64_t)entry->file.stride[0];
+        status =
+            tsi_ranges_read(ranges, offset, bytes / records, chars + i * (bytes / records), error);
+    }
+    if (status == TESS_OK) {
+        const size_t width = shape->ndim > 0 ? (size_t)shape->size[shape->ndim - 1] : 1;
+        tsi_entry_add_strings(entry, chars, bytes / width, width);
+    }
+    tsi_free(chars);
+    return status;
+}
+
 tess_status
 tsi_netcdf3_describe(const struct tsi_netcdf3 *header, struct tsi_ranges *ranges, const char *name,
                      struct tsi_entry *entry, struct tsi_error *error)
@@ -133,7 +179,7 @@ tsi_netcdf3_describe(const struct tsi_netcdf3 *header, struct tsi_ranges *ranges
     const struct tsi_netcdf3_header *parsed = &header->parsed;
     entry->told.format = "netcdf3";
     if (name[0] == '\0') {
-        return describe_root(parsed, entry, error);
+        return describe_root(parsed, ranges->file.info.st_size, entry, error);
     }
     const struct tsi_netcdf3_variable key = {.name.chars = name};
     const struct tsi_netcdf3_variable *variable =
@@ -143,12 +189,15 @@ tsi_netcdf3_describe(const struct tsi_netcdf3 *header, struct tsi_ranges *ranges
     if (variable == NULL) {
         return tsi_entry_not_found(name, error);
     }
-    const tess_status status = describe_attributes(parsed, variable->attributes, entry, error);
+    tess_status status = describe_attributes(parsed, variable->attributes, entry, error);
     if (variable->axes.count > TESS_NDIM_MAX) {
         tsi_error_unsupported(&entry->refusal, TESS_ESHAPE, "it has more than %d axes",
                               TESS_NDIM_MAX);
         return status;
     }
-    return status == TESS_OK ? describe_array(parsed, variable, &ranges->file, entry, error)
-                             : status;
+    status =
+        status == TESS_OK ? describe_array(parsed, variable, &ranges->file, entry, error) : status;
+    return status == TESS_OK && entry->wants_details && variable->dtype == TESS_NONE
+               ? read_text(variable, ranges, entry, error)
+               : status;
 }

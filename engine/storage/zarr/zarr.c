@@ -320,6 +320,9 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
     if (status == TESS_OK && node.is_array) {
         check_separator(entry);
     }
+    if (status == TESS_OK && entry->wants_details && entry->refusal.status == TESS_EDTYPE) {
+        status = tsi_zarr_text(objects, name, &node, entry, error);
+    }
     tsi_zarr_node_fini(&node);
     return status;
 }

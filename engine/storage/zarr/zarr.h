@@ -40,8 +40,16 @@ tess_status tsi_zarr_place(const struct tsi_objects *objects, const char *name,
                            struct tsi_entry *entry, struct tsi_error *error);
 
 // Fills a new entry from documents, which may be any JSON; what is wrong with them is its refusal.
-// Of zarr_array.c, as the next two.
+// Of zarr_array.c, as the next one.
 void tsi_zarr_parse(const struct tsi_zarr_node *node, struct tsi_entry *entry);
+
+// Reads the chunks and the keys into a layout that has its shape. A failure is the entry's refusal.
+tess_status tsi_zarr_grid(const struct tsi_zarr_node *node, struct tsi_entry *entry);
+
+// Sets the text in the details of the array `name`, whose elements have no dtype. Of zarr_text.c.
+tess_status tsi_zarr_text(const struct tsi_objects *objects, const char *name,
+                          const struct tsi_zarr_node *node, struct tsi_entry *entry,
+                          struct tsi_error *error);
 
 // Reads the list `key` of `object`, of `ndim` sizes. Of zarr_codecs.c, as the next two.
 tess_status tsi_zarr_sizes(const json_t *object, const char *key, int ndim, int64_t *size,

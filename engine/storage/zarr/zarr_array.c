@@ -203,6 +203,12 @@ read_grid_3(struct tsi_entry *entry, const json_t *document)
                              : status;
 }
 
+tess_status
+tsi_zarr_grid(const struct tsi_zarr_node *node, struct tsi_entry *entry)
+{
+    return (node->format == 3 ? read_grid_3 : read_grid_2)(entry, node->document);
+}
+
 static void
 read_array(struct tsi_entry *entry, const struct tsi_zarr_node *node)
 {
@@ -216,8 +222,7 @@ read_array(struct tsi_entry *entry, const struct tsi_zarr_node *node)
     layout->witness = tsi_zarr_document_key(node);
     layout->packing = tsi_zarr_meaning_of_packing(entry);
     layout->meaning = tsi_zarr_meaning_of(entry);
-    if (read_fill(entry, node) != TESS_OK ||
-        (node->format == 3 ? read_grid_3 : read_grid_2)(entry, node->document) != TESS_OK) {
+    if (read_fill(entry, node) != TESS_OK || tsi_zarr_grid(node, entry) != TESS_OK) {
         return;
     }
     for (int a = 0; a < layout->shape.ndim; a++) {
