@@ -9,7 +9,8 @@
 //
 // `units` and `calendar` are the attributes of a time coordinate, and a NULL calendar is
 // "standard". docs/guide/time-series.md lists the accepted forms. Dates are in UTC, and agree with
-// those of cftime. NaN and INT64_MIN are missing times.
+// those of cftime, unless a warning says that the units are ambiguous. NaN and INT64_MIN are
+// missing times.
 //
 // These functions are meant for coordinates: they compute `times` immediately, and hold it and
 // their result in the memory of this process. They fail as tess_compute() does, and with:
@@ -66,9 +67,9 @@ TESS_API tess_array *tess_time_encode(tess_session *session, const tess_date *da
 TESS_API tess_array *tess_time_convert(tess_array *times, const char *units, const char *calendar,
                                        const char *new_units, tess_dtype dtype);
 
-// Returns the group of each time as int64, for tess_groupby() and tess_take(). A missing time has
-// the label −1, which tess_groupby() ignores, but tess_take() counts from the end. Unless `groups`
-// is NULL, it receives the number of groups, or 0 on failure.
+// Returns the group of each time as int64, for tess_groupby() and tess_take(). A missing time logs
+// a warning and has the label −1, which tess_groupby() ignores, but tess_take() counts from the
+// end. Unless `groups` is NULL, it receives the number of groups, or 0 on failure.
 TESS_API tess_array *tess_time_labels(tess_array *times, const char *units, const char *calendar,
                                       tess_period period, int64_t *groups);
 

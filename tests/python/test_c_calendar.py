@@ -6,7 +6,9 @@ import contextlib
 import cftime
 import numpy as np
 import pytest
+import xarray as xr
 from c_library import DTYPES, LibraryError, Session, call
+from time_spellings import DATES, MISREAD, OTHERS, TIMES, ZONES
 
 pytestmark = pytest.mark.filterwarnings("ignore::cftime.CFWarning")
 
@@ -123,16 +125,57 @@ def test_short_forms_that_cftime_lacks(c):
     assert decode(c, [10**18 + 1], "nanoseconds since 1970") == [[2001, 9, 9, 1, 46, 40, 1]]
 
 
+def dates_of_xarray(units, calendar):
+    try:
+        (date,) = xr.coding.times.decode_cf_datetime(np.array([1]), units, calendar)
+    except (ValueError, TypeError, OverflowError):
+        return None
+    return fields([date.astype("M8[us]").item() if isinstance(date, np.datetime64) else date])
+
+
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize("calendar", ["standard", "proleptic_gregorian", "noleap"])
+def test_a_reference_date_means_what_it_does_in_xarray_or_warns(c, capfd, calendar):
+    origins = [date + time for date in DATES for time in ("", " 04:05:06", "T04:05Z")]
+    origins += [DATES[0] + time for time in TIMES]
+    origins += [DATES[0] + time + zone for time in ("", " 04:05:06") for zone in ZONES]
+    for origin in sorted({*origins, *OTHERS} - MISREAD):
+        if expected := dates_of_xarray(units := f"hours since {origin}", calendar):
+            found = decode(c, [1], units, calendar)
+            assert "ambiguous" in capfd.readouterr().err or found == expected, units
+
+
+def test_only_ambiguous_reference_dates_warn(c, capfd):
+    for origin in [
+        "20010102",
+        "2 Jan 2001",
+        "2001-01-02_03:00:00",
+        "1-1-1 00:00:0.0",
+        "1800-1-1 0:0:0 0:00",
+    ]:
+        decode(c, [0], f"days since {origin}")
+    assert not capfd.readouterr().err
+    assert decode(c, [0], "days since 2000-1-1 3:00 EST") == [[2000, 1, 1, 3, 0, 0, 0]]
+    assert "2000-01-01 03:00:00 UTC" in capfd.readouterr().err
+
+
+@pytest.mark.parametrize("origin", sorted(MISREAD))
+def test_a_reference_date_that_xarray_misreads_is_refused(c, origin):
+    with pytest.raises(LibraryError, match="not of the form"):
+        decode(c, [0], f"days since {origin}")
+
+
 def test_rounding_errors_do_not_change_the_day(c):
     times = 31 + np.arange(-20, 20) * 1e-12
     assert decode(c, times, DAYS) == fields(cftime.num2date(times, DAYS))
 
 
 @pytest.mark.parametrize(("missing", "dtype"), [(np.nan, F64), (NAT, I64)])
-def test_missing_times_stay_missing(c, missing, dtype):
+def test_missing_times_stay_missing(c, capfd, missing, dtype):
     assert decode(c, [missing], DAYS) == [[0] * 7]
     np.testing.assert_array_equal(encode(c, [[0] * 7], DAYS, None, dtype), [missing])
     assert labels(c, [[800, missing, 0]], DAYS, None, 0) == ([[2, -1, 0]], 3)
+    assert "missing times" in capfd.readouterr().err
     assert labels(c, [], DAYS, None, 0) == ([], 0)
 
 
@@ -146,11 +189,12 @@ def test_missing_times_stay_missing(c, missing, dtype):
         "1900-2-29",
         "2000-13-1",
         "2000-1-",
-        "19900101",
+        "199001",
         "2000-1-111",
         "2000-1-1 24:00",
         "2000-1-1 0:0:60",
-        "2000-1-1 0:0 EST",
+        "2000-1-1 0:0 1:00",
+        "2000-1-1 04.05.06",
         "2000-1-1 0:0 +25",
         "9" * 30,
     ],

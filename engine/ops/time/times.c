@@ -9,6 +9,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "engine/base/log.h"
 #include "engine/base/memory.h"
 #include "engine/graph/lent.h"
 
@@ -203,9 +204,16 @@ label(struct tsi_builder *builder, tess_array *times, const tsi_instant *instant
     }
     const int64_t count = tess_array_count(times);
     tsi_instant earliest = TSI_INSTANT_MAX;
+    bool has_missing = false;
     for (int64_t i = 0; i < count; i++) {
+        has_missing |= instants[i] == TSI_INSTANT_MISSING;
         earliest =
             instants[i] != TSI_INSTANT_MISSING && instants[i] < earliest ? instants[i] : earliest;
+    }
+    if (has_missing) {
+        tsi_log(TSI_LOG_WARNING, "missing times",
+                "their label is -1, which tess_groupby() skips, but tess_take() reads as the last "
+                "group");
     }
     *groups = tsi_calendar_cycle(calendar, period);
     const int64_t first = *groups == 0 ? tsi_calendar_label(calendar, period, earliest) : 0;

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Parses "UNIT since DATE [TIME] [ZONE]". All of the text must be understood, because an ignored
-// remainder could be a time zone. Each take_ function advances `*at` past what it has recognized.
+// Parses "UNIT since DATE". Each take_ function advances `*at` past what it has recognized.
 
 #include "engine/ops/time/units.h"
 
+#include <stdatomic.h>
 #include <string.h>
 #include <strings.h>
+
+#include "engine/base/checksum.h"
+#include "engine/base/log.h"
+#include "engine/ops/time/date_text.h"
 
 #define COUNT(list) (sizeof(list) / sizeof *(list))
 
@@ -48,14 +52,6 @@ take_blanks(const char **at)
     *at += strspn(*at, " \t");
 }
 
-static bool
-take_char(const char **at, char wanted)
-{
-    const bool is_there = **at == wanted;
-    *at += is_there;
-    return is_there;
-}
-
 // Takes one of the words in any case, and the blanks around it.
 static bool
 take_word(const char **at, const char *const words[NAMES_MAX])
@@ -72,84 +68,19 @@ take_word(const char **at, const char *const words[NAMES_MAX])
     return false;
 }
 
-// Returns the number of digits taken.
-static int
-take_number(const char **at, int digits_max, int *number)
+// One operation parses the same units many times, so a warning is not repeated at once.
+static void
+warn_of_ambiguity(const char *text, const struct tsi_units *units)
 {
-    int digits = 0;
-    for (*number = 0; digits < digits_max && **at >= '0' && **at <= '9'; digits++) {
-        *number = 10 * *number + (*(*at)++ - '0');
+    static _Atomic uint64_t last_checksum;
+    const uint64_t checksum = tsi_checksum(text, strlen(text)) + units->calendar;
+    if (atomic_exchange(&last_checksum, checksum) != checksum) {
+        const tess_date date = tsi_calendar_date(units->calendar, units->origin);
+        tsi_log(TSI_LOG_WARNING, "ambiguous time units",
+                "'%s' is taken to count from %04d-%02d-%02d %02d:%02d:%02d UTC; other programs may "
+                "read it differently",
+                text, date.year, date.month, date.day, date.hour, date.minute, date.second);
     }
-    return digits;
-}
-
-// Takes an optional field of a date. Returns false for a separator without a number.
-static bool
-take_field(const char **at, char separator, int *number)
-{
-    return !take_char(at, separator) || take_number(at, 2, number) > 0;
-}
-
-static int
-take_sign(const char **at)
-{
-    return take_char(at, '-') ? -1 : take_char(at, '+');
-}
-
-static bool
-take_date(const char **at, tess_date *date)
-{
-    const int sign = take_sign(at);
-    const int digits = take_number(at, 9, &date->year);
-    date->year *= sign < 0 ? -1 : 1;
-    // A long number alone, such as 19900101, is hardly meant as a year.
-    return digits > 0 && (digits <= 4 || **at == '-') && take_field(at, '-', &date->month) &&
-           take_field(at, '-', &date->day) && strspn(*at, "0123456789") == 0;
-}
-
-static bool
-take_time(const char **at, tess_date *date)
-{
-    take_blanks(at);
-    const bool is_announced = take_char(at, 'T');
-    if (take_number(at, 2, &date->hour) == 0) {
-        return !is_announced;
-    }
-    if (!take_field(at, ':', &date->minute)) {
-        return false;
-    }
-    const bool has_seconds = **at == ':';
-    const bool ok = take_field(at, ':', &date->second);
-    if (has_seconds && take_char(at, '.')) {
-        for (int digits = take_number(at, 9, &date->nanosecond); digits < 9; digits++) {
-            date->nanosecond *= 10;
-        }
-        *at += strspn(*at, "0123456789");
-    }
-    return ok && strspn(*at, "0123456789") == 0;
-}
-
-// An offset is h, hh, hmm, hhmm or hh:mm. Only an offset of zero may lack the sign.
-static bool
-take_zone(const char **at, int *offset_minutes)
-{
-    take_word(at, (const char *[NAMES_MAX]){"Z", "UTC", "GMT"});
-    const int sign = take_sign(at);
-    int hours = 0;
-    int minutes = 0;
-    const int digits = take_number(at, 4, &hours);
-    if (digits == 0) {
-        return sign == 0;
-    }
-    if (digits > 2) {
-        minutes = hours % 100;
-        hours /= 100;
-    } else if (!take_field(at, ':', &minutes)) {
-        return false;
-    }
-    take_blanks(at);
-    *offset_minutes = sign * (60 * hours + minutes);
-    return hours < 24 && minutes < 60 && (sign != 0 || hours + minutes == 0);
 }
 
 static bool
@@ -190,11 +121,9 @@ tsi_units_parse(const char *text, const char *calendar, struct tsi_units *units,
         return tsi_error_set(error, TESS_EINVAL,
                              "the units '%s' must count days or a smaller unit of time", text);
     }
-    tess_date date = {.month = 1, .day = 1};
-    int offset_minutes = 0;
+    struct tsi_date_text parsed;
     if (step == COUNT(steps) || !take_word(&at, (const char *[NAMES_MAX]){"since"}) ||
-        !take_date(&at, &date) || !take_time(&at, &date) || !take_zone(&at, &offset_minutes) ||
-        *at != '\0') {
+        !tsi_date_text_parse(at, &parsed)) {
         return tsi_error_set(error, TESS_EINVAL,
                              "the units '%s' are not of the form 'days since 1990-01-31 12:00:00'",
                              text);
@@ -203,12 +132,15 @@ tsi_units_parse(const char *text, const char *calendar, struct tsi_units *units,
         return tsi_error_set(error, TESS_EINVAL, "the units '%s' need the calendar %s", text,
                              calendars[steps[step].calendar][0]);
     }
-    if (!tsi_calendar_instant(units->calendar, date, &units->origin)) {
+    if (!tsi_calendar_instant(units->calendar, parsed.date, &units->origin)) {
         return tsi_error_set(error, TESS_EINVAL,
                              "the date in '%s' does not exist in the calendar %s", text,
                              tsi_units_calendar_name(units->calendar));
     }
-    units->origin -= (tsi_instant)offset_minutes * 60 * TSI_SECOND_NS;
+    units->origin -= (tsi_instant)parsed.offset_minutes * 60 * TSI_SECOND_NS;
     units->step_ns = steps[step].step_ns;
+    if (parsed.is_ambiguous) {
+        warn_of_ambiguity(text, units);
+    }
     return TESS_OK;
 }
