@@ -42,13 +42,13 @@ TESS_API void tess_series_close(tess_series *series);
 
 // Returns the variable `name` of all files, concatenated along the time dimension in the promoted
 // dtype. `chunks` applies to each file. A variable without that dimension comes from the earliest
-// file. The time coordinate and its bounds have the units of the earliest file. If they have to be
+// file. Variables of times and their bounds have the units of the earliest file. If they have to be
 // converted, they become float64, unless that file has int64 and all results are whole numbers.
 //
-// The coordinates of the other dimensions are read immediately. Fails with TESS_ESHAPE if the files
-// differ in the names or sizes of those dimensions, and with TESS_EINVAL if they differ in those
-// coordinates or in the `units` of the variable. Logs a warning if they differ in an array without
-// the time dimension that the attribute `coordinates` names.
+// The coordinates of the variable are read from all files immediately, and so is a variable without
+// the time dimension. Fails with TESS_ESHAPE if the files differ in the names or sizes of the other
+// dimensions. Fails with TESS_EINVAL if they differ in what was read, or in the units, calendar or
+// enumeration of the variable. The guide lists the lesser differences, which only log a warning.
 TESS_API tess_array *tess_series_array(tess_session *session, const tess_series *series,
                                        const char *name, tess_chunks chunks);
 

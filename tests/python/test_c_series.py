@@ -5,6 +5,7 @@ import contextlib
 import ctypes
 import os
 
+import netCDF4
 import numpy as np
 import pytest
 import xarray as xr
@@ -29,17 +30,17 @@ def c(request, tmp_path_factory):
 
 
 @contextlib.contextmanager
-def opened(c, *paths):
+def opened(c, *paths, time="time"):
     series, texts = Handle(), (ctypes.c_char_p * len(paths))(*map(bytes, paths))
-    c.check("series_open", c, texts, len(paths), "time", None, ctypes.byref(series))
+    c.check("series_open", c, texts, len(paths), time, None, ctypes.byref(series))
     try:
         yield series
     finally:
         call("series_close", series, result=None)
 
 
-def read(c, name, *paths):
-    with opened(c, *paths) as series:
+def read(c, name, *paths, time="time"):
+    with opened(c, *paths, time=time) as series:
         return c.compute("series_array", c, series, name, AUTO)
 
 
@@ -120,14 +121,14 @@ def test_a_file_that_does_not_fit_is_named(c, tmp_path, message):
     assert "b.nc" in str(caught.value)
 
 
-def test_auxiliary_coordinates_that_differ_cause_a_warning(c, tmp_path, capfd):
+def test_scalar_and_rounded_coordinates_that_differ_cause_a_warning(c, tmp_path, capfd):
     own = {"height": 2.0, "lat": ("x", [np.nan, 5]), "label": ("x", ["a", "b"])}
     part([0]).assign_coords(**own, lead=("time", [0])).to_netcdf(tmp_path / "a.nc")
     later = part([1]).assign_coords(**own, lead=("time", [6]))
     for name, other in {
         "": later,
         "height": later.assign_coords(height=10.0),
-        "lat": later.assign_coords(lat=("x", [np.nan, 6])),
+        "lat": later.assign_coords(lat=("x", [np.nan, 5.0000001])),
         "height'": later.drop_vars("height"),
     }.items():
         other.to_netcdf(tmp_path / "b.nc")
@@ -146,3 +147,95 @@ def test_absent_files_are_an_error(c, tmp_path):
             read(c, "t", *paths)
     with pytest.raises(LibraryError, match="the series is NULL"):
         c.compute("series_array", c, None, "t", AUTO)
+
+
+WRITERS = {
+    "strings": lambda data, path: data.to_netcdf(path, engine="netcdf4"),
+    "h5netcdf": lambda data, path: data.to_netcdf(path, engine="h5netcdf"),
+    "characters": lambda data, path: data.to_netcdf(path, format="NETCDF4_CLASSIC"),
+    "netcdf3": lambda data, path: data.to_netcdf(path, format="NETCDF3_CLASSIC"),
+    "zarr2": lambda data, path: data.to_zarr(path, zarr_format=2),
+    "zarr3": lambda data, path: data.to_zarr(path, zarr_format=3),
+}
+
+
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize("writer", WRITERS)
+@pytest.mark.parametrize(("name", "dtype"), [("x", "U"), ("station", "O")])
+def test_names_of_stations_must_agree(c, tmp_path, writer, name, dtype):
+    for day, names in enumerate([["Ås", "Bergen"], ["Ås", "Bergen"], ["Bergen", "Ås"]]):
+        data = part([day]).assign_coords({name: ("x", np.array(names, dtype))})
+        WRITERS[writer](data, tmp_path / str(day))
+    np.testing.assert_array_equal(read(c, "t", tmp_path / "[01]"), part([0, 1]).t)
+    with pytest.raises(LibraryError, match=f"coordinate '{name}' differs.*/2"):
+        read(c, "t", tmp_path / "*")
+
+
+def test_equal_names_may_be_strings_or_characters(c, tmp_path):
+    for day, writer in enumerate(["netcdf3", "strings", "characters"]):
+        WRITERS[writer](part([day]).assign_coords(x=["a", "bcd"]), tmp_path / str(day))
+    np.testing.assert_array_equal(read(c, "t", tmp_path / "*"), part([0, 1, 2]).t)
+
+
+ROLE = {"cf_role": "timeseries_id"}
+
+
+@pytest.mark.parametrize(
+    ("name", "first", "second", "message"),
+    [
+        ("lat", ("x", [5.0, 6.0]), ("x", [6.0, 5.0]), "differs"),
+        ("id", ("x", [10**9, 1], ROLE), ("x", [10**9 + 1, 1], ROLE), "differs"),
+        ("x", ("x", [1, 2]), ("x", ["1", "2"]), "cannot be compared"),
+        ("x", None, ("x", [1, 2]), "in only one"),
+        ("x", ("x", [1, 2]), None, "in only one"),
+        ("x", ("x", [1, 2], {"units": "days"}), ("x", [1, 2], {"units": "hours"}), "differs"),
+        ("x", ("x", [1, 2], {"units": "days"}), ("x", [24, 48], {"units": "hours"}), None),
+        ("lat", (("x", "y"), np.eye(2)), (("y", "x"), np.eye(2)), "different dimensions"),
+    ],
+)
+def test_other_coordinates_must_agree(c, tmp_path, name, first, second, message):
+    for day, variable in enumerate([first, second]):
+        data = part([day]).drop_vars("x").assign({name: variable} if variable else {})
+        data.t.attrs["coordinates"] = "lat" if day else "absent"
+        data.to_netcdf(tmp_path / str(day))
+    for wanted in ("t", name) if first else ("t",):
+        with pytest.raises(LibraryError, match=message) if message else contextlib.nullcontext():
+            read(c, wanted, tmp_path / "*")
+
+
+@pytest.mark.parametrize("home", ["", "a", "a/b"])
+@pytest.mark.parametrize("bounds", ["edges", "/a/b/edges", "../b/edges"])
+def test_coordinates_and_bounds_are_found_in_groups(c, tmp_path, home, bounds):
+    paths = [tmp_path / f"{i}.nc" for i in range(3)]
+    for i, path in enumerate(paths):
+        xr.Dataset({"x": [1, 2] if i < 2 else [2, 1]}).to_netcdf(path, group=home)
+        data = part([0], f"days since 200{i}-01-01").drop_vars("x")
+        data.time.attrs["bounds"] = bounds
+        data.to_netcdf(path, "a", group="a/b")
+    for files, prefix in (paths, "a/b/"), ([path / "a/b" for path in paths], ""):
+        time = prefix + "time"
+        assert read(c, prefix + "edges", *files[:2], time=time).tolist() == [[0, 1], [365, 366]]
+        assert read(c, prefix + "t", *files[:2], time=time).shape == (2, 2)
+        with pytest.raises(LibraryError, match="'x' differs"):
+            read(c, prefix + "t", *files, time=time)
+
+
+def test_other_times_and_their_bounds_are_converted(c, tmp_path):
+    for i, calendar in enumerate(["360_day", "360_day", "julian"]):
+        notes = {"units": f"days since 200{i}-01-01", "calendar": calendar, "climatology": "span"}
+        data = part([i]).assign(issued=("time", [5], notes), span=(("time", "side"), [[4, 6]]))
+        data.to_netcdf(tmp_path / str(i))
+    for name, expected in {"issued": [5, 365], "span": [[4, 6], [364, 366]]}.items():
+        assert read(c, name, tmp_path / "[01]").tolist() == expected
+        with pytest.raises(LibraryError, match=f"calendars of '{name}'"):
+            read(c, name, tmp_path / "*")
+
+
+def test_enumerations_must_have_the_same_labels(c, tmp_path):
+    for i in range(2):
+        part([i]).to_netcdf(tmp_path / str(i), engine="netcdf4")
+        with netCDF4.Dataset(tmp_path / str(i), "a") as file:
+            kind = file.createEnumType("u1", "sky", {"clear": i, "cloudy": 1 - i})
+            file.createVariable("v", kind, "time")[:] = 0
+    with pytest.raises(LibraryError, match="different enumerations"):
+        read(c, "v", tmp_path / "*")

@@ -6,6 +6,7 @@
 
 #include <glob.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -67,6 +68,43 @@ tsi_series_inspect(struct tsi_builder *builder, const struct tsi_series_file *fi
     tsi_store_watch(builder->session);
     const tess_status status = tsi_dataset_inspect(file->root, path, &entry, &error);
     return (struct tsi_entry *)end_read(builder, status, entry, &error);
+}
+
+// A damaged variable does not keep the others from being read.
+static tess_status
+add_if_relative(const tess_dataset *dataset, const char *group, const char *name,
+                struct tsi_names *relatives, struct tsi_error *error)
+{
+    char path[TSI_PATH_MAX];
+    struct tsi_entry *entry = NULL;
+    tess_status status = tsi_disk_join(path, group, name, error);
+    status = status == TESS_OK ? tsi_dataset_describe(dataset, path, &entry, error) : status;
+    if (status == TESS_OK && (json_object_get(entry->attributes, "bounds") != NULL ||
+                              json_object_get(entry->attributes, "climatology") != NULL ||
+                              json_object_get(entry->attributes, "cf_role") != NULL)) {
+        status = tsi_names_add(relatives, name, strlen(name), error);
+    }
+    tess_entry_free((tess_entry *)entry);
+    return status == TESS_EFORMAT || status == TESS_EINVAL ? TESS_OK : status;
+}
+
+void
+tsi_series_list_relatives(struct tsi_builder *builder, const tess_series *series, const char *name,
+                          struct tsi_names *relatives)
+{
+    const tess_dataset *dataset = tess_series_first(series);
+    char path[TSI_PATH_MAX];
+    snprintf(path, sizeof path, "%s", name);
+    tsi_reference_ascend(path);
+    struct tsi_entry *group = NULL;
+    struct tsi_error error;
+    tsi_store_watch(builder->session);
+    tess_status status = tsi_dataset_describe(dataset, path, &group, &error);
+    for (int64_t i = 0; status == TESS_OK && i < group->told.member_count; i++) {
+        status = add_if_relative(dataset, path, group->told.members[i], relatives, &error);
+    }
+    // A store need not have a document for the group.
+    tess_entry_free(end_read(builder, status != TESS_EINVAL ? status : TESS_OK, group, &error));
 }
 
 int
@@ -233,6 +271,8 @@ open_series(struct tsi_builder *builder, const char *const *locations, int64_t c
         }
         if (builder->failed == NULL && series->files.count > 1) {
             sort_files(builder, series->files.items, series->files.count);
+            series->relatives.arena = &series->arena;
+            tsi_series_list_relatives(builder, series, series->time, &series->relatives);
         }
     }
     if (builder->failed != NULL) {
@@ -269,6 +309,8 @@ tess_series_close(tess_series *series)
         tess_dataset_close(file->dataset);
     }
     tsi_vec_fini(&series->files);
+    tsi_vec_fini(&series->relatives.list);
+    tsi_arena_fini(&series->arena);
     tsi_free(series);
 }
 

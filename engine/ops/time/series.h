@@ -22,6 +22,8 @@ struct tsi_series_file {
 struct tess_series {
     TSI_VEC(struct tsi_series_file) files;
     char time[TSI_PATH_MAX];
+    struct tsi_arena arena;
+    struct tsi_names relatives; // beside the time coordinate, where most variables are
 };
 
 // A variable in one file.
@@ -42,6 +44,11 @@ void tsi_series_follow(struct tsi_builder *builder, const struct tsi_series_file
 // Returns a new entry of `path`, from the root, with its details; NULL after a failure.
 struct tsi_entry *tsi_series_inspect(struct tsi_builder *builder,
                                      const struct tsi_series_file *file, const char *path);
+
+// Lists the variables beside `name` in the earliest file that have bounds or the attribute
+// `cf_role`. These concern other variables, which do not refer to them.
+void tsi_series_list_relatives(struct tsi_builder *builder, const tess_series *series,
+                               const char *name, struct tsi_names *relatives);
 
 // Returns the axis of the dimension `name`, or −1.
 int tsi_series_axis(const tess_entry *entry, const char *name);

@@ -3,7 +3,6 @@
 // A variable of a series is the concatenation of its decoded parts. Each file is compared with the
 // earliest one, since a part on another grid or in other units would give a wrong result silently.
 
-#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/log.h"
@@ -95,15 +94,19 @@ static void
 search_group(struct variable *variable)
 {
     struct tsi_builder *builder = variable->builder;
-    struct tsi_series_part group;
-    char name[TSI_PATH_MAX];
-    snprintf(name, sizeof name, "%s", variable->name);
-    tsi_reference_ascend(name);
-    tsi_series_describe(builder, variable->first.file, name, &group);
-    for (int64_t i = 0; builder->failed == NULL && i < group.entry->member_count; i++) {
-        const char *word = group.entry->members[i];
+    const tess_series *series = variable->series;
+    const size_t length = (size_t)(last_name(series->time) - series->time);
+    struct tsi_names own = {.arena = &variable->arena};
+    const struct tsi_names *relatives = &series->relatives;
+    if (strncmp(variable->name, series->time, length) != 0 ||
+        last_name(variable->name) != variable->name + length) {
+        tsi_series_list_relatives(builder, series, variable->name, &own);
+        relatives = &own;
+    }
+    for (size_t i = 0; builder->failed == NULL && i < relatives->list.count; i++) {
+        const char *word = relatives->list.items[i];
         struct tsi_series_part member;
-        tsi_series_follow(builder, group.file, variable->name, word, &member);
+        tsi_series_follow(builder, variable->first.file, variable->name, word, &member);
         if (is_bounded_by(member.entry, variable->name)) {
             variable->owner = keep_text(variable, word);
         }
@@ -113,7 +116,7 @@ search_group(struct variable *variable)
         }
         tess_entry_free(member.entry);
     }
-    tess_entry_free(group.entry);
+    tsi_vec_fini(&own.list);
 }
 
 static const char *
