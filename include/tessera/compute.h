@@ -130,12 +130,14 @@ TESS_NODISCARD TESS_API tess_status tess_persisted(tess_array *const *arrays, te
 TESS_API void tess_release(tess_array *x);
 
 // Computes `x` and writes it to an NPY file at `path`, which must refer to the same directory on
-// every worker. An existing file or link is replaced. If `path` is a directory or a device, the
-// call fails with TESS_EIO.
+// every worker. Symbolic links are followed, and an existing file keeps its owner, mode and
+// extended attributes. If `path` is a directory or a device, the call fails with TESS_EIO.
 //
 // Tasks write to a temporary file in the same directory, which is renamed when it is complete. The
 // call returns once the file and its name are on disk. Even after a crash, `path` is therefore
-// either the old file or the complete new one.
+// either the old file or the complete new one. The exception is a file that renaming cannot
+// replace, such as one that is mounted, hard-linked or open for writing: the complete contents are
+// copied into it.
 //
 // Each task writes one chunk, or a region that crosses several adjacent chunks if that gives longer
 // contiguous writes. Such a region has the size of a chunk or 1 MiB, whichever is larger. The

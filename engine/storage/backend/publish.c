@@ -69,7 +69,8 @@ claim_space(const struct copy *copy, int64_t old_bytes, int64_t new_bytes, struc
                : status;
 }
 
-// Moves the temporary file to a name that the caller does not remove.
+// Moves the temporary file to a name that the caller does not remove. This is also logged, because
+// a task that is retried reports only its last failure.
 static void
 keep_new_contents(const struct tsi_publication *publication, struct tsi_error *error)
 {
@@ -79,6 +80,8 @@ keep_new_contents(const struct tsi_publication *publication, struct tsi_error *e
         if (tsi_disk_temporary(kept, neighbours[i], NULL) == TESS_OK &&
             tsi_disk_rename(publication->directory, publication->temporary, kept, true)) {
             tsi_error_prefix(error, "the new contents are in %s", kept);
+            tsi_log(TSI_LOG_ERROR, "file partly overwritten", "the new contents of %s are in %s",
+                    publication->name, kept);
             break;
         }
     }

@@ -266,6 +266,15 @@ check_marks(int file, const struct tsi_npy_target *target, const struct layout *
     return TESS_OK;
 }
 
+// Whether an earlier commit has written the header and cut off the marks, but failed to publish.
+static bool
+is_finished(int file, const struct layout *layout)
+{
+    unsigned char first = 0;
+    return lseek(file, 0, SEEK_END) == layout->file_bytes && pread(file, &first, 1, 0) == 1 &&
+           first != 0;
+}
+
 static bool
 is_quick(const struct tsi_npy_target *target)
 {
@@ -282,7 +291,8 @@ finish_file(int file, const struct tsi_npy_target *target, const struct layout *
             struct tsi_error *error)
 {
     unsigned char header[TSI_NPY_FORMAT_BYTES_MAX];
-    tess_status status = check_marks(file, target, layout, error);
+    tess_status status =
+        is_finished(file, layout) ? TESS_OK : check_marks(file, target, layout, error);
     if (status != TESS_OK) {
         return status;
     }
