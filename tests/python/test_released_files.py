@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What release ca1f09a stored opens whole. Never write the archive anew: add another one.
+"""What earlier releases stored opens whole. Never write these files anew: add others.
 
 tests/cluster/stored/ca1f09a.tar.gz holds Zarr and NPY files, and the two journals of a scheduler
 that had no workers. Its jobs are in program format 3, with store recipes of version 1. So that they
 run in any folder, their writer saw its folder as /proc/self/cwd and the year as 2200: a source that
 changed after it was opened would be refused.
+
+3e58ab10.nc was written by `tessera-store copy` with the code of that release, after its version
+number had been raised to 0.4.0.
 """
 
 import ctypes
@@ -18,6 +21,7 @@ import offered_tasks as offered
 import pytest
 import tessera
 import tessera.array as da
+import xarray as xr
 import zarr
 from daemons import PATIENCE, Daemons
 from tessera import messages, tasks
@@ -74,6 +78,19 @@ def test_stored_arrays_open(cluster, name):
     else:
         x = {"saved.npy": da.from_npy, "stack": da.from_npy_stack}.get(name, da.from_zarr)(path)
     np.testing.assert_array_equal(x.compute(), STORED.astype(DTYPES[name]), strict=True)
+
+
+@pytest.mark.parametrize("engine", ["tessera", "netcdf4"])
+def test_a_stored_netcdf_file_opens(cluster, engine):
+    path = ARCHIVE.with_name("3e58ab10.nc")
+    values = [[0.5, 1, np.nan], [2, 2.5, 3]]
+    times = np.array(["2000-01-01", "2000-01-02"], "M8[ns]")
+    wanted = xr.Dataset(
+        {"t": (("time", "x"), values, {"units": "°C"})}, {"time": times}, {"title": "released"}
+    )
+    xr.testing.assert_identical(xr.load_dataset(path, engine=engine), wanted)
+    np.testing.assert_array_equal(da.from_hdf5(path, "t", decode_cf=True).compute(), values)
+    assert da.from_hdf5(path, "g/n").compute().tolist() == [7, 8, 9]
 
 
 def test_a_job_in_program_format_3_runs(cluster):
