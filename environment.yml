@@ -27,6 +27,7 @@ dependencies:
   - liblzf
   - liblzma-devel
   - libmicrohttpd
+  - libutf8proc
   - libzip
   - lz4-c
   - openblas

@@ -22,7 +22,8 @@ endfunction()
 # Where conda-forge and Debian have different names, both are listed.
 foreach(names IN ITEMS libblosc.so.1 libbz2.so.1.0 libcurl.so.4 libdeflate.so.0
         "libhdf5.so.310;libhdf5_serial.so.103" liblz4.so.1 liblzf.so.1 liblzma.so.5
-        libmicrohttpd.so.12 libssl.so.3 libz.so.1 "libzip.so.5;libzip.so.4" libzstd.so.1)
+        libmicrohttpd.so.12 libssl.so.3 "libutf8proc.so.3;libutf8proc.so.2" libz.so.1
+        "libzip.so.5;libzip.so.4" libzstd.so.1)
     string(MAKE_C_IDENTIFIER "${names}" name)
     find_library(${name}_path NAMES ${names} REQUIRED)
     cmake_path(GET ${name}_path FILENAME file)

@@ -60,7 +60,7 @@ install_x86_64()
         'zeromq=4.3.4=h9c3ff4c_1' 'libcurl=8.21.0=hcf29cc6_*' 'hdf5=1.14.6=nompi*' \
         'openblas=0.3.34=pthreads*' blosc=1.21 bzip2=1.0 jansson=2 libdeflate=1 liblapacke liblzf \
         liblzma-devel=5 libmicrohttpd=1 libzip=1 lz4-c=1 openssl=3 sleef=3 xbyak=7 xxhash=0.8 \
-        zlib=1 zstd=1.5
+        libutf8proc=2 zlib=1 zstd=1.5
 }
 
 install_aarch64()

@@ -153,6 +153,24 @@ tell_omissions(struct tsi_shell *shell, const char *name, const struct tsi_entry
     }
 }
 
+static void
+tell_cut_texts(const char *name, const struct tsi_entry *entry)
+{
+    for (void *at = json_object_iter(entry->stored_texts); at != NULL;
+         at = json_object_iter_next(entry->stored_texts, at)) {
+        const char *text = json_string_value(json_object_iter_value(at));
+        size_t length = json_string_length(json_object_iter_value(at));
+        while (length > 0 && text[length - 1] == '\0') {
+            length--;
+        }
+        if (length > 0 && strlen(text) < length) {
+            fprintf(stderr,
+                    "tessera-store: /%s: note: the attribute '%s' is cut at its first null byte\n",
+                    name, json_object_iter_key(at));
+        }
+    }
+}
+
 // The user has asked for a format without metadata, so this is no failure.
 static void
 tell_loss_in_npy(const struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
@@ -181,8 +199,13 @@ tsi_shell_copy(struct tsi_shell *shell, const char *name, const tess_entry *entr
                                shell->target);
     }
     tell_omissions(shell, name, whole);
+    const tess_status status = tsi_shell_copy_definitions(shell, name, entry);
+    if (status != TESS_OK) {
+        return status;
+    }
     if (shell->netcdf != NULL) {
         return tsi_shell_add_to_netcdf(shell, name, entry);
     }
+    tell_cut_texts(name, whole);
     return (entry->is_group ? copy_group : copy_array)(shell, name, whole);
 }

@@ -51,8 +51,8 @@ add_array(struct tsi_shell *shell, const tess_dataset *source, const char *name,
     }
     tess_array *x = tsi_netcdf_elements(shell->session, source, name, entry);
     options.dtype = tsi_dtype_is_half(tess_array_dtype(x)) ? TESS_F32 : TESS_NONE;
-    return (tess_netcdf_add)(shell->netcdf, name[0] != '\0' ? name : name_of_root(source, root), x,
-                             &options);
+    return tsi_netcdf_add_copy(shell->netcdf, name[0] != '\0' ? name : name_of_root(source, root),
+                               x, &options);
 }
 
 tess_status

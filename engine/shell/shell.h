@@ -34,6 +34,9 @@ typedef tess_status tsi_shell_command(struct tsi_shell *shell, const char *name,
 // Of look.c, copy.c and copy_netcdf.c.
 tsi_shell_command tsi_shell_list, tsi_shell_check, tsi_shell_copy, tsi_shell_add_to_netcdf;
 
+// Copies the dimensions and types of a group, or says which are lost. Of copy_definitions.c.
+tsi_shell_command tsi_shell_copy_definitions;
+
 // Whether the copy of an entry may go where it would. Of copy_target.c, as the next two.
 tsi_shell_command tsi_shell_validate;
 bool tsi_shell_writes_npy(const struct tsi_shell *shell);

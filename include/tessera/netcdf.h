@@ -42,7 +42,7 @@ typedef struct tess_netcdf_options {
     const char *attribute_dtypes;
     // An array whose attributes and dimensions are inherited, as in tess_store_options. Many
     // readers mask values outside `valid_range`, `valid_min` and `valid_max`, so remove these if
-    // they do not hold for the new array.
+    // they do not hold for the new array. tess_netcdf_save() warns of values outside them.
     const tess_entry *like;
 
     // The stored dtype. The default is that of the array. Floats are rounded to the nearest integer
@@ -54,7 +54,7 @@ typedef struct tess_netcdf_options {
     double add_offset;
     // One element of the stored dtype, which replaces NaN and becomes `_FillValue`. The default for
     // an array of floats is NaN, or NetCDF's default fill value if it is stored as integers. It
-    // must equal that of `like` if that was opened without `decode_cf`.
+    // must be a mask of `like` if that has any and was opened without `decode_cf`.
     const void *fill_value;
 
     // The stored chunk shape, which need not match the chunks of the array. If it has no axes, the
@@ -81,7 +81,7 @@ TESS_API void tess_netcdf_free(tess_netcdf *file);
 
 // Adds `x` as the variable `name`, which may include groups, as in "ocean/salt". A variable that
 // has the name of its only dimension is the coordinate of that dimension. The description keeps
-// what it needs of `x` and of the options, which may be NULL.
+// what it needs of `x` and of the options, which may be NULL. All names are normalized to NFC.
 //
 // Fails with TESS_EINVAL for invalid options and for a name that is invalid or taken, with
 // TESS_ESHAPE if a dimension already has another size, and with TESS_EDTYPE for complex numbers and
@@ -104,7 +104,8 @@ TESS_API tess_status tess_netcdf_copy(tess_netcdf *file, const tess_dataset *dat
 
 // Copies the arrays of a dataset that the variables added so far refer to: by a dimension, or by
 // the attributes `coordinates`, `bounds`, `climatology` and `grid_mapping`. They are looked up in
-// the variable's group. Names that the file already has, or that the dataset lacks, are skipped.
+// the variable's group and the enclosing ones. Names that the file already has, or that the dataset
+// lacks, are skipped.
 TESS_API tess_status tess_netcdf_copy_coordinates(tess_netcdf *file, const tess_dataset *dataset);
 
 // Computes all variables and writes them to the local file `path`. Tasks compress the chunks, and
@@ -112,10 +113,11 @@ TESS_API tess_status tess_netcdf_copy_coordinates(tess_netcdf *file, const tess_
 // depend on the number of workers.
 //
 // The file is written under a hidden name in the same directory, and replaces an existing file only
-// when it is complete. The call does not wait for the disk, and may be repeated after a failure.
+// when it is complete, as in tess_save_npy(). The call does not wait for the disk, and may be
+// repeated after a failure.
 //
 // Fails with TESS_EINVAL if a variable is computed from `path`, with TESS_EDTYPE if a value does
-// not fit its stored integer type or would become the fill value, and as tess_compute() does.
+// not fit its stored type or would become the fill value, and as tess_compute() does.
 TESS_NODISCARD TESS_API tess_status tess_netcdf_save(tess_netcdf *file, const char *path);
 
 TESS_END

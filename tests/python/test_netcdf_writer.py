@@ -351,6 +351,8 @@ def test_coordinates_and_attributes_are_carried_over(file):
         ("w", MAPS, {"deflate_level": 10}, "from 0 to 9"),
         ("w", MAPS, {"attributes": "[]"}, "not a JSON object"),
         ("w", MAPS, {"attributes": {"CLASS": 1}}, "reserves"),
+        ("w", MAPS, {"attributes": {"_IsNetcdf4": 1}}, "reserves"),
+        ("w", MAPS, {"attributes": {"\u00e9": 1, "e\u0301": 2}}, "two Unicode forms"),
         ("w", MAPS, {"attributes": {"a": 300}, "attribute_dtypes": {"a": "int8"}}, "as int8"),
         ("w", MAPS, {"attributes": {"a": 3}, "attribute_dtypes": {"b": "int8"}}, "names 'b'"),
         ("w", MAPS, {"dtype": I8, "scale_factor": 0.1}, "do not fit int8"),

@@ -10,7 +10,7 @@
 
 #include "engine/base/saturate.h"
 #include "engine/base/sink.h"
-#include "engine/ops/io/store.h"
+#include "engine/ops/io/netcdf.h"
 #include "engine/storage/entry.h"
 #include "engine/storage/hdf5/hdf5_write.h"
 #include "engine/storage/reorder.h"
@@ -27,6 +27,7 @@ struct tess_filling {
     struct tsi_arena arena;
     int64_t file; // not above 0 if it is closed
     struct tsi_reorder *reorder;
+    bool is_own; // the file was created by tess_netcdf_save()
 };
 
 struct variable {
@@ -200,8 +201,8 @@ add(struct tsi_builder *builder, tess_filling *filling, const char *name, tess_a
     *sink = &variable->sink;
     tess_status status = tsi_hdf5_enter(NULL, &error);
     if (status == TESS_OK) {
-        status = tsi_hdf5_write_prepare(filling->file, name, &shape, &variable->dataset, &coding,
-                                        &error);
+        status = tsi_hdf5_write_prepare(filling->file, name, &shape, filling->is_own,
+                                        &variable->dataset, &coding, &error);
         status = tsi_hdf5_leave(status, &error);
     }
     if (status != TESS_OK) {
@@ -209,6 +210,16 @@ add(struct tsi_builder *builder, tess_filling *filling, const char *name, tess_a
     }
     return coding.chunk.ndim > 0 && tess_array_count(x) > 0 ? encode(builder, x, &coding, variable)
                                                             : x;
+}
+
+tess_status
+tsi_netcdf_open_filling(tess_session *session, const char *path, tess_filling **filling)
+{
+    const tess_status status = tess_filling_open(session, path, filling);
+    if (status == TESS_OK) {
+        (*filling)->is_own = true;
+    }
+    return status;
 }
 
 tess_array *(tess_filling_add)(tess_filling *filling, const char *name, tess_array *x,

@@ -4,13 +4,13 @@
 
 #include "engine/ops/io/netcdf.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "engine/graph/owner.h"
 #include "engine/storage/dataset.h"
 #include "engine/storage/netcdf/cf.h"
 #include "engine/storage/netcdf/netcdf4_options.h"
+#include "engine/storage/netcdf/reference.h"
 
 tess_netcdf *
 tess_netcdf_new(tess_session *session)
@@ -66,6 +66,15 @@ fill_of(tess_session *session, const struct tsi_netcdf4_conversion *conversion)
                                (int64_t)fill.bits);
 }
 
+static tess_array *
+refuse_overflow(tess_array *stored, tess_array *is_lost, const char *name)
+{
+    const struct tsi_call_input inputs[] = {tsi_call_elements(stored), tsi_call_elements(is_lost)};
+    const struct tsi_step step = {
+        TSI_RUN(refuse_overflow, {.bytes = name, .byte_count = strlen(name)})};
+    return tsi_step_make(step, inputs, 2);
+}
+
 // The steps and their precision are those of xarray.
 static tess_array *
 convert(tess_array *x, const char *name, const tess_netcdf_options *options,
@@ -85,6 +94,9 @@ convert(tess_array *x, const char *name, const tess_netcdf_options *options,
     tess_array *stored = conversion->replaces_nan
                              ? tess_where(tess_isnan(y), fill_of(session, conversion), cast)
                              : cast;
+    if (conversion->dtype == TESS_F32 && (x->dtype == TESS_F64 || conversion->is_packed)) {
+        return refuse_overflow(stored, tess_logical_and(tess_isinf(cast), tess_isfinite(x)), name);
+    }
     if (!may_overflow) {
         return stored;
     }
@@ -98,15 +110,12 @@ convert(tess_array *x, const char *name, const tess_netcdf_options *options,
         is_lost = tess_logical_or(is_lost, tess_equal(cast, fill_of(session, conversion)));
     }
     is_lost = conversion->replaces_nan ? tess_logical_and(is_lost, tess_equal(y, y)) : is_lost;
-    const struct tsi_call_input inputs[] = {tsi_call_elements(stored), tsi_call_elements(is_lost)};
-    const struct tsi_step step = {
-        TSI_RUN(refuse_overflow, {.bytes = name, .byte_count = strlen(name)})};
-    return tsi_step_make(step, inputs, 2);
+    return refuse_overflow(stored, is_lost, name);
 }
 
 static tess_array *
 add(struct tsi_builder *builder, tess_netcdf *file, const char *name, tess_array *x,
-    const tess_netcdf_options *options)
+    const tess_netcdf_options *options, bool is_copy)
 {
     struct tsi_zarr_draft draft = {x->dtype, tsi_grid_shape(&x->grid), {.ndim = x->grid.ndim}};
     for (int a = 0; a < x->grid.ndim; a++) {
@@ -114,7 +123,7 @@ add(struct tsi_builder *builder, tess_netcdf *file, const char *name, tess_array
     }
     char path[TSI_PATH_MAX];
     tess_netcdf_options own = {0};
-    struct tsi_netcdf4_conversion conversion;
+    struct tsi_netcdf4_conversion conversion = {.is_copy = is_copy};
     struct tsi_error error;
     tess_status status = tsi_store_options(&own, sizeof own, options, &error);
     status = status == TESS_OK ? tsi_dataset_name(path, name, &error) : status;
@@ -137,8 +146,9 @@ add(struct tsi_builder *builder, tess_netcdf *file, const char *name, tess_array
     return stored;
 }
 
-tess_status(tess_netcdf_add)(tess_netcdf *file, const char *name, tess_array *x,
-                             const tess_netcdf_options *options)
+static tess_status
+add_variable(tess_netcdf *file, const char *name, tess_array *x, const tess_netcdf_options *options,
+             bool is_copy)
 {
     const tess_status status = tsi_netcdf_status(file);
     if (status != TESS_OK) {
@@ -148,12 +158,25 @@ tess_status(tess_netcdf_add)(tess_netcdf *file, const char *name, tess_array *x,
     const bool ok = tsi_builder_begin_in(&builder, file->session, "netcdf_add") &&
                     tsi_builder_operands(&builder, &x, 1);
     tess_array *stored =
-        tsi_builder_end(&builder, ok ? add(&builder, file, name, x, options) : NULL);
+        tsi_builder_end(&builder, ok ? add(&builder, file, name, x, options, is_copy) : NULL);
     if (stored->status != TESS_OK) {
         tsi_error_set(&file->failure, stored->status, "%s", tess_array_error(stored));
     }
     tess_array_free(stored);
     return file->failure.status;
+}
+
+tess_status(tess_netcdf_add)(tess_netcdf *file, const char *name, tess_array *x,
+                             const tess_netcdf_options *options)
+{
+    return add_variable(file, name, x, options, false);
+}
+
+tess_status
+tsi_netcdf_add_copy(tess_netcdf *file, const char *name, tess_array *x,
+                    const tess_netcdf_options *options)
+{
+    return add_variable(file, name, x, options, true);
 }
 
 tess_status(tess_netcdf_group)(tess_netcdf *file, const char *name,
@@ -204,42 +227,51 @@ tess_status(tess_netcdf_copy)(tess_netcdf *file, const tess_dataset *dataset, co
         status = tess_netcdf_group(file, name, &options);
     } else {
         tess_array *x = tsi_netcdf_elements(file->session, dataset, name, entry);
-        status = tess_netcdf_add(file, name, x, &options);
+        status = tsi_netcdf_add_copy(file, name, x, &options);
         tess_array_free(x);
     }
     tess_entry_free(entry);
     return status;
 }
 
-// Copies the array beside `object` whose name is the first `length` characters of `word`.
-static void
-copy_sibling(tess_netcdf *file, const tess_dataset *dataset,
-             const struct tsi_netcdf4_object *object, const char *word, size_t length)
+// Whether each dimension that `entry` shares with the group of `object` has the same size there.
+static bool
+fits(const struct tsi_netcdf4 *schema, const struct tsi_netcdf4_object *object,
+     const tess_entry *entry)
 {
+    bool is_fitting = true;
+    for (int a = 0; a < entry->shape.ndim; a++) {
+        const int index =
+            entry->dimensions[a] != NULL
+                ? tsi_netcdf4_find_dimension(schema, object->parent, entry->dimensions[a])
+                : -1;
+        is_fitting &= index < 0 || schema->dimensions.items[index].size == entry->shape.size[a];
+    }
+    return is_fitting;
+}
+
+// Copies the array that `object` refers to as `word`. An array of another group with other sizes
+// belongs to other dimensions of the same names.
+static void
+copy_referenced(tess_netcdf *file, const tess_dataset *dataset,
+                const struct tsi_netcdf4_object *object, const char *word)
+{
+    char sibling[TSI_PATH_MAX];
     char path[TSI_PATH_MAX];
-    snprintf(path, sizeof path, "%.*s%.*s", (int)(object->name - object->path), object->path,
-             (int)length, word);
-    if (length == 0 || file->failure.status != TESS_OK ||
-        tsi_netcdf4_has_variable(&file->schema, path)) {
+    tsi_disk_join(sibling, file->schema.groups.items[object->parent].path, word, NULL);
+    if (file->failure.status != TESS_OK || tsi_netcdf4_has_variable(&file->schema, sibling)) {
         return;
     }
-    // Only its group tells a variable from a dimension of HDF5 that has none.
-    struct tsi_entry *group = NULL;
+    struct tsi_entry *entry = NULL;
     struct tsi_error error;
-    tess_status status = tsi_dataset_describe(
-        dataset, file->schema.groups.items[object->parent].path, &group, &error);
-    if (status == TESS_OK && group->refusal.status != TESS_OK) {
-        remember(file, tsi_store_report(file->session, "netcdf_copy", group->refusal.status,
-                                        &group->refusal));
-    } else if (status != TESS_EINVAL) { // which means that there is no such group
-        remember(file, tsi_store_report(file->session, "netcdf_copy", status, &error));
+    const tess_status status =
+        tsi_reference_find(dataset, object->path, word, path, &entry, &error);
+    remember(file, tsi_store_report(file->session, "netcdf_copy", status, &error));
+    if (entry != NULL && !tsi_netcdf4_has_variable(&file->schema, path) &&
+        (strcmp(path, sibling) == 0 || fits(&file->schema, object, &entry->told))) {
+        tess_netcdf_copy(file, dataset, path);
     }
-    for (int64_t i = 0; status == TESS_OK && i < group->told.member_count; i++) {
-        if (strcmp(group->told.members[i], path + (object->name - object->path)) == 0) {
-            status = tess_netcdf_copy(file, dataset, path);
-        }
-    }
-    tess_entry_free((tess_entry *)group);
+    tess_entry_free((tess_entry *)entry);
     if (file->failure.status != TESS_OK) {
         tsi_error_prefix(&file->failure, "netcdf_copy_coordinates: '%s' refers to '%s'",
                          object->path, path);
@@ -259,14 +291,13 @@ tess_status(tess_netcdf_copy_coordinates)(tess_netcdf *file, const tess_dataset 
         const struct tsi_netcdf4_variable variable = file->schema.variables.items[i];
         for (int a = 0; a < variable.chunk.ndim; a++) {
             const char *name = file->schema.dimensions.items[variable.dimensions[a]].name;
-            copy_sibling(file, dataset, &variable.object, name, strlen(name));
+            copy_referenced(file, dataset, &variable.object, name);
         }
         for (size_t k = 0; k < sizeof links / sizeof *links; k++) {
-            for (const char *word = tsi_json_text(variable.object.attributes, links[k]);
-                 *word != '\0';) {
-                const size_t length = strcspn(word, " :");
-                copy_sibling(file, dataset, &variable.object, word, length);
-                word += length + (word[length] != '\0');
+            char word[TSI_PATH_MAX];
+            const char *list = tsi_json_text(variable.object.attributes, links[k]);
+            while (tsi_reference_next(&list, word)) {
+                copy_referenced(file, dataset, &variable.object, word);
             }
         }
     }

@@ -23,4 +23,17 @@ tess_status tsi_netcdf_status(const tess_netcdf *file);
 tess_array *tsi_netcdf_elements(tess_session *session, const tess_dataset *source, const char *name,
                                 const tess_entry *entry);
 
+// Adds a variable like tess_netcdf_add(). `x` has the elements of `options->like`, which are kept
+// as they are.
+tess_status tsi_netcdf_add_copy(tess_netcdf *file, const char *name, tess_array *x,
+                                const tess_netcdf_options *options);
+
+// Opens a file of tsi_netcdf4_create() like tess_filling_open(). Of filling.c.
+tess_status tsi_netcdf_open_filling(tess_session *session, const char *path,
+                                    tess_filling **filling);
+
+// Logs a warning for each variable of the complete file `path` that has values outside the valid
+// range that it has inherited. Of netcdf_range.c.
+tess_status tsi_netcdf_check_ranges(const tess_netcdf *file, const char *path);
+
 #endif

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The task that checks a conversion to integers. A reduction beside the write would run ahead of
-// it, and fill the memory with the chunks that they share.
+// The task that checks a conversion to a narrower type. A reduction beside the write would run
+// ahead of it, and fill the memory with the chunks that they share.
 
 #include <string.h>
 

@@ -51,11 +51,11 @@ static tess_status
 fill(const tess_netcdf *file, const char *path)
 {
     tess_filling *filling = NULL;
-    tess_status status = tess_filling_open(file->session, path, &filling);
+    tess_status status = tsi_netcdf_open_filling(file->session, path, &filling);
     status = status == TESS_OK ? compute(file, filling) : status;
     status = status == TESS_OK ? tess_filling_commit(file->session, filling) : status;
     tess_filling_free(filling);
-    return status;
+    return status == TESS_OK ? tsi_netcdf_check_ranges(file, path) : status;
 }
 
 static tess_status

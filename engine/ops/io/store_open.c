@@ -4,7 +4,9 @@
 // which are fused with what follows.
 
 #include <math.h>
+#include <string.h>
 
+#include "engine/base/log.h"
 #include "engine/base/text.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/dataset.h"
@@ -38,6 +40,24 @@ decode_cf(tess_session *session, tess_array *stored, const struct tsi_cf *cf)
     return cf->has_offset ? tess_add(x, tess_scalar(session, cf->offset)) : x;
 }
 
+// xarray compares float32 elements with a float64 mask exactly, so that 1e20 masks nothing there.
+static void
+warn_of_rounded_mask(const tess_dataset *dataset, const char *name, const struct tsi_entry *entry)
+{
+    static const char *const masks[] = {"_FillValue", "missing_value"};
+    for (int i = 0; i < 2 && entry->told.dtype == TESS_F32; i++) {
+        const double mask = json_number_value(json_object_get(entry->attributes, masks[i]));
+        const double other = json_number_value(json_object_get(entry->attributes, masks[1 - i]));
+        const double rounded = (double)(float)mask;
+        if (strcmp(tsi_json_text(entry->attribute_dtypes, masks[i]), "float64") == 0 &&
+            rounded != mask && rounded != other) {
+            tsi_log(TSI_LOG_WARNING, "rounded mask",
+                    "%s: the %s %g of '%s' is rounded to float32; xarray would not apply it",
+                    dataset->path, masks[i], mask, name);
+        }
+    }
+}
+
 static void
 refuse_group(struct tsi_entry *entry)
 {
@@ -60,6 +80,7 @@ array_of(tess_session *session, const tess_dataset *dataset, const char *name,
         refuse_group(entry);
     } else if (entry->refusal.status == TESS_OK && dataset->decodes_cf) {
         tsi_cf_read(entry, &cf, &entry->refusal);
+        warn_of_rounded_mask(dataset, name, entry);
     }
     if (entry->refusal.status != TESS_OK) {
         tsi_error_prefix(&entry->refusal, "%s%s%s", dataset->path, name[0] != '\0' ? ", " : "",

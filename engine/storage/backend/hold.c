@@ -12,12 +12,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
 #include "engine/base/gate.h"
+#include "engine/base/log.h"
 #include "engine/storage/lock.h"
 
 #define PAUSE_US 1000
@@ -55,7 +57,16 @@ lock_file(struct tsi_disk_file *file, bool waits)
             result = flock(writable, how);
         }
     }
-    return result == 0 || errno != EWOULDBLOCK;
+    if (result == 0 || errno == EWOULDBLOCK) {
+        return result == 0;
+    }
+    static atomic_bool has_warned;
+    if (!atomic_exchange(&has_warned, true)) {
+        tsi_log(TSI_LOG_WARNING, "no file locks",
+                "cannot lock %s; concurrent writers to this store may lose each other's changes",
+                file->name);
+    }
+    return true;
 }
 
 static tess_status

@@ -83,17 +83,30 @@ is_quantized(hid_t dataset)
 }
 
 static bool
-read_type(hid_t dataset, struct tsi_hdf5_coding *coding)
+read_type(hid_t dataset, bool is_final, struct tsi_hdf5_coding *coding)
 {
     const hid_t type = tsi_hdf5.H5Dget_type(dataset);
     const H5T_class_t kind = tsi_hdf5.H5Tget_class(type);
     bool is_big_endian = false;
-    const bool is_same = (kind == H5T_INTEGER || kind == H5T_FLOAT) &&
-                         tsi_hdf5_dtype(type, &is_big_endian) == coding->dtype &&
-                         tsi_hdf5.H5Tget_precision(type) == 8 * tess_dtype_bytes(coding->dtype);
+    const bool is_same =
+        (kind == H5T_INTEGER || kind == H5T_FLOAT || (is_final && kind == H5T_ENUM)) &&
+        tsi_hdf5_dtype(type, &is_big_endian) == coding->dtype &&
+        tsi_hdf5.H5Tget_precision(type) == 8 * tess_dtype_bytes(coding->dtype);
     tsi_hdf5_drop(type);
     return is_same && tsi_hdf5_write_type(coding->dtype) >= 0 &&
            (!is_big_endian || tsi_codecs_add_swap(&coding->codecs, coding->dtype, NULL) == TESS_OK);
+}
+
+// Returns a new handle. HDF5 does not convert integers to enumerations.
+static hid_t
+type_in_memory(hid_t dataset, tess_dtype dtype)
+{
+    const hid_t stored = tsi_hdf5.H5Dget_type(dataset);
+    if (tsi_hdf5.H5Tget_class(stored) == H5T_ENUM) {
+        return stored;
+    }
+    tsi_hdf5_drop(stored);
+    return tsi_hdf5.H5Tcopy(tsi_hdf5_write_type(dtype));
 }
 
 static bool
@@ -130,7 +143,7 @@ read_storage(hid_t dataset, struct tsi_hdf5_coding *coding)
     const bool is_known =
         layout == H5D_CHUNKED ? read_chunking(creation, coding) : layout == H5D_CONTIGUOUS;
     tsi_hdf5_drop(creation);
-    return is_known && !is_quantized(dataset);
+    return is_known;
 }
 
 static bool
@@ -149,16 +162,17 @@ extend_to(hid_t dataset, const tess_shape *shape)
 }
 
 tess_status
-tsi_hdf5_write_prepare(hid_t file, const char *name, const tess_shape *shape, hid_t *dataset,
-                       struct tsi_hdf5_coding *coding, struct tsi_error *error)
+tsi_hdf5_write_prepare(hid_t file, const char *name, const tess_shape *shape, bool is_final,
+                       hid_t *dataset, struct tsi_hdf5_coding *coding, struct tsi_error *error)
 {
     *dataset = tsi_hdf5_entry_open(file, name);
     const char *obstacle = tsi_hdf5.H5Iget_type(*dataset) != H5I_DATASET ? "cannot be opened"
                            : tsi_hdf5.H5Dget_storage_size(*dataset) > 0  ? "already has elements"
-                           : !read_type(*dataset, coding)                ? "has another dtype"
+                           : !read_type(*dataset, is_final, coding)      ? "has another dtype"
                            : !read_storage(*dataset, coding) ? "has an unsupported filter or layout"
-                           : !extend_to(*dataset, shape)     ? "has another shape"
-                                                             : NULL;
+                           : !is_final && is_quantized(*dataset) ? "is quantized"
+                           : !extend_to(*dataset, shape)         ? "has another shape"
+                                                                 : NULL;
     if (tsi_hdf5_write_check(0, error) != TESS_OK) {
         return TESS_EIO;
     }
@@ -186,16 +200,17 @@ tsi_hdf5_write_box(hid_t dataset, const tess_box *box, struct tsi_error *error)
     memcpy(size, box->size, sizeof size);
     const hid_t memory = tsi_hdf5.H5Screate_simple(box->ndim, size, NULL);
     const hid_t space = tsi_hdf5.H5Dget_space(dataset);
+    const hid_t type = type_in_memory(dataset, box->dtype);
     herr_t result =
         box->ndim > 0 ? tsi_hdf5.H5Sselect_hyperslab(space, H5S_SELECT_SET, start, NULL, size, NULL)
                       : 0;
     if (result >= 0) {
-        result = tsi_hdf5.H5Dwrite(dataset, tsi_hdf5_write_type(box->dtype), memory, space,
-                                   H5P_DEFAULT, box->data);
+        result = tsi_hdf5.H5Dwrite(dataset, type, memory, space, H5P_DEFAULT, box->data);
     }
     const tess_status status = tsi_hdf5_write_check(result, error);
     tsi_hdf5_drop(space);
     tsi_hdf5_drop(memory);
+    tsi_hdf5_drop(type);
     return status;
 }
 

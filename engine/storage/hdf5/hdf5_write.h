@@ -21,8 +21,10 @@ tess_status tsi_hdf5_write_open(const char *path, int64_t *file, struct tsi_erro
 tess_status tsi_hdf5_write_close(int64_t file, struct tsi_error *error);
 
 // Opens the dataset `name` for an array of `shape`, and completes `coding`, which has its dtype.
+// Enumerations and quantized variables are refused unless the array `is_final`, because the library
+// that defined them would check or round their elements.
 tess_status tsi_hdf5_write_prepare(int64_t file, const char *name, const tess_shape *shape,
-                                   int64_t *dataset, struct tsi_hdf5_coding *coding,
+                                   bool is_final, int64_t *dataset, struct tsi_hdf5_coding *coding,
                                    struct tsi_error *error);
 
 // Writes elements of a dataset without chunks.

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "engine/base/dtype.h"
+#include "engine/base/log.h"
 #include "engine/base/text.h"
 
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -191,9 +192,12 @@ move_mask(const struct tsi_entry *entry, struct tsi_cf_copy *copy, json_t *attri
     if (copy->format == 2 && !copy->has_dimensions && mask[0] == 0) {
         return true;
     }
-    json_object_del(attributes, "_FillValue");
-    return copy->format == 2 || json_object_set_new(attributes, "_FillValue",
-                                                    mask_of_format_3(mask, entry->told.dtype)) == 0;
+    if (copy->format == 2) {
+        json_object_del(attributes, "_FillValue");
+        return true;
+    }
+    return json_object_set_new(attributes, "_FillValue",
+                               mask_of_format_3(mask, entry->told.dtype)) == 0;
 }
 
 // Zarr has no enumerations. The flags of the CF conventions stand for one if their names are free
@@ -304,6 +308,34 @@ check_like(const struct tsi_entry *entry, const struct tsi_zarr_draft *draft,
                : status;
 }
 
+// Undecoded elements contain the old mask, which a new one would turn into data.
+static void
+warn_of_new_mask(const struct tsi_entry *entry, const struct tsi_cf_copy *copy,
+                 const void *fill_value)
+{
+    const tess_dtype dtype = entry->told.dtype;
+    uint64_t old[2] = {entry->layout.fill[0]};
+    if (copy->is_decoded || !tsi_cf_applies(entry) ||
+        (!entry->fill_is_mask && !read_mask(entry->attributes, dtype, old)) ||
+        isnan(tsi_scalar_to_f64(dtype, (struct tsi_scalar){old[0]}))) {
+        return;
+    }
+    json_t *attributes = NULL;
+    uint64_t named[2];
+    (void)tsi_json_parse(
+        (struct tsi_span){(const unsigned char *)copy->attributes, strlen(copy->attributes)}, "",
+        &attributes, NULL);
+    const void *mask = copy->format == 2 && fill_value != NULL ? fill_value
+                       : read_mask(attributes, dtype, named)   ? named
+                                                               : old;
+    if (memcmp(mask, old, tess_dtype_bytes(dtype)) != 0) {
+        tsi_log(TSI_LOG_WARNING, "the mask changes",
+                "the values that `like` marks as missing will be read as data; open its dataset "
+                "with decode_cf to change the fill value");
+    }
+    json_decref(attributes);
+}
+
 tess_status
 tsi_cf_apply_like(const struct tsi_zarr_draft *draft, tess_store_options *options,
                   struct tsi_cf_copy *copy, struct tsi_error *error)
@@ -311,11 +343,14 @@ tsi_cf_apply_like(const struct tsi_zarr_draft *draft, tess_store_options *option
     const struct tsi_entry *entry = (const struct tsi_entry *)options->like;
     const bool has_same_dtype = draft->dtype == entry->told.dtype;
     copy->is_decoded = entry->is_decoded || !has_same_dtype;
-    copy->has_labels = entry->labels != NULL && (has_same_dtype || entry->is_decoded);
+    copy->has_labels &= entry->labels != NULL && (has_same_dtype || entry->is_decoded);
     tess_status status = check_like(entry, draft, options, error);
     status = status == TESS_OK ? tsi_cf_copy(entry, copy, error) : status;
     if (status == TESS_OK && options->attributes != NULL) {
         status = add_attributes(copy, options->attributes, error);
+    }
+    if (status == TESS_OK) {
+        warn_of_new_mask(entry, copy, options->fill_value);
     }
     options->attributes = copy->attributes;
     options->fill_value =

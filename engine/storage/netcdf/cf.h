@@ -47,7 +47,7 @@ tess_status tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy,
                         struct tsi_error *error);
 
 // Completes the options of a new array from their `like`. They point into `copy` afterwards, which
-// has its format, and whose arena is freed after a failure too.
+// has its format and whether labels are wanted, and whose arena is freed after a failure too.
 tess_status tsi_cf_apply_like(const struct tsi_zarr_draft *draft, tess_store_options *options,
                               struct tsi_cf_copy *copy, struct tsi_error *error);
 

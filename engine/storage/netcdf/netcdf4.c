@@ -24,6 +24,10 @@ tsi_netcdf4_fini(struct tsi_netcdf4 *schema)
     for (size_t i = 0; i < schema->variables.count; i++) {
         fini_object(&schema->variables.items[i].object);
     }
+    for (size_t i = 0; i < schema->enumerations.count; i++) {
+        json_decref(schema->enumerations.items[i].labels);
+    }
+    tsi_vec_fini(&schema->enumerations);
     tsi_vec_fini(&schema->groups);
     tsi_vec_fini(&schema->dimensions);
     tsi_vec_fini(&schema->variables);
@@ -66,26 +70,11 @@ tsi_netcdf4_default_fill(tess_dtype dtype)
     return (unsigned)dtype < TESS_DTYPE_COUNT ? bits[dtype] : 0;
 }
 
-tess_status
-tsi_netcdf4_check_name(const char *name, struct tsi_error *error)
-{
-    const size_t length = strlen(name);
-    json_t *utf8 = json_string(name);
-    bool is_valid = utf8 != NULL && length > 0 && length <= TSI_NETCDF4_NAME_MAX &&
-                    strchr(" !\"#$%&'()*+,-.:;<=>?@[\\]^`{|}~", name[0]) == NULL &&
-                    name[length - 1] != ' ';
-    json_decref(utf8);
-    for (size_t i = 0; i < length; i++) {
-        is_valid &= (unsigned char)name[i] >= ' ' && name[i] != '/' && name[i] != '\x7F';
-    }
-    return is_valid
-               ? TESS_OK
-               : tsi_error_set(error, TESS_EINVAL, "NetCDF does not allow the name '%s'", name);
-}
-
 bool
 tsi_netcdf4_has_variable(const struct tsi_netcdf4 *schema, const char *path)
 {
+    char normal[TSI_PATH_MAX];
+    path = tsi_netcdf4_normalize(normal, path, NULL) == TESS_OK ? normal : path;
     bool has = false;
     for (size_t i = 0; i < schema->variables.count && !has; i++) {
         has = strcmp(schema->variables.items[i].object.path, path) == 0;
@@ -149,13 +138,17 @@ tess_status
 tsi_netcdf4_add_group(struct tsi_netcdf4 *schema, const char *path, int *index,
                       struct tsi_error *error)
 {
-    *index = find_group(schema, path);
+    char normal[TSI_PATH_MAX];
+    if (tsi_netcdf4_normalize(normal, path, error) != TESS_OK) {
+        return TESS_EINVAL;
+    }
+    *index = find_group(schema, normal);
     if (*index >= 0) {
         return TESS_OK;
     }
     struct tsi_netcdf4_object group = {"", "", .parent = -1};
     const tess_status status =
-        path[0] != '\0' ? place_object(schema, path, &group, error) : TESS_OK;
+        path[0] != '\0' ? place_object(schema, normal, &group, error) : TESS_OK;
     if (status != TESS_OK) {
         return status;
     }
@@ -168,8 +161,10 @@ tsi_netcdf4_add_group(struct tsi_netcdf4 *schema, const char *path, int *index,
 tess_status
 tsi_netcdf4_add_variable(struct tsi_netcdf4 *schema, const char *path, struct tsi_error *error)
 {
-    struct tsi_netcdf4_variable variable = {0};
-    const tess_status status = place_object(schema, path, &variable.object, error);
+    struct tsi_netcdf4_variable variable = {.enumeration = -1};
+    char normal[TSI_PATH_MAX];
+    tess_status status = tsi_netcdf4_normalize(normal, path, error);
+    status = status == TESS_OK ? place_object(schema, normal, &variable.object, error) : status;
     if (status != TESS_OK) {
         return status;
     }
@@ -178,20 +173,39 @@ tsi_netcdf4_add_variable(struct tsi_netcdf4 *schema, const char *path, struct ts
                : tsi_entry_no_memory(error);
 }
 
+// Finds the dimension with the group and the name of `wanted`, or adds it.
+static tess_status
+add_dimension(struct tsi_netcdf4 *schema, struct tsi_netcdf4_dimension wanted, int *index,
+              struct tsi_error *error)
+{
+    char name[TSI_PATH_MAX];
+    if (tsi_netcdf4_normalize(name, wanted.name, error) != TESS_OK ||
+        tsi_netcdf4_check_name(name, error) != TESS_OK) {
+        return TESS_EINVAL;
+    }
+    *index = tsi_netcdf4_find_dimension(schema, wanted.group, name);
+    if (*index >= 0) {
+        return TESS_OK;
+    }
+    *index = (int)schema->dimensions.count;
+    wanted.name = tsi_arena_strdup(&schema->arena, name);
+    wanted.coordinate = -1;
+    wanted.is_unlimited |= wanted.size == 0;
+    return wanted.name != NULL && tsi_vec_push(&schema->dimensions, wanted)
+               ? TESS_OK
+               : tsi_entry_no_memory(error);
+}
+
 tess_status
 tsi_netcdf4_set_axis(struct tsi_netcdf4 *schema, int axis, struct tsi_netcdf4_dimension wanted,
                      struct tsi_error *error)
 {
     struct tsi_netcdf4_variable *variable = &tsi_vec_last(&schema->variables);
-    int index = tsi_netcdf4_find_dimension(schema, variable->object.parent, wanted.name);
-    if (index < 0) {
-        index = (int)schema->dimensions.count;
-        wanted.name = tsi_arena_strdup(&schema->arena, wanted.name);
-        wanted.group = variable->object.parent;
-        wanted.coordinate = -1;
-        if (wanted.name == NULL || !tsi_vec_push(&schema->dimensions, wanted)) {
-            return tsi_entry_no_memory(error);
-        }
+    int index = 0;
+    wanted.group = variable->object.parent;
+    const tess_status status = add_dimension(schema, wanted, &index, error);
+    if (status != TESS_OK) {
+        return status;
     }
     struct tsi_netcdf4_dimension *dimension = &schema->dimensions.items[index];
     if (dimension->size != wanted.size) {
@@ -201,9 +215,63 @@ tsi_netcdf4_set_axis(struct tsi_netcdf4 *schema, int axis, struct tsi_netcdf4_di
                              axis, wanted.size, wanted.name, dimension->size);
     }
     variable->dimensions[axis] = index;
-    dimension->is_unlimited |= wanted.is_unlimited || wanted.size == 0;
-    if (variable->chunk.ndim == 1 && strcmp(variable->object.name, wanted.name) == 0) {
+    dimension->is_unlimited |= wanted.is_unlimited;
+    if (variable->chunk.ndim == 1 && strcmp(variable->object.name, dimension->name) == 0) {
         dimension->coordinate = (int)schema->variables.count - 1;
     }
-    return tsi_netcdf4_check_name(wanted.name, error);
+    return TESS_OK;
+}
+
+static tess_status
+add_enumeration(struct tsi_netcdf4 *schema, int group, const char *given, const json_t *type,
+                struct tsi_error *error)
+{
+    char name[TSI_PATH_MAX];
+    if (tsi_netcdf4_normalize(name, given, error) != TESS_OK ||
+        tsi_netcdf4_check_name(name, error) != TESS_OK) {
+        return TESS_EINVAL;
+    }
+    const struct tsi_netcdf4_enumeration enumeration = {
+        tsi_arena_strdup(&schema->arena, name), group,
+        tsi_netcdf4_dtype_called(tsi_json_text(type, "dtype")), json_object_get(type, "labels")};
+    if (enumeration.name == NULL || !tsi_vec_push(&schema->enumerations, enumeration)) {
+        return tsi_entry_no_memory(error);
+    }
+    json_incref(enumeration.labels);
+    return TESS_OK;
+}
+
+tess_status
+tsi_netcdf4_declare(struct tsi_netcdf4 *schema, const char *path,
+                    const struct tsi_entry_details *details, struct tsi_error *error)
+{
+    int group = 0;
+    tess_status status = tsi_netcdf4_add_group(schema, path, &group, error);
+    for (size_t i = 0; i < details->dimensions.count && status == TESS_OK; i++) {
+        const struct tsi_entry_dimension *one = &details->dimensions.items[i];
+        const struct tsi_netcdf4_dimension wanted = {one->name, group, one->size, one->is_unlimited,
+                                                     .is_declared = true};
+        status = add_dimension(schema, wanted, &(int){0}, error);
+    }
+    for (void *at = json_object_iter(details->types); at != NULL && status == TESS_OK;
+         at = json_object_iter_next(details->types, at)) {
+        if (!json_is_null(json_object_iter_value(at))) {
+            status = add_enumeration(schema, group, json_object_iter_key(at),
+                                     json_object_iter_value(at), error);
+        }
+    }
+    return status;
+}
+
+int
+tsi_netcdf4_find_enumeration(const struct tsi_netcdf4 *schema, tess_dtype dtype,
+                             const json_t *labels)
+{
+    for (size_t i = 0; i < schema->enumerations.count; i++) {
+        const struct tsi_netcdf4_enumeration *one = &schema->enumerations.items[i];
+        if (one->dtype == dtype && json_equal(one->labels, labels) != 0) {
+            return (int)i;
+        }
+    }
+    return -1;
 }

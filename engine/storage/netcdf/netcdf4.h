@@ -6,8 +6,7 @@
 #define TSI_STORAGE_NETCDF_NETCDF4_H
 
 #include "engine/storage/entry.h"
-
-#define TSI_NETCDF4_NAME_MAX 255
+#include "engine/storage/netcdf/netcdf4_name.h"
 
 // What groups and variables have in common.
 struct tsi_netcdf4_object {
@@ -15,6 +14,7 @@ struct tsi_netcdf4_object {
     const char *name; // the last part of the path
     int parent;       // the index of its group; −1 for the root
     json_t *attributes;
+    // The name of a dtype, or for inherited text {"text": …} with its item of `stored_texts`.
     json_t *attribute_dtypes;
 };
 
@@ -23,7 +23,15 @@ struct tsi_netcdf4_dimension {
     int group;
     int64_t size;
     bool is_unlimited;
-    int coordinate; // the index of its variable, or −1
+    int coordinate;   // the index of its variable, or −1
+    bool is_declared; // by its group, and not only through a variable
+};
+
+struct tsi_netcdf4_enumeration {
+    const char *name;
+    int group;
+    tess_dtype dtype;
+    json_t *labels;
 };
 
 struct tsi_netcdf4_variable {
@@ -35,6 +43,8 @@ struct tsi_netcdf4_variable {
     int deflate_level;
     bool has_shuffle;
     bool has_fletcher32;
+    int enumeration;          // its index, or −1
+    bool has_inherited_range; // a limit of valid values comes from another array
 };
 
 // All zero is empty. A group comes after its parent.
@@ -42,6 +52,7 @@ struct tsi_netcdf4 {
     struct tsi_arena arena;
     TSI_VEC(struct tsi_netcdf4_object) groups;
     TSI_VEC(struct tsi_netcdf4_dimension) dimensions;
+    TSI_VEC(struct tsi_netcdf4_enumeration) enumerations;
     TSI_VEC(struct tsi_netcdf4_variable) variables;
 };
 
@@ -56,10 +67,7 @@ tess_dtype tsi_netcdf4_dtype_called(const char *name);
 // The bits of NetCDF's default fill value, or 0 if NetCDF does not have `dtype`.
 uint64_t tsi_netcdf4_default_fill(tess_dtype dtype);
 
-// Fails with TESS_EINVAL unless NetCDF allows the name.
-tess_status tsi_netcdf4_check_name(const char *name, struct tsi_error *error);
-
-// Paths are in the form of tsi_dataset_name().
+// Paths are in the form of tsi_dataset_name(). The schema normalizes all names that it is given.
 bool tsi_netcdf4_has_variable(const struct tsi_netcdf4 *schema, const char *path);
 
 // Returns the index of a dimension of that very group, or −1.
@@ -76,6 +84,14 @@ tess_status tsi_netcdf4_add_variable(struct tsi_netcdf4 *schema, const char *pat
 // Gives an axis of the last variable a dimension with the name, size and limit of `wanted`.
 tess_status tsi_netcdf4_set_axis(struct tsi_netcdf4 *schema, int axis,
                                  struct tsi_netcdf4_dimension wanted, struct tsi_error *error);
+
+// Gives the group `path` the dimensions and enumerations of a group that is being copied.
+tess_status tsi_netcdf4_declare(struct tsi_netcdf4 *schema, const char *path,
+                                const struct tsi_entry_details *details, struct tsi_error *error);
+
+// Returns the index of an enumeration with this dtype and these labels, which may be NULL, or −1.
+int tsi_netcdf4_find_enumeration(const struct tsi_netcdf4 *schema, tess_dtype dtype,
+                                 const json_t *labels);
 
 // Writes a schema that has a root group to the empty file `path`. Of netcdf4_create.c.
 tess_status tsi_netcdf4_create(const struct tsi_netcdf4 *schema, const char *path,

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // JSON values get the types that netCDF4-python gives Python's: characters for ASCII text, strings
-// for other text and for lists of text, and int64 or float64 for numbers.
+// for other text and for lists of text, and int64 or float64 for numbers. Text from another NetCDF
+// file keeps its type and its bytes.
 
 #include "engine/storage/netcdf/netcdf4_attributes.h"
 
@@ -39,6 +40,17 @@ tsi_netcdf4_put_chars(hid_t holder, const char *name, const char *text, size_t b
 }
 
 static void
+put_strings(hid_t holder, const char *name, const char *const *texts, size_t count,
+            struct tsi_error *error)
+{
+    const hid_t type = tsi_hdf5.H5Tcopy(*tsi_hdf5.H5T_C_S1_g);
+    tsi_hdf5.H5Tset_size(type, H5T_VARIABLE);
+    tsi_hdf5.H5Tset_cset(type, H5T_CSET_UTF8);
+    tsi_netcdf4_put(holder, name, type, count, texts, error);
+    tsi_hdf5_drop(type);
+}
+
+static void
 put_texts(hid_t holder, const char *name, const char *const *texts, size_t count,
           struct tsi_error *error)
 {
@@ -48,13 +60,34 @@ put_texts(hid_t holder, const char *name, const char *const *texts, size_t count
     }
     if (is_plain) {
         tsi_netcdf4_put_chars(holder, name, texts[0], strlen(texts[0]), error);
+    } else {
+        put_strings(holder, name, texts, count, error);
+    }
+}
+
+static void
+put_stored_text(hid_t holder, const char *name, const json_t *text, struct tsi_arena *arena,
+                struct tsi_error *error)
+{
+    if (json_string_length(text) > 0) {
+        tsi_netcdf4_put_chars(holder, name, json_string_value(text), json_string_length(text),
+                              error);
         return;
     }
-    const hid_t type = tsi_hdf5.H5Tcopy(*tsi_hdf5.H5T_C_S1_g);
-    tsi_hdf5.H5Tset_size(type, H5T_VARIABLE);
-    tsi_hdf5.H5Tset_cset(type, H5T_CSET_UTF8);
-    tsi_netcdf4_put(holder, name, type, count, texts, error);
-    tsi_hdf5_drop(type);
+    if (json_is_string(text)) {
+        tsi_netcdf4_put(holder, name, *tsi_hdf5.H5T_C_S1_g, 0, NULL, error);
+        return;
+    }
+    const size_t count = json_array_size(text);
+    const char **strings = tsi_arena_alloc(arena, (count + 1) * sizeof *strings);
+    if (strings == NULL) {
+        tsi_entry_no_memory(error);
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        strings[i] = json_string_value(json_array_get(text, i));
+    }
+    put_strings(holder, name, strings, count, error);
 }
 
 static size_t
@@ -136,8 +169,27 @@ put_value(hid_t holder, const char *name, const json_t *value, const char *dtype
     }
 }
 
+static void
+put_attribute(hid_t holder, const struct tsi_netcdf4_object *object, const char *name,
+              hid_t enumeration, struct tsi_arena *arena, struct tsi_error *error)
+{
+    const json_t *value = json_object_get(object->attributes, name);
+    const json_t *text = json_object_get(json_object_get(object->attribute_dtypes, name), "text");
+    const char *dtype_name = tsi_json_text(object->attribute_dtypes, name);
+    uint64_t element[2];
+    if (text != NULL) {
+        put_stored_text(holder, name, text, arena, error);
+    } else if (enumeration != 0 && strcmp(name, "_FillValue") == 0 &&
+               tsi_json_element(value, tsi_netcdf4_dtype_called(dtype_name), element)) {
+        tsi_netcdf4_put(holder, name, enumeration, 1, element, error);
+    } else {
+        put_value(holder, name, value, dtype_name, arena, error);
+    }
+}
+
 void
-tsi_netcdf4_put_all(hid_t holder, const struct tsi_netcdf4_object *object, struct tsi_error *error)
+tsi_netcdf4_put_all(hid_t holder, const struct tsi_netcdf4_object *object, hid_t enumeration,
+                    struct tsi_error *error)
 {
     struct tsi_arena arena = {0};
     for (void *at = json_object_iter(object->attributes); at != NULL && error->status == TESS_OK;
@@ -146,11 +198,10 @@ tsi_netcdf4_put_all(hid_t holder, const struct tsi_netcdf4_object *object, struc
         if (json_is_null(json_object_iter_value(at))) {
             continue;
         }
-        if (tsi_hdf5_is_reserved(name, true)) {
+        if (tsi_hdf5_is_reserved(name, true) || tsi_netcdf4_is_virtual_attribute(name)) {
             tsi_error_set(error, TESS_EINVAL, "NetCDF reserves this name");
         } else if (tsi_netcdf4_check_name(name, error) == TESS_OK) {
-            put_value(holder, name, json_object_iter_value(at),
-                      tsi_json_text(object->attribute_dtypes, name), &arena, error);
+            put_attribute(holder, object, name, enumeration, &arena, error);
         }
         if (error->status != TESS_OK) {
             tsi_error_prefix(error, "the attribute '%s' of '/%s'", name, object->path);

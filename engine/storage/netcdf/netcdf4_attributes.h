@@ -19,8 +19,8 @@ void tsi_netcdf4_put(hid_t holder, const char *name, hid_t type, size_t count, c
 void tsi_netcdf4_put_chars(hid_t holder, const char *name, const char *text, size_t bytes,
                            struct tsi_error *error);
 
-// Writes all attributes of `object`.
-void tsi_netcdf4_put_all(hid_t holder, const struct tsi_netcdf4_object *object,
+// Writes all attributes of `object`. Unless `enumeration` is 0, it is the type of `_FillValue`.
+void tsi_netcdf4_put_all(hid_t holder, const struct tsi_netcdf4_object *object, hid_t enumeration,
                          struct tsi_error *error);
 
 #endif

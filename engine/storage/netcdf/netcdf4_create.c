@@ -68,14 +68,48 @@ merged_dimension(const struct tsi_netcdf4 *schema, int index)
 {
     const struct tsi_netcdf4_dimension *own = &schema->dimensions.items[index];
     int outer = -1;
-    for (int group = own->group; group > 0 && outer < 0 && own->coordinate < 0;) {
+    for (int group = own->group; group > 0 && outer < 0 && !own->is_declared;) {
         group = schema->groups.items[group].parent;
         outer = tsi_netcdf4_find_dimension(schema, group, own->name);
     }
-    return outer >= 0 && schema->dimensions.items[outer].size == own->size &&
-                   schema->dimensions.items[outer].is_unlimited >= own->is_unlimited
-               ? merged_dimension(schema, outer)
-               : index;
+    if (outer < 0) {
+        return index;
+    }
+    const struct tsi_netcdf4_dimension *other = &schema->dimensions.items[outer];
+    const bool is_shared = other->size == own->size && other->is_unlimited >= own->is_unlimited &&
+                           (own->coordinate < 0 || other->is_declared);
+    return is_shared ? merged_dimension(schema, outer) : index;
+}
+
+static hid_t
+new_enumeration(struct creation *creation, int index)
+{
+    const struct tsi_netcdf4_enumeration *enumeration =
+        &creation->schema->enumerations.items[index];
+    const hid_t type = tsi_hdf5.H5Tenum_create(tsi_hdf5_write_type(enumeration->dtype));
+    for (void *at = json_object_iter(enumeration->labels); at != NULL;
+         at = json_object_iter_next(enumeration->labels, at)) {
+        uint64_t value[2];
+        tsi_json_element(json_object_iter_value(at), enumeration->dtype, value);
+        checked(creation, tsi_hdf5.H5Tenum_insert(type, json_object_iter_key(at), value));
+    }
+    return type;
+}
+
+// NetCDF finds the name of a variable's type by comparing it with these.
+static void
+commit_enumerations(struct creation *creation)
+{
+    const hid_t properties = tsi_hdf5.H5Pcreate(*tsi_hdf5.H5P_CLS_DATATYPE_CREATE_ID_g);
+    tsi_hdf5.H5Pset_obj_track_times(properties, false);
+    for (int i = 0; i < (int)creation->schema->enumerations.count; i++) {
+        const struct tsi_netcdf4_enumeration *one = &creation->schema->enumerations.items[i];
+        const hid_t type = new_enumeration(creation, i);
+        checked(creation, tsi_hdf5.H5Tcommit2(creation->groups[one->group], one->name, type,
+                                              H5P_DEFAULT, properties, H5P_DEFAULT));
+        tsi_hdf5_drop(type);
+    }
+    tsi_hdf5_drop(properties);
 }
 
 static void
@@ -94,7 +128,7 @@ set_filters(struct creation *creation, hid_t properties,
 }
 
 static hid_t
-create_dataset(struct creation *creation, const char *name,
+create_dataset(struct creation *creation, const char *name, hid_t type,
                const struct tsi_netcdf4_variable *variable)
 {
     const struct tsi_netcdf4 *schema = creation->schema;
@@ -111,7 +145,6 @@ create_dataset(struct creation *creation, const char *name,
         chunk[a] = tsi_number_smaller_u64((uint64_t)variable->chunk.size[a], limit[a]);
         is_chunked |= variable->is_chunked || dimension->is_unlimited;
     }
-    const hid_t type = tsi_hdf5_write_type(variable->dtype);
     const hid_t space = tsi_hdf5.H5Screate_simple(ndim, size, limit);
     const hid_t properties = new_properties(*tsi_hdf5.H5P_CLS_DATASET_CREATE_ID_g);
     uint64_t fill[2];
@@ -144,8 +177,13 @@ create_variable(struct creation *creation, int index)
     const bool is_renamed = namesake >= 0 && schema->dimensions.items[namesake].coordinate != index;
     char name[sizeof TSI_HDF5_NO_SCALE + TSI_NETCDF4_NAME_MAX];
     snprintf(name, sizeof name, "%s%s", is_renamed ? TSI_HDF5_NO_SCALE : "", variable->object.name);
-    creation->variables[index] = create_dataset(creation, name, variable);
-    tsi_netcdf4_put_all(creation->variables[index], &variable->object, &creation->error);
+    const hid_t enumeration =
+        variable->enumeration >= 0 ? new_enumeration(creation, variable->enumeration) : 0;
+    const hid_t type = enumeration != 0 ? enumeration : tsi_hdf5_write_type(variable->dtype);
+    creation->variables[index] = create_dataset(creation, name, type, variable);
+    tsi_netcdf4_put_all(creation->variables[index], &variable->object, enumeration,
+                        &creation->error);
+    tsi_hdf5_drop(enumeration);
 }
 
 static void
@@ -160,7 +198,8 @@ create_scale(struct creation *creation, int index, int id)
     } else {
         const struct tsi_netcdf4_variable bare = {
             {.parent = dimension->group}, TESS_F32, {1, {1}}, .dimensions = {index}};
-        scale->dataset = create_dataset(creation, dimension->name, &bare);
+        scale->dataset =
+            create_dataset(creation, dimension->name, tsi_hdf5_write_type(bare.dtype), &bare);
         snprintf(label, sizeof label, TSI_HDF5_BARE_DIMENSION ".%10" PRId64, dimension->size);
     }
     scale->id = id;
@@ -236,9 +275,10 @@ create_objects(struct creation *creation)
                 checked(creation, tsi_hdf5.H5Gcreate2(creation->groups[group->parent], group->name,
                                                       H5P_DEFAULT, properties, H5P_DEFAULT));
         }
-        tsi_netcdf4_put_all(creation->groups[i], group, &creation->error);
+        tsi_netcdf4_put_all(creation->groups[i], group, 0, &creation->error);
     }
     tsi_hdf5_drop(properties);
+    commit_enumerations(creation);
     for (int i = 0; i < (int)schema->variables.count; i++) {
         create_variable(creation, i);
     }

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "engine/base/dtype.h"
-#include "engine/storage/netcdf/cf.h"
 
 // Returns `_FillValue` as a value of `dtype`, or NaN if it is not one.
 static double
@@ -32,14 +31,54 @@ set_element(const struct tsi_netcdf4_object *object, const char *name, const voi
 }
 
 static bool
-is_copy(const tess_netcdf_options *options)
+is_undecoded(const tess_netcdf_options *options)
 {
     return options->like != NULL && !((const struct tsi_entry *)options->like)->is_decoded;
 }
 
+// Adds what the element of `given` that `value` names becomes in `dtype`, which is at least as
+// wide.
+static void
+add_value(struct tsi_netcdf4_mask *mask, const json_t *value, tess_dtype given, tess_dtype dtype)
+{
+    uint64_t element[2];
+    if (mask->count > TSI_CF_MASKS_MAX || !tsi_cf_mask_element(value, given, element)) {
+        return;
+    }
+    const double real = tsi_scalar_to_f64(given, (struct tsi_scalar){element[0]});
+    if (!isnan(real)) {
+        mask->values[mask->count++] =
+            given == dtype ? element[0] : tsi_scalar_from_f64(dtype, real).bits;
+    }
+}
+
+static struct tsi_netcdf4_mask
+read_mask(const struct tsi_netcdf4_object *object, tess_dtype given, tess_dtype dtype)
+{
+    struct tsi_netcdf4_mask mask = {0};
+    const json_t *missing = tsi_netcdf4_attribute(object, "missing_value");
+    add_value(&mask, tsi_netcdf4_attribute(object, "_FillValue"), given, dtype);
+    mask.has_fill = mask.count > 0;
+    add_value(&mask, missing, given, dtype);
+    for (size_t i = 0; i < json_array_size(missing); i++) {
+        add_value(&mask, json_array_get(missing, i), given, dtype);
+    }
+    return mask;
+}
+
+static bool
+contains(const struct tsi_netcdf4_mask *mask, uint64_t value)
+{
+    bool is_found = false;
+    for (int i = 0; i < mask->count; i++) {
+        is_found |= mask->values[i] == value;
+    }
+    return is_found;
+}
+
 struct tsi_netcdf4_mask
 tsi_netcdf4_inherit_mask(const struct tsi_netcdf4_object *object, tess_dtype given,
-                         const tess_netcdf_options *options)
+                         tess_dtype dtype, const tess_netcdf_options *options)
 {
     // NaN is the default fill value of Zarr 2. As `_FillValue` it would hide `missing_value` from
     // CDO.
@@ -48,10 +87,7 @@ tsi_netcdf4_inherit_mask(const struct tsi_netcdf4_object *object, tess_dtype giv
         isnan(named_fill(object, given))) {
         json_object_del(object->attributes, "_FillValue");
     }
-    const bool exists =
-        is_copy(options) && (tsi_netcdf4_attribute(object, "_FillValue") != NULL ||
-                             tsi_netcdf4_attribute(object, "missing_value") != NULL);
-    return (struct tsi_netcdf4_mask){exists, exists ? named_fill(object, given) : (double)NAN};
+    return is_undecoded(options) ? read_mask(object, given, dtype) : (struct tsi_netcdf4_mask){0};
 }
 
 tess_status
@@ -60,7 +96,7 @@ tsi_netcdf4_check_conversion(const tess_netcdf_options *options, tess_dtype give
                              struct tsi_error *error)
 {
     const tess_dtype dtype = conversion->dtype;
-    if (!is_copy(options) || (dtype == given && !conversion->is_packed)) {
+    if (!is_undecoded(options) || (dtype == given && !conversion->is_packed)) {
         return TESS_OK;
     }
     struct tsi_cf cf;
@@ -127,9 +163,35 @@ choose_fill(const struct tsi_netcdf4_object *object, const tess_netcdf_options *
     return set_dtype_of_missing_values(object, dtype, error);
 }
 
+// The masks of undecoded elements must remain, unless the user removes them explicitly. Some
+// readers ignore `missing_value` beside `_FillValue`, so the latter must not be a new value.
+static tess_status
+check_fill(const struct tsi_netcdf4_object *object, const tess_netcdf_options *options,
+           const struct tsi_netcdf4_mask *stored, const struct tsi_netcdf4_conversion *conversion,
+           struct tsi_error *error)
+{
+    const struct tsi_netcdf4_mask named = read_mask(object, conversion->dtype, conversion->dtype);
+    const uint64_t fill = conversion->fill[0];
+    const bool has_fill = named.has_fill || options->fill_value != NULL;
+    for (int i = 0; i < stored->count && !conversion->is_copy; i++) {
+        const char *attribute = i == 0 && stored->has_fill ? "_FillValue" : "missing_value";
+        if (!json_is_null(json_object_get(object->attributes, attribute)) &&
+            (!contains(&named, stored->values[i]) || (has_fill && !contains(stored, fill)))) {
+            return tsi_error_set(error, TESS_EINVAL,
+                                 "`like` marks missing values with another %s; open its dataset "
+                                 "with decode_cf to change that",
+                                 attribute);
+        }
+    }
+    return named.has_fill && named.values[0] != fill
+               ? tsi_error_set(error, TESS_EINVAL,
+                               "`fill_value` differs from the attribute _FillValue")
+               : TESS_OK;
+}
+
 tess_status
 tsi_netcdf4_set_fill(const struct tsi_netcdf4_object *object, tess_dtype given,
-                     const tess_netcdf_options *options, struct tsi_netcdf4_mask stored,
+                     const tess_netcdf_options *options, const struct tsi_netcdf4_mask *stored,
                      struct tsi_netcdf4_conversion *conversion, struct tsi_error *error)
 {
     const tess_dtype dtype = conversion->dtype;
@@ -139,28 +201,22 @@ tsi_netcdf4_set_fill(const struct tsi_netcdf4_object *object, tess_dtype given,
     const bool has_missing = read_missing_value(object, dtype, (uint64_t[2]){0});
     const bool has_nan = tsi_dtype_kind(given) == TSI_KIND_FLOAT;
     const bool keeps_nan = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT;
-    const tess_status status = choose_fill(object, options, conversion, error);
+    tess_status status = choose_fill(object, options, conversion, error);
+    status = status == TESS_OK ? check_fill(object, options, stored, conversion, error) : status;
     if (status != TESS_OK) {
         return status;
     }
+    if (!is_named && stored->count > 0 &&
+        json_is_array(tsi_netcdf4_attribute(object, "missing_value"))) {
+        conversion->fill[0] = stored->values[0];
+    }
     const double fill = tsi_scalar_to_f64(dtype, (struct tsi_scalar){conversion->fill[0]});
-    if (!isnan(stored.fill) && !is_removed &&
-        fill != (dtype == TESS_F32 ? (double)(float)stored.fill : stored.fill)) {
-        return tsi_error_set(error, TESS_EINVAL,
-                             "`like` marks missing values with another _FillValue; open its "
-                             "dataset with decode_cf to change that");
-    }
-    if (islessgreater(fill, named_fill(object, dtype))) {
-        return tsi_error_set(error, TESS_EINVAL,
-                             "`fill_value` differs from the attribute _FillValue");
-    }
     // A copy keeps its elements, even NaN beside another mask.
-    const bool is_unchanged = keeps_nan && options->fill_value == NULL &&
-                              (!isnan(stored.fill) || (stored.exists && !is_named));
+    const bool is_unchanged = conversion->is_copy && is_undecoded(options);
     conversion->replaces_nan =
         has_nan && !isnan(fill) && !is_unchanged && (is_named || has_missing || !is_removed);
     const bool is_written =
-        is_named || (has_nan && !is_removed && !(is_copy(options) && keeps_nan));
+        is_named || (has_nan && !is_removed && !(is_undecoded(options) && keeps_nan));
     return is_written && set_element(object, "_FillValue", conversion->fill, dtype) != 0
                ? tsi_entry_no_memory(error)
                : TESS_OK;

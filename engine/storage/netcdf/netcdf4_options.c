@@ -12,92 +12,14 @@
 #include <string.h>
 
 #include "engine/base/dtype.h"
-#include "engine/storage/hdf5/hdf5_attributes.h"
 #include "engine/storage/netcdf/cf.h"
 #include "engine/storage/netcdf/netcdf4_mask.h"
+#include "engine/storage/netcdf/netcdf4_merge.h"
 
 #define CHUNK_BYTES_MIN (64 << 10)
 #define CHUNK_BYTES_MAX (4 << 20)
 
-// Updates `object` from JSON text, which may be NULL, and removes the same keys from `stale`.
-static tess_status
-merge(json_t *object, json_t *stale, const char *text, const char *option, struct tsi_error *error)
-{
-    json_t *given = NULL;
-    if (text == NULL) {
-        return TESS_OK;
-    }
-    tess_status status = tsi_json_parse(
-        (struct tsi_span){(const unsigned char *)text, strlen(text)}, option, &given, error);
-    if (status == TESS_OK && !json_is_object(given)) {
-        status = tsi_error_set(error, TESS_EINVAL, "%s is not a JSON object", option);
-    }
-    for (void *at = json_object_iter(given); at != NULL; at = json_object_iter_next(given, at)) {
-        const char *key = json_object_iter_key(at);
-        json_object_del(stale, key);
-        if (json_object_set(object, key, json_object_iter_value(at)) != 0) {
-            status = tsi_entry_no_memory(error);
-        }
-    }
-    json_decref(given);
-    return status == TESS_EFORMAT ? TESS_EINVAL : status;
-}
-
-static tess_status
-merge_options(const struct tsi_netcdf4_object *object, const tess_netcdf_options *options,
-              struct tsi_error *error)
-{
-    const tess_status status = merge(object->attributes, object->attribute_dtypes,
-                                     options->attributes, "`attributes`", error);
-    return status == TESS_OK ? merge(object->attribute_dtypes, NULL, options->attribute_dtypes,
-                                     "`attribute_dtypes`", error)
-                             : status;
-}
-
-// Call this last, because packing and masking add attributes too.
-static tess_status
-check_attribute_dtypes(const struct tsi_netcdf4_object *object, const tess_netcdf_options *options,
-                       struct tsi_error *error)
-{
-    json_t *given = json_object();
-    tess_status status = merge(given, NULL, options->attribute_dtypes, "`attribute_dtypes`", error);
-    for (void *at = json_object_iter(given); at != NULL && status == TESS_OK;
-         at = json_object_iter_next(given, at)) {
-        const char *key = json_object_iter_key(at);
-        if (tsi_netcdf4_attribute(object, key) == NULL) {
-            status = tsi_error_set(error, TESS_EINVAL,
-                                   "`attribute_dtypes` names '%s', which is not an attribute", key);
-        }
-    }
-    json_decref(given);
-    return status;
-}
-
-// An attribute keeps its dtype, unless it was decoded, has several axes or has a dtype that NetCDF
-// lacks. Another format may have kept NetCDF's own bookkeeping, which is out of date.
-static tess_status
-inherit(const struct tsi_netcdf4_object *object, const char *attributes, const tess_entry *like,
-        struct tsi_error *error)
-{
-    const struct tsi_entry *entry = (const struct tsi_entry *)like;
-    tess_status status =
-        merge(object->attributes, object->attribute_dtypes, attributes, "`like`", error);
-    for (void *at = json_object_iter(entry->attributes); at != NULL && status == TESS_OK;
-         at = json_object_iter_next(entry->attributes, at)) {
-        const char *key = json_object_iter_key(at);
-        json_t *dtype = json_object_get(entry->attribute_dtypes, key);
-        if (tsi_hdf5_is_reserved(key, false)) {
-            json_object_del(object->attributes, key);
-        } else if (tsi_netcdf4_dtype_called(tsi_json_text(entry->attribute_dtypes, key)) !=
-                       TESS_NONE &&
-                   json_object_get(entry->encoding, key) == NULL &&
-                   !json_is_array(json_array_get(json_object_iter_value(at), 0)) &&
-                   json_object_set(object->attribute_dtypes, key, dtype) != 0) {
-            status = tsi_entry_no_memory(error);
-        }
-    }
-    return status;
-}
+static const char *const limits[] = {"valid_range", "valid_min", "valid_max"};
 
 tess_status
 tsi_netcdf4_define_group(struct tsi_netcdf4 *schema, const char *path,
@@ -110,22 +32,24 @@ tsi_netcdf4_define_group(struct tsi_netcdf4 *schema, const char *path,
     }
     const struct tsi_netcdf4_object *group = &schema->groups.items[index];
     if (options->like != NULL) {
-        status = inherit(group, options->like->attributes, options->like, error);
+        status = tsi_netcdf4_inherit(group, options->like->attributes, options->like, error);
     }
-    status = status == TESS_OK ? merge_options(group, options, error) : status;
-    return status == TESS_OK ? check_attribute_dtypes(group, options, error) : status;
+    status = status == TESS_OK ? tsi_netcdf4_merge_options(group, options, error) : status;
+    return status == TESS_OK ? tsi_netcdf4_check_attribute_dtypes(group, options, error) : status;
 }
 
 static tess_status
-inherit_from_array(const struct tsi_netcdf4_object *object, const struct tsi_zarr_draft *draft,
+inherit_from_array(const struct tsi_netcdf4_variable *variable, const struct tsi_zarr_draft *draft,
                    const tess_netcdf_options *options, bool is_packed, struct tsi_error *error)
 {
+    const struct tsi_netcdf4_object *object = &variable->object;
     if (tsi_cf_is_text_mapping(options->like)) {
-        const tess_status status = inherit(object, options->like->attributes, options->like, error);
+        const tess_status status =
+            tsi_netcdf4_inherit(object, options->like->attributes, options->like, error);
         json_object_del(object->attributes, "_FillValue");
         return status;
     }
-    struct tsi_cf_copy copy = {.format = 3};
+    struct tsi_cf_copy copy = {.format = 3, .has_labels = variable->enumeration < 0};
     tess_store_options own = {.like = options->like,
                               .dimensions =
                                   options->dimensions != NULL ? &options->dimensions : NULL};
@@ -133,14 +57,25 @@ inherit_from_array(const struct tsi_netcdf4_object *object, const struct tsi_zar
     if (status == TESS_OK && own.time_type != NULL) {
         status = tsi_error_set(error, TESS_EDTYPE, "NetCDF has no %s", own.time_type);
     }
-    status = status == TESS_OK ? inherit(object, own.attributes, options->like, error) : status;
-    if (is_packed) {
-        json_object_del(object->attributes, "valid_range");
-        json_object_del(object->attributes, "valid_min");
-        json_object_del(object->attributes, "valid_max");
+    status = status == TESS_OK ? tsi_netcdf4_inherit(object, own.attributes, options->like, error)
+                               : status;
+    for (size_t i = 0; i < sizeof limits / sizeof *limits && is_packed; i++) {
+        json_object_del(object->attributes, limits[i]);
     }
     tsi_arena_fini(&copy.arena);
-    return status;
+    return status == TESS_OK ? tsi_netcdf4_infer_attribute_dtypes(object, variable->dtype, error)
+                             : status;
+}
+
+static bool
+has_inherited_range(const struct tsi_netcdf4_object *object, const struct tsi_entry *like)
+{
+    bool has = false;
+    for (size_t i = 0; i < sizeof limits / sizeof *limits && like != NULL; i++) {
+        has |= json_equal(tsi_netcdf4_attribute(object, limits[i]),
+                          json_object_get(tsi_entry_shown(like), limits[i])) != 0;
+    }
+    return has;
 }
 
 static tess_status
@@ -162,6 +97,7 @@ set_packing(const struct tsi_netcdf4_object *object, tess_dtype given,
                         : 0;
     }
     if (given == TESS_BOOL && options->dtype <= TESS_BOOL) {
+        json_object_del(object->attribute_dtypes, "dtype");
         failures |= json_object_set_new(object->attributes, "dtype", json_string("bool"));
     }
     return failures == 0 ? TESS_OK : tsi_entry_no_memory(error);
@@ -172,13 +108,24 @@ struct names {
     char name[TESS_NDIM_MAX + 1][TSI_NETCDF4_NAME_MAX + 2];
 };
 
+// An invalid name stays invalid, and is refused when it is used.
+static void
+copy_name(char out[TSI_NETCDF4_NAME_MAX + 2], const char *text, size_t length)
+{
+    char normal[TSI_PATH_MAX];
+    snprintf(out, TSI_NETCDF4_NAME_MAX + 2, "%.*s", (int)length, text);
+    if (length <= TSI_NETCDF4_NAME_MAX && tsi_netcdf4_normalize(normal, out, NULL) == TESS_OK) {
+        snprintf(out, TSI_NETCDF4_NAME_MAX + 2, "%.*s", TSI_NETCDF4_NAME_MAX + 1, normal);
+    }
+}
+
 static void
 split_names(const char *text, struct names *names)
 {
     for (names->count = 0; text != NULL && *text != '\0' && names->count <= TESS_NDIM_MAX;) {
         text += strspn(text, " ");
-        const int length = (int)strcspn(text, ",");
-        snprintf(names->name[names->count++], sizeof *names->name, "%.*s", length, text);
+        const size_t length = strcspn(text, ",");
+        copy_name(names->name[names->count++], text, length);
         text += length + (text[length] == ',');
     }
 }
@@ -187,9 +134,11 @@ split_names(const char *text, struct names *names)
 static uint32_t
 places_of(const char *name, const struct names *names)
 {
+    char normal[TSI_NETCDF4_NAME_MAX + 2];
+    copy_name(normal, name, strlen(name));
     uint32_t places = 0;
     for (int i = 0; i < names->count; i++) {
-        places |= (uint32_t)(strcmp(name, names->name[i]) == 0) << i;
+        places |= (uint32_t)(strcmp(normal, names->name[i]) == 0) << i;
     }
     return places;
 }
@@ -200,7 +149,7 @@ choose_names(const tess_shape *shape, const tess_entry *like, struct names *name
     names->count = shape->ndim;
     for (int a = 0; a < shape->ndim; a++) {
         if (like != NULL && like->dimensions[a] != NULL) {
-            snprintf(names->name[a], sizeof *names->name, "%s", like->dimensions[a]);
+            copy_name(names->name[a], like->dimensions[a], strlen(like->dimensions[a]));
         } else {
             snprintf(names->name[a], sizeof *names->name, "dim_%d_%" PRId64, a, shape->size[a]);
         }
@@ -237,7 +186,8 @@ set_dimensions(struct tsi_netcdf4 *schema, const tess_shape *shape,
     for (int a = 0; a < names.count && status == TESS_OK; a++) {
         const struct tsi_netcdf4_dimension wanted = {
             .name = names.name[a], .size = shape->size[a], .is_unlimited = (axes >> a & 1) != 0};
-        status = tsi_netcdf4_set_axis(schema, a, wanted, error);
+        status = tsi_netcdf4_check_name(wanted.name, error);
+        status = status == TESS_OK ? tsi_netcdf4_set_axis(schema, a, wanted, error) : status;
     }
     return status;
 }
@@ -309,25 +259,28 @@ tsi_netcdf4_define_variable(struct tsi_netcdf4 *schema, const char *path,
     }
     struct tsi_netcdf4_variable *variable = &tsi_vec_last(&schema->variables);
     const struct tsi_netcdf4_object *object = &variable->object;
-    *conversion = (struct tsi_netcdf4_conversion){dtype, .is_packed = options->scale_factor != 0 ||
-                                                                      options->add_offset != 0};
+    const struct tsi_entry *like = (const struct tsi_entry *)options->like;
+    conversion->dtype = dtype;
+    conversion->is_packed = options->scale_factor != 0 || options->add_offset != 0;
     variable->dtype = dtype;
     status = set_storage(variable, draft, options, error);
-    struct tsi_netcdf4_mask stored = {.fill = NAN};
+    struct tsi_netcdf4_mask stored = {0};
     if (status == TESS_OK && options->like != NULL) {
-        status = inherit_from_array(object, draft, options, conversion->is_packed, error);
+        variable->enumeration = tsi_netcdf4_find_enumeration(schema, dtype, like->labels);
+        status = inherit_from_array(variable, draft, options, conversion->is_packed, error);
         status = status == TESS_OK
                      ? tsi_netcdf4_check_conversion(options, draft->dtype, conversion, error)
                      : status;
-        stored = tsi_netcdf4_inherit_mask(object, draft->dtype, options);
+        stored = tsi_netcdf4_inherit_mask(object, draft->dtype, dtype, options);
     }
     status = status == TESS_OK ? set_dimensions(schema, &draft->shape, options, error) : status;
-    status = status == TESS_OK ? merge_options(object, options, error) : status;
+    status = status == TESS_OK ? tsi_netcdf4_merge_options(object, options, error) : status;
+    variable->has_inherited_range = !conversion->is_copy && has_inherited_range(object, like);
     status = status == TESS_OK ? set_packing(object, draft->dtype, options, error) : status;
     status = status == TESS_OK
-                 ? tsi_netcdf4_set_fill(object, draft->dtype, options, stored, conversion, error)
+                 ? tsi_netcdf4_set_fill(object, draft->dtype, options, &stored, conversion, error)
                  : status;
-    return status == TESS_OK ? check_attribute_dtypes(object, options, error) : status;
+    return status == TESS_OK ? tsi_netcdf4_check_attribute_dtypes(object, options, error) : status;
 }
 
 tess_netcdf_options

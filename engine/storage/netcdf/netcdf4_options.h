@@ -12,6 +12,7 @@
 // How the elements of an array become those of its variable.
 struct tsi_netcdf4_conversion {
     tess_dtype dtype;
+    bool is_copy; // the array has the very elements of `like`
     bool is_packed;
     bool replaces_nan;
     uint64_t fill[2];
@@ -20,7 +21,8 @@ struct tsi_netcdf4_conversion {
 tess_status tsi_netcdf4_define_group(struct tsi_netcdf4 *schema, const char *path,
                                      const tess_netcdf_options *options, struct tsi_error *error);
 
-// Adds a variable for the array that `draft` describes.
+// Adds a variable for the array that `draft` describes, and completes `conversion`, of which only
+// `is_copy` is set.
 tess_status tsi_netcdf4_define_variable(struct tsi_netcdf4 *schema, const char *path,
                                         const struct tsi_zarr_draft *draft,
                                         const tess_netcdf_options *options,

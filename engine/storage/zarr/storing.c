@@ -233,7 +233,7 @@ prepare_new(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
         tsi_zarr_find_groups(&storing->objects, storing->name, false, false, &format, error);
     storing->node.format = format != 0 ? format : old->format != 0 ? old->format : 3;
     tess_store_options own = *options;
-    struct tsi_cf_copy copy = {.format = storing->node.format};
+    struct tsi_cf_copy copy = {.format = storing->node.format, .has_labels = true};
     status = status == TESS_OK && own.like != NULL ? tsi_cf_apply_like(draft, &own, &copy, error)
                                                    : status;
     status = status == TESS_OK ? tsi_zarr_new(&storing->node, draft, &own, error) : status;

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The NetCDF library normalizes a name before it looks it up, so it cannot find one that is stored
+// in another form. ASCII is already normalized, and does not need utf8proc.
+
+#include "engine/storage/netcdf/netcdf4_name.h"
+
+#include <jansson.h>
+#include <string.h>
+#include <utf8proc.h>
+
+#include "engine/storage/library.h"
+
+#define SYMBOLS(ROW) ROW(utf8proc_decompose) ROW(utf8proc_reencode)
+TSI_LIBRARY(unicode, "libutf8proc.so.3\0libutf8proc.so.2", SYMBOLS);
+
+tess_status
+tsi_netcdf4_check_name(const char *name, struct tsi_error *error)
+{
+    const size_t length = strlen(name);
+    json_t *utf8 = json_string(name);
+    bool is_valid = utf8 != NULL && length > 0 && length <= TSI_NETCDF4_NAME_MAX &&
+                    strchr(" !\"#$%&'()*+,-.:;<=>?@[\\]^`{|}~", name[0]) == NULL &&
+                    name[length - 1] != ' ';
+    json_decref(utf8);
+    for (size_t i = 0; i < length; i++) {
+        is_valid &= (unsigned char)name[i] >= ' ' && name[i] != '/' && name[i] != '\x7F';
+    }
+    return is_valid
+               ? TESS_OK
+               : tsi_error_set(error, TESS_EINVAL, "NetCDF does not allow the name '%s'", name);
+}
+
+tess_status
+tsi_netcdf4_normalize(char out[TSI_PATH_MAX], const char *name, struct tsi_error *error)
+{
+    utf8proc_int32_t points[TSI_PATH_MAX];
+    utf8proc_ssize_t length = (utf8proc_ssize_t)strlen(name);
+    bool is_ascii = true;
+    for (const char *c = name; *c != '\0'; c++) {
+        is_ascii &= (unsigned char)*c < 0x80;
+    }
+    if (!is_ascii) {
+        if (tsi_library_load(&unicode_library, error) != TESS_OK) {
+            tsi_error_prefix(error, "cannot normalize the name '%.300s'", name);
+            return TESS_EINVAL;
+        }
+        const utf8proc_option_t form = UTF8PROC_STABLE | UTF8PROC_COMPOSE;
+        const utf8proc_ssize_t count = unicode.utf8proc_decompose(
+            (const utf8proc_uint8_t *)name, length, points, TSI_PATH_MAX, form);
+        length = count >= 0 && count < TSI_PATH_MAX ? unicode.utf8proc_reencode(points, count, form)
+                                                    : -1;
+    }
+    if (length < 0 || length >= TSI_PATH_MAX) {
+        return tsi_error_set(error, TESS_EINVAL, "NetCDF does not allow the name '%.300s'", name);
+    }
+    memcpy(out, is_ascii ? name : (const char *)points, (size_t)length + 1);
+    return TESS_OK;
+}
+
+bool
+tsi_netcdf4_is_virtual_attribute(const char *name)
+{
+    return strcmp(name, "_Format") == 0 || strcmp(name, "_IsNetcdf4") == 0 ||
+           strcmp(name, "_SuperblockVersion") == 0;
+}
