@@ -140,6 +140,10 @@ copy_group(struct tsi_shell *shell, const char *name, const struct tsi_entry *en
 static void
 tell_omissions(struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
 {
+    if (tsi_cf_is_text_mapping(&entry->told)) {
+        fprintf(stderr, "tessera-store: /%s: note: this grid mapping becomes a scalar of int32\n",
+                name);
+    }
     for (void *at = json_object_iter(entry->attribute_dtypes); at != NULL;
          at = json_object_iter_next(entry->attribute_dtypes, at)) {
         if (json_is_null(json_object_iter_value(at))) {

@@ -265,7 +265,7 @@ def test_a_grid_mapping_of_characters_keeps_its_attributes(file, kind, axes):
     call("dataset_close", dataset)
     assert not file.save()
     for target in "a.nc", "a.zarr", "b.zarr --format 2":
-        run(f"copy in.nc {target} --chunks -1")
+        assert "scalar of int32" in run(f"copy in.nc {target} --chunks -1")
     for path in "made.nc", "a.nc", "a.zarr", "b.zarr":
         xr.testing.assert_identical(xr.load_dataset(path).crs.variable, xr.Variable((), 0, notes))
 

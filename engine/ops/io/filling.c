@@ -216,7 +216,7 @@ tess_status
 tsi_netcdf_open_filling(tess_session *session, const char *path, tess_filling **filling)
 {
     const tess_status status = tess_filling_open(session, path, filling);
-    if (status == TESS_OK) {
+    if (*filling != NULL) {
         (*filling)->is_own = true;
     }
     return status;
