@@ -140,6 +140,10 @@ copy_group(struct tsi_shell *shell, const char *name, const struct tsi_entry *en
 static void
 tell_omissions(struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
 {
+    if (tsi_cf_is_text_mapping(&entry->told)) {
+        fprintf(stderr, "tessera-store: /%s: note: this grid mapping becomes a scalar of int32\n",
+                name);
+    }
     for (void *at = json_object_iter(entry->attribute_dtypes); at != NULL;
          at = json_object_iter_next(entry->attribute_dtypes, at)) {
         if (json_is_null(json_object_iter_value(at))) {
@@ -150,6 +154,24 @@ tell_omissions(struct tsi_shell *shell, const char *name, const struct tsi_entry
         fprintf(stderr, "tessera-store: /%s: left out: the labels of the attribute '%s'\n", name,
                 json_string_value(json_array_get(entry->enum_attributes, i)));
         shell->has_left_out = true;
+    }
+}
+
+static void
+tell_cut_texts(const char *name, const struct tsi_entry *entry)
+{
+    for (void *at = json_object_iter(entry->stored_texts); at != NULL;
+         at = json_object_iter_next(entry->stored_texts, at)) {
+        const char *text = json_string_value(json_object_iter_value(at));
+        size_t length = json_string_length(json_object_iter_value(at));
+        while (length > 0 && text[length - 1] == '\0') {
+            length--;
+        }
+        if (length > 0 && strlen(text) < length) {
+            fprintf(stderr,
+                    "tessera-store: /%s: note: the attribute '%s' is cut at its first null byte\n",
+                    name, json_object_iter_key(at));
+        }
     }
 }
 
@@ -181,8 +203,13 @@ tsi_shell_copy(struct tsi_shell *shell, const char *name, const tess_entry *entr
                                shell->target);
     }
     tell_omissions(shell, name, whole);
+    const tess_status status = tsi_shell_copy_definitions(shell, name, entry);
+    if (status != TESS_OK) {
+        return status;
+    }
     if (shell->netcdf != NULL) {
         return tsi_shell_add_to_netcdf(shell, name, entry);
     }
+    tell_cut_texts(name, whole);
     return (entry->is_group ? copy_group : copy_array)(shell, name, whole);
 }

@@ -265,7 +265,7 @@ def test_a_grid_mapping_of_characters_keeps_its_attributes(file, kind, axes):
     call("dataset_close", dataset)
     assert not file.save()
     for target in "a.nc", "a.zarr", "b.zarr --format 2":
-        run(f"copy in.nc {target} --chunks -1")
+        assert "scalar of int32" in run(f"copy in.nc {target} --chunks -1")
     for path in "made.nc", "a.nc", "a.zarr", "b.zarr":
         xr.testing.assert_identical(xr.load_dataset(path).crs.variable, xr.Variable((), 0, notes))
 
@@ -351,6 +351,8 @@ def test_coordinates_and_attributes_are_carried_over(file):
         ("w", MAPS, {"deflate_level": 10}, "from 0 to 9"),
         ("w", MAPS, {"attributes": "[]"}, "not a JSON object"),
         ("w", MAPS, {"attributes": {"CLASS": 1}}, "reserves"),
+        ("w", MAPS, {"attributes": {"_IsNetcdf4": 1}}, "reserves"),
+        ("w", MAPS, {"attributes": {"\u00e9": 1, "e\u0301": 2}}, "two Unicode forms"),
         ("w", MAPS, {"attributes": {"a": 300}, "attribute_dtypes": {"a": "int8"}}, "as int8"),
         ("w", MAPS, {"attributes": {"a": 3}, "attribute_dtypes": {"b": "int8"}}, "names 'b'"),
         ("w", MAPS, {"dtype": I8, "scale_factor": 0.1}, "do not fit int8"),
