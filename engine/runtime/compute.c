@@ -23,7 +23,6 @@
 #include "engine/graph/history.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/planning.h"
-#include "engine/storage/backend/publish.h"
 #include "engine/storage/npy/npy_pairs.h"
 #include "tessera/filling.h"
 #include "tessera/selection.h"
@@ -409,7 +408,6 @@ tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save
         snprintf(text, sizeof text, "%.700s: %s", path, strerror(errno));
         return tsi_compute_fail(x->session, TESS_EIO, "save_npy", text);
     }
-    tsi_publish_resolve(whole);
     if (!tsi_file_name_is_free(AT_FDCWD, whole)) {
         snprintf(text, sizeof text, "cannot replace %.700s: it is not a regular file", path);
         return tsi_compute_fail(x->session, TESS_EIO, "save_npy", text);

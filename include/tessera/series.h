@@ -47,7 +47,7 @@ TESS_API void tess_series_close(tess_series *series);
 //
 // The coordinates of the variable are read from all files immediately, and so is a variable without
 // the time dimension. Fails with TESS_ESHAPE if the files differ in the names or sizes of the other
-// dimensions. Fails with TESS_EINVAL if they differ in what was read, or in the units, calendar or
+// dimensions. Fails with TESS_EINVAL if they differ in a coordinate, or in the units, calendar or
 // enumeration of the variable. The guide lists the lesser differences, which only log a warning.
 TESS_API tess_array *tess_series_array(tess_session *session, const tess_series *series,
                                        const char *name, tess_chunks chunks);

@@ -243,7 +243,8 @@ Test(api_save, what_is_no_file_is_not_replaced)
     tess_session_close(s);
 }
 
-Test(api_save, a_link_into_a_missing_directory_is_replaced)
+// A link is a name; what it leads to is left alone.
+Test(api_save, a_link_is_replaced)
 {
     struct stat info;
     tess_session *s = open_embedded(2);

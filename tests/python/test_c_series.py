@@ -193,12 +193,16 @@ ROLE = {"cf_role": "timeseries_id"}
         ("lat", (("x", "y"), np.eye(2)), (("y", "x"), np.eye(2)), "different dimensions"),
     ],
 )
-def test_other_coordinates_must_agree(c, tmp_path, name, first, second, message):
+def test_other_coordinates_must_agree(c, tmp_path, capfd, name, first, second, message):
     for day, variable in enumerate([first, second]):
         data = part([day]).drop_vars("x").assign({name: variable} if variable else {})
         data.t.attrs["coordinates"] = "lat" if day else "absent"
         data.to_netcdf(tmp_path / str(day))
     for wanted in ("t", name) if first else ("t",):
+        if message and wanted not in ("t", "x"):  # it is not joined, but comes from one file
+            read(c, wanted, tmp_path / "*")
+            assert message in capfd.readouterr().err
+            continue
         with pytest.raises(LibraryError, match=message) if message else contextlib.nullcontext():
             read(c, wanted, tmp_path / "*")
 

@@ -78,8 +78,9 @@ def test_links_lead_to_the_new_contents(target, kind):
     if kind == "dangling":
         target.unlink()
     run(f"copy in.npy {link} --overwrite")
-    assert target.samefile(link)
-    assert_saved(target)
+    is_replaced = target.suffix == ".npy" and kind != "hard"
+    assert os.path.islink(link) == (kind != "hard" and not is_replaced)
+    assert_saved(target.with_name(link) if is_replaced else target)
 
 
 def test_owner_mode_and_extended_attributes_remain(target):

@@ -411,3 +411,15 @@ def test_the_words_in_a_name_do_not_choose_a_fallback(tmp_path):
     with pytest.raises(ValueError, match="not valid JSON") as raised:
         da.from_zarr(path)
     assert not hasattr(raised.value, "__notes__")
+
+
+@pytest.mark.parametrize("is_local", [True, False])
+def test_a_write_by_zarr_python_warns_of_stale_consolidated_metadata(tmp_path, is_local):
+    store = tmp_path if is_local else zarr.storage.MemoryStore()
+    words = da.from_array(np.array(["ebb", "flow"]))
+    words.to_zarr(store, "v", zarr_format=2)
+    da.consolidate_zarr(store)
+    with pytest.warns(UserWarning, match="call consolidate_zarr"):
+        words.to_zarr(store, "v", append_axis=0)
+    da.consolidate_zarr(store)
+    assert zarr.open_consolidated(store)["v"].shape == (4,)

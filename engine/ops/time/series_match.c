@@ -56,9 +56,7 @@ report(struct comparison *comparison, bool is_error, const char *problem, const 
 {
     const char *first_path = comparison->first.file->dataset->path;
     if (is_error) {
-        tsi_builder_fail(comparison->builder, NULL, TESS_EINVAL, "the %s '%s' %s %s and %s",
-                         comparison->role == TSI_SERIES_RESULT ? "time-independent variable"
-                                                               : "coordinate",
+        tsi_builder_fail(comparison->builder, NULL, TESS_EINVAL, "the coordinate '%s' %s %s and %s",
                          comparison->word, problem, first_path, path);
     } else if (!comparison->has_warned && comparison->builder->failed == NULL) {
         tsi_log(TSI_LOG_WARNING, "coordinates differ", "'%s' %s %s and %s", comparison->word,
@@ -219,8 +217,10 @@ static bool
 is_strict(const struct comparison *comparison, const tess_entry *user)
 {
     const tess_entry *first = comparison->first.entry;
-    return comparison->role != TSI_SERIES_AUXILIARY || count_axes(first) > 0 ||
-           tsi_series_axis(user, first->dimensions[0]) >= 0;
+    if (comparison->role != TSI_SERIES_AUXILIARY) {
+        return comparison->role == TSI_SERIES_DIMENSION;
+    }
+    return count_axes(first) > 0 || tsi_series_axis(user, first->dimensions[0]) >= 0;
 }
 
 // Takes the entry of `part` over.

@@ -10,8 +10,8 @@
 // The role of such a variable decides which differences are errors. The others cause a warning.
 enum tsi_series_role {
     TSI_SERIES_DIMENSION, // a dimension's coordinate: any difference, and absence from some files
-    TSI_SERIES_RESULT,    // what the user asks for: a difference beyond rounding
-    TSI_SERIES_AUXILIARY, // another coordinate: the same, unless it is a scalar
+    TSI_SERIES_RESULT,    // what the user asks for: none, since it comes from the earliest file
+    TSI_SERIES_AUXILIARY, // another coordinate: a difference beyond rounding, except in a scalar
 };
 
 // Compares the variable that `name` refers to as `word` in all files. `entry` describes `name`.

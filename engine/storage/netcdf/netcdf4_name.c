@@ -1,15 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The NetCDF library normalizes a name before it looks it up, so it cannot find one that is stored
-// in another form. ASCII is already normalized, and does not need utf8proc.
+// in another form. Characters below U+0300, which include the accented Latin letters, are already
+// normalized. Only other names need utf8proc, so it is declared here and is optional for a build.
 
 #include "engine/storage/netcdf/netcdf4_name.h"
 
 #include <jansson.h>
+#include <stddef.h>
+#include <stdint.h>
 #include <string.h>
-#include <utf8proc.h>
 
 #include "engine/storage/library.h"
+
+enum {
+    NFC_OPTIONS = 1 << 1 | 1 << 3, // UTF8PROC_STABLE and UTF8PROC_COMPOSE
+    COMBINING_LEAD_BYTE = 0xCC,    // the first byte of U+0300
+};
+
+ptrdiff_t utf8proc_decompose(const uint8_t *text, ptrdiff_t bytes, int32_t *points,
+                             ptrdiff_t count_max, int options);
+ptrdiff_t utf8proc_reencode(int32_t *points, ptrdiff_t count, int options);
 
 #define SYMBOLS(ROW) ROW(utf8proc_decompose) ROW(utf8proc_reencode)
 TSI_LIBRARY(unicode, "libutf8proc.so.3\0libutf8proc.so.2", SYMBOLS);
@@ -34,27 +45,27 @@ tsi_netcdf4_check_name(const char *name, struct tsi_error *error)
 tess_status
 tsi_netcdf4_normalize(char out[TSI_PATH_MAX], const char *name, struct tsi_error *error)
 {
-    utf8proc_int32_t points[TSI_PATH_MAX];
-    utf8proc_ssize_t length = (utf8proc_ssize_t)strlen(name);
-    bool is_ascii = true;
+    int32_t points[TSI_PATH_MAX];
+    ptrdiff_t length = (ptrdiff_t)strlen(name);
+    bool is_normal = true;
     for (const char *c = name; *c != '\0'; c++) {
-        is_ascii &= (unsigned char)*c < 0x80;
+        is_normal &= (unsigned char)*c < COMBINING_LEAD_BYTE;
     }
-    if (!is_ascii) {
+    if (!is_normal) {
         if (tsi_library_load(&unicode_library, error) != TESS_OK) {
             tsi_error_prefix(error, "cannot normalize the name '%.300s'", name);
             return TESS_EINVAL;
         }
-        const utf8proc_option_t form = UTF8PROC_STABLE | UTF8PROC_COMPOSE;
-        const utf8proc_ssize_t count = unicode.utf8proc_decompose(
-            (const utf8proc_uint8_t *)name, length, points, TSI_PATH_MAX, form);
-        length = count >= 0 && count < TSI_PATH_MAX ? unicode.utf8proc_reencode(points, count, form)
-                                                    : -1;
+        const ptrdiff_t count = unicode.utf8proc_decompose((const uint8_t *)name, length, points,
+                                                           TSI_PATH_MAX, NFC_OPTIONS);
+        length = count >= 0 && count < TSI_PATH_MAX
+                     ? unicode.utf8proc_reencode(points, count, NFC_OPTIONS)
+                     : -1;
     }
     if (length < 0 || length >= TSI_PATH_MAX) {
         return tsi_error_set(error, TESS_EINVAL, "NetCDF does not allow the name '%.300s'", name);
     }
-    memcpy(out, is_ascii ? name : (const char *)points, (size_t)length + 1);
+    memcpy(out, is_normal ? name : (const char *)points, (size_t)length + 1);
     return TESS_OK;
 }
 

@@ -3,11 +3,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import os
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from tessera._graph.sources import Sources
 from tessera._graph.writes import Write
+from tessera._util.locations import plain_directory
 from tessera._util.warnings import warn
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._ops.io import zarr2
@@ -175,6 +177,27 @@ def _exists(where: Any, name: str | None) -> bool:
     return True
 
 
+def _enclosing_groups(array: Any) -> Iterator[Any]:
+    if (path := plain_directory(array)) is None:
+        yield from [array.store] if array.path else []
+        return
+    while (path := os.path.dirname(path)) != "/":
+        if not any(os.path.exists(f"{path}/{name}") for name in ("zarr.json", ".zgroup")):
+            return
+        yield path
+
+
+def _warn_if_consolidated(array: Any) -> None:
+    """zarr-python leaves consolidated metadata as it is, so readers would miss a change."""
+    for group in _enclosing_groups(array):
+        try:
+            _zarr().open_consolidated(_in_any_mode(group), mode="r")
+        except (KeyError, OSError, TypeError, ValueError):
+            continue
+        warn("to_zarr: the consolidated metadata is now out of date; call consolidate_zarr")
+        return
+
+
 class Target:
     """An array that is written through zarr-python, with the settings of `to_zarr`."""
 
@@ -224,12 +247,14 @@ class Target:
         except library("zarr", "this Zarr store").errors.ContainsArrayError as error:
             error.add_note("To replace it, pass overwrite=True.")
             raise
+        _warn_if_consolidated(made)
         return self._configured(made)
 
     def label(self, array: Any) -> None:
         """Add the attributes to an array that exists."""
         if attributes := self.settings.get("attributes"):
             array.attrs.update(attributes)
+            _warn_if_consolidated(array)
 
 
 def aligned(x: Any, array: Any) -> Any:
@@ -255,6 +280,7 @@ def append(x: Any, target: Target, axis: int) -> Any:
         array.resize(old)
         raise
     target.label(array)
+    _warn_if_consolidated(array)
     return array
 
 
