@@ -163,3 +163,32 @@ def test_all_instruction_sets_give_the_same_bits():
         for isa in ("baseline", "avx2", "avx512")
     }
     assert len(digests) == 1
+
+
+def assert_symmetric(spectrum, axes):
+    mirrored = np.roll(np.flip(spectrum, axes), 1, axes).conj()
+    np.testing.assert_array_equal(spectrum, mirrored)
+
+
+@pytest.mark.parametrize("name", ["fftn", "ifftn"])
+def test_the_spectrum_of_real_samples_is_exactly_symmetric(name, anywhere):
+    for rng, data, x in cases(24, least=1, dtypes=("float64", "float32", "int32")):
+        axes = tuple(rng.permutation(x.ndim)[: rng.integers(1, x.ndim + 1)].tolist())
+        options = (
+            rng.integers(1, 13, len(axes)).tolist(),
+            axes,
+            rng.choice(["ortho", "forward", "backward"]).item(),
+        )
+        got, want = getattr(da.fft, name)(x, *options), getattr(np.fft, name)(data, *options)
+        check(got, want, 12, np.finfo(want.dtype).eps)
+        assert_symmetric(got.compute(), axes)
+        assert got.chunks == getattr(da.fft, name)(x + 0j, *options).chunks
+
+
+@pytest.mark.parametrize("size", [131, 262, 256, 300_000])
+@pytest.mark.parametrize("name", ["fft", "ifft"])
+def test_each_method_gives_a_real_line_a_symmetric_spectrum(name, size):
+    data = numbers(size, "rfft")
+    got = getattr(da.fft, name)(da.from_array(data, chunks=size // 3))
+    check(got, getattr(np.fft, name)(data), 20)
+    assert_symmetric(got.compute(), 0)
