@@ -22,7 +22,13 @@ from tessera.array._translate.arithmetic import BOOL, cast, checked, mapped, whe
 from tessera.array._translate.callables import Bound, Closure, Raised, Scope, closure_of, running
 from tessera.array._translate.declined import Declined, require
 from tessera.array._translate.nodes import Node, Operation
-from tessera.array._translate.outside import DISPATCHER, MISSING, Outside, is_trusted
+from tessera.array._translate.outside import (
+    DISPATCHER,
+    FUNCTION_FIELDS,
+    MISSING,
+    Outside,
+    is_trusted,
+)
 from tessera.array._translate.syntax import Syntax
 from tessera.array._translate.table import Native, Row
 from tessera.array._translate.values import (
@@ -357,7 +363,8 @@ class Interpreter(Syntax):
         require(found is not sys.modules, "asks which modules are loaded")
         if kind is np.ufunc and name in rows.UFUNC_METHODS:
             return Bound(Native(f"{target.__name__}.{name}", rows.UFUNC_METHODS[name]), target)
-        if kind in (np.ufunc, np.finfo, np.iinfo, types.FunctionType) and not callable(found):
+        is_field = kind is types.FunctionType and name in FUNCTION_FIELDS
+        if is_field or (kind in (np.ufunc, np.finfo, np.iinfo) and not callable(found)):
             return self.outside.value(self._really(getattr, [target, name], {}))
         lookup = read(kind, "__getattribute__")
         is_plain = (
@@ -421,6 +428,7 @@ class Interpreter(Syntax):
             require(
                 rows.has_identity(left, right), "compares the identity of a value that is not known"
             )
+            self.outside.note_comparison(first, last)
             return (left is right) == (name == "Is")
         if name in ("In", "NotIn"):
             if type(last) is Chunk:

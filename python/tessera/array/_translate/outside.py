@@ -4,6 +4,10 @@
 Each such read leaves a *guard*. A translation is reused only while all its guards hold, so a
 function still sees the values of its globals at each compute. Neither a guard nor a fingerprint
 keeps an object of the user alive.
+
+A guard belongs to one object. Functions, partials and containers are instead compared by their
+parts, so that a translation also serves equal ones. Their parts must therefore include everything
+that can be read of them, and a translation that depends on their identity is not kept.
 """
 
 from __future__ import annotations
@@ -37,7 +41,22 @@ DESCRIPTORS = (
     *FIELDS,
 )
 # These have no weak references.
-KEPT_TYPES = (dict, object, *DESCRIPTORS, *map(type, (np.s_, np.r_, np.c_, np.mgrid, np.ogrid)))
+KEPT_TYPES = (
+    dict,
+    object,
+    types.MappingProxyType,
+    *DESCRIPTORS,
+    *map(type, (np.s_, np.r_, np.c_, np.mgrid, np.ogrid)),
+)
+# What the interpreter may read of a function, apart from the attributes in its dict.
+FUNCTION_FIELDS = (
+    "__name__",
+    "__qualname__",
+    "__module__",
+    "__doc__",
+    "__defaults__",
+    "__kwdefaults__",
+)
 
 
 class Unique(Exception):
@@ -95,7 +114,7 @@ def contents(cell: types.CellType) -> Any:
 
 
 def _parts(value: Any) -> Any:
-    """Return what the interpreter reads of an object without a guard, or None."""
+    """Return all that the interpreter can read of an object, or None if its identity counts."""
     kind = type(value)
     if kind in CONTAINERS:
         return value
@@ -106,13 +125,14 @@ def _parts(value: Any) -> Any:
     if kind is slice:
         return value.start, value.stop, value.step
     if kind is functools.partial:
-        return value.func, value.args, value.keywords
+        return value.func, value.args, value.keywords, vars(value)
     if kind in (property, staticmethod, classmethod):
         return (value.fget if kind is property else value.__func__,)
     if kind is types.MethodType:
         return value.__func__, value.__self__
     if kind is types.FunctionType and not is_trusted(value):
-        return *map(contents, value.__closure__ or ()), value.__defaults__, value.__kwdefaults__
+        fields = (getattr(value, name) for name in FUNCTION_FIELDS)
+        return *map(contents, value.__closure__ or ()), *fields, vars(value)
     return None
 
 
@@ -176,11 +196,16 @@ class Guards:
             self.read(reader, type(owner), name)
             return value
         try:
-            if (key := (id(owner), name)) not in self._guards:
+            if (key := (reader, id(owner), name)) not in self._guards:
                 self._guards[key] = reader, _identity(owner), name, fingerprint(value)
         except Unique:
             self.are_complete = False
         return value
+
+    def note_identity(self, value: Any) -> None:
+        """Note that the translation depends on whether `value` is some other object."""
+        if type(value) is np.ndarray or _parts(value) is not None:
+            self.are_complete = False
 
     def hold(self) -> bool:
         """Whether all reads would give the same values again."""
@@ -234,7 +259,7 @@ class Outside:
         if kind is slice:
             return slice(*map(self.value, _parts(given)))
         if kind not in CONTAINERS and kind is not dict:
-            return Opaque(given)
+            return Opaque(given, self.guards.note_identity)
         require(len(given) < ITEMS_MAX, "reads a container that is too large")
         if kind is dict:
             made: Any = {self.value(key): self.value(item) for key, item in given.items()}
@@ -242,6 +267,13 @@ class Outside:
             made = kind(map(self.value, given))
         self.frozen[id(made)] = made
         return made
+
+    def note_comparison(self, left: Any, right: Any) -> None:
+        """Note that two values are compared with `is`."""
+        if type(left) is type(right):
+            found = [x for one in (left, right) for x, made in self._values.values() if made is one]
+            if len(found) == 2 and type(found[0]) is type(found[1]):
+                self.guards.note_identity(found[0])
 
     def _check_shared(self, namespace: dict[str, Any], name: str, value: Any) -> None:
         is_code = issubclass(type(value), CODE) or is_trusted(value)

@@ -8,16 +8,17 @@ functions which the interpreter calls on containers can never run the user's cod
 
 from __future__ import annotations
 
+import copy
 import enum
 import operator
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from types import EllipsisType, NoneType
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import numpy as np
 
 from tessera.array._translate import nodes
-from tessera.array._translate.arithmetic import cast
+from tessera.array._translate.arithmetic import cast, combined, where
 from tessera.array._translate.declined import Declined, require
 from tessera.array._translate.nodes import Node, Rule, Shape
 
@@ -44,17 +45,22 @@ class Sealed:
 
 
 class Opaque(Sealed):
-    """An object that only the interpreter looks into, such as a module or a function."""
+    """An object that only the interpreter looks into, such as a module or a function.
 
-    __slots__ = ("target",)
+    `on_identity` is called with the object when a result depends on which object it is.
+    """
 
-    def __init__(self, target: Any) -> None:
-        self.target = target
+    __slots__ = ("_on_identity", "target")
+
+    def __init__(self, target: Any, on_identity: Callable[[Any], None] | None = None) -> None:
+        self.target, self._on_identity = target, on_identity
 
     def description(self) -> str:
         return f"an object of type {type(self.target).__name__}"
 
     def _has_identity(self) -> bool:
+        if self._on_identity is not None:
+            self._on_identity(self.target)
         return not any("__eq__" in vars(kind) for kind in type(self.target).__mro__[:-1])
 
     def __hash__(self) -> int:
@@ -120,13 +126,14 @@ class Chunk(Sealed):
     """A view of a storage.
 
     If it has a `mask`, it stands for the vector of the elements where that is true, whose length is
-    unknown. Only element-wise operations, reductions and assignments accept it then.
+    unknown. Such a *selection* declines to give its shape or its elements, so a row cannot lose
+    the mask. It can be read only through `each`, which keeps the mask, and `filled`, which applies it.
     """
 
-    __slots__ = ("_shape", "form", "is_writable", "mask", "rules", "storage")
+    __slots__ = ("_mask", "_shape", "form", "is_writable", "rules", "storage")
 
     def __init__(self, node: Node, form: Form = Form.ARRAY, mask: Node | None = None) -> None:
-        self.storage, self.form, self.mask = Storage(node), form, mask
+        self.storage, self.form, self._mask = Storage(node), form, mask
         self._shape, self.rules, self.is_writable = node.shape, None, form is Form.ARRAY
 
     rules: tuple[Rule, ...] | None
@@ -140,15 +147,40 @@ class Chunk(Sealed):
         return operator.index(known(self))
 
     @property
+    def mask(self) -> Node | None:
+        return self._mask
+
+    def _with_mask(self, mask: Node | None) -> Chunk:
+        made = copy.copy(self)
+        made._mask = mask
+        return made
+
+    def _check_whole(self) -> None:
+        require(self._mask is None, "needs the length of an array that a mask has selected")
+
+    def filled(self, fill: Any) -> Node:
+        """Return the elements in their places, with a number or a node where the mask is false."""
+        node = self._with_mask(None).elements
+        return node if self._mask is None else where(self._mask, node, fill)
+
+    def selected(self, condition: Chunk) -> Chunk:
+        """Return the elements where an array of booleans with the same shape and mask is true."""
+        require(condition.mask is self._mask, "indexes an array that a mask has selected")
+        node, mask = (x._with_mask(None).elements for x in (self, condition))
+        if self._mask is not None:
+            mask = combined("logical_and", self._mask, mask)
+        return Chunk(node, mask=mask)
+
+    @property
     def elements(self) -> Node:
-        """The elements, including those that the mask excludes."""
+        self._check_whole()
         node = self.storage.read()
         self.storage.reads += 1
         return node if self.rules is None else nodes.view(node, self.rules, self._shape)
 
     @property
     def shape(self) -> Shape:
-        require(self.mask is None, "needs the length of an array that a mask has selected")
+        self._check_whole()
         return self._shape
 
     @property
@@ -161,6 +193,7 @@ class Chunk(Sealed):
 
     def view(self, rules: Sequence[Rule], shape: Shape) -> Chunk:
         """Return an array that shares this one's memory."""
+        self._check_whole()
         made = Chunk(self.storage.read())
         made.rules = nodes.composed(self.rules or nodes.identity(len(self.shape)), rules)
         made._shape = shape
@@ -178,6 +211,7 @@ class Chunk(Sealed):
 
     def write(self, values: Node) -> None:
         """Replace all elements by those of a node with the same shape and dtype."""
+        self._check_whole()
         require(self.is_writable, "writes to a read-only array")
         if self.rules is None:
             self.storage.write(values)
@@ -202,7 +236,7 @@ class Flags(Sealed):
 
     def __init__(self, x: Chunk) -> None:
         # Arrays with known elements share their flags, which saves following each combination.
-        self.node = None if is_known(x) else x.elements
+        self.node = None if is_known(x) else x.filled(0)
 
     def description(self) -> str:
         return "the flags of an array"
@@ -221,7 +255,6 @@ def result(node: Node) -> Chunk:
 def node_of(value: Any) -> Node:
     """Return the elements of what `numpy.asarray` would make of a value."""
     if type(value) is Chunk:
-        _ = value.shape  # which is unknown if there is a mask
         return value.elements
     if type(value) in (list, tuple) and not is_known(value):
         parts = list(map(node_of, value))
@@ -231,6 +264,36 @@ def node_of(value: Any) -> Node:
             [nodes.broadcast(cast(x, dtype), (1, *x.shape)) for x in parts], 0
         )
     return nodes.constant(np.array(known(value)))
+
+
+def mask_of(values: Sequence[Any]) -> Node | None:
+    """Return the mask that has selected some of the operands. The others must be single numbers."""
+    masks = {x.mask for x in values if type(x) is Chunk and x.mask is not None}
+    if not masks:
+        return None
+    others = (x for x in values if x is not None and (type(x) is not Chunk or x.mask is None))
+    fits = len(masks) == 1 and all(node_of(x).ndim == 0 for x in others)
+    require(fits, "combines an array that a mask has selected with another array")
+    return masks.pop()
+
+
+def each(function: Callable[..., Chunk], *operands: Any) -> Chunk:
+    """Apply an element-wise function to operands that may be selections, and keep their mask.
+
+    The function receives whole arrays. It may write to them, or return one of them.
+    """
+    if (mask := mask_of(operands)) is None:
+        return function(*operands)
+    whole = [x._with_mask(None) if type(x) is Chunk else x for x in operands]
+    made = function(*whole)
+    require(made.shape == mask.shape, "changes the shape of an array that a mask has selected")
+    same = (x for x, given in zip(operands, whole, strict=True) if given is made)
+    return next(same, made._with_mask(mask))
+
+
+def converted(value: Any, dtype: Any) -> Chunk:
+    """Return a copy of an array or a selection in another dtype."""
+    return each(lambda x: Chunk(cast(node_of(x), dtype)), value)
 
 
 def is_known(value: Any, size_max: float = np.inf) -> bool:

@@ -17,7 +17,17 @@ from tessera.array._translate.arithmetic import BOOL, EXTREMES, cast, checked, c
 from tessera.array._translate.declined import Declined, require
 from tessera.array._translate.nodes import Node, Shape
 from tessera.array._translate.table import ATTRIBUTES, Row, add, family, row
-from tessera.array._translate.values import Chunk, Form, is_known, known, node_of, result
+from tessera.array._translate.values import (
+    Chunk,
+    Form,
+    converted,
+    each,
+    is_known,
+    known,
+    mask_of,
+    node_of,
+    result,
+)
 
 WEAK = (int, float, complex)
 ROUTINES = {"deg2rad", "rad2deg", "fabs", "rint", "float_power", "spacing"}
@@ -35,15 +45,22 @@ def check_options(order: Any, orders: str = "CFAK", like: Any = None, device: An
     require(is_array and device in (None, "cpu"), "asks for another kind of array")
 
 
-def mask_of(values: Sequence[Any]) -> Node | None:
-    """Return the mask that has selected some of the operands. The others must be single numbers."""
-    masks = {x.mask for x in values if type(x) is Chunk and x.mask is not None}
-    if not masks:
-        return None
-    others = (x for x in values if type(x) is not Chunk or x.mask is None)
-    fits = len(masks) == 1 and all(node_of(x).ndim == 0 for x in others)
-    require(fits, "combines an array that a mask has selected with another array")
-    return masks.pop()
+def keeps_masks(function: Callable[..., Chunk]) -> Callable[..., Chunk]:
+    """Let an element-wise row accept selections. Only its arrays and lists count as operands."""
+
+    @functools.wraps(function)
+    def row_of_selections(*args: Any, **options: Any) -> Chunk:
+        given = dict[Any, Any](enumerate(args)) | options
+        places = [at for at, x in given.items() if type(x) in (Chunk, list, tuple, range)]
+
+        def on_whole(*operands: Any) -> Chunk:
+            named = given | dict(zip(places, operands, strict=True))
+            first = [named.pop(at) for at in range(len(args))]
+            return function(*first, **named)
+
+        return each(on_whole, *(given[at] for at in places))
+
+    return row_of_selections
 
 
 def kind_of(value: Any) -> Any:
@@ -60,7 +77,7 @@ def operand(value: Any, dtype: np.dtype[Any]) -> Node:
     """Return a value in the dtype of a loop. Like NumPy, it refuses an integer that does not fit."""
     if type(value) in WEAK:
         return nodes.constant(np.array(value, dtype))
-    node = value.elements if type(value) is Chunk else node_of(value)
+    node = node_of(value)
     if kind_of(value) is int and dtype.kind in "iu":
         require(nodes.is_within(node.bounds, nodes.bounds_of(dtype)), "may overflow an integer")
     return cast(node, dtype)
@@ -72,25 +89,19 @@ def common_dtype(*values: Any) -> np.dtype[Any]:
     return np.result_type(*(kind(1) if isinstance(kind, type) else kind for kind in kinds))
 
 
-def returned(node: Node, mask: Node | None) -> Chunk:
-    """Return the result of an element-wise function of operands with this mask."""
-    return result(node) if mask is None else Chunk(nodes.broadcast(node, mask.shape), mask=mask)
-
-
+@keeps_masks
 def written(made: Chunk, out: Any, where: Any = True, casting: Any = "same_kind") -> Chunk:
     """Return `made`, or write it to `out` as a ufunc does."""
     (out,) = out if type(out) is tuple else (out,)
     if out is None:
         require(where is True, "leaves elements undefined with where=")
         return made
-    is_same = type(out) is Chunk and out.mask is made.mask
-    require(
-        is_same and np.can_cast(made.dtype, out.dtype, casting), "writes a result that does not fit"
-    )
+    fits = type(out) is Chunk and np.can_cast(made.dtype, out.dtype, casting)
+    require(fits, "writes a result that does not fit")
     old = out.elements
     new = nodes.broadcast(cast(made.elements, out.dtype), old.shape)
     if where is not True:
-        require(out.mask is None and node_of(where).dtype == BOOL, "has where= that is not boolean")
+        require(node_of(where).dtype == BOOL, "has where= that is not boolean")
         new = arithmetic.where(nodes.broadcast(node_of(where), old.shape), new, old)
     out.write(new)
     return out  # type: ignore[no-any-return]
@@ -131,10 +142,12 @@ def applied(
     options: Any = {} if dtype is None else {"signature": (*[None] * ufunc.nin, np.dtype(dtype))}
     *loop, made = ufunc.resolve_dtypes((*kinds, None), casting=casting, **options)
     require(len(set(loop)) == 1, f"calls {ufunc.__name__} with operands of mixed dtypes")
-    mask = mask_of(args)
-    operands = list(map(operand, args, loop))
-    node = make(operands, made, mask is not None or where is not True)
-    return written(returned(node, mask), out, where, casting)
+    is_partial = mask_of(args) is not None or where is not True
+
+    def on_whole(*operands: Any) -> Chunk:
+        return result(make(list(map(operand, operands, loop)), made, is_partial))
+
+    return written(each(on_whole, *args), out, where, casting)
 
 
 def operation(name: str, operands: Sequence[Node], dtype: np.dtype[Any], is_partial: bool) -> Node:
@@ -155,7 +168,7 @@ def call(ufunc: np.ufunc, /, *args: Any, **options: Any) -> Chunk:
     ):
         raise Declined(f"calls the ufunc {ufunc.__name__}, which is not translated")
     if name.startswith("logical_") and len(args) >= ufunc.nin:
-        truths = [returned(operand(x, BOOL), getattr(x, "mask", None)) for x in args[: ufunc.nin]]
+        truths = [converted(x, BOOL) for x in args[: ufunc.nin]]
         args = (*truths, *args[ufunc.nin :])
     return applied(ufunc, functools.partial(operation, name), *args, **options)
 
@@ -197,17 +210,18 @@ def nonzero(a: Any, /) -> tuple[Chunk, ...]:
     return tuple(Chunk(positions(mask.shape, axis), mask=mask) for axis in range(mask.ndim))
 
 
+def _chosen(condition: Any, *choices: Any) -> Chunk:
+    x, y = (operand(choice, common_dtype(*choices)) for choice in choices)
+    return Chunk(arithmetic.where(operand(condition, BOOL), x, y))
+
+
 @row("numpy")
 def _where(condition: Any, /, *choices: Any) -> Any:
-    if not choices:
-        return nonzero(condition)
-    dtype, mask = common_dtype(*choices), mask_of([condition, *choices])
-    x, y = (operand(choice, dtype) for choice in choices)
-    node = arithmetic.where(operand(condition, BOOL), x, y)
-    return Chunk(node) if mask is None else returned(node, mask)
+    return each(_chosen, condition, *choices) if choices else nonzero(condition)
 
 
 @row("numpy ndarray")
+@keeps_masks
 def _clip(a: Any, /, a_min: Any = None, a_max: Any = None, out: Any = None, **named: Any) -> Chunk:
     require(named.keys() <= {"min", "max"}, "calls clip with options that are not translated")
     limits = {"maximum": named.get("min", a_min), "minimum": named.get("max", a_max)}
@@ -220,24 +234,16 @@ def _clip(a: Any, /, a_min: Any = None, a_max: Any = None, out: Any = None, **na
         if limit is not None:
             pair = [node, operand(limit, dtype)]  # with one limit, NumPy calls the ufunc
             node = mapped(name, pair if len(given) > 2 else pair[::-1])
-    return written(returned(node, mask_of(given)), out)
+    return written(result(node), out)
 
 
 def like(a: Any, node: Node) -> Chunk:
     """Return an array or a scalar like `a`, with other elements."""
-    return (
-        Chunk(node, a.form, a.mask)
-        if type(a) is Chunk and a.form is not Form.NUMBER
-        else Chunk(node)
-    )
-
-
-def elements_of(a: Any) -> Node:
-    """Return the elements of an operand that may have a mask."""
-    return a.elements if type(a) is Chunk else node_of(a)
+    return Chunk(node, a.form) if type(a) is Chunk and a.form is not Form.NUMBER else Chunk(node)
 
 
 @row("numpy ndarray", folds=False)
+@keeps_masks
 def _astype(
     a: Chunk,
     /,
@@ -255,8 +261,9 @@ def _astype(
 
 
 @row("numpy ndarray", "round around")
+@keeps_masks
 def _round(a: Any, /, decimals: int = 0, out: Any = None) -> Chunk:
-    node, digits = elements_of(a), known(decimals)
+    node, digits = node_of(a), known(decimals)
     if node.dtype.kind in "iu" and node.ndim and digits == 0 and out is None:
         return a.relative(node_of(a))  # type: ignore[no-any-return]
     require(node.dtype.kind == "f" and abs(digits) < 23, "rounds numbers that are not floats")
@@ -266,14 +273,15 @@ def _round(a: Any, /, decimals: int = 0, out: Any = None) -> Chunk:
         there, back = ("multiply", "divide") if digits > 0 else ("divide", "multiply")
         factor = 10.0 ** abs(digits)
         node = combined(back, mapped("round", [combined(there, node, factor)]), factor)
-    return written(returned(node, mask_of([a])), out)
+    return written(result(node), out)
 
 
 @row("numpy")
+@keeps_masks
 def _nan_to_num(
     x: Any, copy: bool = True, nan: Any = 0.0, posinf: Any = None, neginf: Any = None
 ) -> Any:
-    node = made = elements_of(x)
+    node = made = node_of(x)
     require(node.dtype.kind != "c", "calls nan_to_num for complex numbers")
     if node.dtype.kind == "f":
         top = np.finfo(node.dtype).max
@@ -283,7 +291,7 @@ def _nan_to_num(
             made = arithmetic.where(
                 test, nodes.broadcast(operand(value, node.dtype), node.shape), made
             )
-    made_value = returned(made, mask_of([x]))
+    made_value = result(made)
     return made_value if copy or node.ndim == 0 else written(made_value, x)
 
 
@@ -330,14 +338,15 @@ def _round_scalar(number: Any, ndigits: int) -> Chunk:
     return _round(number, operator.index(ndigits))
 
 
+@keeps_masks
 def _scalar(kind: type, value: Any, /) -> Chunk:
-    node = cast(elements_of(value), kind)
+    node = cast(node_of(value), kind)
     is_checked = not is_known(value) and node.ndim == 0 and node.dtype.kind in "iu"
     require(
-        not is_checked or np.can_cast(elements_of(value).dtype, kind),
+        not is_checked or np.can_cast(node_of(value).dtype, kind),
         "converts an element to an integer",
     )
-    made = returned(node, mask_of([value]))
+    made = result(node)
     return value.relative(node) if node.ndim and node is getattr(value, "elements", None) else made
 
 

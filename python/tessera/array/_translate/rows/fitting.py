@@ -15,7 +15,7 @@ from tessera.array._translate.nodes import Node, Operation
 from tessera.array._translate.rows.linear import matmul
 from tessera.array._translate.rows.shapes import array_of
 from tessera.array._translate.table import row
-from tessera.array._translate.values import Chunk, Unknown, is_known, known, node_of
+from tessera.array._translate.values import Chunk, Unknown, converted, is_known, known, node_of
 from tessera.array._translate.warning import warn_of_rank
 
 if TYPE_CHECKING:
@@ -96,7 +96,7 @@ def _polyfit(python: Interpreter, /, x: Any, y: Any, deg: int) -> Any:
     require(not any(one.keeps_filters for one in python.contexts), "filters a fit's warnings")
     if x.mask is not None and not python.truth(python.attribute(x, "size")):
         raise Raised(TypeError(), "expected non-empty vector for x")
-    wide = [Chunk(cast(one.elements, float), mask=one.mask) for one in (x, y)]
+    wide = [converted(one, float) for one in (x, y)]
     line, warns, fails = python.call(python.outside.value(_line), [*wide, eps], {})
     if python.truth(fails):
         raise Raised(np.linalg.LinAlgError(), "SVD did not converge in Linear Least Squares")
@@ -124,5 +124,5 @@ def _cov(python: Interpreter, /, m: Any, y: Any = None, *args: Any, **options: A
         return NotImplemented
     is_plain = args in ((), (True,)) and options in ({}, {"dtype": None})
     require(is_plain and getattr(y, "mask", None) is mask, "takes the covariance of a selection")
-    wide = [Chunk(cast(one.elements, float), mask=mask) for one in (m, y)]
+    wide = [converted(one, float) for one in (m, y)]
     return python.call(python.outside.value(_covariances), wide, {})

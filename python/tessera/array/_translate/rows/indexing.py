@@ -20,13 +20,13 @@ from tessera.array._translate.lowering import ALL
 from tessera.array._translate.nodes import Node, Operation, Rule, Shape
 from tessera.array._translate.rows.elementwise import (
     common_dtype,
-    mask_of,
+    nonzero,
     operand,
     positions,
     written,
 )
 from tessera.array._translate.table import row
-from tessera.array._translate.values import Chunk, Form, is_known, known, node_of, result
+from tessera.array._translate.values import Chunk, Form, converted, is_known, known, node_of, result
 
 POSITIONS_MAX = 16  # that an array is assigned to one by one
 
@@ -47,8 +47,8 @@ def _with_masks(entries: tuple[Any, ...]) -> tuple[Any, ...]:
     for at, entry in enumerate(entries):
         if type(entry) is Chunk and (mask := entry.mask) is not None:
             parts = entries[at : at + mask.ndim]
-            found = [(x.mask, x.elements) for x in parts if type(x) is Chunk]
-            if found == [(mask, positions(mask.shape, axis)) for axis in range(mask.ndim)]:
+            found = [(x.mask, x.filled(0)) for x in parts if type(x) is Chunk]
+            if found == [(mask, x.filled(0)) for x in nonzero(Chunk(mask))]:
                 return (*entries[:at], Chunk(mask), *entries[at + mask.ndim :])
     return entries
 
@@ -187,9 +187,9 @@ def _has_points(x: Chunk, key: Any) -> bool:
 def _of_selection(x: Chunk, mask: Node, key: Any) -> Chunk:
     """Return the first or the last element of a selection, or select again."""
     if type(key) is Chunk and key.mask is mask and key.dtype == BOOL:
-        return Chunk(x.elements, mask=combined("logical_and", mask, key.elements))
+        return x.selected(key)
     require(type(key) is int and key in (0, -1), "indexes an array that a mask has selected")
-    flat = (nodes.reshaped(one, (mask.size,)) for one in (x.elements, mask))
+    flat = (nodes.reshaped(one, (mask.size,)) for one in (x.filled(0), mask))
     line, chosen = (nodes.part(one, 0, -key * (mask.size - 1), mask.size, key or 1) for one in flat)
     made = _taken_along(line, arithmetic.reduced("argmax", chosen, [0], INT64), 0)
     exists = arithmetic.reduced("any", chosen, [0], BOOL)
@@ -254,9 +254,9 @@ def _assign_by_mask(view: Chunk, mask: Node, axis: int, value: Any) -> None:
         require(
             value.mask is mask and mask.ndim == view.ndim, "assigns what another mask has selected"
         )
-        new = cast(value.elements, view.dtype)
-    else:
-        new = assigned(value, view.dtype, after)
+        view.write(converted(value, view.dtype).filled(view.elements))
+        return
+    new = assigned(value, view.dtype, after)
     condition = nodes.broadcast(nodes.reshaped(mask, (*mask.shape, *(1,) * after)), view.shape)
     view.write(arithmetic.where(condition, nodes.broadcast(new, view.shape), view.elements))
 
@@ -336,7 +336,7 @@ def _choose(a: Any, /, choices: Any, *, mode: str = "raise") -> Chunk:
     places = confined(cast(node_of(a), INT64), len(choices), mode)
     places = arithmetic.within(places, 0, len(choices) - 1, "invalid entry in choice array")
     made, *others = (operand(x, common_dtype(*choices)) for x in choices)
-    require(others and mask_of(choices) is None, "calls choose with such arguments")
+    require(others, "calls choose with such arguments")
     for i, other in enumerate(others, 1):
         made = arithmetic.where(combined("equal", places, i, BOOL), other, made)
     return result(made)

@@ -16,10 +16,10 @@ from tessera.array._translate import nodes
 from tessera.array._translate.arithmetic import cast, combined, mapped, reduced
 from tessera.array._translate.declined import require
 from tessera.array._translate.lowering import ALL
-from tessera.array._translate.nodes import Node, Operation
+from tessera.array._translate.nodes import Node, Operation, Shape
 from tessera.array._translate.rows import elementwise
 from tessera.array._translate.rows.indexing import getitem
-from tessera.array._translate.rows.shapes import array_of, moveaxis
+from tessera.array._translate.rows.shapes import array_of, moveaxis, shape_of
 from tessera.array._translate.table import METHODS, family, row
 from tessera.array._translate.values import Chunk, known, node_of, result
 
@@ -224,6 +224,34 @@ def _fourier(
     operation = Operation(_transform, (name, length, norm), (at,))
     shape = nodes.with_length(x.shape, [at], len(sample))
     return Chunk(nodes.operated(operation, [x], shape, sample.dtype))
+
+
+def _transform_axes(
+    arrays: Sequence[Any], axes: tuple[int, ...], name: str, lengths: Shape, norm: Any
+) -> Any:
+    from tessera.array import fft
+
+    return getattr(fft, name)(arrays[0].rechunk(dict.fromkeys(axes, -1)), lengths, axes, norm)
+
+
+@family("numpy.fft", "fft2 ifft2 fftn ifftn")
+def _fourier_of_axes(name: str, a: Any, s: Any = None, axes: Any = ..., norm: Any = None) -> Any:
+    """A transform of one axis after another would not give real input a symmetric spectrum."""
+    x = node_of(a)
+    if axes is ...:
+        axes = (-2, -1) if name.endswith("2") else None
+    require(s is None or axes is not None, "gives a transform lengths without axes")
+    along = normalize_axis_tuple(range(x.ndim) if axes is None else known(axes), x.ndim)
+    if x.dtype.kind == "c" or not along:
+        return NotImplemented
+    shape = list(x.shape)
+    for axis, length in zip(along, [-1] * len(along) if s is None else shape_of(s), strict=True):
+        shape[axis] = x.shape[axis] if length == -1 else length
+    dtype = _fourier(name[:-1], a, None, along[0], norm).dtype
+    along = tuple(sorted(along))
+    parameters = f"{name[:-1]}n", tuple(shape[axis] for axis in along), norm
+    operation = Operation(_transform_axes, parameters, along)
+    return Chunk(nodes.operated(operation, [x], tuple(shape), dtype))
 
 
 @family("scipy.fft", "fft ifft rfft irfft", folds=False)

@@ -8,6 +8,7 @@ It must not change anything that outlives one of its calls.
 from __future__ import annotations
 
 import contextlib
+import functools
 import itertools
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -106,6 +107,24 @@ def _dimensions(text: str) -> list[list[str]]:
     return [re.findall(r"\w+", group) for group in re.findall(r"\((.*?)\)", text)]
 
 
+@functools.cache
+def _probes_with_scalars() -> bool:
+    """Whether `numpy.vectorize` finds its dtypes by a call with NumPy's scalars, not Python's."""
+    return bool(np.vectorize(abs)(np.ones(1, np.float32)).dtype == np.float32)
+
+
+def _probed_dtypes(python: Interpreter, function: Bound, arrays: Sequence[Node]) -> list[Any]:
+    """Return the dtypes of a call with NumPy's scalars. Its values are not used."""
+
+    def finish(made: Any) -> list[Node]:
+        return list(map(node_of, made if type(made) is tuple else (made,)))
+
+    count = len(python.checks)
+    made = _looped(python, function, arrays, [0] * len(arrays), Form.SCALAR, finish)
+    del python.checks[count:]
+    return [x.dtype for x in made]
+
+
 def vectorized(
     python: Interpreter, function: Any, signature: Any, dtypes: Any, /, *args: Any, **keywords: Any
 ) -> Any:
@@ -114,6 +133,8 @@ def vectorized(
     arrays, sizes = list(map(node_of, args)), dict[str, int]()
     if not signature:
         require(all(x.dtype.kind in "bif" for x in arrays), "vectorizes over such numbers")
+        if dtypes is None and _probes_with_scalars():
+            dtypes = _probed_dtypes(python, Bound(function, **keywords), arrays)
         arrays = [cast(x, type(np.zeros((), x.dtype).item())) for x in arrays]
 
     def check(names: Sequence[str], shape: Sequence[int]) -> None:
@@ -147,6 +168,7 @@ def _call_vectorized(python: Interpreter, function: Any, /, *args: Any) -> Any:
         python.attribute(function, name) for name in ("pyfunc", "signature", "otypes", "excluded")
     )
     require(not excluded, "vectorizes with excluded arguments")
+    require(not python.attribute(function, "cache"), "vectorizes with a cache")
     return vectorized(python, inner, signature, dtypes, *args)
 
 

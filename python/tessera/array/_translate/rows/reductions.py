@@ -25,9 +25,9 @@ from tessera.array._translate.arithmetic import (
 from tessera.array._translate.callables import running
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Operation
-from tessera.array._translate.rows.elementwise import UFUNC_METHODS, call, elements_of, written
+from tessera.array._translate.rows.elementwise import UFUNC_METHODS, call, written
 from tessera.array._translate.table import Row, family, row
-from tessera.array._translate.values import Chunk, known, node_of, result
+from tessera.array._translate.values import Chunk, converted, each, known, node_of, result
 
 STACKED_MAX = 128  # layers that are combined element-wise
 SELECTED_AXIS = "reduces a selection along an axis"
@@ -35,6 +35,7 @@ FOLDS = {"add": "sum", "multiply": "prod", "minimum": "min", "maximum": "max"}
 FOLDS |= {"logical_and": "all", "logical_or": "any", "fmin": "nanmin", "fmax": "nanmax"}
 SCANS = {"add": "cumsum", "multiply": "cumprod", "minimum": "cummin", "maximum": "cummax"}
 PAIRWISE = {name: ufunc for ufunc, name in FOLDS.items()}
+INTERPOLATING = quantiles.METHODS[: quantiles.METHODS.index("lower")]
 NEUTRAL = {"sum": 0, "prod": 1, "any": False, "all": True}
 
 
@@ -64,35 +65,47 @@ def _finished(node: Node, axes: Sequence[int], keepdims: Any, out: Any) -> Chunk
     return result(node if keepdims else nodes.squeezed(node, axes))
 
 
-def _of_selected(
-    name: str, x: Node, mask: Node, axes: Sequence[int], dtype: Any, ddof: Any
-) -> Node:
-    """Reduce the elements where a mask is true."""
-    if name.startswith("nan"):
-        if name[3:] in ("min", "max"):
-            made = reduced(name, arithmetic.where(mask, x, np.nan), axes, dtype)
-            return _if_any(made, mask, ValueError, f"zero-size array in {name}")
-        mask, name = combined("logical_and", mask, combined("equal", x, x, BOOL)), name[3:]
-    if name in NEUTRAL:
-        return reduced(name, arithmetic.where(mask, x, NEUTRAL[name]), axes, dtype)
+def _array(a: Any) -> Chunk:
+    return a if type(a) is Chunk else Chunk(node_of(a))
+
+
+def _moment_of_selected(name: str, x: Chunk, axes: Sequence[int], ddof: Any) -> Node:
+    """Return the mean, the variance or the standard deviation in float64."""
+    assert x.mask is not None
+    wide, count = converted(x, float), cast(reduced("sum", x.mask, axes, INT64), float)
+    mean = combined("divide", reduced("sum", wide.filled(0), axes, float), count)
+    if name.endswith("mean"):
+        return mean
+    deviations = each(lambda whole: Chunk(combined("subtract", whole.elements, mean)), wide)
+    squares = reduced("sum", mapped("square", [deviations.filled(0)]), axes, float)
+    freedom = combined("subtract", count, ddof)
+    # Without degrees of freedom, `var` divides by zero, but `nanvar` is NaN.
+    is_free = combined("greater", freedom, 0, BOOL)
+    divisor = arithmetic.where(is_free, freedom, np.nan if name.startswith("nan") else 0)
+    variance = combined("divide", squares, divisor)
+    return mapped("sqrt", [variance]) if name.endswith("std") else variance
+
+
+def _of_selected(name: str, x: Chunk, axes: Sequence[int], dtype: Any, ddof: Any) -> Node:
+    """Reduce a selection along axes of its mask."""
+    mask, plain = x.mask, name.removeprefix("nan")
+    assert mask is not None
+    if name in ("nanmin", "nanmax"):
+        made = reduced(name, x.filled(np.nan), axes, dtype)
+        return _if_any(made, mask, ValueError, f"zero-size array in {name}")
     if name in ("min", "max"):
         ends = (np.inf, -np.inf) if x.dtype.kind == "f" else nodes.bounds_of(x.dtype)[::-1]
-        made = reduced(name, arithmetic.where(mask, x, ends[name == "max"]), axes, dtype)
+        made = reduced(name, x.filled(ends[name == "max"]), axes, dtype)
         message = f"zero-size array to reduction operation {name}imum which has no identity"
         return _if_any(made, mask, ValueError, message)
+    if name != plain:
+        x = x.selected(call(np.equal, x, x))
+    if plain in NEUTRAL:
+        return reduced(plain, x.filled(NEUTRAL[plain]), axes, dtype)
     require(
-        name in ("mean", "var", "std") and x.dtype.kind != "c", f"applies {name} to a selection"
+        plain in ("mean", "var", "std") and x.dtype.kind != "c", f"applies {name} to a selection"
     )
-    wide, count = cast(x, float), cast(reduced("sum", mask, axes, INT64), float)
-    made = combined("divide", _of_selected("sum", wide, mask, axes, float, 0), count)
-    if name != "mean":
-        squares = _of_selected(
-            "sum", mapped("square", [combined("subtract", wide, made)]), mask, axes, float, 0
-        )
-        made = combined(
-            "divide", squares, combined("maximum", combined("subtract", count, ddof), 0)
-        )
-    return cast(mapped("sqrt", [made]) if name == "std" else made, dtype)
+    return cast(_moment_of_selected(name, x, axes, ddof), dtype)
 
 
 def _is_stack(x: Node, axes: Sequence[int]) -> bool:
@@ -115,11 +128,11 @@ def _of_stack(name: str, x: Node, axes: Sequence[int], dtype: Any) -> Node:
 def _reduction(
     name: str, a: Any, axis: Any, dtype: Any, out: Any, keepdims: Any, where: Any, ddof: Any = 0
 ) -> Chunk:
-    x, mask, ddof = elements_of(a), getattr(a, "mask", None), known(ddof)
-    if mask is not None:
+    x, ddof = _array(a), known(ddof)
+    if x.mask is not None:
         is_whole = axis in (None, 0, -1) and not keepdims and where is True
         require(is_whole, SELECTED_AXIS)
-    axes = _axes(None if mask is not None else axis, x.ndim)
+    axes = _axes(axis, x.ndim) if x.mask is None else range(x.mask.ndim)
     made = _dtype(name, x.dtype, None if dtype is None else np.dtype(dtype))
     if dtype is not None:
         fits = made.kind in "fc" or name.endswith(("sum", "prod"))
@@ -127,8 +140,8 @@ def _reduction(
             fits and np.can_cast(x.dtype, made, "same_kind") and made != BOOL,
             "reduces in a narrower dtype",
         )
-        x = cast(x, made)
-    x = cast(x, BOOL) if name in ("any", "all") else x
+        x = converted(x, made)
+    x = converted(x, BOOL) if name in ("any", "all") else x
     name = name.removeprefix("nan") if x.dtype.kind in "biu" else name
     require(x.dtype.kind != "c" or name in ("sum", "mean"), f"applies {name} to complex numbers")
     if where is not True:
@@ -136,13 +149,14 @@ def _reduction(
             node_of(where).dtype == BOOL and not name.endswith(("min", "max")),
             "reduces with where=",
         )
-        mask = nodes.broadcast(node_of(where), x.shape)
-    if mask is not None:
-        return _finished(_of_selected(name, x, mask, axes, made, ddof), axes, keepdims, out)
-    if (_is_stack(x, axes) or not axes) and (name in PAIRWISE or name == "mean"):
-        return _finished(_of_stack(name, x, axes, made), axes, keepdims, out)
+        x = x.selected(Chunk(nodes.broadcast(node_of(where), x.shape)))
+    if x.mask is not None:
+        return _finished(_of_selected(name, x, axes, made, ddof), axes, keepdims, out)
+    node = x.elements
+    if (_is_stack(node, axes) or not axes) and (name in PAIRWISE or name == "mean"):
+        return _finished(_of_stack(name, node, axes, made), axes, keepdims, out)
     require(axes and ddof < math.prod(x.shape[i] for i in axes), "reduces too few elements")
-    return _finished(reduced(name, x, axes, made, ddof), axes, keepdims, out)
+    return _finished(reduced(name, node, axes, made, ddof), axes, keepdims, out)
 
 
 @family("numpy ndarray", "sum prod mean")
@@ -197,13 +211,12 @@ def _extreme(
     require(
         name in ("min", "max") and node_of(where).dtype == BOOL, f"gives {name} an initial value"
     )
-    x = elements_of(a)
+    x = _array(a)
     first = nodes.constant(np.array(known(initial), x.dtype).reshape(()))
-    mask = getattr(a, "mask", None)
-    require(mask is None or (axis is None and where is True and not keepdims), SELECTED_AXIS)
-    if mask is not None or where is not True:
-        x = arithmetic.where(mask or nodes.broadcast(node_of(where), x.shape), x, first)
-    made = _reduction(name, Chunk(x), axis, None, out, keepdims, True)
+    require(x.mask is None or (axis is None and where is True and not keepdims), SELECTED_AXIS)
+    if where is not True:
+        x = x.selected(Chunk(nodes.broadcast(node_of(where), x.shape)))
+    made = _reduction(name, Chunk(x.filled(first)), axis, None, out, keepdims, True)
     return result(combined(PAIRWISE[name], made.elements, first))
 
 
@@ -214,8 +227,7 @@ def _ptp(a: Any, axis: Any = None, *, keepdims: Any = False) -> Chunk:
 
 @row("numpy")
 def _count_nonzero(a: Any, axis: Any = None, *, keepdims: bool = False) -> Chunk:
-    truths = Chunk(cast(elements_of(a), BOOL), mask=getattr(a, "mask", None))
-    return _reduction("sum", truths, axis, None, None, keepdims, True)
+    return _reduction("sum", converted(a, BOOL), axis, None, None, keepdims, True)
 
 
 def _along(a: Any, axis: Any) -> tuple[Node, int]:
@@ -340,16 +352,43 @@ def _ranks(arrays: Sequence[Any], axes: tuple[int, ...], name: str, q: Any, meth
     return make.slice(make.swapaxes(made, 0, axes[0] + 1), (0,))
 
 
+def _interpolated_infinities(x: Node, axes: Sequence[int], shares: Any) -> Node:
+    """Return NumPy's linear quantiles of `x` as if all its finite elements were zero.
+
+    NumPy's formula often gives NaN next to an infinity, where the engine gives the limit. Adding
+    this result to the engine's therefore gives NumPy's. The shares are along a new first axis.
+    """
+    total, negative, positive = (
+        cast(reduced("sum", combined("equal", x, other, BOOL), axes, INT64), float)
+        for other in (x, -np.inf, np.inf)
+    )
+    last, first_positive = combined("subtract", total, 1), combined("subtract", total, positive)
+    place = combined("multiply", last, nodes.constant(shares.reshape(-1, *[1] * x.ndim)))
+
+    def element(rank: Node) -> Node:
+        is_positive = combined("greater_equal", rank, first_positive, BOOL)
+        rest = arithmetic.where(is_positive, nodes.constant(np.inf), 0)
+        return arithmetic.where(combined("greater_equal", rank, negative, BOOL), rest, -np.inf)
+
+    below = mapped("floor", [place])
+    low, high = element(below), element(combined("minimum", combined("add", below, 1), last))
+    distance, beyond = combined("subtract", high, low), combined("subtract", place, below)
+    from_low = combined("add", low, combined("multiply", distance, beyond))
+    return arithmetic.where(
+        combined("less", beyond, 0.5, BOOL), from_low, combined("subtract", high, distance)
+    )
+
+
 def _quantiles_of_selected(name: str, a: Any, q: Any, method: str) -> Chunk:
     """The elements that are not selected become NaN, and are skipped."""
     require(a.dtype.kind == "f" or q is None, f"applies {name} to a selection of integers")
-    x, axes = a.elements if a.dtype.kind == "f" else cast(a.elements, float), range(a.mask.ndim)
+    x, axes = a if a.dtype.kind == "f" else converted(a, float), range(a.mask.ndim)
     skipping = f"nan{name.removeprefix('nan')}"
-    made = _quantiles(skipping, Chunk(arithmetic.where(a.mask, x, np.nan)), q, None, False, method)
+    made = _quantiles(skipping, Chunk(x.filled(np.nan)), q, None, False, method)
     if name == skipping:
         require(made.ndim == 0, f"applies {name} to a selection")  # an empty one gives a number
         return made
-    has_nan = _of_selected("any", mapped("isnan", [x], BOOL), a.mask, axes, BOOL, 0)
+    has_nan = _of_selected("any", call(np.isnan, x), axes, BOOL, 0)
     node = arithmetic.where(
         mapped("logical_not", [nodes.squeezed(has_nan, axes)]), made.elements, np.nan
     )
@@ -373,6 +412,12 @@ def _quantiles(name: str, a: Any, q: Any, axis: Any, keepdims: Any, method: str)
     )
     shape = (sample.size, *nodes.with_length(x.shape, axes, 1))
     node = nodes.operated(operation, [nodes.broadcast(x, (1, *x.shape))], shape, sample.dtype)
+    if q is not None and x.dtype.kind == "f" and method in INTERPOLATING:
+        require(method == "linear", f"applies {name} to floats with the method {method}")
+        shares = np.divide(q, 100) if name.endswith("percentile") else np.asarray(q)
+        if shares.dtype.kind == "f":  # NumPy does not interpolate for integers
+            infinities = _interpolated_infinities(x, axes, shares.astype(float))
+            node = combined("add", node, cast(infinities, node.dtype))
     return result(nodes.squeezed(node, along[sample.ndim : 1 if keepdims else None]))
 
 

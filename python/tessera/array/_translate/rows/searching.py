@@ -23,11 +23,10 @@ from tessera.array._translate.arithmetic import (
 )
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Operation
-from tessera.array._translate.rows.elementwise import elements_of, mask_of, returned
 from tessera.array._translate.rows.indexing import confined, taken
-from tessera.array._translate.rows.shapes import shape_of
+from tessera.array._translate.rows.shapes import array_of, shape_of
 from tessera.array._translate.table import row
-from tessera.array._translate.values import Chunk, is_known, known, node_of, result
+from tessera.array._translate.values import Chunk, each, is_known, known, node_of, result
 
 
 def _search(arrays: Sequence[Any], _: Any, is_right: bool) -> Any:
@@ -46,8 +45,8 @@ def _searched(table: Any, x: Node, is_right: bool) -> Node:
 @row("numpy ndarray")
 def _searchsorted(a: Any, /, v: Any, side: str = "left", sorter: None = None) -> Chunk:
     require(is_known(a) and sorter is None, "searches a table that depends on the elements")
-    found = _searched(node_of(a).value, elements_of(v), {"left": False, "right": True}[side])
-    return returned(found, mask_of([v]))
+    table, is_right = node_of(a).value, {"left": False, "right": True}[side]
+    return each(lambda x: result(_searched(table, node_of(x), is_right)), v)
 
 
 def _find(arrays: Sequence[Any], _: Any) -> Any:
@@ -89,9 +88,8 @@ def _resampled(points: Any, places: Any, values: Node) -> Node:
     return where(nodes.constant(points == places[below]), low, made)
 
 
-@row("numpy")
-def _interp(x: Any, xp: Any, fp: Any, left: Any = None, right: Any = None) -> Chunk:
-    points, places, values = cast(elements_of(x), float), np.asarray(known(xp), float), node_of(fp)
+def _interpolated(x: Any, xp: Any, fp: Any, left: Any, right: Any) -> Chunk:
+    points, places, values = cast(node_of(x), float), np.asarray(known(xp), float), node_of(fp)
     fits = places.shape == values.shape == (len(places),) and len(places) > 1
     require(
         fits and (places[:-1] < places[1:]).all(),
@@ -107,7 +105,12 @@ def _interp(x: Any, xp: Any, fp: Any, left: Any = None, right: Any = None) -> Ch
             made = where(
                 combined(name, points, end, BOOL), nodes.full((), float(known(value)), float), made
             )
-    return returned(made, mask_of([x]))
+    return result(made)
+
+
+@row("numpy")
+def _interp(x: Any, xp: Any, fp: Any, left: Any = None, right: Any = None) -> Chunk:
+    return each(lambda points: _interpolated(points, xp, fp, left, right), x)
 
 
 @row("numpy")
@@ -168,22 +171,24 @@ def _bincount(x: Any, /, weights: Any = None, minlength: Any = 0) -> Chunk:
     return Chunk(_counted(values, None if weights is None else node_of(weights), length))
 
 
+def _bins_of(x: Node, edges: Any) -> Node:
+    x = cast(x, np.result_type(x.dtype, edges.dtype))
+    places = combined("subtract", _searched(edges, x, True), 1)
+    return where(combined("not_equal", x, edges[-1], BOOL), places, len(edges) - 2)
+
+
 @row("numpy")
 def _histogram(
     a: Any, bins: Any = 10, range: Any = None, density: Any = None
 ) -> tuple[Chunk, Chunk]:
-    x, given = elements_of(a), known(bins)
+    x, given = array_of(a), known(bins)
     has_edges = np.ndim(given) == 1 or (type(given) is int and range is not None)
     require(
         has_edges and x.dtype.kind in "iuf", "makes a histogram whose bins depend on the elements"
     )
     edges = np.histogram_bin_edges(np.ones(1, x.dtype), given, known(range))
-    x = cast(x, np.result_type(x.dtype, edges.dtype))
-    places = combined("subtract", _searched(edges, x, True), 1)
-    places = where(combined("not_equal", x, edges[-1], BOOL), places, len(edges) - 2)
-    if (mask := mask_of([a])) is not None:
-        places = where(mask, places, -1)
-    counts = _counted(nodes.reshaped(places, (x.size,)), None, len(edges) - 1)
+    places = each(lambda whole: Chunk(_bins_of(whole.elements, edges)), x).filled(-1)
+    counts = _counted(nodes.reshaped(places, (places.size,)), None, len(edges) - 1)
     if known(density):
         widths, total = (
             nodes.constant(np.diff(edges).astype(float)),

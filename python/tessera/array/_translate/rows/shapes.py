@@ -17,12 +17,21 @@ from tessera.array._translate.arithmetic import cast
 from tessera.array._translate.callables import Raised
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Shape
-from tessera.array._translate.rows.elementwise import check_options, elements_of
-from tessera.array._translate.rows.elementwise import like as alike
+from tessera.array._translate.rows.elementwise import check_options, keeps_masks
 from tessera.array._translate.rows.indexing import assigned, getitem, taken
 from tessera.array._translate.rows.reductions import count_of
 from tessera.array._translate.table import ATTRIBUTES, family, row
-from tessera.array._translate.values import Chunk, Flags, Form, Opaque, is_known, known, node_of
+from tessera.array._translate.values import (
+    Chunk,
+    Flags,
+    Form,
+    Opaque,
+    converted,
+    each,
+    is_known,
+    known,
+    node_of,
+)
 
 COPY_MODES = {mode: None if mode.value == 2 else mode.value for mode in np._CopyMode}
 
@@ -62,7 +71,7 @@ def _array(
     require(not is_checked or np.can_cast(x.dtype, dtype), "converts an element to an integer")
     require(copy is not False or (is_same and x is value and order == "K"), "forbids a copy")
     if copy or not is_same:
-        x = alike(x, cast(x.elements, x.dtype if is_same else dtype))
+        x = converted(x, x.dtype if is_same else dtype)
     elif order not in ("K", None):
         x = x.relative(node_of(x))
     return x if x.ndim >= ndmin else _expand_dims(x, tuple(range(ndmin - x.ndim)))
@@ -88,10 +97,11 @@ def _copy(a: Any, order: str = "K", subok: bool = False) -> Chunk:
 
 @viewing("ndarray", "copy")
 @viewing("copy", "copy deepcopy")
+@keeps_masks
 def _copy_method(a: Chunk, /, order: str = "C") -> Chunk:
     check_options(order)
     require(type(a) is Chunk, "copies an object that is not an array")
-    return Chunk(a.elements, a.form, a.mask)
+    return Chunk(a.elements, a.form)
 
 
 @viewing("numpy")
@@ -121,12 +131,11 @@ def _full_like(
     device: Any = None,
 ) -> Chunk:
     check_options(order, device=device)
-    model = elements_of(a) if shape is None else node_of(a)
-    sizes = model.shape if shape is None else shape
-    made = _full(sizes, fill_value, model.dtype if dtype is None else dtype)
-    made.mask = getattr(a, "mask", None)
-    require(made.mask is None or node_of(fill_value).ndim == 0, "fills a selection with an array")
-    return made
+    model = array_of(a)
+    dtype = model.dtype if dtype is None else dtype
+    if shape is not None:
+        return _full(shape, fill_value, dtype)
+    return each(lambda x, fill: _full(x.shape, fill, dtype), model, fill_value)
 
 
 @family("numpy", "zeros_like ones_like empty_like", folds=False)
