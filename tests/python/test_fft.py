@@ -192,3 +192,12 @@ def test_each_method_gives_a_real_line_a_symmetric_spectrum(name, size):
     got = getattr(da.fft, name)(da.from_array(data, chunks=size // 3))
     check(got, getattr(np.fft, name)(data), 20)
     assert_symmetric(got.compute(), 0)
+
+
+@pytest.mark.parametrize("shape", [(600, 501), (63, 70, 72)])
+def test_a_spectrum_is_symmetric_across_chunks(shape):
+    data = numbers(shape, "rfft")
+    got = da.fft.ifftn(da.from_array(data, chunks=(20, *shape[1:])))
+    assert got.npartitions > 1
+    check(got, np.fft.ifftn(data), 1)
+    assert_symmetric(got.compute(), tuple(range(data.ndim)))

@@ -8,6 +8,7 @@
 #include "engine/graph/axes.h"
 #include "engine/graph/complex.h"
 #include "engine/ops/fft/fft_axis.h"
+#include "engine/ops/fft/fft_mirror.h"
 
 // Longer ones could not be stored, and their factors would take long to find.
 #define LENGTH_MAX ((int64_t)1 << 48)
@@ -84,52 +85,6 @@ transform(tess_array *x, tess_shape lengths, tess_order axes, tess_fft_norm norm
     return x;
 }
 
-// Moves element k of an axis to −k, modulo its size.
-static tess_array *
-negate_indices(tess_array *x, int axis)
-{
-    return tess_roll(tess_flip(x, TESS_AXIS(axis)), 1, axis);
-}
-
-// Returns the whole spectrum of real samples from its first half along the last of `axes`, on which
-// it has `length` elements. Element −k of the result is the conjugate of element k. The slices at 0
-// and at length/2 are their own mirror images, so they are completed along the other axes.
-static tess_array *
-complete_spectrum(tess_array *half, int64_t length, tess_order axes)
-{
-    const int axis = axes.axis[--axes.ndim];
-    const int64_t middle = (length + 1) / 2;
-    tess_array *edges = tsi_array_range(half, axis, 0, 1);
-    if (length % 2 == 0) {
-        edges = tsi_array_join(edges, tsi_array_range(half, axis, middle, middle + 1), axis);
-    }
-    if (edges->status != TESS_OK) {
-        return edges;
-    }
-    edges = axes.ndim == 0
-                ? tess_cast(tess_real(edges), half->dtype)
-                : complete_spectrum(edges, tsi_array_size(edges, axes.axis[axes.ndim - 1]), axes);
-    tess_array *inner = tsi_array_range(half, axis, 1, middle);
-    tess_array *mirrored = tess_conj(tess_flip(inner, TESS_AXIS(axis)));
-    for (int i = 0; i < axes.ndim; i++) {
-        mirrored = negate_indices(mirrored, axes.axis[i]);
-    }
-    tess_array *parts[] = {tsi_array_range(edges, axis, 0, 1), inner,
-                           tsi_array_range(edges, axis, 1, 2 - length % 2), mirrored};
-    return tess_concatenate(parts, sizeof parts / sizeof(tess_array *), axis);
-}
-
-// The axes must be valid for `x`.
-static bool
-are_distinct(const tess_array *x, tess_order axes)
-{
-    uint32_t set = 0;
-    for (int i = 0; i < axes.ndim; i++) {
-        set |= UINT32_C(1) << (axes.axis[i] + x->grid.ndim) % x->grid.ndim;
-    }
-    return __builtin_popcount(set) == axes.ndim;
-}
-
 // The spectrum of real samples is exactly symmetric, so that rounding never decides which of two
 // mirrored peaks is higher. The complex transform then only checks the arguments and gives the
 // chunks.
@@ -137,14 +92,23 @@ static tess_array *
 full_transform(tess_array *x, tess_shape lengths, tess_order axes, tess_fft_norm norm, int kind)
 {
     tess_array *general = transform(x, lengths, axes, norm, kind);
-    if (general->status != TESS_OK || tsi_complex_is(x) || axes.ndim == 0 ||
-        !are_distinct(x, axes)) {
+    if (general->status != TESS_OK || tsi_complex_is(x) || axes.ndim == 0) {
         return general;
     }
-    tess_array *half =
-        transform(x, lengths, axes, norm, kind == INVERSE ? REAL | HERMITIAN | INVERSE : REAL);
-    const int64_t length = tsi_array_size(general, axes.axis[axes.ndim - 1]);
-    return tsi_array_rechunk(complete_spectrum(half, length, axes), &general->grid);
+    uint32_t set = 0;
+    for (int i = 0; i < axes.ndim; i++) {
+        axes.axis[i] = (axes.axis[i] + x->grid.ndim) % x->grid.ndim;
+        set |= UINT32_C(1) << axes.axis[i];
+    }
+    if (__builtin_popcount(set) < axes.ndim) {
+        return general; // an axis is transformed twice
+    }
+    // For real samples, the inverse is the conjugate of the forward transform with its scale.
+    if (kind == INVERSE && norm != TESS_FFT_ORTHO) {
+        norm = norm == TESS_FFT_FORWARD ? TESS_FFT_BACKWARD : TESS_FFT_FORWARD;
+    }
+    return tsi_fft_mirror(transform(x, lengths, axes, norm, REAL), axes, &general->grid,
+                          kind == INVERSE);
 }
 
 TSI_BUILD(fft, tess_array *x, int64_t length, int axis, tess_fft_norm norm)
