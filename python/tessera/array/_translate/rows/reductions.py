@@ -352,16 +352,18 @@ def _ranks(arrays: Sequence[Any], axes: tuple[int, ...], name: str, q: Any, meth
     return make.slice(make.swapaxes(made, 0, axes[0] + 1), (0,))
 
 
-def _interpolated_infinities(x: Node, axes: Sequence[int], shares: Any) -> Node:
+def _interpolated_infinities(x: Node, axes: Sequence[int], shares: Any, skips_nan: bool) -> Node:
     """Return NumPy's linear quantiles of `x` as if all its finite elements were zero.
 
     NumPy's formula often gives NaN next to an infinity, where the engine gives the limit. Adding
     this result to the engine's therefore gives NumPy's. The shares are along a new first axis.
     """
-    total, negative, positive = (
-        cast(reduced("sum", combined("equal", x, other, BOOL), axes, INT64), float)
-        for other in (x, -np.inf, np.inf)
-    )
+
+    def count(value: Any) -> Node:
+        return reduced("sum", cast(combined("equal", x, value, BOOL), float), axes, float)
+
+    negative, positive = count(-np.inf), count(np.inf)
+    total = count(x) if skips_nan else nodes.constant(float(x.size // negative.size))
     last, first_positive = combined("subtract", total, 1), combined("subtract", total, positive)
     place = combined("multiply", last, nodes.constant(shares.reshape(-1, *[1] * x.ndim)))
 
@@ -416,7 +418,9 @@ def _quantiles(name: str, a: Any, q: Any, axis: Any, keepdims: Any, method: str)
         require(method == "linear", f"applies {name} to floats with the method {method}")
         shares = np.divide(q, 100) if name.endswith("percentile") else np.asarray(q)
         if shares.dtype.kind == "f":  # NumPy does not interpolate for integers
-            infinities = _interpolated_infinities(x, axes, shares.astype(float))
+            infinities = _interpolated_infinities(
+                x, axes, shares.astype(float), name.startswith("nan")
+            )
             node = combined("add", node, cast(infinities, node.dtype))
     return result(nodes.squeezed(node, along[sample.ndim : 1 if keepdims else None]))
 
