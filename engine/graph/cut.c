@@ -36,6 +36,7 @@ tsi_cut_become(struct tess_array *node, struct tsi_history *history, int output,
     enter_history(node, history, output);
     node->cut.stamps = sources->stamps;
     node->cut.source_count = sources->count;
+    node->cut.functions = sources->functions;
     node->winds = false;
     node->has_functions = false;
     __atomic_store_n(&node->kind, TSI_NODE_CUT, __ATOMIC_RELEASE);
@@ -65,7 +66,8 @@ tsi_cut_new(const struct tess_array *model, struct tsi_history *history, int out
 void
 tsi_cut_fini(struct tess_array *cut, struct tess_array **gone)
 {
-    struct tsi_cut_sources sources = {.stamps = cut->cut.stamps, .count = cut->cut.source_count};
+    struct tsi_cut_sources sources = {
+        .stamps = cut->cut.stamps, .count = cut->cut.source_count, .functions = cut->cut.functions};
     tsi_cut_sources_fini(&sources, gone);
     if (cut->cut.history != NULL) {
         cut->cut.history->cuts[cut->cut.output] = NULL;

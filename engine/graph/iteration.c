@@ -108,6 +108,19 @@ bit_of(const struct tsi_node_marks *marks)
     return UINT32_C(1) << marks->step % STEP_BITS;
 }
 
+// An array that is built from the result of one loop may be only read by the next. If it comes from
+// a function, it must stay uncut to follow the function's variables. It therefore counts as a state
+// only if its step has also made another generation.
+static bool
+may_be_state(const struct tess_array *x)
+{
+    if (!x->marks.is_in_loop || !x->has_functions) {
+        return x->marks.is_in_loop;
+    }
+    const uint64_t *first = tsi_map_get(&x->session->iterations.steps, x->marks.step);
+    return first != NULL && (uint32_t)*first != x->marks.generation;
+}
+
 // Notes the first use of `x` in this round, which is later than its own.
 static void
 carry(struct tess_array *x)
@@ -136,7 +149,7 @@ carry(struct tess_array *x)
     // its place now, or no array of the loop would ever be cut.
     if (marks->is_listed && !marks->is_reread) {
         renew(x);
-    } else if (marks->is_in_loop) {
+    } else if (may_be_state(x)) {
         list(x);
     }
 }
@@ -205,7 +218,7 @@ tsi_iteration_note(struct tess_array *node)
     }
     marks.is_listed = node->marks.is_listed;
     node->marks = marks;
-    if (marks.is_in_loop && node->kind != TSI_NODE_SELECTION && is_expected(node)) {
+    if (may_be_state(node) && node->kind != TSI_NODE_SELECTION && is_expected(node)) {
         list(node);
     }
 }

@@ -122,7 +122,8 @@ struct tsi_node_cut {
     struct tsi_history *history; // NULL if it cannot be computed
     int output;                  // its number there
     int source_count;
-    struct tsi_stamp **stamps; // one for each operand
+    struct tsi_stamp **stamps;           // one for each operand
+    struct tsi_cut_functions *functions; // NULL if there are none
     // While it is cached: the digest of the stamps when it was computed, the last plan that read
     // it, and its neighbours among the cached cuts.
     uint64_t digest;

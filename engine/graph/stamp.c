@@ -14,6 +14,7 @@
 #include "engine/base/page_watch.h"
 #include "engine/graph/call_words.h"
 #include "engine/graph/cut.h"
+#include "engine/graph/cut_functions.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
 
@@ -329,6 +330,7 @@ tsi_cut_sources_fini(struct tsi_cut_sources *sources, struct tess_array **gone)
         tsi_page_watch_free(stamp->watch);
         tsi_free(stamp);
     }
+    tsi_cut_functions_free(sources->functions, gone);
     tsi_free(sources->stamps);
     *sources = (struct tsi_cut_sources){0};
 }

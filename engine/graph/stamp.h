@@ -30,10 +30,11 @@ struct tsi_cut_sources {
     struct tsi_stamp **stamps;
     struct tess_array **nodes;
     int count;
+    struct tsi_cut_functions *functions; // see cut_functions.h; may be NULL
 };
 
-// Fills `sources`, which has a zeroed item for each new cut. Returns false when memory is out. All
-// items must be finished in either case.
+// Fills `sources`, which has an item without stamps for each new cut. Returns false when memory is
+// out. All items must be finished in either case.
 bool tsi_cut_sources_init(struct tsi_cut_sources *sources, const struct tsi_cut_reach *reach);
 
 // `gone` is as for tsi_owner_drop().

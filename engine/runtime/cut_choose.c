@@ -28,6 +28,7 @@ enum {
 struct finding {
     bool is_needed;  // the results depend on most of its elements
     bool is_risky;   // computing it could fail or have effects that the results do not have
+    bool calls_user; // it is made by a function of the user, or from the result of one
     bool is_summary; // it is small, and so is every array between it and a result
     const struct tess_array *obstacle;
 };
@@ -46,6 +47,12 @@ static bool
 is_own_function(const struct tess_array *call)
 {
     return strncmp(tsi_call_words_function(call), TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) == 0;
+}
+
+static bool
+is_user_call(const struct tess_array *x)
+{
+    return x->kind == TSI_NODE_CALL && !x->kept && !is_own_function(x);
 }
 
 static bool
@@ -146,6 +153,19 @@ find_needed(struct survey *survey)
     }
 }
 
+static void
+find_user_calls(struct survey *survey)
+{
+    for (size_t i = 0; i < survey->own_count; i++) {
+        const struct tess_array *x = survey->order.entries.items[i].array;
+        bool calls = is_user_call(x);
+        for (int k = 0; k < tsi_node_input_count(x); k++) {
+            calls = calls || finding_of(survey, x->operand[k])->calls_user;
+        }
+        survey->findings.items[i].calls_user = calls;
+    }
+}
+
 static bool
 add(struct survey *survey, struct tess_array *x)
 {
@@ -171,14 +191,17 @@ add_listed(struct survey *survey, const struct tsi_iterations *iterations)
     return has_memory;
 }
 
-// The constant operands of a loop would otherwise be computed in every iteration.
+// The constant operands of a loop would otherwise be computed in every iteration. They outlive the
+// loop, and a cut is permanent. So they must not come from a function of the user, which may give
+// other results later.
 static bool
 add_invariants(struct survey *survey)
 {
     bool has_memory = true;
     for (size_t i = 0; i < survey->own_count && has_memory; i++) {
         struct tess_array *x = survey->order.entries.items[i].array;
-        if (survey->findings.items[i].is_needed && !x->marks.is_in_loop &&
+        const struct finding finding = survey->findings.items[i];
+        if (finding.is_needed && !finding.calls_user && !x->marks.is_in_loop &&
             tsi_iteration_is_reread(x) && is_cuttable(x) &&
             tess_array_bytes(x) <= INVARIANT_BYTES_MAX) {
             has_memory = add(survey, x);
@@ -238,11 +261,10 @@ reads_other_memory(struct survey *survey, struct tess_array *x, bool is_own)
 static bool
 is_risky(struct survey *survey, struct tess_array *x, bool is_own)
 {
-    const bool is_call = x->kind == TSI_NODE_CALL && !x->kept;
     if (survey->target_count == 0) {
-        return is_call && !is_own_function(x);
+        return is_user_call(x);
     }
-    if (is_call) {
+    if (x->kind == TSI_NODE_CALL && !x->kept) {
         return !cannot_fail(x);
     }
     return reads_other_memory(survey, x, is_own) || (x->kind == TSI_NODE_FILE && !is_own);
@@ -309,6 +331,7 @@ tsi_cut_choose(struct tess_session *session, const struct tsi_plan_target *targe
     if (has_memory) {
         survey.own_count = survey.order.entries.count;
         find_needed(&survey);
+        find_user_calls(&survey);
     }
     has_memory = has_memory && add_listed(&survey, &session->iterations) &&
                  add_invariants(&survey) && add_summaries(&survey) && list_nodes(&survey);

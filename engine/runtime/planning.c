@@ -6,6 +6,7 @@
 #include "engine/runtime/planning.h"
 
 #include "engine/base/saturate.h"
+#include "engine/graph/cut_functions.h"
 #include "engine/graph/half.h"
 #include "engine/graph/history.h"
 #include "engine/graph/owner.h"
@@ -104,6 +105,7 @@ record(struct tsi_planning *planning)
         is_written[i] = planning->targets[i].mode == TSI_TARGET_RUN;
     }
     has_memory = has_memory &&
+                 tsi_cut_functions_find(job->sources, job->cuts.items, choice->cut_count) &&
                  tsi_cut_reach_init(&reach, choice->arrays.items, (int)count, choice->cut_count) &&
                  tsi_cut_sources_init(job->sources, &reach) &&
                  (job->history = tsi_history_new(&reach, is_written)) != NULL;

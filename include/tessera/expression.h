@@ -109,6 +109,18 @@ typedef tess_status tess_expand(void *user, tess_array *result, tess_array **exp
 // "functions" is off, no function is replaced.
 TESS_API void tess_session_expand(tess_session *session, tess_expand *expand, void *user);
 
+// Calls `visit` for the functions behind the cuts that `x` reads. Those do not run again, so a
+// binding can use this to warn that their variables have changed.
+//
+// A function takes part if it is tied to a contiguous vector of eight TESS_U8 from
+// tess_from_memory_with(), which holds a nonzero uint64_t: its version. `visit` gets the `user` of
+// that memory, and the version that it held when the cut was planned. A cut remembers one function
+// for each version, and at most 16: those with the lowest and the highest versions.
+//
+// Fails with the status of `x`, with TESS_EINVAL if `visit` is NULL, or with TESS_ENOMEM.
+TESS_API tess_status tess_visit_cut_functions(
+    tess_array *x, void (*visit)(void *context, void *user, uint64_t version), void *context);
+
 // A task of a plan, as tess_visit_tasks() reports it.
 typedef struct tess_planned_task {
     int64_t target;      // the chunk that needs it, counted through all arrays in C order

@@ -227,19 +227,41 @@ struct steps {
     size_t capacity;
 };
 
+static bool
+reserve_words(struct steps *found, size_t count)
+{
+    if (found->count + count > found->capacity) {
+        const size_t capacity = 2 * (found->count + count);
+        uint64_t *more = PyMem_Realloc(found->words, capacity * sizeof *more);
+        if (more == NULL) {
+            found->lenders.has_failed = true;
+            return false;
+        }
+        found->words = more;
+        found->capacity = capacity;
+    }
+    return true;
+}
+
+// Returns the words and the lenders as a pair, and frees `found`.
+static PyObject *
+pair_of(struct steps *found)
+{
+    const bool is_good = !found->lenders.has_failed;
+    PyObject *list = list_of(&found->lenders, is_good || PyErr_NoMemory() != NULL);
+    const char *words = found->words != NULL ? (const char *)found->words : "";
+    const Py_ssize_t bytes = (Py_ssize_t)(found->count * sizeof *found->words);
+    PyObject *both = list != NULL ? Py_BuildValue("y#N", words, bytes, list) : NULL;
+    PyMem_Free(found->words);
+    return both;
+}
+
 static void
 add_step(void *context, const uint64_t *words, size_t count, void *user)
 {
     struct steps *found = context;
-    if (found->count + count + 2 > found->capacity) {
-        const size_t capacity = 2 * (found->count + count + 2);
-        uint64_t *more = PyMem_Realloc(found->words, capacity * sizeof *more);
-        if (more == NULL) {
-            found->lenders.has_failed = true;
-            return;
-        }
-        found->words = more;
-        found->capacity = capacity;
+    if (!reserve_words(found, count + 2)) {
+        return;
     }
     found->words[found->count++] = count;
     found->words[found->count++] = user != NULL;
@@ -290,12 +312,44 @@ steps(PyObject *module, PyObject *handle)
     if (!tsi_py_bare_handle(handle, &x) || !find_steps(x, &found)) {
         return NULL;
     }
-    const bool is_good = !found.lenders.has_failed;
-    PyObject *list = list_of(&found.lenders, is_good || PyErr_NoMemory() != NULL);
-    const Py_ssize_t bytes = (Py_ssize_t)(found.count * sizeof *found.words);
-    PyObject *both = list != NULL ? Py_BuildValue("y#N", found.words, bytes, list) : NULL;
-    PyMem_Free(found.words);
-    return both;
+    return pair_of(&found);
+}
+
+static void
+add_version(void *context, void *user, uint64_t version)
+{
+    struct steps *found = context;
+    if (reserve_words(found, 1)) {
+        found->words[found->count++] = version;
+        add_lender(&found->lenders, user);
+    }
+}
+
+static PyObject *
+cut_functions(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    struct steps found = {0};
+    PyObject *tuple = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O!:cut_functions", tsi_py_home, &home, &PyTuple_Type, &tuple)) {
+        return NULL;
+    }
+    tess_array **arrays = tsi_py_join_tuple(home, tuple);
+    if (arrays == NULL) {
+        return NULL;
+    }
+    bool has_loop = false;
+    for (Py_ssize_t i = 0; i < PyTuple_Size(tuple); i++) {
+        if (tess_array_is_in_loop(arrays[i])) {
+            has_loop = true;
+            const tess_status status = tess_visit_cut_functions(arrays[i], add_version, &found);
+            found.lenders.has_failed = found.lenders.has_failed || status != TESS_OK;
+        }
+    }
+    tsi_py_leave(home);
+    PyMem_Free(arrays);
+    return has_loop ? pair_of(&found) : Py_NewRef(Py_None);
 }
 
 static PyObject *
@@ -328,6 +382,9 @@ is_in_loop(PyObject *module, PyObject *handle)
 PyMethodDef tsi_py_lend_methods[] = {
     {"is_cached", is_cached, METH_O,
      "is_cached(x, /)\n--\n\nWhether a loop has kept the chunks of an expression."},
+    {"cut_functions", cut_functions, METH_VARARGS,
+     "cut_functions(session, arrays, /)\n--\n\n"
+     "The versions and the handles of the functions behind cuts, or None outside a loop."},
     {"is_in_loop", is_in_loop, METH_O,
      "is_in_loop(x, /)\n--\n\nWhether an expression is built from the state of a loop."},
     {"lenders", lenders, METH_VARARGS,

@@ -161,3 +161,33 @@ Test(api_expand, other_arrays_have_no_parts_and_are_not_replaced)
     cr_assert_eq(binding.calls, 0);
     tess_session_close(s);
 }
+
+static void
+add_version(void *context, void *user, uint64_t version)
+{
+    cr_assert_eq(user, &lender);
+    *(uint64_t *)context |= UINT64_C(1) << version;
+}
+
+Test(api_expand, a_cut_remembers_the_lowest_and_the_highest_versions_of_its_functions)
+{
+    enum { STEPS = 32 };
+    static uint64_t versions[STEPS];
+    tess_session *s = open_embedded(2);
+    tess_array *x = numbers(s);
+    for (int i = 0; i < STEPS; i++) {
+        versions[i] = (uint64_t)i;
+        const tess_apply apply = {.function = "expand.twice",
+                                  .tied = tess_from_memory_with(s, &versions[i], TESS_U8,
+                                                                TESS_SHAPE(8), NULL, TESS_CHUNKS(8),
+                                                                release, &lender)};
+        x = tess_map_blocks(&apply, &x, 1);
+        free(compute(x));
+    }
+    uint64_t found = 0;
+    cr_assert_eq(tess_visit_cut_functions(tess_negative(x), add_version, &found), TESS_OK);
+    cr_assert_eq(found, 0xFF0001FE);
+    cr_assert_eq(tess_visit_cut_functions(x, NULL, NULL), TESS_EINVAL);
+    cr_assert_neq(tess_visit_cut_functions(NULL, add_version, &found), TESS_OK);
+    tess_session_close(s);
+}

@@ -31,6 +31,10 @@ class Handle(bytearray):
     guards: Any = None  # of what the function has read, if the last plan has translated it
     remark = ""  # whether the last plan has translated the function, or why not
 
+    def __init__(self) -> None:
+        super().__init__(8)  # the number of its current version (reuse/versions.py)
+        self.versions: dict[int, Any] = {}  # by their numbers
+
     def stand_in(self, result: Any) -> Any:
         """Return a function without inputs that is declared like a result, and is only planned."""
         raise NotImplementedError
@@ -58,6 +62,7 @@ class Source(abc.ABC):
         """Return arrays that refer only to the list `parts`, which may be cleared once they persist."""
 
 
+live_handles = weakref.WeakValueDictionary[int, Any]()  # by their tokens
 with_delayed_calls = weakref.WeakValueDictionary[int, Handle]()  # by their tokens
 
 

@@ -16,6 +16,7 @@ from tessera._graph.collections import tasks_of
 from tessera._graph.expressions import handles_of, with_delayed_calls
 from tessera._graph.results import Results
 from tessera._graph.reuse.unread import shared_readers
+from tessera._graph.reuse.versions import checking_versions, involves_versions
 from tessera._graph.scheduling import (
     CallingThread,
     Gate,
@@ -114,6 +115,25 @@ def _attached(
             handle.calls.shared = None
 
 
+def _run_with_functions(
+    start: Callable[[_progress.Progress | None], Any],
+    handles: Sequence[Any],
+    how: Scheduling,
+    results: Results | None,
+) -> Any:
+    if how.is_synchronous:
+        with _attached(handles, how, thread := CallingThread(), results):
+            made = thread.serve(start)
+    else:
+        gate = limited(how.limit) if how.limit else None
+        if how.processes is not None:
+            gate = functools.partial(sending_to, how.processes)
+        with how.with_processes(), _attached(handles, how, gate, results):
+            made = start(_progress.current())
+    _warn_of_changes(handles)
+    return made
+
+
 def _run(
     start: Callable[[_progress.Progress | None], Any],
     arrays: Sequence[Any],
@@ -128,20 +148,10 @@ def _run(
             return run_through(how, functools.partial(_run, start, arrays, inner, results))
     if how.disabled:
         start = functools.partial(without_passes, how.disabled, how.session, start)
-    handles = function_handles(arrays, how)
-    if not handles:
+    with checking_versions(arrays, how):
+        if handles := function_handles(arrays, how):
+            return _run_with_functions(start, handles, how, results)
         return start(_progress.current())
-    if how.is_synchronous:
-        with _attached(handles, how, thread := CallingThread(), results):
-            made = thread.serve(start)
-    else:
-        gate = limited(how.limit) if how.limit else None
-        if how.processes is not None:
-            gate = functools.partial(sending_to, how.processes)
-        with how.with_processes(), _attached(handles, how, gate, results):
-            made = start(_progress.current())
-    _warn_of_changes(handles)
-    return made
 
 
 def explained(x: Any, optimize_graph: bool) -> str:
@@ -238,8 +248,10 @@ def _direct_session(x: Any) -> _core.Session | None:
     if not _core.is_plain(x) or x._is_fortran or (x._alternative is not None and tasks_of(x)):
         return None
     session = default_session()
-    # Functions on chunks need help only with delayed calls and with context variables.
-    if session and (with_delayed_calls or contextvars.copy_context()):
+    # Functions on chunks need help only in loops, with delayed calls and with context variables.
+    if session is None or involves_versions(x, session):
+        return None
+    if with_delayed_calls or contextvars.copy_context():
         return None if handles_of((x,), Scheduling(session)) else session
     return session
 

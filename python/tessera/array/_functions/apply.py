@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from tessera import _core
-from tessera._graph.labels import label_of, label_of_call
 from tessera._runtime.sessions import current
 from tessera.array._base.chunks import Sizes, packed
 
@@ -85,7 +84,7 @@ def results_of(
     from tessera.array._functions.describe import describe
 
     description = describe(handle.kernel)
-    label = label_of_call(*handle.calls[-1][:2]) if handle.calls else label_of(handle.kernel)
+    label = handle.label
     # NumPy has a copy of each chunk that is read or made.
     copies = [*((x.dtype, x.chunks) for x in inputs), *handle.results]
     return _core.apply(

@@ -113,7 +113,7 @@ class Corrections:
         return _kinds(self.results_of(step)), self.is_measured(step), self.is_replaced(step)
 
     def _measure(self, functions: Iterable[Function]) -> None:
-        self._measured.update(one.key for one in functions if one.make_grids and not one.instead)
+        self._measured.update(one.key for one in functions if one.in_tasks and not one.instead)
 
     def correct(
         self, error: UndeclaredError, steps: Iterable[Step], roots: Collection[Step]
@@ -130,7 +130,7 @@ class Corrections:
 
         if function.instead:
             self._replaced.add(function.key)
-        elif self._attempts > ATTEMPTS_MAX and function.make_grids:
+        elif self._attempts > ATTEMPTS_MAX and function.in_tasks:
             self._measure(list(filter(is_alike, self._functions.values())))
         elif kind is None:
             self._measure([function])

@@ -12,7 +12,6 @@ import functools
 import os
 import sys
 import traceback
-import weakref
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -20,7 +19,8 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import has_grid
-from tessera._graph.expressions import Handle, Source, with_delayed_calls
+from tessera._graph.expressions import Handle, Source, live_handles, with_delayed_calls
+from tessera._graph.labels import label_of, label_of_call
 from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
@@ -39,14 +39,12 @@ from tessera.array._functions.watched import innermost, kernel_in, watch_of, wit
 
 Selection = Sequence[tuple[int, int]]  # the start and step of each axis of a sliced source
 
-_handles: weakref.WeakValueDictionary[int, FunctionHandle] = weakref.WeakValueDictionary()
-
 
 class FunctionHandle(Handle):
-    """A byte that holds a kernel. It is lent to the library, which knows how long it is needed."""
+    """Memory that holds a kernel. It is lent to the library, which knows how long it is needed."""
 
     def __init__(self, kernel: Kernel, task_count: int, is_source: bool) -> None:
-        super().__init__(1)
+        super().__init__()
         self.kernel, self.task_count, self.is_source = kernel, task_count, is_source
         self.token = int.from_bytes(os.urandom(7)) + 1  # no other process has the same
         self.calls = next((x for x in bound_arguments(kernel) if type(x) is Calls), Calls())
@@ -56,7 +54,7 @@ class FunctionHandle(Handle):
         self.running: dict[_core.Session | None, Kernel] = {}
         self.gate: Gate | None = None  # of the compute that is running
         self.context: contextvars.Context | None = None  # of its caller
-        _handles[self.token] = self
+        live_handles[self.token] = self
         if len(self.calls) > 1 or self.source is not None:
             with_delayed_calls[self.token] = self
 
@@ -68,6 +66,11 @@ class FunctionHandle(Handle):
             if without_watch(inner := innermost(self.kernel)) is not inner
             else serial_of(inner)
         )
+
+    @property
+    def label(self) -> str:
+        """The name of the function in plans and messages."""
+        return label_of_call(*self.calls[-1][:2]) if self.calls else label_of(self.kernel)
 
     @property
     def is_read_again(self) -> bool:
@@ -93,7 +96,7 @@ class FunctionHandle(Handle):
 
 def key_of_function(error: errors.UndeclaredError) -> Any:
     """Return the key of the function that an error complains of, or None."""
-    handle = _handles.get(error.function) if type(error.function) is int else None
+    handle = live_handles.get(error.function) if type(error.function) is int else None
     return error.function if handle is None else serial_of(without_watch(innermost(handle.kernel)))
 
 
@@ -266,9 +269,9 @@ _read = functools.lru_cache(64)(describe.read)
 
 def run_own(token: int, description: bytes, *task: Any) -> str | None:
     """Runs a task of an array that this process made. Returns why it failed, if it did."""
-    if token not in _handles:  # this process is lent as a worker
+    if token not in live_handles:  # this process is lent as a worker
         return run_described(token, description, *task)
-    handle, inner = _handles[token], sessions.inner_of_thread()
+    handle, inner = live_handles[token], sessions.inner_of_thread()
     kernel = handle.running.get(inner, handle.kernel)
     attempt = functools.partial(_attempt, token, lambda: kernel, errors.keep, *task)
     if (context := handle.context) is not None:

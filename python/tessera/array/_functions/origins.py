@@ -14,7 +14,13 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
 
 from tessera import _core
-from tessera._graph.collections import arrays_of, has_grid, is_expression, tasks_of
+from tessera._graph.collections import (
+    arrays_of,
+    has_grid,
+    is_expression,
+    tasks_of,
+    with_arrays_changed,
+)
 from tessera._graph.expressions import handles_of
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Calls, Deferred
@@ -72,8 +78,11 @@ def _is_confirmed(x: Any) -> bool:
     return is_recorded(x) and x._backing is None and _core.is_cached(x)
 
 
-def _unless_confirmed(x: Any) -> Any:
-    return with_origin(x, None) if _is_confirmed(x) else x
+def unless_confirmed(x: Any) -> Any:
+    """Return an array that does not refer to earlier states, if a loop has kept its chunks."""
+    if not any(map(_is_confirmed, arrays_of(x))):
+        return x
+    return with_arrays_changed(lambda one: bare(one) if _is_confirmed(one) else one, x)
 
 
 def forget_settled_origin(x: Any) -> None:
@@ -88,11 +97,24 @@ def forget_settled_origin(x: Any) -> None:
         with_name(x, name)
 
 
+class Grids:
+    """The results of a function as Python tasks, which can hold chunks of any type and size."""
+
+    def __init__(self, made: Sequence[Any] = ()) -> None:
+        self._made = list(made)
+
+    def grids(self) -> list[Any]:
+        """Return a grid for each result."""
+        return self._made
+
+    def forget_confirmed(self) -> None:
+        """Apply `unless_confirmed` to the arrays that it holds."""
+
+
 class Function(Step):
     """A kernel that was applied to arrays. Its outputs are the `arrays_of` its results.
 
-    `make_grids()` applies it in Python tasks, which can hold chunks of any type and size.
-    Without that, only dtypes and masks can be corrected. If there is `instead`, then
+    Without `in_tasks`, only dtypes and masks can be corrected. If there is `instead`, then
     `instead(*arrays)` takes the place of the result after any misfit. The memo and the errors of a
     compute know the function by its `key`. A source of Python tasks has a key, but no kernel.
     """
@@ -103,11 +125,11 @@ class Function(Step):
         kernel: Any,
         arrays: Sequence[Any],
         results: Sequence[Result],
-        make_grids: Callable[[], list[Any]] | None = None,
+        in_tasks: Grids | None = None,
         key: str | None = None,
     ) -> None:
         self.key: str = key or serial_of(kernel)
-        self.build, self.kernel, self.results, self.make_grids = build, kernel, results, make_grids
+        self.build, self.kernel, self.results, self.in_tasks = build, kernel, results, in_tasks
         self.arrays = [x.copy() for x in arrays]
         self.instead: Callable[..., Any] | None = None
         self.is_sized = not any(math.isnan(sum(map(sum, chunks))) for _, chunks in results)
@@ -115,6 +137,7 @@ class Function(Step):
         # The kernel lets go of these when it is persisted, but its unpersisted results need them.
         calls = [one for one in bound_arguments(kernel) if type(one) is Calls]
         self._calls = [call for one in calls for call in one.origins.values()]
+        self.forget_confirmed()
 
     @property
     def calls(self) -> list[Deferred]:
@@ -125,11 +148,13 @@ class Function(Step):
         return [Layout(plain_type(kind), axes_of_chunks(chunks)) for kind, chunks in self.results]
 
     def grids(self) -> list[Any]:
-        assert self.make_grids is not None
-        return self.make_grids()
+        assert self.in_tasks is not None
+        return self.in_tasks.grids()
 
     def forget_confirmed(self) -> None:
-        self.arrays = list(map(_unless_confirmed, self.arrays))
+        self.arrays = list(map(unless_confirmed, self.arrays))
+        if self.in_tasks is not None:
+            self.in_tasks.forget_confirmed()
 
     def hashed(self) -> str:
         return key_of(self.build, self.kernel, self.arrays, repr(self.results))
@@ -146,13 +171,13 @@ def declared(
     kernel: Kernel,
     arrays: Sequence[Any],
     results: Sequence[Result],
-    make_grids: Callable[[], list[Any]] | None = None,
+    in_tasks: Grids | None = None,
 ) -> list[Any]:
     """Return the results of a function with known sizes, whose declarations a compute may correct."""
     made = build(kernel, [x if tasks_of(x) else bare(x) for x in arrays], results)
     if any(has_grid(x) or tasks_of(x) for x in made):  # these have origins of their own
         return made
-    return Function(build, kernel, arrays, results, make_grids).recorded(made)
+    return Function(build, kernel, arrays, results, in_tasks).recorded(made)
 
 
 class Operation(Step):
@@ -171,8 +196,8 @@ class Operation(Step):
         return arrays_in(self._args)
 
     def forget_confirmed(self) -> None:
-        if any(map(_is_confirmed, self.arrays)):
-            self._args = _changed(_unless_confirmed, self._args)
+        if any(_is_confirmed(part) for x in self.arrays for part in arrays_of(x)):
+            self._args = _changed(unless_confirmed, self._args)
             self.arrays = arrays_in(self._args)
 
     def replay(self, arrays: Sequence[Any], *, may_compute: bool) -> list[Any]:

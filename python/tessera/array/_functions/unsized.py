@@ -60,20 +60,20 @@ def derived(
 
 
 def _applied_to(
-    build: Build, kernel: Kernel, result: Result, make_grids: Any, arrays: Sequence[Any]
+    build: Build, kernel: Kernel, result: Result, in_tasks: Any, arrays: Sequence[Any]
 ) -> Any:
     if not math.isnan(sum(map(sum, result[1]))):
-        return declared(build, kernel, arrays, [result], make_grids)[0]
-    made = placeholder(Output(Function(build, kernel, arrays, [result], make_grids), 0))
+        return declared(build, kernel, arrays, [result], in_tasks)[0]
+    made = placeholder(Output(Function(build, kernel, arrays, [result], in_tasks), 0))
     # A masked array needs its shape at once.
     return lasting([made], None)[0] if isinstance(result[0], MaskedType) else made
 
 
 def applied(
-    build: Build, kernel: Kernel, arrays: Sequence[Any], result: Result, make_grids: Any
+    build: Build, kernel: Kernel, arrays: Sequence[Any], result: Result, in_tasks: Any
 ) -> Any:
     """Like `declared` for one result, in whose chunks NaN stands for an unknown size."""
-    make = partial(_applied_to, build, kernel, result, make_grids)
+    make = partial(_applied_to, build, kernel, result, in_tasks)
     must_wait = any(is_expression(x) and not x._is_counted for x in arrays)
     if must_wait and not isinstance(result[0], MaskedType):
         return postponed(

@@ -37,7 +37,7 @@ from tessera.array._functions.apply import Result
 from tessera.array._functions.from_tasks import from_tasks
 from tessera.array._functions.layouts import declared_chunks
 from tessera.array._functions.marshal import MaskedType, plain_type, type_of
-from tessera.array._functions.origins import Function
+from tessera.array._functions.origins import Function, Grids
 from tessera.array._functions.sliced import lock_of
 from tessera.array._grid import blockwise, indexing, moves
 from tessera.array._grid.grid import Grid, listed, spans_of
@@ -141,7 +141,7 @@ def array_of(grid: Grid, *, is_certain: bool = False) -> Any:
     build, results = partial(_source, grid, grid.name), [(type_of(grid.meta), grid.chunks)]
     (made,) = build(None, (), results)
     if not is_certain:
-        Function(build, None, (), results, lambda: [grid], grid.name).recorded([made])
+        Function(build, None, (), results, Grids([grid]), grid.name).recorded([made])
         made._alternative = Backing(grid)
     return made
 

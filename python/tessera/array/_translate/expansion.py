@@ -19,7 +19,7 @@ import numpy as np
 
 from tessera import _core, config
 from tessera._graph.expressions import packed, zeros
-from tessera._graph.labels import label_of, label_of_call
+from tessera._graph.labels import label_of
 from tessera._runtime import sessions
 from tessera._util import policy
 from tessera.array._functions.watched import watch_of, without_watch
@@ -164,7 +164,7 @@ class _Site:
             return template(False)
 
     def _decided(self, call: UserCall | LabelledCall, guards: Guards) -> Template | Refusal:
-        origin = _origin(call, _label(self.parts.handle))
+        origin = _origin(call, self.parts.handle.label)
         try:
             with np.errstate(all="ignore"):
                 return _core.call_at(origin, lambda: self._template(call, guards, origin))
@@ -234,13 +234,9 @@ def _site_of(x: Any, inspect: Inspect) -> _Site | None:
     return _Site(x, parts, margins, inspect)
 
 
-def _label(handle: Any) -> str:
-    return label_of_call(*handle.calls[-1][:2]) if handle.calls else label_of(handle.kernel)
-
-
 def _note(handle: Any, obstacle: str) -> None:
     """Leave the decision for `explain` and for the report."""
-    label = _label(handle)
+    label = handle.label
     outcome = f"runs in Python, because {obstacle}" if obstacle else "is translated"
     handle.remark = label and f"{label} {outcome}"
 
@@ -270,5 +266,5 @@ def expanded(x: Any, inspect: Inspect) -> Sequence[Any] | None:
         from tessera.array._translate.checking import compared
 
         pairs.append((_placeholder(len(pairs), x), x))
-        made = compared(pairs[-1][0], made, _label(handle))
+        made = compared(pairs[-1][0], made, handle.label)
     return made, *(one for pair in pairs for one in pair)

@@ -35,7 +35,7 @@ from tessera.array._functions.apply import Kernel, Result, Task
 from tessera.array._functions.infer import Trial, result_type
 from tessera.array._functions.marshal import apply, needs_grid
 from tessera.array._functions.merging import merged
-from tessera.array._functions.origins import declared
+from tessera.array._functions.origins import Grids, declared, unless_confirmed
 from tessera.array._functions.unsized import applied
 from tessera.array._functions.watched import wrapper
 from tessera.array._ops.convert import asarray
@@ -189,18 +189,23 @@ def _built(
     return apply_by_labels(kernel, list(zip(arrays, labels, strict=True)), kept, results)
 
 
-class _InTasks:
+class _InTasks(Grids):
     """Applies a kernel in Python tasks, at most once. Calling it gives the first result's grid."""
 
     inputs: Sequence[Any] = ()  # the arguments of the function on chunks, for the layers of a graph
 
     def __init__(self, kernel: Kernel, inputs: Sequence[Labelled], *details: Any) -> None:
-        self._args = kernel, [(x.copy(), labels) for x, labels in inputs], *details
-        self._made: list[Any] = []
+        super().__init__()
+        self._kernel, self._details = kernel, details
+        self._labelled = [(x.copy(), labels) for x, labels in inputs]
 
     def grids(self) -> list[Any]:
-        self._made = self._made or _on_grids(*self._args)
+        self._made = self._made or _on_grids(self._kernel, self._labelled, *self._details)
         return self._made
+
+    def forget_confirmed(self) -> None:
+        self._labelled = [(unless_confirmed(x), labels) for x, labels in self._labelled]
+        self.inputs = [with_name(unless_confirmed(x), given_name(x)) for x in self.inputs]
 
     def __call__(self) -> Any:
         return self.grids()[0]
@@ -211,7 +216,7 @@ def apply_declared(
 ) -> list[Array]:
     """Like `apply_by_labels`, but a compute can correct the declared results."""
     build = partial(_built, [labels for _, labels in inputs], kept)
-    grids = _InTasks(kernel, inputs, kept, results).grids
+    grids = _InTasks(kernel, inputs, kept, results)
     return declared(build, kernel, [x for x, _ in inputs], results, grids)
 
 
@@ -233,10 +238,10 @@ def apply_to_chunks(
         made = in_tasks().as_array()
     else:
         build = partial(_built, [labels for _, labels in inputs], kept)
-        made = applied(build, kernel, [x for x, _ in inputs], (dtype, chunks), in_tasks.grids)
+        made = applied(build, kernel, [x for x, _ in inputs], (dtype, chunks), in_tasks)
         made._alternative = in_tasks
     maker = made._backing if has_grid(made) else made._alternative
-    maker.inputs = [with_name(x.copy(), given_name(x)) for x, _ in inputs]
+    maker.inputs = [with_name(unless_confirmed(x.copy()), given_name(x)) for x, _ in inputs]
     if type(calls := next(iter(getattr(kernel, "args", ())), None)) is Calls:
         maker.inputs += [calls.origins[number] for number in calls.reads[-1]]
     return made
