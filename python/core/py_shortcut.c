@@ -77,6 +77,10 @@ is_special_power(const struct call *call)
         return dtype == TESS_BOOL ||
                (exponent->whole < 0 && dtype != TESS_F32 && dtype != TESS_F64);
     }
+    if (exponent->kind == TSI_PY_ARRAY) {
+        const tess_dtype other = tess_array_dtype(exponent->array->array);
+        return dtype != TESS_F32 && dtype != TESS_F64 && other != TESS_F32 && other != TESS_F64;
+    }
     return exponent->kind == TSI_PY_REAL && exponent->real == 0.5;
 }
 

@@ -55,9 +55,15 @@ def test_filters_are_sums_over_windows(mode, padding):
 
 def test_smoothing_spreads_a_point():
     point = da.from_array(np.pad([[1]], 8), chunks=5)
-    near(da.ndimage.uniform_filter(point, (3, 5)), np.pad(np.full((3, 5), 1 / 15), ((7,), (6,))))
+    near(
+        da.ndimage.uniform_filter(point, (3, 5), float),
+        np.pad(np.full((3, 5), 1 / 15), ((7,), (6,))),
+    )
     bell = np.exp(-(np.arange(-8, 9) ** 2) / 8)
-    near(da.ndimage.gaussian_filter(point, (0, 2)), np.pad([bell / bell.sum()], ((8,), (0,))))
+    near(
+        da.ndimage.gaussian_filter(point, (0, 2), output=float),
+        np.pad([bell / bell.sum()], ((8,), (0,))),
+    )
     same(da.ndimage.convolve1d(point, [1, 2, 3], 0), np.pad([[1], [2], [3]], ((7,), (8,))))
     same(da.ndimage.correlate(da.ones((0, 3)), np.ones((2, 2))), np.ones((0, 3)))
 

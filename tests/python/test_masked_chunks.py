@@ -67,6 +67,7 @@ def test_variables_of_netcdf(tmp_path, anywhere):
         assert packed[...].tolist() == DATA.tolist()
         x = da.from_array(packed, 3, lock=True)
         check(x.sum(0).persist(scheduler="threads"), DATA.sum(0))
+        np.testing.assert_array_equal(x.filled().compute(scheduler="threads"), packed[...].filled())
 
 
 def test_a_function_without_masks_takes_a_source_until_something_is_masked():

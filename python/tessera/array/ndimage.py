@@ -8,7 +8,8 @@ does not have this module.
 Notes
 -----
 The correlations, the convolutions, `uniform_filter` and `gaussian_filter` choose a dtype that holds
-their result, whereas SciPy keeps that of the input. Pass `output=input.dtype` to get SciPy's dtype.
+their result, whereas SciPy keeps that of the input. For integers, that changes the values and causes a
+warning. Pass `output=input.dtype` to get SciPy's dtype.
 """
 
 from __future__ import annotations
@@ -17,6 +18,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera import _core
+from tessera._util.warnings import warn
 from tessera.array._base.calls import make, routine
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import FUNCTIONS
@@ -97,7 +100,24 @@ def _convolve(
     return _correlate(x, make.flip(_conjugate(w), None), output, mode, cval, origins, axis)
 
 
+def _warn_of_dtype(x: Array, output: Any, chosen: np.dtype[Any]) -> None:
+    if output is None and x.dtype.kind in "biu" and chosen != x.dtype and chosen.kind != "c":
+        warn(
+            f"filter: the result has the dtype {chosen}, whereas SciPy converts it to {x.dtype}; "
+            "pass output= to choose one of them"
+        )
+
+
+def _skipping_zeros(x: Array, weights: Any, output: Any) -> Any:
+    """Return an output dtype if a weight of zero may meet NaN. With one, such weights are skipped."""
+    if output is not None or x.dtype.kind not in "fc":
+        return output
+    may_have_zeros = isinstance(weights, _core.Array) or not np.all(weights)
+    return np.result_type(x.dtype, asarray(weights).dtype) if may_have_zeros else None
+
+
 def _inexact(x: Array, output: Any) -> Any:
+    _warn_of_dtype(x, output, np.dtype(float))
     return float if output is None and x.dtype.kind in "biu" else output
 
 
@@ -154,12 +174,13 @@ def correlate(
 
     Notes
     -----
-    Without `output` and `origin`, sums are computed in the dtype of the result, and a weight of
-    zero passes NaN on. SciPy leaves such weights out.
+    Without `output` and `origin`, sums may be computed in the dtype of the result. Weights of zero
+    are left out, as in SciPy, so they do not pass NaN on.
     """
     x = asarray(input)
     w, origins = _arguments.spread(x, weights, _arguments.chosen_axes(x, axes), origin)
-    return _correlate(x, w, output, mode, cval, origins)
+    _warn_of_dtype(x, output, np.result_type(x.dtype, w.dtype))
+    return _correlate(x, w, _skipping_zeros(x, weights, output), mode, cval, origins)
 
 
 def convolve(
@@ -186,7 +207,8 @@ def convolve(
     """
     x = asarray(input)
     w, origins = _arguments.spread(x, weights, _arguments.chosen_axes(x, axes), origin)
-    return _convolve(x, w, output, mode, cval, origins)
+    _warn_of_dtype(x, output, np.result_type(x.dtype, w.dtype))
+    return _convolve(x, w, _skipping_zeros(x, weights, output), mode, cval, origins)
 
 
 def correlate1d(
@@ -218,6 +240,7 @@ def correlate1d(
     """
     x = asarray(input)
     w, origins = _arguments.spread(x, weights, _arguments.chosen_axes(x, axis), **options)
+    _warn_of_dtype(x, output, np.result_type(x.dtype, w.dtype))
     return _correlate(x, w, output, mode, cval, origins, axis)
 
 
@@ -250,6 +273,7 @@ def convolve1d(
     """
     x = asarray(input)
     w, origins = _arguments.spread(x, weights, _arguments.chosen_axes(x, axis), **options)
+    _warn_of_dtype(x, output, np.result_type(x.dtype, w.dtype))
     return _convolve(x, w, output, mode, cval, origins, axis)
 
 
@@ -286,7 +310,7 @@ def uniform_filter(
     Examples
     --------
     >>> import tessera.array as da
-    >>> da.ndimage.uniform_filter(da.asarray([0, 0, 3, 0, 0]), size=3).compute()
+    >>> da.ndimage.uniform_filter(da.asarray([0, 0, 3.0, 0, 0]), size=3).compute()
     array([0., 1., 1., 1., 0.])
     """
     x = asarray(input)

@@ -38,6 +38,7 @@ from tessera.array._ops.convert import (
     without_mask,
 )
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
+from tessera.array._ops.indexing.keys import warn_of_masked_condition
 
 # Results of these are masked where they are not defined.
 DIVIDING = ("divide", "floor_divide", "fmod", "remainder")
@@ -396,7 +397,10 @@ def as_index(x: Any) -> Any:
         return x
     if policy.ignores_index_masks:
         return x.data
-    return x.filled(False) if x.dtype == bool else without_mask(x, "x[…]")
+    if x.dtype != bool:
+        return without_mask(x, "x[…]")
+    warn_of_masked_condition()
+    return x.filled(False)
 
 
 def _protected(old: MaskedArray, new: MaskedArray) -> MaskedArray:

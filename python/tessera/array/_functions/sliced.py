@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import math
+import sys
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -73,6 +74,14 @@ def _masked_type(dtype: np.dtype[Any], meta: Any) -> MaskedType:
     return MaskedType(dtype, fill_value, bool(meta.hardmask))
 
 
+def _with_netcdf_fill(kind: MaskedType, variable: Any) -> MaskedType:
+    """netCDF4 sets the fill value only in slices that have masked elements."""
+    default = sys.modules["netCDF4"].default_fillvals.get(variable.dtype.str[1:])
+    fill = np.ravel(getattr(variable, "missing_value", getattr(variable, "_FillValue", default)))
+    is_number = fill.size > 0 and fill.dtype.kind in "iuf" and kind.dtype.kind in "iuf"
+    return kind._replace(fill_value=fill.astype(kind.dtype)[0]) if is_number else kind
+
+
 def _type_of_chunks(source: Any, getitem: Any, lock: Any, meta: Any) -> Any:
     """Find out the type of the chunks: from `meta`, or from an empty slice, as Dask does."""
     if not can_be_stored(source.dtype) or is_scipy(source):
@@ -82,7 +91,8 @@ def _type_of_chunks(source: Any, getitem: Any, lock: Any, meta: Any) -> Any:
         with contextlib.suppress(Exception), lock:
             meta = source[(slice(0, 0),) * len(source.shape)]
             if isinstance(meta, np.ma.MaskedArray):
-                return _masked_type(meta.dtype, meta)  # netCDF4 scales integers to floats
+                kind = _masked_type(meta.dtype, meta)  # netCDF4 scales integers to floats
+                return _with_netcdf_fill(kind, source) if library == "netCDF4" else kind
     # The slices of a foreign source may be lazy, and then only converting them shows a mask.
     if declares_foreign(meta) or (is_foreign(source) and (meta is None or getitem is None)):
         return ChunkType(source.dtype, meta)

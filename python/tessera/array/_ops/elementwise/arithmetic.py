@@ -117,9 +117,9 @@ def divmod() -> None:
 def power() -> None:
     """Raise `x1` to the power `x2`, as `x1 ** x2` does.
 
-    For integers, a negative exponent gives the result rounded towards zero, where NumPy and Dask
-    raise an error. Under `python -m tessera`, a negative scalar exponent raises ValueError. `pow` is
-    another name for this function.
+    For integers, a negative element of an array of exponents makes the compute raise ValueError. A
+    negative scalar exponent gives the result rounded towards zero, with a warning; under
+    `python -m tessera` it raises ValueError. `pow` is another name for this function.
 
     Examples
     --------
@@ -348,7 +348,10 @@ def nextafter() -> None:
 
 @unary
 def spacing() -> None:
-    """Return the step from each element to the next floating-point number away from zero."""
+    """Return the step from each element to the next floating-point number away from zero.
+
+    For float16, the step is towards plus infinity, as in NumPy.
+    """
 
 
 @unary

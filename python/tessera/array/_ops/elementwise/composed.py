@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -80,6 +81,16 @@ def _isnat(x: Any) -> Array:
     return FUNCTIONS["isnan"](times)
 
 
+def _spacing(x: Any) -> Array:
+    """For float16 alone, NumPy steps towards plus infinity instead of away from zero."""
+    (x,) = _meeting("spacing", x)
+    if x.dtype != np.float16:
+        return make.spacing(x)
+    step = FUNCTIONS["nextafter"](x, np.inf) - x
+    return FUNCTIONS["where"](FUNCTIONS["isinf"](x), np.nan, step)
+
+
+FUNCTIONS["spacing"] = ufunc("spacing", 1, _spacing)
 FUNCTIONS["isnat"] = ufunc("isnat", 1, _isnat)
 FUNCTIONS |= {"degrees": FUNCTIONS["rad2deg"], "radians": FUNCTIONS["deg2rad"]}
 
@@ -266,6 +277,15 @@ def select(condlist: Sequence[Any], choicelist: Sequence[Any], default: Any = 0)
     return make.select(conditions, choices, otherwise)
 
 
+def _piece(x: Array, condition: Array, function: Any, args: Any, options: Any) -> Any:
+    """Return an array that has the results of a function of the selected elements in their places."""
+    if x.ndim == 0:
+        return _weak(function(x, *args, **options))
+    made, mask = x.copy(), np.broadcast_to(condition.astype(bool), x.shape)
+    made[mask] = function(x[mask], *args, **options)
+    return made
+
+
 def piecewise(x: Any, condlist: Any, funclist: Sequence[Any], *args: Any, **options: Any) -> Array:
     """Evaluate a function that is defined in pieces.
 
@@ -288,21 +308,25 @@ def piecewise(x: Any, condlist: Any, funclist: Sequence[Any], *args: Any, **opti
 
     Notes
     -----
-    Each function is called once, with all of `x` as a lazy array, so it must work element by
-    element. NumPy and Dask pass it a NumPy array of only the selected elements.
+    Each function is called once, with a lazy vector of all the elements that its condition
+    selects. Dask calls it for each chunk.
     """
     whole = asarray(x)
     is_list = isinstance(condlist, (list, tuple)) and len(condlist) > 0
     depth = np.ndim(condlist[0]) + 1 if is_list else np.ndim(condlist)
     is_single = depth == whole.ndim or (depth <= 1 and whole.ndim > 0)
     conditions = [asarray(part) for part in ([condlist] if is_single else condlist)]
-    pieces = [_weak(f(whole, *args, **options) if callable(f) else f) for f in funclist]
-    otherwise = pieces.pop() if len(pieces) == len(conditions) + 1 else None
-    if len(pieces) != len(conditions):
+    if len(funclist) - len(conditions) not in (0, 1):
         raise ValueError(
-            f"piecewise: got {len(conditions)} conditions and {len(pieces)} functions; give one "
+            f"piecewise: got {len(conditions)} conditions and {len(funclist)} functions; give one "
             "function for each condition, and at most one more"
         )
+    rest = ~functools.reduce(FUNCTIONS["logical_or"], conditions, asarray(False))
+    pieces = [
+        _piece(whole, condition, f, args, options) if callable(f) else _weak(f)
+        for f, condition in zip(funclist, [*conditions, rest], strict=False)
+    ]
+    otherwise = pieces.pop() if len(pieces) > len(conditions) else None
     return make.piecewise(whole, conditions, pieces, otherwise)
 
 

@@ -10,8 +10,11 @@ from typing import TYPE_CHECKING, Any, overload
 import numpy as np
 
 from tessera import _core
+from tessera._graph.collections import has_grid
 from tessera._util import policy
+from tessera._util.warnings import warn
 from tessera.array._base.adapt import become
+from tessera.array._base.calls import make
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import cast
 from tessera.array._ops.convert import WEAK, asarray, chunked_alike
@@ -65,6 +68,14 @@ def _choose(mask: Any, x: Array, y: Any) -> Array:
     return made
 
 
+def required(x: Array, condition: Array, message: str) -> Array:
+    """Return `x`, whose compute raises ValueError where the condition is false.
+
+    A grid needs no such check, because NumPy itself works on its chunks.
+    """
+    return x if has_grid(x) else make.require(x, condition, message)
+
+
 def assigned_to_out(name: str, made: Array, out: Any, mask: Any = True) -> Array:
     """`made`, which from now on `out` stands for if that is given, as in NumPy; where the mask is
     false, `out` stays as it is."""
@@ -112,6 +123,11 @@ def _apply(
     name: str, apply: Function, operands: tuple[Any, ...], out: Any, where: Any, dtype: Any
 ) -> Any:
     """The operation with NumPy's options. Where it is not to compute, and into no array, are zeros."""
+    if name == "power" and where is not True and not np.isscalar(operands[1]):
+        operands = (
+            operands[0],
+            _choose(where, asarray(operands[1]), False),
+        )  # only these are checked
     made: Any = apply(*(operands if dtype is None else _cast_for(name, operands, dtype)))
     if not isinstance(made, tuple):
         return assigned_to_out(name, made, out, where)
@@ -171,13 +187,24 @@ def ufunc(name: str, arity: int, apply: Function) -> Function:
     return function
 
 
+def _with_checked_exponent(power: Array, exponent: Any) -> Array:
+    """NumPy refuses negative powers of integers, which the engine rounds towards zero."""
+    message = "power: integers cannot be raised to a negative power; use floats"
+    if not np.isscalar(exponent):
+        return required(power, exponent >= 0, message) if exponent.dtype.kind == "i" else power
+    if isinstance(exponent, (int, np.integer)) and exponent < 0:
+        if policy.refuses_negative_powers:
+            raise ValueError(message)
+        warn("power: a negative power of integers is rounded towards zero; NumPy raises an error")
+    return power
+
+
 def _power(x: Any, y: Any) -> Any:
     """As in NumPy, the scalar exponent 0.5 means `sqrt`, which differs from `pow` at -0 and -inf."""
     base, exponent = fitted("power", x, y)
     made = _core.map(_core.ELEMENTWISE["power"][0], base, exponent)
-    is_refused = policy.refuses_negative_powers and isinstance(y, (int, np.integer)) and y < 0
-    if is_refused and made.dtype.kind in "iu":
-        raise ValueError(f"power: integers cannot be raised to the negative power {y}; use floats")
+    if made.dtype.kind == "i":
+        return _with_checked_exponent(made, y if np.isscalar(y) else exponent)
     if isinstance(y, (float, np.floating)) and y == 0.5 and made.dtype.kind == "f":
         return FUNCTIONS["sqrt"](asarray(base, made.dtype))
     if type(y) is complex and y.imag == 0:  # whole exponents then need only products

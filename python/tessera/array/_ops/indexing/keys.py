@@ -10,6 +10,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._util import policy
+from tessera._util.warnings import warn
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import boxed
@@ -33,6 +34,14 @@ def _bounded(number: Any) -> int | None:
     return None if number is None else max(-INDEX_MAX, min(INDEX_MAX, operator.index(number)))
 
 
+def warn_of_masked_condition() -> None:
+    """Warn that an index does not select where it is masked."""
+    warn(
+        "x[…]: a masked condition selects nothing where it is masked, whereas NumPy and Dask use "
+        "its data there; index with condition.filled(False) or condition.data"
+    )
+
+
 def _entry(part: Any) -> Any:
     """One entry of a key as None, …, an int, a slice or an array."""
     if part is None or part is Ellipsis or (type(part) is int and abs(part) <= INDEX_MAX):
@@ -46,6 +55,8 @@ def _entry(part: Any) -> Any:
     if hasattr(part, "__index__") and not isinstance(part, (bool, np.bool_, np.ndarray)):
         return _bounded(part)
     is_missing_false = has_mask(part) and part.dtype == bool and not policy.ignores_index_masks
+    if is_missing_false and (part.data & part.mask).any():
+        warn_of_masked_condition()
     data = part.filled(False) if is_missing_false else np.asarray(part)
     if data.ndim == 0 and data.dtype.kind in "iu":
         return _bounded(data)

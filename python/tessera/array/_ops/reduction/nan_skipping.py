@@ -405,8 +405,8 @@ def nanargmin(
 
     Notes
     -----
-    The index is -1 if all elements are NaN, where NumPy and Dask raise an error. Dask does not
-    accept a tuple of axes or `where`.
+    The compute raises ValueError if all elements are NaN. With `where`, the index is -1 then.
+    Dask does not accept a tuple of axes or `where`.
     """
 
 
@@ -448,6 +448,6 @@ def nanargmax(
 
     Notes
     -----
-    The index is -1 if all elements are NaN, where NumPy and Dask raise an error. Dask does not
-    accept a tuple of axes or `where`.
+    The compute raises ValueError if all elements are NaN. With `where`, the index is -1 then.
+    Dask does not accept a tuple of axes or `where`.
     """

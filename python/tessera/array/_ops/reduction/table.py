@@ -15,7 +15,7 @@ from tessera.array._base.chunks import Axes, axes_of
 from tessera.array._base.dtypes import kind_of
 from tessera.array._base.encoded import cast
 from tessera.array._ops.convert import asarray, optional
-from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
+from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, required
 from tessera.array._ops.manipulation.axes import moveaxis
 
 if TYPE_CHECKING:
@@ -136,6 +136,8 @@ def _reduce(
         made = _core.reduce(number, x, axes, keepdims, ddof)
     else:
         made = of_some(name, x, (axes, keepdims), where, initial, ddof)
+    if name in ("nanargmin", "nanargmax") and where is True and kind_of(x.dtype) == "f":
+        made = required(made, made >= 0, f"{name}: All-NaN slice encountered")
     return made if dtype is None else made.astype(dtype)
 
 

@@ -5,10 +5,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, overload
 
-from tessera.array._base.calls import make, number_of
+import numpy as np
+
+from tessera import _core
+from tessera._util.warnings import warn
+from tessera.array._base.calls import make, number_of, routine
 from tessera.array._base.chunks import axes_in
 from tessera.array._ops.convert import asarray, optional
 from tessera.array._ops.creation.basic import full
+from tessera.array._ops.elementwise.table import FUNCTIONS, required
 from tessera.array._ops.manipulation.shape import atleast_1d
 
 if TYPE_CHECKING:
@@ -17,6 +22,23 @@ if TYPE_CHECKING:
 __all__ = ["convolve", "correlate", "gradient", "interp"]
 
 MODES = ("full", "same", "valid")
+
+
+def _slid(name: str, a: Any, v: Any, mode: str) -> Array:
+    """The engine pads the larger operand with zeros, which gives NaN for weights that are not finite."""
+    arrays = [atleast_1d(a), atleast_1d(v)]
+    at = int(arrays[0].size >= arrays[1].size)
+    given, weights = (a, v)[at], arrays[at]
+    if mode != "valid" and weights.dtype.kind in "fc" and weights.size > 1:
+        message = (
+            f"{name}: the smaller operand has NaN or infinities, which spread further at the edges "
+            'than in NumPy; replace them, or use mode="valid"'
+        )
+        if isinstance(given, _core.Array):
+            arrays[at] = required(weights, FUNCTIONS["isfinite"](weights), message)
+        elif not np.isfinite(given).all():
+            warn(message)
+    return routine(name)(*arrays, number_of(f"{name}: mode", mode, MODES))
 
 
 def convolve(a: Any, v: Any, mode: str = "full") -> Array:
@@ -45,7 +67,7 @@ def convolve(a: Any, v: Any, mode: str = "full") -> Array:
     >>> da.convolve(da.asarray([1, 2, 3], chunks=2), [1, 1]).compute()
     array([1, 3, 5, 3])
     """
-    return make.convolve(atleast_1d(a), atleast_1d(v), number_of("convolve: mode", mode, MODES))
+    return _slid("convolve", a, v, mode)
 
 
 def correlate(a: Any, v: Any, mode: str = "valid") -> Array:
@@ -68,7 +90,7 @@ def correlate(a: Any, v: Any, mode: str = "valid") -> Array:
     -----
     Dask does not have this function.
     """
-    return make.correlate(atleast_1d(a), atleast_1d(v), number_of("correlate: mode", mode, MODES))
+    return _slid("correlate", a, v, mode)
 
 
 @overload

@@ -11,7 +11,7 @@ from tessera import _core
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import axes_of
 from tessera.array._ops.convert import asarray
-from tessera.array._ops.elementwise.table import assigned_to_out
+from tessera.array._ops.elementwise.table import assigned_to_out, required
 from tessera.array._ops.elementwise.table import where as choose
 from tessera.array._ops.manipulation.shape import broadcast_to, moveaxis
 from tessera.array._ops.reduction.table import FUNCTIONS_OF_TABLE, STATISTICS, Axis, mask_of
@@ -182,14 +182,20 @@ def _variables(what: str, arrays: tuple[Any, Any], rowvar: bool) -> Array:
 
 
 def _observed(weights: Any, are_whole: bool) -> Array | None:
-    """What is known of weights is checked; arrays are not computed for that."""
-    if weights is not None and not isinstance(weights, _core.Array):
-        weights = np.asarray(weights)
-        if are_whole and np.any(weights % 1 != 0):
-            raise TypeError("cov: fweights must be integer")
-        if np.any(weights < 0):
-            raise ValueError("cov: weights cannot be negative")
-    return None if weights is None else asarray(weights)
+    """Check weights now, or in the compute if they are lazy."""
+    if weights is None:
+        return None
+    if isinstance(weights, _core.Array):
+        lazy = asarray(weights)
+        if are_whole and lazy.dtype.kind == "f":
+            lazy = required(lazy, lazy % 1 == 0, "cov: fweights must be integer")
+        return required(lazy, ~(lazy < 0), "cov: weights cannot be negative")
+    weights = np.asarray(weights)
+    if are_whole and np.any(weights % 1 != 0):
+        raise TypeError("cov: fweights must be integer")
+    if np.any(weights < 0):
+        raise ValueError("cov: weights cannot be negative")
+    return asarray(weights)
 
 
 def cov(
@@ -232,7 +238,7 @@ def cov(
 
     Notes
     -----
-    Weights that are Tessera arrays are not checked for negative values.
+    Weights that are Tessera arrays are checked by the compute.
 
     Examples
     --------

@@ -12,7 +12,7 @@ from tessera import _core
 from tessera.array._base.calls import make, routine
 from tessera.array._base.chunks import axes_of
 from tessera.array._ops.convert import WEAK, asarray
-from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, where
+from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, required, where
 from tessera.array._ops.manipulation.shape import moveaxis
 from tessera.array._ops.reduction.table import FUNCTIONS_OF_TABLE, Axis, of_some
 from tessera.array._ops.statistics.descriptive import weights_of
@@ -202,7 +202,10 @@ def _quantile(
         each = weights_of(name, x, weights, axes)
         axes = tuple(range(x.ndim)) if axes is None else axes
         found = _weighted(x, make.ravel(shares) / whole, axes, each, name.startswith("nan"))
-        made = make.reshape(found, made.shape)
+        total = each.sum(axes, float)
+        are_valid = (each >= 0).all(axes) & (total > 0) & (total < np.inf)
+        message = f"{name}: the weights must be finite and not negative, and not all zero"
+        made = make.reshape(required(found, are_valid, message), made.shape)
     return assigned_to_out(name, made, out)
 
 
