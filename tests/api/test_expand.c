@@ -178,7 +178,7 @@ Test(api_expand, a_cut_remembers_the_lowest_and_the_highest_versions_of_its_func
     for (int i = 0; i < STEPS; i++) {
         versions[i] = (uint64_t)i;
         const tess_apply apply = {.function = "expand.twice",
-                                  .tied = tess_from_memory_with(s, &versions[i], TESS_U8,
+                                  .tied = tess_from_memory_with(s, (void *)&versions[i], TESS_U8,
                                                                 TESS_SHAPE(8), NULL, TESS_CHUNKS(8),
                                                                 release, &lender)};
         x = tess_map_blocks(&apply, &x, 1);

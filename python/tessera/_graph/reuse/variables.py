@@ -97,7 +97,7 @@ def summary(value: Any, depth: int = 2) -> Hashable:
         array = np.asarray(value)
         return array.dtype, array.shape, _checksum(array)
     if issubclass(kind, _core.Array):  # usually the loop's state, of which only the shape is read
-        return kind
+        return None
     if kind is types.FunctionType:
         return kind, value.__code__
     if issubclass(kind, SEQUENCES) and depth > 0:

@@ -139,6 +139,8 @@ def _parts(value: Any) -> Any:
 def fingerprint(value: Any, seen: dict[int, Any] | None = None) -> Hashable:
     """Return a key that is equal for values that the interpreter treats alike, or raise Unique."""
     kind, seen = type(value), {} if seen is None else seen
+    if kind is int:  # Python refuses to print very long ones
+        return kind, value
     if kind in SCALARS:
         return kind, value.tobytes() if kind in NUMPY_SCALARS else repr(value)
     if kind is np.ndarray:
