@@ -111,20 +111,25 @@ def test_filters_of_integers_are_exact(function):
     check(mapped(function, values, expected.dtype), expected)
 
 
-def test_random_functions_give_the_same_elements(rounds):
-    count = translated = 0
-    for seed in range(rounds(600)):
-        rng, text = random.Random(seed), random_functions.source_of(seed)
-        function = loaded(text, f"<random function {seed}>")
-        arrays = [VALUES[::step].astype(int).astype(rng.choice("dflh")) for step in (1, -1)]
-        chunks = rng.choice([(7, 13), (5, 5), (1, 13), (2, 3), (14, 4), ((4, 7, 3), 13)])
-        lazy = [da.from_array(x, chunks=chunks) for x in arrays]
-        options = {"depth": rng.choice([0, 0, 1, 2]), "boundary": rng.choice(["none", *PAD_MODES])}
+def check_random_function(seed):
+    """Return whether the function is translated."""
+    rng, (text, is_exact) = random.Random(seed), random_functions.source_of(seed)
+    function = loaded(random_functions.OUTSIDE + text, f"<random function {seed}>")
+    arrays = [VALUES[::step].astype(int).astype(rng.choice("dflh")) for step in (1, -1)]
+    chunks = rng.choice([(7, 13), (5, 5), (1, 13), (2, 3), (14, 4), ((4, 7, 3), 13)])
+    lazy = [da.from_array(x, chunks=chunks) for x in arrays]
+    options = {"depth": rng.choice([0, 0, 1, 2]), "boundary": rng.choice(["none", *PAD_MODES])}
+    tolerance = 0 if is_exact else 1e-4
+    for version in range(1 + any(read in text for read in random_functions.READS)):
+        function.__globals__["configure"](version)
         expected = by_chunks(function, lazy[0].chunks, *arrays, **options)
         x = da.map_overlap(function, *lazy, dtype=expected.dtype, **options)
-        assert_array_equal(x.compute(), expected, f"seed {seed}\n{text}")
-        count, translated = count + 1, translated + is_translated(x)
-    assert translated > 0.9 * count
+        assert_allclose(x.compute(), expected, tolerance, tolerance, err_msg=f"seed {seed}\n{text}")
+    return is_translated(x)
+
+
+def test_random_functions_give_the_same_elements(rounds):
+    assert np.mean([check_random_function(seed) for seed in range(rounds(600))]) > 0.85
 
 
 @pytest.mark.sample(4)

@@ -8,6 +8,7 @@
 #include "engine/graph/axes.h"
 #include "engine/graph/complex.h"
 #include "engine/ops/fft/fft_axis.h"
+#include "engine/ops/fft/fft_mirror.h"
 
 // Longer ones could not be stored, and their factors would take long to find.
 #define LENGTH_MAX ((int64_t)1 << 48)
@@ -84,14 +85,40 @@ transform(tess_array *x, tess_shape lengths, tess_order axes, tess_fft_norm norm
     return x;
 }
 
+// The spectrum of real samples is exactly symmetric, so that rounding never decides which of two
+// mirrored peaks is higher. The complex transform then only checks the arguments and gives the
+// chunks.
+static tess_array *
+full_transform(tess_array *x, tess_shape lengths, tess_order axes, tess_fft_norm norm, int kind)
+{
+    tess_array *general = transform(x, lengths, axes, norm, kind);
+    if (general->status != TESS_OK || tsi_complex_is(x) || axes.ndim == 0) {
+        return general;
+    }
+    uint32_t set = 0;
+    for (int i = 0; i < axes.ndim; i++) {
+        axes.axis[i] = (axes.axis[i] + x->grid.ndim) % x->grid.ndim;
+        set |= UINT32_C(1) << axes.axis[i];
+    }
+    if (__builtin_popcount(set) < axes.ndim) {
+        return general; // an axis is transformed twice
+    }
+    // For real samples, the inverse is the conjugate of the forward transform with its scale.
+    if (kind == INVERSE && norm != TESS_FFT_ORTHO) {
+        norm = norm == TESS_FFT_FORWARD ? TESS_FFT_BACKWARD : TESS_FFT_FORWARD;
+    }
+    return tsi_fft_mirror(transform(x, lengths, axes, norm, REAL), axes, &general->grid,
+                          kind == INVERSE);
+}
+
 TSI_BUILD(fft, tess_array *x, int64_t length, int axis, tess_fft_norm norm)
 {
-    return transform(x, TESS_SHAPE(length), TESS_ORDER(axis), norm, 0);
+    return full_transform(x, TESS_SHAPE(length), TESS_ORDER(axis), norm, 0);
 }
 
 TSI_BUILD(ifft, tess_array *x, int64_t length, int axis, tess_fft_norm norm)
 {
-    return transform(x, TESS_SHAPE(length), TESS_ORDER(axis), norm, INVERSE);
+    return full_transform(x, TESS_SHAPE(length), TESS_ORDER(axis), norm, INVERSE);
 }
 
 TSI_BUILD(rfft, tess_array *x, int64_t length, int axis, tess_fft_norm norm)
@@ -116,12 +143,12 @@ TSI_BUILD(ihfft, tess_array *x, int64_t length, int axis, tess_fft_norm norm)
 
 TSI_BUILD(fftn, tess_array *x, tess_shape lengths, tess_order axes, tess_fft_norm norm)
 {
-    return transform(x, lengths, axes, norm, 0);
+    return full_transform(x, lengths, axes, norm, 0);
 }
 
 TSI_BUILD(ifftn, tess_array *x, tess_shape lengths, tess_order axes, tess_fft_norm norm)
 {
-    return transform(x, lengths, axes, norm, INVERSE);
+    return full_transform(x, lengths, axes, norm, INVERSE);
 }
 
 TSI_BUILD(rfftn, tess_array *x, tess_shape lengths, tess_order axes, tess_fft_norm norm)
