@@ -13,12 +13,12 @@ import copyreg
 import functools
 import mmap
 import os
+import struct
 import sys
 import threading
 import time
 import types
 import weakref
-from collections import OrderedDict
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -30,17 +30,25 @@ from tessera._serialize.identity import Remembered, digest, serial_of, unique_ke
 PLAIN = (type(None), bool, int, float, complex, str, bytes, range, type(...))
 DECIMAL_BITS_MAX = 2048  # Python may refuse to print longer integers in decimal digits
 SLAB_BYTES = 2**24  # of a NumPy array that has to be copied before it is hashed
+# The tokens that these packages define leave something out, such as the encoding of a variable.
+PARTIAL_TOKENS = ("pint", "xarray")
+UNHASHED_ATTRIBUTES = ("__slotnames__", "_abc_impl", "__annotations__", "__dataclass_fields__")
 STARTED_NS = time.time_ns()
 CLOCK_SLACK_NS = 3600 * 10**9  # since the clock may be set back or ahead while a program runs
 
 _open: contextvars.ContextVar[tuple[int, ...]] = contextvars.ContextVar("open", default=())
 _is_strict = contextvars.ContextVar("is_strict", default=False)
-_is_for_key = contextvars.ContextVar("is_for_key", default=False)
+# While keys are made, this has the hashes of the classes that have been seen.
+_key_classes = contextvars.ContextVar[dict[int, Any] | None]("key_classes", default=None)
 _private = weakref.WeakValueDictionary[int, Any]()
 
 
 class TokenizationError(RuntimeError):
     """An object has no token that an equal object would have too."""
+
+
+def _is_for_key() -> bool:
+    return _key_classes.get() is not None
 
 
 def _identity(value: Any) -> Any:
@@ -119,6 +127,8 @@ class _Normalizer:
 
     def __call__(self, value: Any) -> Any:
         if type(value) in PLAIN:
+            if value != value:  # the text of a NaN has neither its sign nor its payload
+                return type(value).__name__, struct.pack("<2d", value.real, value.imag)
             is_long = type(value) is int and value.bit_length() > DECIMAL_BITS_MAX
             return ("int", hex(value)) if is_long else value
         above = _open.get()
@@ -126,7 +136,8 @@ class _Normalizer:
             return "cycle", above.index(id(value))
         before = _open.set((*above, id(value)))
         try:
-            return self.dispatch(type(value))(value)
+            plain = self.dispatch(kind := type(value))(value)
+            return (kind.__module__, kind.__qualname__, plain) if _is_for_key() else plain
         finally:
             _open.reset(before)
 
@@ -177,30 +188,51 @@ def tokenize(*args: Any, ensure_deterministic: bool | None = None, **kwargs: Any
         _is_strict.reset(before)
 
 
+def _key_of_row(values: Iterable[Any]) -> str:
+    try:
+        return digest(repr(_each(values)).encode())
+    except RecursionError:
+        return unique_key()
+
+
+def keys_of(rows: Iterable[Iterable[Any]]) -> list[str]:
+    """Return `key_of(*row)` for each row. A class that several rows use is hashed once."""
+    classes, strictness = _key_classes.set({}), _is_strict.set(False)
+    try:
+        return list(map(_key_of_row, rows))
+    finally:
+        _key_classes.reset(classes)
+        _is_strict.reset(strictness)
+
+
 def key_of(*values: Any) -> str:
     """Return a token that may identify a task, because equal keys mean equal results.
 
-    It differs from `tokenize` for a lazy array that reads the caller's memory. Two such arrays may
-    have equal elements now and different ones at the compute, so the memory itself counts.
+    Unlike `tokenize`, it separates equal values that a function can tell apart: by their classes, by
+    the order of a dict, or by the order of an array in memory. Two lazy arrays that read the caller's
+    memory may have equal elements now and different ones at the compute, so that memory counts too.
     """
-    before = _is_for_key.set(True)
-    try:
-        return tokenize(*values, ensure_deterministic=False)
-    except RecursionError:
-        return unique_key()
-    finally:
-        _is_for_key.reset(before)
+    return keys_of([values])[0]
+
+
+def _has_own_token(value: Any) -> bool:
+    if not hasattr(type(value), "__dask_tokenize__") or value.__dask_tokenize__ is None:
+        return False
+    module = str(getattr(value.__dask_tokenize__, "__module__", ""))
+    return not _is_for_key() or module.partition(".")[0] not in PARTIAL_TOKENS
 
 
 def _of_object(value: Any) -> Any:
     kind = type(value)
-    if hasattr(kind, "__dask_tokenize__") and value.__dask_tokenize__ is not None:
-        with contextlib.suppress(ImportError):  # xarray's methods import Dask
-            return normalize_token(value.__dask_tokenize__())
     if kind in (tuple, list):
         return kind.__name__, _each(value)
+    if kind in (dict, types.MappingProxyType) and _is_for_key():
+        return _each(value), _each(value.values())
     if kind in (set, frozenset, dict, types.MappingProxyType):
         return kind.__name__, sorted(map(repr, _each(getattr(value, "items", lambda: value)())))
+    if _has_own_token(value):
+        with contextlib.suppress(ImportError):  # xarray's methods import Dask
+            return normalize_token(value.__dask_tokenize__())
     if kind is object:
         return _identity(value)
     try:
@@ -224,7 +256,21 @@ def _import_path(value: Any) -> str | None:
 
 
 def _of_class(kind: type) -> Any:
-    return _import_path(kind) or (kind.__qualname__, serial_of(kind))
+    """A class of the program is sent with its attributes, which may change between two calls."""
+    if path := _import_path(kind):
+        return path
+    name = kind.__qualname__, serial_of(kind)
+    if (known := _key_classes.get()) is None:
+        return name
+    if id(kind) not in known:
+        known[id(kind)] = kind, name  # its methods may refer to it
+        attributes = {key: one for key, one in vars(kind).items() if key not in UNHASHED_ATTRIBUTES}
+        before = _open.set(())
+        try:
+            known[id(kind)] = kind, _key_of_row((name, kind.__bases__, attributes))
+        finally:
+            _open.reset(before)
+    return known[id(kind)][1]
 
 
 def _names_in(code: types.CodeType) -> set[str]:
@@ -236,9 +282,10 @@ def _of_function(function: Any) -> Any:
     if path := _import_path(function):
         return path
     known = function.__globals__
-    used = {name: known[name] for name in _names_in(function.__code__) if name in known}
+    used = {name: known[name] for name in sorted(_names_in(function.__code__)) if name in known}
     defaults = function.__defaults__, function.__kwdefaults__
-    return _each((function.__code__, function.__closure__, defaults, vars(function), used))
+    name = function.__name__ if _is_for_key() else None
+    return _each((name, function.__code__, function.__closure__, defaults, vars(function), used))
 
 
 def _of_code(code: types.CodeType) -> Any:
@@ -270,8 +317,12 @@ def _contents(x: Any) -> Any:
 
     owner = _owner_of(x)
     if isinstance(owner.base, mmap.mmap) and getattr(owner, "mode", "c") != "c" and owner.filename:
-        place = owner.offset + x.ctypes.data - owner.ctypes.data
-        return file_version(owner.filename), place, x.strides
+        # A write through a mapping need not change the time of the file.
+        if owner.mode == "r" or not _is_for_key():
+            place = owner.offset + x.ctypes.data - owner.ctypes.data
+            return file_version(owner.filename), place, x.strides
+        if x.nbytes > SLAB_BYTES:
+            return unique_key()
     if x.dtype.hasobject:
         return _each(x.ravel().tolist())
     distinct = x[(*(slice(None if step else 1) for step in x.strides), ...)]
@@ -280,12 +331,32 @@ def _contents(x: Any) -> Any:
     flags: Any = ["external_loop", "buffered", "zerosize_ok"]
     for slab in np.nditer(distinct, flags, order="C", buffersize=min(steps, distinct.size or 1)):
         found.update(np.ascontiguousarray(slab).view(np.uint8).data)
-    return distinct.shape, found.hexdigest()
+    return distinct.shape, found.hexdigest(), getattr(owner, "filename", None)
+
+
+def _metadata_of(dtype: Any) -> list[Any]:
+    """Return the metadata of a dtype and of its fields, which its `repr` leaves out."""
+    own = [dict(dtype.metadata)] if dtype.metadata else []
+    if dtype.subdtype is not None:
+        return own + _metadata_of(dtype.base)
+    fields = ((name, _metadata_of(dtype[name])) for name in dtype.names or ())
+    return own + [field for field in fields if field[1]]
+
+
+def details_of(x: Any) -> list[Any]:
+    """Return what a NumPy array has besides its elements, such as a mask or a unit."""
+    details = _metadata_of(x.dtype)
+    if type(x) is getattr(sys.modules.get("numpy.ma"), "MaskedArray", None):
+        # Reading `fill_value` stores it, so that is done on a view.
+        return [*details, x.baseclass, x.mask, x.view().fill_value, x.hardmask, x._optinfo]
+    if type(x) not in (np.ndarray, np.memmap):
+        return [*details, type(x), object.__getstate__(x)]
+    return details
 
 
 def _of_numpy(x: Any) -> Any:
-    extra = () if type(x) in (np.ndarray, np.memmap) else (type(x), getattr(x, "__dict__", None))
-    return repr(x.dtype), x.shape, _contents(np.asarray(x)), _each(extra)
+    is_fortran = _is_for_key() and x.flags.fnc
+    return repr(x.dtype), x.shape, is_fortran, _contents(np.asarray(x)), _each(details_of(x))
 
 
 def _of_lender(lender: Any) -> bytes:
@@ -335,7 +406,7 @@ def array_token(x: Any) -> str:
         return str(x._origin.token())
     packed, lenders = _core.steps(x)
     words = memoryview(packed).cast("Q")
-    tokens = map(_lender_key if _is_for_key.get() else _lender_token, lenders)
+    tokens = map(_lender_key if _is_for_key() else _lender_token, lenders)
     steps: dict[int, tuple[list[int], bytes]] = {}
     at = 0
     while at < len(words):
@@ -381,17 +452,18 @@ RULES: dict[Any, Callable[[Any], Any]] = {
     types.CodeType: _of_code,
     types.CellType: _of_cell,
     np.ndarray: _of_numpy,
-    np.dtype: repr,
-    OrderedDict: lambda value: ("ordered", _each(value.items())),
+    np.dtype: lambda dtype: ("dtype", repr(dtype), _each(_metadata_of(dtype))),
+    memoryview: lambda view: (view.format, view.shape, digest(view.tobytes())),
+    (type({}.keys()), type({}.values()), type({}.items())): _each,
+    (staticmethod, classmethod): lambda method: normalize_token(method.__func__),
+    property: lambda value: _each((value.fget, value.fset, value.fdel)),
     types.ModuleType: lambda module: ("module", module.__name__),
     # Locks do not change what is read.
     (type(threading.Lock()), type(threading.RLock())): lambda lock: "lock",
-    (
-        "dask.SerializableLock",
-        "xarray.SerializableLock",
-        "xarray.CombinedLock",
-        "tessera.SerializableLock",
-    ): lambda lock: "lock",
+    ("xarray.SerializableLock", "xarray.CombinedLock"): lambda lock: "lock",
+    ("dask.SerializableLock", "tessera.SerializableLock"): lambda lock: (
+        normalize_token(lock.token) if _is_for_key() else "lock"
+    ),
     "xarray.CachingFileManager": lambda x: (
         file_version(x._args[0]),
         _each((x._opener, x._kwargs)),

@@ -42,7 +42,10 @@ def rebuilt(value: Any, parts: Sequence[Any]) -> Any:
     if kind in MAPPINGS:
         items = zip(parts[: len(parts) // 2], parts[len(parts) // 2 :], strict=True)
         factory = [value.default_factory] if isinstance(value, defaultdict) else []
-        return kind(*factory, items)
+        made = kind(*factory, items)
+        if kind is OrderedDict:
+            vars(made).update(vars(value))
+        return made
     if kind is slice:
         return slice(*parts)
     if isinstance(value, tuple):

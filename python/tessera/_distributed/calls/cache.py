@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The functions and stored values that this process has used recently."""
+"""The pickles and stored values that this process has used recently."""
 
 from __future__ import annotations
 

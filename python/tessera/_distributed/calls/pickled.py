@@ -71,20 +71,13 @@ def _referenced(reference: Any, given: list[Any]) -> Any:
     return inputs.load([value])[0] if type(value) is Input else value
 
 
-def _argument(part: Any, given: list[Any], *, is_function: bool = False) -> Any:
-    """A call may change its arguments and its function, so it gets copies of its own.
-
-    Only a large function is unpickled once for all calls.
-    """
+def _argument(part: Any, given: list[Any]) -> Any:
+    """A call may change its arguments and its function, so it gets copies of its own."""
     if type(part) is not tuple:
         return given[part[0]] if type(part) is list else part
     data, digest, references = part
     if type(data) is PersistedArray:
-        if is_function and (function := cache.find(("function", digest))) is not None:
-            return function
         data = cache.get(digest, lambda: _bytes_of(part[0]))
-        if is_function and not references and len(data) > payloads.INLINE_BYTES_MAX:
-            return cache.add(("function", digest), payloads.loads(data, []), len(data))
     return payloads.loads(data, [_referenced(one, given) for one in references])
 
 
@@ -161,8 +154,7 @@ def _run(
             handover.drop()
         for _ in range(header.levels):
             given = [one for some in given for one in some]
-        function = _argument(parts[0], given, is_function=True)
-        args = [_argument(part, given) for part in parts[1:]]
+        function, *args = [_argument(part, given) for part in parts]
         named = {name: args.pop(i - len(keywords)) for i, name in enumerate(keywords)}
         result = threads.awaited(function(*args, **named))
         del given, args, named

@@ -3,14 +3,11 @@
 
 from __future__ import annotations
 
-import hashlib
 import inspect
 import itertools
 import os
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
-
-import numpy as np
 
 from tessera._distributed.calls import dispatch, pickled
 from tessera._distributed.calls.inputs import PLAIN
@@ -21,8 +18,8 @@ from tessera._runtime import resources, tickets
 from tessera._runtime.errors import NOT_ON_WORKERS
 from tessera._runtime.tickets import Promise
 from tessera._serialize import pickling, registry
-from tessera._serialize.identity import claim_of
-from tessera._serialize.tokens import key_of
+from tessera._serialize.identity import Claim, claim_of
+from tessera._serialize.tokens import key_of, keys_of
 from tessera._util.nested import leaves
 from tessera._util.warnings import warn
 from tessera.tasks._task import Task, options_of
@@ -65,44 +62,6 @@ def queue_options(kwargs: dict[str, Any]) -> dict[str, Any]:
     """Removes `retries` and `priority`, and returns them under the names of a task's options."""
     names = ("retries", "max_retries"), ("priority", "priority")
     return {ours: value for name, ours in names if (value := kwargs.pop(name, None)) is not None}
-
-
-def _is_plain(array: Any) -> bool:
-    return not array.dtype.hasobject and (
-        type(array) is np.ndarray or isinstance(array, np.generic)
-    )
-
-
-def _described(value: Any) -> Any:
-    """Data whose repr() is the same only for equal arguments of equal types."""
-    if isinstance(value, (np.ndarray, np.generic)) and _is_plain(value):
-        digest = hashlib.sha256(value.tobytes()).digest()
-        return type(value), value.dtype.str, value.shape, digest
-    if isinstance(value, (list, tuple, dict)):
-        parts = value.items() if isinstance(value, dict) else value
-        return type(value), [_described(part) for part in parts]
-    if isinstance(value, Promise):
-        return Promise, getattr(value, "key", None)
-    if type(value) in (int, bool):
-        return type(value), hex(value)
-    if value is None or type(value) in (float, complex, str, bytes, bytearray):
-        return value
-    return object, key_of(value)
-
-
-def keys_of(key: str | Iterable[Any] | None, calls: Sequence[Any], *, pure: bool) -> list[Any]:
-    """A key for each call: those that are given, or a prefix and a token."""
-    if key is not None and not isinstance(key, str):
-        keys = list(key)
-        if len(keys) != len(calls):
-            raise ValueError(f"map: there are {len(keys)} keys for {len(calls)} calls")
-        return keys
-
-    def token(call: Any) -> str:
-        text = repr(_described(call)).encode() if pure else os.urandom(16)
-        return hashlib.sha256(text).hexdigest()[:32]
-
-    return [f"{key or call[0]}-{token(call)}" for call in calls]
 
 
 class Submission:
@@ -218,20 +177,29 @@ class Submission:
         dispatcher.futures.add(future)
         return future
 
-    def futures(self, rows: Iterable[tuple[Any, ...]]) -> list[Future]:
-        key, known = self._key, self._client._by_key
-        if key is None and not self._pure:
-            return [self._start(row) for row in rows]
-        rows, claim = list(rows), None
-        if self._method == "submit" and key is not None:
-            keys = [key]
+    def _keys(self, rows: list[tuple[Any, ...]], claim: Claim) -> list[Any]:
+        """Return a key for each call: those that are given, or a prefix and a token."""
+        key = self._key
+        if key is not None and self._method == "submit":
+            return [key]
+        if key is not None and not isinstance(key, str):
+            keys = list(key)
+            if len(keys) != len(rows):
+                raise ValueError(f"map: there are {len(keys)} keys for {len(rows)} calls")
+            return keys
+        if self._pure:
+            function = self._name or (self._function if self._pickles else claim.key)
+            shared = key_of(function, self._kwargs)
+            tokens = keys_of((shared, *row) for row in rows)
         else:
-            is_sent = self._pickles and self._pure
-            claim = claim_of(self._function)
-            function = self._name or (key_of(self._function) if is_sent else claim.key)
-            text = repr(_described((function, self._kwargs))) if self._pure else ""
-            shared = hashlib.sha256(text.encode()).hexdigest()
-            keys = keys_of(key, [(self._label, shared, row) for row in rows], pure=self._pure)
+            tokens = [os.urandom(16).hex() for _ in rows]
+        return [f"{key or self._label}-{token}" for token in tokens]
+
+    def futures(self, rows: Iterable[tuple[Any, ...]]) -> list[Future]:
+        if self._key is None and not self._pure:
+            return [self._start(row) for row in rows]
+        rows, claim, known = list(rows), claim_of(self._function), self._client._by_key
+        keys = self._keys(rows, claim)
         futures = []
         for row, own in zip(rows, keys, strict=True):
             future = known.get(own)
