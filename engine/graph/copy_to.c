@@ -126,6 +126,10 @@ copy_node(const struct copying *copying, const struct tess_array *node)
         draft.memory.lease->release(draft.memory.lease->user);
         tsi_free(draft.memory.lease);
     }
+    if (copy->status == TESS_OK && (node->kept ? node->may_change : node->repeats_persist)) {
+        copy->repeats_persist = true;
+        session->doubted_move = false;
+    }
     return copy;
 }
 

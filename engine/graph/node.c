@@ -275,11 +275,14 @@ inherit(struct tess_array *node)
     node->may_change =
         node->kind == TSI_NODE_MEMORY || node->kind == TSI_NODE_FILE || node->kind == TSI_NODE_CALL;
     node->has_functions = tsi_node_is_tied(node);
+    node->repeats_persist = false;
     for (int i = 0; i < node->operand_count; i++) {
         const struct tess_array *operand = node->operand[i];
         node->steps = operand->steps > node->steps ? operand->steps : node->steps;
         node->may_change = node->may_change || operand->may_change;
         node->has_functions = node->has_functions || operand->has_functions;
+        node->repeats_persist =
+            node->repeats_persist || (operand->repeats_persist && !operand->kept);
         if (operand->burden.bytes > node->burden.bytes) {
             node->burden.bytes = operand->burden.bytes;
             node->burden.steps = operand->burden.steps;

@@ -228,7 +228,9 @@ struct tess_array {
     // A VIEW of a VIEW, or made of one: the optimizer merges such views.
     bool winds;
     // It is made of memory, a file or a function, which may give other elements the next time.
-    bool may_change;
+    bool may_change : 1;
+    // It is made of such an array that was persisted in another session, and is computed again.
+    bool repeats_persist : 1;
     bool has_functions;   // it is made of a call that has inputs and a tied array, or is one
     bool kept;            // a backend keeps its chunks
     bool is_cached;       // CUT: a backend keeps its chunks for as long as that is convenient

@@ -5,6 +5,7 @@
 
 #include "engine/runtime/planning.h"
 
+#include "engine/base/log.h"
 #include "engine/base/saturate.h"
 #include "engine/graph/half.h"
 #include "engine/graph/history.h"
@@ -240,6 +241,18 @@ find_room(struct tsi_planning *planning, int count)
     planning->cut_bytes_max = planning->purpose == TSI_PURPOSE_DETACH ? 0 : UINT64_MAX;
 }
 
+static void
+warn_of_repeated_persist(struct tess_session *session, const struct tess_array *x)
+{
+    if (x->repeats_persist && !x->kept && !session->doubted_move) {
+        session->doubted_move = true;
+        tsi_log(TSI_LOG_WARNING, "persist: an array is computed again",
+                "%s at %s needs an array that was persisted with another client or session; its "
+                "values differ if its files, memory or functions have changed",
+                x->name, x->site);
+    }
+}
+
 tess_status
 tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *targets, int count)
 {
@@ -250,6 +263,9 @@ tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *ta
         tsi_cut_job_settle_all(session);
     } else if (planning->purpose == TSI_PURPOSE_COMPUTE) {
         planning->purpose = TSI_PURPOSE_PERSIST;
+    }
+    for (int i = 0; i < count && tsi_planning_runs(planning); i++) {
+        warn_of_repeated_persist(session, targets[i].array);
     }
     find_room(planning, count);
     const bool may_cut =

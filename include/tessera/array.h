@@ -62,7 +62,8 @@ TESS_API void tess_scope_end(tess_session *session);
 //
 // Persisted arrays in the expression are not persisted in `session`. A persisted array of up to 256
 // MiB is copied by value if its expression has been discarded, or if it is held in this process and
-// was computed from memory, files or user-defined functions. Any other is recomputed.
+// was computed from memory, files or user-defined functions. Any other is recomputed, and the
+// first compute that does so from such sources prints a warning.
 //
 // If the expression reads memory from tess_from_memory_with(), the copy reads the same memory.
 // `keep` is then called with that memory's `user` pointer, and its `release` callback will be

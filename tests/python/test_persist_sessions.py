@@ -64,3 +64,12 @@ def test_a_client_closes_after_its_scheduler_has_died(daemons):
         daemons.scheduler_process.wait()
     with pytest.raises(RuntimeError, match="closed"):
         x.compute()
+
+
+def test_reading_the_source_of_a_persisted_array_again_warns_once(daemons, capfd):
+    with Client(daemons.file, timeout=PATIENCE):
+        constant, read = da.ones(4).persist(), (da.from_array(np.ones(4)) + 1).persist()
+    assert constant.sum().compute() == 4
+    assert "computed again" not in capfd.readouterr().err
+    assert (read.sum().compute(), read.max().compute()) == (8, 2)
+    assert capfd.readouterr().err.count("computed again") == 1
