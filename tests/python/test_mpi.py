@@ -291,3 +291,11 @@ def test_missing_features_are_refused_by_name(site):
 def test_every_handler_of_atexit_may_communicate(site):
     before = "import atexit; atexit.register(lambda: say(MPI.COMM_WORLD.allreduce(1)))\n"
     assert site.run(*launcher(2), *python("", before)) == ["2", "2"]
+
+
+def test_a_collective_does_not_receive_the_data_of_another_kind(site):
+    code = """
+    if rank == 0: comm.scatter([1, 2])
+    else: fails(comm.bcast, text="ended")
+    """
+    site.run(*launcher(2), *python(code))

@@ -17,7 +17,7 @@ Parser = Callable[[Any, int], list[Flat]]
 class Collectives(PointToPoint):
     def Barrier(self) -> None:
         """Wait until all ranks of the communicator have called this method."""
-        step = Step(self)
+        step = Step(self, "Barrier")
         for bit in range((step.size - 1).bit_length()):
             step.send(b"", [(step.rank + (1 << bit)) % step.size])
             step.receive(None, (step.rank - (1 << bit)) % step.size)
@@ -33,7 +33,7 @@ class Collectives(PointToPoint):
         Request
             The pending operation.
         """
-        step = Step(self)
+        step = Step(self, "Barrier")
         step.send(b"", step.others())
         step.receive_each([None] * step.size)
         return step.request()
@@ -49,7 +49,7 @@ class Collectives(PointToPoint):
             The rank that sends or collects the data. It must be the same on all ranks.
         """
         data = memory(buf)
-        Step(self, root).broadcast(data, root)
+        Step(self, "Bcast", root).broadcast(data, root)
 
     def Ibcast(self, buf: Any, root: int = 0) -> Request:
         """Start `Bcast` without waiting for it.
@@ -66,7 +66,7 @@ class Collectives(PointToPoint):
         Request
             The pending operation. Do not use its buffers until it has completed.
         """
-        data, step = memory(buf), Step(self, root)
+        data, step = memory(buf), Step(self, "Bcast", root)
         if step.rank == root:
             step.send(data, step.others())
         else:
@@ -75,12 +75,12 @@ class Collectives(PointToPoint):
 
     def _scatter(self, sendbuf: Any, recvbuf: Any, root: int, parse: Parser) -> Request:
         if self.rank != root:
-            data, step = memory(recvbuf), Step(self, root)
+            data, step = memory(recvbuf), Step(self, "Scatter", root)
             step.receive(data, root)
             return step.request()
         parts = parse(sendbuf, self.size)
         own = None if is_in_place(recvbuf) else typed(recvbuf)[0]
-        step = Step(self)
+        step = Step(self, "Scatter")
         step.send_each(parts)
         if own is not None:
             copy(parts[root], own)
@@ -88,13 +88,13 @@ class Collectives(PointToPoint):
 
     def _gather(self, sendbuf: Any, recvbuf: Any, root: int, parse: Parser) -> Request:
         if self.rank != root:
-            data, step = memory(sendbuf), Step(self, root)
+            data, step = memory(sendbuf), Step(self, "Gather", root)
             step.send(data, [root])
             return step.request()
         parts = parse(recvbuf, self.size)
         if not is_in_place(sendbuf):
             copy(typed(sendbuf)[0], parts[root])
-        step = Step(self)
+        step = Step(self, "Gather")
         step.receive_each(parts)
         return step.request()
 
@@ -104,7 +104,7 @@ class Collectives(PointToPoint):
         if not is_in_place(sendbuf):
             own = typed(sendbuf)[0]
             copy(own, parts[self.rank])
-        step = Step(self)
+        step = Step(self, "Allgather")
         step.send(own, step.others())
         step.receive_each(parts)
         return step.request()
@@ -114,7 +114,7 @@ class Collectives(PointToPoint):
         is_own = is_in_place(sendbuf)
         sources = [part.copy() for part in targets] if is_own else parse(sendbuf, self.size)
         copy(sources[self.rank], targets[self.rank])
-        step = Step(self)
+        step = Step(self, "Alltoall")
         step.send_each(sources)
         step.receive_each(targets)
         return step.request()

@@ -64,7 +64,7 @@ class ObjectCollectives(ObjectMessages):
         """
         check_allowed()
         data = pickle.dumps(obj) if self.rank == root else None
-        return pickle.loads(Step(self, root).broadcast(data, root))
+        return pickle.loads(Step(self, "bcast", root).broadcast(data, root))
 
     def scatter(self, sendobj: Iterable[Any] | None = None, root: int = 0) -> Any:
         """Send one Python object from the root to each rank.
@@ -89,8 +89,8 @@ class ObjectCollectives(ObjectMessages):
         'part 0'
         """
         if self.rank != root:
-            return _take(Step(self, root), root)
-        parts, step = self._pickle_each(sendobj), Step(self)
+            return _take(Step(self, "scatter", root), root)
+        parts, step = self._pickle_each(sendobj), Step(self, "scatter")
         step.send_each(parts)
         step.wait()
         return pickle.loads(parts[root])
@@ -116,7 +116,7 @@ class ObjectCollectives(ObjectMessages):
         >>> MPI.COMM_WORLD.gather("done")  # with one rank
         ['done']
         """
-        data, step = pickle.dumps(sendobj), Step(self, root)
+        data, step = pickle.dumps(sendobj), Step(self, "gather", root)
         if step.rank == root:
             return _collect(step, data)
         step.send(data, [root])
@@ -136,7 +136,7 @@ class ObjectCollectives(ObjectMessages):
         list
             The objects in the order of the ranks.
         """
-        data, step = pickle.dumps(sendobj), Step(self)
+        data, step = pickle.dumps(sendobj), Step(self, "allgather")
         step.send(data, step.others())
         return _collect(step, data)
 
@@ -153,7 +153,7 @@ class ObjectCollectives(ObjectMessages):
         list
             The received objects, in the order of their senders.
         """
-        parts, step = self._pickle_each(sendobj), Step(self)
+        parts, step = self._pickle_each(sendobj), Step(self, "alltoall")
         step.send_each(parts)
         return _collect(step, parts[step.rank])
 
@@ -203,7 +203,7 @@ class ObjectCollectives(ObjectMessages):
 
     def _scan_objects(self, sendobj: Any, op: Operation) -> tuple[bytes, Any]:
         """The pickled result before this rank, and the result that includes it."""
-        total, step = pickle.loads(pickle.dumps(sendobj)), Step(self)
+        total, step = pickle.loads(pickle.dumps(sendobj)), Step(self, "scan")
         before = _take(step, step.rank - 1) if step.rank > 0 else None
         kept = pickle.dumps(before)
         total = op(before, total) if step.rank > 0 else total

@@ -101,7 +101,7 @@ class Reductions(Collectives):
             The pending operation. Do not use its buffers until it has completed.
         """
         own, out, datatype = self._rooted(sendbuf, recvbuf, op, root)
-        return _to_root(Step(self, root), own, out, op, datatype, root)
+        return _to_root(Step(self, "Reduce", root), own, out, op, datatype, root)
 
     def Reduce(self, sendbuf: Any, recvbuf: Any, op: Op = SUM, root: int = 0) -> None:
         """Combine the buffers of all ranks element by element on the root.
@@ -123,7 +123,7 @@ class Reductions(Collectives):
         may differ from an MPI library's in the last bits.
         """
         own, out, datatype = self._rooted(sendbuf, recvbuf, op, root)
-        step = Step(self, root)
+        step = Step(self, "Reduce", root)
         if not _is_shared(step, own, op):
             _to_root(step, own, out, op, datatype, root)._wait_or_cancel()
         elif step.rank == root:
@@ -151,7 +151,7 @@ class Reductions(Collectives):
             The pending operation. Do not use its buffers until it has completed.
         """
         own, out, datatype = _operands(sendbuf, recvbuf, op)
-        step = Step(self)
+        step = Step(self, "Allreduce")
         step.send(own, step.others())
         return _combine(step, range(step.size), own, out, op, datatype)
 
@@ -182,7 +182,7 @@ class Reductions(Collectives):
         array([1., 1., 1.])
         """
         own, out, datatype = _operands(sendbuf, recvbuf, op)
-        step = Step(self)
+        step = Step(self, "Allreduce")
         if _is_shared(step, own, op):
             step.send(_combine_share(step, own, out, op, datatype), step.others())
             step.receive_each(split(out, even_counts(out.size, step.size)))
@@ -196,7 +196,7 @@ class Reductions(Collectives):
 
     def _scan(self, sendbuf: Any, recvbuf: Any, op: Op, includes_own: bool) -> Request:
         own, out, datatype = _operands(sendbuf, recvbuf, op)
-        step = Step(self)
+        step = Step(self, "Scan")
         step.send(own, range(step.rank + 1, step.size))
         return _combine(step, range(step.rank + includes_own), own, out, op, datatype)
 
@@ -251,7 +251,7 @@ class Reductions(Collectives):
             The operation that combines the elements.
         """
         own, out, datatype = _operands(sendbuf, recvbuf, op)
-        step = Step(self)
+        step = Step(self, "Scan")
         ranks = range(max(0, step.rank - 1), step.rank + 1)
         _combine(step, ranks, own, out, op, datatype)._wait_or_cancel()
         step.send(out, range(step.size)[step.rank + 1 : step.rank + 2])
@@ -270,7 +270,7 @@ class Reductions(Collectives):
             The operation that combines the elements.
         """
         own, out, datatype = _operands(sendbuf, recvbuf, op)
-        step, total = Step(self), own.copy()
+        step, total = Step(self, "Exscan"), own.copy()
         if step.rank > 0:
             _combine(step, [step.rank - 1], own, out, op, datatype)._wait_or_cancel()
             op._fold([out, total], total, datatype)
@@ -286,7 +286,7 @@ class Reductions(Collectives):
         parts = split(own, counts)
         target = [own[: counts[self.rank]], datatype] if is_own else recvbuf
         part, out, datatype = _operands([parts[self.rank], datatype], target, op)
-        step = Step(self)
+        step = Step(self, "Reduce_scatter")
         step.send_each(parts)
         return _combine(step, range(step.size), part, out, op, datatype)
 

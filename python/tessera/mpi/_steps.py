@@ -7,6 +7,7 @@ ones may take several rounds, which need fewer messages.
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
@@ -18,14 +19,17 @@ from tessera.mpi._requests import Request
 
 
 class Step:
-    """All ranks call collectives in the same order, so the number of the call is its tag."""
+    """All ranks call collectives in the same order, so the number of the call is in its tag.
 
-    def __init__(self, comm: PointToPoint, root: int = 0) -> None:
+    So is its kind. A rank that calls another collective by mistake does not receive this one's data.
+    """
+
+    def __init__(self, comm: PointToPoint, kind: str, root: int = 0) -> None:
         self.rank, self.size = comm.rank, comm.size
         if not 0 <= root < self.size:
             raise Error(ERR_ROOT, f"invalid root {root} in a communicator of {self.size}")
         self._comm = comm
-        self._tag = next(comm._collectives)
+        self._tag = next(comm._collectives) << 16 | zlib.crc32(kind.encode()) & 0xFFFF
         self._transfers: list[_ranks.Transfer] = []
 
     def others(self) -> list[int]:
