@@ -368,7 +368,7 @@ class Client(Work, Deployment):
         has_called = self.session in _tickets._calling and not self.session.closed
         self.session.close()
         if self._own and self.cluster is not None:
-            if has_called and not self._is_dask:
+            if has_called and (self._dispatcher.has_forgotten_calls or not self._is_dask):
                 _warn_of_unfinished(self.cluster)
             self.cluster.close()
 

@@ -429,6 +429,8 @@ class AsyncResult:
             else:
                 _core.ticket_revoke(handle)
             _core.ticket_detach(handle)  # which waits for the scheduler
+        elif self._final is None:
+            _current.say_once("revoke has no effect on a task that has not been sent")
 
     def _report(self, state: Any, meta: Any) -> None:
         if self._settle() is not None or (handle := self._handle) is None:

@@ -501,5 +501,7 @@ def fire_and_forget(obj: Any) -> None:
     runs.
     """
     for future in calls_in(obj)[-1:]:
+        if future._dispatcher is not None:
+            future._dispatcher.has_forgotten_calls = True
         if isinstance(future, Future) and future.handle is not None:
             _core.ticket_ask(future.handle)

@@ -18,6 +18,7 @@ from tessera._distributed.client.administration import (
 from tessera._distributed.client.questions import Ask, log_entries
 from tessera._runtime import clock, tickets
 from tessera._runtime.clock import seconds_of
+from tessera._util.warnings import warn
 
 Row = dict[str, Any]
 
@@ -135,7 +136,7 @@ class Lifecycle(Administration):
         -------
         dict
             By address, pairs of a level and a message. The newest comes first. A worker that does
-            not answer within five seconds is left out.
+            not answer within five seconds is left out, with a warning.
 
         Notes
         -----
@@ -144,7 +145,10 @@ class Lifecycle(Administration):
         """
         count = _entries_max(method := "get_worker_logs", n)
         what = Ask.NANNY_LOG if nanny else Ask.WORKER_LOG
-        answers = self._questions(method).ask_workers(what, self._workers(workers), count)
+        rows = self._workers(workers)
+        answers = self._questions(method).ask_workers(what, rows, count)
+        if silent := [row["address"] for row in rows if row["address"] not in answers]:
+            warn(f"{method}: there is no answer from {', '.join(silent)}")
         return {address: log_entries(answer) for address, answer in answers.items()}
 
     def _to_retire(self, rows: list[Row], workers: Any, options: dict[str, Any]) -> list[Row]:
@@ -183,7 +187,7 @@ class Lifecycle(Administration):
             The addresses or names of the workers. Unknown ones are skipped. By default, idle
             workers are retired as long as the others have twice the memory that all data needs.
         close_workers : bool, default True
-            Accepted for compatibility with Dask. A worker that has left its scheduler always exits.
+            A worker that has left its scheduler always exits, so False causes a warning.
         asynchronous : bool, optional
             If true, return an awaitable instead of waiting. An asynchronous client always does
             that.
@@ -204,6 +208,8 @@ class Lifecycle(Administration):
         """
         rows = self._workers()
         chosen = self._to_retire(rows, workers, kwargs)
+        if chosen and not close_workers:
+            warn("retire_workers: the workers exit although close_workers is false")
         if not any(row["state"] == "up" and row not in chosen for row in rows):
             for present in self._looks(SETTLE_SECONDS):  # a compute's last chunks are being freed
                 if not (holders := list(filter(_held_bytes, _still_there(present, chosen)))):
