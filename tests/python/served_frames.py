@@ -7,6 +7,7 @@ import os
 
 import dask
 import dask.array as da
+import dask.bag as db
 import dask.dataframe as dd
 import numpy as np
 import pandas as pd
@@ -85,3 +86,75 @@ def test_the_progress_bar_is_also_drawn_with_a_client(place):
     with ProgressBar(out=(text := io.StringIO())):
         da.ones(100, chunks=10).sum().compute()
     assert "100% Completed" in text.getvalue()
+
+
+FORMATS = {
+    "csv": lambda f, at: dd.read_csv(f.to_csv(f"{at}/*.csv", index=False), blocksize=100),
+    "one csv": lambda f, at: dd.read_csv(f.to_csv(f"{at}/a.csv", single_file=True))[list(TABLE)],
+    "gzip": lambda f, at: dd.read_table(
+        f.to_csv(f"{at}/*.gz", sep="\t", index=False, compression="gzip"), blocksize=None
+    ),
+    "json": lambda f, at: dd.read_json(f.to_json(f"{at}/*.json"), blocksize=200),
+    "hdf": lambda f, at: dd.read_hdf(f.to_hdf(f"{at}/a.h5", "/part*")[0], "/part*"),
+}
+
+
+@pytest.mark.parametrize("name", FORMATS)
+def test_a_frame_is_written_and_read_again(frame, name, tmp_path):
+    assert_frame_equal(FORMATS[name](frame, tmp_path).compute().reset_index(drop=True), TABLE)
+
+
+def test_a_file_that_has_changed_is_read_again(place, tmp_path):
+    kept = []
+    for count in (5, 9):
+        TABLE[:count].to_csv(tmp_path / "a.csv")
+        kept.append(dd.read_csv(tmp_path / "a.csv").persist())
+    assert list(map(len, kept)) == [5, 9]
+
+
+def test_bags_and_frames_take_named_delayed_values(frame):
+    numbers = dask.delayed(sorted)([2, 1], dask_key_name="numbers")
+    assert list(numbers.dask) == ["numbers"]
+    assert db.range(4, 2).join(numbers, abs).compute() == [(1, 1), (2, 2)]
+    assert frame.id.isin(numbers).sum().compute() == 2
+
+
+SHUFFLES = {
+    "sort": lambda f, **how: f.sort_values("x", **how),
+    "index": lambda f, **how: f.set_index("id", **how),
+    "merge": lambda f, **how: f.merge(f[f.group > 0], on="id", **how).set_index("id"),
+    "duplicates": lambda f, **how: f.drop_duplicates("group", **how),
+    "median": lambda f, **how: f.groupby("group").median(**how),
+}
+
+
+@pytest.mark.sample(8)
+@pytest.mark.parametrize("is_setting", [False, True])
+@pytest.mark.parametrize("name", SHUFFLES)
+def test_an_operation_may_ask_for_a_p2p_shuffle(frame, name, is_setting):
+    how = {} if is_setting else {"shuffle_method": "p2p"}
+    with dask.config.set({"dataframe.shuffle.method": "p2p"} if is_setting else {}):
+        found = SHUFFLES[name](frame, **how).compute()
+    assert_frame_equal(found.sort_index(), SHUFFLES[name](TABLE).sort_index())
+
+
+@pytest.mark.parametrize("method", ["p2p", "disk"])
+def test_a_shuffle_puts_each_group_into_one_partition(frame, method):
+    parts = dask.compute(*frame.shuffle("group", shuffle_method=method).to_delayed())
+    assert sum(part.group.nunique() for part in parts) == 3
+    assert_frame_equal(pd.concat(parts).sort_index(), TABLE)
+
+
+@pytest.mark.filterwarnings("error")
+def test_an_array_may_ask_for_a_p2p_rechunk(place):
+    x = da.from_array(TABLE.to_numpy(), (7, 3))
+    with dask.config.set({"array.rechunk.method": "p2p"}):
+        for found in x.rechunk((40, 1)), x.rechunk((40, 1), method="p2p"):
+            np.testing.assert_array_equal(found.blocks[0, 2][:, 0], TABLE.x)
+
+
+def test_equal_keys_of_different_types_form_one_group_of_a_bag(place):
+    keys = [1, 1.0, True, np.int8(1), "a", np.str_("a"), (2, "b"), (2.0, "b")]
+    groups = db.from_sequence([{"key": key} for key in keys]).groupby("key", npartitions=3)
+    assert groups.npartitions == 3
+    assert {key: len(rows) for key, rows in groups} == {1: 4, "a": 2, (2, "b"): 2}

@@ -91,7 +91,7 @@ def test_pure_calls_of_functions_that_are_gone(client):
 
 
 def test_readers_of_futures_that_are_gone(client):
-    keys = {tessera.delayed(client.submit(abs, turn))._call[1][0]._key for turn in TURNS}
+    keys = {tessera.delayed(client.submit(abs, turn))._call[1][0]._identity for turn in TURNS}
     assert len(keys) == len(TURNS)
 
 

@@ -149,7 +149,7 @@ def as_argument(value: Any) -> Any:
     if not is_theirs or isinstance(value, Deferred):
         return as_deferred(value)
     made = Deferred(value.compute)
-    made._key = ("dask", value.key)
+    made._identity = ("dask", value.key)
     return made
 
 

@@ -17,11 +17,11 @@ from tessera._graph.annotations import annotated
 from tessera._graph.labels import labelled_key
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
-from tessera._serialize.identity import claim_of, combined_key
+from tessera._serialize.identity import claim_of, combined_key, unique_key
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import key_of
 from tessera._util import hooks, imports, policy
-from tessera._util.nested import leaves, parts_of
+from tessera._util.nested import SCALARS, leaves, parts_of
 from tessera._util.warnings import warn_unknown
 
 BINARY = ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow", "matmul", "and", "or", "xor")
@@ -50,11 +50,21 @@ class _DaskAttribute:
         return self if value is None else hooks.attribute_of_delayed(value, self._name)
 
 
+class _Docstring:
+    """The docstring of a class, whose instances have that of the function that they wrap."""
+
+    def __init__(self, text: str | None) -> None:
+        self._text = text
+
+    def __get__(self, value: Any, owner: type | None = None) -> Any:
+        return value.__wrapped__.__doc__ if hasattr(value, "__wrapped__") else self._text
+
+
 class Delayed(Deferred):
     """A value that has not been computed yet.
 
     Use `delayed` to create one. Its attributes, items, calls and operators return delayed values
-    too. You cannot use it as a condition, or iterate over it unless `nout` was given.
+    too. You cannot use it as a condition, and it has a length and an iterator only with `nout`.
 
     Parameters
     ----------
@@ -96,7 +106,7 @@ class Delayed(Deferred):
             self._take_task(function, *args, **keywords)
         else:
             super().__init__(function, *args, **keywords)
-            self._key = labelled_key(function, self._key)  # Dask's bags read it in place of `key`
+            self._identity = labelled_key(function, self._identity)
 
     def _take_task(self, key: Any, dsk: Any, length: int | None = None, layer: Any = None) -> None:
         """Stand for a task of a graph. Dask's `layer` only names the part that has the key."""
@@ -107,7 +117,7 @@ class Delayed(Deferred):
 
     def _shared(self, *parts: Any) -> Delayed:
         """Give this call the key of all calls whose `parts` are equal."""
-        self._key = labelled_key(self._call[0], key_of(*parts))
+        self._identity = labelled_key(self._call[0], key_of(*parts))
         return self
 
     def _without_optimizer(self) -> Delayed:
@@ -118,7 +128,7 @@ class Delayed(Deferred):
     @property
     def key(self) -> Any:
         """The name of the call. Pure calls with equal arguments have the same name."""
-        return self._key if self._name is None else self._name
+        return self._identity if self._name is None else self._name
 
     def compute(self, **options: Any) -> Any:
         """Run the calls that this value needs, and return the value.
@@ -204,7 +214,7 @@ class Delayed(Deferred):
         function, arguments = self._tessera_function, made._call[1:]
         if self._is_pure or function is self:  # its key stands for the function
             return made._shared(self, arguments)
-        made._held = claim_of(function)
+        made._held = self._held = claim_of(function)
         return made._shared(made._held.key, arguments)
 
     def __get__(self, instance: Any, owner: type | None = None) -> Any:
@@ -214,18 +224,23 @@ class Delayed(Deferred):
     def __getattr__(self, name: str) -> Delayed:
         if name == "dask" and policy.exposes_task_graphs:
             return self.__dask_graph__()  # type: ignore[no-any-return]
+        if name in ("__name__", "__wrapped__") and (function := self._tessera_function) is not self:
+            return function if name == "__wrapped__" else function.__name__  # type: ignore[no-any-return]
         if name.startswith("_"):
             raise AttributeError(f"a delayed value has no attribute {name!r}")
         made = Delayed(getattr, self, name)
-        made._key = labelled_key(getattr, combined_key(self._key, name))
+        made._identity = labelled_key(getattr, combined_key(self._identity, name))
         return made
 
-    def __iter__(self) -> Iterator[Delayed]:
+    def __len__(self) -> int:
         if self._length is None:
             raise TypeError(
                 "the length of a delayed value is not known; declare it with delayed(f, nout=n)"
             )
-        return (Delayed(operator.getitem, self, i) for i in range(self._length))
+        return self._length
+
+    def __iter__(self) -> Iterator[Delayed]:
+        return (self[i] for i in range(len(self)))
 
     def __bool__(self) -> bool:
         raise TypeError("the truth value of a delayed value is not known before compute()")
@@ -298,9 +313,17 @@ def _listed(argument: Any) -> Any:
 
 
 def _operator(name: str, order: int) -> Callable[..., Delayed]:
-    return lambda *operands: Delayed(getattr(operator, f"__{name}__"), *operands[::order])
+    def apply(*operands: Any) -> Delayed:
+        made = Delayed(getattr(operator, f"__{name}__"), *operands[::order])
+        is_cheap_to_hash = all(isinstance(x, Delayed) or type(x) in SCALARS for x in operands)
+        if policy.merges_equal_calls and is_cheap_to_hash:
+            return made._shared(name, *operands[::order])
+        return made
+
+    return apply
 
 
+Delayed.__doc__ = _Docstring(Delayed.__doc__)  # type: ignore[assignment]
 for _name in (*BINARY, *SHIFTS, *OTHERS):
     setattr(Delayed, f"__{_name}__", _operator(_name, 1))
 for _name in (*BINARY, *SHIFTS):
@@ -382,7 +405,11 @@ def delayed(
     is_opaque = isinstance(obj, np.ndarray) or (not traverse and parts_of(obj) is not None)
     made = Delayed(_itself, Captured(obj, by_reference=True) if is_opaque else obj)
     made._length, made._is_pure, made._name = nout, pure, name
-    return made._shared(made._call[1]) if pure else made
+    if pure is None and type(obj) in SCALARS:  # other equal objects may be changed separately
+        pure = config.get("delayed_pure")
+    token = key_of(made._call[1]) if pure else unique_key()
+    made._identity = labelled_key(obj if isinstance(obj, types.FunctionType) else type(obj), token)
+    return made
 
 
 if not policy.exposes_task_graphs:

@@ -81,7 +81,7 @@ class Choices:
             )
             for chunk in (node.origin for node in own.nodes.values() if own.handles):
                 is_in_tasks = is_sole and chunk._otherwise is not None and not log.earlier
-                (self.in_tasks if is_in_tasks else self.fetched).add(chunk._key)
+                (self.in_tasks if is_in_tasks else self.fetched).add(chunk._identity)
         if before == (len(self.in_tasks), len(self.fetched)):
             return False
         self.held, self.absorbed, self.may_absorb = set(), {}, False
@@ -155,8 +155,8 @@ class Discovery:
         return bool(self._choices.absorbed)
 
     def node_of(self, deferred: Deferred) -> Node:
-        if (node := self.nodes.get(deferred._key)) is None:
-            node = self.nodes[deferred._key] = Node(deferred)
+        if (node := self.nodes.get(deferred._identity)) is None:
+            node = self.nodes[deferred._identity] = Node(deferred)
             self._waiting.append(node)
         return node
 
@@ -232,9 +232,9 @@ class Discovery:
         origin = node.origin
         if getattr(origin, "_skips_optimizer", False):
             self.how = self.how._replace(disabled=("*",))
-        if (known := self._known.get(origin._key)) is not None:
+        if (known := self._known.get(origin._identity)) is not None:
             node.function, node.args = _itself, [self.node_of(known)]
-        elif self._started and (future := self._started(origin._key)) is not None:
+        elif self._started and (future := self._started(origin._identity)) is not None:
             node.function = Template((Awaited(future), (), {}))
         elif type(origin) is Task:
             node.function = origin._function
@@ -366,7 +366,7 @@ class Discovery:
             made = real._chunk_task(tuple(map(min, chunk._index, (n - 1 for n in real.numblocks))))
             waiting = postponed(made, chunk._args, {})
             return _itself, [self.node_of(made if waiting is None else waiting)]
-        if chunk._otherwise is not None and chunk._key in self._choices.in_tasks:
+        if chunk._otherwise is not None and chunk._identity in self._choices.in_tasks:
             return _itself, [self.node_of(chunk._otherwise(chunk._index))]
         own, after = self._expression(chunk), tuple(map(self.node_of, chunk._args))
         number, region = own.layout.number(chunk._index), own.layout.region(chunk._index)
@@ -374,7 +374,7 @@ class Discovery:
             self.chunks[node] = number
         if (same := own.nodes.setdefault((number, after), node)) is not node:
             return _itself, [same]
-        if own.function is not None and chunk._key not in self._choices.fetched:
+        if own.function is not None and chunk._identity not in self._choices.fetched:
             own.inlined_numbers += [] if after else [number]
             reads = own.reads(number)
             inputs = [self.node_of(handle.source.task(read)) for handle, read in reads]
@@ -413,7 +413,7 @@ class Discovery:
         runs: Counter[Hashable] = Counter()
         origins: dict[Hashable, Deferred] = {}
         for handle in () if is_local else handles.values():
-            origins |= {one._key: one for one in handle.calls.origins.values()}
+            origins |= {one._identity: one for one in handle.calls.origins.values()}
             for call, key in zip(handle.calls[:-1], handle.calls.keys, strict=False):
                 needs_queue = type(call[0]) is Awaited or needs_the_queue(origins.get(key))
                 runs[key] += handle.task_count + needs_queue

@@ -92,7 +92,7 @@ class Run:
         run = partial(self._run_node, node)
         value = observer.run(self._names.get(node), run) if self._names else run()
         if log is not None and log.is_open and _is_working(node) and node not in self._chained:
-            log.add_task(node.origin._key, value)
+            log.add_task(node.origin._identity, value)
         return value
 
     def _tick(self, done: int = 0, total: int = 1, seconds: float = 0) -> None:
@@ -143,12 +143,12 @@ class Run:
         """Put the results that still exist into the memo, for the next attempt."""
         memo, done = self._memo, [x for x in self._working if x.state in (DONE, DROPPED)]
         memo.finished.update(
-            x.origin._key for x in done if not x.is_remote and x not in self._chained
+            x.origin._identity for x in done if not x.is_remote and x not in self._chained
         )
         own = (x for x in self._work.tasks if x.origin is not None and x not in self._chained)
         for node in (x for x in own if x.state == DONE):
             if not self._queue or not self._queue.is_run(node.value):
-                memo.known[node.origin._key] = holding(node.value)
+                memo.known[node.origin._identity] = holding(node.value)
         if self._queue:
             boxes = [
                 (f, n, x.value) for p in self._programs for f, n, x in p.boxes if x.state == DONE
@@ -160,7 +160,9 @@ class Run:
 
     def values(self) -> list[Any]:
         """Run all stages, and return the values of the roots."""
-        if self._memo.finished and any(x.origin._key in self._memo.finished for x in self._working):
+        if self._memo.finished and any(
+            x.origin._identity in self._memo.finished for x in self._working
+        ):
             warn_of_second_runs(self._memo)
         if self._how.queued and not any(node.is_remote for node in self._working):
             warn(NOT_QUEUED)
@@ -204,7 +206,7 @@ def _take_step(how: Scheduling) -> None:
         arrays = [x for hold in holds for x in hold.arrays]
         results, held = evaluate([*calls, *step.tasks], arrays, how, keeps_results=True)
     for call, result in zip(calls, results, strict=False):
-        memo.known[call._key] = holding(result)
+        memo.known[call._identity] = holding(result)
     rest = iter(held)
     for hold in holds:
         others = {n: memo.held.get((hold.token, n), whole) for n, whole in hold.wholes.items()}

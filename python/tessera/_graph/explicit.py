@@ -18,7 +18,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any
 
 from tessera import _core
-from tessera._graph.annotations import annotated
+from tessera._graph.annotations import QUEUE_OPTIONS, annotated
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed, _itself, delayed
 from tessera._graph.nodes import FusedCall, _run_fused
@@ -29,6 +29,7 @@ from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import claim_of, combined_key
 from tessera._util import policy
 from tessera._util.nested import SCALARS, leaves
+from tessera._util.warnings import warn
 
 HASHED = re.compile(r"[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$")  # a token or a UUID
 ARRAY_NAME = re.compile("array-[0-9a-f]{32}")
@@ -44,8 +45,12 @@ class Lazy:
     Tessera computes it together with the rest of the graph. Other schedulers call it.
     """
 
-    def __init__(self, value: Any, index: tuple[int, ...] = ()) -> None:
-        self.value, self.index = value, index
+    shown: frozenset[str] = frozenset()  # the names of the inputs that its graph only shows
+
+    def __init__(
+        self, value: Any, index: tuple[int, ...] = (), shown: frozenset[str] = shown
+    ) -> None:
+        self.value, self.index, self.shown = value, index, shown
 
     @staticmethod
     def of(task: Any) -> Lazy | None:
@@ -205,6 +210,7 @@ class _Converter:
         self.made: dict[Hashable, Delayed] = {}
         self._queued = annotated() or None
         self._is_hashed = functools.cache(lambda x: isinstance(x, str) and HASHED.search(x))
+        self.shown: set[frozenset[str]] = set()  # of the `Lazy` tasks
         self._postponed: dict[Hashable, Task] = {}
         self._inputs: list[Delayed] = []  # of the current task, like the next two
         self._computes = self._is_tied = False
@@ -255,6 +261,8 @@ class _Converter:
         self._inputs = [self.made[one] for one in needs]
         self._computes = self._is_tied = False
         if isinstance(part := self._part(task), Delayed):
+            if lazy := Lazy.of(task):
+                self.shown.add(lazy.shown)
             self.made[key] = part
             return
         function, args = part.flattened() if type(part) is _Call else (_itself, [part])
@@ -263,7 +271,7 @@ class _Converter:
             key[0] if type(key) is tuple and key else key
         ):
             claim = claim_of(task)
-            inputs = self._inputs and combined_key(*[one._key for one in self._inputs])
+            inputs = self._inputs and combined_key(*[one._identity for one in self._inputs])
             name += f" {claim.key} {inputs}"
         made = self.made[key] = Task(("dask", name) if self._is_tied else name, function, args)
         made._label, made._computes, made._queued = key, self._computes, self._queued
@@ -294,6 +302,20 @@ def _chunk_by_key(key: Any, array_of: Callable[[str], Any], what: str) -> Delaye
     return Lazy(x, key[1:]).delayed()
 
 
+def _warn_of_replaced_inputs(
+    graph: Mapping[Hashable, Any], converter: _Converter, what: str
+) -> None:
+    """A `Lazy` task computes its own inputs, so another task under such a key would go unnoticed."""
+    shown = frozenset[str]().union(*converter.shown)
+    for key in graph.keys() - converter.made.keys() if shown else ():
+        if (key[0] if type(key) is tuple and key else key) in shown and not Lazy.of(graph[key]):
+            warn(
+                f"{what}: replacing the task {key!r} has no effect on the arrays and delayed values "
+                "that were computed from it; build them again from the new input"
+            )
+            return
+
+
 def delayed_of(graph: Any, keys: Any, *, what: str = "get") -> Any:
     """Return delayed values for a key of a graph, or for nested lists of keys."""
     graph, converter = tasks_of(graph), _Converter()
@@ -318,11 +340,18 @@ def delayed_of(graph: Any, keys: Any, *, what: str = "get") -> Any:
                 f"{what}: the graph has the cycle {[*path, one][[*path].index(one) :]}"
             )
         stack += [key, *reversed(missing)]
+    _warn_of_replaced_inputs(graph, converter, what)
 
     def nested(part: Any) -> Any:
         return [nested(one) for one in part] if type(part) is list else made[part]
 
     return nested(keys)
+
+
+def known_options(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options of a compute. Dask also gives a scheduler those of its optimizers."""
+    known = (*OPTIONS, *QUEUE_OPTIONS, *(["callbacks"] if policy.reports_to_callbacks else []))
+    return {name: value for name, value in options.items() if name in known}
 
 
 def get(dsk: Any, keys: Any, **options: Any) -> Any:
@@ -342,9 +371,4 @@ def get(dsk: Any, keys: Any, **options: Any) -> Any:
     object
         The results, nested like `keys`.
     """
-    own = {
-        name: value
-        for name, value in options.items()
-        if name in OPTIONS or (name == "callbacks" and policy.reports_to_callbacks)
-    }
-    return compute(delayed_of(dsk, keys), **own)[0]
+    return compute(delayed_of(dsk, keys), **known_options(options))[0]

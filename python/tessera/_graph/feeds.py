@@ -110,7 +110,7 @@ class Collected:
         for i, index in enumerate(itertools.product(*box)):
             details = i, own.region(own.index(i)), collected
             taken = task(unique_key(), self._form._chunk_of_box, *details)
-            yield self._tasks[layout.number(index)].origin._key, taken
+            yield self._tasks[layout.number(index)].origin._identity, taken
 
     def close(self) -> None:
         pass

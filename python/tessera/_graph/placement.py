@@ -18,7 +18,7 @@ def needs_this_process(node: Node) -> bool:
     """Writes and marked functions hold open files, and Dask's delayed values may hide writes."""
     if isinstance(node, Request):
         return node.kind is Kind.WRITE
-    key = None if node.origin is None else node.origin._key
+    key = None if node.origin is None else node.origin._identity
     return is_tied(function_of(node)) or (type(key) is tuple and key[0] == "dask")
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import functools
 import os
 import sys
 import threading
@@ -59,8 +58,6 @@ def _name_of(scheduler: Any) -> Any:
     """Return the name of a scheduler in lower case, or the scheduler itself if it has none."""
     if isinstance(scheduler, str):
         return scheduler.lower()
-    if type(scheduler) is functools.partial and scheduler.keywords.keys() == {"scheduler"}:
-        return "processes" if _name_of(scheduler.keywords["scheduler"]) in PROCESSES else scheduler
     is_get = str(getattr(scheduler, "__module__", "")).endswith("dask.multiprocessing")
     return "processes" if is_get else scheduler
 

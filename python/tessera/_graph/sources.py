@@ -70,8 +70,8 @@ class Sources:
                     new += [] if id(one) in arrays else [arrays.setdefault(id(one), one)]
                 elif isinstance(one, Captured):
                     arguments.append(one.original)
-                elif one._key not in keys:
-                    keys.add(one._key)
+                elif one._identity not in keys:
+                    keys.add(one._identity)
                     parts = (one._array, one._args) if type(one) is ChunkTask else one._call
                     waiting += leaves(parts, (_core.Array, Deferred, Captured))
             for lender in _core.lenders(current(), tuple(new)):

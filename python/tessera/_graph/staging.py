@@ -247,7 +247,7 @@ def staged(
             # The client computes no chunks, since it may lack the workers' files and memory.
             local = [x for x in order if type(x.function) is InlinedExpression and not x.is_remote]
             if local:
-                choices.fetched.update(node.origin._key for node in local)
+                choices.fetched.update(node.origin._identity for node in local)
                 continue
         programs = _programs(order, roots)
         repeated = _repeated_functions(graph, programs)

@@ -47,18 +47,28 @@ Call = tuple[Any, tuple[Any, ...], dict[str, Any]]  # a function, its arguments 
 
 
 class Deferred:
-    """A call that is put off. Calls with equal keys run once in a compute."""
+    """A call that is put off. Calls with equal identities run once in a compute."""
 
-    __slots__ = ("__weakref__", "_call", "_key")
+    __slots__ = ("__weakref__", "_call", "_identity")
 
     def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
         self._call: Call = snapshot_of_call((function, args, keywords))
-        self._key: Hashable = unique_key()
+        self._identity: Hashable = unique_key()
+
+    @property
+    def _key(self) -> Any:
+        """The key in a graph, which Dask also reads under this name. A program may choose it."""
+        return getattr(self, "key", self._identity)
+
+    @_key.setter
+    def _key(self, identity: Hashable) -> None:
+        """Pickles of earlier releases have the identity under this name."""
+        self._identity = identity
 
     def __dask_tokenize__(self) -> Any:
         """An instance of this very class only puts an array together, so its parts identify it."""
-        is_assembly = type(self) is Deferred and type(self._key) is str
-        return self._call if is_assembly else f"tessera-{self._key}"
+        is_assembly = type(self) is Deferred and type(self._identity) is str
+        return self._call if is_assembly else f"tessera-{self._identity}"
 
 
 class Awaited:
@@ -83,7 +93,7 @@ def _awaited(leaf: Any) -> Any:
     if not isinstance(leaf, Promise):
         return leaf
     made = Deferred(Awaited(leaf))
-    made._key = ("future", serial_of(leaf))
+    made._identity = ("future", serial_of(leaf))
     return made
 
 
@@ -224,22 +234,22 @@ class TaskGraph:
             return self._blocks[leaf._node]
         if not isinstance(leaf, Deferred):
             return leaf
-        if leaf._key not in self._steps:
+        if leaf._identity not in self._steps:
             self._add_calls(leaf)
-        return self._steps[leaf._key]
+        return self._steps[leaf._identity]
 
     def _add_calls(self, last: Deferred) -> None:
         stack = [last]  # chains are longer than recursion may be deep
         while stack:
             top = stack.pop()
-            future = self._started and self._started(top._key)
+            future = self._started and self._started(top._identity)
             call: Call = top._call if future is None else (Awaited(future), (), {})
-            needed = [one for one in leaves(call, Deferred) if one._key not in self._steps]
+            needed = [one for one in leaves(call, Deferred) if one._identity not in self._steps]
             if needed:
                 stack += [top, *reversed(needed)]
-            elif top._key not in self._steps:
-                self._steps[top._key] = ResultReference(len(self.calls))
-                self.calls.add(self.add(call), top._key)
+            elif top._identity not in self._steps:
+                self._steps[top._identity] = ResultReference(len(self.calls))
+                self.calls.add(self.add(call), top._identity)
                 self.calls.origins[len(self.calls) - 1] = top
 
 

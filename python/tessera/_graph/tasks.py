@@ -32,7 +32,7 @@ class Task(Delayed):
     __slots__ = ("_args", "_computes", "_function", "_label")
 
     def __init__(self, key: Hashable, function: Any, args: Sequence[Any]) -> None:
-        self._key, self._function, self._args = key, function, args
+        self._identity, self._function, self._args = key, function, args
         self._label = key  # by which Dask's callbacks know it
         self._computes = False  # the function starts a compute of its own
         self._length = self._is_pure = self._name = self._queued = None
@@ -41,7 +41,7 @@ class Task(Delayed):
     @property
     def key(self) -> Any:
         """A short name for the call."""
-        return labelled_key(self._function, tokenize(self._key))
+        return labelled_key(self._function, tokenize(self._identity))
 
     @property
     def _call(self) -> Call:  # type: ignore[override]
@@ -53,7 +53,7 @@ class Task(Delayed):
     def __reduce__(self) -> tuple[Any, ...]:
         names = ("_computes", "_label", "_length", "_name", "_queued")
         state = {name: getattr(self, name) for name in names}
-        return Task, (self._key, self._function, self._args), (None, state)
+        return Task, (self._identity, self._function, self._args), (None, state)
 
 
 def _as_array(chunk: Any, *earlier: Any) -> Any:
@@ -62,7 +62,7 @@ def _as_array(chunk: Any, *earlier: Any) -> Any:
 
 
 def _scope_of(earlier: Sequence[Deferred]) -> str:
-    return combined_key(*(one._key for one in earlier))
+    return combined_key(*(one._identity for one in earlier))
 
 
 class ChunkTask(Task):
@@ -84,7 +84,7 @@ class ChunkTask(Task):
 
     def __reduce__(self) -> tuple[Any, ...]:
         args = self._array, self._index, self._otherwise, self._args
-        return ChunkTask, args, (None, {"_key": self._key})
+        return ChunkTask, args, (None, {"_key": self._identity})
 
     def __dask_tokenize__(self) -> Any:
         """The chunks of equal arrays are equal, but finding that out may take long."""
@@ -132,21 +132,21 @@ def postponed(
     scope = _scope_of(earlier)
     stack: list[Deferred] = [last]
     while stack:
-        if ((one := stack.pop())._key, scope) in copies:
+        if ((one := stack.pop())._identity, scope) in copies:
             continue
         if type(one) is ChunkTask and not _reads_calls(one._array):
-            copies[one._key, scope] = ChunkTask(
+            copies[one._identity, scope] = ChunkTask(
                 one._array, one._index, None, (*one._args, *earlier)
             )
             continue
-        if type(one) is not Task or type(one._key) is not str:
+        if type(one) is not Task or type(one._identity) is not str:
             return None
         inputs = [x for x in one._args if isinstance(x, Deferred)]
-        if missing := [x for x in inputs if (x._key, scope) not in copies]:
+        if missing := [x for x in inputs if (x._identity, scope) not in copies]:
             stack += [one, *missing]
             continue
-        args = [copies[x._key, scope] if isinstance(x, Deferred) else x for x in one._args]
+        args = [copies[x._identity, scope] if isinstance(x, Deferred) else x for x in one._args]
         call = (one._function, args) if inputs else (_call_after, [one._function, args, *earlier])
-        made = copies[one._key, scope] = Task(f"{one._key} after {scope}", *call)
+        made = copies[one._identity, scope] = Task(f"{one._identity} after {scope}", *call)
         made._computes, made._queued = one._computes, one._queued
-    return copies[last._key, scope]
+    return copies[last._identity, scope]

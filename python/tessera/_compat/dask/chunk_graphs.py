@@ -32,7 +32,8 @@ INPUT_LAYERS_MAX, INPUT_TASKS_MAX = 64, 20_000
 class _Chunks(Mapping[Hashable, Any]):
     """The tasks of one array, each of which is made when it is looked up."""
 
-    def __init__(self, array: Any) -> None:
+    def __init__(self, array: Any, shown: frozenset[str]) -> None:
+        self._shown = shown
         self._array, self._name, self._counts = array, array.name, array.numblocks
 
     def __len__(self) -> int:
@@ -48,7 +49,7 @@ class _Chunks(Mapping[Hashable, Any]):
             i not in range(n) for i, n in zip(key[1:], self._counts, strict=True)
         ):
             raise KeyError(key)
-        return (Lazy(self._array, key[1:]),)
+        return (Lazy(self._array, key[1:], self._shown),)
 
 
 class _Layers(Mapping[Hashable, Any]):
@@ -80,10 +81,8 @@ def layer_name(collection: Any) -> str:
     return str(collection.key if isinstance(collection, Deferred) else collection.name)  # type: ignore[attr-defined]
 
 
-def _layer(x: Any) -> Mapping[Hashable, Any]:
-    """Bags refer to a delayed value by its private key."""
-    is_array = isinstance(x, _core.Array)
-    return _Chunks(x) if is_array else dict.fromkeys((x.key, x._key), (Lazy(x),))
+def _layer(x: Any, shown: frozenset[str]) -> Mapping[Hashable, Any]:
+    return _Chunks(x, shown) if isinstance(x, _core.Array) else {x.key: (Lazy(x, (), shown),)}
 
 
 def _given_graph(x: Any) -> Any:
@@ -107,6 +106,9 @@ class _Layering:
             self._add(layer_name(x), x)
         for reader, x in self._waiting:  # which grows
             self._add_inputs(reader, x, len(collections) + INPUT_LAYERS_MAX)
+        shown = frozenset(name for name, _ in self._waiting)
+        for name, x in self._waiting:
+            self.layers[name] = _materialized(_layer(x, shown))
         for x in collections:
             for key, source in originals_of(x).items() if _given_graph(x) is None else ():
                 self.layers[key], self.dependencies[key] = _materialized({key: source}), set()
@@ -118,7 +120,7 @@ class _Layering:
                 self.layers[key] = graph.layers[key]
                 self.dependencies[key] = set(graph.dependencies[key])
         else:
-            self.layers[name], self.dependencies[name] = _materialized(_layer(x)), set()
+            self.layers[name], self.dependencies[name] = None, set()  # until its inputs are known
             self._waiting.append((name, x))
 
     def _add_inputs(self, reader: str, x: Any, layers_max: int) -> None:

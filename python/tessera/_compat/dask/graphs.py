@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import functools
+import importlib
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -133,21 +134,31 @@ def get_sync(dsk: Any, keys: Any, **options: Any) -> Any:
     return get(dsk, keys, **{"scheduler": "sync", **options})
 
 
+def _get_of_cluster(session: Any, scheduler: Any) -> Any:
+    """Return `client.get`, unless the cluster has no client whose method waits for the results."""
+    dispatcher = sessions.dispatchers.get(session)
+    client = None if dispatcher is None else dispatcher.client()
+    if client is not None and not client.asynchronous:
+        return client.get
+    return functools.partial(explicit.get, scheduler=scheduler) if scheduler else explicit.get
+
+
 def get_scheduler(
     get: Any = None, scheduler: Any = None, collections: Any = None, cls: Any = None
 ) -> Any:
     """Return the function that runs graphs, or None if nothing selects one.
 
-    Libraries choose the locks of their writes by it. It is never a method of a client, because
-    `store` writes on threads of this process even if the workers compute the chunks.
+    Libraries choose their locks by comparing it with `client.get` and `dask.multiprocessing.get`.
     """
     if get:
         raise TypeError("get_scheduler: pass scheduler= instead of get=")
     scheduler = scheduler or config.scheduler()
-    if callable(scheduler) and not hasattr(getattr(scheduler, "__self__", None), "session"):
+    if callable(scheduler):
         return scheduler
+    if hasattr(scheduler, "session"):
+        return _get_of_cluster(scheduler.session, scheduler)
     if scheduler is None and not sessions.is_embedded():
-        return explicit.get
+        return _get_of_cluster(sessions.current(), None)
     if scheduler is None and cls is None and all(x is None for x in collections or ()):
         return None
     name = scheduler.lower() if isinstance(scheduler, str) else scheduler
@@ -157,7 +168,10 @@ def get_scheduler(
         return _threaded_get
     if name in DISTRIBUTED and sessions.is_embedded():
         raise RuntimeError(f"get_scheduler: the scheduler is {name!r}, but no Client is open")
-    is_object = callable(name) or hasattr(name, "submit")  # a client, its method or an executor
-    if not is_object and name not in DISTRIBUTED + PROCESSES:
+    if name in DISTRIBUTED:
+        return _get_of_cluster(sessions.current(), name)
+    if name in PROCESSES:
+        return importlib.import_module("dask.multiprocessing").get
+    if not hasattr(name, "submit"):  # which an executor has
         raise ValueError(f"get_scheduler: unknown scheduler {scheduler!r}")
     return functools.partial(explicit.get, scheduler=scheduler)

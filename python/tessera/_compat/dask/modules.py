@@ -98,6 +98,9 @@ WITHOUT_DASK: dict[str, tuple[str, ...]] = {
 ADAPTERS = {
     "joblib": "joblib",
     "xarray": "xarray",
+    "dask.bag.core": "bags",
+    "dask.dataframe": "frames",
+    "dask.tokenize": "tokens",
     "distributed.comm.registry": "addresses",
     "subprocess": "launchers.commands",
     "dask_jobqueue": "launchers.jobqueue",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The names of `distributed.shuffle`. Other modules import them, but they need Dask's workers."""
+"""The names of `distributed.shuffle`. The shuffles of data frames are in frames.py."""
 
 from __future__ import annotations
 
@@ -8,8 +8,13 @@ from typing import Any, NoReturn
 __all__ = ["ShuffleSchedulerPlugin", "ShuffleWorkerPlugin", "rechunk_p2p"]
 
 
+def rechunk_p2p(x: Any, chunks: Any, **options: Any) -> Any:
+    """Rechunk an array. The engine's workers always exchange the parts directly."""
+    return x.rechunk(chunks, **options)
+
+
 def _refuse(*args: Any, **keywords: Any) -> NoReturn:
-    raise NotImplementedError('the method "p2p" needs the workers of Dask; use the method "tasks"')
+    raise NotImplementedError("the plugins of distributed.shuffle need the workers of Dask")
 
 
-ShuffleSchedulerPlugin = ShuffleWorkerPlugin = rechunk_p2p = _refuse
+ShuffleSchedulerPlugin = ShuffleWorkerPlugin = _refuse

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Leaves xarray with one chunk manager, ours, which it knows as "dask"."""
+"""Leaves xarray with one chunk manager, ours, which it knows as "dask", and with local locks."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import Any
 
 from xarray.namedarray import daskmanager, parallelcompat
 
+from tessera._compat.patches import Function, wraps
 from tessera._compat.xarray.manager import TesseraManager
 
 
@@ -27,6 +28,17 @@ def _load(entry_points: Any) -> dict[str, Any]:
     others = [one for one in given if one.name not in ("dask", "tessera")]
     ours = {"dask": TesseraManager()} if len(others) < len(given) else {}
     return _Managers(ours | _usual_load(others))
+
+
+@wraps(
+    "xarray.backends.locks:get_dask_scheduler",
+    "xarray.backends.locks:_get_scheduler",  # its earlier name
+    everywhere=True,
+    optional=True,
+)
+def _scheduler_of_writes(usual: Function, /, *args: Any, **keywords: Any) -> str:
+    """Threads of this process write to xarray's open files, wherever the chunks are computed."""
+    return "threaded"
 
 
 _usual_load, parallelcompat.load_chunkmanagers = parallelcompat.load_chunkmanagers, _load

@@ -191,7 +191,7 @@ class ClientQueue(Queue):
             for node in group.tasks:
                 node.finish(values.get(node))
                 if self._is_shared and type(node.value) is TaskState:
-                    self._dispatcher.started[node.origin._key] = node.value
+                    self._dispatcher.started[node.origin._identity] = node.value
             if self._how.memo is not None and self._how.memo.log is not None:
                 self._note(group, values)
 
@@ -219,10 +219,10 @@ class ClientQueue(Queue):
             if (run := reference()) is not None and run.status() != "finished":
                 continue
             own = [x for x in tasks if x.origin is not None and not only_assembles(x)]
-            memo.finished.update(node.origin._key for node in own)
+            memo.finished.update(node.origin._identity for node in own)
             for node in (x for x in own if run is not None and x in places):
                 index = places[node]
-                memo.known[node.origin._key] = self._held(
+                memo.known[node.origin._identity] = self._held(
                     run if index is None else Item(run, index)
                 )
         for feed, number, value in boxes:

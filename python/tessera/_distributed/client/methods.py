@@ -103,7 +103,9 @@ class Work(Publishing):
             The results or futures, nested like `keys`.
         """
         if not sync or self.asynchronous:
-            futures = self.compute(explicit.delayed_of(dsk, keys))
+            futures = self.compute(
+                explicit.delayed_of(dsk, keys), **explicit.known_options(options)
+            )
             return self.gather(futures) if sync else futures
         return get(dsk, keys, **options | {"scheduler": self})
 

@@ -98,7 +98,7 @@ def _of_calls(values: list[Deferred]) -> Iterator[Any]:
         elif type(origin) is ChunkTask:
             chunks.add(args[0].number)
             yield from _of_array(origin._array, origin._index)
-        elif origin._key in holders:
+        elif origin._identity in holders:
             yield from _of_value(origin.key, args[0].snapshot)
     for number, x in enumerate(graph.arrays):
         yield from () if number in chunks else _of_array(x)

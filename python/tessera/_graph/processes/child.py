@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import io
+import multiprocessing
 import os
 import pickle
 import select
@@ -53,8 +54,9 @@ def receive(channel: socket.socket) -> Message:
     return [_read(channel, size) for size in struct.unpack(f"{count}Q", _read(channel, 8 * count))]
 
 
-def prepare(argv: list[str], initializer: Callable[[], Any] | None) -> None:
-    """The first call of a child."""
+def prepare(argv: list[str], authkey: bytes, initializer: Callable[[], Any] | None) -> None:
+    """The first call of a child. With the key, it can use the locks of its parent's managers."""
+    multiprocessing.current_process().authkey = authkey
     sys.argv[:] = argv
     if initializer is not None:
         initializer()

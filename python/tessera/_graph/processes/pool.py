@@ -10,6 +10,7 @@ import that program.
 from __future__ import annotations
 
 import contextlib
+import multiprocessing
 import os
 import socket
 import subprocess
@@ -165,7 +166,8 @@ class Processes:
         try:
             if child.is_new:
                 child.is_new = False
-                _result(child.ask(_packed(prepare, (sys.argv, self._initializer), {})))
+                authkey = bytes(multiprocessing.current_process().authkey)
+                _result(child.ask(_packed(prepare, (sys.argv, authkey, self._initializer), {})))
             answer = child.ask(message)
         finally:
             self._give_back(child, is_sound=answer is not None)

@@ -26,7 +26,7 @@ def holding(result: Any, length: int | None = None) -> Delayed:
     if isinstance(result, Promise):
         return delayed(result, nout=length)
     made = delayed(Captured(result, by_reference=True), nout=length)
-    holders[made._key] = made
+    holders[made._identity] = made
     return made
 
 

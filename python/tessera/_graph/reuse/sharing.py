@@ -74,8 +74,8 @@ class _Work:
         stops = list(map(self._is_given, calls.keys))
         for number in calls.needed(stops)[:-1] if calls else ():
             call = calls.origins.get(number)
-            if call is not None and _does_work(call) and call._key not in self._how.memo.known:
-                self.calls[call._key] = call
+            if call is not None and _does_work(call) and call._identity not in self._how.memo.known:
+                self.calls[call._identity] = call
 
     def _add_arrays(self, arrays: list[Any]) -> list[Deferred]:
         """Return the tasks of the sources that the arrays read."""
@@ -95,12 +95,12 @@ class _Work:
 
     def _add_call(self, call: Deferred) -> list[Any]:
         """Return what a call reads, unless the search stops at it."""
-        if call._key in self._how.memo.known or call._key in self._seen:
+        if call._identity in self._how.memo.known or call._identity in self._seen:
             return []
-        self._seen.add(call._key)
+        self._seen.add(call._identity)
         if _does_work(call):
-            self.calls[call._key] = call
-        return [] if call._key in self._keys else _inputs_of(call)
+            self.calls[call._identity] = call
+        return [] if call._identity in self._keys else _inputs_of(call)
 
     def add(self, values: Sequence[Any]) -> _Work:
         waiting = leaves(list(values), LAZY)

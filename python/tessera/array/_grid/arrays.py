@@ -216,7 +216,7 @@ def block_of(x: Any, index: ChunkIndex) -> Delayed:
         return grid_of(x).block(index)
     if isinstance(x, Masked):
         data, mask = (block_of(part, index) for part in mask_flags.parts_of(x))
-        key = f"masked-{data._key}-{mask._key}-{x._fill!r}"
+        key = f"masked-{data._identity}-{mask._identity}-{x._fill!r}"
         return task(key, _masked_chunk, x._fill, data, mask)
     return chunk_task(x, index, partial(_undeclared_block, other) if callable(other) else None)
 

@@ -197,7 +197,7 @@ def _counted_task(grid: Grid, chunks: Any, axes: Sequence[int], index: ChunkInde
 def listed(chunks: Any, dtype: Any, meta: Any, blocks: Sequence[Delayed]) -> Grid:
     """Return a grid of existing tasks, which are given in C order."""
     indices = itertools.product(*(range(len(sizes)) for sizes in chunks))
-    name = f"array-{key_of(repr((chunks, dtype, [block._key for block in blocks])))}"
+    name = f"array-{key_of(repr((chunks, dtype, [block._identity for block in blocks])))}"
     return Grid(chunks, dtype, meta, dict(zip(indices, blocks, strict=True)).__getitem__, name=name)
 
 

@@ -176,7 +176,7 @@ class Measurement:
             blocks.append(
                 task(unique_key(), result) if type(result) is _Stored else holding(result)
             )
-            how.memo.known[old._key] = blocks[-1]
+            how.memo.known[old._identity] = blocks[-1]
         forms = last._value() if isinstance(last := next(results), Promise) else last
         dtype = self._dtype_of(forms)
         meta = leading([*(form.meta for form in forms if form.meta is not None), grid.meta])

@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Gives `Bag.groupby` with a shuffle by tasks the meaning that it has with a shuffle on disk.
+
+Without a client, Dask shuffles on disk by default, whereas Tessera always shuffles by tasks.
+"""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+import numbers
+from typing import Any
+
+import numpy as np
+
+from tessera._compat.patches import Function, wraps
+
+_tokenize = importlib.import_module("dask.base").tokenize
+_getter = importlib.import_module("toolz.itertoolz").getter
+
+
+def _comparable(key: Any) -> Any:
+    """Return the same value for equal keys of different types, such as 1 and 1.0."""
+    if isinstance(key, tuple):
+        return tuple(map(_comparable, key))
+    if isinstance(key, str):
+        return str.__str__(key)
+    is_number = isinstance(key, (numbers.Number, np.bool_)) and key == key
+    return hash(key) if is_number else key
+
+
+def _hash_of(key: Any) -> int:
+    """Unlike `hash`, this is the same in every process."""
+    return int(_tokenize(_comparable(key)), 16)
+
+
+@wraps("dask.bag.core:groupby_tasks", reads=["hash"])
+def _by_tasks(usual: Function, /, bag: Any, grouper: Any, *args: Any, **keywords: Any) -> Any:
+    if not args:
+        keywords.setdefault("hash", _hash_of)
+    return usual(bag, grouper if callable(grouper) else _getter(grouper), *args, **keywords)
+
+
+@wraps("dask.bag.core:Bag.groupby", reads=["npartitions"])
+def _groupby(usual: Function, /, *args: Any, **keywords: Any) -> Any:
+    groups = usual(*args, **keywords)
+    count = inspect.signature(usual).bind(*args, **keywords).arguments.get("npartitions")
+    return groups if count in (None, groups.npartitions) else groups.repartition(count)
