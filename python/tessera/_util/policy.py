@@ -18,6 +18,7 @@ probes_chunk_types = False  # a function is tried on empty chunks even if its dt
 widens_dtypes = False  # a compute widens a declared dtype that cannot hold a function's values
 checks_object_chunks = True  # a function's chunk of objects or strings must have the declared shape
 fills_none_with_zeros = False  # a function on chunks may return None
+keeps_frames = False  # an element-wise function of a data frame returns a data frame
 falls_back_to_numpy = False  # NumPy runs what has no lazy implementation, on computed arguments
 falls_back_to_dask = False  # what Tessera lacks is left to the code of Dask, or of flox for Dask
 prints_dask_name = False  # the repr of an array starts with "dask.array"

@@ -18,11 +18,12 @@ from typing import Any, cast
 from tessera import _core
 from tessera._graph.collections import Masked, arrays_of
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
-from tessera._util import hooks
+from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped
 from tessera.array._base import shortcuts
 from tessera.array._base.adapt import DASK_NAMES, MASKS, UNSIZED, need_of
 from tessera.array._base.declare import Function
+from tessera.array._classes.frames import ELEMENTWISE, apply_to_frames
 from tessera.array._functions import recorded
 from tessera.array._ops.sort.producers import RULES
 
@@ -144,6 +145,9 @@ def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
             args = (*args, options.pop(names[len(args)]))
         if joins and args and isinstance(args[0], Iterator):
             args = (list(args[0]), *args[1:])
+        may_take_frames = policy.keeps_frames and name in ELEMENTWISE
+        if may_take_frames and (made := apply_to_frames(name, args, options)) is not NotImplemented:
+            return made
         return dispatch(name, function, args, options)
 
     return function if function.__name__ in NOT_DISPATCHED else call
