@@ -158,3 +158,20 @@ def test_equal_keys_of_different_types_form_one_group_of_a_bag(place):
     groups = db.from_sequence([{"key": key} for key in keys]).groupby("key", npartitions=3)
     assert groups.npartitions == 3
     assert {key: len(rows) for key, rows in groups} == {1: 4, "a": 2, (2, "b"): 2}
+
+
+def test_rows_know_the_file_that_they_come_from(frame, tmp_path):
+    paths = frame.to_csv(f"{tmp_path}/*.csv")
+    found = dd.read_csv(paths, include_path_column=True, blocksize=100).path.compute()
+    assert found.tolist() == np.repeat(paths, 10).tolist()
+
+
+def test_an_elementwise_function_keeps_the_index(frame):
+    assert_frame_equal(da.sqrt(frame[frame.id > 9]).compute(), np.sqrt(TABLE[TABLE.id > 9]))
+    assert_frame_equal(da.add(TABLE, TABLE[::-1]), TABLE * 2)
+
+
+def test_a_bag_reads_many_blocks_whose_lines_come_from_generators(place, tmp_path):
+    paths = db.range(300, 2).map(str).to_textfiles(f"{tmp_path}/*.txt")
+    lines = db.read_text(paths, blocksize=30, include_path=True)
+    assert lines.pluck(0).map(int).sum().compute() == sum(range(300))

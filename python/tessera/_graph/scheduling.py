@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import functools
 import os
 import sys
 import threading
@@ -110,8 +111,12 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
     known = options
     if policy.ignores_unknown_options:
         known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}
-        warn_unknown("compute", options.keys() - known.keys() - {"callbacks"})
     how = _scheduling_of(known, may_have_calls)
+    unknown = {name: value for name, value in options.items() if name not in known}
+    if how.through is not None:  # as in Dask, they are meant for that scheduler
+        how = how._replace(through=functools.partial(how.through, **unknown))
+    elif unknown:
+        warn_unknown("compute", unknown.keys() - {"callbacks"})
     may_report = policy.reports_to_callbacks and how.through is None
     has_callbacks = may_report and ("dask.callbacks" in sys.modules or options.get("callbacks"))
     if has_callbacks and sessions.is_local(how.session):
@@ -162,12 +167,24 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
     )
 
 
+class _Compute:
+    """A whole compute as the function of a task."""
+
+    _needs_this_process = True  # which has its session
+
+    def __init__(self, job: Job) -> None:
+        self._job = job
+
+    def __call__(self) -> Any:
+        return self._job()
+
+
 def run_through(how: Scheduling, job: Job) -> Any:
     """Run a compute as one task of the caller's own scheduler, if there is one."""
     if how.through is None:
         return job()
     key = f"tessera-{os.urandom(16).hex()}"
-    return how.through({key: (job,)}, [key])[0]
+    return how.through({key: (_Compute(job),)}, [key])[0]
 
 
 def disabled_passes(optimize_graph: bool) -> tuple[str, ...]:

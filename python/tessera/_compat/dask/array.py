@@ -7,7 +7,6 @@ import array
 import contextlib
 import importlib
 import inspect
-import sys
 from collections.abc import Mapping
 from typing import Any
 
@@ -29,7 +28,6 @@ from tessera._graph.collections import lazy_variables
 from tessera._graph.task_graph import Deferred
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import private, with_name
-from tessera._util import imports
 from tessera._util.positions import with_positions
 from tessera.array._base.chunk_types import PROTOCOLS, is_scipy, is_wrapper
 from tessera.array._base.missing import attribute_error
@@ -101,15 +99,6 @@ def own_attribute(x: Any, name: str) -> Any:
     if not installed.is_installed():
         raise attribute_error("an array", name, ())
     return getattr(installed.own(installed.CORE, "Array"), name).__get__(x)
-
-
-def _hash_masks() -> None:
-    """Dask does this in its own `dask.array.ma`. Without it, a token would ignore the mask."""
-    normalize = sys.modules["dask.tokenize"].normalize_token
-    normalize.register(np.ma.MaskedArray, lambda x: normalize((x.data, x.mask, x.fill_value)))
-
-
-imports.when_imported("dask.tokenize", _hash_masks)
 
 
 def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:

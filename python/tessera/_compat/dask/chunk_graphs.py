@@ -21,6 +21,7 @@ from tessera._compat.dask import installed
 from tessera._compat.dask.lineage import inputs_of, originals_of
 from tessera._graph.collections import has_grid, tasks_of
 from tessera._graph.explicit import Lazy
+from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._graph.visualize import Graph
 from tessera._runtime.limits import check_chunk_objects
@@ -81,8 +82,22 @@ def layer_name(collection: Any) -> str:
     return str(collection.key if isinstance(collection, Deferred) else collection.name)  # type: ignore[attr-defined]
 
 
+def _reads_bytes(x: Any) -> bool:
+    """Whether `x` is a block of `dask.bytes.read_bytes`, which takes only constants."""
+    function = x._call[0] if isinstance(x, Deferred) else None
+    is_reader = getattr(function, "__module__", None) == "dask.bytes.core"
+    return is_reader and not x._call[2] and not inputs_of(x)
+
+
 def _layer(x: Any, shown: frozenset[str]) -> Mapping[Hashable, Any]:
-    return _Chunks(x, shown) if isinstance(x, _core.Array) else {x.key: (Lazy(x, (), shown),)}
+    if isinstance(x, _core.Array):
+        return _Chunks(x, shown)
+    if _reads_bytes(x):  # Dask's readers look at this task, and fuse it with their parsers
+        function, args, _ = x._call
+        return {
+            x.key: (function, *(one.snapshot if type(one) is Captured else one for one in args))
+        }
+    return {x.key: (Lazy(x, (), shown),)}
 
 
 def _given_graph(x: Any) -> Any:
@@ -106,7 +121,7 @@ class _Layering:
             self._add(layer_name(x), x)
         for reader, x in self._waiting:  # which grows
             self._add_inputs(reader, x, len(collections) + INPUT_LAYERS_MAX)
-        shown = frozenset(name for name, _ in self._waiting)
+        shown = frozenset(name for name, x in self._waiting if not _reads_bytes(x))
         for name, x in self._waiting:
             self.layers[name] = _materialized(_layer(x, shown))
         for x in collections:

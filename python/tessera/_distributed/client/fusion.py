@@ -35,6 +35,12 @@ def _is_fusable(node: Node) -> bool:
     return type(node.function) is not Template and (node.origin is None or not node.origin._queued)
 
 
+def _continues_a_call(tasks: Sequence[Node]) -> bool:
+    """The result of a delayed call may be a generator, so its reader must be free to run there."""
+    inputs = (one for node in tasks for one in node.inputs)
+    return any(type(one.function) is Template and one.readers == 1 for one in inputs)
+
+
 def _selects(node: Node) -> bool:
     """Whether a task only looks up an item in the result of another."""
     function, args = node.function, node.args
@@ -128,6 +134,7 @@ def groups_of(tasks: Sequence[Node], gathered: Container[Node], count_min: int) 
             continue
         own, bundle = members.pop(number), None
         may_bundle = _is_fusable(node) and (not is_exported[number] or node in gathered)
+        may_bundle = may_bundle and not _continues_a_call(own)
         if may_bundle:
             bundle = bundles.get(key := frozenset([heads[reader] for reader in readers[number]]))
         if bundle is None or len(bundle.tasks) + len(own) > size_max:
