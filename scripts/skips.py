@@ -21,6 +21,9 @@ CASE = re.compile(r"^SKIPPED .*$", re.MULTILINE)
 NEED_NAMESPACES = (
     "cluster.test_addresses",
     "cluster.test_hosts",
+    "python.collections",
+    "python.collections_client",
+    "python.collections_thorough",
     "python.credentials",
     "python.credentials_thorough",
 )

@@ -5,13 +5,14 @@
 # in this folder:
 #
 #   run.sh [--isolated] [--bare] [--oldest | --newest | --free-threaded | --cloud] [--served]
-#          BUILD-DIRECTORY [ARGUMENT]...
+#          [--collections] BUILD-DIRECTORY [ARGUMENT]...
 #
 # With --bare, the environment lacks Dask, flox and bottleneck. The next three options select an
 # environment of scripts/python-releases.sh, and --served runs pytest under python -m tessera. If
 # the tree was built with a sanitizer, its runtime is loaded into Python. --cloud selects the
 # environment of scripts/cloud-servers.sh. --isolated, which must come first, runs the tests in a
-# network namespace that has only loopback.
+# network namespace that has only loopback. --collections runs suites/dask_collections.py instead of
+# pytest.
 
 set -eu
 
@@ -24,11 +25,13 @@ fi
 bare=
 env=python-env
 served=
+collections=
 while :; do
     case $1 in
     --bare) bare=yes ;;
     --oldest | --newest | --free-threaded | --cloud) env=python-${1#--} ;;
     --served) served="-m tessera" ;;
+    --collections) collections=yes ;;
     *) break ;;
     esac
     shift
@@ -66,5 +69,9 @@ if [ -n "$runtime" ]; then
     set -- --capture=sys "$@" # so that the report of a crash is seen
 fi
 cd "$source/tests/python"
+if [ -n "$collections" ]; then
+    "$python" suites/dask_collections.py "$@"
+    exit
+fi
 # shellcheck disable=SC2086
 "$python" $served -m pytest -q -ra -p no:cacheprovider "$@"

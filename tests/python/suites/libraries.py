@@ -10,68 +10,19 @@ CHECKOUTS/NAME/packages take precedence over the installed ones for that library
 
 import argparse
 import collections
-import contextlib
 import hashlib
 import importlib.util
 import json
-import os
 import re
 import signal
-import subprocess
-import sys
-import tempfile
 from importlib.metadata import version
 from pathlib import Path
 
+from isolation import read_log, run_tests
 from library_causes import cause_of
 from library_list import SUITES
 
-HERE = Path(__file__).resolve().parent
-PAGE = HERE.parents[2] / "docs/migrating/libraries.md"
-TIMEOUT_S = 90
-UNSHARE = ["unshare", "--net", *(["--map-root-user"] if os.getuid() else [])]
-ISOLATED = [*UNSHARE, "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
-PYTEST = f"""-m pytest -q -c /dev/null --tb=short --disable-warnings --continue-on-collection-errors
-    -p no:cacheprovider -p library_plugin -p pytest_mock -p pytest_timeout --timeout={TIMEOUT_S}"""
-
-
-def read_log(path):
-    """Return the last entry for each test."""
-    lines = path.read_text().splitlines() if path.exists() else []
-    return {entry["id"]: entry for entry in map(json.loads, lines)}
-
-
-def environment(scratch, packages):
-    kept = {key: value for key, value in os.environ.items() if not key.lower().endswith("_proxy")}
-    return kept | {
-        "ICECHUNK_XARRAY_BACKENDS_TESTS": "1",
-        "LIBRARY_JOB": str(scratch / "job.json"),
-        "MPLBACKEND": "agg",
-        "OMP_NUM_THREADS": "1",
-        "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
-        "PYTHONHASHSEED": "0",
-        "PYTHONPATH": os.pathsep.join(
-            filter(None, [str(HERE), str(packages), kept.get("PYTHONPATH")])
-        ),
-        "TMPDIR": str(scratch),
-    }
-
-
-def run_isolated(command, scratch, packages, output):
-    """Run a command, and then end the processes that it left behind."""
-    process = subprocess.Popen(
-        [*ISOLATED, *command],
-        cwd=scratch,
-        env=environment(scratch, packages),
-        stdout=output,
-        stderr=output,
-        start_new_session=True,
-    )
-    try:
-        process.wait()
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
+PAGE = Path(__file__).resolve().parents[3] / "docs/migrating/libraries.md"
 
 
 class Library:
@@ -98,25 +49,13 @@ class Library:
         return root
 
     def run(self, side, tests=None):
-        """Run some tests, or the sample, and start again after each crash. Return the log."""
-        root = self.root()
+        """Run some tests, or the sample, and return the log."""
         files = sorted({one.split("::")[0] for one in tests}) if tests else self.suite.files.split()
-        command = [sys.executable, *(["-m", "tessera"] if side == "tessera" else [])]
-        command += [*PYTEST.split(), *self.suite.options.split()]
-        command += [f"--rootdir={root}", f"--confcutdir={root}", *(root / one for one in files)]
         printed = self.checkouts / "results" / f"{self.name}.{side}.txt"
-        with tempfile.TemporaryDirectory() as folder, printed.open("w") as output:
-            scratch, done = Path(folder), {}
-            log = scratch / "log.jsonl"
-            job = dict(suite=self.name, side=side, tests=tests, log=str(log), timeout_s=TIMEOUT_S)
-            while True:
-                (scratch / "job.json").write_text(json.dumps(job | {"done": list(done)}))
-                run_isolated(command, scratch, self.packages, output)
-                before, done = done, read_log(log)
-                if not done:
-                    raise RuntimeError(f"no test of {self.name} ran; see {printed}")
-                if all(done[one]["outcome"] != "crashed" for one in done.keys() - before.keys()):
-                    return log.read_text()
+        job = {"suite": self.name, "side": side, "tests": tests}
+        options = f"-p library_plugin {self.suite.options}"
+        done = run_tests(job, self.root(), files, options, printed, self.packages)
+        return "".join(json.dumps(one) + "\n" for one in done.values())
 
     def counted(self):
         """Return the tests that use Dask and pass on it."""

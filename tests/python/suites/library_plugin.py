@@ -1,43 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The pytest plug-in of libraries.py. It selects tests and appends their outcomes to a log.
+"""The pytest plug-in of libraries.py. It selects tests, and notes which of them use Dask."""
 
-A test is logged as crashed before it starts, so the log is right even if the process dies.
-"""
-
-import collections
-import faulthandler
 import functools
-import hashlib
 import inspect
-import json
-import os
-import random
 import re
-import socket
-import sys
-from pathlib import Path
 
-import numpy as np
 import pytest
 from library_list import SUITES
+from outcome_plugin import JOB, record, sample, select
 
-JOB = json.loads(Path(os.environ["LIBRARY_JOB"]).read_text())
 SUITE = SUITES[JOB["suite"]]
-LOCAL_HOSTS = (None, "", "localhost", "127.0.0.1", "0.0.0.0", "::1", "::", socket.gethostname())
-
-record = {}
-
-
-def refuse_other_hosts(event, args):
-    """Importing iris.tests checks for a connection. This answers before anything is sent."""
-    if event == "socket.getaddrinfo":
-        host = args[0]
-    elif event == "socket.connect" and isinstance(args[1], tuple):
-        host = args[1][0]
-    else:
-        return
-    if host not in LOCAL_HOSTS:
-        raise OSError(f"the tests may not contact {host}")
 
 
 def note_calls(owner, name):
@@ -65,11 +37,6 @@ def watch_dask():
     note_calls(dask.local, "start_state_from_dask")
 
 
-def log(entry):
-    with open(JOB["log"], "a") as file:
-        print(json.dumps(entry), file=file)
-
-
 @functools.cache
 def source_of(function):
     try:
@@ -85,58 +52,10 @@ def is_candidate(item):
     return re.search(SUITE.words, names + source_of(item.function), re.IGNORECASE)
 
 
-def sample(items):
-    """Return the ids of those cases of each test function that have the smallest hashes."""
-    cases = collections.defaultdict(list)
-    for item in filter(is_candidate, items):
-        cases[item.path, item.function.__qualname__, item.originalname].append(item.nodeid)
-    for ids in cases.values():
-        ids.sort(key=lambda one: hashlib.sha256(one.encode()).digest())
-    return [one for ids in cases.values() for one in ids[: SUITE.cases]]
-
-
-def pytest_collectstart():
-    """Some tests have random parameters, which are part of their ids."""
-    random.seed(0)
-    np.random.seed(0)
-
-
-def pytest_collectreport(report):
-    if not report.passed:
-        log({"id": report.nodeid, "outcome": "not collected", "report": report.longreprtext})
-
-
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items):
-    wanted = set(sample(items) if JOB["tests"] is None else JOB["tests"]) - set(JOB["done"])
-    items[:] = [item for item in items if item.nodeid in wanted]
+    select(items, sample(filter(is_candidate, items), SUITE.cases))
 
 
-def pytest_runtest_logstart(nodeid):
-    log({"id": nodeid, "outcome": "crashed", "error": "the process crashed or hung"})
-    record.clear()
-    record.update(id=nodeid, outcome="passed", seconds=0)
-    pytest_collectstart()
-    # pytest-timeout cannot interrupt a call into C.
-    faulthandler.dump_traceback_later(2 * JOB["timeout_s"], exit=True, file=sys.__stderr__)
-
-
-def pytest_runtest_logreport(report):
-    record["seconds"] += report.duration
-    if not report.passed and record["outcome"] == "passed":
-        text = report.longreprtext
-        error = getattr(getattr(report.longrepr, "reprcrash", None), "message", text)
-        record.update(outcome=report.outcome, error=error[:1000], report=text[-8000:])
-
-
-def pytest_runtest_logfinish():
-    log(record)
-
-
-sys.addaudithook(refuse_other_hosts)
 if JOB["side"] == "dask":
     watch_dask()
-else:
-    import library_clusters
-
-    sys.modules["distributed.utils_test"] = library_clusters
