@@ -21,6 +21,7 @@ from tessera._compat.dask import installed
 from tessera._compat.dask.lineage import inputs_of, originals_of
 from tessera._graph.collections import has_grid, tasks_of
 from tessera._graph.explicit import Lazy
+from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._graph.visualize import Graph
 from tessera._runtime.limits import check_chunk_objects
@@ -32,7 +33,8 @@ INPUT_LAYERS_MAX, INPUT_TASKS_MAX = 64, 20_000
 class _Chunks(Mapping[Hashable, Any]):
     """The tasks of one array, each of which is made when it is looked up."""
 
-    def __init__(self, array: Any) -> None:
+    def __init__(self, array: Any, shown: frozenset[str]) -> None:
+        self._shown = shown
         self._array, self._name, self._counts = array, array.name, array.numblocks
 
     def __len__(self) -> int:
@@ -48,7 +50,7 @@ class _Chunks(Mapping[Hashable, Any]):
             i not in range(n) for i, n in zip(key[1:], self._counts, strict=True)
         ):
             raise KeyError(key)
-        return (Lazy(self._array, key[1:]),)
+        return (Lazy(self._array, key[1:], self._shown),)
 
 
 class _Layers(Mapping[Hashable, Any]):
@@ -80,10 +82,22 @@ def layer_name(collection: Any) -> str:
     return str(collection.key if isinstance(collection, Deferred) else collection.name)  # type: ignore[attr-defined]
 
 
-def _layer(x: Any) -> Mapping[Hashable, Any]:
-    """Bags refer to a delayed value by its private key."""
-    is_array = isinstance(x, _core.Array)
-    return _Chunks(x) if is_array else dict.fromkeys((x.key, x._key), (Lazy(x),))
+def _reads_bytes(x: Any) -> bool:
+    """Whether `x` is a block of `dask.bytes.read_bytes`, which takes only constants."""
+    function = x._call[0] if isinstance(x, Deferred) else None
+    is_reader = getattr(function, "__module__", None) == "dask.bytes.core"
+    return is_reader and not x._call[2] and not inputs_of(x)
+
+
+def _layer(x: Any, shown: frozenset[str]) -> Mapping[Hashable, Any]:
+    if isinstance(x, _core.Array):
+        return _Chunks(x, shown)
+    if _reads_bytes(x):  # Dask's readers look at this task, and fuse it with their parsers
+        function, args, _ = x._call
+        return {
+            x.key: (function, *(one.snapshot if type(one) is Captured else one for one in args))
+        }
+    return {x.key: (Lazy(x, (), shown),)}
 
 
 def _given_graph(x: Any) -> Any:
@@ -107,6 +121,9 @@ class _Layering:
             self._add(layer_name(x), x)
         for reader, x in self._waiting:  # which grows
             self._add_inputs(reader, x, len(collections) + INPUT_LAYERS_MAX)
+        shown = frozenset(name for name, x in self._waiting if not _reads_bytes(x))
+        for name, x in self._waiting:
+            self.layers[name] = _materialized(_layer(x, shown))
         for x in collections:
             for key, source in originals_of(x).items() if _given_graph(x) is None else ():
                 self.layers[key], self.dependencies[key] = _materialized({key: source}), set()
@@ -118,7 +135,7 @@ class _Layering:
                 self.layers[key] = graph.layers[key]
                 self.dependencies[key] = set(graph.dependencies[key])
         else:
-            self.layers[name], self.dependencies[name] = _materialized(_layer(x)), set()
+            self.layers[name], self.dependencies[name] = None, set()  # until its inputs are known
             self._waiting.append((name, x))
 
     def _add_inputs(self, reader: str, x: Any, layers_max: int) -> None:
