@@ -10,16 +10,19 @@
 #include "engine/base/log.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/file_limit.h"
+#include "engine/base/hash.h"
 #include "engine/base/log_ring.h"
 
 // A pipe takes a write of up to 4,096 bytes in one piece.
@@ -40,6 +43,7 @@ static const char *const level_names[] = {
 
 static atomic_int level_max = TSI_LOG_INFO;
 static atomic_bool json_lines = false;
+static atomic_int user_descriptor = STDERR_FILENO;
 
 void
 tsi_log_setup(enum tsi_log_level level, bool json)
@@ -202,6 +206,23 @@ put_json(struct line *line, const char *level, const char *event, const char *te
     put_end(line, line->full ? "…\"}\n" : "\"}\n");
 }
 
+static void
+write_line(int descriptor, enum tsi_log_level level, const char *event, const char *text)
+{
+    struct line line;
+    line.count = 0;
+    line.full = false;
+    const bool json = atomic_load_explicit(&json_lines, memory_order_relaxed);
+    (json ? put_json : put_plain)(&line, level_names[level], event, text);
+    tsi_log_ring_add(level, line.bytes, line.count - 1);
+    // A log that cannot be written has nobody to tell, and ends no program: it may be a file that
+    // is full.
+    struct tsi_file_limit limit;
+    tsi_file_limit_begin(&limit);
+    (void)!write(descriptor, line.bytes, line.count);
+    tsi_file_limit_end(&limit);
+}
+
 void
 tsi_log(enum tsi_log_level level, const char *event, const char *format, ...)
 {
@@ -216,18 +237,30 @@ tsi_log(enum tsi_log_level level, const char *event, const char *format, ...)
         text[0] = '\0';
     }
     va_end(arguments);
-
-    struct line line;
-    line.count = 0;
-    line.full = false;
-    const bool json = atomic_load_explicit(&json_lines, memory_order_relaxed);
-    (json ? put_json : put_plain)(&line, level_names[level], event, text);
-    tsi_log_ring_add(level, line.bytes, line.count - 1);
-    // A log that cannot be written has nobody to tell, and ends no program: it may be a file that
-    // is full.
-    struct tsi_file_limit limit;
-    tsi_file_limit_begin(&limit);
-    (void)!write(STDERR_FILENO, line.bytes, line.count);
-    tsi_file_limit_end(&limit);
+    write_line(STDERR_FILENO, level, event, text);
     errno = saved_errno;
+}
+
+void
+tsi_log_for_user(const char *text)
+{
+    enum { REMEMBERED = 1024 };
+    static _Atomic uint64_t logged[REMEMBERED];
+    uint64_t hash = 1;
+    for (const char *at = text; *at != '\0'; at++) {
+        hash = tsi_hash_add(hash, (unsigned char)*at);
+    }
+    if (tsi_log_on(TSI_LOG_WARNING) && atomic_exchange(&logged[hash % REMEMBERED], hash) != hash) {
+        write_line(atomic_load(&user_descriptor), TSI_LOG_WARNING, "from tessera", text);
+    }
+}
+
+void
+tsi_log_find_user(void)
+{
+    const char *number = getenv("_TESSERA_STDERR");
+    const int descriptor = number == NULL ? -1 : (int)strtol(number, NULL, 10);
+    if (descriptor > STDERR_FILENO && fcntl(descriptor, F_GETFD) != -1) {
+        atomic_store(&user_descriptor, descriptor);
+    }
 }

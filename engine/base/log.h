@@ -21,4 +21,10 @@ bool tsi_log_on(enum tsi_log_level level);
 void tsi_log(enum tsi_log_level level, const char *event, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+// Logs a warning about the user's data, unless this process has recently logged the same one.
+void tsi_log_for_user(const char *text);
+
+// In a worker of a local cluster, directs these warnings to the standard error of the client.
+void tsi_log_find_user(void);
+
 #endif

@@ -136,5 +136,6 @@ tsi_command_line_read(const struct tsi_command_line *line, int argc, char **argv
         return end(exit_code, EXIT_USAGE);
     }
     tsi_log_setup(log.level, log.json);
+    tsi_log_find_user();
     return true;
 }

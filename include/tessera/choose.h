@@ -41,11 +41,16 @@ TESS_API tess_array *tess_choose(tess_array *index, tess_array *const *choices, 
 // `message` unless `condition` is true for all its elements. `condition` is broadcast to `x`.
 TESS_API tess_array *tess_require(tess_array *x, tess_array *condition, const char *message);
 
+// Like tess_require(), but the compute continues. The process that computes the chunk writes
+// `message` to its standard error, and omits repetitions.
+TESS_API tess_array *tess_warn_unless(tess_array *x, tess_array *condition, const char *message);
+
 TESS_END
 
 #define tess_select(...) TESS_SITED_ARRAY((tess_select)(__VA_ARGS__))
 #define tess_piecewise(...) TESS_SITED_ARRAY((tess_piecewise)(__VA_ARGS__))
 #define tess_choose(...) TESS_SITED_ARRAY((tess_choose)(__VA_ARGS__))
 #define tess_require(...) TESS_SITED_ARRAY((tess_require)(__VA_ARGS__))
+#define tess_warn_unless(...) TESS_SITED_ARRAY((tess_warn_unless)(__VA_ARGS__))
 
 #endif

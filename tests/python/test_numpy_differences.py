@@ -1,15 +1,50 @@
 # SPDX-License-Identifier: Apache-2.0
 """Cases in which the engine alone would give other values than NumPy or SciPy."""
 
+import subprocess
+import sys
+
 import numpy as np
 import pytest
 import scipy.ndimage
 import tessera.array as da
 from numpy.testing import assert_allclose, assert_array_equal
+from tessera._util import policy
 
 pytestmark = pytest.mark.filterwarnings("error::UserWarning")
 
 VALUES = np.arange(-5.0, 7).reshape(3, 4)
+
+
+WARNED = """
+import sys, numpy as np, tessera.array as da, xarray as xr
+from tessera.distributed import Client
+client = Client(n_workers=1) if sys.argv[1] == "cluster" else None
+lazy = lambda values: da.from_array(np.array(values), chunks=1)
+assert da.nanargmax(lazy([[np.nan, 1, np.nan]]), 0).compute().tolist() == [-1, 0, -1]
+assert da.nanargmin(lazy([np.nan, 1])).compute() == 1
+assert (2 ** lazy([2, -1])).compute().tolist() == [4, 0]
+np.convolve(lazy([1, np.inf]), np.ones(5), "same").compute()
+packed = {"dtype": "i2", "scale_factor": 0.1, "_FillValue": -32768}
+values = {"fits": [3276.7, np.nan], "high": [3276.8, 0], "low": [0, -np.inf]}
+variables = {name: xr.Variable("x", lazy(v), encoding=packed) for name, v in values.items()}
+xr.Dataset(variables).to_netcdf(sys.argv[2])
+np.testing.assert_allclose(xr.load_dataset(sys.argv[2]).fits, values["fits"])
+"""
+
+
+@pytest.fixture
+def refusing(monkeypatch):
+    monkeypatch.setattr(policy, "refuses_invalid_values", True)
+
+
+@pytest.mark.parametrize("place", ["embedded", "cluster"])
+def test_a_compute_warns_once_of_each_kind_of_invalid_values(place, tmp_path):
+    command = [sys.executable, "-c", WARNED, place, tmp_path / "packed.nc"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    assert done.returncode == 0, done.stderr
+    subjects = [line.split(": ")[1] for line in done.stderr.splitlines() if "from tessera" in line]
+    assert sorted(subjects) == ["convolve", "nanargmax", "power", "saving 'high'", "saving 'low'"]
 
 
 def lazy(values):
@@ -18,7 +53,7 @@ def lazy(values):
 
 @pytest.mark.parametrize("dtype", ["f2", "f4", "f8"])
 @pytest.mark.parametrize("function", [np.nanargmin, np.nanargmax])
-def test_a_line_of_nan_has_no_extreme(function, dtype, anywhere):
+def test_a_line_of_nan_has_no_extreme(function, dtype, anywhere, refusing):
     values = np.where(VALUES < 0, np.nan, VALUES).astype(dtype)
     for axis in (0, None):
         assert_array_equal(function(lazy(values), axis=axis), function(values, axis=axis))
@@ -26,13 +61,16 @@ def test_a_line_of_nan_has_no_extreme(function, dtype, anywhere):
         function(lazy(values), axis=1).compute()
 
 
-def test_a_negative_power_of_integers_is_not_silent(anywhere):
+def test_a_negative_scalar_power_of_integers_warns():
+    with pytest.warns(UserWarning, match="negative power"):
+        assert_array_equal(lazy([1, 2, 3]) ** -1, [1, 0, 0])
+
+
+def test_a_negative_power_of_integers_is_not_silent(anywhere, refusing):
     x, exponents = lazy([1, 2, 3]), lazy([2, -1, 3])
     for power in (x**exponents, 2**exponents, np.power(x, [1, 1, -1])):
         with pytest.raises(ValueError, match="negative power"):
             power.compute()
-    with pytest.warns(UserWarning, match="negative power"):
-        assert_array_equal(x**-1, [1, 0, 0])
     assert_array_equal(da.power(x, exponents, where=exponents > 0), [1, 0, 27])
     assert_array_equal((2 ** exponents[exponents > 0]).compute(), [4, 8])
 
@@ -49,13 +87,13 @@ def test_a_piece_sees_only_its_own_elements(values, function):
 
 
 @pytest.mark.parametrize("weights", [[1, -1, 1, 1], [0, 0, 0, 0], [1, np.nan, 1, 1]])
-def test_lazy_weights_of_a_quantile_are_checked(weights):
+def test_lazy_weights_of_a_quantile_are_checked(weights, refusing):
     with pytest.raises(ValueError, match="weights"):
         da.quantile(lazy(VALUES), 0.5, 1, method="inverted_cdf", weights=lazy(weights)).compute()
 
 
 @pytest.mark.parametrize(("name", "odd"), [("aweights", -1), ("fweights", -1), ("fweights", 0.5)])
-def test_lazy_weights_of_a_covariance_are_checked(name, odd):
+def test_lazy_weights_of_a_covariance_are_checked(name, odd, refusing):
     with pytest.raises(ValueError, match="weights"):
         da.cov(lazy(VALUES), **{name: lazy([1, 2, odd, 3])}).compute()
 
@@ -68,8 +106,6 @@ def test_weights_that_are_not_finite_do_not_spoil_the_edges_silently(function):
     )
     with pytest.warns(UserWarning, match="NaN or infinities"):
         function(lazy(values), weights, "full")
-    with pytest.raises(ValueError, match="NaN or infinities"):
-        function(lazy(weights), values, "same").compute()
 
 
 @pytest.mark.parametrize(

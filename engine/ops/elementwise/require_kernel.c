@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Hands a box on if a second one is true throughout; otherwise its text is the task's failure.
+// Copies a box, and fails or warns unless a second box is true throughout.
 
 #include <string.h>
 
+#include "engine/base/log.h"
 #include "engine/function/function.h"
 
-tess_status
-tsi_function_require(tess_task *task)
+static tess_status
+copy_input(tess_task *task)
 {
     const tess_box *in = &task->inputs[0];
     const tess_box *holds = &task->inputs[1];
@@ -16,9 +17,32 @@ tsi_function_require(tess_task *task)
         holds->count != in->count || in->count == 0) {
         return tsi_function_refuse(task);
     }
-    if (memchr(holds->data, 0, (size_t)holds->count) != NULL) {
-        return task->fail(task, TESS_EINVAL, "%.200s", TSI_PARAMETERS(require, task)->message);
-    }
     memcpy(out->data, in->data, (size_t)in->count * tess_dtype_bytes(in->dtype));
     return TESS_OK;
+}
+
+static bool
+is_violated(const tess_task *task)
+{
+    return memchr(task->inputs[1].data, 0, (size_t)task->inputs[1].count) != NULL;
+}
+
+tess_status
+tsi_function_require(tess_task *task)
+{
+    const tess_status status = copy_input(task);
+    if (status == TESS_OK && is_violated(task)) {
+        return task->fail(task, TESS_EINVAL, "%.200s", TSI_PARAMETERS(require, task)->message);
+    }
+    return status;
+}
+
+tess_status
+tsi_function_warn_unless(tess_task *task)
+{
+    const tess_status status = copy_input(task);
+    if (status == TESS_OK && is_violated(task)) {
+        tsi_log_for_user(TSI_PARAMETERS(warn_unless, task)->message);
+    }
+    return status;
 }

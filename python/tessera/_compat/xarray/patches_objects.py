@@ -21,11 +21,12 @@ from tessera._compat.patches import Function, wraps
 from tessera._compat.releases import internal
 from tessera._compat.xarray.patches import WRITERS, _is_ours, _loaded
 from tessera._compat.xarray.quantities import is_lazy_quantity
-from tessera._graph.collections import has_grid, lazy_variables
+from tessera._graph.collections import has_grid, is_expression, lazy_variables
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._util import policy
 from tessera.array._base.adapt import ChunkTypeError
+from tessera.array._base.calls import make
 from tessera.array._grid.arrays import starts_with_date
 from tessera.array._ops.convert import is_of_numbers
 
@@ -87,6 +88,22 @@ def _encode(usual: Function, /, var: Any, *args: Any, **keywords: Any) -> Any:
         labelled = with_labels(encoded._data, var.encoding.get("dtype", var.dtype))
         return encoded if labelled is encoded._data else encoded.copy(deep=False, data=labelled)
     return encoded
+
+
+@wraps("xarray.coding.variables:NonStringCoder.encode")
+def _convert_for_file(usual: Function, /, self: Any, variable: Any, name: Any = None) -> Any:
+    """Warn of floats that do not fit the stored integers. They saturate, where NumPy's wrap around."""
+    encoded = usual(self, variable, name)
+    x = variable._data
+    if not is_expression(x) or x.dtype.kind != "f" or encoded.dtype.kind not in "iu":
+        return encoded
+    limits, rounded = np.iinfo(encoded.dtype), x.astype(np.promote_types(x.dtype, "f4")).round()
+    overflows = (rounded < float(limits.min)) | (rounded >= float(limits.max + 1))
+    message = (
+        f"saving {ascii(name)[:60]}: values that do not fit {encoded.dtype.name} are stored as its "
+        "limits; change dtype, scale_factor or add_offset in the encoding"
+    )
+    return encoded.copy(deep=False, data=make.warn_unless(encoded._data, ~overflows, message))
 
 
 @wraps("xarray.core.duck_array_ops:isnull", everywhere=True)

@@ -72,7 +72,7 @@ class Daemon:
             contextlib.ExitStack() as stack,
         ):
             passed = []
-            if "--allow-pickle" in words:  # the program's own functions print where it does
+            if name == "tessera-worker":  # warnings and the program's functions print where it does
                 with contextlib.suppress(OSError):  # it has no standard error
                     passed.append(fcntl.fcntl(2, fcntl.F_DUPFD_CLOEXEC, PASSED_FD_MIN))
                     stack.callback(os.close, passed[0])
@@ -80,7 +80,7 @@ class Daemon:
             self._shell = subprocess.Popen(
                 ["/bin/sh", "-c", KEEPER, "sh", path_of(name), *words[1:]],
                 stdin=subprocess.PIPE,
-                stdout=None if passed else log,
+                stdout=None if passed and "--allow-pickle" in words else log,
                 stderr=log if is_silent else None,
                 env=environment,
                 pass_fds=passed,

@@ -69,11 +69,12 @@ def _choose(mask: Any, x: Array, y: Any) -> Array:
 
 
 def required(x: Array, condition: Array, message: str) -> Array:
-    """Return `x`, whose compute raises ValueError where the condition is false.
+    """Return `x`, whose compute warns if the condition is false, or raises ValueError in Dask mode.
 
     A grid needs no such check, because NumPy itself works on its chunks.
     """
-    return x if has_grid(x) else make.require(x, condition, message)
+    check = make.require if policy.refuses_invalid_values else make.warn_unless
+    return x if has_grid(x) else check(x, condition, message)
 
 
 def assigned_to_out(name: str, made: Array, out: Any, mask: Any = True) -> Array:
@@ -193,7 +194,7 @@ def _with_checked_exponent(power: Array, exponent: Any) -> Array:
     if not np.isscalar(exponent):
         return required(power, exponent >= 0, message) if exponent.dtype.kind == "i" else power
     if isinstance(exponent, (int, np.integer)) and exponent < 0:
-        if policy.refuses_negative_powers:
+        if policy.refuses_invalid_values:
             raise ValueError(message)
         warn("power: a negative power of integers is rounded towards zero; NumPy raises an error")
     return power

@@ -13,7 +13,7 @@ from tessera.array._base.calls import make, number_of, routine
 from tessera.array._base.chunks import axes_in
 from tessera.array._ops.convert import asarray, optional
 from tessera.array._ops.creation.basic import full
-from tessera.array._ops.elementwise.table import FUNCTIONS, required
+from tessera.array._ops.elementwise.table import FUNCTIONS
 from tessera.array._ops.manipulation.shape import atleast_1d
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ def _slid(name: str, a: Any, v: Any, mode: str) -> Array:
             'than in NumPy; replace them, or use mode="valid"'
         )
         if isinstance(given, _core.Array):
-            arrays[at] = required(weights, FUNCTIONS["isfinite"](weights), message)
+            arrays[at] = make.warn_unless(weights, FUNCTIONS["isfinite"](weights), message)
         elif not np.isfinite(given).all():
             warn(message)
     return routine(name)(*arrays, number_of(f"{name}: mode", mode, MODES))
