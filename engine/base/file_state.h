@@ -16,7 +16,8 @@ struct tsi_file_state {
     uint64_t mark; // equal for a file that nobody has touched; 0 for none
     // When it was looked at, since 1970. For a local file, the lowest bits identify the host.
     int64_t seen_ns;
-    uint64_t fingerprint; // a checksum that its copies have too; 0 for none
+    // A checksum that its copies have too, or the number of the marker in a directory; 0 for none.
+    uint64_t fingerprint;
 };
 
 struct tsi_file_state tsi_file_state_of(const struct stat *info);
@@ -24,6 +25,10 @@ struct tsi_file_state tsi_file_state_of(const struct stat *info);
 // Whether the file of which `now` tells may be the one that had the state `then`, where that was
 // looked at on this host.
 bool tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat *now);
+
+// Whether `now` has the inode, size and modification time of `then`, which this host has observed.
+// Unlike tsi_file_state_is_same(), it accepts a file that was renamed.
+bool tsi_file_state_has_contents(const struct tsi_file_state *then, const struct stat *now);
 
 // Whether the file of which `now` tells was last changed before `then` was observed.
 bool tsi_file_state_predates(const struct tsi_file_state *then, const struct stat *now);

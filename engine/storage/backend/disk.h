@@ -21,6 +21,7 @@
 // A file or a directory that is open. All zero is none.
 struct tsi_disk_file {
     bool is_open;
+    bool is_held; // its path is gone or has another file, but this process still had it open
     int descriptor;
     struct stat info;
     const char *name; // for messages; the caller's memory
@@ -34,6 +35,14 @@ tess_status tsi_disk_find(struct tsi_access access, int directory, const char *n
 // Opens what must be there.
 tess_status tsi_disk_open(struct tsi_access access, const char *path, struct tsi_disk_file *file,
                           struct tsi_error *error);
+
+// Opens `path` in order to read the version of `state`; call tsi_disk_check() afterwards. A file
+// with a fingerprint that was removed, renamed or replaced is still found while this process has it
+// open.
+tess_status tsi_disk_reopen(struct tsi_access access, const char *path,
+                            const struct tsi_file_state *state, struct tsi_disk_file *file,
+                            struct tsi_error *error);
+
 void tsi_disk_close(struct tsi_disk_file *file);
 
 // What tells a file from its other versions, and a directory from another one of its name.
@@ -75,6 +84,16 @@ tess_status tsi_disk_join(char out[TSI_PATH_MAX], const char *first, const char 
 
 // A name beside `path` that nobody else has.
 tess_status tsi_disk_temporary(char out[TSI_PATH_MAX], const char *path, struct tsi_error *error);
+
+// Tasks may read a copy of a directory on another host, but must not write to one. This creates a
+// marker in the directory `path`, without which tsi_disk_check() refuses `state` on other hosts.
+// The caller removes the file `marker` afterwards. After a failure, it is empty.
+tess_status tsi_disk_mark(const char *path, struct tsi_file_state *state, char marker[TSI_PATH_MAX],
+                          struct tsi_error *error);
+
+// Fails unless this process finds the file `marker`, and may write to its directory.
+tess_status tsi_disk_check_marker(struct tsi_access access, const char *marker,
+                                  struct tsi_error *error);
 
 // Makes the directory `path`, and those on its way, where they are not there.
 tess_status tsi_disk_make(const char *path, bool is_durable, struct tsi_error *error);
