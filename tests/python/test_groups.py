@@ -2,6 +2,7 @@
 """Group-by with flox's arguments gives what a loop over the groups gives in NumPy."""
 
 import hashlib
+import itertools
 import os
 import subprocess
 import sys
@@ -164,14 +165,96 @@ def check_wide_rows():
     return digest.hexdigest()
 
 
+def zones(rng):
+    """Return a map with runs of many lengths, and with scattered and unlabelled regions."""
+    lengths = np.r_[1:60, 2500, [1] * 4200, 4200, rng.integers(1, 30, 400)]
+    groups = rng.integers(-1, 9, len(lengths))
+    groups[lengths == 4200] = -1
+    return np.repeat(groups, lengths)[: 170 * 101].reshape(170, 101)
+
+
+def zonal_values(rng, dtype, shape):
+    if dtype == "bool":
+        return rng.random(shape) < 0.5
+    if dtype[0] in "iu":
+        limits = np.iinfo(dtype)
+        data = rng.integers(limits.min, limits.max, shape, dtype) | 1
+        data[1], data[2] = limits.max, limits.min
+        return data
+    data = rng.normal(1, 0.01, shape)
+    data = data * np.exp(1j * rng.random(shape)) if dtype[0] == "c" else data
+    data[1][rng.random(shape[1:]) < 0.3] = np.nan
+    data[2, :60] = data[2, -9:] = np.nan
+    return data.astype(dtype)
+
+
+def of_zone(func, data, is_member):
+    part = data[:, is_member]
+    part = part.astype(np.result_type(part, np.float64)) if part.dtype.kind in "fc" else part
+    if func.endswith(("first", "last")):
+        return np.array([of_line(func, line) for line in part])
+    made = getattr(np, func)(part, axis=1)
+    return np.flatnonzero(is_member)[made] if "arg" in func else made
+
+
+def check_zones(dtypes=("f4", "f8")):
+    """Compare the statistics of zones on the last two axes; return a digest of them."""
+    rng, digest = np.random.default_rng(3), hashlib.sha256()
+    labels = zones(rng)
+    names = [name for name in (*FUNCS, "argmin") if name != "median"]
+    for dtype in dtypes:
+        data = zonal_values(rng, dtype, (3, *labels.shape))
+        funcs = names + ["nan" + name for name in names if dtype[0] == "f"]
+        for func, chunks in itertools.product(funcs, [-1, (2, 90, 67)]):
+            x = da.from_array(data, chunks)
+            found = groupby_reduce(x, labels, func=func, expected_groups=np.arange(8))[0].compute()
+            expected = np.stack([of_zone(func, data, labels == i) for i in range(8)], -1)
+            if found.dtype.kind in "fc":
+                tolerance = max(np.finfo(found.dtype).eps, 1e-11)
+                np.testing.assert_allclose(found, expected, tolerance, err_msg=func)
+            else:
+                np.testing.assert_array_equal(found, expected, func)
+            digest.update(np.nan_to_num(found).tobytes())
+    return digest.hexdigest()
+
+
+@pytest.mark.parametrize("dtype", ["bool", "i1", "u2", "i4", "i8", "u8", "f2", "f4", "f8", "c16"])
+def test_zonal_statistics(dtype):
+    check_zones([dtype])
+
+
+def test_zonal_statistics_have_the_same_bits_on_any_workers(anywhere):
+    rng = np.random.default_rng(4)
+    labels = zones(rng)
+    x = da.from_array(zonal_values(rng, "f8", (40, *labels.shape)), (-1, 100, -1))
+    for func in ("nanmean", "nanvar"):
+        made = groupby_reduce(x, labels, func=func)[0]
+        np.testing.assert_array_equal(made.compute(), made.compute(scheduler="synchronous"))
+
+
+def test_runs_of_special_values_do_not_affect_their_neighbours():
+    x = da.from_array(np.repeat([0.1, np.inf, 1e308, np.nan, -0.0], 21), -1)
+    labels = np.arange(105) // 21
+    for func, expected in {
+        "var": [0, np.nan, 0, np.nan, 0],
+        "nanvar": [0, np.nan, 0, np.nan, 0],
+        "nansum": [2.1, np.inf, np.inf, 0, 0],
+        "nanmin": [0.1, np.inf, 1e308, np.nan, 0],
+        "nanlast": [0.1, np.inf, 1e308, np.nan, 0],
+        "nanargmax": [0, 21, 42, -1, 84],
+    }.items():
+        np.testing.assert_allclose(da.groupby(x, labels, func, groups=5), expected, err_msg=func)
+
+
 @pytest.mark.thorough
-def test_wide_rows_have_the_same_bits_on_each_instruction_set():
-    code = [sys.executable, "-c", "import test_groups; print(test_groups.check_wide_rows())"]
+@pytest.mark.parametrize("check", [check_wide_rows, check_zones])
+def test_each_instruction_set_gives_the_same_bits(check):
+    code = [sys.executable, "-c", f"import test_groups; print(test_groups.{check.__name__}())"]
     path = os.pathsep.join([os.path.dirname(__file__), *sys.path])
     for isa in ("baseline", "avx2"):
         environment = os.environ | {"TESSERA_ISA": isa, "PYTHONPATH": path}
         assert (
-            subprocess.check_output(code, env=environment, text=True).strip() == check_wide_rows()
+            subprocess.check_output(code, env=environment, text=True).strip() == check()
         )
 
 

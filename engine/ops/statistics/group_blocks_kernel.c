@@ -10,6 +10,10 @@
 #define BLOCK_ELEMENTS (INT64_C(1) << 17)
 // This is a multiple of all tiles, and long enough for the processor to prefetch.
 #define COLUMNS_UNIT 4096
+// The lines of a block share the search for runs of labels. A block therefore gets this many lines,
+// provided that BLOCKS_MIN blocks remain.
+#define LINES_SHARED 8
+#define BLOCKS_MIN 4
 
 struct division {
     struct tsi_function_lines lines;
@@ -48,6 +52,10 @@ tsi_group_blocks_run(struct tsi_function_lines lines, tsi_group_step *step, cons
                                 .width = (columns / COLUMNS_UNIT + 1) * COLUMNS_UNIT,
                                 .step = step,
                                 .context = context};
+    if (lines.inner == 1) {
+        const int64_t shared = tsi_number_smaller(LINES_SHARED, lines.outer / BLOCKS_MIN);
+        division.height = tsi_number_larger(division.height, shared);
+    }
     division.across = (lines.inner - 1) / division.width + 1;
     const int64_t down = (lines.outer - 1) / division.height + 1;
     return tsi_team_for(down * division.across, run_block, &division, NULL);

@@ -78,6 +78,22 @@ merge_moments(struct states a, struct states b)
     }
 }
 
+// The key that tsi_ordinal_read() gives a NaN.
+static inline uint64_t
+key_of_nan(const struct tsi_group_rule *rule)
+{
+    const uint64_t missing = tsi_ordinal_missing(rule->dtype);
+    return (rule->key_flags & TSI_ORDINAL_FALLING) != 0 ? ~missing : missing;
+}
+
+// The place that a state records for the label with the index `row`. The least place wins.
+static inline uint64_t
+place_of(const struct tsi_group_rule *rule, const tess_box *labels, int64_t row)
+{
+    const uint64_t place = tsi_ordinal_place(labels, row);
+    return rule->statistic == TESS_STATISTIC_LAST ? INT64_MAX - place : place;
+}
+
 static inline void
 merge_least(struct states a, struct states b)
 {

@@ -2,7 +2,8 @@
 //
 // Statistics of groups. An element is first made the state of a group of one, a tile at a time; so
 // taking in elements and merging the states of two tasks are the same loop. Its order is that of
-// the elements, then of the tasks.
+// the elements, then of the tasks. Neighbours with the same label are reduced together first,
+// where that is faster. This choice depends only on the labels and the shape.
 
 #include <string.h>
 
@@ -10,7 +11,7 @@
 #include "engine/base/number.h"
 #include "engine/kernel/chosen.h"
 #include "engine/ops/statistics/group_rows_kernel.h"
-#include "engine/ops/statistics/group_states_kernel.h"
+#include "engine/ops/statistics/group_runs_kernel.h"
 
 #define PLANES_MAX 3
 // Elements in a row with one label from which on they are taken in side by side.
@@ -44,13 +45,12 @@ lift_pairs(const struct slab *slab, int64_t at, int64_t count, struct states til
     union tsi_group_word *places = tile.first + (1 - rule->key_plane) * tile.step;
     tsi_ordinal_read(slab->x, slab->start + at, count, rule->key_flags, (uint64_t *)keys, 1);
     for (int64_t i = 0, row = at / slab->inner; i < count; row++) {
-        const uint64_t place = tsi_ordinal_place(slab->labels, row);
+        const uint64_t place = place_of(rule, slab->labels, row);
         for (; i < count && at + i < (row + 1) * slab->inner; i++) {
-            places[i].whole = rule->statistic == TESS_STATISTIC_LAST ? INT64_MAX - place : place;
+            places[i].whole = place;
         }
     }
-    const uint64_t missing = tsi_ordinal_missing(rule->dtype);
-    const uint64_t nan = (rule->key_flags & TSI_ORDINAL_FALLING) != 0 ? ~missing : missing;
+    const uint64_t nan = key_of_nan(rule);
     const bool is_float = tsi_dtype_kind(rule->dtype) == TSI_KIND_FLOAT;
     for (int64_t i = 0; is_float && i < count; i++) {
         if (keys[i].whole == nan) {
@@ -255,6 +255,56 @@ sweep_elements(const struct slab *slab, struct states tile)
     }
 }
 
+// Takes in the elements from `row` to `end` of a slab whose rows have one element.
+static void
+sweep_scattered(const struct slab *slab, int64_t row, int64_t end, struct states tile)
+{
+    int64_t slots[TSI_ORDINAL_TILE];
+    for (; row < end; row += TSI_ORDINAL_TILE) {
+        const int64_t count = tsi_ordinal_tile(end - row);
+        for (int64_t i = 0; i < count; i++) {
+            slots[i] = slot_of(slab, row + i);
+        }
+        lift(slab, row, count, tile);
+        merge_states(slab->rule->merge, count, slab->states, tile, slots);
+    }
+}
+
+static struct slab
+slab_at(const struct slab *first, int64_t outer)
+{
+    struct slab slab = *first;
+    slab.start = outer * slab.labels->count * slab.inner;
+    slab.states = states_at(first->states, outer * slab.rule->planes * first->states.step);
+    return slab;
+}
+
+// Groups along the last axes. Each pass over the block's lines takes in the spans without runs, and
+// the span with runs that follows them. That one is empty at the end of the labels.
+static void
+sweep_lines(const struct slab *first, struct tsi_group_block block, struct states tile)
+{
+    const struct tsi_group_runs_loops loops = TSI_CHOSEN(tsi_group_runs_loops);
+    struct tsi_group_runs runs = {
+        .labels = first->labels, .first_group = first->first_group, .groups = first->groups};
+    for (int64_t row = 0; row < first->labels->count; row = runs.start + runs.length) {
+        int64_t end = row;
+        while (!loops.find(&runs, end) && runs.length > 0) {
+            end += runs.length;
+        }
+        for (int64_t outer = block.outer; outer < block.outer_end; outer++) {
+            const struct slab slab = slab_at(first, outer);
+            if (row == 0) {
+                clear_groups(slab.rule, slab.states, 1, block);
+            }
+            sweep_scattered(&slab, row, end, tile);
+            if (runs.count > 0) {
+                loops.merge(slab.rule, &runs, slab.x, slab.start + end, slab.states);
+            }
+        }
+    }
+}
+
 typedef void sweep_function(const struct slab *slab, struct states tile);
 
 static sweep_function *
@@ -277,16 +327,18 @@ choose_sweep(const struct tsi_group_rule *rule, int64_t inner)
 static void
 sweep_block(const void *context, struct tsi_group_block block)
 {
-    struct slab slab = *(const struct slab *)context;
-    const struct states all = slab.states;
+    struct slab first = *(const struct slab *)context;
     union tsi_group_word tile[PLANES_MAX * TSI_ORDINAL_TILE] = {0};
     fill(tile + TSI_ORDINAL_TILE, TSI_ORDINAL_TILE, (union tsi_group_word){.real = 1});
-    slab.column = block.column;
-    slab.column_end = block.column + block.columns;
-    sweep_function *const sweep = choose_sweep(slab.rule, slab.inner);
+    if (first.inner == 1) {
+        sweep_lines(&first, block, (struct states){tile, TSI_ORDINAL_TILE});
+        return;
+    }
+    first.column = block.column;
+    first.column_end = block.column + block.columns;
+    sweep_function *const sweep = choose_sweep(first.rule, first.inner);
     for (int64_t outer = block.outer; outer < block.outer_end; outer++) {
-        slab.start = outer * slab.labels->count * slab.inner;
-        slab.states = states_at(all, outer * slab.rule->planes * all.step);
+        const struct slab slab = slab_at(&first, outer);
         clear_groups(slab.rule, slab.states, slab.inner, block);
         sweep(&slab, (struct states){tile, TSI_ORDINAL_TILE});
     }
