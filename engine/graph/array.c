@@ -99,3 +99,11 @@ int64_t(tess_array_chunk_size)(const tess_array *x, int axis, int64_t index)
     }
     return tsi_axis_chunk_size(&x->grid.axis[axis], index);
 }
+
+int64_t(tess_array_chunk_step)(const tess_array *x, int axis)
+{
+    if (tess_array_chunk_count(x, axis) == 0 || x->grid.axis[axis].bounds != NULL) {
+        return 0;
+    }
+    return tsi_axis_chunk_size_max(&x->grid.axis[axis]);
+}

@@ -113,10 +113,16 @@ TESS_API int64_t tess_array_chunks_total(const tess_array *x);
 // Returns the size of chunk `index` along `axis`, or 0 if there is no such chunk.
 TESS_API int64_t tess_array_chunk_size(const tess_array *x, int axis, int64_t index);
 
+// Returns the size of the chunks along `axis` if they are regular: only the first and the last may
+// be smaller. Returns 0 if the array lists their sizes one by one, or if the axis is empty or does
+// not exist. The time does not depend on the number of chunks.
+TESS_API int64_t tess_array_chunk_step(const tess_array *x, int axis);
+
 TESS_END
 
 #define tess_array_copy_to(...) TESS_SITED_ARRAY((tess_array_copy_to)(__VA_ARGS__))
 #define tess_array_chunk_count(...) tess_array_chunk_count(TESS_ARGS_2(_, AXIS, __VA_ARGS__))
 #define tess_array_chunk_size(...) tess_array_chunk_size(TESS_ARGS_3(_, AXIS, _, __VA_ARGS__))
+#define tess_array_chunk_step(...) tess_array_chunk_step(TESS_ARGS_2(_, AXIS, __VA_ARGS__))
 
 #endif

@@ -192,11 +192,19 @@ may_list(int64_t count)
     return none != NULL;
 }
 
-// The sizes of the chunks of one axis.
+// The sizes of the chunks of one axis. Arrays share the tuple of many regular chunks.
 static PyObject *
 axis_chunks(const tess_array *array, int axis)
 {
+    enum { SHARED_MIN = 1024 }; // as in chunk_sizes.py
     const int64_t count = tess_array_chunk_count(array, axis);
+    const long long step = tess_array_chunk_step(array, axis);
+    if (count >= SHARED_MIN && step > 0) {
+        const long long length = tess_array_shape(array).size[axis];
+        const long long first = tess_array_chunk_size(array, axis, 0);
+        return tsi_py_call_back("tessera._runtime.chunk_sizes", "regular_sizes",
+                                Py_BuildValue("LLL", length, first, step));
+    }
     PyObject *result = PyTuple_New((Py_ssize_t)count);
     for (int64_t i = 0; i < count && result != NULL; i++) {
         PyObject *size = PyLong_FromLongLong(tess_array_chunk_size(array, axis, i));
@@ -218,12 +226,12 @@ array_chunks(PyObject *self, void *unused)
             return NULL;
         }
     }
-    const tess_array *array = array_of(self);
-    const int ndim = tess_array_shape(array).ndim - hidden_axes(self);
+    const int ndim = tess_array_shape(array_of(self)).ndim - hidden_axes(self);
     PyObject *result = PyTuple_New(ndim);
     (void)unused;
     for (int i = 0; i < ndim && result != NULL; i++) {
-        PyObject *sizes = axis_chunks(array, i);
+        // Another thread may replace the expression while axis_chunks() calls Python.
+        PyObject *sizes = axis_chunks(array_of(self), i);
         if (sizes == NULL || PyTuple_SetItem(result, i, sizes) < 0) {
             Py_CLEAR(result);
         }

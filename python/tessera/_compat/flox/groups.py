@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 
 import tessera.array as da
+from tessera._runtime.chunk_sizes import largest
 from tessera.array._base.calls import make
 from tessera.array._encodings import time_statistics as statistics
 from tessera.array._ops.reduction.table import grouped
@@ -224,7 +225,7 @@ def reduce_groups(
     """
     made = _reduced(x, codes, size, func, axes, options)
     kept = [x.chunks[a] for a in range(x.ndim) if a not in axes]
-    capacity = max(CHUNK_ELEMENTS, math.prod(x.chunksize)) // max(1, math.prod(map(max, kept)))
+    capacity = max(CHUNK_ELEMENTS, math.prod(x.chunksize)) // max(1, math.prod(map(largest, kept)))
     step = max(1, min(made.chunksize[-1], capacity))
     return made.rechunk((*[-1] * (made.ndim - 1 - len(kept)), *kept, step))
 

@@ -12,7 +12,7 @@ import copy
 import math
 from collections.abc import Callable, Container, Hashable, Mapping, Sequence
 from functools import partial
-from itertools import accumulate, product
+from itertools import product
 from typing import Any
 
 import numpy as np
@@ -26,6 +26,7 @@ from tessera._graph.collections import has_grid, is_of_dask, lazy_variables, wit
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import LAZY
+from tessera._runtime.chunk_sizes import chunk_slice
 from tessera._runtime.limits import check_chunk_objects
 from tessera._util.nested import leaves
 from tessera.array._base.chunk_types import is_foreign
@@ -109,8 +110,7 @@ def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[s
 
 
 def _slices(chunks: Chunks, index: ChunkIndex) -> dict[Hashable, slice]:
-    ends = {dim: [0, *accumulate(chunks[dim])] for dim in index if dim in chunks}
-    return {dim: slice(*ends[dim][index[dim] : index[dim] + 2]) for dim in ends}
+    return {dim: chunk_slice(chunks[dim], index[dim]) for dim in index if dim in chunks}
 
 
 def _block(obj: Any, chunks: Chunks, index: ChunkIndex) -> Any:
@@ -224,7 +224,7 @@ def _on_chunks(func: Any, inputs: Any, kwargs: Any, chunks: Chunks, expected: _E
         or len(lazy) > INPUTS_MAX
         or len(orders) > RESULTS_MAX
         or max(map(len, [dims, *orders])) > NDIM_MAX
-        or not all(math.prod(map(min, chunking.values())) for chunking in (chunks, expected.chunks))
+        or not all(map(all, [*chunks.values(), *expected.chunks.values()]))
     ):
         return None
     labels = [_Labels(x, dims) if isinstance(x, LABELLED) else x for x in inputs]

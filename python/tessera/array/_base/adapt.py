@@ -12,6 +12,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import Masked as Masked
 from tessera._util import moved
+from tessera._runtime.chunk_sizes import closed_form
 from tessera._util.nested import SCALARS
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 
@@ -79,7 +80,7 @@ def need_of(values: Iterable[Any], depth: int = 0) -> int:
             elif not x._is_counted:
                 found = max(found, UNSIZED)
         elif kind is tuple or kind is list:
-            if depth < NESTING_MAX and not PLAIN.issuperset(map(type, x)):
+            if depth < NESTING_MAX and not closed_form(x) and not PLAIN.issuperset(map(type, x)):
                 found = max(found, need_of(x, depth + 1))
         elif is_foreign(x) or is_wrapper(x) or (issubclass(kind, np.ndarray) and x.dtype.hasobject):
             return GRID

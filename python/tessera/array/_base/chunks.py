@@ -17,7 +17,7 @@ import numpy as np
 
 from tessera import _core, config
 from tessera._graph.expressions import packed as packed
-from tessera._runtime.limits import check_chunk_objects
+from tessera._runtime.chunk_sizes import closed_form, largest, packed_sizes, regular_sizes, total
 from tessera.utils import parse_bytes
 
 # Entries are Any, since mypy infers `object` for a list or a dict such as {0: "auto", 1: -1}.
@@ -75,6 +75,8 @@ def axes_in(axes: Any, ndim: int, what: str) -> tuple[int, ...]:
 
 def is_unknown(sizes: Iterable[Any]) -> bool:
     """Whether one of some sizes is NaN, which stands for a size that is not known."""
+    if type(sizes) is tuple and closed_form(sizes):
+        return False
     return any(size != size for size in sizes)
 
 
@@ -92,7 +94,7 @@ class UnknownSizes(tuple[Any, ...]):
 
 def grid_sizes(sizes: Iterable[Any]) -> tuple[Any, ...]:
     """Return the sizes of the chunks along an axis as integers and NaN."""
-    if type(sizes) is UnknownSizes:
+    if type(sizes) is UnknownSizes or (type(sizes) is tuple and closed_form(sizes)):
         return sizes
     return tuple(np.nan if size != size else int(size) for size in sizes)
 
@@ -110,6 +112,8 @@ def _axis(chunks: Any, size: int) -> Any:
     """A text as it is, the sizes, or a step of 1 at least."""
     if isinstance(chunks, str):
         return chunks
+    if isinstance(chunks, (tuple, list)) and (closed_form(chunks) or {*map(type, chunks)} == {int}):
+        return tuple(chunks)
     if isinstance(chunks, (tuple, list, np.ndarray)):
         return tuple(map(_whole, chunks))
     step = WHOLE if chunks is None else _whole(chunks)
@@ -142,7 +146,7 @@ def _by_axes(chunks: Any, shape: tuple[int, ...]) -> list[Any]:
 def _steps(parts: list[Any]) -> tuple[int, ...]:
     """The size of the largest chunk on each axis, or AUTO."""
     return tuple(
-        AUTO if isinstance(part, str) else max((1, *part)) if isinstance(part, tuple) else part
+        AUTO if isinstance(part, str) else max(1, largest(part)) if isinstance(part, tuple) else part
         for part in parts
     )
 
@@ -172,6 +176,15 @@ def _limit(parts: list[Any], given: int | str | None = None) -> int:
     return limits.pop() if limits else auto_bytes() if config.get("array.chunk-size") else 0
 
 
+def _for_extension(part: str | int | tuple[int, ...], size: int) -> int | bytes:
+    if not isinstance(part, tuple):
+        return AUTO if isinstance(part, str) else part
+    form = closed_form(part)
+    if form is not None and form.length == size and form.first == form.step:
+        return form.step
+    return packed_sizes(part)
+
+
 def normalize(chunks: Chunks, shape: tuple[int, ...], itemsize: int) -> AxisChunks:
     """Return the chunking of an array of `shape` that `chunks` stands for."""
     if type(chunks) is int and chunks > 0:
@@ -179,18 +192,13 @@ def normalize(chunks: Chunks, shape: tuple[int, ...], itemsize: int) -> AxisChun
     parts = _by_axes(chunks, shape)
     if limit := _limit(parts):
         parts = _chosen(parts, shape, limit, itemsize)
-    return tuple(
-        AUTO if isinstance(part, str) else packed([part])[0] if isinstance(part, tuple) else part
-        for part in parts
-    )
+    return tuple(map(_for_extension, parts, shape))
 
 
 def _sizes(part: Any, size: int) -> tuple[int, ...]:
     if not isinstance(part, tuple):
-        step: int = part
-        check_chunk_objects("chunks", -(-size // step), "sizes along an axis")
-        return (step,) * (size // step) + ((size % step,) if size % step or size == 0 else ())
-    if sum(part) != size or min(part, default=-1) < 0:
+        return regular_sizes(size, part, part)
+    if total(part) != size or (closed_form(part) is None and min(part, default=-1) < 0):
         raise ValueError(
             f"chunks: the sizes {part} do not add up to the length of the axis, which is {size}"
         )
@@ -249,7 +257,7 @@ def normalize_chunks(
     >>> da.core.normalize_chunks((2, -1), shape=(5, 3))
     ((2, 2, 1), (3,))
     """
-    shape = [sum(sizes) for sizes in chunks] if shape is None else shape
+    shape = [total(sizes) for sizes in chunks] if shape is None else shape
     if isinstance(shape, (tuple, list)) and is_unknown(shape):
         return _with_unknown_sizes(chunks, shape)
     shape = sizes_of(shape)
@@ -274,9 +282,9 @@ def axes_of(axis: Any, ndim: int, what: str) -> tuple[int, ...] | None:
 
 def _common(label: Hashable, one: tuple[int, ...], other: tuple[int, ...]) -> tuple[int, ...]:
     """Return the chunking that has the boundaries of both."""
-    if one == other or (sum(other) == 1 and sum(one) != 1):
+    if one is other or one == other or (total(other) == 1 and total(one) != 1):
         return one
-    if sum(one) == 1:
+    if total(one) == 1:
         return other
     if is_unknown((*one, *other)):
         if len(one) != len(other):

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 
+from tessera._runtime.chunk_sizes import largest
 from tessera import _core
 from tessera._graph import visualize as _visualize
 from tessera._graph.collections import Tasks, has_grid, tasks_of
@@ -239,7 +240,7 @@ class Array(_core.Array):
         >>> da.ones((5, 3), chunks=(2, -1)).chunksize
         (2, 3)
         """
-        return tuple(max(sizes, default=0) for sizes in self.chunks)
+        return tuple(map(largest, self.chunks))
 
     @property
     def npartitions(self) -> int:

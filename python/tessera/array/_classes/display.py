@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from tessera._graph.collections import Masked, has_grid
+from tessera._runtime.chunk_sizes import largest
 from tessera._runtime.limits import CHUNK_OBJECTS_MAX
 from tessera._serialize.tokens import given_name
 from tessera._util import policy
@@ -38,7 +39,7 @@ def _axes(x: Array) -> tuple[Axis, ...]:
 def _sizes(axes: tuple[Axis, ...]) -> tuple[tuple[float, ...], tuple[float, ...]]:
     """The shapes of the array and of its largest chunk, with NaN for what is unknown."""
     shape = tuple(math.nan if axis.size is None else axis.size for axis in axes)
-    return shape, tuple(max(axis.chunks or [math.nan]) for axis in axes)
+    return shape, tuple(largest(axis.chunks) if axis.chunks else math.nan for axis in axes)
 
 
 def _chunk_type(x: Array) -> str:
