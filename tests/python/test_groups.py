@@ -253,9 +253,7 @@ def test_each_instruction_set_gives_the_same_bits(check):
     path = os.pathsep.join([os.path.dirname(__file__), *sys.path])
     for isa in ("baseline", "avx2"):
         environment = os.environ | {"TESSERA_ISA": isa, "PYTHONPATH": path}
-        assert (
-            subprocess.check_output(code, env=environment, text=True).strip() == check()
-        )
+        assert subprocess.check_output(code, env=environment, text=True).strip() == check()
 
 
 @pytest.mark.parametrize("shape", [(2, 48, 9001), (700, 48, 9), (1, 48, 45_001)])

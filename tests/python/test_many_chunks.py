@@ -27,7 +27,11 @@ def test_sizes_survive_a_round_trip(name):
     assert type(x.chunks[0]) is tuple
     assert x.chunksize == (max(sizes), 1)
     assert f"shape={x.shape}, dtype=float64, chunksize={x.chunksize}" in repr(x)
-    for chunks in (x.chunks, pickle.loads(pickle.dumps(x.chunks)), [np.array(sizes, float), [1, 1]]):
+    for chunks in (
+        x.chunks,
+        pickle.loads(pickle.dumps(x.chunks)),
+        [np.array(sizes, float), [1, 1]],
+    ):
         assert da.core.normalize_chunks(chunks) == (sizes, (1, 1))
         assert da.zeros(x.shape).rechunk(chunks).chunks == (sizes, (1, 1))
     assert x[::-1].chunks[0] == tuple(filter(None, sizes[::-1]))

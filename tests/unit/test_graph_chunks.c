@@ -26,6 +26,21 @@ zeros(tess_shape shape, tess_chunks chunks)
     return tess_zeros(&session, shape, chunks, TESS_F64);
 }
 
+Test(graph_chunks, only_regular_axes_have_a_step)
+{
+    tess_array *x = zeros(TESS_SHAPE(7, 3), TESS_CHUNKS(3, 100));
+    cr_assert_eq(tess_array_chunk_step(x, 0), 3);
+    cr_assert_eq(tess_array_chunk_step(x, 1), 3);
+    cr_assert_eq(tess_array_chunk_step(x, 2), 0);
+    cr_assert_eq(tess_array_chunk_step(x, -1), 0);
+    cr_assert_eq(tess_array_chunk_step(NULL, 0), 0);
+    cr_assert_eq(tess_array_chunk_step(zeros(TESS_SHAPE(0), TESS_CHUNKS(3)), 0), 0);
+    tess_chunks chunks = {.ndim = 1, .list = {(const int64_t[]){1, 4, 2}}, .list_count = {3}};
+    cr_assert_eq(tess_array_chunk_step(zeros(TESS_SHAPE(7), chunks), 0), 4);
+    chunks.list[0] = (const int64_t[]){4, 1, 2};
+    cr_assert_eq(tess_array_chunk_step(zeros(TESS_SHAPE(7), chunks), 0), 0);
+}
+
 Test(graph_chunks, steps)
 {
     tess_array *x = zeros(TESS_SHAPE(7, 6, 3), TESS_CHUNKS(3, 6, 100));

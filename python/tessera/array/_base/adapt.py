@@ -11,8 +11,8 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Masked as Masked
-from tessera._util import moved
 from tessera._runtime.chunk_sizes import closed_form
+from tessera._util import moved
 from tessera._util.nested import SCALARS
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 

@@ -146,7 +146,11 @@ def _by_axes(chunks: Any, shape: tuple[int, ...]) -> list[Any]:
 def _steps(parts: list[Any]) -> tuple[int, ...]:
     """The size of the largest chunk on each axis, or AUTO."""
     return tuple(
-        AUTO if isinstance(part, str) else max(1, largest(part)) if isinstance(part, tuple) else part
+        AUTO
+        if isinstance(part, str)
+        else max(1, largest(part))
+        if isinstance(part, tuple)
+        else part
         for part in parts
     )
 

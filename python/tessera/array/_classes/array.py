@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 
-from tessera._runtime.chunk_sizes import largest
 from tessera import _core
 from tessera._graph import visualize as _visualize
 from tessera._graph.collections import Tasks, has_grid, tasks_of
 from tessera._graph.compute import compute
 from tessera._graph.explicit import named_arrays
+from tessera._runtime.chunk_sizes import largest
 from tessera._runtime.sessions import current
 from tessera._serialize import tokens
 from tessera._util import hooks, policy
