@@ -6,6 +6,8 @@
 
 #include <stddef.h>
 
+#include "python/core/py_sizes.h"
+
 PyTypeObject *tsi_py_array_type;
 
 // Returns a key that no expression and no other placeholder has. The GIL guards the counter.
@@ -177,44 +179,6 @@ array_shape(PyObject *self, void *unused)
     return result;
 }
 
-// Whether the package's limit allows a tuple of `count` sizes. If not, an exception is set.
-static bool
-may_list(int64_t count)
-{
-    enum { ALWAYS_LISTED = 1 << 16 };
-    if (count <= ALWAYS_LISTED) {
-        return true;
-    }
-    PyObject *none =
-        tsi_py_call_back("tessera._runtime.limits", "check_chunk_objects",
-                         Py_BuildValue("sLs", "x.chunks", (long long)count, "sizes along an axis"));
-    Py_XDECREF(none);
-    return none != NULL;
-}
-
-// The sizes of the chunks of one axis. Arrays share the tuple of many regular chunks.
-static PyObject *
-axis_chunks(const tess_array *array, int axis)
-{
-    enum { SHARED_MIN = 1024 }; // as in chunk_sizes.py
-    const int64_t count = tess_array_chunk_count(array, axis);
-    const long long step = tess_array_chunk_step(array, axis);
-    if (count >= SHARED_MIN && step > 0) {
-        const long long length = tess_array_shape(array).size[axis];
-        const long long first = tess_array_chunk_size(array, axis, 0);
-        return tsi_py_call_back("tessera._runtime.chunk_sizes", "regular_sizes",
-                                Py_BuildValue("LLL", length, first, step));
-    }
-    PyObject *result = PyTuple_New((Py_ssize_t)count);
-    for (int64_t i = 0; i < count && result != NULL; i++) {
-        PyObject *size = PyLong_FromLongLong(tess_array_chunk_size(array, axis, i));
-        if (size == NULL || PyTuple_SetItem(result, (Py_ssize_t)i, size) < 0) {
-            Py_CLEAR(result);
-        }
-    }
-    return result;
-}
-
 static PyObject *
 array_chunks(PyObject *self, void *unused)
 {
@@ -222,7 +186,7 @@ array_chunks(PyObject *self, void *unused)
         return NULL;
     }
     for (int i = 0; i < tess_array_ndim(array_of(self)); i++) {
-        if (!may_list(tess_array_chunk_count(array_of(self), i))) {
+        if (!tsi_py_sizes_may_list(tess_array_chunk_count(array_of(self), i))) {
             return NULL;
         }
     }
@@ -230,8 +194,8 @@ array_chunks(PyObject *self, void *unused)
     PyObject *result = PyTuple_New(ndim);
     (void)unused;
     for (int i = 0; i < ndim && result != NULL; i++) {
-        // Another thread may replace the expression while axis_chunks() calls Python.
-        PyObject *sizes = axis_chunks(array_of(self), i);
+        // Another thread may replace the expression while this calls Python.
+        PyObject *sizes = tsi_py_sizes_of_axis(array_of(self), i);
         if (sizes == NULL || PyTuple_SetItem(result, i, sizes) < 0) {
             Py_CLEAR(result);
         }

@@ -44,7 +44,7 @@ def _latest(*entries: tuple[Any, Any]) -> tuple[tuple[Any, Any], ...]:
 
 def regular_sizes(length: int, first: int, step: int) -> tuple[int, ...]:
     """Return the sizes of the chunks of a `Regular` axis."""
-    global _shared
+    global _shared  # noqa: PLW0603
     if length <= first:
         return (length,)
     count, rest = divmod(length - first, step)
@@ -77,7 +77,7 @@ def largest(sizes: Sequence[int]) -> int:
 
 def chunk_slice(sizes: tuple[int, ...], index: int) -> slice:
     """Return the elements of the chunk `index`, without adding up a long tuple at every call."""
-    global _summed
+    global _summed  # noqa: PLW0603
     if form := closed_form(sizes):
         stop = min(form.first + index * form.step, form.length)
     elif index < SHARED_MIN:
