@@ -6,6 +6,8 @@
 
 #include <stddef.h>
 
+#include "python/core/py_sizes.h"
+
 PyTypeObject *tsi_py_array_type;
 
 // Returns a key that no expression and no other placeholder has. The GIL guards the counter.
@@ -177,36 +179,6 @@ array_shape(PyObject *self, void *unused)
     return result;
 }
 
-// Whether the package's limit allows a tuple of `count` sizes. If not, an exception is set.
-static bool
-may_list(int64_t count)
-{
-    enum { ALWAYS_LISTED = 1 << 16 };
-    if (count <= ALWAYS_LISTED) {
-        return true;
-    }
-    PyObject *none =
-        tsi_py_call_back("tessera._runtime.limits", "check_chunk_objects",
-                         Py_BuildValue("sLs", "x.chunks", (long long)count, "sizes along an axis"));
-    Py_XDECREF(none);
-    return none != NULL;
-}
-
-// The sizes of the chunks of one axis.
-static PyObject *
-axis_chunks(const tess_array *array, int axis)
-{
-    const int64_t count = tess_array_chunk_count(array, axis);
-    PyObject *result = PyTuple_New((Py_ssize_t)count);
-    for (int64_t i = 0; i < count && result != NULL; i++) {
-        PyObject *size = PyLong_FromLongLong(tess_array_chunk_size(array, axis, i));
-        if (size == NULL || PyTuple_SetItem(result, (Py_ssize_t)i, size) < 0) {
-            Py_CLEAR(result);
-        }
-    }
-    return result;
-}
-
 static PyObject *
 array_chunks(PyObject *self, void *unused)
 {
@@ -214,16 +186,16 @@ array_chunks(PyObject *self, void *unused)
         return NULL;
     }
     for (int i = 0; i < tess_array_ndim(array_of(self)); i++) {
-        if (!may_list(tess_array_chunk_count(array_of(self), i))) {
+        if (!tsi_py_sizes_may_list(tess_array_chunk_count(array_of(self), i))) {
             return NULL;
         }
     }
-    const tess_array *array = array_of(self);
-    const int ndim = tess_array_shape(array).ndim - hidden_axes(self);
+    const int ndim = tess_array_shape(array_of(self)).ndim - hidden_axes(self);
     PyObject *result = PyTuple_New(ndim);
     (void)unused;
     for (int i = 0; i < ndim && result != NULL; i++) {
-        PyObject *sizes = axis_chunks(array, i);
+        // Another thread may replace the expression while this calls Python.
+        PyObject *sizes = tsi_py_sizes_of_axis(array_of(self), i);
         if (sizes == NULL || PyTuple_SetItem(result, i, sizes) < 0) {
             Py_CLEAR(result);
         }

@@ -16,6 +16,7 @@ from tessera._graph import visualize as _visualize
 from tessera._graph.collections import Tasks, has_grid, tasks_of
 from tessera._graph.compute import compute
 from tessera._graph.explicit import named_arrays
+from tessera._runtime.chunk_sizes import largest
 from tessera._runtime.sessions import current
 from tessera._serialize import tokens
 from tessera._util import hooks, policy
@@ -239,7 +240,7 @@ class Array(_core.Array):
         >>> da.ones((5, 3), chunks=(2, -1)).chunksize
         (2, 3)
         """
-        return tuple(max(sizes, default=0) for sizes in self.chunks)
+        return tuple(map(largest, self.chunks))
 
     @property
     def npartitions(self) -> int:
