@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 from tessera import delayed
-from tessera._serialize.tokens import TokenizationError, normalize_token, tokenize
+from tessera._serialize.tokens import TokenizationError, key_of, normalize_token, tokenize
 
 
 class Unreadable:
@@ -169,3 +169,10 @@ def test_given_name_lasts_until_the_array_changes():
     assert x.name == y.name == "a" and tokenize(x) != tokenize(y)
     x[0] = 5
     assert x.name != "a"
+
+
+def test_a_class_that_reaches_countless_objects_still_gets_a_key():
+    class Holder:
+        shared = functools.reduce(lambda inner, _: Point([inner, inner]), range(40), 0)
+
+    assert key_of(Holder()) != key_of(Holder())

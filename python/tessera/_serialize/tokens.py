@@ -11,6 +11,7 @@ import contextlib
 import contextvars
 import copyreg
 import functools
+import itertools
 import mmap
 import os
 import struct
@@ -19,13 +20,14 @@ import threading
 import time
 import types
 import weakref
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import numpy as np
 
 from tessera import _core, config
 from tessera._serialize.identity import Remembered, digest, serial_of, unique_key
+from tessera._util import scoped
 
 PLAIN = (type(None), bool, int, float, complex, str, bytes, range, type(...))
 DECIMAL_BITS_MAX = 2048  # Python may refuse to print longer integers in decimal digits
@@ -33,6 +35,7 @@ SLAB_BYTES = 2**24  # of a NumPy array that has to be copied before it is hashed
 # The tokens that these packages define leave something out, such as the encoding of a variable.
 PARTIAL_TOKENS = ("pint", "xarray")
 UNHASHED_ATTRIBUTES = ("__slotnames__", "_abc_impl", "__annotations__", "__dataclass_fields__")
+CLASS_OBJECTS_MAX = 200  # that are taken apart for a class, whose methods may reach a whole library
 STARTED_NS = time.time_ns()
 CLOCK_SLACK_NS = 3600 * 10**9  # since the clock may be set back or ahead while a program runs
 
@@ -40,6 +43,7 @@ _open: contextvars.ContextVar[tuple[int, ...]] = contextvars.ContextVar("open", 
 _is_strict = contextvars.ContextVar("is_strict", default=False)
 # While keys are made, this has the hashes of the classes that have been seen.
 _key_classes = contextvars.ContextVar[dict[int, Any] | None]("key_classes", default=None)
+_class_objects = contextvars.ContextVar[Iterator[int] | None]("class_objects", default=None)
 _private = weakref.WeakValueDictionary[int, Any]()
 
 
@@ -235,6 +239,8 @@ def _of_object(value: Any) -> Any:
             return normalize_token(value.__dask_tokenize__())
     if kind is object:
         return _identity(value)
+    if (counter := _class_objects.get()) is not None and next(counter) >= CLASS_OBJECTS_MAX:
+        return unique_key()
     try:
         reduce = copyreg.dispatch_table.get(kind)
         parts = reduce(value) if reduce else value.__reduce_ex__(4)
@@ -260,16 +266,14 @@ def _of_class(kind: type) -> Any:
     if path := _import_path(kind):
         return path
     name = kind.__qualname__, serial_of(kind)
-    if (known := _key_classes.get()) is None:
+    is_of_program = kind.__module__ == "__main__" or "<locals>" in kind.__qualname__
+    if (known := _key_classes.get()) is None or not is_of_program:
         return name
     if id(kind) not in known:
         known[id(kind)] = kind, name  # its methods may refer to it
         attributes = {key: one for key, one in vars(kind).items() if key not in UNHASHED_ATTRIBUTES}
-        before = _open.set(())
-        try:
+        with scoped.variable(_open, ()), scoped.variable(_class_objects, itertools.count()):
             known[id(kind)] = kind, _key_of_row((name, kind.__bases__, attributes))
-        finally:
-            _open.reset(before)
     return known[id(kind)][1]
 
 
