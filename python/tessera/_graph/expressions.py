@@ -8,7 +8,6 @@ import itertools
 import math
 import operator
 import weakref
-from array import array
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -17,6 +16,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.scheduling import Scheduling, without_passes
 from tessera._runtime import limits
+from tessera._runtime.chunk_sizes import packed_sizes
 from tessera._runtime.sessions import current
 
 TARGET, TOKEN, CHUNK, CHUNK_COUNT, COST, IS_REPEATED = range(6)  # as in tess_planned_task
@@ -152,7 +152,7 @@ def substituted_throughout(
 
 def packed(chunks: Sequence[Sequence[int]]) -> tuple[bytes, ...]:
     """Return chunks of these sizes in the form that the extension takes."""
-    return tuple(array("q", sizes).tobytes() for sizes in chunks)
+    return tuple(map(packed_sizes, chunks))
 
 
 def lent(data: Any, dtype: str, chunks: Sequence[Sequence[int]]) -> Any:

@@ -11,6 +11,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.expressions import zeros
+from tessera._runtime.chunk_sizes import total
 from tessera._serialize.identity import combined_key
 from tessera.array._base.encoded import encoded, storage_of, with_origin
 
@@ -97,7 +98,9 @@ def placeholder(origin: Output) -> Any:
 def axes_of_chunks(chunks: Any) -> tuple[Axis, ...]:
     """Return the axes with these chunks, in which NaN stands for an unknown size."""
     return tuple(
-        Axis(None, (np.nan,) * len(sizes)) if math.isnan(sum(sizes)) else Axis(sum(sizes), sizes)
+        Axis(None, (np.nan,) * len(sizes))
+        if math.isnan(total(sizes))
+        else Axis(total(sizes), sizes)
         for sizes in map(tuple, chunks)
     )
 
