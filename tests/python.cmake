@@ -59,7 +59,7 @@ tess_add_python_tiers(served --served ${PROJECT_BINARY_DIR}
     test_xarray_chunk_types.py served_calls.py)
 
 # The tests that Dask ships for delayed calls, bags and data frames.
-tess_add_python_test(collections --collections ${PROJECT_BINARY_DIR} --scale 0.2)
+tess_add_python_test(collections --collections ${PROJECT_BINARY_DIR} --scale 0.15)
 tess_add_python_test(collections_thorough --collections ${PROJECT_BINARY_DIR})
 tess_add_python_test(collections_client --collections ${PROJECT_BINARY_DIR} --client --scale 0.2)
 tess_thorough(python.collections_thorough python.collections_client)

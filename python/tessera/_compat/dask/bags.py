@@ -26,6 +26,8 @@ def _comparable(key: Any) -> Any:
     if isinstance(key, str):
         return str.__str__(key)
     is_number = isinstance(key, (numbers.Number, np.bool_)) and key == key
+    if is_number and key in (0, 1):  # so the two groups of a predicate keep Dask's order
+        return bool(key)
     return hash(key) if is_number else key
 
 
