@@ -9,7 +9,7 @@ import math
 import os
 import threading
 from collections.abc import Callable, Sequence
-from functools import partial
+from functools import cached_property, partial
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any
 
@@ -84,10 +84,15 @@ class _Destination:
         self.x, self.has_own_lock = self.parts[0], is_given
         self.is_zarr = is_zarr_array(unwrapped(target))
         self.region = Region(region, self.x.shape, target)
-        self.spans = [list(pairwise([0, *accumulate(sizes)])) for sizes in self.x.chunks]
+        self.chunks = self.x.chunks
         self.turn: Any = _partial_chunks if self._splits_chunks() else contextlib.nullcontext()
         self.storing: Any = None  # the write of the library, from its beginning to its end
         self.writer: Any = None  # the array whose computation performs that write
+
+    @cached_property
+    def spans(self) -> list[list[tuple[int, int]]]:
+        """The start and stop of each chunk along each axis."""
+        return [list(pairwise([0, *accumulate(sizes)])) for sizes in self.chunks]
 
     def _splits_chunks(self) -> bool:
         """Whether a chunk covers only a part of a chunk or shard of a Zarr target."""
@@ -98,8 +103,10 @@ class _Destination:
             start, step = self.region.spans.get(axis, (0, 0))
             if step != 1 and min(unit, size) > 1:
                 return True
-            own = self.spans[list(self.region.spans).index(axis)] if step else ()
-            if any((start + i) % unit and start + i != size for span in own for i in span):
+            if not step or unit == 1:
+                continue
+            own = self.chunks[list(self.region.spans).index(axis)]
+            if any(at % unit and at != size for at in accumulate(own, initial=start)):
                 return True
         return False
 
