@@ -228,3 +228,19 @@ def test_a_script_uses_its_own_functions_and_modules(tmp_path):
     command = [sys.executable, tmp_path / "main.py"]
     printed = subprocess.check_output(command, timeout=2 * PATIENCE, text=True)
     assert printed.endswith("own 3\n[4. 4. 4.]\n")
+
+
+def test_equal_objects_of_different_arrays_do_not_share_their_state():
+    class Accumulator:
+        def __init__(self, totals):
+            self.totals = totals.copy()
+
+        def add(self, block):
+            self.totals[0] += block[0]
+            return np.array(self.totals[:1])
+
+    with Client(n_workers=1, timeout=PATIENCE, dashboard_address=None):
+        for totals in [0.0], [0.0] * 10**4, np.zeros(2000), np.zeros(200_000):
+            blocks = [da.full(1, amount) for amount in (1.0, 2.0, 3.0)]
+            sums = [x.map_blocks(Accumulator(totals).add, meta=np.empty(0)) for x in blocks]
+            assert da.concatenate(sums).compute().tolist() == [1, 2, 3]

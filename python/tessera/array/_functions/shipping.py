@@ -2,8 +2,8 @@
 """Functions on chunks as pickles, for workers that allow them.
 
 A plan holds a small pickle for each call. Large functions and arguments are separate parts, named
-by the hash of their content. A part is an input of the tasks that need it, so a worker fetches it
-once in a compute, however many calls share it.
+by the hash of their content and identity. A part is an input of the tasks that need it, so a worker
+fetches it once in a compute, however many calls share it.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from tessera import _core
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Calls, Stored
 from tessera._serialize import pickling, registry
+from tessera._serialize.identity import serial_of, unique_key
 from tessera._serialize.secrets import for_cluster
 from tessera.array._base.encoded import stored
 
@@ -99,6 +100,14 @@ def _is_in(modules: set[str], function: Any) -> bool:
     return bool(modules) and is_public and registry.known_as(function.__module__ or "") in modules
 
 
+def _identity_of(value: Any) -> str:
+    """A function may change an object, so equal objects must stay separate on a worker."""
+    original = value.original if type(value) is Captured else value
+    if type(original) is bytes:
+        return ""
+    return str(serial_of(original)) if type(original).__weakrefoffset__ else unique_key()
+
+
 class Packer:
     """Pickles the functions of one compute. The extension calls it while it plans."""
 
@@ -108,8 +117,8 @@ class Packer:
         self._digests: dict[int, tuple[Any, bytes | None]] = {}  # by id, with the object
         self._parts: dict[bytes, Any] = {}  # bytes, or arrays of bytes
 
-    def _added(self, part: bytes) -> bytes:
-        digest = hashlib.sha256(part).digest()
+    def _added(self, part: bytes, identity: str = "") -> bytes:
+        digest = hashlib.sha256(hashlib.sha256(part).digest() + identity.encode()).digest()
         self._parts.setdefault(digest, part)
         return digest
 
@@ -124,7 +133,8 @@ class Packer:
         key = id(value.snapshot if type(value) is Captured else value)
         if key not in self._digests:
             part = _Pickler(self._modules).dumps(value)
-            self._digests[key] = value, self._added(part) if len(part) >= PART_BYTES_MIN else None
+            is_large = len(part) >= PART_BYTES_MIN
+            self._digests[key] = value, self._added(part, _identity_of(value)) if is_large else None
         return self._digests[key][1]
 
     def _pickled(self, kernel: Any, parts_max: int, held: int) -> tuple[bytes, list[bytes]]:
