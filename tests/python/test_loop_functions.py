@@ -7,6 +7,7 @@ import gc
 import types
 
 import numpy as np
+import pandas as pd
 import pytest
 import tessera
 import tessera.array as da
@@ -63,6 +64,7 @@ def scalers(folder):
         return block * tagged.gain
 
     model, settings, table, items, cell = Model(), {}, np.ones(6), [], 1.0
+    series, frame, dataset = pd.Series({"k": 1.0}), pd.DataFrame({"name": ["a"]}), xr.Dataset()
     path = folder / "gain.txt"
     set_option = functools.partial(setattr, model.options, "gain")
     set_item = functools.partial(settings.__setitem__, "gain")
@@ -78,6 +80,9 @@ def scalers(folder):
         "attribute": (tagged, functools.partial(setattr, tagged, "gain")),
         "array": (lambda block: block * table, table.fill),
         "default": (lambda block, by=items: block * by[-1], items.append),
+        "series": (lambda block: block * series["k"], functools.partial(series.__setitem__, "k")),
+        "frame": (lambda block: block * frame.k[0], functools.partial(frame.__setitem__, "k")),
+        "dataset": (lambda block: block * float(dataset.k), lambda k: dataset.update({"k": k})),
         "file": (
             lambda block: block * len(path.read_text()),
             lambda value: path.write_text("x" * int(value)),
@@ -86,7 +91,7 @@ def scalers(folder):
 
 
 KINDS = ["object", "method", "dict", "whole dict", "partial", "global", "closure", "vectorized"]
-KINDS += ["attribute", "array", "default", "file"]
+KINDS += ["attribute", "array", "default", "series", "frame", "dataset", "file"]
 
 
 def start():

@@ -170,7 +170,7 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         Array or array_like
             The lazy array, or the data in memory if Tessera cannot hold its dtype.
         """
-        chunked = with_labels(self._chunked(data, chunks, **kwargs), data.dtype)
+        chunked = with_labels(self._chunked(data, chunks, **kwargs), getattr(data, "dtype", None))
         return with_name(chunked, kwargs.get("name"))
 
     def rechunk(self, data: Any, chunks: Any, **kwargs: Any) -> Any:

@@ -100,7 +100,7 @@ def _dormant_manager() -> type:
             is_passive = name in ("available", "is_chunked_array")
             if not is_passive and (name == "__reduce_ex__" or not name.startswith("_")):
                 real = _load("manager", "TesseraManager")()
-                vars(self).update(vars(real))
+                self.__dict__.update(vars(real))
                 self.__class__ = type(real)
             return object.__getattribute__(self, name)
 

@@ -26,6 +26,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from tessera import _core
+from tessera._graph.collections import variables_of
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Calls
 
@@ -35,6 +36,7 @@ CHECKED_BYTES_MAX = 2**20  # of a larger array, only a sample is checked
 SAMPLE_SIZE = 4093  # a prime, so that the sample rarely falls into few columns
 PLAIN = (types.NoneType, int, float, complex, str, bytes, range, np.generic, pathlib.PurePath)
 SEQUENCES = (list, tuple, set, frozenset, collections.deque)
+LABELLED = ("Series", "DataFrame", "Variable", "DataArray", "Dataset")
 
 
 class Variable(NamedTuple):
@@ -86,6 +88,24 @@ def _checksum(array: Any) -> int:
     return zlib.crc32(array.tobytes())
 
 
+def _is_labelled(kind: type) -> bool:
+    """Whether `kind` is a container of pandas or xarray, which keep their values private."""
+    return (
+        str(kind.__module__).partition(".")[0] in ("pandas", "xarray") and kind.__name__ in LABELLED
+    )
+
+
+def _summary_of_labelled(value: Any) -> Hashable:
+    if not hasattr(type(value), "iloc"):
+        variables = itertools.islice(variables_of(value), ITEMS_MAX)
+        return id(value), *(summary(one._data) for one in variables)
+    rows = value.iloc[:: max(1, value.size * 8 // CHECKED_BYTES_MAX)]
+    try:
+        return value.shape, _checksum(sys.modules["pandas"].util.hash_pandas_object(rows).values)
+    except (TypeError, ValueError):  # it holds objects that cannot be hashed
+        return id(value)
+
+
 def summary(value: Any, depth: int = 2) -> Hashable:
     """Return a key that differs after most changes of a value, apart from its attributes."""
     kind = type(value)
@@ -98,6 +118,8 @@ def summary(value: Any, depth: int = 2) -> Hashable:
         return array.dtype, array.shape, _checksum(array)
     if issubclass(kind, _core.Array):  # usually the loop's state, of which only the shape is read
         return None
+    if _is_labelled(kind):
+        return _summary_of_labelled(value)
     if kind is types.FunctionType:
         return kind, value.__code__
     if issubclass(kind, SEQUENCES) and depth > 0:
@@ -174,7 +196,7 @@ class _Search:
         for value in values:
             if type(value) is tuple:
                 self._add_constants(_items(value), name)
-            elif issubclass(type(value), (np.ndarray, *SEQUENCES)):
+            elif issubclass(type(value), (np.ndarray, *SEQUENCES)) or _is_labelled(type(value)):
                 self._add(_itself, value, None, name)
             else:
                 self._waiting.append((value, name))
