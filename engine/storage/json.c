@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "engine/base/dtype.h"
-#include "engine/base/log.h"
 #include "engine/base/memory.h"
 #include "engine/kernel/kernel.h"
 
@@ -334,14 +333,7 @@ tsi_json_of_elements(const unsigned char *elements, size_t count, tess_dtype dty
 json_t *
 tsi_json_of_text(const char *text, size_t count)
 {
-    const size_t length = strnlen(text, count);
-    while (count > length && (text[count - 1] == '\0' || text[count - 1] == ' ')) {
-        count--;
-    }
-    if (count > length) {
-        tsi_log_for_user("a text attribute contains a zero byte, and is read only up to it");
-    }
-    count = length;
+    count = strnlen(text, count);
     json_t *value = json_stringn(text, count);
     char *wide = value == NULL ? tsi_alloc(2 * count + 1) : NULL;
     size_t end = 0;
