@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 import scipy.ndimage
 import tessera.array as da
+import zarr
 from numpy.testing import assert_allclose, assert_array_equal
 from tessera._util import policy
 
@@ -132,6 +133,24 @@ def test_a_weight_of_zero_does_not_pass_nan_on(name):
     expected = getattr(scipy.ndimage, name)(values, np.eye(3))
     for weights in (np.eye(3), lazy(np.eye(3))):
         assert_allclose(getattr(da.ndimage, name)(lazy(values), weights), expected)
+
+
+@pytest.mark.parametrize(
+    "function",
+    [
+        np.unique,
+        np.bincount,
+        np.argwhere,
+        lambda x: np.bincount(x, minlength=9),
+        lambda x: np.unique(x + 1, return_counts=True)[1].cumsum()[::-1],
+    ],
+)
+def test_a_result_of_unknown_size_follows_its_store(function, tmp_path, anywhere):
+    stored = zarr.create((5,), chunks=(2,), dtype="i4", store=str(tmp_path / "a.zarr"))
+    result = function(da.from_zarr(tmp_path / "a.zarr"))
+    for values in ([1, 1, 2, 2, 2], [0, 7, 3, 3, 1]):
+        stored[:] = values
+        assert_array_equal(result.compute(), function(np.array(values)))
 
 
 def test_a_masked_condition_warns():
