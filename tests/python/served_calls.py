@@ -198,3 +198,12 @@ def test_replacing_an_input_in_a_graph_warns():
 def test_closing_a_cluster_before_a_forgotten_call_has_ended_warns():
     with pytest.warns(UserWarning, match="1 unfinished"), Client(n_workers=1, **LOCAL) as own:
         fire_and_forget(own.submit(time.sleep, 600))
+
+
+def test_threads_read_the_blocks_of_one_avro_file_independently(tmp_path):
+    records = [{"a": i} for i in range(5000)]
+    schema = {"name": "Row", "type": "record", "fields": [{"name": "a", "type": "int"}]}
+    paths = db.from_sequence(records, npartitions=1).to_avro(
+        f"{tmp_path}/*.avro", schema, sync_interval=20
+    )
+    assert db.read_avro(paths, blocksize=100).compute(scheduler="threads", num_workers=8) == records

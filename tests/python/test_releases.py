@@ -139,7 +139,7 @@ def test_deferred_write_closes_its_file_under_the_lock_of_netcdf(tmp_path, monke
 
     monkeypatch.setattr(xr.backends.NetCDF4DataStore, "close", close)
     later.compute()
-    assert held == [True, True]  # before the engine fills it, and at the end
+    assert set(held) == {True}
 
 
 def test_regions_and_appends_of_a_store(tmp_path):

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Gives `Bag.groupby` with a shuffle by tasks the meaning that it has with a shuffle on disk.
+"""Keeps the meaning of operations on bags that rely on Dask's defaults.
 
-Without a client, Dask shuffles on disk by default, whereas Tessera always shuffles by tasks.
+Without a client, Dask runs bags in processes and shuffles them on disk. Tessera runs them on
+threads, and always shuffles by tasks.
 """
 
 from __future__ import annotations
 
+import copy
 import importlib
 import inspect
 import numbers
@@ -48,3 +50,9 @@ def _groupby(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     groups = usual(*args, **keywords)
     count = inspect.signature(usual).bind(*args, **keywords).arguments.get("npartitions")
     return groups if count in (None, groups.npartitions) else groups.repartition(count)
+
+
+@wraps("dask.bag.avro:read_chunk")
+def _read_block(usual: Function, /, file: Any, *args: Any, **keywords: Any) -> Any:
+    """All blocks get the same `OpenFile`, so one thread would close it for the others."""
+    return usual(copy.copy(file), *args, **keywords)

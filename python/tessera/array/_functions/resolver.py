@@ -84,9 +84,7 @@ class Resolver:
         self._outputs: dict[Step, list[Any] | None] = {}  # the real ones, or None if they wait
         self._made: dict[Step, tuple[list[Any], list[Any]]] = {}  # inputs, and outputs for those
         self._volatile: set[Step] = set()  # whose outputs depend on Python functions
-        self._renewed: dict[
-            Step, int
-        ] = {}  # calls that read a store, and the lengths of their chains
+        self._renewed: dict[Step, int] = {}  # calls on a store, and the lengths of their chains
         self._roots: set[Step] = set()
         self._measurements: dict[str, list[Any]] = {}  # by the keys of functions
         self._measured: dict[str, list[Any]] = {}  # the arrays that those have found
