@@ -153,7 +153,8 @@ read_text(const struct tsi_netcdf3_variable *variable, struct tsi_ranges *ranges
     }
     entry->details.has_character_axis = shape->ndim > 0;
     entry->details.has_text = bytes <= TSI_ENTRY_TEXT_BYTES_MAX;
-    if (bytes == 0 || !entry->details.has_text) {
+    const size_t width = shape->ndim > 0 ? (size_t)shape->size[shape->ndim - 1] : 1;
+    if (width == 0 || bytes == 0 || !entry->details.has_text) {
         return TESS_OK;
     }
     const size_t records = variable->has_records ? (size_t)shape->size[0] : 1;
@@ -165,7 +166,6 @@ read_text(const struct tsi_netcdf3_variable *variable, struct tsi_ranges *ranges
             tsi_ranges_read(ranges, offset, bytes / records, chars + i * (bytes / records), error);
     }
     if (status == TESS_OK) {
-        const size_t width = shape->ndim > 0 ? (size_t)shape->size[shape->ndim - 1] : 1;
         tsi_entry_add_strings(entry, chars, bytes / width, width);
     }
     tsi_free(chars);
