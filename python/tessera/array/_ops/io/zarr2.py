@@ -161,3 +161,8 @@ def default_format(settings: Mapping[str, Any], open_root: Callable[[], Any]) ->
     with contextlib.suppress(OSError, ValueError):  # there is no store yet, or the write will fail
         return None if open_root().format == "zarr3" else 2
     return 2
+
+
+def open_consolidated(store: Any, mode: str) -> Any:
+    """Open a group by its consolidated metadata, or raise KeyError if it has none."""
+    return _zarr().open_consolidated(store, mode=mode)
