@@ -197,6 +197,7 @@ def test_endless_and_foreign_redirections_are_errors(server, aws):
         ("path", "localhost", "data"),
     ],
 )
+@pytest.mark.sample(2)
 def test_addressing_style_means_what_it_does_in_botocore(server, aws, style, host, bucket):
     (aws / "config").write_text(f"[default]\ns3 =\n  addressing_style = {style}\n")
     (aws / "credentials").write_text(CREDENTIALS[1:])  # botocore takes no byte order mark

@@ -93,6 +93,7 @@ def write_years(folder, calendar):
 
 
 @pytest.mark.parametrize("calendar", ["standard", "noleap", "360_day"])
+@pytest.mark.sample(3)
 def test_climatology_is_that_of_xarray(run, tmp_path, calendar):
     parts = [xr.load_dataset(path, engine="netcdf4") for path in write_years(tmp_path, calendar)]
     source = xr.concat(parts, "time")

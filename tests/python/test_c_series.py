@@ -162,6 +162,7 @@ WRITERS = {
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize("writer", WRITERS)
 @pytest.mark.parametrize(("name", "dtype"), [("x", "U"), ("station", "O")])
+@pytest.mark.sample(10)
 def test_names_of_stations_must_agree(c, tmp_path, writer, name, dtype):
     for day, names in enumerate([["Ås", "Bergen"], ["Ås", "Bergen"], ["Bergen", "Ås"]]):
         data = part([day]).assign_coords({name: ("x", np.array(names, dtype))})
@@ -209,6 +210,7 @@ def test_other_coordinates_must_agree(c, tmp_path, capfd, name, first, second, m
 
 @pytest.mark.parametrize("home", ["", "a", "a/b"])
 @pytest.mark.parametrize("bounds", ["edges", "/a/b/edges", "../b/edges"])
+@pytest.mark.sample(8)
 def test_coordinates_and_bounds_are_found_in_groups(c, tmp_path, home, bounds):
     paths = [tmp_path / f"{i}.nc" for i in range(3)]
     for i, path in enumerate(paths):

@@ -26,6 +26,7 @@ def run(*words):
         ("--cores 8 --simulate --worker", "Worker, 8 simulated cores"),
     ],
 )
+@pytest.mark.sample(1)
 def test_figures_say_whether_they_are_simulated(tmp_path, words, title):
     if "simulated" in title and not (BUILD / "libexec/tessera/cores-model.so").exists():
         pytest.skip("this build has no model of many cores")

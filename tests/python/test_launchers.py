@@ -28,6 +28,7 @@ def home(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("name", ["commands", "local", "local_jobs", "spec", *SLOWER])
+@pytest.mark.sample(2)
 def test_a_launcher_computes_and_leaves_no_keys(name, tmp_path):
     assert output("-m", "tessera", PROGRAMS, name, 200) == f"{name}: ok\n"
     assert not list(tmp_path.rglob("*.json"))

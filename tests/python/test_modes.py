@@ -57,7 +57,8 @@ def test_every_row_in_the_manual_names_what_decides_it():
 
 
 def test_every_policy_is_asked():
-    assert [name for name in POLICIES if not files_with(rf"\bpolicy\.{name}\b")] == []
+    source = "".join(path.read_text("utf-8") for path in PACKAGE.rglob("*.py"))
+    assert POLICIES - set(re.findall(r"\bpolicy\.(\w+)", source)) == set()
 
 
 def test_no_policy_is_imported_by_name():

@@ -91,8 +91,8 @@ def site(tmp_path_factory):
         yield Site(tmp_path_factory.mktemp("mpi"), stack)
 
 
-@pytest.mark.sample(1)
 @pytest.mark.parametrize("count", [1, 2, 3, 5])
+@pytest.mark.thorough
 def test_tour_is_as_with_mpi4py(site, count):
     tour = HERE / "mpi_tour.py"
     ways = {

@@ -440,6 +440,7 @@ def large_store():
         "zlib --level 1 --chunks time=1,y=50",
     ],
 )
+@pytest.mark.sample(1)
 def test_the_bytes_do_not_depend_on_workers_or_memory(scheduler, storage):
     wanted, contents = large_store(), set()
     for flags in *THREADS, f"--scheduler {scheduler}":

@@ -40,6 +40,7 @@ def refusing(monkeypatch):
 
 
 @pytest.mark.parametrize("place", ["embedded", "cluster"])
+@pytest.mark.sample(1)
 def test_a_compute_warns_once_of_each_kind_of_invalid_values(place, tmp_path):
     command = [sys.executable, "-c", WARNED, place, tmp_path / "packed.nc"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)

@@ -156,6 +156,7 @@ ROWS = {
 
 
 @pytest.mark.parametrize("name", ROWS)
+@pytest.mark.sample(8)
 def test_indices_may_change_with_each_step(name, anywhere):
     def driven(xp, a, b):
         for step in range(1500):
@@ -260,8 +261,8 @@ def test_long_loops_run_on_a_cluster():
             check(loop, GRID, 1 - GRID, x, y)
 
 
-@pytest.mark.sample(1)
 @pytest.mark.parametrize("takes", [False, True])
+@pytest.mark.thorough
 def test_sums_in_a_long_loop_have_the_same_bits_on_a_cluster(takes):
     """A take from the caller's memory consists of other operations in an embedded session."""
     rng = np.random.default_rng(0)

@@ -45,6 +45,7 @@ def noise(shape):
         lambda x, axis: np.fft.irfft(np.fft.rfft(x, axis=axis), axis=axis),
     ],
 )
+@pytest.mark.sample(12)
 def test_operations_along_an_axis(teams, function, axis, shape):
     values = noise(shape)
     result = computed(teams, lambda x: function(x, axis=axis), values)
@@ -65,6 +66,7 @@ def test_scans_that_continue_from_earlier_chunks(teams, axis, chunks):
 @pytest.mark.parametrize(
     ("shape", "chunks"), [(900001, -1), (900001, 130000), ((2, 400009), 70000)]
 )
+@pytest.mark.sample(4)
 def test_long_sorts(teams, shape, chunks, arrange):
     values = arrange(noise(shape))
     np.testing.assert_array_equal(computed(teams, np.sort, values, chunks), np.sort(values))
@@ -83,6 +85,7 @@ def test_long_sorts(teams, shape, chunks, arrange):
         lambda module, x: module.correlate(x, np.zeros((3,) * x.ndim)),
     ],
 )
+@pytest.mark.sample(8)
 def test_filters(teams, function, shape):
     values = noise(shape)
     result = computed(teams, lambda x: function(ndimage, x), values)

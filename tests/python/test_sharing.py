@@ -152,9 +152,9 @@ def in_each(teams, compute):
 PROGRAMS = [stores, reductions, sweeps, stencils, products]
 
 
-@pytest.mark.sample(50)
 @pytest.mark.parametrize("seed", range(60))
 @pytest.mark.parametrize("program", PROGRAMS)
+@pytest.mark.sample(15)
 def test_random_programs_have_the_same_bits_for_any_threads(teams, program, seed):
     expected, compute = case(program, seed)
 

@@ -37,6 +37,7 @@ def restart(client):
 
 
 @pytest.mark.parametrize(("count", "size"), [(3, 1), (40, 50), (20, MIB), (3, 3 * MIB + 1)])
+@pytest.mark.sample(2)
 def test_a_shuffle_runs_each_task_once(client, log, count, size):
     def split(i):
         return log({j: np.full(size * (j % 3), 100.0 * i + j) for j in range(count)})
@@ -58,6 +59,7 @@ def test_a_shuffle_runs_each_task_once(client, log, count, size):
     until(lambda: stored_bytes(client) == 0)
 
 
+@pytest.mark.thorough
 def test_a_bag_of_small_objects_is_shuffled(client):
     import dask.bag as db
 

@@ -40,9 +40,9 @@ OPERATIONS = {
 }
 
 
-@pytest.mark.sample(9)
 @pytest.mark.parametrize("name", OPERATIONS)
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.sample(3)
 def test_the_result_is_lazy_and_keeps_its_type(kind, name):
     lazy = OPERATIONS[name](KINDS[kind]())
     assert lazy.chunks is not None

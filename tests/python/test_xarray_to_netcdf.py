@@ -51,6 +51,7 @@ def test_the_engine_writes_the_file_of_xarray(engine, unlimited):
 @ENGINES
 @pytest.mark.usefixtures("anywhere", "natively")
 @pytest.mark.parametrize("compute", [True, False])
+@pytest.mark.sample(4)
 def test_several_files_are_saved(engine, compute):
     datasets = [lazy(compressed())] * 2
     tessera.compute(xr.save_mfdataset(datasets, ["a.nc", "b.nc"], engine=engine, compute=compute))
