@@ -139,7 +139,7 @@ def test_deferred_write_closes_its_file_under_the_lock_of_netcdf(tmp_path, monke
 
     monkeypatch.setattr(xr.backends.NetCDF4DataStore, "close", close)
     later.compute()
-    assert set(held) == {True}
+    assert held == [True, True, True]
 
 
 def test_regions_and_appends_of_a_store(tmp_path):
