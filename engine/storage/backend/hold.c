@@ -4,8 +4,8 @@
 // replace files, so a lock counts only if the locked file still has the name. A missing file cannot
 // be locked: it is created only if it is still missing.
 //
-// On a server the write is conditional on the ETag. Not every server honours that, so the threads
-// of one process also exclude each other.
+// On a server the write is conditional on the ETag. Not every server honours that
+// (conditions.h), so the threads of one process also exclude each other.
 
 #include "engine/storage/backend/hold.h"
 
@@ -20,6 +20,7 @@
 #include "engine/base/checksum.h"
 #include "engine/base/gate.h"
 #include "engine/base/log.h"
+#include "engine/storage/backend/conditions.h"
 #include "engine/storage/lock.h"
 
 #define PAUSE_US 1000
@@ -169,6 +170,9 @@ tsi_hold_put(struct tsi_hold *hold, struct tsi_span content, struct tsi_error *e
         // A server that refuses the tag which it goes on giving cannot compare tags.
         tag = strcmp(hold->tag, hold->refused_tag) != 0 && content.data != NULL ? hold->tag : "";
         memcpy(hold->refused_tag, hold->tag, sizeof hold->tag);
+        if (content.data != NULL) {
+            return tsi_conditions_put(&hold->objects, hold->key, content, tag, error);
+        }
     }
     return tsi_objects_put(&hold->objects, hold->key, content, tag, error);
 }
