@@ -5,6 +5,7 @@
 
 #include "python/core/py.h"
 
+#include "engine/storage/backend/bucket.h"
 #include "engine/storage/backend/tree.h"
 
 #define DATASET "tessera.dataset"
@@ -479,7 +480,27 @@ empty_directory(PyObject *module, PyObject *args)
     return Py_NewRef(Py_None);
 }
 
+static PyObject *
+bucket_choice(PyObject *module, PyObject *args)
+{
+    const char *url = NULL;
+    struct server server = {0};
+    struct tsi_bucket_choice choice = {0};
+    struct tsi_error error;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "yO&:bucket_choice", &url, convert_server, &server)) {
+        return NULL;
+    }
+    if (tsi_bucket_choose(url, &server.s3, server.profile, &choice, &error) != TESS_OK) {
+        tsi_py_raise(error.status, error.text);
+        return NULL;
+    }
+    return Py_BuildValue("KK", (unsigned long long)choice.id, (unsigned long long)choice.endpoint);
+}
+
 PyMethodDef tsi_py_store_methods[] = {
+    {"bucket_choice", bucket_choice, METH_VARARGS,
+     "bucket_choice(url, server, /)\n--\n\nThe two numbers that stand for S3 options in a job."},
     {"empty_directory", empty_directory, METH_VARARGS,
      "empty_directory(path, /)\n--\n\nRemoves as much as it can, and follows no links."},
     {"dataset_open", dataset_open, METH_VARARGS,

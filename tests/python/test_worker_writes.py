@@ -15,7 +15,7 @@ import xarray as xr
 import zarr
 from calling import LOCAL
 from daemons import Daemons, until
-from tessera.array._ops.io.store import _Destination
+from tessera.array._ops.io.routes import Router
 from tessera.distributed import Client
 from test_store_program import in_a_room  # noqa: F401
 
@@ -32,8 +32,13 @@ def lazy(dataset, t=4):
 
 @pytest.fixture
 def routes(monkeypatch):
-    found, choose = set(), _Destination.choose_route
-    monkeypatch.setattr(_Destination, "choose_route", lambda *args: found.add(choose(*args)))
+    found, choose = set(), Router.choose
+
+    def noted(*args):
+        found.add((route := choose(*args)).words)
+        return route
+
+    monkeypatch.setattr(Router, "choose", noted)
     return found
 
 
@@ -76,6 +81,31 @@ def test_nothing_is_persisted_or_fetched(client, routes, monkeypatch, kind, zarr
     assert routes == {BY_WORKERS} and not list(pathlib.Path().rglob("*.partial"))
 
 
+def test_explain_names_the_route_and_writes_nothing(cluster):
+    x, target = da.from_array(VALUES, 3), zarr.create_array("a", shape=VALUES.shape, dtype=int)
+    writes = {
+        BY_WORKERS: [
+            x.store(target, compute=False),
+            x.to_zarr("b", compute=False),
+            lazy(DATA).to_zarr("c", compute=False),
+            xr.DataTree.from_dict({"g": lazy(DATA)}).to_zarr("d", compute=False),
+        ],
+        "client: the target is not a Zarr array": [x.store(np.empty(x.shape), compute=False)],
+        "client: the compute reads a target": [da.from_zarr(target).store(target, compute=False)],
+        "depends on a delayed target": [x.store(tessera.delayed(target), compute=False)],
+        "compressed by the tasks": [lazy(DATA[["v5"]]).to_netcdf("e.nc", compute=False)],
+    }
+    assert writes[BY_WORKERS][0].explain().endswith("write: written by this process\n")
+    with Client(cluster.scheduler_file):
+        for words, some in writes.items():
+            for write in some:
+                *plan, route = write.explain().splitlines()
+                assert words in route and " tasks; " in plan[-1]
+    assert os.listdir("a") == ["zarr.json"]
+    result = tessera.delayed(lambda _: x)(writes[BY_WORKERS][0])
+    assert "tasks" in result.explain().compute()  # which is the method of that result
+
+
 def test_each_target_of_one_store_call_has_its_own_route(client, routes):
     x = da.from_array(VALUES, (4, 3))
     form = {"shape": x.shape, "chunks": (3, 2), "dtype": "f8"}
@@ -83,7 +113,7 @@ def test_each_target_of_one_store_call_has_its_own_route(client, routes):
     da.store([x, x + 1, x + 2], targets)
     for offset, target in enumerate(targets):
         np.testing.assert_array_equal(target[:], VALUES + offset)
-    assert len(routes) == 2 and BY_WORKERS in routes
+    assert len(routes) == 3 and BY_WORKERS in routes
 
 
 def test_a_source_is_overwritten_only_after_it_was_read(client, routes):

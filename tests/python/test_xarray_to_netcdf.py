@@ -13,7 +13,7 @@ import tessera.array as da
 import xarray as xr
 from calling import LOCAL
 from netcdf_readers import assert_same_file
-from tessera.array._ops.io.store import _Destination
+from tessera.array._ops.io.destination import Destination
 from tessera.distributed import Client
 from test_store_program import climate, in_a_room  # noqa: F401
 
@@ -33,7 +33,7 @@ def compressed(**more):
 
 @pytest.fixture
 def natively(monkeypatch):
-    monkeypatch.delattr(_Destination, "write")
+    monkeypatch.delattr(Destination, "write")
 
 
 @ENGINES

@@ -365,6 +365,7 @@ tsi_worker_loop_fini(struct tsi_worker_loop *loop)
         tsi_worker_loop_record_close(loop);
         return;
     }
+    tsi_probes_fini(&loop->probes);
     tsi_pool_free(loop->pool);
     tsi_warden_fini(loop);
     tsi_worker_loop_record_close(loop);

@@ -16,6 +16,7 @@
 #include "worker/core/worker.h"
 #include "worker/loop/meter.h"
 #include "worker/loop/pool.h"
+#include "worker/loop/probes.h"
 #include "worker/loop/room.h"
 #include "worker/loop/settings.h"
 #include "worker/loop/usage.h"
@@ -49,6 +50,7 @@ struct tsi_worker_loop {
     struct tsi_meter meter;
     struct tsi_usage usage;
     struct tsi_warden warden;
+    struct tsi_probes probes;
 
     // The connection to one scheduler; all NULL or 0 while there is none.
     struct tsi_connection connection;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What an operator asks of a worker, through the scheduler. Each question is answered at once, so
-// the loop never waits for Python: whoever wants to know how a plugin fared asks again.
+// the loop never waits for Python or a server: whoever wants to know how a plugin or a probe fared
+// asks again.
 
 #include "engine/base/log_ring.h"
 #include "engine/exec/files.h"
@@ -35,12 +36,16 @@ restart(struct tsi_worker_loop *loop)
 }
 
 static void
-check_writable(const struct tsi_worker_loop *loop, const char *marker, struct tsi_text *answer)
+check_writable(struct tsi_worker_loop *loop, const char *marker, struct tsi_text *answer)
 {
     struct tsi_access access = {0};
     struct tsi_error error;
     access.allowed = tsi_files_allowed(loop->files, &access.count);
-    if (tsi_disk_check_marker(access, marker, &error) != TESS_OK) {
+    const tess_status status = marker[0] == '/' ? tsi_disk_check_marker(access, marker, &error)
+                                                : tsi_probes_ask(&loop->probes, marker, &error);
+    if (status == TESS_RUNNING) {
+        tsi_text_append(answer, "?", 1);
+    } else if (status != TESS_OK) {
         tsi_text_append(answer, error.text, strlen(error.text));
     }
 }

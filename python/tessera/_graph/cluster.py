@@ -16,6 +16,7 @@ from tessera._runtime import sessions
 from tessera._util.warnings import warn
 
 Tick = Callable[[], None]
+NO_CLIENT = "only a Client can ask the workers whether they reach the target"
 
 
 class Queue:
@@ -33,7 +34,20 @@ class Queue:
 
     def obstacle_to_writing(self, directory: str) -> str | None:
         """Return why some worker cannot write to a directory of this process, or None if all can."""
-        return "only a Client can ask the workers whether they share the path"
+        return NO_CLIENT
+
+    def obstacle_to_uploading(
+        self, marker: str, server: tuple[Any, ...], passed: set[int]
+    ) -> str | None:
+        """Return why some worker cannot find and replace the object at the URL `marker`, or None.
+
+        The workers in `passed` are not asked, and those that succeed are added to it.
+        """
+        return NO_CLIENT
+
+    def obstacle_found_by(self, test: Callable[..., str | None], *args: Any) -> str | None:
+        """Call `test(*args, is_first)` on each worker that allows pickle, and return an obstacle."""
+        return NO_CLIENT
 
     def takes_code(self) -> bool:
         """Whether the workers allow pickle."""

@@ -228,6 +228,11 @@ class Delayed(Deferred):
             return function if name == "__wrapped__" else function.__name__  # type: ignore[no-any-return]
         if name.startswith("_"):
             raise AttributeError(f"a delayed value has no attribute {name!r}")
+        if name == "explain":  # for any other value, it is an attribute of the result
+            from tessera._graph.visualize import explain_writes, only_writes
+
+            if only_writes(self):
+                return partial(explain_writes, self)  # type: ignore[return-value]
         made = Delayed(getattr, self, name)
         made._identity = labelled_key(getattr, combined_key(self._identity, name))
         return made

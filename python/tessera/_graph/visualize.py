@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import os
 import re
@@ -10,8 +11,11 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from tessera import _core
-from tessera._graph.collections import as_deferred
-from tessera._graph.task_graph import ArrayReference, TaskGraph
+from tessera._graph.collections import as_deferred, is_expression
+from tessera._graph.snapshots import Captured
+from tessera._graph.sources import Sources
+from tessera._graph.task_graph import ArrayReference, Call, TaskGraph
+from tessera._graph.writes import perform
 from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped, parts_of
 from tessera._util.warnings import warn, warn_unknown
@@ -137,6 +141,36 @@ class Plan:
         counts = Counter(self._shown_calls().values())
         calls = "".join(f"{count} × {name}\n" for name, count in counts.items())
         return (self._explained(TEXT) + calls).rstrip("\n")
+
+
+def _calls_of(value: Any) -> list[Call]:
+    (graph := TaskGraph()).add(value)
+    return list(graph.calls)
+
+
+def only_writes(value: Any) -> bool:
+    """Whether a delayed value performs writes, and passes their results to no function of a user."""
+    function, args, _ = value._call
+    if function is perform:
+        return True
+    is_own = function is list or str(getattr(function, "__module__", "")).startswith("tessera.")
+    return is_own and any(map(only_writes, leaves(args, type(value))))
+
+
+def explain_writes(value: Any) -> str:
+    """Return the plan of the arrays that a delayed value writes, and the routes of the writes."""
+    calls = [args for function, args, _ in _calls_of(value) if function is perform]
+    known = [args for args in calls if all(type(one) is Captured for one in args)]
+    parts = [x for args in calls for x in args[0].snapshot.parts()]
+    read = Sources(parts)
+    routes = Counter({"the route depends on a delayed target": len(calls) - len(known)})
+    with contextlib.ExitStack() as begun:
+        for write, *targets in known:
+            bound = write.snapshot.bound(*(one.snapshot for one in targets))
+            begun.callback(bound.close)
+            routes.update(bound.routes(read))
+    lines = [f"write: {route}\n" for route in +routes]
+    return Plan(list(filter(is_expression, parts)))._explained(TEXT) + "".join(lines)
 
 
 class Graph(Plan):

@@ -10,6 +10,7 @@ from typing import Any
 from tessera._graph.collections import with_arrays_changed
 from tessera._graph.delayed import Delayed
 from tessera._graph.sources import Sources
+from tessera._runtime import sessions
 
 
 class Write(abc.ABC):
@@ -57,6 +58,11 @@ class Write(abc.ABC):
     def bound(self, *targets: Any) -> Write:
         """Return the write for the values of the delayed targets that `deferred` was given."""
         return self
+
+    def routes(self, read: Sources) -> list[str]:
+        """Say who would write the arrays in a plan that reads `read`. `close` must follow."""
+        who = "this process" if sessions.is_embedded() else "the workers"
+        return [f"written by {who}" + ", after it was persisted" * self.needs_staging(read)]
 
     @abc.abstractmethod
     def needs_staging(self, read: Sources) -> bool:

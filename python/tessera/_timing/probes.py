@@ -125,7 +125,7 @@ class Report:
 
     def _route(self, call: Function, *args: Any) -> Any:
         route = call()
-        self._routes[_site(), route] = None
+        self._routes[_site(), route.words] = None
         return route
 
     def _new_call(self, call: Function, deferred: Any, *args: Any) -> None:
@@ -208,7 +208,7 @@ class Report:
             ("array._grid.grid", "Grid.__init__", self._new_grid),
             ("array._grid.grid", "Grid.counted.func", self._size_of_grid),
             ("array._ops.indexing.select", "_count", self._size),
-            ("array._ops.io.store", "_Destination.choose_route", self._route),
+            ("array._ops.io.routes", "Router.choose", self._route),
         ]
         for name, path, probe in probes:
             module = f"tessera.{name}"

@@ -75,6 +75,15 @@ class _FileWrite(objects.ObjectWrite):
         self.streams, self._filling = (), None
         _open_writes.discard(self)
 
+    def routes(self, read: Sources) -> list[str]:
+        is_read = self._is_read(read)
+        if self._suits_engine and not is_read:
+            return ["compressed by the tasks, and appended to the file by this process"]
+        is_staged = is_read or not sessions.is_embedded()
+        return [
+            "written by xarray's engine in this process" + ", after it was persisted" * is_staged
+        ]
+
     def needs_staging(self, read: Sources) -> bool:
         self._transactions = contextlib.ExitStack()
         for incomplete in self._deferred:

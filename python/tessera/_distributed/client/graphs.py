@@ -21,11 +21,11 @@ from tessera import _core
 from tessera._distributed.calls import dispatch, pickled, task_state
 from tessera._distributed.calls.fused import _run_group
 from tessera._distributed.calls.task_state import LOSSES_MAX, Item, TaskState
+from tessera._distributed.client import shared_paths
 from tessera._distributed.client.fusion import Group, cut, groups_of
 from tessera._distributed.client.futures import Future
 from tessera._distributed.client.places import names_of
 from tessera._distributed.client.remote_values import RemoteValues
-from tessera._distributed.client.shared_paths import obstacle_to_writing
 from tessera._distributed.client.submit import queue_options
 from tessera._distributed.client.waiting import as_completed
 from tessera._graph.annotations import PLACEMENT, annotated
@@ -97,7 +97,15 @@ class ClientQueue(Queue):
         return bool(self._dispatcher.pickles_calls())
 
     def obstacle_to_writing(self, directory: str) -> str | None:
-        return obstacle_to_writing(self._dispatcher, directory)
+        return shared_paths.obstacle_to_writing(self._dispatcher, directory)
+
+    def obstacle_to_uploading(
+        self, marker: str, server: tuple[Any, ...], passed: set[int]
+    ) -> str | None:
+        return shared_paths.obstacle_to_uploading(self._dispatcher, marker, server, passed)
+
+    def obstacle_found_by(self, test: Callable[..., str | None], *args: Any) -> str | None:
+        return shared_paths.obstacle_found_by(self._dispatcher, test, args)
 
     def takes_code(self) -> bool:
         return pickling.is_open(self._how.session)

@@ -121,7 +121,7 @@ def _are_configured(settings: list[Any]) -> bool:
     return settings == [configured.get(name) for name in S3_OPTIONS]
 
 
-def server_of(storage_options: Mapping[str, Any] | None, location: str = "") -> tuple[Any, ...]:
+def server_fields(storage_options: Mapping[str, Any] | None, location: str = "") -> tuple[Any, ...]:
     """The fields of tess_server_options and tess_s3_options, and the profile.
 
     Options that are not supported raise TypeError.
@@ -135,9 +135,16 @@ def server_of(storage_options: Mapping[str, Any] | None, location: str = "") -> 
         if name in DEFAULTS:
             raise TypeError(f"storage_options: {name} is supported only as {DEFAULTS[name]!r}")
         raise TypeError(f"storage_options: there is no option {name!r}")
+    return (*flags, *limits, *settings)
+
+
+def server_of(storage_options: Mapping[str, Any] | None, location: str = "") -> tuple[Any, ...]:
+    """The same for a store that tasks will use, with a warning if they do not get its options."""
+    fields = server_fields(storage_options, location)
+    settings = list(fields[-len(S3_OPTIONS) :])
     if any(settings[1:]) and not reach_workers() and not _are_configured(settings):
         warn(
             "storage_options: keys, the profile and the region are not sent to a cluster. They are "
             "used for metadata only; workers use their own AWS_ variables and profile"
         )
-    return (*flags, *limits, *settings)
+    return fields

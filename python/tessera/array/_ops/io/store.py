@@ -5,12 +5,9 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import math
-import os
-import threading
+import weakref
 from collections.abc import Callable, Sequence
-from functools import cached_property, partial
-from itertools import accumulate, pairwise
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -18,13 +15,13 @@ import numpy as np
 from tessera import _core
 from tessera._graph.annotations import NOT_RETRIED
 from tessera._graph.cluster import queue_of
-from tessera._graph.collections import ARRAYS, Masked, has_grid, with_arrays_changed
+from tessera._graph.collections import ARRAYS, has_grid, with_arrays_changed
 from tessera._graph.compute import compute as compute_all
 from tessera._graph.compute import persist
 from tessera._graph.delayed import Delayed, delayed, has_retries
 from tessera._graph.scheduling import OPTIONS, Scheduling
 from tessera._graph.snapshots import Captured
-from tessera._graph.sources import Sources, unwrapped
+from tessera._graph.sources import Sources
 from tessera._graph.task_graph import TaskGraph
 from tessera._graph.writes import Write, deferred
 from tessera._runtime import sessions
@@ -33,201 +30,59 @@ from tessera._runtime.tickets import Promise
 from tessera._serialize import pickling
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import with_name
-from tessera._util.locations import is_zarr_array
+from tessera._util import moved
+from tessera._util.locations import file_locations
 from tessera._util.warnings import warn, warn_unknown
-from tessera.array._base.adapt import MaskError
-from tessera.array._base.chunk_types import ChunkType
 from tessera.array._base.chunks import is_unknown
-from tessera.array._functions.apply import Task, chunk_index, declared_dtype
-from tessera.array._functions.marshal import apply, type_of
+from tessera.array._functions.apply import declared_dtype
 from tessera.array._functions.sliced import lock_of
 from tessera.array._ops.apply.blockwise import blockwise
-from tessera.array._ops.io.region import Region
+from tessera.array._ops.io.destination import Destination
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
-    from tessera.array._ops.io.zarr_region import SharedDirectories
+    from tessera.array._ops.io.routes import Router
 
 __all__ = ["from_delayed", "store"]
+__getattr__ = partial(moved.attribute, __name__)
 
-FETCH_BYTES = 2**28  # of chunks that come from a cluster at once
-FETCH_CHUNKS = 256
-
-# zarr-python rewrites a whole chunk to change a part of it, so such writes must take turns.
-_partial_chunks = threading.RLock()
+_routers = weakref.WeakKeyDictionary[Sources, "Router"]()  # by what their plans read
 
 
-def _parts(source: Any, target: Any) -> list[Array]:
-    """Return the arrays that are written: the elements, and the mask if the target takes one."""
-    if not isinstance(source, Masked):
-        return [source]
-    # An object that is no array, such as a proxy for a file, decides itself what a mask means.
-    is_writer = not source._was_clear and not hasattr(type(target), "__getitem__")
-    return [source.data, source.mask] if hasattr(target, "mask") or is_writer else [_plain(source)]
+def _router_for(read: Sources) -> Router | None:
+    """Return the router that the writes of a plan share, or None without a cluster."""
+    if read not in _routers and (queue := queue_of(Scheduling(sessions.current()))) is not None:
+        from tessera.array._ops.io.routes import Router
 
-
-def _plain(masked: Any) -> Any:
-    if not masked._was_clear:
-        raise MaskError("store: the target cannot hold a mask; store x.filled(value) instead")
-    return masked._unmasked()
-
-
-class _Destination:
-    """Where the chunks of one array go. Making one validates the target and the region."""
-
-    def __init__(self, source: Any, target: Any, region: Any, lock: Any, is_given: bool) -> None:
-        if not hasattr(target, "__setitem__") or isinstance(target, ARRAYS):
-            raise TypeError(f"store: a {type(target).__name__} cannot be a target")
-        if isinstance(target, np.ndarray) and not target.flags.writeable:
-            raise ValueError("store: the target is read-only")
-        self.parts, self.target, self.lock = _parts(source, target), target, lock
-        self.x, self.has_own_lock = self.parts[0], is_given
-        self.is_zarr = is_zarr_array(unwrapped(target))
-        self.region = Region(region, self.x.shape, target)
-        self.chunks = self.x.chunks
-        self.turn: Any = _partial_chunks if self._splits_chunks() else contextlib.nullcontext()
-        self.storing: Any = None  # the write of the library, from its beginning to its end
-        self.writer: Any = None  # the array whose computation performs that write
-
-    @cached_property
-    def spans(self) -> list[list[tuple[int, int]]]:
-        """The start and stop of each chunk along each axis."""
-        return [list(pairwise([0, *accumulate(sizes)])) for sizes in self.chunks]
-
-    def _splits_chunks(self) -> bool:
-        """Whether a chunk covers only a part of a chunk or shard of a Zarr target."""
-        if not self.is_zarr or not hasattr(self.target, "chunks"):
-            return False
-        units = getattr(self.target, "shards", None) or self.target.chunks
-        for axis, (unit, size) in enumerate(zip(units, self.target.shape, strict=True)):
-            start, step = self.region.spans.get(axis, (0, 0))
-            if step != 1 and min(unit, size) > 1:
-                return True
-            if not step or unit == 1:
-                continue
-            own = self.chunks[list(self.region.spans).index(axis)]
-            if any(at % unit and at != size for at in accumulate(own, initial=start)):
-                return True
-        return False
-
-    def part(self, number: int) -> tuple[slice, ...]:
-        """Where a chunk is in the array."""
-        index = chunk_index(number, [len(spans) for spans in self.spans])
-        return tuple(slice(*spans[i]) for spans, i in zip(self.spans, index, strict=True))
-
-    def write(self, task: Task) -> list[bool]:
-        block = task.blocks[0] if len(task.blocks) == 1 else np.ma.masked_array(*task.blocks)
-        if all(np.shape(block)):
-            with self.lock, self.turn:
-                self.target[self.region.key(self.part(task.number))] = block
-        return [True]
-
-    def read(self, task: Task) -> list[Any]:
-        with self.lock:
-            block = self.target[self.region.key(self.part(task.number))]
-        return [np.ma.getdata(block), np.ma.getmaskarray(block)] if self.parts[1:] else [block]
-
-    def _like_source(self, kernel: Any, inputs: Sequence[Array]) -> Any:
-        made = apply(kernel, inputs, [(type_of(x), x.chunks) for x in self.parts])
-        return made[0] if len(made) == 1 else made[0]._with_mask(made[1])
-
-    def passed(self) -> Any:
-        """The array, to compute which writes it on the way."""
-
-        def write_and_pass(task: Task) -> list[Any]:
-            self.write(task)
-            return task.blocks
-
-        return self._like_source(write_and_pass, self.parts)
-
-    def targets(self) -> Any:
-        """An array whose tasks write a chunk each and return the target, which may record that."""
-        if self.turn is _partial_chunks and _has_python_workers():
-            raise ValueError(
-                "store: on a cluster, load_stored=False needs chunks that match those of the target"
-            )
-        writer = copy.copy(self)
-        del writer.parts, writer.x  # which the tasks do not need
-        result = ChunkType(np.dtype(object), None), self.x.chunks
-        return apply(
-            partial(_write_and_give_target, writer, os.urandom(16), os.getpid()),
-            self.parts,
-            [result],
-        )[0]
-
-    def _begin_natively(self) -> bool:
-        """The engine needs no lock, but one that the caller gave must still be held."""
-        spans = self.region.spans.values()
-        if not self.is_zarr or self.has_own_lock:
-            return False
-        if len(self.target.shape) != self.x.ndim or any(step != 1 for _, step in spans):
-            return False
-        from tessera.array._ops.io.zarr_region import begin
-
-        begun = begin(self.x, self.target, tuple(start for start, _ in spans))
-        self.storing, self.writer = begun or (None, None)
-        return begun is not None
-
-    def choose_route(self, shared: SharedDirectories, is_read: bool) -> str:
-        """Let the workers of a cluster write if they can. Return the route in words."""
-        obstacle = "the compute reads a target" if is_read else shared.obstacle(self.target)
-        if obstacle is None and not self._begin_natively():
-            obstacle = "it needs the given lock" if self.has_own_lock else "it needs zarr-python"
-        return f"written by the client: {obstacle}" if obstacle else "written by the workers"
-
-    def written(self) -> Any:
-        """Return an array whose computation writes the chunks."""
-        # On threads, zarr-python may be writing another part of a chunk, and takes no file locks.
-        if self.writer is not None or (self.turn is not _partial_chunks and self._begin_natively()):
-            return self.writer
-        units = tuple((1,) * count for count in self.x.numblocks)
-        return apply(self.write, self.parts, [(bool, units)])[0]
-
-    def stored(self) -> Any:
-        """The array as the target has it."""
-        return self._like_source(self.read, [])
-
-    def fetch(self) -> None:
-        """Write persisted chunks from this thread, a batch at a time."""
-        chunk_bytes = max(1, self.x.itemsize * math.prod(self.x.chunksize))
-        count = min(FETCH_CHUNKS, max(1, FETCH_BYTES // chunk_bytes))
-        for first in range(0, self.x.npartitions, count):
-            numbers = range(first, min(first + count, self.x.npartitions))
-            chunks = compute_all(*([x[self.part(n)] for x in self.parts] for n in numbers))
-            for number, blocks in zip(numbers, chunks, strict=True):
-                self.write(Task(number, (), blocks))
-
-
-def _write_and_give_target(writer: _Destination, nonce: bytes, pid: int, task: Task) -> list[Any]:
-    """`nonce` keeps writes to targets with equal contents from counting as one task."""
-    if isinstance(writer.target, np.ndarray) and os.getpid() != pid:
-        raise TypeError(
-            "store: with load_stored=False, a worker would write to a copy of the NumPy array"
-        )
-    writer.write(task)
-    return [writer.target]
+        _routers[read] = Router(queue)
+    return _routers.get(read)
 
 
 class ObjectWrite(Write):
     """A write to objects of this process.
 
-    Tasks write the chunks. But the workers of a cluster reach only Zarr arrays in shared directories,
-    and a target that the plan reads must not change until it was read. Otherwise the sources are
+    Tasks write the chunks. But the workers of a cluster reach only some targets (routes.py), and a
+    target that the plan reads must not change until it was read. Otherwise the sources are
     persisted first, and this thread writes them.
     """
 
+    _router: Router | None = None
+
     def __init__(self, arrays: Sequence[Any], regions: Sequence[Any], lock: Any) -> None:
         self.arrays, self.regions, self.lock = arrays, regions, lock_of(lock)
-        self.is_lock_given = lock is not None and not isinstance(lock, bool)
-        self.destinations: list[_Destination] = []
+        self.given_lock = None if isinstance(lock, bool) else lock
+        self.destinations: list[Destination] = []
 
     @property
-    def _planned(self) -> list[_Destination]:
+    def _planned(self) -> list[Destination]:
         return [one for one in self.destinations if not has_grid(one.x)]
 
     def _write_objects(self) -> None:
         """Write the grids, which are in no plan, before any target changes."""
-        own = [one for one in self.destinations if has_grid(one.x)]
+        grids = [one for one in self.destinations if has_grid(one.x)]
+        if writers := [one.writer for one in grids if one.writer is not None]:
+            compute_all(*writers)
+        own = [one for one in grids if one.writer is None]
         arrays = [one.x for one in own]
         if own and self._is_read(Sources(arrays)):
             arrays = list(persist(*arrays))
@@ -249,15 +104,20 @@ class ObjectWrite(Write):
 
     def bound(self, *targets: Any) -> ObjectWrite:
         made = copy.copy(self)
-        make = partial(_Destination, lock=self.lock, is_given=self.is_lock_given)
+        make = partial(Destination, lock=self.lock, given_lock=self.given_lock)
         made.destinations = list(map(make, self.arrays, targets, self.regions))
         return made
 
     def begin(self) -> Sequence[Any]:
         self._write_objects()
-        return [destination.written() for destination in self._planned]
+        for destination in self._planned:
+            if destination.writer is None:
+                destination.begin_on_threads()
+        return self.sources
 
     def commit(self) -> None:
+        if self._router is not None:
+            self._router.confirm()
         for destination in self.destinations:
             if destination.storing is not None:
                 _core.store_commit(sessions.current(), destination.storing)
@@ -265,20 +125,32 @@ class ObjectWrite(Write):
     def close(self) -> None:
         for destination in self.destinations:
             destination.storing = destination.writer = None
+        if self._router is not None:
+            self._router.close()
 
     def _is_read(self, read: Sources) -> bool:
         return any(read.include(destination.target) for destination in self.destinations)
 
-    def needs_staging(self, read: Sources) -> bool:
-        if (queue := queue_of(Scheduling(sessions.current()))) is None:
-            return self._is_read(read)
-        from tessera.array._ops.io.zarr_region import SharedDirectories
-
+    def _choose_routes(self, router: Router, read: Sources) -> list[str]:
+        """Replace the destinations by their pieces, and return the routes in words."""
+        self._router = router
         grids = Sources([one.x for one in self.destinations if has_grid(one.x)])
-        shared, is_read = SharedDirectories(queue), self._is_read(read) or self._is_read(grids)
-        for destination in self._planned:
-            destination.choose_route(shared, is_read)
-        return is_read or any(one.writer is None for one in self._planned)
+        is_read = self._is_read(read) or self._is_read(grids)
+        routes = [router.choose(one, is_read) for one in self.destinations]
+        self.destinations = [piece for route in routes for piece in route.pieces]
+        return [route.words for route in routes]
+
+    def routes(self, read: Sources) -> list[str]:
+        if (router := _router_for(read)) is None:
+            return super().routes(read)
+        return self._choose_routes(router, read)
+
+    def needs_staging(self, read: Sources) -> bool:
+        if (router := _router_for(read)) is not None:
+            self._choose_routes(router, read)
+            if any(one.writer is None for one in self._planned):
+                return True
+        return self._is_read(read)
 
     def _replace_sources(self, arrays: Sequence[Any]) -> None:
         rest = iter(arrays)
@@ -292,11 +164,28 @@ class ObjectWrite(Write):
             if destination.writer is None:
                 destination.fetch()
 
+    def _obstacles(self) -> list[str | None]:
+        """Return why each target is lost if a worker writes to a copy, as far as that is known."""
+        if not _has_python_workers() or (router := _router_for(Sources([]))) is None:
+            return [None] * len(self.destinations)
+        with contextlib.closing(router):
+            return [router.obstacle_to_copying(one.target) for one in self.destinations]
+
     def passed(self, *, gives_targets: bool) -> list[Any]:
         """Return arrays that write their chunks whenever they are computed."""
         if self._is_read(Sources(self.sources)):
             self._replace_sources(persist(*self.sources))
-        return [x.targets() if gives_targets else x.passed() for x in self.destinations]
+        if not gives_targets:
+            return list(map(Destination.passed, self.destinations, self._obstacles()))
+        is_for_workers = _has_python_workers()
+        split = [one.target for one in self.destinations if one.has_partial_units]
+        places = [place for target in split for place in set(file_locations(target))]
+        if is_for_workers and len(set(places)) < len(places):
+            raise ValueError(
+                "store: on a cluster, load_stored=False needs regions that cover whole chunks of a "
+                "target that they share"
+            )
+        return [one.targets(is_for_workers) for one in self.destinations]
 
 
 def _target(target: Any) -> Any:
@@ -350,9 +239,10 @@ def store(
     -----
     All targets and regions are checked before anything is written.
 
-    On a cluster, the workers write Zarr arrays in directories that they share with this process. All
-    other targets are written by the calling process. In that case, or if the arrays are computed
-    from a target, the arrays are persisted first, which needs memory or spill space for all of them.
+    On a cluster, the workers write Zarr arrays in the directories, buckets and other stores that
+    they share with this process. All other targets are written by the calling process. In that
+    case, or if the arrays are computed from a target, the arrays are persisted first, which needs
+    memory or spill space for all of them. The method `explain` of a delayed write names its route.
 
     Examples
     --------

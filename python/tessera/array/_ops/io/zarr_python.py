@@ -295,6 +295,9 @@ class Staged(Write):
     def sources(self) -> Sequence[Any]:
         return [self.x]
 
+    def routes(self, read: Sources) -> list[str]:
+        return ["persisted, and then written through zarr-python by the route that `store` chooses"]
+
     def needs_staging(self, read: Sources) -> bool:
         return True
 

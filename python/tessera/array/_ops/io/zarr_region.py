@@ -4,70 +4,82 @@
 from __future__ import annotations
 
 import os
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
 from tessera import _core
-from tessera._graph.cluster import Queue
 from tessera._runtime.sessions import current
-from tessera.array._ops.io.open import open_store
-from tessera.array._ops.io.storage_options import server_of
+from tessera.array._ops.io.storage_options import CACHE_OPTIONS, is_native, server_fields
 from tessera.array._ops.io.zarr_settings import REGION, Options
+
+PLAIN_FSSPEC_STORES = (("zarr", "FsspecStore"), ("tessera", "UrlStore"))
+# Options of s3fs that affect neither which objects it writes nor how they are stored.
+LOCAL_OPTIONS = (*CACHE_OPTIONS, "asynchronous", "loop", "max_concurrency")
+
+
+class Address(NamedTuple):
+    """Where the engine finds an array: a directory, or a URL with the options of its server."""
+
+    location: str
+    server: tuple[Any, ...] = server_fields(None)
 
 
 def _class_of(value: Any) -> tuple[str, str]:
     return type(value).__module__.partition(".")[0], type(value).__name__
 
 
-def directory_of(target: Any) -> str | None:
-    """Return the directory of a writable array of zarr-python whose store only accesses files."""
-    if _class_of(target) != ("zarr", "Array") or _class_of(target.store) != ("zarr", "LocalStore"):
+def is_writable_array(target: Any) -> bool:
+    """Whether `target` is an array of zarr-python itself, whose writes only go to its store."""
+    return _class_of(target) == ("zarr", "Array") and not target.read_only
+
+
+def directory_of(target: Any) -> Address | None:
+    """Return the address of a writable array of zarr-python whose store only accesses files."""
+    if not is_writable_array(target) or _class_of(target.store) != ("zarr", "LocalStore"):
         return None
-    return (
-        None if target.read_only else os.path.realpath(os.path.join(target.store.root, target.path))
-    )
+    return Address(os.path.realpath(os.path.join(target.store.root, target.path)))
 
 
-class SharedDirectories:
-    """Whether the workers can write to the arrays of one write. It asks once for each group."""
+def bucket_of(target: Any) -> Address | None:
+    """Return the address of a writable array on S3, if the engine knows all options of its store.
 
-    def __init__(self, queue: Queue) -> None:
-        self._queue, self._answers = queue, dict[object, str | None]()
-
-    def obstacle(self, target: Any) -> str | None:
-        if (path := directory_of(target)) is None or not os.path.isdir(path):
-            return "the target is not a Zarr array in a directory"
-        info = os.stat(path)
-        group = os.path.dirname(path), info.st_dev, info.st_uid, info.st_gid, info.st_mode
-        key = group if target.path else path  # separate stores may be allowed or mounted one by one
-        if key not in self._answers:
-            self._answers[key] = self._queue.obstacle_to_writing(path)
-        return self._answers[key]
+    The engine may still find another server or other keys than s3fs, so this is only a candidate.
+    """
+    if not is_writable_array(target) or _class_of(target.store) not in PLAIN_FSSPEC_STORES:
+        return None
+    system = getattr(target.store.fs, "sync_fs", target.store.fs)
+    if _class_of(system) != ("s3fs", "S3FileSystem") or system.storage_args:
+        return None
+    options = {name: x for name, x in system.storage_options.items() if name not in LOCAL_OPTIONS}
+    url = f"s3://{target.store.path.strip('/')}/{target.path}".rstrip("/")
+    return Address(url, server_fields(options, url)) if is_native(url, options) else None
 
 
-def begin(x: Any, target: Any, start: tuple[int, ...]) -> tuple[Any, Any] | None:
+def can_encode(x: Any, target: Any) -> bool:
+    """Whether the engine converts the elements of `x` for `target` as zarr-python would."""
+    if x.size == 0 or not hasattr(target, "config"):
+        return False
+    if x.dtype.kind not in "biufc" or target.dtype.kind not in "biufc":
+        return False
+    return bool(x.dtype.kind == target.dtype.kind == "f" or np.can_cast(x.dtype, target.dtype))
+
+
+def begin(x: Any, target: Any, address: Address, start: tuple[int, ...]) -> tuple[Any, Any] | None:
     """Begin to write `x` into `target` at `start`, or return None if zarr-python has to do it.
 
     Return the write, which is to be committed, and an array whose computation writes the chunks.
     """
-    if (path := directory_of(target)) is None or x.dtype.kind not in "biufc" or x.size == 0:
-        return None
-    if (config := getattr(target, "config", None)) is None:
-        return None
     if x.dtype != target.dtype:
-        is_rounded = x.dtype.kind == target.dtype.kind == "f"
-        if target.dtype.kind not in "biufc" or not (
-            is_rounded or np.can_cast(x.dtype, target.dtype)
-        ):
-            return None
         x = x.astype(target.dtype.newbyteorder("="))
     # Without a fill value, other readers could not tell what a missing chunk holds.
-    keeps_fill = config.write_empty_chunks or target.fill_value is None
-    options = Options(REGION, start, keep_fill=keeps_fill, server=server_of(None))
+    keeps_fill = target.config.write_empty_chunks or target.fill_value is None
+    options = Options(REGION, start, keep_fill=keeps_fill, server=address.server)
+    session, location = current(), os.fsencode(address.location)
     try:
-        if open_store(path).shape != target.shape:
+        stored = _core.dataset_open(session, location, False, False, address.server)
+        if tuple(_core.dataset_describe(session, stored, b"")["shape"]) != target.shape:
             return None
-        return _core.store_begin(current(), os.fsencode(path), b"", options, x)
+        return _core.store_begin(session, location, b"", options, x)
     except Exception:  # zarr-python knows a codec or a layout that Tessera does not write
         return None

@@ -1,0 +1,266 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Where the chunks of one array of `store` go, and the tasks that write them."""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+import math
+import os
+import threading
+from collections.abc import Sequence
+from functools import cached_property, partial
+from itertools import accumulate, pairwise
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from tessera._graph.collections import ARRAYS, Masked, has_grid
+from tessera._graph.compute import compute
+from tessera._graph.sources import unwrapped
+from tessera._util.locations import is_zarr_array
+from tessera.array._base.adapt import MaskError
+from tessera.array._base.chunk_types import ChunkType
+from tessera.array._functions.apply import Task, chunk_index
+from tessera.array._functions.marshal import apply, type_of
+from tessera.array._ops.io.region import Region
+
+if TYPE_CHECKING:
+    from tessera.array._classes.array import Array
+    from tessera.array._ops.io.markers import Marker
+    from tessera.array._ops.io.zarr_region import Address
+
+FETCH_BYTES = 2**28  # of chunks that come from a cluster at once
+FETCH_CHUNKS = 256
+
+# zarr-python rewrites a whole chunk to change a part of it, so such writes must take turns.
+_partial_chunks = threading.RLock()
+
+
+def _parts(source: Any, target: Any) -> list[Array]:
+    """Return the arrays that are written: the elements, and the mask if the target takes one."""
+    if not isinstance(source, Masked):
+        return [source]
+    # An object that is no array, such as a proxy for a file, decides itself what a mask means.
+    is_writer = not source._was_clear and not hasattr(type(target), "__getitem__")
+    return [source.data, source.mask] if hasattr(target, "mask") or is_writer else [_plain(source)]
+
+
+def _plain(masked: Any) -> Any:
+    if not masked._was_clear:
+        raise MaskError("store: the target cannot hold a mask; store x.filled(value) instead")
+    return masked._unmasked()
+
+
+class Destination:
+    """An array with its place in a target. Making one validates the target and the region.
+
+    A *unit* is what a Zarr target stores as one object: a shard, or else a chunk.
+    """
+
+    marker: Marker | None = None  # that a worker must find before it writes through Python
+
+    def __init__(self, source: Any, target: Any, region: Any, lock: Any, given_lock: Any) -> None:
+        if not hasattr(target, "__setitem__") or isinstance(target, ARRAYS):
+            raise TypeError(f"store: a {type(target).__name__} cannot be a target")
+        if isinstance(target, np.ndarray) and not target.flags.writeable:
+            raise ValueError("store: the target is read-only")
+        self.parts, self.target = _parts(source, target), target
+        self.lock, self.given_lock = (
+            lock,
+            given_lock,
+        )  # the latter is None unless the caller has one
+        self.x, self.chunks = self.parts[0], self.parts[0].chunks
+        self.region = Region(region, self.x.shape, target)
+        self.turn: Any = _partial_chunks if self._splits_units() else contextlib.nullcontext()
+        self.storing: Any = None  # the write of the library, from its beginning to its end
+        self.writer: Any = None  # the array whose computation writes the chunks
+
+    @cached_property
+    def spans(self) -> list[list[tuple[int, int]]]:
+        """The start and stop of each chunk along each axis."""
+        return [list(pairwise([0, *accumulate(sizes)])) for sizes in self.chunks]
+
+    def part(self, number: int) -> tuple[slice, ...]:
+        """Where a chunk is in the array."""
+        index = chunk_index(number, [len(spans) for spans in self.spans])
+        return tuple(slice(*spans[i]) for spans, i in zip(self.spans, index, strict=True))
+
+    @property
+    def _units(self) -> tuple[int, ...]:
+        if not is_zarr_array(unwrapped(self.target)) or not hasattr(self.target, "chunks"):
+            return ()
+        return tuple(getattr(self.target, "shards", None) or self.target.chunks)
+
+    def _whole_units(self) -> tuple[slice, ...] | None:
+        """Return the part of the array that covers whole units, or None if there is none."""
+        box, lengths = [], iter(self.x.shape)
+        for axis, unit in enumerate(self._units):
+            size, (start, step) = self.target.shape[axis], self.region.spans.get(axis, (0, 0))
+            if step != 1 and min(unit, size) > 1:
+                return None
+            if step:
+                length = next(lengths)
+                stop = length if start + length == size else length - (start + length) % unit
+                box.append(slice(-start % unit, stop) if step == 1 else slice(0, length))
+        return tuple(box) if all(one.start < one.stop for one in box) else None
+
+    @property
+    def has_partial_units(self) -> bool:
+        """Whether the region as a whole covers only a part of some unit."""
+        whole = tuple(slice(0, size) for size in self.x.shape)
+        return bool(self._units) and self.x.size > 0 and self._whole_units() != whole
+
+    def _aligned_chunks(self) -> tuple[tuple[int, ...], ...]:
+        """Return chunk sizes with which no two chunks of the array share a unit."""
+        if not (units := self._units) or self.x.size == 0:
+            return tuple(self.chunks)
+        found = []
+        for (axis, (start, step)), sizes in zip(
+            self.region.spans.items(), self.chunks, strict=True
+        ):
+            unit, ends = units[axis], list(accumulate(sizes))
+            # Each boundary moves back to the first element of its unit.
+            moved = {at - (start + at * step) % unit // step for at in ends if at < ends[-1]}
+            edges = [0, *sorted(at for at in moved if at > 0), ends[-1]]
+            found.append(tuple(stop - first for first, stop in pairwise(edges)))
+        return tuple(found)
+
+    def _splits_units(self) -> bool:
+        return self.has_partial_units or self._aligned_chunks() != tuple(self.chunks)
+
+    def _for(self, source: Any, box: Sequence[slice]) -> Destination:
+        return Destination(source, self.target, self.region.key(box), self.lock, self.given_lock)
+
+    def aligned(self) -> Destination:
+        """Return the same write in chunks that share no unit."""
+        if (chunks := self._aligned_chunks()) == tuple(self.chunks):
+            return self
+        return self._for(self.parts[0].rechunk(chunks), [slice(0, size) for size in self.x.shape])
+
+    def divided(self) -> tuple[Destination | None, list[Destination]]:
+        """Return the write of the whole units, and the writes of the edges around them."""
+        if not self.has_partial_units:
+            return self, []
+        # Each part of a grid would be computed on its own, which would repeat the tasks they share.
+        if (inner := self._whole_units()) is None or has_grid(self.x):
+            return None, [self]
+        whole, boxes = [slice(0, size) for size in self.x.shape], [inner]
+        for axis, (kept, size) in enumerate(zip(inner, self.x.shape, strict=True)):
+            edges = [x for x in (slice(0, kept.start), slice(kept.stop, size)) if x.start < x.stop]
+            boxes += [(*inner[:axis], edge, *whole[axis + 1 :]) for edge in edges]
+        first, *rest = (self._for(self.x[box], box) for box in boxes)
+        return first, rest
+
+    def write(self, task: Task) -> list[bool]:
+        if (marker := self.marker) is not None:
+            marker.check()
+            self.marker = None
+        block = task.blocks[0] if len(task.blocks) == 1 else np.ma.masked_array(*task.blocks)
+        if all(np.shape(block)):
+            with self.lock, self.turn:
+                self.target[self.region.key(self.part(task.number))] = block
+        return [True]
+
+    def read(self, task: Task) -> list[Any]:
+        with self.lock:
+            block = self.target[self.region.key(self.part(task.number))]
+        return [np.ma.getdata(block), np.ma.getmaskarray(block)] if self.parts[1:] else [block]
+
+    def for_tasks(self) -> Destination:
+        """Return a copy without the arrays, which the tasks that write do not need."""
+        made = copy.copy(self)
+        del made.parts, made.x
+        return made
+
+    def _like_source(self, kernel: Any, inputs: Sequence[Array]) -> Any:
+        made = apply(kernel, inputs, [(type_of(x), x.chunks) for x in self.parts])
+        return made[0] if len(made) == 1 else made[0]._with_mask(made[1])
+
+    def passed(self, obstacle: str | None) -> Any:
+        """Return the array, whose tasks write it too. Workers refuse that if there is an obstacle."""
+        kernel = partial(_write_and_pass, self.for_tasks(), os.urandom(16), _process(), obstacle)
+        return self._like_source(kernel, self.parts)
+
+    def targets(self, is_for_workers: bool) -> Any:
+        """Return an array whose tasks write a chunk and give the target, which may record that."""
+        own = self.aligned() if is_for_workers else self
+        writer = own.for_tasks()
+        if is_for_workers:
+            writer.turn = contextlib.nullcontext()
+        kernel = partial(_write_and_give_target, writer, os.urandom(16), os.getpid())
+        return apply(kernel, own.parts, [(ChunkType(np.dtype(object), None), own.chunks)])[0]
+
+    def stored(self) -> Any:
+        """The array as the target has it."""
+        return self._like_source(self.read, [])
+
+    @property
+    def suits_engine(self) -> bool:
+        """The engine needs no lock, but one that the caller gave must still be held."""
+        if not is_zarr_array(self.target) or self.given_lock is not None or has_grid(self.x):
+            return False
+        from tessera.array._ops.io.zarr_region import can_encode
+
+        steps = [step for _, step in self.region.spans.values()]
+        return steps == [1] * len(self.target.shape) and can_encode(self.x, self.target)
+
+    def begin_natively(self, address: Address) -> bool:
+        """Let the engine write the chunks, unless it lacks a codec."""
+        from tessera.array._ops.io.zarr_region import begin
+
+        start = tuple(start for start, _ in self.region.spans.values())
+        self.storing, self.writer = begin(self.x, self.target, address, start) or (None, None)
+        return self.writer is not None
+
+    def begin_in_python(self, marker: Marker | None = None) -> None:
+        """Let tasks assign the chunks to the target."""
+        writer = self.for_tasks()
+        writer.marker = marker
+        counts = tuple((1,) * count for count in self.x.numblocks)
+        self.writer = apply(writer.write, self.parts, [(bool, counts)])[0]
+
+    def begin_on_threads(self) -> None:
+        """zarr-python may be writing another part of a unit, and takes no file locks."""
+        if self.turn is not _partial_chunks and self.suits_engine:
+            from tessera.array._ops.io.zarr_region import directory_of
+
+            if (address := directory_of(self.target)) and self.begin_natively(address):
+                return
+        self.begin_in_python()
+
+    def fetch(self) -> None:
+        """Write persisted chunks from this thread, a batch at a time."""
+        chunk_bytes = max(1, self.x.itemsize * math.prod(self.x.chunksize))
+        count = min(FETCH_CHUNKS, max(1, FETCH_BYTES // chunk_bytes))
+        for first in range(0, self.x.npartitions, count):
+            numbers = range(first, min(first + count, self.x.npartitions))
+            chunks = compute(*([x[self.part(n)] for x in self.parts] for n in numbers))
+            for number, blocks in zip(numbers, chunks, strict=True):
+                self.write(Task(number, (), blocks))
+
+
+def _process() -> tuple[str, int]:
+    return os.uname().nodename, os.getpid()
+
+
+def _write_and_pass(
+    writer: Destination, nonce: bytes, process: tuple[str, int], obstacle: str | None, task: Task
+) -> list[Any]:
+    """`nonce` keeps writes to targets with equal contents from counting as one task."""
+    if _process() != process and (obstacle or isinstance(writer.target, np.ndarray)):
+        raise TypeError(
+            "store: with return_stored=True and compute=False, a worker would write to a copy of "
+            f"the target ({obstacle or 'it is a NumPy array'}); pass compute=True"
+        )
+    writer.write(task)
+    return task.blocks
+
+
+def _write_and_give_target(writer: Destination, nonce: bytes, pid: int, task: Task) -> list[Any]:
+    if isinstance(writer.target, np.ndarray) and os.getpid() != pid:
+        raise TypeError(
+            "store: with load_stored=False, a worker would write to a copy of the NumPy array"
+        )
+    writer.write(task)
+    return [writer.target]

@@ -1,0 +1,132 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Proves that another process writes to the same storage as an array of zarr-python in this one.
+
+The client puts an object with a random name beside the chunks. The other process must find it and
+change it, and the client must then read the new content. A copy of a store that lives in memory,
+caches what it reads or keeps its changes for a later commit fails one of these steps.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import os
+from importlib import import_module
+from typing import Any, NamedTuple
+
+from tessera._serialize import pickling
+from tessera._serialize.secrets import for_cluster
+
+QUESTION, ANSWER = b"?", b"!"  # worker/loop/probes.c writes the same answer
+PICKLE_BYTES_MAX = 2**22
+
+
+class Marker:
+    """A temporary object in the store of an array of zarr-python 2 or 3."""
+
+    def __init__(self, array: Any, name: str | None = None) -> None:
+        self.array, self.name = array, name or f"{os.urandom(8).hex()}.partial"
+
+    @property
+    def _key(self) -> str:
+        return f"{self.array.path}/{self.name}".lstrip("/")
+
+    @property
+    def _mapping(self) -> Any:
+        """The store of zarr-python 2, or None for an array of version 3."""
+        return getattr(self.array, "chunk_store", None)
+
+    def _call(self, method: str, *args: Any) -> Any:
+        request = getattr(self.array.store, method)(self._key, *args)
+        return import_module("zarr.core.sync").sync(request)
+
+    def read(self) -> bytes | None:
+        if self._mapping is not None:
+            return None if (found := self._mapping.get(self._key)) is None else bytes(found)
+        found = self._call("get", _prototype())
+        return None if found is None else bytes(found.to_bytes())
+
+    def write(self, content: bytes) -> None:
+        if self._mapping is not None:
+            self._mapping[self._key] = content
+        else:
+            self._call("set", _prototype().buffer.from_bytes(content))
+
+    def remove(self) -> None:
+        """Raise if the store cannot remove objects, even if this one does not exist."""
+        if self._mapping is not None:
+            with contextlib.suppress(KeyError):
+                del self._mapping[self._key]
+        elif self.array.store.supports_deletes:
+            self._call("delete")
+        else:
+            raise NotImplementedError("the store cannot delete objects")
+
+    def ask(self) -> None:
+        """Create the object, unless it would have to stay, as in a zip file."""
+        self.remove()
+        self.write(QUESTION)
+        self.read()  # a store with a cache keeps this content
+
+    def is_answered(self) -> bool:
+        return self.read() == ANSWER
+
+    def check(self) -> None:
+        """On a worker: raise unless its copy of the store has the object."""
+        if self.read() is None:
+            raise OSError("store: a worker's copy of the target does not reach the client's store")
+
+
+def _prototype() -> Any:
+    return import_module("zarr.core.buffer").default_buffer_prototype()
+
+
+class Pickled(NamedTuple):
+    data: bytes
+    classes: frozenset[type]  # of the objects in it, which the receiver must be able to load
+
+
+class _BoundedFile(io.BytesIO):
+    def write(self, data: Any) -> int:
+        if self.tell() + memoryview(data).nbytes > PICKLE_BYTES_MAX:
+            raise ValueError("it holds its data in memory")
+        return super().write(data)
+
+
+def pickled(value: Any) -> Pickled:
+    """Pickle a target or a lock for a cluster. A large store in memory raises before it is copied."""
+    file, classes = _BoundedFile(), set[type]()
+
+    class Pickler(pickling.pickler_class()):  # type: ignore[misc]
+        def reducer_override(self, part: Any) -> Any:
+            classes.add(type(part))
+            return super().reducer_override(part)
+
+    file.write(pickling.header())
+    with for_cluster():
+        Pickler(file, 5).dump(value)
+    return Pickled(file.getvalue(), frozenset(classes))
+
+
+def answer(target: bytes, name: str, is_first: bool) -> str | None:
+    """Return why a copy of the pickled array cannot write beside the marker `name`, or None.
+
+    Only one process changes the marker itself, since servers limit the writes to one object.
+    """
+    marker = Marker(pickling.loads(target), name)
+    if marker.read() is None:
+        return "a copy of the target does not reach the same store"
+    own = marker if is_first else Marker(marker.array)
+    own.write(ANSWER)
+    if own is not marker:
+        own.remove()
+    return None
+
+
+def try_lock(lock: bytes, is_first: bool) -> str | None:
+    """Return None if a copy of a pickled lock that the client holds is held too."""
+    own = pickling.loads(lock)
+    if own.acquire(False) is False:
+        return None
+    own.release()
+    return "the given lock does not exclude the client"
