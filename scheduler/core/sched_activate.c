@@ -13,7 +13,8 @@
 //
 // A task that makes much less of its inputs, such as those of a reduction, is activated as soon as
 // they are there even if its target is not open, and comes as early as they did, so that two
-// reductions of one array do not keep the array.
+// reductions of one array do not keep the array. If it needs further chunks for that, it is
+// demanded together with its siblings (sched_siblings.h).
 //
 // Between jobs this is start-time fair queueing (Goyal, Vin and Cheng, 1996): a rank is a start
 // tag.
@@ -434,6 +435,19 @@ demand_next_block(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t o
     }
 }
 
+// The same task of the next sibling comes right after the inputs of this one.
+static void
+demand_sibling(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
+{
+    const uint32_t sibling = job->ops[op].sibling;
+    const uint32_t next = job->ops[sibling].base + (task - job->ops[op].base);
+    if (tsi_sched_task_state(&job->tasks[next]) == TSI_TASK_RELEASED &&
+        !job->ops[sibling].is_saved && !tsi_sched_job_is_retired(job, next) &&
+        tsi_sched_want(job, sibling, next)) {
+        tsi_sched_activate_demand(sched, job, next, 0, false);
+    }
+}
+
 static void
 visit(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_sched_visit *item,
       bool is_loose)
@@ -462,6 +476,9 @@ visit(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_sched
     }
     if (job->ops[op].by_inner && !is_loose) {
         demand_next_block(sched, job, op, item);
+    }
+    if (job->ops[op].sibling != op && !is_loose) {
+        demand_sibling(sched, job, op, task);
     }
     const uint64_t missing =
         tsi_sched_walk_has_deps(job, op) ? visit_inputs(sched, job, op, item, record->where) : 0;

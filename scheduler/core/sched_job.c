@@ -14,6 +14,7 @@
 #include "engine/program/move.h"
 #include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_pickle.h"
+#include "scheduler/core/sched_siblings.h"
 #include "scheduler/core/sched_want.h"
 
 enum {
@@ -228,7 +229,7 @@ tsi_sched_job_new(const struct tsi_program *program)
     }
     describe_targets(job);
     job->is_pickled = tsi_sched_pickle_is_needed(program);
-    if (!tsi_sched_want_init(job)) {
+    if (!tsi_sched_siblings_find(job) || !tsi_sched_want_init(job)) {
         tsi_sched_job_free(job);
         return NULL;
     }

@@ -43,6 +43,7 @@ struct tsi_sched_op {
     bool all_wanted;       // every task will be demanded
     bool is_measured;      // duration_us is not only from the cost model
     uint32_t duration_us;  // of its tasks, averaged; from the cost model at first
+    uint32_t sibling;      // the next one in a ring (sched_siblings.h), or this operation
     uint32_t kept_slot;    // of the job that made the chunks, if KEPT
     uint32_t kept_op;      // and its operation
     // Of a kept target (sched_lineage.h).
