@@ -80,6 +80,19 @@ def test_rounding_is_left_to_the_netcdf_library(more):
 
 
 @ENGINES
+@pytest.mark.sample(2)
+@pytest.mark.usefixtures("anywhere")
+@pytest.mark.parametrize("compute", [True, False])
+def test_strings_do_not_cause_the_numbers_to_be_persisted(engine, compute, monkeypatch):
+    monkeypatch.delattr(tessera._graph.plan, "persisted")
+    dataset, names = compressed(), np.array([f"x{n}" for n in range(12)])
+    dataset = dataset.assign(text=("x", names), bytes=("x", names.astype("S")))
+    tessera.compute(lazy(dataset).to_netcdf("made.nc", engine=engine, compute=compute))
+    dataset.to_netcdf("wanted.nc", engine=engine)
+    assert_same_file("made.nc", "wanted.nc")
+
+
+@ENGINES
 def test_deferred_writes_may_share_a_file_and_be_repeated(engine):
     for path, dataset in ("made.nc", lazy(compressed())), ("wanted.nc", compressed()):
         how = {"engine": engine, "compute": path == "wanted.nc"}

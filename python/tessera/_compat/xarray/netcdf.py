@@ -2,7 +2,8 @@
 """Lets the engine write the lazy variables of the NetCDF-4 files that xarray saves.
 
 xarray's own engine defines the file, so its metadata is always what xarray would write. The file is
-then closed and handed over. If any variable needs that engine, it writes all of them.
+then closed and handed over. Variables that need xarray's engine, such as strings, are computed into
+memory by the same plan, and written last. If they are large, that engine writes all variables.
 """
 
 from __future__ import annotations
@@ -15,19 +16,24 @@ import weakref
 from collections.abc import Sequence
 from typing import Any
 
+import numpy as np
+
 from tessera import _core
 from tessera._compat.xarray.incomplete import Incomplete
 from tessera._compat.xarray.internals.engines import FileVariable, close_store, file_variable
 from tessera._compat.xarray.internals.managers import is_shared
 from tessera._compat.xarray.saving import deferred_files
-from tessera._graph.collections import is_expression
+from tessera._graph.collections import has_grid, is_expression
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources
 from tessera._graph.writes import deferred
 from tessera._runtime import sessions
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import is_unknown
+from tessera.array._base.encoded import from_stored, stored
+from tessera.array._functions.apply import Task
 from tessera.array._ops.io import store as objects
+from tessera.array._ops.io.destination import FETCH_BYTES, Destination
 
 OPTIONS = {"compute", "flush", "lock", "regions"}  # those that xarray passes
 OPEN_FILES_MAX = 128  # as in xarray's cache, which serves any further files of a compute
@@ -39,6 +45,7 @@ class _FileWrite(objects.ObjectWrite):
     """A write of whole variables of one file. `variables` is empty if the targets are not known."""
 
     _filling: object = None
+    _rest: Sequence[tuple[Destination, list[Any]]] = ()  # for xarray's engine, with their elements
     _transactions: contextlib.ExitStack | None = None
 
     def __init__(
@@ -50,7 +57,9 @@ class _FileWrite(objects.ObjectWrite):
     ) -> None:
         super().__init__([x.copy() for x in arrays], regions, lock)
         self._variables = variables
-        self._suits_engine = bool(variables) and all(map(_suits_engine, arrays, variables))
+        self._suited = list(map(_suits_engine, arrays, variables))
+        rest = (x for x, is_suited in zip(arrays, self._suited, strict=False) if not is_suited)
+        self._suits_engine = any(self._suited) and sum(x.nbytes for x in rest) <= FETCH_BYTES
         files = deferred_files.get({})
         paths = {one.opened.path for one in variables if one.opened} or files.keys()
         self._deferred = [Incomplete(files[path], variables) for path in paths if path in files]
@@ -63,16 +72,37 @@ class _FileWrite(objects.ObjectWrite):
         session = sessions.current()
         try:
             self._filling = _core.filling_open(session, os.fsencode(opened.path))
+            rows = list(zip(self._variables, self.destinations, self._suited, strict=True))
             self.streams = [
                 _core.filling_add(session, self._filling, variable.path_in_file, one.x)
-                for variable, one in zip(self._variables, self.destinations, strict=True)
+                for variable, one, is_suited in rows
+                if is_suited
             ]
+            self._fetch_too([one for _, one, is_suited in rows if not is_suited])
             _open_writes.add(self)
         except (OSError, ValueError):  # xarray's engine either can do more, or fails too
             self._take_back()
 
+    def _fetch_too(self, rest: Sequence[Destination]) -> None:
+        """Let the plan compute these variables into memory. Grids are in no plan."""
+        self._rest = []
+        for one in rest:
+            parts = [] if has_grid(one.x) else list(map(stored, one.parts))
+            outs = [np.empty(x.shape, x.dtype) for x in parts]
+            self.streams = [*self.streams, *zip(parts, outs, strict=True)]
+            self._rest.append((one, outs))
+
+    def _write_rest(self) -> None:
+        for one, outs in self._rest:
+            if not outs:
+                one.fetch()
+                continue
+            wholes = [from_stored(out, x.dtype) for out, x in zip(outs, one.parts, strict=True)]
+            for number in range(one.x.npartitions):
+                one.write(Task(number, (), [x[*one.part(number), ...] for x in wholes]))
+
     def _take_back(self) -> None:
-        self.streams, self._filling = (), None
+        self.streams, self._filling, self._rest = (), None, ()
         _open_writes.discard(self)
 
     def routes(self, read: Sources) -> list[str]:
@@ -99,6 +129,7 @@ class _FileWrite(objects.ObjectWrite):
     def commit(self) -> None:
         if self.streams:
             _core.filling_commit(sessions.current(), self._filling)
+            self._write_rest()
         if self._deferred and self._variables:
             close_store(self._variables[0].store)
         if self._transactions is not None:
