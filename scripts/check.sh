@@ -120,7 +120,8 @@ gate_cloud()
     sh scripts/cloud-servers.sh
     cmake --preset test
     cmake --build --preset test -j "$jobs" --target python_package
-    sh tests/python/run.sh --isolated --cloud --served build/test isolated_clouds.py
+    sh tests/python/run.sh --isolated --cloud --served build/test isolated_clouds.py \
+        test_worker_buckets.py
 }
 
 gate_clang()

@@ -18,4 +18,5 @@ sh scripts/s3-server.sh
 # Constraints cannot have extras.
 sed 's/\[.*\]//' tests/python/requirements.txt >"$env/constraints.txt"
 "$env/bin/python" -m pip install --quiet --disable-pip-version-check -c "$env/constraints.txt" \
-    adlfs==2026.8.0 gcsfs==2026.12.0 s3fs==2026.9.0 dask h5py hypothesis ml_dtypes pytest xarray zarr
+    adlfs==2026.8.0 gcsfs==2026.12.0 s3fs==2026.9.0 dask h5py hypothesis ml_dtypes pytest scipy \
+    xarray zarr

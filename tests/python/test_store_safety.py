@@ -233,11 +233,28 @@ def test_two_processes_share_a_group_and_a_chunk(place, settings):
 
 
 @pytest.mark.parametrize("code", [412, 501])
-def test_a_server_without_conditional_writes_is_written(server, code):  # noqa: F811
+def test_a_server_without_conditional_writes_is_written(server, capfd, code):  # noqa: F811
     server.code_of_conditions = code
-    da.to_zarr(A, "s3://b", "g/a", chunks=3)
-    da.to_zarr(A, "s3://b", "g/a", append_axis=0)
-    equal(zarr.open_consolidated(server.root / "b")["g/a"][...], np.vstack([A, A]))
+    da.to_zarr(A, url := f"s3://b{code}", "g/a", chunks=3)
+    da.to_zarr(A, url, "g/a", append_axis=0)
+    equal(zarr.open_consolidated(server.root / f"b{code}")["g/a"][...], np.vstack([A, A]))
+    assert f"{url} does not honour If-Match" in capfd.readouterr().err
+
+
+@pytest.mark.parametrize("ignored", [None, "If-Match", "If-None-Match"])
+def test_a_server_that_ignores_a_condition_is_reported(server, capfd, ignored):  # noqa: F811
+    def hook(request):
+        if ignored:
+            del request.headers[ignored]
+
+    bucket = f"b{os.urandom(4).hex()}"  # a process reports each bucket once
+    zarr.create_array(server.root / bucket, shape=(8,), chunks=(8,), dtype=int)
+    server.hook = hook
+    for start in range(0, 8, 2):
+        da.arange(start, start + 2).to_zarr(f"s3://{bucket}", region=slice(start, start + 2))
+    equal(zarr.open_array(server.root / bucket)[...], np.arange(8))
+    assert capfd.readouterr().err.count(f"s3://{bucket} does not honour") == bool(ignored)
+    assert sum("Content-MD5" in headers for _, headers in server.log) == 5 + (ignored != "If-Match")
 
 
 def test_appends_of_threads_take_turns(place):

@@ -38,9 +38,10 @@ with Client(file):
 
 
 @pytest.mark.parametrize("kind", ["store", "to_zarr", "sums"])
-def test_results_that_share_a_source_need_no_spill_space(tmp_path, kind):
+def test_results_that_share_a_source_need_no_spill_space(tmp_path, monkeypatch, kind):
     values = np.arange(320.0).repeat(2**14).reshape(320, -1)
     session = _core.Session("embedded", 2, 2**24, spill_directory=str(tmp_path / "missing"))
+    monkeypatch.setattr(sessions, "_own", [*sessions._own, session])
     with contextlib.closing(session), sessions.using(session):
         source = Source(values)
         a, b = da.from_array(source, (1, -1)), da.from_array(Source(-3 * values), (1, -1))
