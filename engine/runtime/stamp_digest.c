@@ -109,6 +109,17 @@ checksum_runs(const struct runs *runs)
     return filled > 0 ? tsi_hash_add(digest, tsi_checksum(gathered, filled)) : digest;
 }
 
+uint64_t
+tsi_stamp_checksum(struct tess_array *memory)
+{
+    struct tsi_stamp whole = {.source = memory};
+    for (int a = 0; a < memory->grid.ndim; a++) {
+        whole.end[a] = memory->grid.axis[a].size;
+    }
+    const struct runs runs = find_runs(&whole);
+    return checksum_runs(&runs);
+}
+
 // A watch that cannot be had is not asked for again.
 static void
 examine_memory(struct tsi_stamp *stamp, bool is_first)

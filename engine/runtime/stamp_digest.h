@@ -15,4 +15,7 @@ uint64_t tsi_stamp_digest(struct tsi_stamp *const *stamps, int count, bool *is_d
 // for use between plans, and examines them anew.
 bool tsi_stamp_is_current(const struct tess_array *cut);
 
+// The checksum of all elements of an array in the caller's memory, in the order of their addresses.
+uint64_t tsi_stamp_checksum(struct tess_array *memory);
+
 #endif

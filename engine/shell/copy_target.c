@@ -77,6 +77,9 @@ check_name(struct tsi_shell *shell, const tess_entry *entry)
                    ? tsi_error_set(&shell->error, TESS_EINVAL, "%s is inside of the source", path)
                    : status;
     }
+    if (shell->writing.resume) {
+        return tsi_error_set(&shell->error, TESS_EINVAL, "--resume is only for copies to Zarr");
+    }
     const char *codec = shell->writing.codecs != NULL ? shell->writing.codecs : "zlib";
     if (shell->netcdf != NULL && (shell->shards != NULL || shell->writing.format != 3 ||
                                   (strcmp(codec, "zlib") != 0 && strcmp(codec, "none") != 0))) {
@@ -200,7 +203,9 @@ tsi_shell_validate(struct tsi_shell *shell, const char *name, const tess_entry *
     const bool replaces = shell->writing.mode == TESS_STORE_REPLACE;
     tess_dataset *target = open_target(shell);
     tess_entry *old = (tess_entry *)describe(shell, target, name);
-    if (old != NULL && (old->is_group != entry->is_group || (!old->is_group && !replaces))) {
+    // A resumed copy finds the arrays that it has finished. The write tells them from others.
+    const bool may_exist = replaces || shell->writing.resume;
+    if (old != NULL && (old->is_group != entry->is_group || (!old->is_group && !may_exist))) {
         status = tsi_error_set(&shell->error, TESS_EINVAL, "%s: %s '/%s' already exists%s",
                                shell->target, old->is_group ? "a group" : "an array", name,
                                old->is_group == entry->is_group ? OVERWRITE_HINT : "");

@@ -8,6 +8,8 @@
 
 #include "engine/base/text.h"
 #include "engine/shell/shell.h"
+#include "engine/storage/dataset.h"
+#include "engine/storage/zarr/zarr_record.h"
 
 static void
 print_sizes(const char *title, const tess_shape *shape)
@@ -65,4 +67,37 @@ tsi_shell_check(struct tsi_shell *shell, const char *name, const tess_entry *ent
                count);
     }
     return status;
+}
+
+static bool
+is_member(const tess_entry *group, const char *name)
+{
+    bool is = false;
+    for (int64_t i = 0; i < group->member_count && !is; i++) {
+        is = strcmp(group->members[i], name) == 0;
+    }
+    return is;
+}
+
+const char *
+tsi_shell_unfinished_member(const struct tsi_shell *shell, const char *name,
+                            const tess_entry *group, struct tsi_arena *arena)
+{
+    struct tsi_objects objects = {.location = &shell->source->location, .prefix = ""};
+    struct tsi_names folders = {.arena = arena};
+    const char *warning = NULL;
+    const bool is_listed = strncmp(group->format, "zarr", strlen("zarr")) == 0 &&
+                           tsi_objects_can_list(&objects) &&
+                           tsi_objects_open(&objects, NULL) == TESS_OK &&
+                           tsi_objects_list(&objects, name, &folders, NULL) == TESS_OK;
+    for (size_t i = 0; is_listed && warning == NULL && i < folders.list.count; i++) {
+        char path[TSI_PATH_MAX];
+        if (!is_member(group, folders.list.items[i]) &&
+            tsi_disk_join(path, name, folders.list.items[i], NULL) == TESS_OK) {
+            warning = tsi_zarr_record_warning(&objects, path, arena);
+        }
+    }
+    tsi_objects_close(&objects);
+    tsi_vec_fini(&folders.list);
+    return warning;
 }

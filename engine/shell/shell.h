@@ -7,6 +7,7 @@
 #ifndef TSI_SHELL_SHELL_H
 #define TSI_SHELL_SHELL_H
 
+#include "engine/base/arena.h"
 #include "engine/base/error.h"
 #include "tessera.h"
 
@@ -33,6 +34,11 @@ typedef tess_status tsi_shell_command(struct tsi_shell *shell, const char *name,
 
 // Of look.c, copy.c and copy_netcdf.c.
 tsi_shell_command tsi_shell_list, tsi_shell_check, tsi_shell_copy, tsi_shell_add_to_netcdf;
+
+// The warning for the first folder of a Zarr group whose new array is unfinished, or NULL. Of
+// look.c.
+const char *tsi_shell_unfinished_member(const struct tsi_shell *shell, const char *name,
+                                        const tess_entry *group, struct tsi_arena *arena);
 
 // Copies the dimensions and types of a group, or says which are lost. Of copy_definitions.c.
 tsi_shell_command tsi_shell_copy_definitions;

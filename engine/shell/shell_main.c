@@ -16,6 +16,7 @@
 #include "engine/shell/shell.h"
 #include "engine/storage/backend/disk.h"
 #include "engine/storage/backend/url.h"
+#include "engine/storage/dataset.h"
 #include "engine/storage/netcdf/cf.h"
 #include "engine/storage/netcdf/netcdf4.h"
 
@@ -47,6 +48,8 @@ static const char help[] =
     "  --level NUMBER        copy: the compression level\n"
     "  --format 2|3          copy: the Zarr format (default 3)\n"
     "  --overwrite           copy: replace existing arrays, or the whole NetCDF file\n"
+    "  --resume              copy: keep the chunks of an interrupted copy to Zarr, and continue "
+    "it\n"
     "  --decode-cf           apply masks, scale and offset\n"
     "  --missing-is-error    treat a missing Zarr chunk as an error, not as the fill value\n"
     "  --anonymous           do not sign requests for STORE\n"
@@ -67,6 +70,7 @@ static const struct option flags[] = {
     {"level", required_argument, NULL, 'l'},
     {"format", required_argument, NULL, 'f'},
     {"overwrite", no_argument, NULL, 'o'},
+    {"resume", no_argument, NULL, 'r'},
     {"decode-cf", no_argument, NULL, 'd'},
     {"missing-is-error", no_argument, NULL, 'e'},
     {"anonymous", no_argument, NULL, 'A'},
@@ -145,6 +149,7 @@ set_option(struct program *program, int id, const char *value)
         shell->writing.mode = TESS_STORE_REPLACE;
         return true;
     default:
+        shell->writing.resume |= id == 'r';
         shell->shows_attributes |= id == 'a';
         shell->reading.decode_cf |= id == 'd';
         shell->reading.missing_is_error |= id == 'e';
@@ -176,10 +181,29 @@ run_command(struct program *program, const char *name, const tess_entry *entry)
         program->command == tsi_shell_copy
             ? !tsi_cf_is_text_mapping(entry) || tsi_shell_writes_npy(&program->shell)
             : program->command == tsi_shell_check;
+    const char *unfinished = tess_entry_unfinished(entry);
+    if (unfinished != NULL && program->command != tsi_shell_validate) {
+        is_good(program, name,
+                tsi_error_set(&program->shell.error, TESS_EFORMAT, "%s", unfinished));
+    }
     if (entry->refusal != NULL && needs_elements) {
         return tsi_error_set(&program->shell.error, TESS_EFORMAT, "left out: %s", entry->refusal);
     }
     return program->command(&program->shell, name, entry);
+}
+
+// A new array is no member of its group until it is finished, but its folder is there.
+static void
+tell_unfinished_members(struct program *program, const char *name, const tess_entry *entry)
+{
+    struct tsi_arena arena = {0};
+    const char *warning = entry->is_group && program->command != tsi_shell_validate
+                              ? tsi_shell_unfinished_member(&program->shell, name, entry, &arena)
+                              : NULL;
+    if (warning != NULL) {
+        is_good(program, name, tsi_error_set(&program->shell.error, TESS_EFORMAT, "%s", warning));
+    }
+    tsi_arena_fini(&arena);
 }
 
 // Returns whether the others are to be visited.
@@ -208,6 +232,9 @@ visit(struct program *program, const char *name, int depth)
         continues =
             is_good(program, name, tsi_disk_join(member, name, members[i], &shell->error)) &&
             visit(program, member, depth + 1);
+    }
+    if (is_done) {
+        tell_unfinished_members(program, name, entry);
     }
     tess_entry_free(entry);
     return continues;
@@ -269,6 +296,7 @@ run(struct program *program, const char *source)
     if (is_good(program, "", tess_session_status(shell->session)) &&
         is_good(program, "",
                 (tess_dataset_open)(shell->session, source, &shell->reading, &shell->source))) {
+        shell->source->is_quiet = true;
         if (shell->target != NULL) {
             sigaction(SIGINT, &noting, NULL);
             sigaction(SIGTERM, &noting, NULL);

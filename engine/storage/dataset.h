@@ -20,6 +20,7 @@ struct tess_dataset {
     struct tsi_zarr_node root; // of Zarr on a server
     bool decodes_cf;
     bool missing_is_error;
+    bool is_quiet; // its user reports unfinished writes, so opening an array does not log them
 };
 
 // Finds out what is at `location`. The dataset is all zero before, and is closed after a failure

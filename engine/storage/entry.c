@@ -9,6 +9,12 @@
 
 #include "engine/base/dtype.h"
 
+const char *
+tess_entry_unfinished(const tess_entry *entry)
+{
+    return entry != NULL ? ((const struct tsi_entry *)entry)->unfinished : NULL;
+}
+
 struct tsi_entry *
 tsi_entry_new(void)
 {

@@ -59,6 +59,7 @@ struct tsi_entry {
     int single_count;           // of scale_factor and add_offset, those that are float32
     // An array that is not understood still has an entry, so that its group can be looked at.
     struct tsi_error refusal;
+    const char *unfinished; // a warning of an unfinished write, or NULL
     struct tsi_padding padding;
     uint64_t fill[2];       // that of the layout without padding
     bool is_decoded;        // its dataset applies the CF conventions

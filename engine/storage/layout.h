@@ -37,10 +37,11 @@ struct tsi_layout {
     bool index_is_first;
     bool is_for_library; // HDF5 decodes the chunks itself
     bool missing_is_error;
-    bool keeps_fill;  // chunks that have nothing else are written too
-    bool may_merge;   // an object may be written in part, and keeps the rest
-    uint64_t packing; // a checksum of a Zarr array's scale and offset, or 0 if it has neither
-    uint64_t meaning; // one of all that xarray decodes it by, or 0 if its dimensions have no names
+    bool keeps_fill;   // chunks that have nothing else are written too
+    bool may_merge;    // an object may be written in part, and keeps the rest
+    uint64_t packing;  // a checksum of a Zarr array's scale and offset, or 0 if it has neither
+    uint64_t meaning;  // one of all that xarray decodes it by, or 0 if its dimensions have no names
+    uint64_t write_id; // of a resumable write, whose tasks leave receipts; otherwise 0
     struct tsi_codecs codecs;
     struct tsi_codecs index_codecs;
 

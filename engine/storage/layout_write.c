@@ -13,6 +13,7 @@
 #include "engine/storage/backend/hold.h"
 #include "engine/storage/layout.h"
 #include "engine/storage/parallel_io.h"
+#include "engine/storage/zarr/receipts.h"
 
 struct writer {
     const struct tsi_layout *layout;
@@ -297,7 +298,9 @@ write_object(struct writer *writer, const struct tsi_objects *objects,
             status == TESS_OK ? tsi_objects_put(objects, key, object, "", writer->error) : status;
     }
     *bytes += object.bytes;
-    return status;
+    return status == TESS_OK && layout->write_id != 0
+               ? tsi_receipts_put(layout, objects, walk->place, object.bytes, writer->error)
+               : status;
 }
 
 tess_status

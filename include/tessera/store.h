@@ -147,6 +147,11 @@ TESS_NODISCARD TESS_API tess_status tess_dataset_describe(tess_session *session,
 // Frees an entry. Accepts NULL.
 TESS_API void tess_entry_free(tess_entry *entry);
 
+// Returns a message if the Zarr array or group has a write that was interrupted or is still
+// running, and otherwise NULL. The entry owns the message. Opening such an array logs it as a
+// warning. Accepts NULL.
+TESS_API const char *tess_entry_unfinished(const tess_entry *entry);
+
 // Returns the name of attribute `index` in the order of the store, or NULL if `index` is past the
 // last attribute.
 //
@@ -250,6 +255,13 @@ typedef struct tess_store_options {
     // Otherwise, if there are such attributes, `x` must still have the stored dtype. The call fails
     // with TESS_ESHAPE if `x` has different axes and `dimensions` is NULL.
     const tess_entry *like;
+
+    // Make the write resumable, and continue an earlier run of it. See below.
+    bool resume;
+    // Any text, which becomes part of the fingerprint of a resumable write. It is required if `x`
+    // uses a user-defined function, and must change whenever the code of that function does, or
+    // data that it reads by itself.
+    const char *resume_key;
 } tess_store_options;
 
 // Computes `x` and writes it as Zarr. A path that ends in ".zip" is written as a zip file. Missing
@@ -261,8 +273,26 @@ typedef struct tess_store_options {
 // and with TESS_EIO while another writer is appending to the array. Writing into an existing array
 // fails with TESS_EDTYPE if its dtype cannot hold that of `x`, and with TESS_ESHAPE if `x` does not
 // fit. Also fails as tess_compute() does.
+//
+// With the option `resume`, a write that fails or is killed keeps the chunks that it has stored,
+// and the same call then computes only the missing ones. Once the write has finished, the same call
+// does nothing, in any mode. It is the same if it has the same options and the same
+// tess_store_fingerprint(). The call fails with TESS_EINVAL, and changes nothing, if a different
+// unfinished write has some of the same elements. It also fails so for a zip file, for a server
+// that is not a bucket, and if `x` reads the array that is written. While another run of the write
+// is in progress in a directory, it fails with TESS_EIO; in a bucket, the older run fails instead.
 TESS_NODISCARD TESS_API tess_status tess_store(tess_array *x, const char *location,
                                                const char *name, const tess_store_options *options);
+
+// Finds a number that is the same in every process for the same expression, chunks, sources and
+// release of Tessera. `key` is as the option `resume_key`, and may be NULL. Arrays in memory and
+// persisted arrays are identified by their elements, files by their sizes and times, and objects on
+// a server by their ETags.
+//
+// Fails with TESS_EINVAL if a key is required, or if the state of a source of more than 64 MiB
+// cannot be known. Also fails as tess_compute() does.
+TESS_NODISCARD TESS_API tess_status tess_store_fingerprint(tess_array *x, const char *key,
+                                                           uint64_t *fingerprint);
 
 // A write that was started by tess_store_begin().
 typedef struct tess_storing tess_storing;
@@ -278,7 +308,8 @@ TESS_API tess_array *tess_store_begin(tess_array *x, const char *location, const
 // by a second computation.
 TESS_NODISCARD TESS_API tess_status tess_store_commit(tess_session *session, tess_storing *storing);
 
-// Frees `storing`, and deletes a new array that was not committed. Accepts NULL.
+// Frees `storing`, and deletes a new array that was not committed, unless the write is resumable.
+// Accepts NULL.
 TESS_API void tess_storing_free(tess_storing *storing);
 
 // Returns true if computing `arrays` would read the file or store at `location`, or one below it.
@@ -331,6 +362,7 @@ TESS_END
 #define tess_dataset_read(...) TESS_SITED_STATUS((tess_dataset_read)(__VA_ARGS__))
 #define tess_dataset_array(...) TESS_SITED_ARRAY((tess_dataset_array)(__VA_ARGS__))
 #define tess_store(...) TESS_SITED_STATUS((tess_store)(__VA_ARGS__))
+#define tess_store_fingerprint(...) TESS_SITED_STATUS((tess_store_fingerprint)(__VA_ARGS__))
 #define tess_store_begin(...) TESS_SITED_ARRAY((tess_store_begin)(__VA_ARGS__))
 #define tess_store_commit(...) TESS_SITED_STATUS((tess_store_commit)(__VA_ARGS__))
 #define tess_store_group(...) TESS_SITED_STATUS((tess_store_group)(__VA_ARGS__))

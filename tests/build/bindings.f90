@@ -57,6 +57,7 @@ program bindings
     call expect(tess_array_status(tess_from(session, a(2, :))) == TESS_EINVAL, "memory with gaps")
     call expect(tess_get(tess_array(), i) == TESS_EINVAL, "no array")
     call write_netcdf()
+    call write_zarr()
     call tess_session_close(session)
 
 contains
@@ -89,6 +90,15 @@ contains
         call expect(opening%struct_bytes == c_sizeof(opening), "the size of the open options")
         call expect(tess_array_dtype(tess_open(session, "a.nc"//c_null_char, "v"//c_null_char, &
                                                c_loc(opening))) == TESS_F64, "decode_cf")
+    end subroutine
+
+    subroutine write_zarr()
+        type(tess_store_options), target :: options
+        options = tess_store_options(resume=.true.)
+        call expect(options%struct_bytes == c_sizeof(options), "the size of the store options")
+        do i = 1, 2
+            call expect(tess_store(x, "a.zarr"//c_null_char, c_null_char, c_loc(options)) == TESS_OK, "store")
+        end do
     end subroutine
 
     subroutine expect(holds, what)

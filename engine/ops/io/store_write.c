@@ -9,8 +9,10 @@
 
 #include "engine/base/log.h"
 #include "engine/graph/session.h"
+#include "engine/ops/io/fingerprint.h"
 #include "engine/ops/io/source.h"
 #include "engine/ops/io/store.h"
+#include "engine/ops/io/store_missing.h"
 #include "engine/storage/backend/url.h"
 #include "engine/storage/netcdf/netcdf4.h"
 #include "engine/storage/zarr/storing.h"
@@ -77,7 +79,7 @@ grid_of_objects(const tess_array *x, const tess_storing *storing)
 }
 
 static tess_array *
-write_chunks(tess_array *x, tess_storing *storing)
+write_chunks(tess_array *x, tess_storing *storing, bool is_copy)
 {
     if (x->status != TESS_OK) {
         return x;
@@ -93,14 +95,17 @@ write_chunks(tess_array *x, tess_storing *storing)
     struct tsi_recipe recipe = {0};
     tsi_store_put_excerpt(&recipe, grid.ndim, storing->start, NULL);
     tsi_layout_pass(&recipe, layout);
-    const struct tsi_grid units = tsi_call_units(&grid);
+    const bool resumes = storing->resume.expression != 0 && !is_copy;
+    const struct tsi_grid units =
+        resumes ? (struct tsi_grid){1, {tsi_axis_regular(tsi_grid_chunk_count(&grid), 1)}}
+                : tsi_call_units(&grid);
     const struct tsi_step step = {TSI_RUN(write_chunks, tsi_recipe_arguments(&recipe)),
                                   .grid = &units, .loop = &grid};
     tess_array *bytes = recipe.has_failed
                             ? tsi_node_fail(x->session, TESS_ENOMEM, "store", "out of memory")
-                            : tess_sum(tsi_step_make(step, &input, 1), TESS_AXES_ALL);
+                            : tsi_step_make(step, &input, 1);
     tsi_recipe_fini(&recipe);
-    return bytes;
+    return resumes ? tsi_store_missing_sum(bytes, storing) : tess_sum(bytes, TESS_AXES_ALL);
 }
 
 // Names the store in the message of a failure.
@@ -111,6 +116,20 @@ in_store(const tess_storing *storing, tess_status status, struct tsi_error *erro
         tsi_error_prefix(error, "%s", storing->zip[0] != '\0' ? storing->zip : storing->root);
     }
     return status;
+}
+
+// The next run would find a write that reads its own target with a changed source.
+static tess_status
+check_independent(const tess_array *x, const tess_storing *storing, struct tsi_error *error)
+{
+    char path[TSI_PATH_MAX];
+    const tess_status status = tsi_disk_join(path, storing->root, storing->name, error);
+    return status == TESS_OK && tsi_source_feeds(path, x)
+               ? tsi_error_set(error, TESS_EINVAL,
+                               "the write cannot be made resumable: it reads '/%s', the array that "
+                               "it writes",
+                               storing->name)
+               : status;
 }
 
 static tess_array *
@@ -124,10 +143,14 @@ begin(tess_array *x, const char *location, const char *name, const tess_store_op
         draft.chunks.size[a] = tsi_axis_chunk_size_max(&x->grid.axis[a]);
     }
     tess_status status = tsi_store_options(&own, sizeof own, options, &error);
+    if (status == TESS_OK && own.resume) {
+        status = tsi_fingerprint_find(x, own.resume_key, &storing->resume.expression, &error);
+    }
     tsi_store_watch_write(x->session);
     status = status == TESS_OK ? tsi_storing_open(storing, location, name, &own,
                                                   own.mode <= TESS_STORE_REPLACE, &error)
                                : status;
+    status = status == TESS_OK && own.resume ? check_independent(x, storing, &error) : status;
     status = status == TESS_OK ? tsi_storing_prepare(storing, &draft, &own, &error) : status;
     tsi_store_watch(NULL);
     if (status == TESS_OK && tsi_netcdf4_is_file_name(location)) {
@@ -136,7 +159,7 @@ begin(tess_array *x, const char *location, const char *name, const tess_store_op
                 "NetCDF");
     }
     if (status == TESS_OK) {
-        tess_array *bytes = write_chunks(make_independent(x, storing, &own), storing);
+        tess_array *bytes = write_chunks(make_independent(x, storing, &own), storing, false);
         tsi_store_watch_write(x->session);
         status = bytes->status == TESS_OK ? tsi_storing_start(storing, &error) : TESS_OK;
         tsi_store_watch(NULL);
@@ -185,8 +208,8 @@ copy_into_place(tess_session *session, tess_storing *storing, struct tsi_error *
     if (tsi_builder_begin_in(&builder, session, "store")) {
         tess_array *x = tsi_store_read_chunks(session, &staged, (tess_chunks){0});
         status = x->status == TESS_OK ? tsi_storing_clear(storing, error) : TESS_OK;
-        bytes =
-            status == TESS_OK ? write_chunks(x, storing) : tsi_store_fail(session, status, error);
+        bytes = status == TESS_OK ? write_chunks(x, storing, true)
+                                  : tsi_store_fail(session, status, error);
     }
     bytes = tsi_builder_end(&builder, bytes);
     uint64_t stored_bytes = 0;
@@ -208,7 +231,8 @@ tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
     const bool copies = tsi_backend_of(&storing->location)->is_remote && !storing->is_committed &&
                         storing->mode == TESS_STORE_REPLACE && storing->fresh[0] != '\0';
     tsi_store_watch_write(session);
-    tess_status status = copies ? copy_into_place(session, storing, &error) : TESS_OK;
+    tess_status status = storing->is_committed ? TESS_OK : tsi_resume_seal(storing, &error);
+    status = status == TESS_OK && copies ? copy_into_place(session, storing, &error) : status;
     status = status == TESS_OK ? tsi_storing_commit(storing, &error) : status;
     tsi_store_watch(NULL);
     storing->is_committed = true;

@@ -74,6 +74,19 @@ struct tsi_objects {
 typedef tess_status tsi_backend_visit(void *context, const struct tsi_names *keys,
                                       struct tsi_error *error);
 
+// What a listing says of an object.
+struct tsi_object_facts {
+    const char *key;
+    uint64_t bytes;
+    int64_t modified_ns; // since 1970, by the clock of the store
+    uint64_t version;    // changes whenever the object is written
+};
+
+struct tsi_surveyor {
+    void (*visit)(void *context, const struct tsi_object_facts *facts);
+    void *context;
+};
+
 // The functions behave as their namesakes in objects.h. Only `open` is required.
 struct tsi_backend {
     // Requests are slow, and objects cannot be renamed, so a new array is not staged in a
@@ -122,6 +135,10 @@ struct tsi_backend {
     // remove them.
     tess_status (*walk)(const struct tsi_objects *objects, const char *folder,
                         tsi_backend_visit *visit, void *context, struct tsi_error *error);
+
+    // As tsi_survey_folder(), for a remote backend.
+    tess_status (*survey)(const struct tsi_objects *objects, const char *folder,
+                          struct tsi_surveyor surveyor, struct tsi_error *error);
 
     // Unless `tag` is "", the object must have that ETag, or with "*" be missing; otherwise the
     // result is TESS_RUNNING.

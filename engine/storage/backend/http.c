@@ -47,6 +47,7 @@ is_bucket(const struct tsi_location *location)
 struct lister {
     const struct tsi_objects *objects;
     bool is_deep;
+    struct tsi_surveyor surveyor;
     char prefix[TSI_PATH_MAX + 1]; // in the bucket: empty, or ending in a slash
 };
 
@@ -104,10 +105,11 @@ visit_pages(struct lister *lister, const char *folder, tsi_backend_visit *visit,
     const char *token = "";
     uint64_t noted = 0;
     for (uint64_t number = 1, empty_count = 0; status == TESS_OK && token != NULL; number++) {
-        struct tsi_listing page = {.names = {.arena = &arenas[number % 2]}};
+        struct tsi_listing page = {.names = {.arena = &arenas[number % 2]},
+                                   .surveyor = lister->surveyor};
         tsi_arena_reset(page.names.arena);
         status = get_page(lister, token, &page, error);
-        status = status == TESS_OK ? visit(context, &page.names, error) : status;
+        status = status == TESS_OK && visit != NULL ? visit(context, &page.names, error) : status;
         token = page.token;
         empty_count = page.names.list.count == 0 ? empty_count + 1 : 0;
         const uint64_t mark = token != NULL ? tsi_checksum(token, strlen(token)) | 1 : 0;
@@ -156,6 +158,14 @@ walk_bucket(const struct tsi_objects *objects, const char *folder, tsi_backend_v
 }
 
 static tess_status
+survey_bucket(const struct tsi_objects *objects, const char *folder, struct tsi_surveyor surveyor,
+              struct tsi_error *error)
+{
+    struct lister lister = {.objects = objects, .is_deep = true, .surveyor = surveyor};
+    return visit_pages(&lister, folder, NULL, NULL, error);
+}
+
+static tess_status
 accept_url(const char *url, struct tsi_error *error)
 {
     tsi_url_trust();
@@ -194,6 +204,7 @@ const struct tsi_backend tsi_backend_http = {
     .list = list_bucket,
     .can_list = is_bucket,
     .walk = walk_bucket,
+    .survey = survey_bucket,
     .put = tsi_upload_put,
     .remove = remove_objects,
 };

@@ -8,6 +8,10 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
+
+#include "engine/base/checksum.h"
+#include "engine/base/clock.h"
 
 #define DEPTH_MAX 16
 #define BLANKS " \t\r\n"
@@ -17,6 +21,7 @@ struct parser {
     const char *prefix;
     const char *open[DEPTH_MAX]; // the names of the elements
     int depth;
+    struct tsi_object_facts facts; // of the object that is being read
     bool is_truncated;
     bool is_complete;
     bool lacks_memory;
@@ -87,6 +92,7 @@ add_name(struct parser *parser, const char *key)
     const char *name = key + skipped;
     if (name[0] != '\0' && name[0] != '/' && !tsi_url_has_dots(name)) {
         parser->lacks_memory = !tsi_vec_push(&parser->page->names.list, name);
+        parser->facts.key = strcmp(parser->open[1], "Contents") == 0 ? name : NULL;
     }
     return !parser->lacks_memory;
 }
@@ -97,6 +103,45 @@ is_in(const struct parser *parser, const char *outer, const char *inner)
 {
     return parser->depth == (inner != NULL ? 3 : 2) && strcmp(parser->open[1], outer) == 0 &&
            (inner == NULL || strcmp(parser->open[2], inner) == 0);
+}
+
+// A time such as "2024-05-17T09:30:00.250Z", or 0 if the text is none.
+static int64_t
+time_of(const char *text)
+{
+    struct tm fields = {0};
+    const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &fields);
+    if (rest == NULL || fields.tm_year < 70 || fields.tm_year > 300) {
+        return 0;
+    }
+    int64_t unit_ns = (int64_t)TSI_SECOND;
+    int64_t time_ns = (int64_t)timegm(&fields) * unit_ns;
+    for (rest += *rest == '.'; *rest >= '0' && *rest <= '9'; rest++) {
+        unit_ns /= 10;
+        time_ns += (*rest - '0') * unit_ns;
+    }
+    return time_ns;
+}
+
+// The version follows the ETag, which stays the same if an object is written again unchanged.
+static void
+note_fact(struct parser *parser, const char *text)
+{
+    const struct tsi_surveyor surveyor = parser->page->surveyor;
+    struct tsi_object_facts *facts = &parser->facts;
+    if (is_in(parser, "Contents", "Size")) {
+        facts->bytes = strtoull(text, NULL, 10);
+    } else if (is_in(parser, "Contents", "LastModified")) {
+        facts->modified_ns = time_of(text);
+    } else if (is_in(parser, "Contents", "ETag")) {
+        facts->version = tsi_checksum(text, strlen(text));
+    } else if (is_in(parser, "Contents", NULL)) {
+        facts->version = facts->version != 0 ? facts->version : (uint64_t)facts->modified_ns;
+        if (facts->key != NULL && surveyor.visit != NULL) {
+            surveyor.visit(surveyor.context, facts);
+        }
+        *facts = (struct tsi_object_facts){0};
+    }
 }
 
 static bool
@@ -110,6 +155,8 @@ close_element(struct parser *parser, const char *name, char *text)
         parser->page->token = text[0] != '\0' ? text : NULL;
     } else if (is_in(parser, "IsTruncated", NULL)) {
         parser->is_truncated = strcmp(text, "false") != 0;
+    } else {
+        note_fact(parser, text);
     }
     parser->is_complete = --parser->depth == 0;
     return is_good;

@@ -9,8 +9,9 @@
 
 // Set the arena of `names`, which also gets the token, and zero the rest.
 struct tsi_listing {
-    struct tsi_names names; // keys and common prefixes, without the prefix that was asked for
-    const char *token;      // of the next page; NULL on the last one
+    struct tsi_names names;       // keys and common prefixes, without the prefix that was asked for
+    const char *token;            // of the next page; NULL on the last one
+    struct tsi_surveyor surveyor; // may be set too, and is then called for each object
 };
 
 // Names that could not be requested, such as those with "..", are left out. Fails with TESS_ENOMEM,

@@ -5,6 +5,7 @@
 
 #include "engine/storage/zarr/storing.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -146,9 +147,8 @@ tess_status
 tsi_storing_hold(struct tess_storing *storing, struct tsi_error *error)
 {
     const struct tsi_zarr_node *node = storing->old.format != 0 ? &storing->old : &storing->node;
-    struct tsi_objects inside = storing->objects;
-    inside.prefix = storing->name;
-    return tsi_hold_take(&storing->hold, &inside, tsi_zarr_document_key(node), false, error);
+    const struct tsi_objects array = tsi_storing_array(storing);
+    return tsi_hold_take(&storing->hold, &array, tsi_zarr_document_key(node), false, error);
 }
 
 // Finds the directory of a new array, and checks that what is in it may stay or be deleted.
@@ -168,25 +168,56 @@ check_directory(struct tess_storing *storing, struct tsi_error *error)
     if (realpath(path, storing->path) == NULL || access(path, W_OK) != 0) {
         return tsi_npy_file_failed(error, "write", path);
     }
+    if (storing->resume.stage >= TSI_RESUME_WRITTEN) {
+        return TESS_OK; // some of the files may be the write's own
+    }
     return storing->old.format != 0
                ? tsi_zarr_check_files(storing->path, &storing->old, error)
                : tsi_zarr_make_room(storing->path, &storing->node, false, error);
+}
+
+// Names the place where the chunks of a new array wait.
+static tess_status
+name_staging(struct tess_storing *storing, const char *folder, struct tsi_error *error)
+{
+    char relative[TSI_PATH_MAX];
+    if (storing->resume.expression != 0) {
+        return tsi_resume_staging(storing, storing->fresh, error);
+    }
+    const tess_status status = tsi_disk_temporary(relative, folder, error);
+    return status == TESS_OK ? tsi_disk_join(storing->fresh, storing->name, relative, error)
+                             : status;
+}
+
+// An earlier run has staged all chunks, and may have moved them aside for the exchange.
+static tess_status
+find_staged(const struct tess_storing *storing, const char *path, struct tsi_error *error)
+{
+    char sibling[TSI_PATH_MAX];
+    const tess_status status = tsi_resume_sibling(storing, sibling, error);
+    return status == TESS_OK && access(path, F_OK) != 0 && rename(sibling, path) != 0
+               ? tsi_npy_file_failed(error, "find", path)
+               : status;
 }
 
 // The chunks of a new array wait inside of its directory, or beside the array that they replace.
 static tess_status
 stage_on_disk(struct tess_storing *storing, struct tsi_error *error)
 {
-    char relative[TSI_PATH_MAX];
     char path[TSI_PATH_MAX];
     tess_status status = check_directory(storing, error);
-    status = status == TESS_OK
-                 ? tsi_disk_temporary(relative, storing->old.format != 0 ? "../" : "", error)
-                 : status;
-    status =
-        status == TESS_OK ? tsi_disk_join(storing->fresh, storing->name, relative, error) : status;
-    status = status == TESS_OK ? tsi_disk_join(path, storing->path, relative, error) : status;
-    status = status == TESS_OK ? tsi_disk_make(path, storing->location.is_durable, error) : status;
+    status = status == TESS_OK ? tsi_resume_start(storing, error) : status;
+    if (status == TESS_OK && storing->resume.stage > TSI_RESUME_WRITTEN) {
+        return tsi_zarr_place(&storing->objects, storing->name, storing->entry, error);
+    }
+    status = status == TESS_OK ? name_staging(storing, storing->old.format != 0 ? "../" : "", error)
+                               : status;
+    status = status == TESS_OK ? tsi_disk_join(path, storing->root, storing->fresh, error) : status;
+    if (status == TESS_OK) {
+        status = storing->resume.stage == TSI_RESUME_WRITTEN
+                     ? find_staged(storing, path, error)
+                     : tsi_disk_make(path, storing->location.is_durable, error);
+    }
     if (status == TESS_OK && realpath(path, storing->scratch) == NULL) {
         storing->scratch[0] = '\0';
         return tsi_npy_file_failed(error, "write", path);
@@ -200,16 +231,17 @@ stage_on_disk(struct tess_storing *storing, struct tsi_error *error)
 static tess_status
 stage_on_server(struct tess_storing *storing, struct tsi_error *error)
 {
-    char relative[TSI_PATH_MAX];
+    const struct tsi_resume *resume = &storing->resume;
+    const bool replaces = resume->expression != 0 ? resume->record.mode == TESS_STORE_REPLACE
+                                                  : storing->old.format != 0;
     tess_status status = tsi_storing_hold(storing, error);
-    if (status != TESS_OK || storing->old.format == 0) {
+    status = status == TESS_OK ? tsi_resume_start(storing, error) : status;
+    if (status != TESS_OK || !replaces) {
         return status == TESS_OK
                    ? tsi_zarr_place(&storing->objects, storing->name, storing->entry, error)
                    : status;
     }
-    status = tsi_disk_temporary(relative, "", error);
-    status =
-        status == TESS_OK ? tsi_disk_join(storing->fresh, storing->name, relative, error) : status;
+    status = name_staging(storing, "", error);
     status = status == TESS_OK
                  ? tsi_zarr_put(&storing->objects, storing->fresh, &storing->node, NULL, error)
                  : status;
@@ -219,14 +251,23 @@ stage_on_server(struct tess_storing *storing, struct tsi_error *error)
 }
 
 static tess_status
+refuse_existing(const struct tess_storing *storing, struct tsi_error *error)
+{
+    const bool is_array = storing->old.is_array;
+    return tsi_error_set(error, TESS_EINVAL, "%s '/%s' already exists%s",
+                         is_array ? "an array" : "a group", storing->name,
+                         is_array ? "; to replace it, set the mode TESS_STORE_REPLACE" : "");
+}
+
+static tess_status
 prepare_new(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
             const tess_store_options *options, struct tsi_error *error)
 {
     const struct tsi_zarr_node *old = &storing->old;
-    if (old->format != 0 && (!old->is_array || storing->mode == TESS_STORE_CREATE)) {
-        return tsi_error_set(
-            error, TESS_EINVAL, "%s '/%s' already exists%s", old->is_array ? "an array" : "a group",
-            storing->name, old->is_array ? "; to replace it, set the mode TESS_STORE_REPLACE" : "");
+    const bool resumes = storing->resume.expression != 0;
+    const bool is_in_the_way = old->is_array && storing->mode == TESS_STORE_CREATE;
+    if ((old->format != 0 && !old->is_array) || (is_in_the_way && !resumes)) {
+        return refuse_existing(storing, error);
     }
     int format = options->format;
     tess_status status =
@@ -239,8 +280,13 @@ prepare_new(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
     status = status == TESS_OK ? tsi_zarr_new(&storing->node, draft, &own, error) : status;
     tsi_arena_fini(&copy.arena);
     status = status == TESS_OK ? parse_node(storing, error) : status;
+    status = status == TESS_OK && resumes ? tsi_resume_find(storing, &draft->shape, options, error)
+                                          : status;
     if (status != TESS_OK) {
         return status;
+    }
+    if (is_in_the_way && storing->resume.stage <= TSI_RESUME_WRITTEN) {
+        return refuse_existing(storing, error);
     }
     storing->entry->layout.witness = "";
     return (tsi_backend_of(&storing->location)->is_remote ? stage_on_server
@@ -308,10 +354,24 @@ place_change(struct tess_storing *storing, struct tsi_error *error)
     struct tsi_location *location = &storing->entry->layout.location;
     const tess_status status =
         tsi_zarr_place(&storing->objects, storing->name, storing->entry, error);
-    if (status != TESS_OK || tsi_backend_of(location)->is_remote || storing->zip[0] != '\0') {
+    if (status != TESS_OK || tsi_backend_of(location)->is_remote || storing->zip[0] != '\0' ||
+        storing->resume.stage >= TSI_RESUME_WRITTEN) {
         return status;
     }
     return tsi_disk_mark(location->path, &location->state, storing->marker, error);
+}
+
+// An append that earlier runs have committed lies inside of the array by now.
+static tess_status
+resume_change(struct tess_storing *storing, const tess_shape *shape,
+              const tess_store_options *options, struct tsi_error *error)
+{
+    tess_status status = tsi_resume_find(storing, shape, options, error);
+    if (status == TESS_OK && storing->resume.stage > TSI_RESUME_WRITTEN) {
+        storing->entry->layout.shape = storing->entry->told.shape;
+        status = find_start(storing, shape, storing->resume.record.start, -1, error);
+    }
+    return status == TESS_OK ? tsi_resume_start(storing, error) : status;
 }
 
 static tess_status
@@ -346,6 +406,11 @@ prepare_change(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
         return tsi_error_set(error, TESS_EAXIS, "the stored array has no axis %d", options->axis);
     }
     status = find_start(storing, &draft->shape, options->start, appends ? axis : -1, error);
+    if (status == TESS_OK) {
+        status = storing->resume.expression != 0
+                     ? resume_change(storing, &draft->shape, options, error)
+                     : tsi_resume_mark(storing, &draft->shape, error);
+    }
     return status == TESS_OK ? place_change(storing, error) : status;
 }
 

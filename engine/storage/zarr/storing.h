@@ -6,6 +6,7 @@
 #define TSI_STORAGE_ZARR_STORING_H
 
 #include "engine/storage/dataset.h"
+#include "engine/storage/zarr/resume.h"
 
 // It begins as all zero, on the heap, and is freed by tess_storing_free().
 struct tess_storing {
@@ -31,15 +32,27 @@ struct tess_storing {
     bool changes_documents;       // of an array that is written into
     const char *attributes;       // that it gets in addition, or NULL
     struct tsi_hold hold;         // of the array's document
+    struct tsi_resume resume;
+    bool was_exchanged; // the directory of the array, with a new one
     bool is_committed;
 };
+
+// The objects of the array. They are not closed.
+static inline struct tsi_objects
+tsi_storing_array(const struct tess_storing *storing)
+{
+    struct tsi_objects array = storing->objects;
+    array.prefix = storing->name;
+    return array;
+}
 
 // Opens the store, which is made if `makes` and it is not there, and reads what has the name.
 tess_status tsi_storing_open(struct tess_storing *storing, const char *location, const char *name,
                              const tess_store_options *options, bool makes,
                              struct tsi_error *error);
 
-// Finds the layout, and where the draft goes in it. Nothing that was there is changed.
+// Finds the layout, and where the draft goes in it. Nothing that was there is changed. The
+// write is resumable if `resume.expression` is set.
 tess_status tsi_storing_prepare(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
                                 const tess_store_options *options, struct tsi_error *error);
 

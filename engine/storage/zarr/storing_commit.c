@@ -91,8 +91,10 @@ create_on_disk(struct tess_storing *storing, struct tsi_error *error)
         usleep(LOCK_PAUSE_US);
     }
     status = look_again(storing, error);
-    status =
-        status == TESS_OK ? tsi_zarr_make_room(storing->path, &storing->node, true, error) : status;
+    // An earlier run of a resumed write has made room, and may have moved some of its chunks.
+    if (status == TESS_OK && storing->resume.stage != TSI_RESUME_WRITTEN) {
+        status = tsi_zarr_make_room(storing->path, &storing->node, true, error);
+    }
     status = status == TESS_OK ? move_chunks(storing, &directory, error) : status;
     status = status == TESS_OK
                  ? tsi_zarr_put(&storing->objects, storing->name, &storing->node, NULL, error)
@@ -111,6 +113,24 @@ inherit_mode(const char *fresh, const char *path)
     }
 }
 
+// The chunks of a resumable write have waited inside of the directory that they are to replace.
+static tess_status
+move_aside(struct tess_storing *storing, struct tsi_error *error)
+{
+    char sibling[TSI_PATH_MAX];
+    tess_status status = tsi_resume_put_finished(storing, storing->fresh, error);
+    status = status == TESS_OK ? tsi_resume_sibling(storing, sibling, error) : status;
+    if (status != TESS_OK) {
+        return status;
+    }
+    tsi_tree_remove(sibling);
+    if (rename(storing->scratch, sibling) != 0) {
+        return tsi_npy_file_failed(error, "move", storing->scratch);
+    }
+    memcpy(storing->scratch, sibling, sizeof sibling);
+    return TESS_OK;
+}
+
 // Consolidated metadata forgets the old array first: by it the new chunks would be read wrongly.
 static tess_status
 exchange(struct tess_storing *storing, struct tsi_error *error)
@@ -120,6 +140,8 @@ exchange(struct tess_storing *storing, struct tsi_error *error)
     status = status == TESS_OK ? tsi_zarr_check_files(storing->path, &storing->old, error) : status;
     status = status == TESS_OK ? tsi_zarr_put(objects, storing->fresh, &storing->node, NULL, error)
                                : status;
+    status =
+        status == TESS_OK && storing->resume.expression != 0 ? move_aside(storing, error) : status;
     status = status == TESS_OK
                  ? tsi_zarr_announce(objects, storing->name, storing->node.format, true, error)
                  : status;
@@ -128,6 +150,7 @@ exchange(struct tess_storing *storing, struct tsi_error *error)
     }
     inherit_mode(storing->scratch, storing->path);
     status = tsi_disk_replace(storing->scratch, storing->path, error);
+    storing->was_exchanged = status == TESS_OK;
     if (status != TESS_OK) {
         (void)tsi_zarr_announce(objects, storing->name, storing->node.format, false, NULL);
     }
@@ -149,6 +172,7 @@ tsi_storing_clear(struct tess_storing *storing, struct tsi_error *error)
     tsi_zarr_node_fini(&storing->old);
     tsi_hold_give(&storing->hold);
     storing->entry->layout.witness = "";
+    storing->entry->layout.write_id = 0;
     status = status == TESS_OK ? tsi_storing_hold(storing, error) : status;
     return status == TESS_OK ? tsi_zarr_place(objects, storing->name, storing->entry, error)
                              : status;
@@ -273,13 +297,15 @@ tsi_storing_commit(struct tess_storing *storing, struct tsi_error *error)
     }
     storing->is_committed = true;
     if (storing->entry != NULL) {
-        status = (is_new ? commit_new : commit_change)(storing, error);
+        const bool is_published = storing->resume.stage > TSI_RESUME_WRITTEN;
+        status = is_published ? TESS_OK : (is_new ? commit_new : commit_change)(storing, error);
         tsi_hold_give(&storing->hold);
     }
     if (status == TESS_OK && storing->entry != NULL && (is_new || storing->changes_documents)) {
         status =
             tsi_zarr_announce(&storing->objects, storing->name, storing->node.format, false, error);
     }
+    status = status == TESS_OK && storing->entry != NULL ? tsi_resume_end(storing, error) : status;
     return status == TESS_OK && storing->zip[0] != '\0' ? commit_zip(storing, error) : status;
 }
 
@@ -287,9 +313,11 @@ tsi_storing_commit(struct tess_storing *storing, struct tsi_error *error)
 static void
 tidy_up(struct tess_storing *storing)
 {
+    const bool is_resumable = storing->resume.expression != 0;
     tsi_hold_give(&storing->hold);
+    tsi_resume_release(storing);
     if (tsi_backend_of(&storing->location)->is_remote) {
-        if (storing->fresh[0] != '\0' && !storing->keeps_scratch) {
+        if (storing->fresh[0] != '\0' && !storing->keeps_scratch && !is_resumable) {
             // Nothing can cancel this, so it does not wait long for a server that is failing.
             if (storing->location.attempts == 0) {
                 storing->location.attempts = CLEANUP_ATTEMPTS;
@@ -298,7 +326,7 @@ tidy_up(struct tess_storing *storing)
         }
         return;
     }
-    if (storing->scratch[0] != '\0') {
+    if (storing->scratch[0] != '\0' && !is_resumable) {
         tsi_tree_remove(storing->scratch);
     }
     if (storing->marker[0] != '\0') {
@@ -325,6 +353,7 @@ tess_storing_free(tess_storing *storing)
         tidy_up(storing);
     }
     tsi_disk_close(&storing->hold.file);
+    tsi_disk_close(&storing->resume.hold.file);
     tsi_objects_close(&storing->objects);
     tsi_zarr_node_fini(&storing->old);
     tsi_zarr_node_fini(&storing->node);

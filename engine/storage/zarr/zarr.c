@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#include "engine/storage/zarr/zarr_record.h"
+
 enum { DOCUMENT_3, ARRAY_2, GROUP_2, ATTRIBUTES_2, SUMMARY_2, KEY_COUNT };
 static const char *const keys[KEY_COUNT] = {"zarr.json", ".zarray", ".zgroup", ".zattrs",
                                             ".zmetadata"};
@@ -301,7 +303,16 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
     struct tsi_zarr_node node = tsi_backend_of(objects->location)->is_remote
                                     ? recall(root, name)
                                     : (struct tsi_zarr_node){0};
+    // Members that consolidated metadata describes cost no request, so only their root is asked.
+    const bool is_asked = node.format == 0 || name[0] == '\0';
     tess_status status = node.format == 0 ? tsi_zarr_fetch(objects, name, &node, error) : TESS_OK;
+    if (status == TESS_OK && is_asked) {
+        entry->unfinished = tsi_zarr_record_warning(objects, name, &entry->arena);
+    }
+    if (status == TESS_OK && node.format == 0 && entry->unfinished != NULL) {
+        return tsi_error_set(error, TESS_EINVAL, "there is no array '/%s' yet: %s", name,
+                             entry->unfinished);
+    }
     if (status == TESS_OK && node.format == 0) {
         const bool has_root = root->format != 0 || !tsi_backend_of(objects->location)->is_remote;
         return name[0] != '\0' && has_root

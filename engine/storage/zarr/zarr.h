@@ -92,7 +92,8 @@ tess_status tsi_zarr_check_files(const char *path, const struct tsi_zarr_node *n
 tess_status tsi_zarr_make_room(const char *path, const struct tsi_zarr_node *node, bool removes,
                                struct tsi_error *error);
 
-// Deletes the array `name` from a server, but for the keys of `kept`, which may be NULL.
+// Deletes the array `name` from a server, but for the keys of `kept`, which may be NULL, and the
+// record of the write that `kept` belongs to.
 tess_status tsi_zarr_remove(const struct tsi_objects *objects, const char *name,
                             const struct tsi_layout *kept, struct tsi_error *error);
 

@@ -8,6 +8,7 @@
 
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/zarr/zarr.h"
+#include "engine/storage/zarr/zarr_record.h"
 
 #define DIGITS "0123456789"
 
@@ -63,7 +64,8 @@ static bool
 is_litter(const char *name)
 {
     const char *dot = strrchr(name, '.');
-    return strcmp(name, ".DS_Store") == 0 ||
+    return strcmp(name, ".DS_Store") == 0 || strcmp(name, TSI_ZARR_RECORD_UNFINISHED) == 0 ||
+           strcmp(name, TSI_ZARR_RECORD_FINISHED) == 0 ||
            (dot != NULL && strcmp(dot, TSI_DISK_TEMPORARY_END) == 0);
 }
 
@@ -200,6 +202,19 @@ has_key(const struct tsi_layout *layout, const char *key)
     return strcmp(own, key) == 0 && is_key_of(layout, layout, place);
 }
 
+static bool
+is_removed(const struct removal *removal, const char *key)
+{
+    const struct tsi_layout *kept = removal->kept;
+    char own[TSI_ZARR_RECORD_KEY_MAX];
+    if (strncmp(key, TSI_ZARR_RECORD_PREFIX, strlen(TSI_ZARR_RECORD_PREFIX)) == 0) {
+        tsi_zarr_record_key(own, TSI_ZARR_RECORD_UNFINISHED, kept != NULL ? kept->write_id : 0, "");
+        return strncmp(key, own, strlen(own)) != 0;
+    }
+    return count_indices(key, removal->naming.keys) == removal->naming.index_count &&
+           (kept == NULL || !has_key(kept, key));
+}
+
 static tess_status
 remove_listed(void *context, const struct tsi_names *listed, struct tsi_error *error)
 {
@@ -210,8 +225,7 @@ remove_listed(void *context, const struct tsi_names *listed, struct tsi_error *e
         int count = 0;
         for (; i < listed->list.count && count < TSI_OBJECTS_GETS_MAX; i++) {
             const char *key = listed->list.items[i];
-            if (count_indices(key, removal->naming.keys) == removal->naming.index_count &&
-                (removal->kept == NULL || !has_key(removal->kept, key))) {
+            if (is_removed(removal, key)) {
                 keys[count++] = key;
             }
         }
@@ -223,11 +237,11 @@ remove_listed(void *context, const struct tsi_names *listed, struct tsi_error *e
 
 // A listing also finds the chunks beyond the shape, and does not ask for those never written.
 static bool
-remove_by_listing(const struct tsi_objects *objects, const struct tsi_zarr_node *node,
+remove_by_listing(const struct tsi_objects *objects, struct naming naming,
                   const struct tsi_layout *kept)
 {
     const struct tsi_backend *backend = tsi_backend_of(objects->location);
-    struct removal removal = {objects, naming_of(node), kept};
+    struct removal removal = {objects, naming, kept};
     return backend->walk != NULL && tsi_objects_can_list(objects) &&
            backend->walk(objects, "", remove_listed, &removal, NULL) == TESS_OK;
 }
@@ -247,10 +261,13 @@ tsi_zarr_remove(const struct tsi_objects *objects, const char *name, const struc
         tsi_zarr_parse(&node, entry);
         status = tsi_backend_of(objects->location)
                      ->remove(&inside, documents, node.format == 2 ? 2 : 1, error);
-        if (status == TESS_OK && !remove_by_listing(&inside, &node, kept) &&
+        if (status == TESS_OK && !remove_by_listing(&inside, naming_of(&node), kept) &&
             entry->refusal.status == TESS_OK) {
             status = remove_chunks(&inside, &entry->layout, kept, error);
         }
+    } else if (status == TESS_OK && kept != NULL && kept->write_id != 0) {
+        // An earlier run of this write was interrupted here.
+        (void)remove_by_listing(&inside, (struct naming){kept->keys, kept->shape.ndim}, kept);
     }
     tsi_zarr_node_fini(&node);
     tess_entry_free((tess_entry *)entry);
@@ -272,6 +289,7 @@ has_same_encoding(const struct tsi_layout *then, struct tsi_layout *now)
     now->missing_is_error = then->missing_is_error;
     now->keeps_fill = then->keeps_fill;
     now->may_merge = then->may_merge;
+    now->write_id = then->write_id;
     now->packing = then->packing != 0 ? now->packing : 0;
     now->meaning = then->meaning != 0 ? now->meaning : 0;
     tsi_layout_pass(&recipes[0], &copy);

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A recipe also says when and how a source was opened, which does not change its elements. So it is
+// read and written again without those fields.
+
+#include "engine/storage/source_digest.h"
+
+#include <fcntl.h>
+#include <string.h>
+
+#include "engine/base/checksum.h"
+#include "engine/base/excerpt.h"
+#include "engine/base/hash.h"
+#include "engine/storage/backend/survey.h"
+#include "engine/storage/entry.h"
+#include "engine/storage/npy/npy_file.h"
+
+static void
+add_bytes(uint64_t *digest, const void *data, size_t bytes)
+{
+    *digest = tsi_hash_add(*digest, tsi_checksum(data, bytes));
+}
+
+// Finishes the recipe.
+static tess_status
+add_recipe(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
+{
+    const bool has_failed = recipe->has_failed;
+    add_bytes(digest, recipe->integers.items, recipe->integers.count * sizeof(int64_t));
+    add_bytes(digest, recipe->bytes.items, recipe->bytes.count);
+    tsi_recipe_fini(recipe);
+    return has_failed ? tsi_entry_no_memory(error) : TESS_OK;
+}
+
+static uint64_t
+digest_of(const struct tsi_object_facts *facts)
+{
+    const uint64_t words[] = {tsi_checksum(facts->key, strlen(facts->key)), facts->bytes,
+                              facts->version};
+    return tsi_checksum(words, sizeof words);
+}
+
+tess_status
+tsi_source_digest_file(uint64_t *digest, const char *path, struct tsi_error *error)
+{
+    struct tsi_object_facts facts;
+    if (!tsi_survey_file(AT_FDCWD, path, &facts)) {
+        return tsi_npy_file_failed(error, "read", path);
+    }
+    *digest = tsi_hash_add(*digest, digest_of(&facts));
+    return TESS_OK;
+}
+
+// The version of a file on a server is that of the time when it was opened. Tasks check it.
+static tess_status
+add_remote_file(uint64_t *digest, const struct tsi_location *location, struct tsi_error *error)
+{
+    const struct tsi_object_facts facts = {location->path, (uint64_t)location->file_bytes,
+                                           .version = location->state.mark};
+    *digest = tsi_hash_add(*digest, digest_of(&facts));
+    return facts.version != 0
+               ? TESS_OK
+               : tsi_error_unsupported(error, TESS_EINVAL,
+                                       "the server reports no version of the source %.*s",
+                                       (int)strcspn(location->path, "?"), location->path);
+}
+
+static tess_status
+add_flat(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
+{
+    struct tsi_flat flat = {0};
+    struct tsi_recipe own = {0};
+    tsi_flat_pass(recipe, &flat);
+    tsi_recipe_array(&own, &flat.dtype, &flat.shape);
+    tsi_recipe_int(&own, flat.axis, 0, 0);
+    tess_status status = flat.is_remote ? add_remote_file(digest, &flat.server, error) : TESS_OK;
+    for (int64_t i = 0; i < flat.file_count && status == TESS_OK && !recipe->has_failed; i++) {
+        struct tsi_flat_file file = {0};
+        tsi_flat_pass_file(recipe, flat.shape.ndim, &file);
+        status = flat.is_remote ? TESS_OK : tsi_source_digest_file(digest, file.path, error);
+        file.state = (struct tsi_file_state){0};
+        tsi_flat_pass_file(&own, flat.shape.ndim, &file);
+    }
+    const tess_status added = add_recipe(digest, &own, status == TESS_OK ? error : NULL);
+    return status == TESS_OK ? added : status;
+}
+
+tess_status
+tsi_source_digest_encoding(uint64_t *digest, const struct tsi_layout *layout,
+                           struct tsi_error *error)
+{
+    struct tsi_layout copy = *layout;
+    struct tsi_recipe recipe = {0};
+    copy.location = (struct tsi_location){.path = ""};
+    copy.shape = (tess_shape){.ndim = layout->shape.ndim};
+    copy.name = copy.witness = "";
+    copy.may_merge = false;
+    copy.packing = copy.meaning = copy.write_id = 0;
+    tsi_layout_pass(&recipe, &copy);
+    return add_recipe(digest, &recipe, error);
+}
+
+// Documents and records do not count, since the layout has what matters of them. The sum does not
+// depend on the order of the listing.
+static void
+add_object(void *sum, const struct tsi_object_facts *facts)
+{
+    const bool is_hidden = facts->key[0] == '.' || strstr(facts->key, "/.") != NULL;
+    if (!is_hidden && strcmp(facts->key, "zarr.json") != 0) {
+        *(uint64_t *)sum += digest_of(facts);
+    }
+}
+
+static tess_status
+add_objects(uint64_t *digest, const struct tsi_layout *layout, struct tsi_error *error)
+{
+    const char *path = layout->location.path;
+    struct tsi_objects objects = {.location = &layout->location, .prefix = layout->name};
+    uint64_t sum = 0;
+    if (!tsi_objects_can_list(&objects)) {
+        return tsi_error_unsupported(error, TESS_EINVAL,
+                                     "the server of the source %s cannot list its chunks", path);
+    }
+    tess_status status = tsi_objects_open(&objects, error);
+    status = status == TESS_OK
+                 ? tsi_survey_folder(&objects, "", (struct tsi_surveyor){add_object, &sum}, error)
+                 : status;
+    tsi_objects_close(&objects);
+    if (status != TESS_OK) {
+        tsi_error_prefix(error, "the source %s", path);
+    }
+    add_bytes(digest, path, strlen(path));
+    *digest = tsi_hash_add(*digest, sum);
+    return status;
+}
+
+static tess_status
+add_chunks(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
+{
+    struct tsi_layout layout = {0};
+    tsi_layout_pass(recipe, &layout);
+    if (recipe->has_failed) {
+        return TESS_OK;
+    }
+    const struct tsi_backend *backend = tsi_backend_of(&layout.location);
+    add_bytes(digest, layout.name, strlen(layout.name));
+    add_bytes(digest, layout.shape.size, (size_t)layout.shape.ndim * sizeof(int64_t));
+    const tess_status status = tsi_source_digest_encoding(digest, &layout, error);
+    if (status != TESS_OK) {
+        return status;
+    }
+    if (layout.keys == TSI_KEYS_HDF5) {
+        return add_remote_file(digest, &layout.location, error);
+    }
+    if (layout.is_for_library) {
+        return tsi_error_unsupported(error, TESS_EINVAL,
+                                     "the source '%s' in %s is read by the HDF5 library, and may "
+                                     "lie in other files",
+                                     layout.name, layout.location.path);
+    }
+    return backend->is_remote || backend->has_files
+               ? add_objects(digest, &layout, error)
+               : tsi_source_digest_file(digest, layout.location.path, error);
+}
+
+tess_status
+tsi_source_digest_read(uint64_t *digest, const char *function, const tess_arguments *arguments,
+                       struct tsi_error *error)
+{
+    struct tsi_recipe recipe = {.source = arguments};
+    const size_t first = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
+    const bool is_flat = strcmp(function, TSI_EXCERPT_PREFIX "flat") == 0;
+    recipe.has_failed |= first > arguments->integer_count ||
+                         (!is_flat && strcmp(function, TSI_EXCERPT_PREFIX "chunks") != 0);
+    tess_status status = TESS_OK;
+    if (!recipe.has_failed) {
+        add_bytes(digest, arguments->integers, first * sizeof(int64_t));
+        recipe.at = first;
+        status = (is_flat ? add_flat : add_chunks)(digest, &recipe, error);
+    }
+    return recipe.has_failed ? tsi_error_unsupported(error, TESS_EINVAL,
+                                                     "the sources of %s are not known", function)
+                             : status;
+}

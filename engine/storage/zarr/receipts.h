@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Receipts say which objects a resumable write has stored. A receipt is an empty object with a key
+// such as ".tessera-unfinished/ID/receipts/3.0-4096", below the place where the chunks go. Its name
+// has the position of the object and its size, which is 0 if the object was left out.
+
+#ifndef TSI_STORAGE_ZARR_RECEIPTS_H
+#define TSI_STORAGE_ZARR_RECEIPTS_H
+
+#include "engine/storage/zarr/zarr_record.h"
+
+// Stores the receipt for the object at `place`, which has just been written.
+tess_status tsi_receipts_put(const struct tsi_layout *layout, const struct tsi_objects *objects,
+                             const int64_t *place, uint64_t bytes, struct tsi_error *error);
+
+// In the other functions, `layout` has the place of the chunks and `record` describes the write.
+
+// The number of objects that the write has.
+int64_t tsi_receipts_count(const struct tsi_layout *layout, const struct tsi_zarr_record *record);
+
+// Sets `is_done` for each of these objects, in C order, that is still as its receipt says.
+tess_status tsi_receipts_check(const struct tsi_layout *layout,
+                               const struct tsi_zarr_record *record, bool *is_done,
+                               struct tsi_error *error);
+
+// Finds the total size of these objects, and the time at which the last one was modified.
+tess_status tsi_receipts_measure(const struct tsi_layout *layout,
+                                 const struct tsi_zarr_record *record,
+                                 struct tsi_object_facts *total, struct tsi_error *error);
+
+#endif

@@ -1,0 +1,372 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A resumable write is known by its fingerprint, and each step of it leaves a state from which the
+// next run can continue:
+//
+// 1. The record is stored. Tasks then store objects and receipts.
+// 2. A copy of the record, "written.json", says that all objects are done.
+// 3. The write is committed like any other, by steps that can be repeated.
+// 4. The record is stored as finished, and the unfinished one is removed.
+//
+// On a disk, a lock on the record keeps a second run out. A server has no locks that end with their
+// process, so there the newest run takes over, and an older one fails at its commit. Both write the
+// same bytes. A run announces itself before it looks for the finished record, and stores that
+// before it looks for a newer run, so no run removes the staged chunks that another one copies.
+
+#include "engine/storage/zarr/resume.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "engine/base/checksum.h"
+#include "engine/base/clock.h"
+#include "engine/storage/backend/survey.h"
+#include "engine/storage/backend/tree.h"
+#include "engine/storage/npy/npy_file.h"
+#include "engine/storage/zarr/receipts.h"
+#include "engine/storage/zarr/storing.h"
+
+static bool
+is_on_disk(const struct tess_storing *storing)
+{
+    return tsi_backend_of(&storing->location)->has_files;
+}
+
+static const char *
+own_key(const struct tess_storing *storing, const char *end, char key[TSI_ZARR_RECORD_KEY_MAX])
+{
+    return tsi_zarr_record_key(key, TSI_ZARR_RECORD_UNFINISHED, storing->resume.record.id, end);
+}
+
+static const char *
+finished_key(const struct tess_storing *storing, char key[TSI_ZARR_RECORD_KEY_MAX])
+{
+    return tsi_zarr_record_key(key, TSI_ZARR_RECORD_FINISHED, storing->resume.record.id, ".json");
+}
+
+static tess_status
+draw(uint64_t *number, struct tsi_error *error)
+{
+    if (getrandom(number, sizeof *number, 0) != sizeof *number) {
+        return tsi_npy_file_failed(error, "find a name for", "a write");
+    }
+    *number |= 1;
+    return TESS_OK;
+}
+
+static tess_status
+refuse_second_run(const struct tess_storing *storing, const char *what, struct tsi_error *error)
+{
+    return tsi_error_set(error, TESS_EIO, "another run of this write to '/%s' %s", storing->name,
+                         what);
+}
+
+static tess_status
+take_over(struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    struct tsi_resume *resume = &storing->resume;
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    if (is_on_disk(storing)) {
+        const tess_status status = tsi_hold_take(&resume->hold, &array, resume->key, false, error);
+        return status == TESS_EIO && resume->hold.file.is_open
+                   ? refuse_second_run(storing, "is in progress", error)
+                   : status;
+    }
+    const struct tsi_span run = {(const unsigned char *)&resume->run, sizeof resume->run};
+    const tess_status status = draw(&resume->run, error);
+    return status == TESS_OK
+               ? tsi_objects_put(&array, own_key(storing, "/run", key), run, "", error)
+               : status;
+}
+
+static tess_status
+check_owner(const struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    uint64_t run = 0;
+    struct tsi_get get = {
+        .key = own_key(storing, "/run", key), .bytes = sizeof run, .into = (unsigned char *)&run};
+    if (is_on_disk(storing)) {
+        return TESS_OK;
+    }
+    const tess_status status = tsi_objects_get(&array, &get, 1, error);
+    return status == TESS_OK && run != storing->resume.run
+               ? refuse_second_run(storing, "has taken over", error)
+               : status;
+}
+
+// Removes the records that a fresh write must not inherit.
+static tess_status
+clear_past(struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    if (storing->resume.record.mode == TESS_STORE_CREATE) {
+        return tsi_survey_remove(&array, TSI_ZARR_RECORD_FINISHED, error);
+    }
+    return storing->resume.is_outdated ? tsi_objects_put(&array, finished_key(storing, key),
+                                                         (struct tsi_span){0}, "", error)
+                                       : TESS_OK;
+}
+
+// Another run may have begun or ended since tsi_resume_find() looked.
+static tess_status
+look_again(struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    struct tsi_resume *resume = &storing->resume;
+    struct tsi_zarr_record finished = {0};
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    tess_status status =
+        resume->is_outdated
+            ? TESS_OK
+            : tsi_zarr_record_get(&array, finished_key(storing, key), &finished, error);
+    if (status == TESS_OK && (finished.id != 0 || resume->hold.is_missing)) {
+        status = refuse_second_run(storing, "has just finished", error);
+    }
+    status = status == TESS_OK ? tsi_resume_check_rivals(storing, error) : status;
+    if (status != TESS_OK && (resume->stage == TSI_RESUME_FRESH || finished.id != 0)) {
+        (void)tsi_zarr_record_remove(&array, &resume->record, NULL);
+    }
+    return status;
+}
+
+tess_status
+tsi_resume_start(struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    struct tsi_resume *resume = &storing->resume;
+    const bool is_fresh = resume->stage == TSI_RESUME_FRESH;
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    if (resume->expression == 0 || resume->stage == TSI_RESUME_FINISHED) {
+        return TESS_OK;
+    }
+    resume->begun_ns = (int64_t)tsi_clock_wall_ns();
+    storing->entry->layout.write_id = resume->record.id;
+    own_key(storing, ".json", resume->key);
+    tess_status status =
+        is_fresh ? tsi_zarr_record_put(&array, resume->key, &resume->record, false, error)
+                 : TESS_OK;
+    status = status == TESS_OK ? take_over(storing, error) : status;
+    status = status == TESS_OK ? look_again(storing, error) : status;
+    if (status != TESS_OK || !is_fresh) {
+        return status;
+    }
+    status = tsi_objects_put(&array, own_key(storing, "/written.json", key), (struct tsi_span){0},
+                             "", error);
+    return status == TESS_OK ? clear_past(storing, error) : status;
+}
+
+tess_status
+tsi_resume_mark(struct tess_storing *storing, const tess_shape *shape, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    struct tsi_zarr_record *record = &storing->resume.record;
+    if (!is_on_disk(storing) || storing->zip[0] != '\0') {
+        return TESS_OK;
+    }
+    *record = (struct tsi_zarr_record){.mode = storing->mode, .shape = *shape, .stored_bytes = -1};
+    memcpy(record->start, storing->start, sizeof record->start);
+    if (storing->mode != TESS_STORE_REGION) {
+        return TESS_OK;
+    }
+    const tess_status status = draw(&record->id, error);
+    return status == TESS_OK
+               ? tsi_zarr_record_put(&array, own_key(storing, ".json", storing->resume.key), record,
+                                     true, error)
+               : status;
+}
+
+tess_status
+tsi_resume_staging(const struct tess_storing *storing, char name[TSI_PATH_MAX],
+                   struct tsi_error *error)
+{
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    return tsi_disk_join(name, storing->name, own_key(storing, "/new", key), error);
+}
+
+tess_status
+tsi_resume_sibling(const struct tess_storing *storing, char path[TSI_PATH_MAX],
+                   struct tsi_error *error)
+{
+    char name[TSI_ZARR_RECORD_KEY_MAX];
+    const char *last = strrchr(storing->path, '/');
+    snprintf(name, sizeof name, ".%016" PRIx64 TSI_DISK_TEMPORARY_END,
+             storing->resume.record.id ^ tsi_checksum(last, strlen(last)));
+    char parent[TSI_PATH_MAX];
+    snprintf(parent, sizeof parent, "%.*s/.", (int)(last - storing->path), storing->path);
+    return tsi_disk_join(path, parent, name, error);
+}
+
+struct sweep {
+    const char *path;
+    int64_t before_ns;
+};
+
+static void
+remove_temporary(void *context, const struct tsi_object_facts *facts)
+{
+    const struct sweep *sweep = context;
+    const char *dot = strrchr(facts->key, '.');
+    char path[TSI_PATH_MAX];
+    if (dot != NULL && strcmp(dot, TSI_DISK_TEMPORARY_END) == 0 &&
+        (facts->key[0] == '.' || strstr(facts->key, "/.") != NULL) &&
+        facts->modified_ns < sweep->before_ns &&
+        tsi_disk_join(path, sweep->path, facts->key, NULL) == TESS_OK) {
+        (void)unlink(path);
+    }
+}
+
+static void
+sweep_up(const struct tsi_objects *array, int64_t before_ns)
+{
+    char path[TSI_PATH_MAX];
+    struct sweep sweep = {path, before_ns};
+    if (tsi_survey_path(array, "", path, NULL) == TESS_OK) {
+        (void)tsi_survey_folder(array, "", (struct tsi_surveyor){remove_temporary, &sweep}, NULL);
+    }
+}
+
+tess_status
+tsi_resume_seal(struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    const struct tsi_layout *layout = &storing->entry->layout;
+    struct tsi_resume *resume = &storing->resume;
+    struct tsi_object_facts total;
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    if (resume->expression == 0 || resume->stage > TSI_RESUME_WRITTEN) {
+        return TESS_OK;
+    }
+    tess_status status = check_owner(storing, error);
+    if (status == TESS_OK && resume->stage < TSI_RESUME_WRITTEN) {
+        status = tsi_receipts_measure(layout, &resume->record, &total, error);
+        resume->record.stored_bytes = (int64_t)total.bytes;
+        status = status == TESS_OK
+                     ? tsi_zarr_record_put(&array, own_key(storing, "/written.json", key),
+                                           &resume->record, true, error)
+                     : status;
+    }
+    if (status != TESS_OK || storing->scratch[0] == '\0' || !is_on_disk(storing)) {
+        return status;
+    }
+    // Receipts and temporary files must not move into the array with the staged chunks.
+    const struct tsi_objects staged = {.location = &layout->location, .prefix = ""};
+    if (resume->stage != TSI_RESUME_FRESH) {
+        sweep_up(&staged, INT64_MAX);
+    }
+    return tsi_survey_remove(&staged, TSI_ZARR_RECORD_UNFINISHED, error);
+}
+
+tess_status
+tsi_resume_put_finished(const struct tess_storing *storing, const char *name,
+                        struct tsi_error *error)
+{
+    struct tsi_objects array = storing->objects;
+    struct tsi_zarr_record record = storing->resume.record;
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    array.prefix = name;
+    record.mode = record.mode == TESS_STORE_REPLACE ? TESS_STORE_CREATE : record.mode;
+    return tsi_zarr_record_put(&array, finished_key(storing, key), &record, true, error);
+}
+
+// Removes the temporary files of killed writers, unless they may be those of another write.
+static void
+sweep_in_place(const struct tess_storing *storing)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    tsi_zarr_record_list records = {0};
+    const bool is_alone =
+        tsi_zarr_record_list_unfinished(&array, &records, NULL) == TESS_OK &&
+        (records.count == 0 ||
+         (records.count == 1 && records.items[0].id == storing->resume.record.id));
+    if (is_alone) {
+        sweep_up(&array, storing->resume.begun_ns);
+    }
+    tsi_vec_fini(&records);
+}
+
+// Removes the records of interrupted writes whose elements this one has all written.
+static void
+remove_superseded(const struct tess_storing *storing)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    tsi_zarr_record_list records = {0};
+    (void)tsi_zarr_record_list_unfinished(&array, &records, NULL);
+    for (size_t i = 0; i < records.count; i++) {
+        const struct tsi_zarr_record *record = &records.items[i];
+        struct tsi_hold hold = {0};
+        char key[TSI_ZARR_RECORD_KEY_MAX];
+        tsi_zarr_record_key(key, TSI_ZARR_RECORD_UNFINISHED, record->id, ".json");
+        if (record->mode >= TESS_STORE_REGION &&
+            tsi_zarr_record_covers(&storing->resume.record, record) &&
+            (!record->is_resumable || tsi_hold_take(&hold, &array, key, false, NULL) == TESS_OK)) {
+            (void)tsi_zarr_record_remove(&array, record, NULL);
+        }
+        tsi_hold_give(&hold);
+    }
+    tsi_vec_fini(&records);
+}
+
+static tess_status
+finish(struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    const struct tsi_resume *resume = &storing->resume;
+    char sibling[TSI_PATH_MAX];
+    tess_status status = TESS_OK;
+    if (resume->stage != TSI_RESUME_FINISHED) {
+        status = tsi_resume_put_finished(storing, storing->name, error);
+        status = status == TESS_OK ? check_owner(storing, error) : status;
+    } else if (storing->path[0] != '\0' && tsi_resume_sibling(storing, sibling, NULL) == TESS_OK) {
+        tsi_tree_remove(sibling);
+    }
+    if (status == TESS_OK && is_on_disk(storing) && resume->stage != TSI_RESUME_FRESH &&
+        resume->stage != TSI_RESUME_FINISHED) {
+        sweep_in_place(storing);
+    }
+    return status == TESS_OK ? tsi_zarr_record_remove(&array, &resume->record, error) : status;
+}
+
+tess_status
+tsi_resume_end(struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    struct tsi_resume *resume = &storing->resume;
+    tess_status status = TESS_OK;
+    // An exchange has taken all records away with the old directory.
+    if (resume->expression != 0 && !storing->was_exchanged) {
+        status = finish(storing, error);
+    } else if (storing->mode <= TESS_STORE_REPLACE && is_on_disk(storing) &&
+               !storing->was_exchanged) {
+        (void)tsi_survey_remove(&array, TSI_ZARR_RECORD_FINISHED, NULL);
+        (void)tsi_survey_remove(&array, TSI_ZARR_RECORD_UNFINISHED, NULL);
+    }
+    if (status == TESS_OK && storing->mode >= TESS_STORE_REGION && is_on_disk(storing) &&
+        resume->stage != TSI_RESUME_FINISHED) {
+        remove_superseded(storing);
+    }
+    resume->has_ended = status == TESS_OK;
+    tsi_hold_give(&resume->hold);
+    return status;
+}
+
+void
+tsi_resume_release(struct tess_storing *storing)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    struct tsi_resume *resume = &storing->resume;
+    if (resume->record.id != 0 && !resume->record.is_resumable && !resume->has_ended) {
+        (void)tsi_zarr_record_remove(&array, &resume->record, NULL);
+    }
+    if (resume->key[0] != '\0' && resume->record.is_resumable && !resume->has_ended) {
+        tsi_resume_forget_appends();
+    }
+    tsi_hold_give(&resume->hold);
+}
