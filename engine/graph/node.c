@@ -21,6 +21,7 @@
 #include "engine/graph/half.h"
 #include "engine/graph/intern.h"
 #include "engine/graph/owner.h"
+#include "engine/graph/premise.h"
 #include "engine/graph/selection.h"
 #include "engine/graph/session.h"
 #include "engine/graph/view.h"
@@ -333,6 +334,7 @@ new_node(struct tess_session *session, const struct tess_array *draft, const cha
     node->is_cached = false;
     node->kept_job = 0;
     node->counted_at = 0;
+    node->premises = NULL;
     node->marks = (struct tsi_node_marks){.built_in = session->iterations.round,
                                           .used_in = session->iterations.round,
                                           .begun_in = session->iterations.round};
@@ -363,6 +365,7 @@ make(struct tess_session *session, const struct tess_array *draft, const char *s
     }
     enlist(node);
     tsi_owner_link(node);
+    tsi_premise_inherit(node);
     session->next_id++;
     return node;
 }
@@ -401,6 +404,7 @@ tsi_node_make_unique(struct tess_session *session, const struct tess_array *draf
     }
     enlist(node);
     tsi_owner_link(node);
+    tsi_premise_inherit(node);
     session->next_id++;
     return node;
 }

@@ -200,7 +200,8 @@ struct tess_array {
     struct tsi_node_lineage lineage;
 
     struct tsi_node_marks marks;
-    uint64_t counted_at; // of a mask: the id of the first node after its last count, or 0
+    uint64_t counted_at;           // of a mask: the id of the first node after its last count, or 0
+    struct tsi_premises *premises; // see premise.h; may be NULL
 
     // Of owner.c and intern.c.
     struct tsi_node_burden burden;
@@ -211,8 +212,8 @@ struct tess_array {
     uint64_t hash;                   // of its contents
     struct tess_array *next_equal;   // another one with that hash
     uint64_t owners;                 // calls that returned it and were not made up for
-    uint64_t users;                  // nodes that it is an operand of, and computes that read it
-    uint64_t takers;                 // of these nodes, those that would be computed from it
+    uint32_t users;                  // nodes that it is an operand of, and computes that read it
+    uint32_t takers;                 // of these nodes, those that would be computed from it
     bool takes;                      // it is one of the takers of its operands
     bool is_fresh;                   // made by the call that is under way
     bool is_listed;                  // among those that changed

@@ -10,6 +10,7 @@
 #include "engine/base/memory.h"
 #include "engine/graph/half.h"
 #include "engine/graph/intern.h"
+#include "engine/graph/premise.h"
 #include "engine/graph/session.h"
 
 static bool
@@ -85,7 +86,7 @@ update(struct tess_array *node)
         }
         const bool takes = is_wanted(node) && !has_chunks(node);
         for (int i = 0; i < node->operand_count && takes != node->takes; i++) {
-            node->operand[i]->takers += takes ? 1 : UINT64_MAX; // one less
+            node->operand[i]->takers += takes ? 1 : UINT32_MAX; // one less
             push_changed(&changed, node->operand[i]);
         }
         node->takes = takes;
@@ -138,6 +139,7 @@ drop_operands(struct tess_array *node, struct tess_array **gone)
         tsi_owner_drop(node->operand[i], false, gone);
     }
     node->operand_count = 0;
+    tsi_premise_drop(node, gone);
     if (node->kind == TSI_NODE_CUT) {
         tsi_cut_fini(node, gone);
     }
@@ -397,6 +399,16 @@ tsi_owner_cache(struct tess_array *cut, uint64_t job, uint32_t base, struct tess
     tsi_cut_set_cached(cut, true);
 }
 
+static void
+forget_premises(struct tess_array *x)
+{
+    struct tess_array *gone = NULL;
+    tsi_premise_drop(x, &gone);
+    if (gone != NULL) {
+        tsi_owner_free_gone(x->session, gone);
+    }
+}
+
 void
 tsi_owner_keep_beside(struct tess_array *x, uint64_t job, uint32_t base, struct tess_array *sibling)
 {
@@ -415,6 +427,8 @@ tsi_owner_keep_beside(struct tess_array *x, uint64_t job, uint32_t base, struct 
         tsi_intern_remove(x->session, x);
     }
     update(x);
+    forget_premises(x);
+    forget_premises(named);
     if (x->steps > TSI_OWNER_STEPS_MAX && x->session->frees_kept) {
         tsi_owner_forget_origin(x);
     }
@@ -463,6 +477,7 @@ tsi_owner_end(struct tess_session *session)
     while (session->nodes != NULL) {
         struct tess_array *node = session->nodes;
         session->nodes = node->next;
+        tsi_premise_drop(node, NULL);
         if (node->kind == TSI_NODE_CUT) {
             tsi_cut_fini(node, NULL);
         }

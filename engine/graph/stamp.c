@@ -317,18 +317,23 @@ tsi_cut_sources_init(struct tsi_cut_sources *sources, const struct tsi_cut_reach
 }
 
 void
+tsi_stamp_release(struct tsi_stamp *stamp, struct tess_array **gone)
+{
+    if (--stamp->refs > 0) {
+        return;
+    }
+    if (stamp->mirror != NULL) {
+        tsi_owner_drop(stamp->mirror, true, gone);
+    }
+    tsi_page_watch_free(stamp->watch);
+    tsi_free(stamp);
+}
+
+void
 tsi_cut_sources_fini(struct tsi_cut_sources *sources, struct tess_array **gone)
 {
     for (int i = 0; i < sources->count; i++) {
-        struct tsi_stamp *stamp = sources->stamps[i];
-        if (--stamp->refs > 0) {
-            continue;
-        }
-        if (stamp->mirror != NULL) {
-            tsi_owner_drop(stamp->mirror, true, gone);
-        }
-        tsi_page_watch_free(stamp->watch);
-        tsi_free(stamp);
+        tsi_stamp_release(sources->stamps[i], gone);
     }
     tsi_cut_functions_free(sources->functions, gone);
     tsi_free(sources->stamps);

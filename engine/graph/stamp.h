@@ -40,6 +40,9 @@ bool tsi_cut_sources_init(struct tsi_cut_sources *sources, const struct tsi_cut_
 // `gone` is as for tsi_owner_drop().
 void tsi_cut_sources_fini(struct tsi_cut_sources *sources, struct tess_array **gone);
 
+// Gives up one reference. `gone` is as for tsi_owner_drop().
+void tsi_stamp_release(struct tsi_stamp *stamp, struct tess_array **gone);
+
 // Whether `x` reads a store with the library's own readers.
 bool tsi_stamp_is_store(const struct tess_array *x);
 

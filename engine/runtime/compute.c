@@ -259,7 +259,8 @@ without_last_rechunk(struct tess_array *x)
         return x;
     }
     struct tess_array *made = x->operand[0];
-    bool is_same = made->kind == TSI_NODE_CALL && made->grid.ndim == x->grid.ndim;
+    bool is_same = made->kind == TSI_NODE_CALL && made->grid.ndim == x->grid.ndim &&
+                   made->premises == x->premises;
     for (int a = 0; a < x->grid.ndim && is_same; a++) {
         is_same = x->view.axis[a] == a && x->view.offset[a] == 0 && x->view.stride[a] == 1 &&
                   x->grid.axis[a].size == made->grid.axis[a].size;

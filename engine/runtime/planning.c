@@ -13,6 +13,7 @@
 #include "engine/graph/owner.h"
 #include "engine/optimize/optimize.h"
 #include "engine/runtime/compute.h"
+#include "engine/runtime/premise_check.h"
 #include "engine/runtime/stamp_digest.h"
 
 // The room that is assumed for a cluster whose workers have not joined yet.
@@ -281,6 +282,9 @@ tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *ta
         return TESS_OK;
     }
     const tess_status status = plan_targets(planning);
+    for (int i = 0; i < count && status == TESS_OK && tsi_planning_runs(planning); i++) {
+        tsi_premise_check(targets[i].array);
+    }
     if (planning->purpose == TSI_PURPOSE_COMPUTE && status == TESS_OK) {
         const struct tsi_cut_choice *choice = &planning->choice;
         for (int i = 0; i < choice->cut_count; i++) {

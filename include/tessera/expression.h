@@ -30,6 +30,20 @@ TESS_API bool tess_array_is_cached(tess_array *x);
 // Whether `x` is built from the state of a loop that has been computed in earlier iterations.
 TESS_API bool tess_array_is_in_loop(tess_array *x);
 
+// Whether computing `x` reads memory of the caller that has not been declared constant.
+TESS_API bool tess_array_reads_memory(tess_array *x);
+
+// Declares that the present values of `read` have determined `x`, as they do for tess_unique(). If
+// the memory or the local files behind `read` change, computing `x` or an array that is built from
+// it afterwards writes a warning to standard error. Persisting an array ends this for that array.
+//
+// Fails with the status of an argument, with TESS_EINVAL if the sessions differ or `read` is an
+// uncounted selection, or with TESS_ENOMEM.
+TESS_API tess_status tess_array_watch_sources(tess_array *x, tess_array *read);
+
+// Whether `x` watches sources, and these have certainly not changed.
+TESS_API bool tess_array_is_current(tess_array *x);
+
 // Calls `visit` once for each step that computing `x` would take, starting with the last. `words`
 // contains the id of the step, the number of its operands, their ids, and then a description. A
 // session never reuses an id. Steps with equal descriptions and equal operands produce equal

@@ -365,18 +365,57 @@ is_cached(PyObject *module, PyObject *handle)
 }
 
 static PyObject *
-is_in_loop(PyObject *module, PyObject *handle)
+ask(bool (*question)(tess_array *x), PyObject *handle)
 {
     struct tsi_py_array *x = NULL;
-    (void)module;
     struct tsi_py_session *home =
         tsi_py_bare_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : NULL;
     if (home == NULL) {
         return NULL;
     }
-    const bool is = tess_array_is_in_loop(tsi_py_joined(x));
+    const bool is = question(tsi_py_joined(x));
     tsi_py_leave(home);
     return PyBool_FromLong(is);
+}
+
+static PyObject *
+is_in_loop(PyObject *module, PyObject *handle)
+{
+    (void)module;
+    return ask(tess_array_is_in_loop, handle);
+}
+
+static PyObject *
+reads_memory(PyObject *module, PyObject *handle)
+{
+    (void)module;
+    return ask(tess_array_reads_memory, handle);
+}
+
+static PyObject *
+is_current(PyObject *module, PyObject *handle)
+{
+    (void)module;
+    return ask(tess_array_is_current, handle);
+}
+
+static PyObject *
+watch_sources(PyObject *module, PyObject *args)
+{
+    struct tsi_py_array *both[2] = {NULL};
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O&:watch_sources", tsi_py_bare_handle, &both[0],
+                          tsi_py_bare_handle, &both[1])) {
+        return NULL;
+    }
+    struct tsi_py_session *home = tsi_py_join_unsettled(both, 2);
+    if (home == NULL) {
+        return NULL;
+    }
+    const tess_status status =
+        tess_array_watch_sources(tsi_py_joined(both[0]), tsi_py_joined(both[1]));
+    tsi_py_leave(home);
+    return status == TESS_ENOMEM ? PyErr_NoMemory() : Py_NewRef(Py_None);
 }
 
 PyMethodDef tsi_py_lend_methods[] = {
@@ -387,6 +426,12 @@ PyMethodDef tsi_py_lend_methods[] = {
      "The versions and the handles of the functions behind cuts, or None outside a loop."},
     {"is_in_loop", is_in_loop, METH_O,
      "is_in_loop(x, /)\n--\n\nWhether an expression is built from the state of a loop."},
+    {"reads_memory", reads_memory, METH_O,
+     "reads_memory(x, /)\n--\n\nWhether an expression reads memory that the program may change."},
+    {"is_current", is_current, METH_O,
+     "is_current(x, /)\n--\n\nWhether `x` watches sources, and these have not changed."},
+    {"watch_sources", watch_sources, METH_VARARGS,
+     "watch_sources(x, read, /)\n--\n\nLet computes of `x` warn if a source of `read` changes."},
     {"lenders", lenders, METH_VARARGS,
      "lenders(session, arrays, /)\n--\n\nThe objects whose memory a compute of the arrays reads."},
     {"steps", steps, METH_O,

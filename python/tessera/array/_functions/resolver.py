@@ -4,8 +4,8 @@
 The resolver follows the origins of an array. It replays recorded calls, measures the functions
 whose sizes are unknown, and applies again those whose declarations `corrections.py` has changed.
 Whatever would run a Python function has to wait for a step of the compute, which keeps the results
-that are needed later. What depends on a Python function is made anew in each compute, and so is
-what was found in a Zarr store, whose chunks may be written between computes.
+that are needed later. What depends on a Python function is made anew in each compute.
+`renewals.py` decides that for the other calls.
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ from tessera.array._functions.layouts import Step
 from tessera.array._functions.marshal import MaskedType, needs_grid, plain_type
 from tessera.array._functions.origins import Function, Operation, bare
 from tessera.array._functions.recorded import Call
+from tessera.array._functions.renewals import Renewals, watch_sources
 from tessera.array._functions.watched import Watch, watched
 
 UNCHANGED: list[Any] = []  # in place of the outputs of a step whose declarations hold
-RENEWED_CALLS_MAX = 32  # a longer chain of calls is the state of a loop, and is kept
 
 
 def _steps_of(arrays: Sequence[Any]) -> list[Step]:
@@ -84,7 +84,7 @@ class Resolver:
         self._outputs: dict[Step, list[Any] | None] = {}  # the real ones, or None if they wait
         self._made: dict[Step, tuple[list[Any], list[Any]]] = {}  # inputs, and outputs for those
         self._volatile: set[Step] = set()  # whose outputs depend on Python functions
-        self._renewed: dict[Step, int] = {}  # calls on a store, and the lengths of their chains
+        self._renewals = Renewals(is_lasting)
         self._roots: set[Step] = set()
         self._measurements: dict[str, list[Any]] = {}  # by the keys of functions
         self._measured: dict[str, list[Any]] = {}  # the arrays that those have found
@@ -166,27 +166,9 @@ class Resolver:
         self._volatile.add(step)
         return step.replay(inputs, may_compute=True)
 
-    def _renews(self, call: Call, inputs: list[Any]) -> bool:
-        """Whether later computes have to make a call again, because its store may have changed."""
-        parts = [part for x in inputs for part in arrays_of(x)]
-        earlier = [self._renewed.get(step, 0) for step in _steps_of(call.arrays)]
-        reads_store = (
-            all(earlier) if earlier else any(_core.zarr_sources(_core.alias(x)) for x in parts)
-        )
-        length = 1 + max(earlier, default=0)
-        if self._is_lasting or not reads_store or length > RENEWED_CALLS_MAX:
-            return False
-        if any(map(_core.is_in_loop, parts)):
-            return False
-        self._renewed[call] = length
-        return True
-
     def _called(self, call: Call, inputs: list[Any], how: Scheduling) -> list[Any] | None:
         if self._volatile.isdisjoint(_steps_of(call.arrays)) and not _calls_python(inputs, how):
-            made = call.replay(inputs, may_compute=True)
-            if not self._renews(call, inputs):
-                call.keep(made)
-            return made
+            return self._renewals.outputs(call, _steps_of(call.arrays), inputs)
         return self._without_second_runs(call, inputs, how)
 
     def _without_second_runs(
@@ -317,9 +299,10 @@ class Resolver:
 
     def keep_sizes(self) -> None:
         """Let all later computes use the arrays that placeholders stood for in this one."""
-        for step, (_, made) in self._made.items():
+        for step, ((_, inputs), made) in self._made.items():
             is_open = type(step) is Call and not step.is_final
             if is_open or (type(step) is Function and not step.is_sized):
+                watch_sources(made, inputs)
                 step.made = made
 
     def knows(self, error: UndeclaredError) -> bool:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.collections import arrays_of, is_expression
 from tessera._graph.plan import run_routine
 from tessera._runtime.dry_run import check_may_compute
 from tessera.array._base.calls import make, number_of
@@ -35,7 +36,13 @@ def _count(x: Array) -> None:
     """Compute the sizes of `x`. `--report` lists these calls."""
     resolve(x)
     if not x._is_counted:
+        parts = filter(is_expression, arrays_of(x))
+        selections = [(part, _core.selection_operands(part)) for part in parts]
         run_routine([x], lambda: _core.routines.settle(x))
+        for part, operands in selections:
+            # A task checks the count of its chunk, but an empty chunk has no task.
+            if operands is not None and 0 in part.chunks[operands[2]]:
+                _core.watch_sources(part, operands[1])
         forget_settled_origin(x)
 
 

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Premises: the states of the sources whose values have determined the size or the form of an
+// expression. A compute warns if one of them has changed (engine/runtime/premise_check.h).
+//
+// A node shares the premises of its operands, and keeps them when it becomes a cut. It loses them
+// when it is persisted, because its elements are then fixed on purpose.
+
+#ifndef TSI_GRAPH_PREMISE_H
+#define TSI_GRAPH_PREMISE_H
+
+#include "engine/graph/stamp.h"
+
+struct tsi_premise {
+    struct tsi_stamp *stamp; // the list holds it and its source
+    uint64_t digest;
+    bool is_doubtful; // a change may leave the digest as it is
+    const char *name; // of the array that was built on the premise
+    const char *site;
+};
+
+struct tsi_premises {
+    uint64_t refs;
+    int count;
+    struct tsi_premise items[];
+};
+
+// Gives a node that has just been linked the premises of its operands.
+void tsi_premise_inherit(struct tess_array *node);
+
+// Adds premises to those of `x`. Returns false when memory is out.
+bool tsi_premise_add(struct tess_array *x, const struct tsi_premise *items, int count);
+
+// Removes the premises of `x`. `gone` is as for tsi_owner_drop().
+void tsi_premise_drop(struct tess_array *x, struct tess_array **gone);
+
+#endif
