@@ -333,6 +333,21 @@ def test_a_compute_widens_a_dtype_without_calling_the_function(anywhere, monkeyp
     assert y.dtype == "f4"
 
 
+def test_a_loop_widens_the_dtypes_of_its_steps(anywhere, monkeypatch):
+    from tessera._util import policy
+
+    def step(block):
+        return block * np.float64(0.3) + 1
+
+    monkeypatch.setattr(policy, "widens_dtypes", True)
+    x, values = da.from_array(VALUES, 7), VALUES
+    for _ in range(6):
+        new = x.map_blocks(step, dtype="f4")
+        assert float(abs(new - x).max()) == abs(step(values) - values).max()
+        x, values = new, step(values)
+    assert_array_equal(x.compute(), values, strict=True)
+
+
 def test_a_compute_warns_if_a_task_changes_what_a_translation_has_read(monkeypatch):
     def changing(block):
         SETTINGS["shift"] = [5]

@@ -78,11 +78,13 @@ def _check_warnings() -> None:
     """The engine does not warn of invalid values, so it cannot serve a caller who relies on that."""
     modes = set(np.geterr().values())
     require(modes <= {"ignore", "warn"}, "runs under numpy.errstate")
-    for action, text, category, module, _ in warnings.filters if "warn" in modes else ():
+    for action, text, category, module, _ in warnings.filters:
         if issubclass(RuntimeWarning, category):
             is_general = text is None and module is None
-            is_wanted = action == "error" or (is_general and action in ("always", "all"))
-            require(not is_wanted, f'runs under the filter "{action}" for warnings')
+            is_shown = is_general and action in ("always", "all") and "warn" in modes
+            require(
+                action != "error" and not is_shown, f'runs under the filter "{action}" for warnings'
+            )
             if is_general:
                 return
 
@@ -256,7 +258,7 @@ def expanded(x: Any, inspect: Inspect) -> Sequence[Any] | None:
     _note(handle, decision.reason if isinstance(decision, Refusal) else "")
     handle.guards = None if isinstance(decision, Refusal) else guards
     if isinstance(decision, Refusal):
-        kernel = handle.running.get(x._home) or handle.running.get(None) or handle.kernel
+        kernel = handle.running.get(x._home) or handle.running.get(None)
         if decision.wider and (watch := watch_of(kernel)):
             watch.check_dtype(*decision.wider)  # the compute corrects it, and plans again
         return None

@@ -12,6 +12,7 @@ import numpy as np
 from numpy.lib.array_utils import normalize_axis_index
 
 from tessera.array._base.calls import make
+from tessera.array._ops.convert import asarray
 from tessera.array._translate import arithmetic, nodes
 from tessera.array._translate.arithmetic import BOOL, INT64, cast, combined
 from tessera.array._translate.callables import running
@@ -105,8 +106,10 @@ def _look_up(arrays: Sequence[Any], _: Any) -> Any:
     return make.take(arrays[1], arrays[0], 0)
 
 
-def _take_along(arrays: Sequence[Any], axes: tuple[int, ...]) -> Any:
-    return make.take_along_axis(arrays[0].rechunk({axes[0]: -1}), arrays[1], axes[0])
+def _take_along(arrays: Sequence[Any], axes: tuple[int, ...], may_fail: bool) -> Any:
+    """A later slice does not cross a check, so it cannot skip an invalid index of its chunk."""
+    made = make.take_along_axis(arrays[0].rechunk({axes[0]: -1}), arrays[1], axes[0])
+    return make.require(made, asarray(True), "invalid index") if may_fail else made
 
 
 def _may_fail(indices: Node, length: int) -> bool:
@@ -118,7 +121,8 @@ def _taken_along(x: Node, indices: Node, axis: int) -> Node:
     operands = [
         nodes.broadcast(y, nodes.with_length(others, [axis], y.shape[axis])) for y in (x, indices)
     ]
-    operation = Operation(_take_along, along=(axis,), is_check=_may_fail(indices, x.shape[axis]))
+    may_fail = _may_fail(indices, x.shape[axis])
+    operation = Operation(_take_along, (may_fail,), along=(axis,), is_check=may_fail)
     return nodes.operated(operation, operands, operands[1].shape, x.dtype, x.bounds)
 
 
