@@ -168,10 +168,26 @@ tell_cut_texts(const char *name, const struct tsi_entry *entry)
             length--;
         }
         if (length > 0 && strlen(text) < length) {
-            fprintf(stderr,
-                    "tessera-store: /%s: note: the attribute '%s' is cut at its first null byte\n",
-                    name, json_object_iter_key(at));
+            fprintf(
+                stderr,
+                "tessera-store: /%s: note: the attribute '%s' has null bytes, and is shortened\n",
+                name, json_object_iter_key(at));
         }
+    }
+}
+
+// JSON has no float32, and the dtype of the packing attributes decides that of the decoded values.
+static void
+tell_wider_decoding(const struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
+{
+    struct tsi_cf cf;
+    if (!entry->told.is_group && !shell->reading.decode_cf &&
+        tsi_cf_read(entry, &cf, NULL) == TESS_OK && (cf.has_scale || cf.has_offset) &&
+        cf.decoded == TESS_F32) {
+        fprintf(stderr,
+                "tessera-store: /%s: note: the copy decodes as float64 and not as float32, because "
+                "Zarr does not record the dtype of scale_factor and add_offset\n",
+                name);
     }
 }
 
@@ -211,5 +227,6 @@ tsi_shell_copy(struct tsi_shell *shell, const char *name, const tess_entry *entr
         return tsi_shell_add_to_netcdf(shell, name, entry);
     }
     tell_cut_texts(name, whole);
+    tell_wider_decoding(shell, name, whole);
     return (entry->is_group ? copy_group : copy_array)(shell, name, whole);
 }

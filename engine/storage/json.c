@@ -348,3 +348,17 @@ tsi_json_of_text(const char *text, size_t count)
     tsi_free(wide);
     return value;
 }
+
+json_t *
+tsi_json_of_padded_text(const char *text, size_t count)
+{
+    char *packed = tsi_alloc(count + 1);
+    size_t end = 0;
+    for (size_t i = 0; i < count && packed != NULL; i++) {
+        packed[end] = text[i];
+        end += text[i] != '\0';
+    }
+    json_t *value = packed != NULL ? tsi_json_of_text(packed, end) : NULL;
+    tsi_free(packed);
+    return value;
+}

@@ -47,4 +47,7 @@ json_t *tsi_json_of_elements(const unsigned char *elements, size_t count, tess_d
 // A string of at most `count` bytes, up to a zero. What is not UTF-8 is taken as Latin-1.
 json_t *tsi_json_of_text(const char *text, size_t count);
 
+// The same for text whose zeros do not end it. They are left out, as netCDF4-python does.
+json_t *tsi_json_of_padded_text(const char *text, size_t count);
+
 #endif

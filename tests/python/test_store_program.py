@@ -265,3 +265,11 @@ def test_a_copy_keeps_exact_times_zeros_nested_keys_and_shapes_of_attributes(tmp
     zarr.array(A, store="c", zarr_format=2, dimension_separator="/")
     run("copy c d --format 2")
     assert (tmp_path / "d/0/0").is_file()
+
+
+def test_a_copy_to_zarr_says_that_packed_values_decode_wider():
+    encoding = {"dtype": "i2", "scale_factor": np.float32(0.5), "_FillValue": -1}
+    xarray.Dataset({"t": ("x", np.float32([1, 2]), {}, encoding)}).to_netcdf("from.nc")
+    assert "/t: note: the copy decodes as float64" in run("copy from.nc a.zarr")
+    assert xarray.open_zarr("a.zarr").t.dtype == "f8"
+    assert "note" not in run("copy from.nc b.zarr --decode-cf") + run("copy from.nc c.nc")

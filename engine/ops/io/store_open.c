@@ -58,6 +58,20 @@ warn_of_rounded_mask(const tess_dataset *dataset, const char *name, const struct
     }
 }
 
+// Without an offset, xarray decodes to the dtype of the scale factor.
+static void
+warn_of_integer_scale(const tess_dataset *dataset, const char *name, const struct tsi_entry *entry,
+                      const struct tsi_cf *cf)
+{
+    const json_t *scale = json_object_get(entry->attributes, "scale_factor");
+    if (cf->has_scale && !cf->has_offset &&
+        json_is_integer(json_is_array(scale) ? json_array_get(scale, 0) : scale)) {
+        tsi_log(TSI_LOG_WARNING, "integer scale_factor",
+                "%s: '%s' is decoded to float64; xarray would give integers, which may overflow",
+                dataset->path, name);
+    }
+}
+
 static void
 refuse_group(struct tsi_entry *entry)
 {
@@ -81,6 +95,7 @@ array_of(tess_session *session, const tess_dataset *dataset, const char *name,
     } else if (entry->refusal.status == TESS_OK && dataset->decodes_cf) {
         tsi_cf_read(entry, &cf, &entry->refusal);
         warn_of_rounded_mask(dataset, name, entry);
+        warn_of_integer_scale(dataset, name, entry, &cf);
     }
     if (entry->refusal.status != TESS_OK) {
         tsi_error_prefix(&entry->refusal, "%s%s%s", dataset->path, name[0] != '\0' ? ", " : "",

@@ -77,7 +77,10 @@ text_at(const struct tsi_hdf5_values *values, size_t index)
         return text != NULL ? tsi_json_of_text(text, strlen(text)) : json_string("");
     }
     const size_t bytes = tsi_hdf5.H5Tget_size(values->type);
-    return tsi_json_of_text((char *)values->data + index * bytes, bytes);
+    const char *text = (char *)values->data + index * bytes;
+    return tsi_hdf5.H5Tget_strpad(values->type) == H5T_STR_NULLPAD
+               ? tsi_json_of_padded_text(text, bytes)
+               : tsi_json_of_text(text, bytes);
 }
 
 // Turns the flat list of an attribute with several axes into lists of lists, and takes it over.

@@ -71,7 +71,7 @@ describe_attributes(const struct tsi_netcdf3_header *parsed, struct tsi_netcdf3_
         const struct tsi_netcdf3_attribute *one = &parsed->attributes.items[items.first + i];
         const unsigned char *data = parsed->bytes.items + one->at;
         json_t *value = one->dtype == TESS_NONE
-                            ? tsi_json_of_text((const char *)data, one->count)
+                            ? tsi_json_of_padded_text((const char *)data, one->count)
                             : tsi_json_of_elements(data, one->count, one->dtype, true);
         status = tsi_entry_set_attribute(entry, one->name.chars, value, one->dtype, error);
         if (status == TESS_OK && one->dtype == TESS_NONE) {

@@ -12,10 +12,8 @@ import os
 from collections.abc import Sequence
 
 from tessera._compat.xarray.internals.engines import FileVariable
-from tessera._compat.xarray.saving import SavedFile
+from tessera._compat.xarray.saving import INCOMPLETE, SavedFile
 from tessera.array._ops.io.entry import Entry, NativeDataset
-
-SUFFIX = "_incomplete"
 
 
 def _is_absent(dataset: NativeDataset, variable: FileVariable) -> bool:
@@ -28,7 +26,7 @@ def _is_absent(dataset: NativeDataset, variable: FileVariable) -> bool:
 
 
 def _free_name(variable: FileVariable) -> str:
-    stem, taken = f"{variable.name}{SUFFIX}", variable.names_in_group()
+    stem, taken = f"{variable.name}{INCOMPLETE}", variable.names_in_group()
     names = itertools.chain([stem], (f"{stem}_{number}" for number in itertools.count(2)))
     return next(name for name in names if name not in taken)
 

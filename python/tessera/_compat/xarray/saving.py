@@ -9,14 +9,19 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import functools
 import os
 from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tessera._compat.xarray.internals import managers
 from tessera._graph.collections import lazy_variables, variables_of
+from tessera._util.warnings import warn
 from tessera.array._ops.io.drafts import Draft, draft_of
+from tessera.array._ops.io.entry import Entry, NativeDataset
 from tessera.array._ops.io.working_copy import LockedError
+
+INCOMPLETE = "_incomplete"  # ends the name of a variable that a failed write has left
 
 # While xarray prepares a deferred write: its files, by the names of their drafts.
 deferred_files = contextvars.ContextVar[dict[str, "SavedFile"]]("deferred_files")
@@ -53,6 +58,19 @@ def _paths_of_variables(dataset: Any, group: str | None) -> list[str]:
     return [f"{group or ''}/{path}/{name}" for path, node in nodes for name in node.variables]
 
 
+def _warn_of_leftovers(path: str, variables: Sequence[str]) -> None:
+    """Warn if the file has what a failed write has left of a variable that is now appended."""
+    with contextlib.suppress(OSError, ValueError, KeyError):  # the file or the group may be new
+        file = NativeDataset(path, None)
+        members = functools.cache(lambda group: set(Entry(file, group.strip("/"))))
+        for group, _, name in (f"{one}{INCOMPLETE}".rpartition("/") for one in variables):
+            if name in members(group) and f"{group}/{name}" not in variables:
+                warn(
+                    f"to_netcdf: the file keeps the variable {name!r}, which a failed write has "
+                    "left, because NetCDF cannot delete it; pass it to drop_variables on opening"
+                )
+
+
 def _draft_for(target: Any, size: int) -> Draft | None:
     name = os.fspath(target) if isinstance(target, os.PathLike) else target
     if not isinstance(name, str) or "://" in name or name.endswith(".gz"):
@@ -83,7 +101,8 @@ def drafted(
                 continue
             file = files.get(draft.name) or SavedFile(draft, [] if mode == "a" else None)
             if file.changes is not None:
-                file.changes += _paths_of_variables(dataset, group)
+                file.changes += (paths := _paths_of_variables(dataset, group))
+                _warn_of_leftovers(draft.path, paths)
             # The engine refuses a locked file too, unless it can share the handle that has locked it.
             with contextlib.suppress(LockedError):
                 chosen[index] = stack.enter_context(file.transaction(keeps_contents=mode == "a"))

@@ -10,7 +10,9 @@ from collections.abc import Mapping
 from itertools import accumulate, pairwise, product
 from typing import TYPE_CHECKING, Any
 
+from tessera import _core
 from tessera._graph.sources import Sources
+from tessera._util.warnings import warn
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.store import store
 
@@ -20,12 +22,41 @@ if TYPE_CHECKING:
 __all__ = ["to_hdf5"]
 
 
+def _is_source(x: Array) -> bool:
+    """Whether `x` is the direct result of `from_array`."""
+    words = memoryview(_core.steps(x)[0]).cast("Q")  # each step follows its length and a flag
+    results = _core.function_results(x.session, (x,))
+    return len(words) == words[0] + 2 or any(
+        handle.is_source and one._node == x._node for handle, _, one in results
+    )
+
+
+def _stored_dtype(path: str, x: Array) -> Any:
+    """Return the dtype of `x`, with the labels of its source if that is an enumeration of h5py."""
+    dtypes = (getattr(one, "dtype", None) for one in Sources([x]).objects)
+    labelled = [one for one in dtypes if "enum" in (getattr(one, "metadata", None) or ())]
+    if x.dtype.metadata or x.dtype not in labelled:
+        return x.dtype
+    if _is_source(x):
+        return labelled[0]
+    warn(
+        f"to_hdf5: {path!r} is computed from an enumeration, and is stored without its labels; "
+        "to keep them, create the dataset first"
+    )
+    return x.dtype
+
+
+def _chunking(x: Array, chunks: Any) -> Any:
+    return chunks if chunks is not True else x.chunksize if x.ndim and x.size else None
+
+
 def _require(file: Any, arrays: Mapping[str, Array], chunks: Any, **options: Any) -> list[Any]:
     """A dataset for each array."""
     datasets = []
     for path, x in arrays.items():
-        chunking = chunks if chunks is not True else x.chunksize if x.ndim and x.size else None
-        datasets.append(file.require_dataset(path, x.shape, x.dtype, chunks=chunking, **options))
+        chunking = _chunking(x, chunks)
+        dtype = x.dtype if path in file else _stored_dtype(path, x)
+        datasets.append(file.require_dataset(path, x.shape, dtype, chunks=chunking, **options))
     return datasets
 
 
@@ -61,7 +92,10 @@ def _stage(h5py: Any, filename: Any, arrays: Mapping[str, Array], stage: Any) ->
     with h5py.File(filename, "r") as file:
         for path in filter(file.__contains__, arrays):
             file.require_dataset(path, arrays[path].shape, arrays[path].dtype)
-    staged = _require(stage, {str(i): x for i, x in enumerate(arrays.values())}, True)
+    staged = [
+        stage.create_dataset(str(i), x.shape, x.dtype, chunks=_chunking(x, True))
+        for i, x in enumerate(arrays.values())
+    ]
     store(list(arrays.values()), staged)
     return staged
 
