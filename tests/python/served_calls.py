@@ -6,11 +6,13 @@ import functools
 import os
 import sys
 import time
+import warnings
 
 import cloudpickle
 import dask
 import dask.array as da
 import dask.bag as db
+import h5py
 import numpy as np
 import pandas as pd
 import pint
@@ -193,6 +195,19 @@ def test_replacing_an_input_in_a_graph_warns():
     for key, result in (call.key, call + 1), ((x.name, 0), x + 1):
         with pytest.warns(UserWarning, match="replacing the task"):
             dask.get(dict(result.dask) | {key: np.zeros(1)}, result.__dask_keys__())
+
+
+def test_replacing_a_source_in_a_graph_warns(tmp_path):
+    da.ones(2, chunks=1).to_zarr(tmp_path / "a.zarr")
+    with h5py.File(tmp_path / "a.h5", "w") as file:
+        sources = da.from_array(file.create_dataset("x", data=np.ones(2)), chunks=1)
+        for x in (da.from_zarr(tmp_path / "a.zarr") + 1, sources + 1):
+            graph = dict(x.dask)
+            (key,) = (key for key in graph if str(key).startswith("original-"))
+            with warnings.catch_warnings(action="error", category=UserWarning):
+                dask.get(graph | dict((x * 2).dask), x.__dask_keys__())
+            with pytest.warns(UserWarning, match="replacing the task 'original-"):
+                dask.get(graph | {key: np.zeros(2)}, x.__dask_keys__())
 
 
 def test_closing_a_cluster_before_a_forgotten_call_has_ended_warns():

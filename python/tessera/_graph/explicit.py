@@ -36,6 +36,7 @@ ARRAY_NAME = re.compile("array-[0-9a-f]{32}")
 KEYS = (str, bytes, int, float, tuple)
 
 named_arrays = weakref.WeakValueDictionary[str, Any]()  # those whose names have been asked for
+shown_sources = weakref.WeakValueDictionary[str, Any]()  # by their keys `original-…` in graphs
 _supplied = contextvars.ContextVar[Sequence[Any]]("supplied")  # the inputs of the running Node
 
 
@@ -302,13 +303,22 @@ def _chunk_by_key(key: Any, array_of: Callable[[str], Any], what: str) -> Delaye
     return Lazy(x, key[1:]).delayed()
 
 
+def _is_as_shown(key: Any, task: Any) -> bool:
+    """Whether a graph still has the task or the source that Tessera has put under this key."""
+    if type(key) is str and key.startswith("original-"):
+        value = task.value if type(task).__name__ == "DataNode" else task
+        return value is shown_sources.get(key)
+    return Lazy.of(task) is not None
+
+
 def _warn_of_replaced_inputs(
     graph: Mapping[Hashable, Any], converter: _Converter, what: str
 ) -> None:
     """A `Lazy` task computes its own inputs, so another task under such a key would go unnoticed."""
     shown = frozenset[str]().union(*converter.shown)
     for key in graph.keys() - converter.made.keys() if shown else ():
-        if (key[0] if type(key) is tuple and key else key) in shown and not Lazy.of(graph[key]):
+        name = key[0] if type(key) is tuple and key else key
+        if name in shown and not _is_as_shown(key, graph[key]):
             warn(
                 f"{what}: replacing the task {key!r} has no effect on the arrays and delayed values "
                 "that were computed from it; build them again from the new input"

@@ -8,6 +8,7 @@ on the layers of its inputs, but its tasks do not name their keys.
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import functools
 import importlib
@@ -20,7 +21,7 @@ from tessera import _core
 from tessera._compat.dask import installed
 from tessera._compat.dask.lineage import inputs_of, originals_of
 from tessera._graph.collections import has_grid, tasks_of
-from tessera._graph.explicit import Lazy
+from tessera._graph.explicit import Lazy, shown_sources
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
 from tessera._graph.visualize import Graph
@@ -121,13 +122,17 @@ class _Layering:
             self._add(layer_name(x), x)
         for reader, x in self._waiting:  # which grows
             self._add_inputs(reader, x, len(collections) + INPUT_LAYERS_MAX)
-        shown = frozenset(name for name, x in self._waiting if not _reads_bytes(x))
-        for name, x in self._waiting:
-            self.layers[name] = _materialized(_layer(x, shown))
+        names = {name for name, x in self._waiting if not _reads_bytes(x)}
         for x in collections:
             for key, source in originals_of(x).items() if _given_graph(x) is None else ():
+                with contextlib.suppress(TypeError):  # it may not support weak references
+                    source = shown_sources.setdefault(key, source)  # noqa: PLW2901
+                    names.add(key)
                 self.layers[key], self.dependencies[key] = _materialized({key: source}), set()
                 self.dependencies[layer_name(x)].add(key)
+        shown = frozenset(names)
+        for name, x in self._waiting:
+            self.layers[name] = _materialized(_layer(x, shown))
 
     def _add(self, name: str, x: Any) -> None:
         if (graph := _given_graph(x)) is not None:
