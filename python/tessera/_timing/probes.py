@@ -23,7 +23,7 @@ from tessera._runtime import sessions
 from tessera._serialize.identity import Remembered
 from tessera._timing import text
 from tessera._timing.ledger import Account, Kind, Ledger, Site
-from tessera._timing.stacks import account_of, site_of
+from tessera._timing.stacks import account_of, is_importing, site_of
 from tessera._util.imports import when_imported
 
 SAMPLE_SECONDS = 0.005
@@ -130,7 +130,8 @@ class Report:
 
     def _new_call(self, call: Function, deferred: Any, *args: Any) -> None:
         call()
-        self._notes(deferred).account = self._new_account("delayed call")
+        if not is_importing(sys._getframe()):  # libraries wrap their functions in `delayed` then
+            self._notes(deferred).account = self._new_account("delayed call")
 
     def _new_grid(self, call: Function, grid: Any, *args: Any) -> None:
         call()

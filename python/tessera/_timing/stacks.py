@@ -49,6 +49,11 @@ def site_of(innermost: FrameType | None) -> Site | None:
     return None
 
 
+def is_importing(innermost: FrameType | None) -> bool:
+    """Whether a stack runs the body of a module that is not the user's."""
+    return any(owner == IMPORT for owner, _ in _outwards(innermost))
+
+
 def account_of(innermost: FrameType | None) -> Account:
     """Return the account of a thread that runs neither a task nor an engine program."""
     owners = [owner for owner, _ in _outwards(innermost) if owner not in (PYTHON, "numpy")]
