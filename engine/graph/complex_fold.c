@@ -31,6 +31,25 @@ fold_pairs(enum tsi_reduction reduction, const char *name, struct tess_array *x,
     return tsi_complex_of(tsi_reduce_of(reduction, name, pairs, axes_of(rule), rule->ddof), name);
 }
 
+// NumPy divides the sum by a complex count, so a part that is not finite makes the other one NaN.
+static struct tess_array *
+mean(const char *name, struct tess_array *x, const struct tsi_node_reduce *rule)
+{
+    struct tess_array *parts = fold_pairs(TSI_REDUCE_MEAN, name, x, rule);
+    if (parts->status != TESS_OK) {
+        return parts;
+    }
+    const struct tess_array one = {
+        .name = name,
+        .kind = TSI_NODE_CONST,
+        .dtype = parts->dtype,
+        .grid = parts->grid,
+        .constant = tsi_scalar_from_f64(parts->dtype, 1.0),
+    };
+    return tsi_complex_apply(TSI_OP_DIVIDE,
+                             (struct tess_array *[]){parts, tsi_node_make(x->session, &one)});
+}
+
 // The variance of both parts together: that of the distances in the plane.
 static struct tess_array *
 variance(const char *name, struct tess_array *x, const struct tsi_node_reduce *rule)
@@ -122,8 +141,9 @@ tsi_complex_reduce(struct tess_array *x, const char *name, const struct tsi_node
     char text[TSI_OPERANDS_TEXT_MAX];
     switch (rule->reduction) {
     case TSI_REDUCE_SUM:
-    case TSI_REDUCE_MEAN:
         return fold_pairs(rule->reduction, name, x, rule);
+    case TSI_REDUCE_MEAN:
+        return mean(name, x, rule);
     case TSI_REDUCE_PROD:
         return product(x, rule->axes, rule->keepdims);
     case TSI_REDUCE_VAR:

@@ -26,6 +26,10 @@ assert da.nanargmax(lazy([[np.nan, 1, np.nan]]), 0).compute().tolist() == [-1, 0
 assert da.nanargmin(lazy([np.nan, 1])).compute() == 1
 assert (2 ** lazy([2, -1])).compute().tolist() == [4, 0]
 np.convolve(lazy([1, np.inf]), np.ones(5), "same").compute()
+assert da.quantile(lazy([1, 2, np.inf]), 0.9).compute() == np.inf
+assert da.percentile(lazy([1, 2, np.inf]), 20).compute() == 1.4
+assert da.histogram(lazy([0, 0]), [0, 1], weights=lazy(np.int8([99, 99])))[0].compute() == 198
+assert da.histogram(lazy([0, 0]), [0, 1], weights=lazy(np.uint8([99, 99])))[0].compute() == 198
 packed = {"dtype": "i2", "scale_factor": 0.1, "_FillValue": -32768}
 values = {"fits": [3276.7, np.nan], "high": [3276.8, 0], "low": [0, -np.inf]}
 variables = {name: xr.Variable("x", lazy(v), encoding=packed) for name, v in values.items()}
@@ -46,7 +50,10 @@ def test_a_compute_warns_once_of_each_kind_of_invalid_values(place, tmp_path):
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == 0, done.stderr
     subjects = [line.split(": ")[1] for line in done.stderr.splitlines() if "from tessera" in line]
-    assert sorted(subjects) == ["convolve", "nanargmax", "power", "saving 'high'", "saving 'low'"]
+    assert sorted(subjects) == [
+        *("convolve", "histogram", "nanargmax", "power", "quantile"),
+        *("saving 'high'", "saving 'low'"),
+    ]
 
 
 def lazy(values):
@@ -174,3 +181,66 @@ def test_the_spacing_of_every_float16_is_numpys():
     values = np.arange(2**16, dtype="u2").view("f2")
     with np.errstate(all="ignore"):
         assert_array_equal(da.spacing(values).compute(), np.spacing(values), strict=True)
+
+
+@pytest.mark.parametrize("function", [np.mean, np.nanmean])
+@pytest.mark.parametrize("dtype", ["c8", "c16"])
+def test_a_complex_mean_of_parts_that_are_not_finite(function, dtype):
+    odd = [complex(np.inf, 1), complex(2, -np.inf), complex(np.nan, 1), 3 - 1j]
+    values = np.array([odd, [1 + 1j] * 4, [2j] * 4], dtype)
+    with np.errstate(all="ignore"):
+        expected = function(values, axis=0)
+    found = function(lazy(values), axis=0).compute()
+    assert_allclose(found.view(found.real.dtype), expected.view(found.real.dtype), rtol=1e-6)
+
+
+@pytest.mark.parametrize("source", ["f2", "f4", "f8"])
+@pytest.mark.parametrize("target", ["i1", "u1", "i2", "u2", "i4", "u4", "i8", "u8"])
+def test_casts_wrap_around_in_dask_mode(source, target, monkeypatch):
+    monkeypatch.setattr(policy, "overflows_like_numpy", True)
+    values = [0.9, -0.9, -1, 127.5, 256, -200, 300, 40000, -40000]
+    if target not in ("u4", "u8"):  # for which NumPy's result depends on the vector instructions
+        values += [] if source == "f2" else [3e9, -3e9, 1e19, np.nan, np.inf, -np.inf]
+    values = np.array(values, source)
+    with np.errstate(all="ignore"):
+        expected = values.astype(target)
+    x = lazy(values)
+    assert_array_equal(x.astype(target).compute(), expected, strict=True)
+    assert_array_equal(x[x != 300].astype(target).compute(), expected[values != 300])
+    assert_array_equal(x.map_blocks(np.copy).astype(target).compute(), expected)
+
+
+@pytest.mark.parametrize("decimals", [2, -2, 400, -400])
+@pytest.mark.parametrize("dtype", ["f2", "f4", "f8", "c16"])
+def test_around_overflows_in_dask_mode(dtype, decimals, monkeypatch):
+    monkeypatch.setattr(policy, "overflows_like_numpy", True)
+    values = np.array([np.finfo(dtype).max / 2, 1.005, -250, 0, np.nan], dtype)
+    with np.errstate(all="ignore"):
+        expected = np.around(values, decimals)
+    assert_array_equal(da.around(lazy(values), decimals).compute(), expected, strict=True)
+
+
+def test_where_does_not_keep_masks_silently(monkeypatch):
+    masked = np.ma.masked_less(VALUES, 0)
+    arguments = masked > 2, masked, np.ma.masked_equal(-VALUES, 1)
+    kept = np.ma.where(*arguments).filled(99)
+    with pytest.warns(UserWarning, match="keeps the masks"):
+        assert_array_equal(da.where(*map(lazy, arguments)).compute().filled(99), kept)
+    monkeypatch.setattr(policy, "drops_masks_in_where", True)
+    found = np.where(lazy(arguments[0]), lazy(masked), arguments[2]).compute()
+    assert type(found) is np.ndarray
+    assert_array_equal(found, np.where(*arguments))
+    assert_array_equal(da.ma.where(*map(lazy, arguments)).compute().filled(99), kept)
+
+
+@pytest.mark.parametrize("length", [8, 9, 12])
+def test_phases_differ_from_numpys_only_where_rounding_decides_them(length):
+    values = np.random.default_rng(0).integers(-2, 3, (200, length)).astype(float)
+    for ours, theirs in ((da.fft.fft, np.fft.fft), (da.fft.rfft, np.fft.rfft)):
+        found, expected = ours(da.from_array(values)).compute(), theirs(values)
+        differs = abs(np.angle(found) - np.angle(expected)) > 1e-9
+        assert np.all(abs(expected.imag[differs]) < 1e-14)
+        assert_allclose(found, expected, atol=1e-14)
+        with np.errstate(invalid="ignore"):
+            infinite = np.where(np.eye(length), np.inf, 1)
+            assert_array_equal(np.isfinite(ours(lazy(infinite))), np.isfinite(theirs(infinite)))

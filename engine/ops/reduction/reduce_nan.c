@@ -68,7 +68,11 @@ TSI_BUILD(nanprod, tess_array *x, tess_axes axes)
 
 TSI_BUILD(nanmean, tess_array *x, tess_axes axes)
 {
-    return narrow(mean(builder, x, axes), x);
+    tess_array *made = mean(builder, x, axes);
+    if (tsi_complex_is(made)) { // as in a mean, an infinite part makes the other one NaN
+        made = tess_divide(made, tess_cast(tsi_array_number(x, 1.0), made->dtype));
+    }
+    return narrow(made, x);
 }
 
 TSI_BUILD(nanvar, tess_array *x, tess_axes axes, double ddof)

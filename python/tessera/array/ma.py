@@ -21,11 +21,13 @@ from tessera._util import warnings as _warnings
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.missing import explain_missing as _explain_missing
 from tessera.array._classes.dispatch import adapt as _adapt
+from tessera.array._classes.dispatch import dispatch as _dispatch
 from tessera.array._classes.masked import MaskedArray as MaskedArray
 from tessera.array._classes.masked import are_known_to_differ
 from tessera.array._classes.masked import masked as _masked
 from tessera.array._functions.origins import is_recorded, with_fallback
 from tessera.array._ops.convert import asarray
+from tessera.array._ops.elementwise.table import where as _plain_where
 from tessera.array._ops.reduction.table import Axis
 
 if TYPE_CHECKING:
@@ -543,7 +545,7 @@ def where(condition: Any, x: Any = None, y: Any = None) -> Any:
         The chosen elements, which are masked where they or the condition are. Without `x` and `y`,
         the result of `nonzero(condition)`.
     """
-    return da.where(_masked(condition), x, y)
+    return _dispatch("where", _plain_where, (_masked(condition), x, y), {})
 
 
 def ones_like(a: Any, **options: Any) -> MaskedArray:

@@ -18,6 +18,7 @@ from tessera._runtime.chunk_sizes import largest
 from tessera.array._base.calls import make
 from tessera.array._encodings import time_statistics as statistics
 from tessera.array._ops.reduction.table import grouped
+from tessera.array._ops.statistics.quantile import with_infinity_warning
 
 LENGTHS_MAX = 16  # different sizes of groups that get an operation each
 CHUNK_ELEMENTS = 2**24  # of a result, unless the chunks of the operand have more
@@ -110,7 +111,8 @@ def _quantile(x: Any, codes: Any, size: int, name: str, q: Any, skips: bool) -> 
     else:
         by, axis = da.asarray(codes), x.ndim - codes.ndim
         parts = [make.groupby_quantile(x, by, axis, size, float(one), skips) for one in shares]
-        return da.stack(parts) if np.ndim(q) else parts[0]
+        made = da.stack(parts) if np.ndim(q) else parts[0]
+        return with_infinity_warning(name, made) if name == "quantile" else made
     return made if np.ndim(q) else made[0]
 
 

@@ -92,16 +92,17 @@ def _encode(usual: Function, /, var: Any, *args: Any, **keywords: Any) -> Any:
 
 @wraps("xarray.coding.variables:NonStringCoder.encode")
 def _convert_for_file(usual: Function, /, self: Any, variable: Any, name: Any = None) -> Any:
-    """Warn of floats that do not fit the stored integers. They saturate, where NumPy's wrap around."""
+    """Warn of floats that do not fit the stored integers."""
     encoded = usual(self, variable, name)
     x = variable._data
     if not is_expression(x) or x.dtype.kind != "f" or encoded.dtype.kind not in "iu":
         return encoded
     limits, rounded = np.iinfo(encoded.dtype), x.astype(np.promote_types(x.dtype, "f4")).round()
     overflows = (rounded < float(limits.min)) | (rounded >= float(limits.max + 1))
+    fate = "wrap around" if policy.overflows_like_numpy else "are stored as its limits"
     message = (
-        f"saving {ascii(name)[:60]}: values that do not fit {encoded.dtype.name} are stored as its "
-        "limits; change dtype, scale_factor or add_offset in the encoding"
+        f"saving {ascii(name)[:60]}: values that do not fit {encoded.dtype.name} {fate}; "
+        "change dtype, scale_factor or add_offset in the encoding"
     )
     return encoded.copy(deep=False, data=make.warn_unless(encoded._data, ~overflows, message))
 

@@ -9,12 +9,14 @@ which is never split into chunks. `array/_encodings/dispatch.py` has the operati
 from __future__ import annotations
 
 import datetime
+import functools
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Backing
+from tessera._util import policy
 from tessera.array._base.adapt import refusal
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import dtype_name, dtype_of, is_encoded
@@ -106,6 +108,30 @@ def time_scalar(value: Any) -> Any:
     return np.datetime64(value) if isinstance(value, datetime.date) else np.timedelta64(value)
 
 
+@functools.cache
+def numpy_saturates() -> bool:
+    """Whether NumPy converts a float that is too large to the greatest integer, as on ARM."""
+    with np.errstate(all="ignore"):
+        return bool(np.array([1e30]).astype("int64")[0] > 0)
+
+
+def _elementwise(name: str, *operands: Any) -> Any:
+    return _core.map(_core.ELEMENTWISE[name][0], *operands)
+
+
+def _wrapped(x: Any, dtype: np.dtype[Any]) -> Array:
+    """Convert floats as NumPy does: to a signed integer of the processor, which is then wrapped."""
+    if numpy_saturates():
+        return make.cast(make.cast(x, "int32") if dtype.itemsize < 4 else x, dtype.name)
+    wide = np.dtype("int32" if dtype.itemsize < 4 or dtype == "int32" else "int64")
+    x, lowest = make.cast(x, "float32") if x.itemsize < 4 else x, int(np.iinfo(wide).min)
+    fits = _elementwise("less", x, -float(lowest))
+    made = make.cast(_elementwise("where", fits, make.cast(x, wide.name), lowest), dtype.name)
+    if dtype == "uint64":
+        made = _elementwise("where", _elementwise("greater", x, 0), make.cast(x, "uint64"), made)
+    return made
+
+
 def cast(x: Any, dtype: Any) -> Array:
     """Convert the elements of `x` as NumPy's `astype` does."""
     kind = dtype_of(dtype)
@@ -113,6 +139,7 @@ def cast(x: Any, dtype: Any) -> Array:
     if backing is not None:
         return backing.cast(kind)
     if x._encoded is None and x._origin is None and not is_encoded(kind):
-        return make.cast(x, dtype_name(kind))
+        wraps = policy.overflows_like_numpy and kind.kind in "iu" and x.dtype.kind == "f"
+        return _wrapped(x, kind) if wraps else make.cast(x, dtype_name(kind))
     made: Array = x._converted(kind)
     return made

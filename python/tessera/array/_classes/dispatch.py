@@ -15,14 +15,18 @@ from functools import partial
 from types import FunctionType
 from typing import Any, cast
 
+import numpy as np
+
 from tessera import _core
 from tessera._graph.collections import Masked, arrays_of
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
 from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped
+from tessera._util.warnings import warn
 from tessera.array._base import shortcuts
-from tessera.array._base.adapt import DASK_NAMES, MASKS, UNSIZED, need_of
+from tessera.array._base.adapt import DASK_NAMES, MASKS, UNSIZED, has_mask, need_of
 from tessera.array._base.declare import Function
+from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._classes.frames import ELEMENTWISE, apply_to_frames
 from tessera.array._functions import recorded
 from tessera.array._ops.sort.producers import RULES
@@ -130,6 +134,19 @@ def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[s
     return function(*args, **options)
 
 
+def _where_of_masked(function: Callable[..., Any], args: Any) -> Any:
+    """NumPy's `where` ignores masks. Only `ma.where` keeps them."""
+    if policy.drops_masks_in_where:
+        args = [x.data if isinstance(x, Masked) else x for x in args]
+        args = [np.asarray(x) if np.ma.isMaskedArray(x) else x for x in args]
+    elif clearness(args) != CLEAR:
+        warn(
+            "where: the result keeps the masks of the arguments, whereas NumPy and Dask drop them; "
+            "call ma.where to keep them, or pass ma.getdata(x) to drop them"
+        )
+    return dispatch("where", function, args, {})
+
+
 def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
     """Return a function that passes its calls to `dispatch`, and knows Dask's parameter names."""
     names, joins = DASK_NAMES.get(name, ()), name in JOINING
@@ -148,6 +165,8 @@ def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
         may_take_frames = policy.keeps_frames and name in ELEMENTWISE
         if may_take_frames and (made := apply_to_frames(name, args, options)) is not NotImplemented:
             return made
+        if name == "where" and len(args) == 3 and not options and any(map(has_mask, args)):
+            return _where_of_masked(function, args)
         return dispatch(name, function, args, options)
 
     return function if function.__name__ in NOT_DISPATCHED else call

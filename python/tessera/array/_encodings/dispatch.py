@@ -19,7 +19,7 @@ import tessera.array as da
 from tessera import _core
 from tessera._graph.plan import explained
 from tessera._serialize.registry import registered
-from tessera.array._base.adapt import MASKS, need_of
+from tessera.array._base.adapt import MASKS, has_mask, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._base.encoded import cast, storage_of, stored
 from tessera.array._encodings import moves, strings, times
@@ -57,9 +57,14 @@ def _is_repeatable(name: str) -> bool:
     return name not in (*IMMEDIATE, *REPLAYED) and not name.startswith("random_")
 
 
+def _where(*operands: Any) -> Any:
+    """Unlike the public `where`, this keeps masks in both modes."""
+    return (da.ma.where if any(map(has_mask, operands)) else da.where)(*operands)
+
+
 def _public(name: str) -> Any:
     """The function of the package, which takes masked arrays too."""
-    return getattr(da, name)
+    return _where if name == "where" else getattr(da, name)
 
 
 def _routine(name: str, *args: Any) -> Any:

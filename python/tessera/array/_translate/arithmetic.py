@@ -7,7 +7,6 @@ a check at run time.
 
 from __future__ import annotations
 
-import functools
 import math
 import operator
 from collections.abc import Sequence
@@ -17,6 +16,7 @@ import numpy as np
 
 from tessera import _core
 from tessera.array._base.calls import make, routine
+from tessera.array._base.encoded import numpy_saturates
 from tessera.array._translate import nodes
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Bounds, Node, Operation
@@ -82,18 +82,11 @@ def _converted(x: Node, dtype: np.dtype[Any]) -> Node:
     return nodes.operated(Operation(_apply, ("cast", dtype.name)), [x], x.shape, dtype, bounds)
 
 
-@functools.cache
-def _saturates() -> bool:
-    """Whether NumPy converts a float that is too large to the greatest integer, as on ARM."""
-    with np.errstate(all="ignore"):
-        return bool(np.array([1e30]).astype(INT64)[0] > 0)
-
-
 def _truncated(x: Node, dtype: np.dtype[Any]) -> Node:
     """Convert floats as C does: to a signed integer of the processor, which is then wrapped."""
     wide = INT32 if dtype.itemsize < 4 or dtype == INT32 else INT64
     made, lowest = _converted(x, wide), nodes.bounds_of(wide)[0]
-    if not _saturates():
+    if not numpy_saturates():
         made = where(combined("less", x, -float(lowest), BOOL), made, lowest)
     made = _converted(made, dtype)
     if dtype == np.uint64:

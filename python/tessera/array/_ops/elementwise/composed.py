@@ -4,12 +4,14 @@
 from __future__ import annotations
 
 import functools
+import math
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
+from tessera._util import policy
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray, chunked_alike, operand
 from tessera.array._ops.elementwise.large_integers import INT64, with_integers_fitted
@@ -142,7 +144,12 @@ def around(a: Any, decimals: int = 0, out: Any = None) -> Array:
     >>> da.asarray([0.25, 1.234, 15.0]).round(1).compute()
     array([ 0.2,  1.2, 15. ])
     """
-    return assigned_to_out("around", make.around(asarray(a), decimals), out)
+    x = asarray(a)
+    made = make.around(x, decimals)
+    if policy.overflows_like_numpy and decimals != 0 and x.dtype.kind in "fc":
+        unit, whole = math.prod([10.0] * min(abs(decimals), 309)), FUNCTIONS["round"]
+        made = whole(x * unit) / unit if decimals > 0 else whole(x / unit) * unit
+    return assigned_to_out("around", made, out)
 
 
 def nan_to_num(

@@ -246,7 +246,8 @@ def where(condition: Any, x: Any = None, y: Any = None) -> Array | tuple[Array, 
 
     Notes
     -----
-    If an argument is a masked array, so is the result. Dask drops the mask.
+    If an argument is a masked array, so is the result, with a warning. Under `python -m tessera`,
+    the masks are dropped as in NumPy and Dask. `ma.where` always keeps them.
 
     Examples
     --------

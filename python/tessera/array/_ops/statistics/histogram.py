@@ -153,8 +153,15 @@ def histogram(
         raise ValueError("histogram: normed= is deprecated; use density= instead")
     x = asarray(a)
     edges = histogram_bin_edges(x, bins, range, weights)
-    x, each = _unselected(x, _weights(weights, bool))
-    return make.histogram(x, asarray(edges), each, bool(density)), edges
+    given = _weights(weights, bool)
+    x, each = _unselected(x, given)
+    made = make.histogram(x, asarray(edges), each, bool(density))
+    if given is not None and given.dtype.kind in "iu" and given.itemsize < 8 and not density:
+        message = (
+            f"histogram: a sum of weights does not fit {given.dtype}, where NumPy wraps around"
+        )
+        made = make.warn_unless(made, made.astype(given.dtype) == made, message)
+    return made, edges
 
 
 def histogramdd(

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.collections import has_grid
 from tessera.array._base.calls import make, routine
 from tessera.array._base.chunks import axes_of
 from tessera.array._ops.convert import WEAK, asarray
@@ -38,6 +39,7 @@ METHODS = (
     "inverted_cdf",
     "closest_observation",
 )
+INTERPOLATING = METHODS[: METHODS.index("lower")]
 
 
 def _median(name: str, a: Any, axis: Axis, keepdims: bool, out: Any, where: Any) -> Array:
@@ -170,6 +172,25 @@ def _dtype_by_shares(x: Array, q: Any) -> Any:
     return (asarray(0, x.dtype) * (asarray(q) / 1)).dtype
 
 
+def with_infinity_warning(name: str, made: Array) -> Array:
+    """Return interpolated quantiles, whose compute warns if one is infinite."""
+    if has_grid(made) or made.dtype.kind != "f":
+        return made
+    message = f"{name}: a quantile next to an infinity is that infinity, where NumPy may give NaN"
+    return make.warn_unless(made, ~FUNCTIONS["isinf"](made), message)
+
+
+def unchecked(name: str, x: Array, q: Any, axis: Axis, method: str, keepdims: bool) -> Array:
+    """Return the quantiles of the engine, without weights."""
+    is_at_ends = not isinstance(q, _core.Array) and np.asarray(q).dtype.kind in "iu"
+    if method == "linear" and is_at_ends and name.endswith("quantile") and x.dtype.kind in "iu":
+        method = "lower"  # NumPy returns elements then
+    shares = _shares(name, q, 100 if name.endswith("percentile") else 1)
+    dtype = _dtype_by_shares(x, q) if method in INTERPOLATING else None
+    folded = axes_of(axis, x.ndim, name), keepdims
+    return routine(name)(asarray(x, dtype), shares, folded, METHODS.index(method))
+
+
 def _quantile(
     name: str,
     a: Any,
@@ -184,22 +205,19 @@ def _quantile(
     if isinstance(axis, str):  # Dask's percentile() has the method here
         method = axis
         axis = None
-    whole = 100 if name.endswith("percentile") else 1
-    x, shares, method = asarray(a), _shares(name, q, whole), interpolation or method
+    x, method = asarray(a), interpolation or method
     if method not in METHODS:
         raise ValueError(f"{name}: method must be one of {', '.join(METHODS)}, not {method!r}")
-    is_at_ends = whole == 1 and not isinstance(q, _core.Array) and np.asarray(q).dtype.kind in "iu"
-    if method == "linear" and is_at_ends and x.dtype.kind in "iu":  # NumPy returns elements then
-        method = "lower"
-    axes = axes_of(axis, x.ndim, name)
-    dtype = _dtype_by_shares(x, q) if METHODS.index(method) < METHODS.index("lower") else None
-    made = routine(name)(asarray(x, dtype), shares, (axes, keepdims), METHODS.index(method))
+    made = unchecked(name, x, q, axis, method, keepdims)
+    if method in INTERPOLATING and x.dtype.kind == "f":
+        made = with_infinity_warning(name, made)
     if weights is not None:
         if method != "inverted_cdf":
             raise ValueError(f"{name}: only the method 'inverted_cdf' takes weights")
         if not isinstance(weights, _core.Array) and np.any(np.asarray(weights) < 0):
             raise ValueError(f"{name}: a weight is negative")
-        each = weights_of(name, x, weights, axes)
+        whole, axes = 100 if name.endswith("percentile") else 1, axes_of(axis, x.ndim, name)
+        each, shares = weights_of(name, x, weights, axes), _shares(name, q, whole)
         axes = tuple(range(x.ndim)) if axes is None else axes
         found = _weighted(x, make.ravel(shares) / whole, axes, each, name.startswith("nan"))
         total = each.sum(axes, float)

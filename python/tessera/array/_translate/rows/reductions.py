@@ -345,10 +345,9 @@ def _argsort(a: Any, /, axis: Any = -1, kind: Any = None, *, stable: Any = None)
 
 def _ranks(arrays: Sequence[Any], axes: tuple[int, ...], name: str, q: Any, method: str) -> Any:
     """The first axis has length 1, and receives the quantiles."""
-    function = getattr(quantiles, name)
     if q is None:
-        return function(arrays[0], axis=axes, keepdims=True)
-    made = function(arrays[0], list(q), axis=axes, keepdims=True, method=method)
+        return getattr(quantiles, name)(arrays[0], axis=axes, keepdims=True)
+    made = quantiles.unchecked(name, arrays[0], list(q), axes, method, True)
     return make.slice(make.swapaxes(made, 0, axes[0] + 1), (0,))
 
 
