@@ -17,7 +17,6 @@ import zarr
 from calling import LOCAL
 from tessera.array._ops.io.destination import Destination
 from tessera.distributed import Client, LocalCluster, Lock
-from tessera.utils import SerializableLock
 from test_store_program import in_a_room  # noqa: F401
 from test_worker_writes import DATA, VALUES, WRITES, routes  # noqa: F401
 
@@ -86,7 +85,7 @@ def test_workers_write_whole_chunks_once_and_the_client_the_edges(client, shards
         return block
 
     x = da.from_array(VALUES, (2, 3)).map_blocks(counted, meta=np.empty((0, 0), int))
-    x.store(target, regions=np.s_[2:13, 3:10])
+    x.store(target, regions=np.s_[2:13, 3:10], lock=False)
     expected = np.full(target.shape, -1)
     expected[2:13, 3:10] = VALUES
     equal(target[:], expected)
@@ -172,6 +171,29 @@ def cached_store(path):
     return Cached(zarr.storage.LocalStore(os.path.abspath(path)))
 
 
+def indexed_store(path):
+    """Like a DBM file, it reads the list of its keys only when it is opened."""
+
+    class Indexed(zarr.storage.WrapperStore):
+        def __init__(self, store):
+            super().__init__(store)
+            self.known = set()
+
+        async def get(self, key, prototype, byte_range=None):
+            return await super().get(key, prototype) if key in self.known else None
+
+        async def set(self, key, value):
+            self.known.add(key)
+            await super().set(key, value)
+
+        def __setstate__(self, state):
+            vars(self).update(state)
+            root = self._store.root
+            self.known = {str(one.relative_to(root)) for one in root.rglob("*")}
+
+    return Indexed(zarr.storage.LocalStore(os.path.abspath(path)))
+
+
 def repository():
     return icechunk.Repository.create(icechunk.local_filesystem_storage(os.path.abspath("ice")))
 
@@ -181,6 +203,7 @@ PRIVATE = {
     "memory of fsspec": lambda: f"memory://{os.urandom(8).hex()}",
     "zip": lambda: zarr.storage.ZipStore(os.path.abspath("a.zip"), mode="w"),
     "cache": lambda: cached_store("a"),
+    "index": lambda: indexed_store("a"),
     "session": lambda: repository().writable_session("main").store,
     "forked session": lambda: repository().writable_session("main").fork().store,
 }
@@ -190,7 +213,7 @@ PRIVATE = {
 def test_the_client_writes_what_a_copy_would_lose(client, routes, kind):  # noqa: F811
     target = zarr.create_array(PRIVATE[kind](), name="v", **FORM)
     equal(target[:], -1)
-    da.from_array(VALUES, (3, 2)).store(target)
+    da.from_array(VALUES, (3, 2)).store(target, lock=False)
     equal(target[:], VALUES)
     assert routes.pop().startswith("written by the client") and not routes
     keys = zarr.core.sync.collect_aiterator(target.store.list())
@@ -213,12 +236,13 @@ def test_a_worker_that_lacks_the_marker_does_not_write(client, monkeypatch):
     assert os.listdir("a") == ["zarr.json"]
 
 
-@pytest.mark.parametrize("make", [threading.Lock, SerializableLock, Lock])
-def test_workers_hold_a_lock_only_if_it_spans_processes(client, routes, make):  # noqa: F811
-    target = zarr.create_array(os.path.abspath("a"), **FORM)
+@pytest.mark.parametrize("make", [threading.Lock, Lock, lambda: True])
+def test_the_client_writes_what_may_need_a_lock(client, make):
+    store, writes = logged_store("a")
+    target = zarr.create_array(store, **FORM)
     da.from_array(VALUES, 6).store(target, lock=make())
     equal(target[:], VALUES)
-    assert (routes == {BY_PYTHON}) == (make is Lock)
+    assert {pid for _, pid in writes()} == {os.getpid()}
 
 
 @pytest.mark.parametrize("make", [np.zeros_like, zarr.array])

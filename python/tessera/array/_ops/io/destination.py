@@ -76,6 +76,10 @@ class Destination:
         self.storing: Any = None  # the write of the library, from its beginning to its end
         self.writer: Any = None  # the array whose computation writes the chunks
 
+    @property
+    def is_locked(self) -> bool:
+        return not isinstance(self.lock, contextlib.nullcontext)
+
     @cached_property
     def spans(self) -> list[list[tuple[int, int]]]:
         """The start and stop of each chunk along each axis."""

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Proves that another process writes to the same storage as an array of zarr-python in this one.
 
-The client puts an object with a random name beside the chunks. The other process must find it and
-change it, and the client must then read the new content. A copy of a store that lives in memory,
-caches what it reads or keeps its changes for a later commit fails one of these steps.
+The client puts an object with a random name beside the chunks. The other process must find it,
+change it and add a second one, and the client must then read both. A copy of a store that lives in
+memory, caches objects or an index, or keeps its changes for a later commit fails one of these steps.
 """
 
 from __future__ import annotations
@@ -26,6 +26,11 @@ class Marker:
 
     def __init__(self, array: Any, name: str | None = None) -> None:
         self.array, self.name = array, name or f"{os.urandom(8).hex()}.partial"
+
+    @property
+    def reply(self) -> Marker:
+        """The object that a copy of the array adds."""
+        return Marker(self.array, f"reply-{self.name}")
 
     @property
     def _key(self) -> str:
@@ -94,7 +99,7 @@ class _BoundedFile(io.BytesIO):
 
 
 def pickled(value: Any) -> Pickled:
-    """Pickle a target or a lock for a cluster. A large store in memory raises before it is copied."""
+    """Pickle a target for a cluster. A large store in memory raises before it is copied."""
     file, classes = _BoundedFile(), set[type]()
 
     class Pickler(pickling.pickler_class()):  # type: ignore[misc]
@@ -116,17 +121,10 @@ def answer(target: bytes, name: str, is_first: bool) -> str | None:
     marker = Marker(pickling.loads(target), name)
     if marker.read() is None:
         return "a copy of the target does not reach the same store"
-    own = marker if is_first else Marker(marker.array)
-    own.write(ANSWER)
-    if own is not marker:
+    if is_first:
+        marker.write(ANSWER)
+        marker.reply.write(ANSWER)
+    else:
+        (own := Marker(marker.array)).write(ANSWER)
         own.remove()
     return None
-
-
-def try_lock(lock: bytes, is_first: bool) -> str | None:
-    """Return None if a copy of a pickled lock that the client holds is held too."""
-    own = pickling.loads(lock)
-    if own.acquire(False) is False:
-        return None
-    own.release()
-    return "the given lock does not exclude the client"

@@ -14,15 +14,21 @@ from collections.abc import Callable, Hashable
 from functools import partial
 from typing import Any, NamedTuple
 
-from tessera._graph.cluster import Queue
+from tessera._graph.cluster import NO_CLIENT, Queue
 from tessera.array._ops.io.destination import Destination
-from tessera.array._ops.io.markers import Marker, answer, pickled, try_lock
+from tessera.array._ops.io.markers import Marker, answer, pickled
 from tessera.array._ops.io.zarr_region import Address, bucket_of, directory_of, is_writable_array
 
 BY_ENGINE = "written by the workers"
 BY_PYTHON = "written by the workers, through zarr-python"
 EDGES = "; the client writes the stored chunks that the region covers in part"
+UNSEEN = "the client does not see what the workers write"
 SMALL_BYTES = 2**20  # a single chunk below this size does not repay loading zarr-python on workers
+# Stores with one file or object for each key, whose writers need not exclude each other.
+LOCK_FREE_STORES = (
+    *("LocalStore", "FsspecStore", "ObjectStore", "UrlStore"),
+    *("DirectoryStore", "NestedDirectoryStore", "FSStore"),  # of zarr-python 2
+)
 
 
 class Route(NamedTuple):
@@ -37,6 +43,11 @@ class _Proof(NamedTuple):
 
 def _by_client(destination: Destination, obstacle: str) -> Route:
     return Route(f"written by the client: {obstacle}", [destination])
+
+
+def _keeps_keys_apart(target: Any) -> bool:
+    kind = type(getattr(target, "chunk_store", target.store))
+    return kind.__module__.startswith(("zarr.", "tessera.")) and kind.__name__ in LOCK_FREE_STORES
 
 
 def _failure(what: str, error: Exception) -> str:
@@ -67,7 +78,7 @@ class Router:
             marker.ask()
             obstacle = ask(marker)
             if obstacle is None and not marker.is_answered():
-                obstacle = "the client does not see what a copy of the target writes"
+                obstacle = UNSEEN
         except Exception as error:
             obstacle = _failure("the store cannot be tested with a marker", error)
         return _Proof(obstacle, marker)
@@ -93,15 +104,16 @@ class Router:
 
     def _copy_obstacle(self, data: bytes, marker: Marker) -> str | None:
         """A copy in this process is tried first, so that a store in memory is not sent anywhere."""
-        if answer(data, marker.name, True) is not None or not marker.is_answered():
+        self._markers.append(reply := marker.reply)
+        if answer(data, marker.name, True) or not (marker.is_answered() and reply.is_answered()):
             return "the target keeps its data or its changes in the client's memory"
+        reply.remove()
         marker.ask()
-        return self._queue.obstacle_found_by(answer, data, marker.name)
+        obstacle = self._queue.obstacle_found_by(answer, data, marker.name)
+        return obstacle or (None if reply.is_answered() else UNSEEN)
 
     def _python_proof(self, target: Any) -> _Proof:
         """Find out whether the workers can write to their copies of an array of zarr-python."""
-        if not self._queue.takes_code():
-            return _Proof("it needs zarr-python, and the workers do not allow pickle")
         try:
             sent, store = pickled(target), pickled(getattr(target, "chunk_store", target.store))
         except Exception as error:
@@ -110,27 +122,19 @@ class Router:
         ask = partial(self._copy_obstacle, sent.data)
         return self._once(key, partial(self._marked, target, ask))
 
-    def _lock_proof(self, destination: Destination) -> _Proof:
-        try:
-            data = pickled(destination.given_lock).data
-            with destination.lock:
-                return _Proof(self._queue.obstacle_found_by(try_lock, data))
-        except Exception as error:
-            return _Proof(_failure("the given lock cannot be used by the workers", error))
-
     def _by_python(self, whole: Destination) -> Route | str:
         """Return the route, or the obstacle to it."""
+        if not self._queue.takes_code():
+            return "it needs zarr-python, and the workers do not allow pickle"
+        if whole.is_locked and not _keeps_keys_apart(whole.target):
+            return "its store may need the lock; pass lock=False if it does not"
         inner, edges = whole.divided()
         if inner is None:
             return "it needs zarr-python, and covers stored chunks only in part"
         if whole.x.npartitions == 1 and whole.x.nbytes < SMALL_BYTES:
             return "it needs zarr-python, and is one small chunk"
-        proof = self._python_proof(whole.target)
-        obstacle = proof.obstacle
-        if obstacle is None and whole.given_lock is not None:
-            obstacle = self._once(id(whole.given_lock), partial(self._lock_proof, whole)).obstacle
-        if obstacle is not None:
-            return obstacle
+        if (proof := self._python_proof(whole.target)).obstacle is not None:
+            return proof.obstacle
         inner = inner.aligned()
         inner.begin_in_python(proof.marker)
         return Route(BY_PYTHON + EDGES * bool(edges), [inner, *edges])
@@ -162,14 +166,18 @@ class Router:
             return _by_client(destination, "the compute reads a target")
         if not is_writable_array(destination.target):
             return _by_client(destination, "the target is not a Zarr array")
+        # Such writes take turns anyway, and a worker that dies would never release the lock.
+        if destination.given_lock is not None:
+            return _by_client(destination, "it needs the given lock")
         if isinstance(native := self._by_engine(destination), Route):
             return native
         found = self._by_python(destination)
         return found if isinstance(found, Route) else _by_client(destination, native or found)
 
     def obstacle_to_copying(self, target: Any) -> str | None:
-        """Return why the workers' copies of a Zarr array cannot be written, or None."""
-        return self._python_proof(target).obstacle if is_writable_array(target) else None
+        """Return why the workers' copies of a Zarr array cannot be written, if that is known."""
+        obstacle = self._python_proof(target).obstacle if is_writable_array(target) else None
+        return None if obstacle == NO_CLIENT else obstacle
 
     def confirm(self) -> None:
         """After the tasks: raise if a worker that has joined meanwhile reaches another bucket."""
