@@ -90,7 +90,10 @@ def test_explain_names_the_route_and_writes_nothing(cluster):
             lazy(DATA).to_zarr("c", compute=False),
             xr.DataTree.from_dict({"g": lazy(DATA)}).to_zarr("d", compute=False),
         ],
-        "client: the target is not a Zarr array": [x.store(np.empty(x.shape), compute=False)],
+        "client: the target is not a Zarr array": [
+            x.store(np.empty(x.shape), compute=False),
+            x.astype("M8[s]").store(VALUES.astype("M8[s]"), compute=False),
+        ],
         "client: the compute reads a target": [da.from_zarr(target).store(target, compute=False)],
         "depends on a delayed target": [x.store(tessera.delayed(target), compute=False)],
         "compressed by the tasks": [lazy(DATA[["v5"]]).to_netcdf("e.nc", compute=False)],

@@ -64,7 +64,7 @@ class Plan:
         return graph
 
     def _explained(self, form: int) -> str:
-        arrays = self._task_graph.arrays
+        arrays = [x if x._encoded is None else _core.annotated(x) for x in self._task_graph.arrays]
         text = str(_core.routines.explain_many(arrays, form)) if arrays else ""
         if text.startswith("explain: "):
             raise ValueError(text)

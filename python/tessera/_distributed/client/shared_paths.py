@@ -22,6 +22,7 @@ NAME_BYTES_MAX = 1023  # in a question
 PENDING = b"?"  # the answer of a worker that is still waiting for a server
 PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.005, 0.5
 PATIENCE_SECONDS = 120.0  # for a worker that is alive
+RUNNER_SECONDS = 3.0  # after which a worker has reported the memory of a runner, if it has one
 
 Row = dict[str, Any]
 
@@ -82,13 +83,16 @@ def obstacle_to_uploading(
 
 def _outcome(dispatcher: Any, row: Row, call: Any) -> str | None:
     """Wait for a call that only one worker can run, unless that worker goes away."""
-    end = clock.now() + PATIENCE_SECONDS
-    while clock.now() < end:
+    start = clock.now()
+    while (waited := clock.now() - start) < PATIENCE_SECONDS:
         try:
             error = call.error(PAUSE_SECONDS_MAX)
         except TimeoutError:
-            if all(one["id"] != row["id"] for one in dispatcher.status()["workers"]):
+            alive = [one for one in dispatcher.status()["workers"] if one["id"] == row["id"]]
+            if not alive:
                 return None
+            if waited > RUNNER_SECONDS and not alive[0]["runner_bytes"]:
+                return "there is no runner to test the target"
         else:
             return f"the test raises {type(error).__name__}" if error else call.value()
     return "Python does not answer"
