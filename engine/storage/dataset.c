@@ -147,25 +147,12 @@ name_of_hdf5(const struct tess_dataset *dataset, const struct tsi_disk_file *fil
     return is_same ? dataset->given : dataset->path;
 }
 
-// `*entry` is replaced if the description has to wait for a server, and begins again.
 static tess_status
 describe_hdf5(const struct tess_dataset *dataset, struct tsi_ranges *ranges, const char *name,
               struct tsi_entry **entry, struct tsi_error *error)
 {
-    ranges->ahead_count = 1;
     ranges->file.name = ranges->is_remote ? dataset->path : name_of_hdf5(dataset, &ranges->file);
-    tess_status status = tsi_hdf5_catalog_describe(dataset->hdf5, ranges, name, *entry, error);
-    while (status == TESS_RUNNING && (status = tsi_ranges_fetch(ranges, error)) == TESS_OK) {
-        struct tsi_entry *fresh = tsi_entry_new();
-        if (fresh == NULL) {
-            return tsi_entry_no_memory(error);
-        }
-        fresh->wants_details = (*entry)->wants_details;
-        tess_entry_free((tess_entry *)*entry);
-        *entry = fresh;
-        status = tsi_hdf5_catalog_describe(dataset->hdf5, ranges, name, fresh, error);
-    }
-    return status;
+    return tsi_hdf5_catalog_describe(dataset->hdf5, ranges, name, entry, error);
 }
 
 static tess_status

@@ -128,7 +128,7 @@ recognize_netcdf(struct tess_dataset *dataset, struct tsi_ranges *ranges, struct
                              ? tsi_netcdf3_new(ranges, &dataset->netcdf3, error)
                              : find_hdf5(ranges, &is_hdf5, error);
     if (is_hdf5) {
-        dataset->hdf5 = tsi_hdf5_catalog_new();
+        dataset->hdf5 = tsi_hdf5_catalog_new(ranges);
         status = dataset->hdf5 != NULL ? TESS_OK : tsi_entry_no_memory(error);
     }
     return status;

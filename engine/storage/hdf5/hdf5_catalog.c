@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
+// What hdf5_direct.h cannot describe is left to the library.
+//
 // The library needs about a megabyte for an open file, and programs open thousands of them. So only
 // the file that was described last stays open, with its cache of metadata but without a descriptor.
 
@@ -8,11 +10,13 @@
 #include <string.h>
 
 #include "engine/base/checksum.h"
+#include "engine/storage/hdf5/hdf5_direct.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
 #include "engine/storage/hdf5/hdf5_entry.h"
 
-// Under TSI_LOCK_HDF5, as `last` is.
 struct tsi_hdf5_catalog {
+    struct tsi_hdf5_direct *direct; // or NULL
+    // These two are under TSI_LOCK_HDF5, as `last` is.
     struct tsi_hdf5_scales scales;
     bool was_opened;
 };
@@ -33,9 +37,13 @@ close_last(void)
 }
 
 struct tsi_hdf5_catalog *
-tsi_hdf5_catalog_new(void)
+tsi_hdf5_catalog_new(struct tsi_ranges *ranges)
 {
-    return tsi_calloc(1, sizeof(struct tsi_hdf5_catalog));
+    struct tsi_hdf5_catalog *catalog = tsi_calloc(1, sizeof *catalog);
+    if (catalog != NULL) {
+        catalog->direct = tsi_hdf5_direct_new(ranges);
+    }
+    return catalog;
 }
 
 void
@@ -51,6 +59,7 @@ tsi_hdf5_catalog_free(struct tsi_hdf5_catalog *catalog)
         tsi_hdf5_leave(TESS_OK, NULL);
     }
     tsi_hdf5_scales_fini(&catalog->scales);
+    tsi_hdf5_direct_free(catalog->direct);
     tsi_free(catalog);
 }
 
@@ -71,9 +80,9 @@ make_last(struct tsi_hdf5_catalog *catalog, const char *name, struct tsi_error *
     return status;
 }
 
-tess_status
-tsi_hdf5_catalog_describe(struct tsi_hdf5_catalog *catalog, struct tsi_ranges *ranges,
-                          const char *name, struct tsi_entry *entry, struct tsi_error *error)
+static tess_status
+ask_library(struct tsi_hdf5_catalog *catalog, struct tsi_ranges *ranges, const char *name,
+            struct tsi_entry *entry, struct tsi_error *error)
 {
     struct tsi_hdf5_input input = {.ranges = ranges};
     entry->told.format = "hdf5";
@@ -92,4 +101,38 @@ tsi_hdf5_catalog_describe(struct tsi_hdf5_catalog *catalog, struct tsi_ranges *r
         input.failure.status = status = TESS_OK;
     }
     return tsi_hdf5_leave(status, error);
+}
+
+static tess_status
+start_again(struct tsi_entry **entry, struct tsi_error *error)
+{
+    struct tsi_entry *fresh = tsi_entry_new();
+    if (fresh == NULL) {
+        return tsi_entry_no_memory(error);
+    }
+    fresh->wants_details = (*entry)->wants_details;
+    tess_entry_free((tess_entry *)*entry);
+    *entry = fresh;
+    return TESS_OK;
+}
+
+tess_status
+tsi_hdf5_catalog_describe(struct tsi_hdf5_catalog *catalog, struct tsi_ranges *ranges,
+                          const char *name, struct tsi_entry **entry, struct tsi_error *error)
+{
+    tess_status status = TESS_OK;
+    if (catalog->direct != NULL && !(*entry)->wants_details) {
+        status = tsi_hdf5_lock_input(&(struct tsi_hdf5_input){.ranges = ranges}, error);
+        if (status != TESS_OK || tsi_hdf5_direct_describe(catalog->direct, ranges, name, *entry)) {
+            return status;
+        }
+        status = start_again(entry, error);
+    }
+    ranges->ahead_count = 1;
+    status = status == TESS_OK ? ask_library(catalog, ranges, name, *entry, error) : status;
+    while (status == TESS_RUNNING && (status = tsi_ranges_fetch(ranges, error)) == TESS_OK) {
+        status = start_again(entry, error);
+        status = status == TESS_OK ? ask_library(catalog, ranges, name, *entry, error) : status;
+    }
+    return status;
 }

@@ -9,13 +9,13 @@
 #include "engine/storage/ranges.h"
 
 // NULL when memory is out.
-struct tsi_hdf5_catalog *tsi_hdf5_catalog_new(void);
+struct tsi_hdf5_catalog *tsi_hdf5_catalog_new(struct tsi_ranges *ranges);
 void tsi_hdf5_catalog_free(struct tsi_hdf5_catalog *catalog);
 
-// As a tsi_entry_describe. Returns TESS_RUNNING if blocks have to be fetched first; it is then
-// called again, with a new entry.
+// As a tsi_entry_describe. `*entry` is replaced if the description has to start again, for
+// example after waiting for a server.
 tess_status tsi_hdf5_catalog_describe(struct tsi_hdf5_catalog *catalog, struct tsi_ranges *ranges,
-                                      const char *name, struct tsi_entry *entry,
+                                      const char *name, struct tsi_entry **entry,
                                       struct tsi_error *error);
 
 #endif

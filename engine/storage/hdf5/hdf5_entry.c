@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Groups and datasets of HDF5. A contiguous dataset is a flat array, which tasks read without the
-// library. A chunked one is a layout whose codecs are its filters, if all are known here.
+// Groups and datasets of HDF5, as the library describes them.
 
 #include "engine/storage/hdf5/hdf5_entry.h"
 
@@ -9,29 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/base/dtype.h"
-#include "engine/kernel/kernel.h"
 #include "engine/storage/hdf5/hdf5_details.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
+#include "engine/storage/hdf5/hdf5_layout.h"
 #include "engine/storage/hdf5/hdf5_names.h"
-#include "engine/storage/netcdf/netcdf4.h"
-
-// Of the pieces in which the library reads what has no chunks.
-#define PIECE_BYTES (INT64_C(1) << 20)
-
-// With the numbers that are registered for them.
-static const struct {
-    H5Z_filter_t number;
-    enum tsi_codec_kind kind;
-} filters[] = {
-    {H5Z_FILTER_DEFLATE, TSI_CODEC_ZLIB},
-    {H5Z_FILTER_SHUFFLE, TSI_CODEC_SHUFFLE},
-    {H5Z_FILTER_FLETCHER32, TSI_CODEC_FLETCHER32},
-    {307, TSI_CODEC_BZ2},
-    {32000, TSI_CODEC_LZF},
-    {32001, TSI_CODEC_BLOSC},
-    {32015, TSI_CODEC_ZSTD},
-};
 
 // A member that cannot be read is listed, and refused when it is described.
 static bool
@@ -67,65 +47,36 @@ list_members(hid_t group, struct tsi_entry *entry, struct tsi_error *error)
     return status;
 }
 
-static tess_status
+static void
 add_filter(struct tsi_entry *entry, hid_t creation, unsigned index)
 {
-    struct tsi_layout *layout = &entry->layout;
-    struct tsi_error *refusal = &entry->refusal;
     char name[64] = "";
     unsigned flags = 0;
     unsigned first = 0;
     size_t count = 1;
     const H5Z_filter_t number =
         tsi_hdf5.H5Pget_filter2(creation, index, &flags, &count, &first, sizeof name, name, NULL);
-    entry->told.deflate_level += number == H5Z_FILTER_DEFLATE && first <= 9 ? (int)first : 0;
-    entry->told.has_shuffle |= number == H5Z_FILTER_SHUFFLE;
-    entry->told.has_fletcher32 |= number == H5Z_FILTER_FLETCHER32;
-    for (size_t i = 0; i < sizeof filters / sizeof filters[0]; i++) {
-        if (filters[i].number == number) {
-            const struct tsi_codec codec = {.kind = filters[i].kind,
-                                            .width = number == H5Z_FILTER_SHUFFLE ? (int)first : 0};
-            return tsi_codecs_add(&layout->codecs, codec, refusal);
-        }
-    }
-    layout->is_for_library = true;
-    if (tsi_hdf5.H5Zfilter_avail(number) <= 0) {
-        return tsi_error_unsupported(
-            refusal, TESS_EFORMAT,
+    if (!tsi_hdf5_layout_filter(entry, number, first) && tsi_hdf5.H5Zfilter_avail(number) <= 0) {
+        tsi_error_unsupported(
+            &entry->refusal, TESS_EFORMAT,
             "the filter '%s' (%d) is not supported without a plug-in of HDF5, in HDF5_PLUGIN_PATH",
             name, number);
     }
-    return TESS_OK;
 }
 
 static void
 set_chunks(struct tsi_entry *entry, hid_t creation, bool is_big_endian)
 {
-    struct tsi_layout *layout = &entry->layout;
-    hsize_t size[H5S_MAX_RANK] = {0};
-    tsi_hdf5.H5Pget_chunk(creation, H5S_MAX_RANK, size);
-    entry->told.chunks.ndim = layout->shape.ndim;
-    for (int a = 0; a < layout->shape.ndim; a++) {
-        entry->told.chunks.size[a] = layout->chunk[a] = (int64_t)size[a];
+    hsize_t stored[H5S_MAX_RANK] = {0};
+    int64_t size[TESS_NDIM_MAX];
+    tsi_hdf5.H5Pget_chunk(creation, H5S_MAX_RANK, stored);
+    for (int a = 0; a < TESS_NDIM_MAX; a++) {
+        size[a] = (int64_t)stored[a];
     }
-    tess_status status = is_big_endian
-                             ? tsi_codecs_add_swap(&layout->codecs, layout->dtype, &entry->refusal)
-                             : TESS_OK;
-    for (int i = 0; i < tsi_hdf5.H5Pget_nfilters(creation) && status == TESS_OK; i++) {
-        status = add_filter(entry, creation, (unsigned)i);
-    }
-    layout->codecs.count = layout->is_for_library ? 0 : layout->codecs.count;
-}
-
-static void
-set_pieces(struct tsi_layout *layout)
-{
-    int64_t left = PIECE_BYTES / (int64_t)tess_dtype_bytes(layout->dtype);
-    layout->is_for_library = true;
-    for (int a = layout->shape.ndim - 1; a >= 0; a--) {
-        const int64_t size = layout->shape.size[a] > 0 ? layout->shape.size[a] : 1;
-        layout->chunk[a] = size < left ? size : left;
-        left /= layout->chunk[a];
+    tsi_hdf5_layout_chunks(entry, size, is_big_endian);
+    for (int i = 0; i < tsi_hdf5.H5Pget_nfilters(creation) && entry->refusal.status == TESS_OK;
+         i++) {
+        add_filter(entry, creation, (unsigned)i);
     }
 }
 
@@ -144,17 +95,12 @@ set_virtual(struct tsi_entry *entry, hid_t dataset)
     entry->layout.location.path = path;
 }
 
-// Records that only other variables have read as NetCDF's default fill value, unless HDF5 has one.
-static void
-set_fill_of_netcdf(struct tsi_layout *layout, hid_t dataset)
+static bool
+has_own_fill(hid_t creation)
 {
-    const hid_t creation = tsi_hdf5.H5Dget_create_plist(dataset);
     H5D_fill_value_t kind = H5D_FILL_VALUE_ERROR;
     tsi_hdf5.H5Pfill_value_defined(creation, &kind);
-    tsi_hdf5_drop(creation);
-    if (kind != H5D_FILL_VALUE_USER_DEFINED) {
-        layout->fill[0] = tsi_netcdf4_default_fill(layout->dtype);
-    }
+    return kind == H5D_FILL_VALUE_USER_DEFINED;
 }
 
 // Strings are left to other readers, which loop for ever on a damaged heap.
@@ -171,13 +117,14 @@ check_strings(hid_t dataset, hid_t type)
     }
 }
 
+// A dataset `is_short` if other variables have more records.
 static void
-set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi_disk_file *file)
+set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi_disk_file *file,
+            bool is_short)
 {
-    struct tsi_layout *layout = &entry->layout;
     bool is_big_endian = false;
-    entry->told.dtype = layout->dtype = tsi_hdf5_dtype(type, &is_big_endian);
-    if (layout->dtype == TESS_NONE) {
+    entry->told.dtype = tsi_hdf5_dtype(type, &is_big_endian);
+    if (entry->told.dtype == TESS_NONE) {
         const H5T_class_t kind = tsi_hdf5.H5Tget_class(type);
         tsi_error_unsupported(&entry->refusal, TESS_EDTYPE, "elements of %s type have no dtype",
                               kind == H5T_STRING     ? "a string"
@@ -190,40 +137,29 @@ set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi
     const H5D_layout_t kind = tsi_hdf5.H5Pget_layout(creation);
     const bool has_outside_files = tsi_hdf5.H5Pget_external_count(creation) != 0;
     entry->padding = tsi_hdf5_padding(type);
-    if (tsi_hdf5.H5Pget_fill_value(creation, type, layout->fill) >= 0) {
-        tsi_kernel_swap(is_big_endian ? 2 : 0, layout->fill,
-                        tess_dtype_bytes(tsi_dtype_part(layout->dtype)));
-        entry->told.fill_value = entry->fill;
-    }
     const bool is_remote = tsi_hdf5_input->ranges->is_remote;
-    if (!is_remote) {
-        layout->location = (struct tsi_location){.backend = TSI_BACKEND_FILE,
-                                                 .path = file->name,
-                                                 .state = tsi_disk_state_with_fingerprint(file)};
+    tsi_hdf5_layout_begin(entry, is_remote ? NULL : file);
+    uint64_t fill[2] = {0};
+    if (tsi_hdf5.H5Pget_fill_value(creation, type, fill) >= 0) {
+        tsi_hdf5_layout_fill(entry, fill, is_big_endian);
     }
-    layout->shape = entry->told.shape;
-    layout->keys = is_remote ? TSI_KEYS_HDF5 : TSI_KEYS_PLAIN;
-    tsi_flat_order(layout->shape.ndim, false, layout->order);
     if (is_remote && (kind == H5D_VIRTUAL || has_outside_files)) {
         tsi_error_unsupported(
             &entry->refusal, TESS_EFORMAT,
             "virtual and externally stored datasets are not supported on a server");
     } else if (kind == H5D_CONTIGUOUS && !has_outside_files &&
                tsi_hdf5.H5Dget_storage_size(dataset) > 0) {
-        tsi_entry_set_flat(entry, file, (int64_t)tsi_hdf5.H5Dget_offset(dataset), false,
-                           is_big_endian);
-        tsi_entry_check_flat(entry, (uint64_t)file->info.st_size);
+        tsi_hdf5_layout_contiguous(entry, file, (int64_t)tsi_hdf5.H5Dget_offset(dataset),
+                                   is_big_endian);
     } else if (kind == H5D_CHUNKED) {
         set_chunks(entry, creation, is_big_endian);
     } else {
-        set_pieces(layout);
+        tsi_hdf5_layout_pieces(entry);
     }
     if (kind == H5D_VIRTUAL && !is_remote) {
         set_virtual(entry, dataset);
     }
-    if (!entry->is_flat && entry->refusal.status == TESS_OK) {
-        tsi_layout_measure(layout, &entry->refusal);
-    }
+    tsi_hdf5_layout_end(entry, is_short && !has_own_fill(creation));
     tsi_hdf5_drop(creation);
 }
 
@@ -288,16 +224,11 @@ describe_dataset(struct tsi_hdf5_scales *scales, hid_t dataset, struct tsi_entry
     }
     if (status == TESS_OK) {
         const hid_t type = tsi_hdf5.H5Dget_type(dataset);
-        set_storage(entry, dataset, type, &file);
+        set_storage(entry, dataset, type, &file,
+                    memcmp(entry->told.shape.size, size, sizeof entry->told.shape.size) != 0);
         status = tsi_hdf5_labels(type, entry, error);
         tsi_hdf5_drop(type);
     }
-    if (entry->told.dtype != TESS_NONE &&
-        memcmp(entry->told.shape.size, size, sizeof entry->told.shape.size) != 0) {
-        set_fill_of_netcdf(&entry->layout, dataset);
-    }
-    memcpy(entry->fill, entry->layout.fill, sizeof entry->fill);
-    tsi_entry_unpad(entry->padding, entry->told.dtype, entry->fill, 1);
     tsi_disk_close(&file);
     return status;
 }
