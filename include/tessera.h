@@ -78,6 +78,7 @@
 #include "tessera/dlpack.h"
 #include "tessera/store.h"
 #include "tessera/series.h"
+#include "tessera/files.h"
 #include "tessera/profile.h"
 #include "tessera/expression.h"
 #include "tessera/value.h"

@@ -18,6 +18,7 @@
 #include "engine/base/excerpt.h"
 #include "engine/storage/flat.h"
 #include "engine/storage/layout.h"
+#include "engine/storage/netcdf/joined.h"
 
 #define TICK_NS (20 * TSI_MILLISECOND)
 #define COARSE_TICK_NS (2 * TSI_SECOND) // of file systems whose times are whole seconds
@@ -107,12 +108,36 @@ add_chunks(struct tsi_files_digest *digest, struct tsi_recipe *recipe)
     tsi_files_digest_add(digest, path);
 }
 
+static void
+add_joined(struct tsi_files_digest *digest, struct tsi_recipe *recipe)
+{
+    struct tsi_joined joined = {0};
+    tsi_joined_pass(recipe, &joined);
+    struct tsi_joined_piece piece = {0};
+    for (int64_t index = 0; !recipe->has_failed && index < joined.shape.size[joined.axis];
+         index = piece.first + piece.count) {
+        struct tsi_entry form;
+        if (!tsi_joined_find(&joined, *recipe, index, &piece, &form) ||
+            form.layout.is_for_library) {
+            digest->is_doubtful = true;
+            return;
+        }
+        tsi_files_digest_add(digest, piece.path);
+    }
+}
+
 void
 tsi_files_digest_add_read(struct tsi_files_digest *digest, const char *function,
                           const tess_arguments *arguments)
 {
     struct tsi_recipe recipe = {.source = arguments};
     recipe.at = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
-    (strcmp(function, TSI_EXCERPT_PREFIX "flat") == 0 ? add_flat : add_chunks)(digest, &recipe);
+    if (strcmp(function, TSI_EXCERPT_PREFIX "flat") == 0) {
+        add_flat(digest, &recipe);
+    } else if (strcmp(function, TSI_EXCERPT_PREFIX "joined") == 0) {
+        add_joined(digest, &recipe);
+    } else {
+        add_chunks(digest, &recipe);
+    }
     digest->is_doubtful = digest->is_doubtful || recipe.has_failed;
 }

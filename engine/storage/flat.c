@@ -278,16 +278,30 @@ share_part(const struct reading *reading, const struct tsi_part *part)
     return tsi_parallel_io_run(&io, read_slices, &slices, reading->error);
 }
 
-static tess_status
-read_file(struct reading *reading, struct tsi_access access, const struct tsi_part *part)
+tess_status
+tsi_flat_read_open(const struct tsi_flat_file *flat, tess_dtype dtype,
+                   const struct tsi_disk_file *file, const struct tsi_part *part,
+                   unsigned char *workspace, struct tsi_error *error)
 {
-    tess_status status = tsi_disk_reopen(access, reading->flat.path, &reading->flat.state,
-                                         &reading->file, reading->error);
-    status = status == TESS_OK ? share_part(reading, part) : status;
-    status = status == TESS_OK
-                 ? tsi_disk_check(&reading->file, &reading->flat.state, reading->error)
-                 : status;
-    tsi_disk_close(&reading->file);
+    const struct reading reading = {.gap_bytes = GAP_BYTES,
+                                    .flat = *flat,
+                                    .file = *file,
+                                    .number_bytes = tess_dtype_bytes(tsi_dtype_part(dtype)),
+                                    .workspace = workspace,
+                                    .error = error};
+    return share_part(&reading, part);
+}
+
+static tess_status
+read_file(const struct tsi_flat_file *flat, tess_dtype dtype, struct tsi_access access,
+          const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
+{
+    struct tsi_disk_file file;
+    tess_status status = tsi_disk_reopen(access, flat->path, &flat->state, &file, error);
+    status =
+        status == TESS_OK ? tsi_flat_read_open(flat, dtype, &file, part, workspace, error) : status;
+    status = status == TESS_OK ? tsi_disk_check(&file, &flat->state, error) : status;
+    tsi_disk_close(&file);
     return status;
 }
 
@@ -320,28 +334,24 @@ tess_status
 tsi_flat_read(const struct tsi_flat *flat, struct tsi_recipe *recipe, struct tsi_access access,
               const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
 {
-    struct reading reading = {.gap_bytes = GAP_BYTES,
-                              .number_bytes = tess_dtype_bytes(tsi_dtype_part(flat->dtype)),
-                              .workspace = workspace,
-                              .error = error};
+    struct tsi_flat_file file = {0};
     const int axis = flat->axis;
     tess_status status = TESS_OK;
     for (int64_t done = 0; status == TESS_OK && (axis < 0 || done < part->size[axis]);) {
         const int64_t index = axis < 0 ? 0 : part->start[axis] + done * part->step[axis];
-        if (!find_file(flat, *recipe, index, &reading.flat)) {
+        if (!find_file(flat, *recipe, index, &file)) {
             return tsi_error_set(error, TESS_EPROTOCOL, "the files are not those of the array");
         }
         if (axis < 0) {
-            return read_file(&reading, access, part);
+            return read_file(&file, flat->dtype, access, part, workspace, error);
         }
-        const int64_t fitting =
-            (reading.flat.first + reading.flat.count - 1 - index) / part->step[axis] + 1;
+        const int64_t fitting = (file.first + file.count - 1 - index) / part->step[axis] + 1;
         struct tsi_part piece = *part;
         tsi_part_cut(&piece, axis, done,
                      fitting < part->size[axis] - done ? fitting : part->size[axis] - done);
-        piece.start[axis] -= reading.flat.first;
+        piece.start[axis] -= file.first;
         done += piece.size[axis];
-        status = read_file(&reading, access, &piece);
+        status = read_file(&file, flat->dtype, access, &piece, workspace, error);
     }
     return status;
 }

@@ -60,6 +60,11 @@ tess_status tsi_flat_read(const struct tsi_flat *flat, struct tsi_recipe *recipe
                           struct tsi_access access, const struct tsi_part *part,
                           unsigned char *workspace, struct tsi_error *error);
 
+// Reads `part` from one file that is open. The caller checks whether that has changed.
+tess_status tsi_flat_read_open(const struct tsi_flat_file *flat, tess_dtype dtype,
+                               const struct tsi_disk_file *file, const struct tsi_part *part,
+                               unsigned char *workspace, struct tsi_error *error);
+
 // The workspace of a task that reads them from a server, and what its requests take beside that.
 #define TSI_FLAT_REMOTE_WORKSPACE_BYTES ((size_t)8 << 20)
 uint64_t tsi_flat_request_bytes(const struct tsi_flat *flat);

@@ -13,6 +13,7 @@
 #include "engine/base/hash.h"
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/entry.h"
+#include "engine/storage/netcdf/joined.h"
 #include "engine/storage/npy/npy_file.h"
 
 static void
@@ -135,6 +136,39 @@ add_objects(uint64_t *digest, const struct tsi_layout *layout, struct tsi_error 
 }
 
 static tess_status
+refuse_virtual(const char *name, const char *path, struct tsi_error *error)
+{
+    return tsi_error_unsupported(
+        error, TESS_EINVAL,
+        "the source '%s' in %s is read by the HDF5 library, and may lie in other files", name,
+        path);
+}
+
+static tess_status
+add_joined(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
+{
+    struct tsi_joined joined = {0};
+    struct tsi_joined_piece piece = {0};
+    tsi_joined_pass(recipe, &joined);
+    add_bytes(digest, joined.name, strlen(joined.name));
+    tess_status status = TESS_OK;
+    for (int64_t index = 0;
+         status == TESS_OK && !recipe->has_failed && index < joined.shape.size[joined.axis];
+         index = piece.first + piece.count) {
+        struct tsi_entry form;
+        if (!tsi_joined_find(&joined, *recipe, index, &piece, &form)) {
+            recipe->has_failed = true;
+            break;
+        }
+        const int64_t place[] = {joined.axis, joined.has_new_axis, piece.first, piece.count};
+        add_bytes(digest, place, sizeof place);
+        status = form.layout.is_for_library ? refuse_virtual(joined.name, piece.path, error)
+                                            : tsi_source_digest_file(digest, piece.path, error);
+    }
+    return status;
+}
+
+static tess_status
 add_chunks(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
 {
     struct tsi_layout layout = {0};
@@ -153,10 +187,7 @@ add_chunks(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
         return add_remote_file(digest, &layout.location, error);
     }
     if (layout.is_for_library) {
-        return tsi_error_unsupported(error, TESS_EINVAL,
-                                     "the source '%s' in %s is read by the HDF5 library, and may "
-                                     "lie in other files",
-                                     layout.name, layout.location.path);
+        return refuse_virtual(layout.name, layout.location.path, error);
     }
     return backend->is_remote || backend->has_files
                ? add_objects(digest, &layout, error)
@@ -170,13 +201,15 @@ tsi_source_digest_read(uint64_t *digest, const char *function, const tess_argume
     struct tsi_recipe recipe = {.source = arguments};
     const size_t first = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
     const bool is_flat = strcmp(function, TSI_EXCERPT_PREFIX "flat") == 0;
-    recipe.has_failed |= first > arguments->integer_count ||
-                         (!is_flat && strcmp(function, TSI_EXCERPT_PREFIX "chunks") != 0);
+    const bool is_joined = strcmp(function, TSI_EXCERPT_PREFIX "joined") == 0;
+    recipe.has_failed |=
+        first > arguments->integer_count ||
+        (!is_flat && !is_joined && strcmp(function, TSI_EXCERPT_PREFIX "chunks") != 0);
     tess_status status = TESS_OK;
     if (!recipe.has_failed) {
         add_bytes(digest, arguments->integers, first * sizeof(int64_t));
         recipe.at = first;
-        status = (is_flat ? add_flat : add_chunks)(digest, &recipe, error);
+        status = (is_flat ? add_flat : is_joined ? add_joined : add_chunks)(digest, &recipe, error);
     }
     return recipe.has_failed ? tsi_error_unsupported(error, TESS_EINVAL,
                                                      "the sources of %s are not known", function)

@@ -245,3 +245,17 @@ def test_enumerations_must_have_the_same_labels(c, tmp_path):
             file.createVariable("v", kind, "time")[:] = 0
     with pytest.raises(LibraryError, match="different enumerations"):
         read(c, "v", tmp_path / "*")
+
+
+@pytest.mark.parametrize("saving", [{"format": "NETCDF3_CLASSIC"}, {"unlimited_dims": ["time"]}])
+def test_files_that_are_decoded_alike_are_one_source(c, tmp_path, saving):
+    paths = [tmp_path / f"{i}.nc" for i in range(12)]
+    for i, path in enumerate(paths):
+        packed = {"dtype": "i2", "scale_factor": 0.5 if i == 8 else 0.25, "_FillValue": -99}
+        ds = part(10 * i + np.arange(1 + i % 3)).transpose("time", ...)
+        ds.to_netcdf(path, encoding={"t": packed}, **saving)
+    with opened(c, *paths) as series:
+        plan = text("explain", call("series_array", c, series, "t", AUTO))
+    assert plan.count("native reader") == 3
+    expected = np.concatenate([xr.load_dataset(path).t for path in paths])
+    np.testing.assert_array_equal(read(c, "t", *paths), expected)

@@ -19,6 +19,10 @@ tess_array *tsi_store_read_flat(tess_session *session, struct tsi_flat *flat,
 tess_array *tsi_store_read_chunks(tess_session *session, struct tsi_layout *layout,
                                   tess_chunks chunks);
 
+// Applies the CF conventions to the stored elements.
+struct tsi_cf;
+tess_array *tsi_store_decode_cf(tess_session *session, tess_array *stored, const struct tsi_cf *cf);
+
 // A failed array with the error's message.
 tess_array *tsi_store_fail(tess_session *session, tess_status status,
                            const struct tsi_error *error);

@@ -9,6 +9,7 @@
 #include "engine/function/function.h"
 #include "engine/storage/flat.h"
 #include "engine/storage/layout.h"
+#include "engine/storage/netcdf/joined_read.h"
 #include "engine/storage/zarr/zarr.h"
 
 #define DISK_WAIT_NS 20000
@@ -151,6 +152,38 @@ tsi_function_read_flat(tess_task *task)
     return workspace == NULL ? TESS_ENOMEM
                              : finish_reading(box, tsi_flat_read(&flat, &recipe, access_of(task),
                                                                  &part, workspace, error_of(task)));
+}
+
+struct tsi_resources
+tsi_resources_read_joined(const tess_task *task)
+{
+    struct tsi_recipe recipe = recipe_of(task, task->results);
+    struct tsi_joined joined = {0};
+    tsi_joined_pass(&recipe, &joined);
+    const uint64_t bytes = bytes_of(task->results);
+    const uint64_t decoded = bytes > joined.chunk_bytes ? bytes : joined.chunk_bytes;
+    return (struct tsi_resources){
+        .workspace_bytes = joined.memory.own_bytes + joined.memory.library_bytes,
+        .cost_ns = DISK_WAIT_NS + (joined.chunk_bytes > 0 ? decoded : bytes / 4)};
+}
+
+tess_status
+tsi_function_read_joined(tess_task *task)
+{
+    const tess_box *box = &task->results[0];
+    struct tsi_recipe recipe = {.source = &task->arguments};
+    const struct tsi_part part = take_part(&recipe, box);
+    struct tsi_joined joined = {0};
+    tsi_joined_pass(&recipe, &joined);
+    if (recipe.has_failed || joined.dtype != box->dtype || !is_inside(&part, &joined.shape)) {
+        return tsi_function_refuse(task);
+    }
+    const size_t bytes = joined.memory.own_bytes;
+    const struct tsi_joined_reader reader = {
+        joined.name, access_of(task), task, task->take(task, bytes), bytes, error_of(task)};
+    return reader.workspace != NULL
+               ? finish_reading(box, tsi_joined_read(&reader, &joined, &recipe, &part))
+               : TESS_ENOMEM;
 }
 
 // Chunks of another array with the same name may decode without an error, so the document has the

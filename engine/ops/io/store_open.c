@@ -27,8 +27,8 @@ unpad(tess_session *session, tess_array *stored, struct tsi_padding padding)
         tess_scalar_int(session, padding.low_bits + padding.high_bits));
 }
 
-static tess_array *
-decode_cf(tess_session *session, tess_array *stored, const struct tsi_cf *cf)
+tess_array *
+tsi_store_decode_cf(tess_session *session, tess_array *stored, const struct tsi_cf *cf)
 {
     tess_array *plain = tess_cast(tess_cast(stored, cf->meant), cf->decoded);
     tess_array *x = plain;
@@ -110,7 +110,7 @@ array_of(tess_session *session, const tess_dataset *dataset, const char *name,
                             .server = dataset->location};
     tess_array *stored = entry->is_flat ? tsi_store_read_flat(session, &flat, &entry->file, chunks)
                                         : tsi_store_read_chunks(session, &entry->layout, chunks);
-    return decode_cf(session, unpad(session, stored, entry->padding), &cf);
+    return tsi_store_decode_cf(session, unpad(session, stored, entry->padding), &cf);
 }
 
 static tess_status

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "engine/base/file_name.h"
+#include "engine/ops/io/each_file.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/netcdf/reference.h"
 
@@ -175,38 +176,30 @@ read_times(struct tsi_builder *builder, struct tsi_series_file *file, const char
 }
 
 static void
-add_file(struct tsi_builder *builder, tess_series *series, const char *location,
-         const tess_open_options *options)
+add_file(struct tsi_builder *builder, tess_series *series, const char *location)
 {
-    const struct tsi_series_file empty = {.dataset = tsi_calloc(1, sizeof(tess_dataset)),
+    const struct tsi_series_file empty = {.location = tsi_arena_strdup(&series->arena, location),
+                                          .dataset = tsi_calloc(1, sizeof(tess_dataset)),
                                           .first = TSI_INSTANT_MAX + 1,
                                           .last = TSI_INSTANT_MISSING};
-    if (empty.dataset == NULL || !tsi_vec_push(&series->files, empty)) {
+    if (empty.location == NULL || empty.dataset == NULL || !tsi_vec_push(&series->files, empty)) {
         tsi_free(empty.dataset);
         tsi_builder_fail(builder, NULL, TESS_ENOMEM, "out of memory");
-        return;
     }
-    struct tsi_error error;
-    tsi_store_watch(builder->session);
-    tess_status status = tsi_dataset_open(empty.dataset, location, options, &error);
-    status = status == TESS_OK ? find_root(&tsi_vec_last(&series->files), &error) : status;
-    tsi_store_watch(NULL);
-    if (status != TESS_OK) {
-        tsi_builder_ok(builder, tsi_store_fail(builder->session, status, &error));
-        return;
-    }
-    read_times(builder, &tsi_vec_last(&series->files), series->time);
 }
 
 static void
-add_location(struct tsi_builder *builder, tess_series *series, const char *location,
-             const tess_open_options *options)
+add_location(struct tsi_builder *builder, tess_series *series, const char *location)
 {
+    if (location == NULL) {
+        add_file(builder, series, "");
+        return;
+    }
     char expanded[TSI_PATH_MAX];
     const char *pattern = tsi_file_name_expand(location, expanded);
     if (pattern == NULL || strpbrk(pattern, "*?[") == NULL || strstr(pattern, "://") != NULL ||
         access(pattern, F_OK) == 0) {
-        add_file(builder, series, location, options);
+        add_file(builder, series, location);
         return;
     }
     glob_t found = {0};
@@ -216,9 +209,60 @@ add_location(struct tsi_builder *builder, tess_series *series, const char *locat
                          problem == GLOB_NOMATCH ? "no file matches" : "cannot list", location);
     }
     for (size_t i = 0; i < found.gl_pathc && builder->failed == NULL; i++) {
-        add_file(builder, series, found.gl_pathv[i], options);
+        add_file(builder, series, found.gl_pathv[i]);
     }
     globfree(&found);
+}
+
+struct opening {
+    struct tsi_series_file *files;
+    const tess_open_options *options;
+};
+
+static tess_status
+open_file(void *context, int64_t index, struct tsi_error *error)
+{
+    const struct opening *opening = context;
+    struct tsi_series_file *file = &opening->files[index];
+    const tess_status status =
+        tsi_dataset_open(file->dataset, file->location, opening->options, error);
+    return status == TESS_OK ? find_root(file, error) : status;
+}
+
+static bool
+has_address(const tess_series *series)
+{
+    for (size_t i = 0; i < series->files.count; i++) {
+        if (strstr(series->files.items[i].location, "://") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void
+open_files(struct tsi_builder *builder, tess_series *series, const tess_open_options *options)
+{
+    struct opening opening = {series->files.items, options};
+    struct tsi_error error;
+    const int64_t count = (int64_t)series->files.count;
+    // Only this thread's waits for a server can be cancelled.
+    const bool is_in_turn = builder->session->watch != NULL && has_address(series);
+    tess_status status = TESS_OK;
+    tsi_store_watch(builder->session);
+    for (int64_t i = 0; is_in_turn && i < count && status == TESS_OK; i++) {
+        status = open_file(&opening, i, &error);
+    }
+    if (!is_in_turn) {
+        status = tsi_each_file(builder->session, count, open_file, &opening, &error);
+    }
+    tsi_store_watch(NULL);
+    if (status != TESS_OK) {
+        tsi_builder_ok(builder, tsi_store_fail(builder->session, status, &error));
+    }
+    for (size_t i = 0; i < series->files.count && builder->failed == NULL; i++) {
+        read_times(builder, &series->files.items[i], series->time);
+    }
 }
 
 static int
@@ -267,7 +311,10 @@ open_series(struct tsi_builder *builder, const char *const *locations, int64_t c
     } else {
         options.decode_cf = true;
         for (int64_t i = 0; i < count && builder->failed == NULL; i++) {
-            add_location(builder, series, locations[i], &options);
+            add_location(builder, series, locations[i]);
+        }
+        if (builder->failed == NULL) {
+            open_files(builder, series, &options);
         }
         if (builder->failed == NULL && series->files.count > 1) {
             sort_files(builder, series->files.items, series->files.count);

@@ -10,6 +10,7 @@
 #include "engine/storage/dataset.h"
 
 struct tsi_series_file {
+    const char *location; // as it was given, or as a pattern has matched it
     tess_dataset *dataset;
     // The same file from its root. If the location names a group, this is a shallow copy.
     tess_dataset *root;

@@ -8,6 +8,7 @@
 #include "engine/base/log.h"
 #include "engine/base/text.h"
 #include "engine/ops/time/series_match.h"
+#include "engine/ops/time/series_parts.h"
 #include "engine/storage/netcdf/reference.h"
 
 // Times are converted in memory, so there is a limit for variables that are not coordinates.
@@ -231,26 +232,29 @@ convert(struct variable *variable, const struct tsi_series_part *part, tess_arra
                              variable->first.entry->dtype == TESS_I64 ? TESS_NONE : TESS_F64);
 }
 
-static tess_array *
-open_part(struct variable *variable, const struct tsi_series_file *file)
+static void
+add_part(struct variable *variable, const struct tsi_series_file *file,
+         struct tsi_series_parts *parts)
 {
     struct tsi_builder *builder = variable->builder;
     tess_array *x =
         tess_dataset_array(builder->session, file->dataset, variable->name, variable->chunks);
     if (!tsi_builder_ok(builder, x)) {
-        return x;
+        return;
     }
     struct tsi_series_part part;
     tsi_series_describe(builder, file, variable->name, &part);
     if (part.entry == NULL) {
-        return builder->failed;
+        return;
     }
     check_axes(variable, &part);
     check_labels(variable, &part);
     note_coordinates(variable, part.entry);
-    x = builder->failed == NULL ? convert(variable, &part, x) : builder->failed;
+    tess_array *converted = builder->failed == NULL ? convert(variable, &part, x) : builder->failed;
+    if (tsi_builder_ok(builder, converted)) {
+        tsi_series_parts_add(parts, converted, converted == x ? &part : NULL);
+    }
     tess_entry_free(part.entry);
-    return x;
 }
 
 static void
@@ -281,17 +285,17 @@ join(struct variable *variable)
 {
     struct tsi_builder *builder = variable->builder;
     const int64_t count = (int64_t)variable->series->files.count;
-    tess_array **parts = tsi_builder_alloc(builder, count, sizeof(tess_array *));
+    struct tsi_series_parts parts = {builder, variable->chunks, variable->axis,
+                                     .arrays =
+                                         tsi_builder_alloc(builder, count, sizeof(tess_array *))};
     if (count > 1) {
         search_group(variable);
     }
     variable->meaning = find_meaning(variable, &variable->first);
     for (int64_t i = 0; i < count && builder->failed == NULL; i++) {
-        parts[i] = open_part(variable, &variable->series->files.items[i]);
-        tsi_builder_ok(builder, parts[i]);
+        add_part(variable, &variable->series->files.items[i], &parts);
     }
-    return builder->failed == NULL ? tess_concatenate(parts, count, variable->axis)
-                                   : builder->failed;
+    return tsi_series_parts_join(&parts);
 }
 
 static tess_array *

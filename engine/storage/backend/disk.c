@@ -133,6 +133,15 @@ tsi_disk_state(const struct tsi_disk_file *file)
     return tsi_file_state_of(&info);
 }
 
+uint64_t
+tsi_disk_identity(const struct tsi_disk_file *file)
+{
+    const struct stat identity = identity_of(file);
+    const int64_t words[] = {(int64_t)identity.st_ino, identity.st_ctim.tv_sec,
+                             identity.st_ctim.tv_nsec};
+    return tsi_checksum(words, sizeof words) | 1;
+}
+
 // Returns 0 if the file cannot be read.
 static uint64_t
 fingerprint_of(const struct tsi_disk_file *file)

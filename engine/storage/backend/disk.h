@@ -48,7 +48,11 @@ void tsi_disk_close(struct tsi_disk_file *file);
 // What tells a file from its other versions, and a directory from another one of its name.
 struct tsi_file_state tsi_disk_state(const struct tsi_disk_file *file);
 
-// The same with a fingerprint of its size and its first bytes, where formats keep their metadata.
+// A number, never 0, that stays the same while the file is written in place.
+uint64_t tsi_disk_identity(const struct tsi_disk_file *file);
+
+// Returns the state with a fingerprint of the size and the first bytes, where formats keep their
+// metadata.
 struct tsi_file_state tsi_disk_state_with_fingerprint(const struct tsi_disk_file *file);
 
 // Fails with TESS_EFORMAT if by now the file is neither the one of `state` nor, on another host, an
