@@ -86,6 +86,7 @@ extern PyMethodDef tsi_py_profile_methods[];
 extern PyMethodDef tsi_py_compute_methods[];
 extern PyMethodDef tsi_py_optimize_methods[];
 extern PyMethodDef tsi_py_store_methods[];
+extern PyMethodDef tsi_py_files_methods[];
 extern PyMethodDef tsi_py_draft_methods[];
 extern PyMethodDef tsi_py_filling_methods[];
 extern PyMethodDef tsi_py_netcdf3_methods[];
@@ -268,5 +269,17 @@ int tsi_py_dataset(PyObject *object, void *out);
 
 // Ends a call on a store; false with an exception set if it failed. Of py_store.c.
 bool tsi_py_store_leave(struct tsi_py_session *home, tess_status status);
+
+// These enclose a call that waits for metadata. A signal ends it, and it is no compute whose
+// progress is shown.
+PyThreadState *tsi_py_store_begin_waiting(struct tsi_py_session *home);
+void tsi_py_store_end_waiting(struct tsi_py_session *home, PyThreadState *state);
+
+// The fields of an entry as a dict.
+PyObject *tsi_py_store_entry(const tess_entry *entry);
+
+// The characters of a tuple of bytes and None, with room for TESS_NDIM_MAX more that are NULL. The
+// caller frees the list by PyMem_Free().
+const char **tsi_py_store_texts(PyObject *tuple);
 
 #endif

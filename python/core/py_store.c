@@ -48,17 +48,15 @@ tsi_py_dataset(PyObject *object, void *out)
     return *(tess_dataset **)out != NULL;
 }
 
-// These enclose a call that waits for metadata. A signal ends it, and it is no compute whose
-// progress is shown.
-static PyThreadState *
-begin_waiting(struct tsi_py_session *home)
+PyThreadState *
+tsi_py_store_begin_waiting(struct tsi_py_session *home)
 {
     tess_session_watch(home->session, tsi_py_watch, home);
     return PyEval_SaveThread();
 }
 
-static void
-end_waiting(struct tsi_py_session *home, PyThreadState *state)
+void
+tsi_py_store_end_waiting(struct tsi_py_session *home, PyThreadState *state)
 {
     PyEval_RestoreThread(state);
     tess_session_watch(home->session, tsi_py_watch, NULL);
@@ -134,9 +132,9 @@ dataset_open(PyObject *module, PyObject *args)
     }
     options.server = server.options;
     options.s3_profile = server.profile;
-    PyThreadState *state = begin_waiting(home);
+    PyThreadState *state = tsi_py_store_begin_waiting(home);
     const tess_status status = (tess_dataset_open)(home->session, location, &options, &dataset);
-    end_waiting(home, state);
+    tsi_py_store_end_waiting(home, state);
     PyObject *capsule =
         tsi_py_store_leave(home, status) ? PyCapsule_New(dataset, DATASET, close_dataset) : NULL;
     if (capsule == NULL) {
@@ -166,8 +164,8 @@ tuple_of(const int64_t *sizes, const char *const *texts, int64_t count)
     return tuple;
 }
 
-static PyObject *
-dict_of(const tess_entry *entry)
+PyObject *
+tsi_py_store_entry(const tess_entry *entry)
 {
     // clang-format off
     return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN sN ss}",
@@ -207,10 +205,10 @@ dataset_describe(PyObject *module, PyObject *args)
         !tsi_py_enter(home)) {
         return NULL;
     }
-    PyThreadState *state = begin_waiting(home);
+    PyThreadState *state = tsi_py_store_begin_waiting(home);
     const tess_status status = (tess_dataset_describe)(home->session, dataset, name, &entry);
-    end_waiting(home, state);
-    PyObject *dict = tsi_py_store_leave(home, status) ? dict_of(entry) : NULL;
+    tsi_py_store_end_waiting(home, state);
+    PyObject *dict = tsi_py_store_leave(home, status) ? tsi_py_store_entry(entry) : NULL;
     tess_entry_free(entry);
     return dict;
 }
@@ -230,10 +228,10 @@ dataset_read(PyObject *module, PyObject *args)
         !tsi_py_enter(home)) {
         return NULL;
     }
-    PyThreadState *state = begin_waiting(home);
+    PyThreadState *state = tsi_py_store_begin_waiting(home);
     const tess_status status =
         (tess_dataset_read)(home->session, dataset, key, offset, bytes, &object);
-    end_waiting(home, state);
+    tsi_py_store_end_waiting(home, state);
     PyObject *made = NULL;
     if (tsi_py_store_leave(home, status)) {
         made = object != NULL ? Py_BuildValue("y#L", object->data, (Py_ssize_t)object->bytes,
@@ -257,16 +255,14 @@ dataset_array(PyObject *module, PyObject *args)
         !tsi_py_enter(home)) {
         return NULL;
     }
-    PyThreadState *state = begin_waiting(home);
+    PyThreadState *state = tsi_py_store_begin_waiting(home);
     tess_array *x = (tess_dataset_array)(home->session, dataset, name, chunks);
-    end_waiting(home, state);
+    tsi_py_store_end_waiting(home, state);
     return leave_with(home, x);
 }
 
-// The characters of a tuple of bytes and None, with room for TESS_NDIM_MAX more that are NULL. The
-// caller frees the list by PyMem_Free().
-static const char **
-texts_of(PyObject *tuple)
+const char **
+tsi_py_store_texts(PyObject *tuple)
 {
     const char **texts = PyMem_Calloc((size_t)PyTuple_Size(tuple) + TESS_NDIM_MAX, sizeof *texts);
     if (texts == NULL) {
@@ -297,7 +293,7 @@ open_stack(PyObject *module, PyObject *args)
         return NULL;
     }
     const int64_t count = PyTuple_Size(tuple);
-    const char **paths = texts_of(tuple);
+    const char **paths = tsi_py_store_texts(tuple);
     PyObject *made = NULL;
     if (paths != NULL && tsi_py_enter(home)) {
         PyThreadState *state = PyEval_SaveThread();
@@ -358,9 +354,9 @@ store_group(PyObject *module, PyObject *args)
         !tsi_py_enter(home)) {
         return NULL;
     }
-    PyThreadState *state = begin_waiting(home);
+    PyThreadState *state = tsi_py_store_begin_waiting(home);
     const tess_status status = (tess_store_group)(home->session, location, name, &writing.options);
-    end_waiting(home, state);
+    tsi_py_store_end_waiting(home, state);
     return tsi_py_store_leave(home, status) ? Py_NewRef(Py_None) : NULL;
 }
 
@@ -376,9 +372,9 @@ consolidate(PyObject *module, PyObject *args)
         !tsi_py_enter(home)) {
         return NULL;
     }
-    PyThreadState *state = begin_waiting(home);
+    PyThreadState *state = tsi_py_store_begin_waiting(home);
     const tess_status status = (tess_consolidate_with)(home->session, location, &writing.options);
-    end_waiting(home, state);
+    tsi_py_store_end_waiting(home, state);
     return tsi_py_store_leave(home, status) ? Py_NewRef(Py_None) : NULL;
 }
 
@@ -405,7 +401,7 @@ store_begin(PyObject *module, PyObject *args)
                           convert_writing, &writing, tsi_py_handle, &x, &PyTuple_Type, &tuple)) {
         return NULL;
     }
-    const char **dimensions = tuple != NULL ? texts_of(tuple) : NULL;
+    const char **dimensions = tuple != NULL ? tsi_py_store_texts(tuple) : NULL;
     tess_storing *storing = NULL;
     PyObject *made = NULL;
     if ((tuple == NULL || dimensions != NULL) && tsi_py_join_in(home, &x, 1)) {

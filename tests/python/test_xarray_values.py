@@ -168,11 +168,17 @@ def test_array_with_units_is_computed_inside_them():
     assert (found.magnitude.tolist(), found.units) == ([0, 1, 2], "m")
 
 
-def test_large_variable_of_a_changed_file_is_refused(tmp_path):
-    xr.DataArray(np.ones(2**19), name="v").to_netcdf(tmp_path / "a.nc")
+@pytest.mark.parametrize("saving", [{}, {"encoding": {"v": {"zlib": True}}}, {"engine": "scipy"}])
+def test_large_variable_survives_an_append_but_no_other_write(tmp_path, saving):
+    values = xr.DataArray(np.arange(2**19) % 7.0, name="v")
+    values.to_netcdf(tmp_path / "a.nc", **saving)
     with xr.open_dataset(tmp_path / "a.nc", chunks={}) as found:
-        assert found.v.sum() == 2**19
-    xr.DataArray(1, name="more").to_netcdf(tmp_path / "a.nc", mode="a")
+        assert runs_no_python(found.v.data)
+        (found.v + 1).rename("more").to_netcdf(tmp_path / "a.nc", mode="a")
+        xr.testing.assert_equal(found.v.compute(), values)
+    with xr.open_dataset(tmp_path / "a.nc", chunks={}) as found:
+        xr.testing.assert_equal(found.more.compute(), values + 1)
+    (-values).to_netcdf(tmp_path / "a.nc", mode="a")
     with pytest.raises(ValueError, match="has changed"):
         found.v.max().compute()
 

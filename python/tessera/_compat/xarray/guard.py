@@ -95,7 +95,7 @@ def _sources_among(
 ) -> list[str]:
     """Return the targets that the variables read, that contain what they read, or are part of it.
 
-    If a file is only extended, xarray's own engines can go on reading it, but Tessera cannot.
+    An append of lazy arrays goes to a draft, so only the other variables of Tessera's engine matter.
     """
     read = Sources([x for x in map(_data_of, variables) if isinstance(x, LAZY)])
     others = (x for x in variables if not isinstance(_data_of(x), LAZY))
@@ -106,7 +106,7 @@ def _sources_among(
         target
         for target in targets
         if any(
-            identity(x) in affected or read.opened(x)
+            identity(x) in affected or (is_emptied and read.opened(x))
             for x in (target, *arrays_around(target, locations))
         )
     ]

@@ -19,8 +19,10 @@ from tessera._compat.xarray.internals.layers import backend_of
 from tessera._compat.xarray.unchanged import ZarrCheck, opened_file
 from tessera._util.locations import plain_directory, state_of
 from tessera.array._ops.io.entry import Entry, NativeDataset
+from tessera.array._ops.io.headers import Headers
 
-NETCDF_BYTES_MIN = 2**22  # for less, opening the file a second time does not pay
+# The engine can read a file that this process has open for writing, so it keeps small variables.
+NETCDF_BYTES_MIN = 2**22
 
 
 def _entry(path: str, name: str) -> Entry | None:
@@ -42,12 +44,25 @@ def _array(entry: Entry | None, data: Any, chunks: Any) -> Any:
     return x if (x.shape, x.dtype) == (data.shape, data.dtype.newbyteorder("=")) else None
 
 
+def _appendable(opened: Any, variable: engines.FileVariable, data: Any, chunks: Any) -> Any:
+    """Return a variable of plain numbers as an array that survives appends to its file, or None."""
+    if variable.group not in opened.headers:
+        opened.headers[variable.group] = Headers([opened.path], variable.group)
+    headers = opened.headers[variable.group]
+    header = headers.members[0].get(variable.name)
+    if header is None or header.refusal or header.is_group or data.dtype.metadata:
+        return None
+    is_alike = (header.shape, header.dtype) == (data.shape, data.dtype.newbyteorder("="))
+    return headers.array(variable.name, [0], chunks) if is_alike and header.shape else None
+
+
 def _of_netcdf(data: Any, variable: engines.FileVariable, chunks: Any) -> Any:
     opened = opened_file(variable)
     is_large = math.prod(data.shape) * data.dtype.itemsize >= NETCDF_BYTES_MIN
     if opened is None or not is_large or not variable.is_transparent():
         return None
-    x = _array(_entry(opened.path, variable.path_in_file), data, chunks)
+    x = _appendable(opened, variable, data, chunks)
+    x = _array(_entry(opened.path, variable.path_in_file), data, chunks) if x is None else x
     # The state is compared after Tessera has opened the file, which leaves no time for a change.
     return x if state_of(opened.path) == opened.state else None
 

@@ -11,7 +11,7 @@ import xarray
 from xarray.backends.plugins import guess_engine
 
 from tessera._graph import delayed as _delayed
-from tessera.array import compute as compute
+from tessera.array import compute
 
 # The library behind netCDF4 crashes if it opens a file while another thread uses it. Our own engine
 # calls it for text, and of other engines nothing is known.
@@ -24,13 +24,21 @@ def _in_this_process(opener: Callable[[], Any]) -> Any:
     return _delayed.delayed(functools.wraps(xarray.open_dataset)(opener), pure=False)()
 
 
-def _open_later(path: Any, engine: Any = None, **options: Any) -> Any:
-    if (engine or guess_engine(path)) in THREAD_SAFE_ENGINES:
-        return _in_this_process(lambda: xarray.open_dataset(path, engine=engine, **options))
-    opened = xarray.open_dataset(path, engine=engine, **options)
-    return _in_this_process(lambda: opened)
+class Dask:
+    """xarray's function calls `opener` for each path. `known` returns a ready dataset, or None."""
 
+    compute = staticmethod(compute)
 
-def delayed(function: Callable[..., Any]) -> Any:
-    """Like `tessera.delayed`, but files that threads must not open are opened at once."""
-    return _open_later if function is xarray.open_dataset else _delayed.delayed(function)
+    def __init__(self, opener: Callable[..., Any], known: Callable[[Any], Any]) -> None:
+        self._opener, self._known = opener, known
+
+    def _open_later(self, path: Any, engine: Any = None, **options: Any) -> Any:
+        if (opened := self._known(path)) is None:
+            if (engine or guess_engine(path)) in THREAD_SAFE_ENGINES:
+                return _in_this_process(lambda: xarray.open_dataset(path, engine=engine, **options))
+            opened = xarray.open_dataset(path, engine=engine, **options)
+        return _in_this_process(lambda: opened)
+
+    def delayed(self, function: Callable[..., Any]) -> Any:
+        """Like `tessera.delayed`, but files that threads must not open are opened at once."""
+        return self._open_later if function == self._opener else _delayed.delayed(function)

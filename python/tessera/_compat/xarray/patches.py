@@ -292,22 +292,17 @@ def _quantile(usual: Function, /, x: Any, q: Any, dim: Any = None, *args: Any, *
     return usual(x, q, dim, *args, **more)
 
 
-@wraps("xarray:open_mfdataset", everywhere=True, reads=("parallel",))
+@wraps("xarray:open_mfdataset", everywhere=True, reads=("paths", "parallel"))
 def _open_files(usual: Function, /, *args: Any, **keywords: Any) -> Any:
-    """With `parallel`, xarray imports Dask for `delayed` and `compute`. It gets ours instead."""
-    given = inspect.signature(usual).bind(*args, **keywords)
-    if not given.arguments.get("parallel"):
-        return usual(*args, **keywords)
+    """xarray opens and decodes each file on its own, and with `parallel` it imports Dask."""
     from xarray.namedarray.parallelcompat import guess_chunkmanager
 
     manager = guess_chunkmanager(keywords.get("chunked_array_type"))
     if not issubclass(manager.array_cls, _core.Array):
         return usual(*args, **keywords)
-    from tessera._compat.xarray import parallel
+    from tessera._compat.xarray.many_files.opening import open_files
 
-    # xarray can skip a bad file only if it opens the files in turn.
-    given.arguments["parallel"] = given.arguments.get("errors", "raise") == "raise"
-    return with_module(usual, "dask", parallel)(*given.args, **given.kwargs)
+    return open_files(usual, inspect.signature(usual).bind(*args, **keywords))
 
 
 @wraps("xarray.core.indexing:is_duck_dask_array")

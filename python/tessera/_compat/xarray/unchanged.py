@@ -100,7 +100,7 @@ def _of_netcdf(variable: Any) -> Description:
     return _described(variable.shape, [variable.dimensions, dtype], attrs)
 
 
-def _host() -> tuple[str, int]:
+def host_of_process() -> tuple[str, int]:
     return os.uname().nodename, os.stat("/").st_dev
 
 
@@ -108,7 +108,7 @@ class _FileCheck:
     """Compares a variable of NetCDF with its file, to which other variables may be added."""
 
     def __init__(self, data: Any, opened: Any) -> None:
-        self.data, self.path, self.host = data, opened.path, _host()
+        self.data, self.path, self.host = data, opened.path, host_of_process()
         self.first = self.accepted = opened.state
         # If the file was written before this, what xarray saw can no longer be found out.
         state, variable = state_of(self.path), FileVariable(data)
@@ -127,7 +127,9 @@ class _FileCheck:
         # a copy. After a write in place, an open engine would use the old header for the new data.
         variable = FileVariable(self.data)
         is_written = self._is_same_file(state)
-        is_copy = state is not None and (state[1:] == self.first[1:] or self.host != _host())
+        is_copy = state is not None and (
+            state[1:] == self.first[1:] or self.host != host_of_process()
+        )
         if not (is_written or is_copy or variable.is_open()):
             raise changed(self.path)
         try:

@@ -147,10 +147,40 @@ def operation_of(layer: Any) -> Operation | None:
     return operation if probes.passes(key, partial(_agrees, layer, operation)) else None
 
 
-def function_of(layer: Any) -> Operation | None:
-    """Return xarray's own code for an element-wise layer as a function on chunks, or else None."""
+def keywords_of(layer: Any) -> dict[str, Any]:
+    """Return the constants that an element-wise layer passes to its function."""
+    return dict(getattr(getattr(layer, "func", None), "keywords", {}))
+
+
+def function_of(layer: Any, **constants: Any) -> Operation | None:
+    """Return xarray's own code for an element-wise layer as a function on chunks, or else None.
+
+    The `constants` replace those of the same names that the layer has.
+    """
     if type(layer).__name__ not in ("_ElementwiseFunctionArray", *TRANSPARENT, *CONVERTING):
         return None
     empty = copy.copy(layer)
     empty.array = indexing.as_indexable(np.empty(0, layer.array.dtype))
+    if replaced := {name: x for name, x in constants.items() if name in keywords_of(layer)}:
+        empty.func = partial(layer.func, **replaced)
     return partial(_evaluate, empty)
+
+
+def _selects_all(layer: Any) -> bool:
+    if type(layer).__name__ != "LazilyIndexedArray" or layer.shape != layer.array.shape:
+        return False
+    pairs = zip(layer.key.tuple, layer.shape, strict=True)
+    return all(isinstance(one, slice) and range(size)[one] == range(size) for one, size in pairs)
+
+
+def steps_of(variable: Any) -> tuple[Any, list[Any] | None]:
+    """Return the engine's array behind a variable, and the layers that change it, innermost first.
+
+    There are no layers, but None, unless all are element-wise.
+    """
+    data, steps = variable._data, []
+    while (inner := inner_of(data)) is not None:
+        if type(data).__name__ not in TRANSPARENT and not _selects_all(data):
+            steps.append(data)
+        data = inner
+    return data, steps[::-1] if all(map(function_of, steps)) else None

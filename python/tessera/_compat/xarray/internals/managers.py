@@ -19,6 +19,7 @@ class Opened:
     def __init__(self, path: str) -> None:
         self.path, self.state = os.path.abspath(path), state_of(path)
         self.managers: weakref.WeakSet[Any] = weakref.WeakSet()
+        self.headers: dict[str, Any] = {}  # of its groups, as far as the library has read them
 
 
 # By the ids of the managers. The copies of a manager have its id, and share the entry.

@@ -43,6 +43,23 @@ def is_lacking(reason: object) -> bool:
     return getattr(reason, "is_unsupported", False) is True
 
 
+def parsed(told: dict[str, Any]) -> dict[str, Any]:
+    """Convert the fields of an entry of the library to Python's types."""
+    import json
+
+    fill = told["fill_value"]
+    return told | {
+        "refusal": UnsupportedRefusal(told["refusal"])
+        if told["is_unsupported"]
+        else told["refusal"],
+        "attrs": json.loads(told["attributes"]),
+        "encoding": json.loads(told["encoding"]),
+        "attr_dtypes": json.loads(told["attribute_dtypes"]),
+        "fill": np.frombuffer(fill, told["dtype"])[0] if fill else None,
+        "source": None,
+    }
+
+
 class NativeDataset:
     """A store that the library has opened. A pickle opens it again."""
 
@@ -70,20 +87,7 @@ class NativeDataset:
         return self._handle
 
     def describe(self, name: str) -> dict[str, Any]:
-        import json
-
-        told = _core.dataset_describe(sessions.current(), self.handle, os.fsencode(name))
-        fill = told["fill_value"]
-        return told | {
-            "refusal": UnsupportedRefusal(told["refusal"])
-            if told["is_unsupported"]
-            else told["refusal"],
-            "attrs": json.loads(told["attributes"]),
-            "encoding": json.loads(told["encoding"]),
-            "attr_dtypes": json.loads(told["attribute_dtypes"]),
-            "fill": np.frombuffer(fill, told["dtype"])[0] if fill else None,
-            "source": None,
-        }
+        return parsed(_core.dataset_describe(sessions.current(), self.handle, os.fsencode(name)))
 
     def describe_apart(self, name: str) -> dict[str, Any]:
         """Like `describe`, from a thread for which a compute of the current session may wait."""
@@ -223,8 +227,10 @@ class Entry:
     """
 
     def __init__(self, dataset: NativeDataset | ForeignDataset, name: str) -> None:
-        told = dataset.describe(name)
         self._dataset = dataset
+        self._take(name, dataset.describe(name))
+
+    def _take(self, name: str, told: dict[str, Any]) -> None:
         self._source: Any = told["source"]  # what another reader slices
         self.name = name.strip("/")
         self.format: str = told["format"]

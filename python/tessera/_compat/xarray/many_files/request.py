@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What one call of `open_mfdataset` asks of each file."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import xarray
+
+from tessera.array._ops.io.headers import Headers
+
+OF_CHUNKS = ("chunks", "chunked_array_type", "from_array_kwargs", "inline_array")
+
+
+class Request:
+    """`options` are those that xarray passes to `open_dataset` for each of the local `paths`."""
+
+    def __init__(self, paths: list[str], options: dict[str, Any]) -> None:
+        self.options, self.chunks = options, options["chunks"]
+        group = (options | (options.get("backend_kwargs") or {})).get("group")
+        self.headers = Headers(paths, group)
+        # With these, every variable is lazy and has the layers of its decoding.
+        self.plain_options = {name: x for name, x in options.items() if name not in OF_CHUNKS}
+        self.plain_options["create_default_indexes"] = False
+
+    def open(self, index: int) -> Any:
+        """Let xarray open a file."""
+        return xarray.open_dataset(self.headers.paths[index], **self.options)
+
+    def open_plain(self, index: int) -> Any:
+        return xarray.open_dataset(self.headers.paths[index], **self.plain_options)

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One variable in files of one kind, as xarray would open it in any of them."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Sequence
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from xarray.core import indexing
+
+from tessera._compat.xarray.backend import runs_python
+from tessera._compat.xarray.internals import engines, layers
+from tessera._compat.xarray.internals.datasets import chunks_of
+from tessera._compat.xarray.many_files.decoding import Decoding, Parameters
+from tessera._compat.xarray.many_files.foreign import ForeignVariable
+from tessera._compat.xarray.many_files.kinds import Attributes, require
+from tessera._compat.xarray.many_files.request import Request
+from tessera.array._functions.sliced import read_lazily
+from tessera.array._ops.io.headers import Header
+
+COMPARED_BYTES_MAX = 2**26  # that are in memory at once
+
+Chunks = tuple[tuple[int, ...], ...]
+
+
+def _is_plain(backend: Any, header: Header) -> bool:
+    """Whether the library reads the same numbers as this array of xarray's engine."""
+    stored = engines.file_variable(backend)
+    if stored is None or header.refusal or backend.shape != header.shape:
+        return False
+    has_dtype = np.dtype(backend.dtype).newbyteorder("=") == header.dtype
+    return has_dtype and stored.is_read_only and stored.is_transparent()
+
+
+class VariableModel:
+    """Built from the `variable` that xarray has opened, without chunks, in the first of `files`."""
+
+    def __init__(self, request: Request, files: Sequence[int], name: str, variable: Any) -> None:
+        self._request, self._headers, self._files = request, request.headers, files
+        self.name, self.dims, self.dtype = name, variable.dims, variable.dtype
+        self._encoding = variable.encoding
+        header = self._header(files[0])
+        self._attributes = Attributes(header, variable.attrs)
+        backend, steps = layers.steps_of(variable)
+        # xarray has loaded such a variable, and its dtype may depend on the values.
+        require(not isinstance(backend, np.ndarray))
+        is_plain = steps is not None and _is_plain(backend, header)
+        self.decoding = Decoding(self._headers, files[0], name, steps or []) if is_plain else None
+        self._chunks: dict[Hashable, Chunks] = {}
+        self._decoded: dict[Hashable, Any] = {}
+
+    def _header(self, index: int) -> Header:
+        return self._headers.members[index][self.name]
+
+    def shape(self, index: int) -> tuple[int, ...]:
+        """Strings lack the last axis of their characters."""
+        return self._header(index).shape[: len(self.dims)]
+
+    def attrs(self, index: int) -> dict[str, Any]:
+        return self._attributes.of(self._header(index))
+
+    def parameters(self, index: int) -> Parameters:
+        if self.decoding is not None:
+            return self.decoding.parameters(index)
+        require(self._header(index).attrs == self._header(self._files[0]).attrs)
+        return ()
+
+    def encoding(self, index: int) -> dict[str, Any]:
+        header, names = self._header(index), self.decoding.names if self.decoding else ()
+        own = dict(zip(names, self.parameters(index), strict=True))
+        own |= {"source": self._headers.paths[index], "original_shape": header.shape}
+        if header.chunks is not None:
+            preferred = dict(zip(header.dimensions, header.chunks, strict=True))
+            own |= {"chunksizes": header.chunks, "preferred_chunks": preferred}
+        return {key: own.get(key, value) for key, value in self._encoding.items()}
+
+    def chunks(self, index: int) -> Chunks:
+        header = self._header(index)
+        if (key := (header.shape, header.chunks)) not in self._chunks:
+            preferred = self.encoding(index).get("preferred_chunks", {})
+            self._chunks[key] = chunks_of(
+                self.dims, self.shape(index), self.dtype, self._request.chunks, preferred
+            )
+        return self._chunks[key]
+
+    @cached_property
+    def _stored(self) -> dict[int, Any]:
+        require(self.decoding is not None)
+        return dict(zip(self._files, self._headers.read(self.name, self._files), strict=True))
+
+    def values(self, index: int) -> Any:
+        """Return the decoded values in one file. Equal ones are the same array."""
+        stored, parameters = self._stored[index], self.parameters(index)
+        if (key := (parameters, stored.shape, stored.tobytes())) not in self._decoded:
+            assert self.decoding is not None
+            self._decoded[key] = self.decoding.of_values(stored, parameters)
+            require(self._decoded[key].dtype == self.dtype)
+        return self._decoded[key]
+
+    def is_constant(self, files: Sequence[int]) -> bool:
+        """Whether the variable is known to have the same values in all these files."""
+        if self.decoding is None or len({(self.shape(i), self.parameters(i)) for i in files}) > 1:
+            return False
+        (first,) = self._headers.read(self.name, files[:1])
+        step, wanted = max(1, COMPARED_BYTES_MAX // first.nbytes), first.tobytes()
+        batches = (files[start : start + step] for start in range(1, len(files), step))
+        found = (values for batch in batches for values in self._headers.read(self.name, batch))
+        return all(values.tobytes() == wanted for values in found)
+
+    def _foreign(self, index: int) -> Any:
+        path, options = self._headers.paths[index], self._request.plain_options
+        source = ForeignVariable(path, self.name, self.shape(index), self.dtype, options)
+        return indexing.LazilyIndexedArray(source)
+
+    def data(self, index: int) -> Any:
+        """Return the data of the variable in one file, unless it has an index."""
+        if self.decoding is not None:
+            return self.joined([index]) if self.dims else self.values(index).copy()
+        if not self.dims:
+            return self._foreign(index)
+        require(runs_python())
+        source = indexing.ImplicitToExplicitIndexingAdapter(self._foreign(index))
+        meta = np.empty((0,) * len(self.dims), self.dtype)
+        return read_lazily(source, self.chunks(index), meta=meta)
+
+    def joined(self, files: Sequence[int], axis: int = 0, repeats: Sequence[int] = ()) -> Any:
+        """Return the lazy concatenation of some files. The arguments are those of `Headers.array`."""
+        assert self.decoding is not None
+        own = [self.chunks(index) for index in files]
+        steps = tuple(max(sizes) for sizes in zip(*(map(max, one) for one in {*own}), strict=True))
+        x = self._headers.array(self.name, files, steps, axis, repeats)
+        if repeats:
+            own = [(*one[:axis], (n,), *one[axis:]) for one, n in zip(own, repeats, strict=True)]
+        require(len({(one[:axis], one[axis + 1 :]) for one in own}) == 1)
+        along = tuple(size for one in own for size in one[axis])
+        if x.chunks != (chunks := (*own[0][:axis], along, *own[0][axis + 1 :])):
+            x = x.rechunk(chunks)
+        pieces = [
+            (self.parameters(index), sum(one[axis]), len(one[axis]))
+            for index, one in zip(files, own, strict=True)
+        ]
+        return self.decoding.of_array(x, pieces, axis)
