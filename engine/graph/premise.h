@@ -15,8 +15,7 @@ struct tsi_premise {
     struct tsi_stamp *stamp; // the list holds it and its source
     uint64_t digest;
     bool is_doubtful; // a change may leave the digest as it is
-    const char *name; // of the array that was built on the premise
-    const char *site;
+    const char *site; // of the array that was built on the premise
 };
 
 struct tsi_premises {

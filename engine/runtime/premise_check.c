@@ -40,9 +40,9 @@ tsi_premise_check(const struct tess_array *x)
         const struct tsi_premise *premise = &x->premises->items[i];
         if (is_watchable(premise->stamp->source) && digest_of(premise->stamp) != premise->digest) {
             tsi_log(TSI_LOG_WARNING, "a source has changed since a size was found",
-                    "the result of %s at %s may keep the old size or the old values; build it "
+                    "the array made at %s may keep the old size or the old values; build it "
                     "again, or persist it before the change",
-                    premise->name, premise->site);
+                    premise->site);
             return;
         }
     }
@@ -89,8 +89,7 @@ add_stamps(struct tess_array *x, const struct tsi_cut_sources *sources)
         struct tsi_stamp *stamp = sources->stamps[i];
         if (is_watchable(stamp->source)) {
             const uint64_t digest = digest_of(stamp);
-            items[count++] =
-                (struct tsi_premise){stamp, digest, stamp->is_doubtful, x->name, x->site};
+            items[count++] = (struct tsi_premise){stamp, digest, stamp->is_doubtful, x->site};
         }
     }
     const bool has_memory = items != NULL && add_premises(x, items, count);

@@ -293,3 +293,30 @@ Test(api_loops, a_loop_that_is_too_long_to_be_repeated_fails_after_a_change)
     cr_assert_neq(strstr(tess_session_error(s), "its sources have changed"), NULL);
     tess_session_close(s);
 }
+
+Test(api_loops, an_array_watches_the_sources_that_have_determined_it)
+{
+    int64_t memory[COUNT] = {5};
+    tess_session *s = open_embedded(2);
+    tess_array *x = numbers(s, memory);
+    tess_array *distinct = tess_unique(x, true);
+    cr_assert(tess_array_reads_memory(x) && !tess_array_reads_memory(distinct));
+    cr_assert(!tess_array_is_current(distinct));
+    tess_status status = TESS_ENOMEM;
+    for (int64_t successes = 0; status == TESS_ENOMEM; successes++) {
+        tsi_memory_fail_after(successes);
+        status = tess_array_watch_sources(distinct, x);
+        tsi_memory_fail_after(-1);
+    }
+    cr_assert_eq(status, TESS_OK);
+    tess_array *twice = tess_add(distinct, distinct);
+    tess_array_free(x);
+    tess_array_free(distinct);
+    cr_assert(tess_array_is_current(twice));
+    memory[1] = 7;
+    cr_assert(!tess_array_is_current(twice));
+    cr_assert_eq(sum_of(twice), 10);
+    cr_assert_neq(tess_array_watch_sources(twice, NULL), TESS_OK);
+    cr_assert(!tess_array_is_current(NULL) && !tess_array_reads_memory(NULL));
+    tess_session_close(s);
+}

@@ -30,6 +30,7 @@ def lent(values=OLD):
     return values, da.from_array(values, chunks=2)
 
 
+@pytest.mark.sample(8)
 @pytest.mark.parametrize("call", CALLS)
 def test_a_result_follows_lent_memory(call, anywhere, capfd):
     values, x = lent()
@@ -40,6 +41,7 @@ def test_a_result_follows_lent_memory(call, anywhere, capfd):
     assert WARNING not in capfd.readouterr().err
 
 
+@pytest.mark.sample(8)
 @pytest.mark.parametrize("call", CALLS)
 def test_a_result_whose_size_was_asked_for_warns(call, anywhere, capfd):
     values, x = lent()

@@ -85,7 +85,9 @@ def test_a_copy_has_the_same_dump(text, kind):
 def test_a_copy_says_what_it_cannot_keep():
     generate(CLASSIC)
     printed = run("copy in.nc a.zarr")
-    assert all(x in printed for x in ("dimension 'spare'", "'time' is unlimited", "'zero' is cut"))
+    assert all(
+        x in printed for x in ("dimension 'spare'", "'time' is unlimited", "'zero' has null bytes")
+    )
     assert "'x'" not in printed
     generate("types: int(*) ragged; variables: string s; char c;")
     printed = run("copy in.nc made.nc", 1)

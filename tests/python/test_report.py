@@ -147,6 +147,7 @@ def test_a_sample_belongs_to_dask_if_dask_made_the_call(libraries, kind, through
     assert (account.kind, account.site.library) == (kind, through)
 
 
+@pytest.mark.thorough
 def test_the_delayed_functions_of_an_imported_library_are_not_listed(tmp_path):
     program = "from dask.distributed import Client\nimport dask.array.stats\n"
     program += "with Client(n_workers=1):\n    dask.array.ones(3).compute()"
