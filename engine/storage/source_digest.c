@@ -145,30 +145,6 @@ refuse_virtual(const char *name, const char *path, struct tsi_error *error)
 }
 
 static tess_status
-add_joined(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
-{
-    struct tsi_joined joined = {0};
-    struct tsi_joined_piece piece = {0};
-    tsi_joined_pass(recipe, &joined);
-    add_bytes(digest, joined.name, strlen(joined.name));
-    tess_status status = TESS_OK;
-    for (int64_t index = 0;
-         status == TESS_OK && !recipe->has_failed && index < joined.shape.size[joined.axis];
-         index = piece.first + piece.count) {
-        struct tsi_entry form;
-        if (!tsi_joined_find(&joined, *recipe, index, &piece, &form)) {
-            recipe->has_failed = true;
-            break;
-        }
-        const int64_t place[] = {joined.axis, joined.has_new_axis, piece.first, piece.count};
-        add_bytes(digest, place, sizeof place);
-        status = form.layout.is_for_library ? refuse_virtual(joined.name, piece.path, error)
-                                            : tsi_source_digest_file(digest, piece.path, error);
-    }
-    return status;
-}
-
-static tess_status
 add_chunks(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
 {
     struct tsi_layout layout = {0};
@@ -194,24 +170,53 @@ add_chunks(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
                : tsi_source_digest_file(digest, layout.location.path, error);
 }
 
+static tess_status
+add_joined(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
+{
+    struct tsi_joined joined = {0};
+    struct tsi_joined_piece piece = {0};
+    tsi_joined_pass(recipe, &joined);
+    if (recipe->has_failed) {
+        return TESS_OK;
+    }
+    add_bytes(digest, joined.name, strlen(joined.name));
+    *digest = tsi_hash_add(tsi_hash_add(*digest, (uint64_t)joined.axis), joined.has_new_axis);
+    tess_status status = TESS_OK;
+    for (int64_t index = 0; status == TESS_OK && index < joined.shape.size[joined.axis];
+         index = piece.first + piece.count) {
+        struct tsi_entry form;
+        if (!tsi_joined_find(&joined, *recipe, index, &piece, &form)) {
+            recipe->has_failed = true;
+            return TESS_OK;
+        }
+        *digest = tsi_hash_add(*digest, (uint64_t)piece.count);
+        status = form.layout.is_for_library ? refuse_virtual(joined.name, piece.path, error)
+                                            : tsi_source_digest_file(digest, piece.path, error);
+    }
+    return status;
+}
+
+static const struct {
+    const char *function;
+    tess_status (*add)(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error);
+} readers[] = {{TSI_EXCERPT_PREFIX "flat", add_flat},
+               {TSI_EXCERPT_PREFIX "chunks", add_chunks},
+               {TSI_EXCERPT_PREFIX "joined", add_joined}};
+
 tess_status
 tsi_source_digest_read(uint64_t *digest, const char *function, const tess_arguments *arguments,
                        struct tsi_error *error)
 {
     struct tsi_recipe recipe = {.source = arguments};
-    const size_t first = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
-    const bool is_flat = strcmp(function, TSI_EXCERPT_PREFIX "flat") == 0;
-    const bool is_joined = strcmp(function, TSI_EXCERPT_PREFIX "joined") == 0;
-    recipe.has_failed |=
-        first > arguments->integer_count ||
-        (!is_flat && !is_joined && strcmp(function, TSI_EXCERPT_PREFIX "chunks") != 0);
-    tess_status status = TESS_OK;
-    if (!recipe.has_failed) {
-        add_bytes(digest, arguments->integers, first * sizeof(int64_t));
-        recipe.at = first;
-        status = (is_flat ? add_flat : is_joined ? add_joined : add_chunks)(digest, &recipe, error);
+    recipe.at = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
+    for (size_t i = 0; i < sizeof readers / sizeof *readers; i++) {
+        if (strcmp(function, readers[i].function) == 0 && recipe.at <= arguments->integer_count) {
+            add_bytes(digest, arguments->integers, recipe.at * sizeof(int64_t));
+            const tess_status status = readers[i].add(digest, &recipe, error);
+            if (!recipe.has_failed) {
+                return status;
+            }
+        }
     }
-    return recipe.has_failed ? tsi_error_unsupported(error, TESS_EINVAL,
-                                                     "the sources of %s are not known", function)
-                             : status;
+    return tsi_error_unsupported(error, TESS_EINVAL, "the sources of %s are not known", function);
 }

@@ -7,6 +7,7 @@
 
 #include "engine/storage/backend/bucket.h"
 #include "engine/storage/backend/tree.h"
+#include "engine/storage/dataset.h"
 
 #define DATASET "tessera.dataset"
 #define STORING "tessera.storing"
@@ -139,6 +140,8 @@ dataset_open(PyObject *module, PyObject *args)
         tsi_py_store_leave(home, status) ? PyCapsule_New(dataset, DATASET, close_dataset) : NULL;
     if (capsule == NULL) {
         tess_dataset_close(dataset);
+    } else {
+        dataset->is_quiet = true; // Python issues a warning of its own
     }
     return capsule;
 }
@@ -168,7 +171,7 @@ PyObject *
 tsi_py_store_entry(const tess_entry *entry)
 {
     // clang-format off
-    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN sN ss}",
+    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN sN ss sN}",
         "format", entry->format,
         "attributes", entry->attributes,
         "is_group", PyBool_FromLong(entry->is_group),
@@ -188,7 +191,8 @@ tsi_py_store_entry(const tess_entry *entry)
         "has_shuffle", PyBool_FromLong(entry->has_shuffle),
         "has_fletcher32", PyBool_FromLong(entry->has_fletcher32),
         "is_unsupported", PyBool_FromLong(entry->is_unsupported),
-        "encoding", entry->encoding);
+        "encoding", entry->encoding,
+        "unfinished", text_of(tess_entry_unfinished(entry)));
     // clang-format on
 }
 
@@ -322,14 +326,16 @@ convert_writing(PyObject *object, void *out)
     const char *fill = NULL;
     Py_ssize_t fill_bytes = 0;
     *writing = (struct writing){.options = {.struct_bytes = sizeof *options}};
-    if (!PyArg_ParseTuple(
-            object, "iO&iO&O&O&iO&O&ziy#zO&z:store", &mode, tsi_py_shape, &start, &options->axis,
-            convert_flag, &options->durable, convert_flag, &options->keep_fill, convert_server,
-            &writing->server, &options->format, tsi_py_chunks, &options->chunks, tsi_py_chunks,
-            &options->shards, &options->codecs, &options->level, &fill, &fill_bytes,
-            &options->attributes, convert_flag, &options->nested_keys, &options->time_type)) {
+    if (!PyArg_ParseTuple(object, "iO&iO&O&O&iO&O&ziy#zO&zz:store", &mode, tsi_py_shape, &start,
+                          &options->axis, convert_flag, &options->durable, convert_flag,
+                          &options->keep_fill, convert_server, &writing->server, &options->format,
+                          tsi_py_chunks, &options->chunks, tsi_py_chunks, &options->shards,
+                          &options->codecs, &options->level, &fill, &fill_bytes,
+                          &options->attributes, convert_flag, &options->nested_keys,
+                          &options->time_type, &options->resume_key)) {
         return 0;
     }
+    options->resume = options->resume_key != NULL;
     options->server = writing->server.options;
     options->s3 = &writing->server.s3;
     options->s3_profile = writing->server.profile;
@@ -442,6 +448,25 @@ store_commit(PyObject *module, PyObject *args)
 }
 
 static PyObject *
+fingerprint(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    struct tsi_py_array *x = NULL;
+    const char *key = NULL;
+    uint64_t found = 0;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&O&s:fingerprint", tsi_py_home, &home, tsi_py_handle, &x, &key) ||
+        !tsi_py_join_in(home, &x, 1)) {
+        return NULL;
+    }
+    tess_array *array = tsi_py_joined(x);
+    PyThreadState *state = PyEval_SaveThread();
+    const tess_status status = (tess_store_fingerprint)(array, key, &found);
+    PyEval_RestoreThread(state);
+    return tsi_py_store_leave(home, status) ? PyLong_FromUnsignedLongLong(found) : NULL;
+}
+
+static PyObject *
 store_is_source(PyObject *module, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
@@ -517,6 +542,7 @@ PyMethodDef tsi_py_store_methods[] = {
      "store_begin(session, location, name, options, x, dimensions=..., /)\n--\n\n"
      "Returns the write, which is freed with its last reference, and the array to compute."},
     {"store_commit", store_commit, METH_VARARGS, "store_commit(session, storing, /)\n--\n\n"},
+    {"fingerprint", fingerprint, METH_VARARGS, "fingerprint(session, x, key, /)\n--\n\n"},
     {"store_is_source", store_is_source, METH_VARARGS,
      "store_is_source(session, arrays, location, /)\n--\n\n"},
     {NULL, NULL, 0, NULL},

@@ -159,6 +159,7 @@ def consolidate(session: Session, location: bytes, options: tuple[Any, ...], /) 
 def store_group(
     session: Session, location: bytes, name: bytes, options: tuple[Any, ...], /
 ) -> None: ...
+def fingerprint(session: Session, x: Array, key: str, /) -> int: ...
 def store_begin(
     session: Session,
     location: bytes,

@@ -102,6 +102,9 @@ array_of(tess_session *session, const tess_dataset *dataset, const char *name,
                          name);
         return tsi_store_fail(session, entry->refusal.status, &entry->refusal);
     }
+    if (entry->unfinished != NULL && !dataset->is_quiet) {
+        tsi_log(TSI_LOG_WARNING, "unfinished write", "%s", entry->unfinished);
+    }
     struct tsi_flat flat = {.dtype = entry->told.dtype,
                             .shape = entry->told.shape,
                             .axis = -1,

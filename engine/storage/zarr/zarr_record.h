@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The records of writes, which are stored in the folder of their array. docs/reference/stores.md
+// The records of writes, which are stored in the folder of their array. docs/guide/resume.md
 // specifies them. In all functions, the prefix of `array` is the name of that array.
 //
 //     .tessera-unfinished/ID.json   a write that has begun

@@ -22,7 +22,7 @@ from tessera._util import imports
 Function = Callable[..., Any]
 
 MODULES = {
-    "xarray": ("xarray.patches", "xarray.patches_objects"),
+    "xarray": ("xarray.patches", "xarray.patches_objects", "xarray.resuming"),
     "flox": ("flox.patches",),
     "flox.xarray": ("flox.patches_xarray",),
 }

@@ -223,3 +223,11 @@ def _warn_of_unused(tree: Mapping[Any, Any]) -> None:
 def check_cluster() -> None:
     """Warn about the settings of clusters that have no effect, now that one is used."""
     _warn_of_unused({"distributed": get("distributed")})
+
+
+def resumes_writes() -> bool:
+    """Whether writes to Zarr are resumable by default."""
+    value = get("array.resume", False)
+    if value not in (True, False):
+        raise ValueError(f"the setting array.resume must be True or False, not {value!r}")
+    return bool(value)

@@ -26,6 +26,7 @@ SECTIONS = {
 
 HONOURED = {
     "array.chunk-size",
+    "array.resume",
     "distributed.comm.require-encryption",
     "distributed.comm.timeouts.connect",
     "distributed.dashboard.link",

@@ -14,11 +14,16 @@ from __future__ import annotations
 
 import os
 import weakref
+from collections import deque
 from collections.abc import Callable, Hashable
 from typing import Any
 
 _process = [os.urandom(8).hex()]
 os.register_at_fork(after_in_child=lambda: _process.insert(0, os.urandom(8).hex()))
+
+
+# The latest seeds that generators of random numbers have taken from the operating system.
+drawn_seeds = deque[int](maxlen=4096)
 
 
 def unique_key() -> str:

@@ -404,31 +404,44 @@ def _without_times(words: memoryview) -> bytes:
     return numbers[(numbers < first) | (numbers > last)].tobytes()
 
 
-def array_token(x: Any) -> str:
-    """Return the token of an array's expression. No element of a lazy source is read."""
-    if x._is_pending:
-        return str(x._origin.token())
+def digest_of_steps(
+    x: Any,
+    of_words: Callable[[memoryview], bytes],
+    of_lender: Callable[[Any], bytes],
+    of_undescribed: Callable[[int], bytes],
+) -> str:
+    """Hash an expression, with these texts for the descriptions and the lenders of its steps."""
     packed, lenders = _core.steps(x)
     words = memoryview(packed).cast("Q")
-    tokens = map(_lender_key if _is_for_key() else _lender_token, lenders)
+    tokens = map(of_lender, lenders)
     steps: dict[int, tuple[list[int], bytes]] = {}
     at = 0
     while at < len(words):
         count, is_lent, number, operands = words[at : at + 4]
         own, at = words[at + 4 : at + 2 + count], at + 2 + count
         if own:
-            text = _without_times(own[operands:]) + (next(tokens) if is_lent else b"")
+            text = of_words(own[operands:]) + (next(tokens) if is_lent else b"")
             steps[number] = own[:operands].tolist(), text
     done: dict[int, bytes] = {}
     waiting = [words[2]]
     while waiting:  # expressions are deeper than recursion may be
         number = waiting.pop()
-        inputs, text = steps.get(number) or ([], f"{serial_of(x._home)} {number}".encode())
+        inputs, text = steps.get(number) or ([], of_undescribed(number))
         if missing := [one for one in inputs if one not in done]:
             waiting += [number, *missing]
         else:
             done[number] = digest(b"".join([text, *map(done.__getitem__, inputs)])).encode()
     return digest(done[words[2]] + str(x.dtype).encode())
+
+
+def array_token(x: Any) -> str:
+    """Return the token of an array's expression. No element of a lazy source is read."""
+    if x._is_pending:
+        return str(x._origin.token())
+    of_lender = _lender_key if _is_for_key() else _lender_token
+    return digest_of_steps(
+        x, _without_times, of_lender, lambda number: f"{serial_of(x._home)} {number}".encode()
+    )
 
 
 def array_name(x: Any) -> str:

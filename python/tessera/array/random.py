@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._serialize.identity import drawn_seeds
 from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._base.missing import attribute_error
@@ -90,9 +91,12 @@ class Generator(
         True
         """
         if not isinstance(seed, (int, np.integer)):
+            is_drawn = seed is None or isinstance(seed, type)
             seed = seed() if isinstance(seed, type) else seed  # a kind of bit generator
             drawn = os.urandom(8) if seed is None else np.random.default_rng(seed).bytes(8)
             seed = int.from_bytes(drawn, "little")
+            if is_drawn:
+                drawn_seeds.append(seed)
         self._seed = int(seed) % 2**64
         self._streams = itertools.count()
 

@@ -17,6 +17,7 @@ from tessera._runtime import sessions
 from tessera._serialize.secrets import StorageOptions
 from tessera.array._base.chunks import Chunks, normalize
 from tessera.array._base.encoded import encoded
+from tessera.array._ops.io import unfinished
 from tessera.array._ops.io.files import File, is_url, library, split_at_file
 from tessera.array._ops.io.packing import without_packing
 from tessera.array._ops.io.storage_options import server_of, with_configuration
@@ -231,6 +232,7 @@ class Entry:
         self._take(name, dataset.describe(name))
 
     def _take(self, name: str, told: dict[str, Any]) -> None:
+        unfinished.report(told.get("unfinished"))
         self._source: Any = told["source"]  # what another reader slices
         self.name = name.strip("/")
         self.format: str = told["format"]

@@ -6,7 +6,7 @@ from __future__ import annotations
 import copy
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -16,12 +16,14 @@ from tessera._graph.collections import has_grid
 from tessera._graph.delayed import Delayed
 from tessera._graph.writes import deferred, perform
 from tessera._runtime.sessions import current
+from tessera._runtime.settings import resumes_writes
+from tessera._util import scoped
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base import adapt
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import Chunks
 from tessera.array._ops.convert import asarray, from_array, in_native_order, without_mask
-from tessera.array._ops.io import zarr2, zarr_python
+from tessera.array._ops.io import unfinished, zarr2, zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of, is_lacking
 from tessera.array._ops.io.files import is_url, native_text, text_of
 from tessera.array._ops.io.open import open_store
@@ -189,6 +191,7 @@ class _Request(NamedTuple):
     mode: str
     overwrite: bool
     append_axis: int | None
+    resume: bool
 
     @property
     def is_in_place(self) -> bool:
@@ -205,16 +208,24 @@ def _converted(x: Array, stored: Array, url: Any) -> Array:
     return x.astype(stored.dtype) if is_rounded or is_assigned else x
 
 
+def _as_writer(opener: Callable[[], Any]) -> Any:
+    """Open the target of a write, of which other parts may be unfinished."""
+    with scoped.variable(unfinished.is_writing, True):
+        return opener()
+
+
 def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
     storage_options = copy.deepcopy(with_configuration(location, how.storage_options))
     server = server_of(storage_options, location)
     options = Options(REPLACE if how.overwrite else CREATE, server=server)
+    options = options._replace(resume_key="" if how.resume else None)
     location = _absolute(location)
     stored = partial(from_zarr, location, how.component, storage_options)
+    root = partial(open_store, location, storage_options=storage_options)
     if how.mode == "r+":
-        open_store(location, storage_options=storage_options)
+        _as_writer(root)
     if how.append_axis is not None or how.is_in_place:
-        old = stored()
+        old = _as_writer(stored)
         if how.append_axis is not None:
             options = options._replace(mode=APPEND, axis=how.append_axis)
         else:
@@ -224,8 +235,7 @@ def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, 
         for name in sorted(settings.keys() - {"attributes", "write_empty_chunks", "durable"}):
             warn(f"to_zarr: {name!r} has no effect on an array that exists")
     elif settings.get("zarr_format") is None and x.dtype.name != "bfloat16":
-        root = partial(open_store, location, storage_options=storage_options)
-        settings["zarr_format"] = zarr2.default_format(settings, root)
+        settings["zarr_format"] = zarr2.default_format(settings, partial(_as_writer, root))
     write = ZarrWrite(
         x,
         location,
@@ -311,6 +321,7 @@ def to_zarr(
     *,
     overwrite: bool = False,
     append_axis: int | None = None,
+    resume: bool | None = None,
     **settings: Any,
 ) -> Any:
     """Compute an array and write it to a Zarr store.
@@ -346,6 +357,11 @@ def to_zarr(
         source of the new one.
     append_axis : int, optional
         Append to an existing array along this axis.
+    resume : bool, optional
+        Keep the finished chunks if the write is interrupted, and compute only the missing ones when
+        the same call is made again. A write that has finished is not repeated. The call raises
+        ValueError if the array or a source has changed since the write began. The default is the
+        setting "array.resume", which is off.
     **settings
         For a new array: `zarr_format` (3, or 2 beside zarr-python 2),
         `chunks` (those of the array by default),
@@ -368,7 +384,7 @@ def to_zarr(
     -----
     One task writes each stored chunk or shard, so you do not have to rechunk first. Unlike Dask,
     Tessera needs zarr-python only for stores, dtypes and codecs that it does not support. Dask does
-    not have `append_axis`.
+    not have `append_axis` and `resume`.
 
     Examples
     --------
@@ -404,6 +420,7 @@ def to_zarr(
         mode,
         overwrite,
         append_axis,
+        resumes_writes() if resume is None else resume,
     )
     location = _target_of(url, storage_options)
     is_number = x.dtype.kind in "biufcmM" or x.dtype.name == "bfloat16"
@@ -414,8 +431,13 @@ def to_zarr(
             if not is_lacking(error):
                 raise
             refusal = error
-        if find_spec("zarr") is None:
+        if find_spec("zarr") is None or how.resume:
             raise refusal
+    if how.resume:
+        raise ValueError(
+            "to_zarr: the write cannot be made resumable: its store, dtype or settings need "
+            "zarr-python"
+        )
     return _write_through_zarr(x, how, settings)
 
 

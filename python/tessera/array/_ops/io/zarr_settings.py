@@ -38,6 +38,7 @@ class Options(NamedTuple):
     attributes: str | None = None
     nested_keys: bool = False
     time_type: str | None = None
+    resume_key: str | None = None  # the write is resumable if it has one
 
 
 def _plain(value: Any) -> Any:

@@ -100,8 +100,15 @@ class ZarrWrite(Write):
 
     def _start(self, x: Array, options: Options) -> Any:
         where = os.fsencode(self.location), os.fsencode(self.name)
+        stored = encoded.stored(x)
+        if options.resume_key is not None:
+            from tessera.array._ops.io.fingerprints import Fingerprints
+
+            options = options._replace(
+                resume_key=options.resume_key + Fingerprints().key_of(stored)
+            )
         self._run.storing, written = _core.store_begin(
-            current(), *where, options, encoded.stored(x), *self.dimensions
+            current(), *where, options, stored, *self.dimensions
         )
         return written
 
@@ -110,9 +117,13 @@ class ZarrWrite(Write):
         is_new = self.options.mode in (CREATE, REPLACE)
         is_there = is_url(self.place) or os.path.exists(self.place)
         is_needed = is_there and (self.is_zip or self.options.mode == REPLACE)
+        options = self.options
+        if options.resume_key is not None:
+            # Every run must take the same steps, and the empty array must not pass for a full one.
+            options, is_needed = options._replace(resume_key="empty" if is_new else None), False
         try:
             # A region that is computed from its own array would be computed by this step.
-            self._start(self.x if is_new else zeros_like(self.x), self.options)
+            self._start(self.x if is_new else zeros_like(self.x), options)
             if is_new and not is_needed:
                 _core.store_commit(current(), self._run.storing)
                 self.options = self.options._replace(mode=REGION, attributes=None)

@@ -1,0 +1,132 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The records of xarray's resumable writes, which docs/guide/resume.md specifies.
+
+The engine records which chunks of each variable are done. These records describe the call of
+`to_zarr` as a whole. That of an unfinished call lies in the group. That of a finished one lies in
+the folder of a variable, because zarr-python warns of unknown members of a group.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import json
+import os
+from collections.abc import Mapping
+from typing import Any
+
+from tessera._serialize.identity import unique_key
+from tessera.array._ops.io.files import is_url, library
+
+VERSION = 1
+UNFINISHED, FINISHED = ".tessera-unfinished", ".tessera-finished"
+
+Record = dict[str, Any]
+
+
+class Objects:
+    """The objects below a directory."""
+
+    def __init__(self, root: str) -> None:
+        self.root = root
+        self._locks = contextlib.ExitStack()
+
+    def get(self, key: str) -> bytes | None:
+        with (
+            contextlib.suppress(FileNotFoundError, NotADirectoryError),
+            open(f"{self.root}/{key}", "rb") as file,
+        ):
+            return file.read()
+        return None
+
+    def put(self, key: str, content: bytes) -> None:
+        folder = os.path.dirname(path := f"{self.root}/{key}")
+        temporary = f"{folder}/.{unique_key()}.partial"
+        while not os.path.exists(temporary):
+            os.makedirs(folder, exist_ok=True)
+            # Another writer removes the folder if it finds that empty.
+            with contextlib.suppress(FileNotFoundError), open(temporary, "wb") as file:
+                file.write(content)
+        os.replace(temporary, path)
+
+    def remove(self, key: str) -> None:
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(f"{self.root}/{key}")
+        if os.path.basename(folder := os.path.dirname(f"{self.root}/{key}")) == UNFINISHED:
+            with contextlib.suppress(OSError):
+                os.rmdir(folder)
+
+    def names(self, folder: str) -> list[str]:
+        with contextlib.suppress(FileNotFoundError, NotADirectoryError):
+            return os.listdir(f"{self.root}/{folder}")
+        return []
+
+    def lock(self, key: str) -> None:
+        """Keep other runs from locking an object, until `unlock` or the end of the process."""
+        file = self._locks.enter_context(open(f"{self.root}/{key}", "r+b"))  # noqa: SIM115
+        try:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            message = f"to_zarr: another run of this write to {self.root} is in progress"
+            raise OSError(message) from None
+        except OSError:  # the file system has no locks, of which the engine warns
+            return
+        self._locks.callback(fcntl.flock, file, fcntl.LOCK_UN)  # a child may share the descriptor
+
+    def unlock(self) -> None:
+        self._locks.close()
+
+    def records(self, folder: str) -> dict[str, Record]:
+        """Return the records in a folder, by their keys."""
+        keys = (f"{folder}/{name}" for name in self.names(folder) if name.endswith(".json"))
+        return {key: record for key in keys if (record := self.record(key)) is not None}
+
+    def record(self, key: str) -> Record | None:
+        if (content := self.get(key)) is None:
+            return None
+        try:
+            record: Record = json.loads(content)
+            version = record["version"]
+        except (ValueError, LookupError, TypeError):
+            raise ValueError(f"to_zarr: {self.root}/{key} is damaged") from None
+        if version != VERSION:
+            raise ValueError(f"to_zarr: {self.root}/{key} is from another release of Tessera")
+        return record
+
+    def put_record(self, key: str, fingerprint: str, **fields: Any) -> None:
+        record = {"version": VERSION, "id": fingerprint, "resumable": True, "mode": "dataset"}
+        self.put(key, json.dumps(record | fields, indent=2).encode())
+
+
+class _Bucket(Objects):
+    """The objects below a URL. There are no locks; the engine lets the newest run take over."""
+
+    def __init__(self, url: str, options: Mapping[str, Any] | None) -> None:
+        super().__init__(url)
+        self._system, self._path = library("fsspec", url).url_to_fs(url, **(options or {}))
+
+    def get(self, key: str) -> bytes | None:
+        with contextlib.suppress(FileNotFoundError):
+            return bytes(self._system.cat_file(f"{self._path}/{key}"))
+        return None
+
+    def put(self, key: str, content: bytes) -> None:
+        self._system.pipe_file(f"{self._path}/{key}", content)
+
+    def remove(self, key: str) -> None:
+        with contextlib.suppress(FileNotFoundError):
+            self._system.rm_file(f"{self._path}/{key}")
+
+    def names(self, folder: str) -> list[str]:
+        self._system.invalidate_cache()
+        with contextlib.suppress(FileNotFoundError):
+            paths = self._system.ls(f"{self._path}/{folder}".rstrip("/"), detail=False)
+            return [path.rstrip("/").rpartition("/")[2] for path in paths]
+        return []
+
+    def lock(self, key: str) -> None:
+        pass
+
+
+def objects_at(location: str, options: Mapping[str, Any] | None) -> Objects:
+    return _Bucket(location, options) if is_url(location) else Objects(location)

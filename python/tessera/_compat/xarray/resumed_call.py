@@ -1,0 +1,272 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One resumable call of xarray's `to_zarr`. resuming.py explains the idea."""
+
+from __future__ import annotations
+
+import inspect
+import warnings
+from collections.abc import Iterator, Mapping
+from importlib import import_module
+from typing import Any
+
+from tessera._compat.patches import Function
+from tessera._compat.xarray.resume_records import FINISHED, UNFINISHED, Record, objects_at
+from tessera._graph.collections import ARRAYS
+from tessera._graph.compute import compute
+from tessera._graph.delayed import Delayed
+from tessera._graph.scheduling import OPTIONS
+from tessera._graph.sources import Sources
+from tessera._serialize.identity import combined_key
+from tessera._util.warnings import warn, warn_unknown
+from tessera.array._ops.io import zarr_region
+from tessera.array._ops.io.entry import is_lacking
+from tessera.array._ops.io.files import is_url, native_text
+from tessera.array._ops.io.fingerprints import Fingerprints, UnidentifiedError
+from tessera.array._ops.io.store import store
+from tessera.array._ops.io.zarr import to_zarr
+from tessera.array._ops.io.zarr_write import joined
+
+DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
+# These say where and when to write, and not what.
+UNHASHED = ("store", "storage_options", "chunkmanager_store_kwargs", "synchronizer", "mode")
+
+_appends: set[tuple[str, str]] = set()  # that this process has made or skipped, since any failure
+
+
+def _nodes_of(data: Any, inherits: bool) -> Iterator[tuple[str, Any]]:
+    """Yield the datasets that are written, each with the prefix of its keys."""
+    if not hasattr(type(data), "subtree"):
+        yield "", data
+        return
+    for node in data.subtree:
+        prefix = "" if node is data else f"{node.relative_to(data)}/"
+        yield prefix, node.to_dataset(inherit=inherits or node is data)
+
+
+def _contents(variable: Any) -> tuple[Any, ...]:
+    if variable.chunks is not None and not isinstance(variable.data, ARRAYS):
+        raise UnidentifiedError("a variable has chunks, but is not an array of Tessera")
+    return variable.dims, variable.attrs, variable.encoding, variable.data
+
+
+def _nothing(*results: Any) -> None:
+    return None
+
+
+class Call:
+    """A call of xarray's writer `usual`, with what earlier runs have left of it."""
+
+    def __init__(self, usual: Function, arguments: inspect.BoundArguments) -> None:
+        arguments.apply_defaults()
+        self._usual, self._given = usual, dict(arguments.arguments)
+        given, data = self._given, arguments.args[0]
+        self._options = given.get("storage_options")
+        location = native_text(given["store"], self._options)
+        is_zip = str(location).endswith(".zip")
+        if not location or is_zip or given.get("chunk_store") or location.startswith("http"):
+            raise UnidentifiedError("its store is neither a directory nor the URL of a bucket")
+        self._root = location
+        self._group = joined(location, given["group"] or "")
+        self._objects = objects_at(self._group, self._options)
+        self._appends = given.get("append_dim") is not None
+        self._is_region = given.get("region") is not None
+        default = "a" if self._appends else "r+" if self._is_region else "w-"
+        self._mode, self._is_deferred = given["mode"] or default, not given["compute"]
+        if self._is_deferred and self._mode in ("a", "a-") and not self._is_region:
+            raise UnidentifiedError(f"it has compute=False and the mode {self._mode!r}")
+        nodes = dict(_nodes_of(data, given.get("write_inherited_coords", False)))
+        self._variables = {
+            f"{prefix}{name}": variable
+            for prefix, node in nodes.items()
+            for name, variable in node.variables.items()
+        }
+        self._identify(nodes)
+        self._before: dict[str, str] = {}  # the documents of its variables before the first run
+        self._needs_record = self._has_stored = False
+
+    def _identify(self, nodes: Mapping[str, Any]) -> None:
+        """Find the fingerprint, and the names of the records. Rival calls have the same names."""
+        given, fingerprints = self._given, Fingerprints()
+        lazy = [x.data for x in self._variables.values() if isinstance(x._data, ARRAYS)]
+        if any(Sources(lazy).include_path(joined(self._group, key)) for key in self._variables):
+            raise UnidentifiedError("it reads a variable that it writes")
+        settings = [item for item in list(given.items())[1:] if item[0] not in UNHASHED]
+        groups = [(key, node.attrs, sorted(map(str, node.coords))) for key, node in nodes.items()]
+        variables = sorted((key, _contents(x)) for key, x in self._variables.items())
+        kind = "w" if self._mode in ("w", "w-") else self._mode
+        self._id = fingerprints.of((kind, settings, groups, variables))
+        indexes = [(name, node[name].values) for node in nodes.values() for name in node.xindexes]
+        place = fingerprints.of((given["region"], indexes))[:16] if self._is_region else "dataset"
+        self._unfinished = f"{UNFINISHED}/{place}.json"
+        name = self._id if self._appends else combined_key(kind, sorted(self._variables))
+        first = min(self._variables, default=None)
+        self._finished = first and f"{first}/{FINISHED}/dataset-{name[:16]}.json"
+
+    def _refuse(self) -> ValueError:
+        remedy = (
+            f"delete {self._group}/{self._unfinished} and the folders {UNFINISHED} of the variables"
+            if self._is_region
+            else "delete the store, or write it with mode='w' and without resuming"
+        )
+        return ValueError(
+            f"to_zarr: cannot resume the unfinished write of {self._group}, because the dataset, a "
+            "source, an argument or the release of Tessera has changed since it began. Nothing was "
+            f"changed. To start again, {remedy}"
+        )
+
+    def _documents(self) -> dict[str, str]:
+        keys = (f"{name}/{document}" for name in self._variables for document in DOCUMENTS)
+        return {key: x.decode() for key in keys if (x := self._objects.get(key)) is not None}
+
+    def _is_finished(self) -> bool:
+        """A region is always written again, and the engine then finds what is done."""
+        if self._is_region or not self._finished:
+            return False
+        if (self._objects.record(self._finished) or {}).get("id") != self._id:
+            return False
+        return {key.rpartition("/")[0] for key in self._documents()} == self._variables.keys()
+
+    def _own_record(self) -> Record | None:
+        """Return the record of an interrupted run, or raise if another write is unfinished."""
+        records = self._objects.records(UNFINISHED)
+        own = records.pop(self._unfinished, None)
+        rivals = list(records.values())
+        if self._is_region:
+            rivals = [x for x in rivals if not x.get("is_region")]
+        elif own is None and self._mode == "w":  # the variables of a deferred write
+            folders = (f"{name}/{UNFINISHED}" for name in self._variables)
+            rivals += [x for folder in folders for x in self._objects.records(folder).values()]
+        if any(x.get("resumable") for x in rivals) or (own and own.get("id") != self._id):
+            raise self._refuse()
+        return own
+
+    def _restore(self, before: Mapping[str, str]) -> None:
+        now = self._documents()
+        for key in now.keys() - before.keys():
+            self._objects.remove(key)
+        for key in before:
+            if key.rpartition("/")[0] in self._variables and now.get(key) != before[key]:
+                self._objects.put(key, before[key].encode())
+
+    def _remove_temporary_files(self) -> None:
+        """zarr-python may have been killed while it wrote a document."""
+        for folder in [] if is_url(self._group) else ["", *self._variables]:
+            for name in self._objects.names(folder):
+                if name.endswith(".partial") and name.startswith(("zarr.", ".z")):
+                    self._objects.remove(f"{folder}/{name}")
+
+    def _write(self, **changes: Any) -> Any:
+        data, *rest = (self._given | changes).items()
+        return self._usual(data[1], **dict(rest))
+
+    def _skip(self) -> Any:
+        """Return what xarray would return, without changing the store."""
+        if self._is_deferred:  # the lazy variables, as xarray encodes them, may yet be computed
+            scratch = import_module("zarr.storage").MemoryStore()
+            return self._write(store=scratch, storage_options=None)
+        return import_module("xarray.backends").ZarrStore.open_group(
+            self._given["store"],
+            mode="r+",
+            group=self._given["group"],
+            storage_options=self._options,
+            consolidated=False,
+        )
+
+    def _note_append(self, is_finished: bool) -> None:
+        if is_finished and (self._group, self._id) in _appends:
+            raise ValueError(
+                f"to_zarr: this process has already appended the same dataset to {self._group}, and "
+                "a resumable append is applied only once; to repeat it, append without resuming"
+            )
+        _appends.add((self._group, self._id))
+
+    def _begin(self) -> Any:
+        is_new = self._mode in ("w", "w-")
+        self._before = {} if is_new or self._is_region else self._documents()
+        self._needs_record = True
+        try:
+            return self._write()
+        except Exception:
+            # xarray has refused the call, so a corrected one must not be taken for a rival.
+            if not self._needs_record and not self._has_stored:
+                self._objects.remove(self._unfinished)
+            raise
+
+    def _continue(self, record: Record) -> Any:
+        self._objects.lock(self._unfinished)
+        if self._is_region:
+            return self._write()
+        self._restore(record["documents"])
+        self._remove_temporary_files()
+        return self._write(mode="a" if self._mode in ("w", "w-") else self._mode)
+
+    def _run(self) -> Any:
+        if self._is_region and self._is_deferred:
+            return self._write()
+        is_finished = self._is_finished()
+        if self._appends:
+            self._note_append(is_finished)
+        if is_finished:
+            if (self._objects.record(self._unfinished) or {}).get("id") == self._id:
+                self._objects.remove(self._unfinished)
+            return self._skip()
+        record = self._own_record()
+        made = self._begin() if record is None else self._continue(record)
+        if self._finished and not self._is_region:
+            self._objects.put_record(self._finished, self._id)
+        self._objects.remove(self._unfinished)
+        return made
+
+    def run(self) -> Any:
+        """Make the call, or what remains of it."""
+        try:
+            with warnings.catch_warnings():
+                # zarr-python notices the records, and the folders of variables without documents.
+                warnings.filterwarnings("ignore", "Object at .* is not recognized as a component")
+                return self._run()
+        except BaseException:
+            _appends.clear()
+            raise
+        finally:
+            self._objects.unlock()
+
+    def note_group(self) -> None:
+        """Record that the first run begins, once xarray has opened the group."""
+        if not self._needs_record:
+            return
+        if self._objects.record(self._unfinished) is not None:
+            raise OSError(f"to_zarr: another write to {self._group} has just begun")
+        fields = {"is_region": self._is_region, "documents": self._before}
+        self._objects.put_record(self._unfinished, self._id, **fields)
+        self._objects.lock(self._unfinished)
+        self._needs_record = False
+
+    def _write_of(self, x: Any, target: Any, region: Any) -> Any:
+        if hasattr(target, "config") and zarr_region.can_encode(x, target):
+            # Without a fill value, other readers could not tell what a missing chunk holds.
+            keeps_fill = target.config.write_empty_chunks or target.fill_value is None
+            where = self._root, target.path, self._options, tuple(region or ())
+            try:
+                return to_zarr(x, *where, False, resume=True, write_empty_chunks=keeps_fill)
+            except ValueError as error:
+                if not is_lacking(error):
+                    raise
+        warn(f"to_zarr: {target.path!r} needs zarr-python, so each unfinished run writes all of it")
+        if self._is_deferred:
+            zarr = import_module("zarr")
+            where = self._given["store"]
+            target = zarr.open_array(where, path=target.path, storage_options=self._options)
+        return store(x, target, lock=False, regions=region, compute=False)
+
+    def store(self, writer: Any, options: Mapping[str, Any]) -> Any:
+        """Write the lazy variables that xarray has collected, or return that as a delayed value."""
+        warn_unknown("to_zarr", options, OPTIONS)
+        self._has_stored = True
+        # xarray's order differs between processes, and the plan must not.
+        parts = zip(writer.sources, writer.targets, writer.regions, strict=True)
+        writes = [self._write_of(*part) for part in sorted(parts, key=lambda part: part[1].path)]
+        writer.sources, writer.targets, writer.regions = [], [], []
+        if self._is_deferred:
+            return Delayed(_nothing, *writes)
+        compute(*writes, **{name: options[name] for name in options.keys() & set(OPTIONS)})
+        return None
