@@ -6,6 +6,8 @@
 
 #include "python/core/py_operation.h"
 
+#include "engine/base/op.h"
+
 typedef tess_array *map_one(tess_array *x);
 typedef tess_array *map_two(tess_array *x, tess_array *y);
 typedef tess_array *map_three(tess_array *x, tess_array *y, tess_array *z);
@@ -174,6 +176,50 @@ return_to_python(PyThreadState *state)
     }
 }
 
+static bool
+is_complex(const tess_array *x)
+{
+    return tess_array_dtype(x) == TESS_C64 || tess_array_dtype(x) == TESS_C128;
+}
+
+// The library multiplies or divides each part of `z` by a real operand. NumPy first converts that
+// operand to complex, so a part that is not finite makes the other one NaN, and zeros have other
+// signs. The quotient keeps its division, which is more accurate than NumPy's reciprocal.
+static tess_array *
+scale_like_numpy(tess_session *session, int row, tess_array *z, tess_array *real, tess_dtype dtype)
+{
+    tess_scope_begin(session);
+    tess_array *made = NULL;
+    if (row == TSI_OP_MULTIPLY) {
+        made = (tess_multiply)(z, (tess_cast)(real, dtype));
+    } else {
+        const tess_dtype part = dtype == TESS_C64 ? TESS_F32 : TESS_F64;
+        tess_array *zero = (tess_scalar)(session, 0);
+        tess_array *divisor = (tess_add)((tess_cast)(real, part), zero);
+        tess_array *slope = (tess_negative)((tess_copysign)(zero, divisor));
+        tess_array *one = (tess_complex)((tess_scalar)(session, 1), slope);
+        made = (tess_divide)((tess_multiply)(z, one), divisor);
+    }
+    tess_scope_keep(made);
+    tess_scope_end(session);
+    return made;
+}
+
+static tess_array *
+apply_to_two(tess_session *session, int row, tess_array *x, tess_array *y)
+{
+    tess_array *made = operations[row].call.of_2(x, y);
+    const bool is_scaled = (row == TSI_OP_MULTIPLY && is_complex(x) != is_complex(y)) ||
+                           (row == TSI_OP_DIVIDE && is_complex(x) && !is_complex(y));
+    if (!is_scaled || !is_complex(made)) {
+        return made;
+    }
+    const tess_dtype dtype = tess_array_dtype(made);
+    tess_array_free(made);
+    return is_complex(x) ? scale_like_numpy(session, row, x, y, dtype)
+                         : scale_like_numpy(session, row, y, x, dtype);
+}
+
 tess_array *
 tsi_py_operation_apply(int row, const struct tsi_py_operand *operands, tess_session *session)
 {
@@ -189,7 +235,7 @@ tsi_py_operation_apply(int row, const struct tsi_py_operand *operands, tess_sess
         made = operation->call.of_1(array[0]);
         break;
     case 2:
-        made = operation->call.of_2(array[0], array[1]);
+        made = apply_to_two(session, row, array[0], array[1]);
         break;
     default:
         made = operation->call.of_3(array[0], array[1], array[2]);

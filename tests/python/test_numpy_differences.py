@@ -244,3 +244,32 @@ def test_phases_differ_from_numpys_only_where_rounding_decides_them(length):
         with np.errstate(invalid="ignore"):
             infinite = np.where(np.eye(length), np.inf, 1)
             assert_array_equal(np.isfinite(ours(lazy(infinite))), np.isfinite(theirs(infinite)))
+
+
+def signed(z):
+    """The parts of complex numbers, and the signs of those that are not NaN."""
+    parts = np.stack([z.real, z.imag])
+    return parts, np.signbit(parts) & ~np.isnan(parts)
+
+
+@pytest.mark.parametrize("dtype", ["c8", "c16"])
+@pytest.mark.parametrize("real", ["f4", "f8", "i2", "u1", "?", float, int])
+def test_a_real_factor_or_divisor_is_converted_to_complex(dtype, real):
+    parts = [0.0, -0.0, 2.0, -4.0, np.inf, np.nan]
+    z = np.array([complex(a, b) for a in parts for b in parts], dtype)
+    if real in (float, int):
+        factors = [real(x) for x in (2, -2, 0)]
+    else:
+        factors = [np.array(parts if real[0] == "f" else [0, 2, -2]).astype(real)[:, None]]
+    for factor in factors:
+        ours = da.from_array(z, chunks=7)
+        # NumPy leaves the parts of a dividend apart if the divisor is zero.
+        is_compared = np.isfinite(z) | (np.asarray(factor) != 0)
+        with np.errstate(all="ignore"):
+            pairs = [(ours * factor, z * factor), (da.multiply(factor, ours), factor * z)]
+            pairs += [
+                (da.where(is_compared, ours / factor, 0), np.where(is_compared, z / factor, 0))
+            ]
+        for found, expected in pairs:
+            assert found.dtype == expected.dtype
+            assert_array_equal(signed(found.compute()), signed(expected))

@@ -146,7 +146,9 @@ def around(a: Any, decimals: int = 0, out: Any = None) -> Array:
     """
     x = asarray(a)
     made = make.around(x, decimals)
-    if policy.overflows_like_numpy and decimals != 0 and x.dtype.kind in "fc":
+    if policy.overflows_like_numpy and decimals != 0 and x.dtype.kind == "c":
+        made = make.complex(around(x.real, decimals), around(x.imag, decimals))
+    elif policy.overflows_like_numpy and decimals != 0 and x.dtype.kind == "f":
         unit, whole = math.prod([10.0] * min(abs(decimals), 309)), FUNCTIONS["round"]
         made = whole(x * unit) / unit if decimals > 0 else whole(x / unit) * unit
     return assigned_to_out("around", made, out)
