@@ -124,10 +124,11 @@ dataset_open(PyObject *module, PyObject *args)
     struct server server = {0};
     tess_open_options options = {.struct_bytes = sizeof options, .s3 = &server.s3};
     tess_dataset *dataset = NULL;
+    int is_consolidated = 1;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&yO&O&O&:dataset_open", tsi_py_home, &home, &location,
+    if (!PyArg_ParseTuple(args, "O&yO&O&O&|p:dataset_open", tsi_py_home, &home, &location,
                           convert_flag, &options.decode_cf, convert_flag, &options.missing_is_error,
-                          convert_server, &server) ||
+                          convert_server, &server, &is_consolidated) ||
         !tsi_py_enter(home)) {
         return NULL;
     }
@@ -142,6 +143,7 @@ dataset_open(PyObject *module, PyObject *args)
         tess_dataset_close(dataset);
     } else {
         dataset->is_quiet = true; // Python issues a warning of its own
+        dataset->root.ignores_consolidated = !is_consolidated;
     }
     return capsule;
 }
@@ -525,7 +527,8 @@ PyMethodDef tsi_py_store_methods[] = {
     {"empty_directory", empty_directory, METH_VARARGS,
      "empty_directory(path, /)\n--\n\nRemoves as much as it can, and follows no links."},
     {"dataset_open", dataset_open, METH_VARARGS,
-     "dataset_open(session, location, decode_cf, missing_is_error, server, /)\n--\n\n"},
+     "dataset_open(session, location, decode_cf, missing_is_error, server, consolidated=True, /)\n"
+     "--\n\n"},
     {"dataset_describe", dataset_describe, METH_VARARGS,
      "dataset_describe(session, dataset, name, /)\n--\n\n"},
     {"dataset_read", dataset_read, METH_VARARGS,

@@ -138,8 +138,10 @@ def dataset_open(
     decode_cf: bool,
     missing_is_error: bool,
     server: tuple[Any, ...],
+    consolidated: bool = True,
     /,
 ) -> object: ...
+def bucket_choice(url: bytes, server: tuple[Any, ...], /) -> tuple[int, int]: ...
 def dataset_describe(session: Session, dataset: object, name: bytes, /) -> dict[str, Any]: ...
 def dataset_read(
     session: Session, dataset: object, key: bytes, offset: int, count: int, /

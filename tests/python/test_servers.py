@@ -59,6 +59,35 @@ def test_consolidated_metadata_is_all_that_is_fetched(server, version):
     same(x, A)
 
 
+@pytest.mark.parametrize("version", [2, 3])
+@pytest.mark.parametrize("reader", ["native", "zarr-python"])
+def test_consolidated_metadata_can_be_ignored(server, version, reader):
+    import xarray as xr
+
+    path = server.root / "bucket/s"
+    for group in (None, "g"):
+        xr.Dataset({"a": ("x", [1, 2])}).to_zarr(path, mode="a", group=group, zarr_format=version)
+    zarr.consolidate_metadata(path, path="g")
+    for group in (None, "g"):
+        xr.Dataset({"a": ("x", [3])}).to_zarr(path, group=group, append_dim="x", consolidated=False)
+        xr.Dataset({"b": ("x", [4, 5, 6])}).to_zarr(path, mode="a", group=group, consolidated=False)
+    where = (
+        "s3://bucket/s"
+        if reader == "native"
+        else zarr.storage.WrapperStore(zarr.storage.LocalStore(path))
+    )
+    options = {"storage_options": {"anon": True}} if reader == "native" else {}
+    store = da.open_store(where, consolidated=False, **options)
+    assert (store.members, store["g"].members, store["a"].shape) == (
+        ("a", "b", "g"),
+        ("a", "b"),
+        (3,),
+    )
+    for group in (None, "g"):
+        ours = xr.open_dataset(where, engine="tessera", group=group, consolidated=False, **options)
+        xr.testing.assert_identical(ours, xr.open_zarr(path, group=group, consolidated=False))
+
+
 def test_a_part_touches_its_chunks_alone_and_ranges_are_merged(server):
     plain, shards = (da.from_zarr(server.url, name) for name in ("plain", "shards"))
     server.asked()

@@ -173,7 +173,7 @@ tess_array *(tess_open)(tess_session *session, const char *location, const char 
     const tess_status status = open_dataset(session, location, options, &own, &dataset, &error);
     if (status == TESS_OK) {
         // The array's own document is read, since consolidated metadata may be out of date.
-        tsi_zarr_forget_consolidated(&dataset->root);
+        dataset->root.ignores_consolidated = true;
     }
     tess_array *x = status == TESS_OK ? open_array(session, dataset, name, own.chunks)
                                       : tsi_store_fail(session, status, &error);

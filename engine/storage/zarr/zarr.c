@@ -35,15 +35,7 @@ tsi_zarr_consolidated(const struct tsi_zarr_node *node)
         json_object_get(node->format == 3 ? json_object_get(node->document, "consolidated_metadata")
                                           : node->summary,
                         "metadata");
-    return json_is_object(all) ? all : NULL;
-}
-
-void
-tsi_zarr_forget_consolidated(struct tsi_zarr_node *node)
-{
-    json_object_del(node->document, "consolidated_metadata");
-    json_decref(node->summary);
-    node->summary = NULL;
+    return json_is_object(all) && !node->ignores_consolidated ? all : NULL;
 }
 
 // The node of the documents that were found, which stay the caller's too.
@@ -57,11 +49,13 @@ node_of(json_t *const found[KEY_COUNT])
             .document = json_incref(found[DOCUMENT_3])};
     }
     json_t *document = found[ARRAY_2] != NULL ? found[ARRAY_2] : found[GROUP_2];
-    return document == NULL
-               ? (struct tsi_zarr_node){0}
-               : (struct tsi_zarr_node){2, found[ARRAY_2] != NULL, json_incref(document),
-                                        json_incref(found[ATTRIBUTES_2]),
-                                        json_incref(found[SUMMARY_2])};
+    return document == NULL ? (struct tsi_zarr_node){0}
+                            : (struct tsi_zarr_node){2,
+                                                     found[ARRAY_2] != NULL,
+                                                     json_incref(document),
+                                                     json_incref(found[ATTRIBUTES_2]),
+                                                     json_incref(found[SUMMARY_2]),
+                                                     false};
 }
 
 // Many web servers forbid all names that begin with a dot, which format 3 does not need.
@@ -133,8 +127,12 @@ recall(const struct tsi_zarr_node *root, const char *name)
     const json_t *all = tsi_zarr_consolidated(root);
     json_t *found[KEY_COUNT] = {root->format == 3 ? json_object_get(all, name) : NULL};
     if (name[0] == '\0') {
-        return (struct tsi_zarr_node){root->format, root->is_array, json_incref(root->document),
-                                      json_incref(root->attributes), NULL};
+        return (struct tsi_zarr_node){root->format,
+                                      root->is_array,
+                                      json_incref(root->document),
+                                      json_incref(root->attributes),
+                                      NULL,
+                                      false};
     }
     for (int i = ARRAY_2; i <= ATTRIBUTES_2 && root->format == 2; i++) {
         char key[TSI_PATH_MAX];
@@ -306,6 +304,7 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
     // Members that consolidated metadata describes cost no request, so only their root is asked.
     const bool is_asked = node.format == 0 || name[0] == '\0';
     tess_status status = node.format == 0 ? tsi_zarr_fetch(objects, name, &node, error) : TESS_OK;
+    node.ignores_consolidated = root->ignores_consolidated;
     if (status == TESS_OK && is_asked) {
         entry->unfinished = tsi_zarr_record_warning(objects, name, &entry->arena);
     }

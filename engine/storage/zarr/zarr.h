@@ -16,6 +16,8 @@ struct tsi_zarr_node {
     json_t *document;   // zarr.json, .zarray or .zgroup
     json_t *attributes; // .zattrs, or NULL
     json_t *summary;    // .zmetadata, or NULL
+    // Its consolidated metadata counts as none. For a root, so does that of the groups below it.
+    bool ignores_consolidated;
 };
 
 void tsi_zarr_node_fini(struct tsi_zarr_node *node);
@@ -25,7 +27,6 @@ const char *tsi_zarr_document_key(const struct tsi_zarr_node *node);
 
 // The documents of what is below a group, which it keeps; NULL if it is not consolidated.
 json_t *tsi_zarr_consolidated(const struct tsi_zarr_node *node);
-void tsi_zarr_forget_consolidated(struct tsi_zarr_node *node);
 
 // Reads the documents of `name`, all at once, into a node that is all zero.
 tess_status tsi_zarr_fetch(const struct tsi_objects *objects, const char *name,

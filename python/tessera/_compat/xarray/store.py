@@ -289,7 +289,8 @@ def open_groups(
         if os.path.getsize(str(source)) > QUIET_BYTES:
             warn(f"open_dataset: {source} is loaded whole, because it is compressed by gzip")
         return {"/": StoreBackendEntrypoint().open_dataset(packed, **decoding)}
-    entry = open_store(location, group, storage_options=storage_options)
+    consolidated = options.get("consolidated") is not False
+    entry = open_store(location, group, storage_options=storage_options, consolidated=consolidated)
     if not entry.is_group:
         raise ValueError(f"open_dataset: {entry} is an array, not a group")
     given = {name: value for name, value in options.items() if value is not None}

@@ -70,21 +70,25 @@ class NativeDataset:
         storage_options: Mapping[str, Any] | None,
         decode_cf: bool = False,
         missing_is_error: bool = False,
+        consolidated: bool = True,
     ) -> None:
         self.location, self.decode_cf, self.missing_is_error = location, decode_cf, missing_is_error
+        self.consolidated = consolidated  # whether a server's consolidated metadata is used
         self.given = StorageOptions(storage_options or {})  # to which fsspec adds its own
         self.options = StorageOptions(with_configuration(location, storage_options))
         self._handle: object = None
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return NativeDataset, (self.location, self.options, self.decode_cf, self.missing_is_error)
+        flags = self.decode_cf, self.missing_is_error, self.consolidated
+        return NativeDataset, (self.location, self.options, *flags)
 
     @property
     def handle(self) -> object:
         if self._handle is None:
             flags = self.decode_cf, self.missing_is_error
             path, server = os.fsencode(self.location), server_of(self.options, self.location)
-            self._handle = _core.dataset_open(sessions.current(), path, *flags, server)
+            session = sessions.current()
+            self._handle = _core.dataset_open(session, path, *flags, server, self.consolidated)
         return self._handle
 
     def describe(self, name: str) -> dict[str, Any]:
@@ -127,7 +131,7 @@ class NativeDataset:
 
         flags = self.decode_cf, self.missing_is_error
         if kind.startswith("zarr"):
-            return fallback.of_zarr(self.zarr_store(), *flags)
+            return fallback.of_zarr(self.zarr_store(), *flags, self.consolidated)
         return fallback.of_file(self.file(), kind, *flags, split_at_file(self.location)[1])
 
 
@@ -333,7 +337,7 @@ def _through_fsspec(dataset: NativeDataset) -> ForeignDataset:
     from tessera.array._ops.io.fallback import dataset_of
 
     flags = dataset.decode_cf, dataset.missing_is_error
-    return dataset_of(dataset.location, dataset.given, *flags)
+    return dataset_of(dataset.location, dataset.given, *flags, consolidated=dataset.consolidated)
 
 
 def entry_of(dataset: NativeDataset, name: str) -> Entry:

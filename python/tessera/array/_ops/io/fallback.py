@@ -21,11 +21,14 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 
-def of_zarr(where: Any, decode_cf: bool, missing_is_error: bool) -> ForeignDataset:
+def of_zarr(
+    where: Any, decode_cf: bool, missing_is_error: bool, consolidated: bool = True
+) -> ForeignDataset:
     """Open a store or an array of zarr-python."""
     if missing_is_error:
         raise TypeError("missing_is_error is not supported where zarr-python reads")
-    return ForeignDataset(partial(zarr_python.described, where, {}), "zarr", where, decode_cf)
+    describe = partial(zarr_python.described, where, {}, consolidated=consolidated)
+    return ForeignDataset(describe, "zarr", where, decode_cf)
 
 
 def _member(nodes: dict[str, dict[str, Any]], name: str) -> dict[str, Any]:
@@ -58,6 +61,7 @@ def dataset_of(
     decode_cf: bool = False,
     missing_is_error: bool = False,
     may_be_file: bool = True,
+    consolidated: bool = True,
 ) -> ForeignDataset:
     """Open a URL of fsspec, an open file, a mapper, or an object of zarr-python or h5py."""
     flags = decode_cf, missing_is_error
@@ -74,7 +78,7 @@ def dataset_of(
             return of_file(file, kind, *flags)
         if text is None:
             raise ValueError("open_store: the file is not an HDF5, NetCDF or zip file")
-    return of_zarr(zarr_python.store_of(location, storage_options, True), *flags)
+    return of_zarr(zarr_python.store_of(location, storage_options, True), *flags, consolidated)
 
 
 def attributes_of(entry: Entry) -> dict[str, Any]:

@@ -38,6 +38,7 @@ def open_store(
     decode_cf: bool = False,
     missing_is_error: bool = False,
     storage_options: Mapping[str, Any] | None = None,
+    consolidated: bool = True,
 ) -> Entry:
     """Open a Zarr, HDF5, NetCDF, NPZ or NPY store to inspect its groups and arrays.
 
@@ -58,6 +59,9 @@ def open_store(
     storage_options : dict, optional
         Options for a remote store, such as `anon`, `profile` or `timeout`. If Tessera does not know
         one of them, all are passed to fsspec.
+    consolidated : bool, default True
+        Use the consolidated metadata of a Zarr store, if it has any. That saves a request for each
+        array, but may be out of date. Tessera never uses it for a local path.
 
     Returns
     -------
@@ -86,8 +90,9 @@ def open_store(
     if text is None:
         from tessera.array._ops.io.fallback import dataset_of
 
-        return Entry(dataset_of(location, storage_options, *flags), name or "")
-    return entry_of(NativeDataset(text, storage_options, *flags), name or "")
+        dataset = dataset_of(location, storage_options, *flags, consolidated=consolidated)
+        return Entry(dataset, name or "")
+    return entry_of(NativeDataset(text, storage_options, *flags, consolidated), name or "")
 
 
 def from_hdf5(

@@ -80,7 +80,7 @@ def _metadata(node: Any, name: str, default: Any) -> Any:
     return default if zarr2.is_installed() else getattr(node.metadata, name, default)
 
 
-def _node(where: Any, name: str) -> Any:
+def _node(where: Any, name: str, consolidated: bool) -> Any:
     if hasattr(type(where), "shape"):
         if name:
             raise ValueError(f"open_store: an array has no member {name!r}")
@@ -88,12 +88,15 @@ def _node(where: Any, name: str) -> Any:
     try:
         return open_array(where, name, "r")
     except (_wrong_node_errors(), FileNotFoundError):  # formats 3 and 2
-        return _zarr().open_group(_in_any_mode(where), path=name, mode="r")
+        options = {} if consolidated or zarr2.is_installed() else {"use_consolidated": False}
+        return _zarr().open_group(_in_any_mode(where), path=name, mode="r", **options)
 
 
-def described(where: Any, listed: dict[str, Any], name: str) -> dict[str, Any]:
+def described(
+    where: Any, listed: dict[str, Any], name: str, consolidated: bool = True
+) -> dict[str, Any]:
     """Return the description of a group or an array. The members of a group are kept in `listed`."""
-    node = listed[name] if name in listed else _node(where, name)
+    node = listed[name] if name in listed else _node(where, name, consolidated)
     told = {"format": f"zarr{_metadata(node, 'zarr_format', 2)}", "attrs": dict(node.attrs)}
     if not hasattr(type(node), "shape"):
         members = dict(node.items() if zarr2.is_installed() else node.members())
