@@ -20,7 +20,7 @@ DATA = xarray.Dataset(
 )
 pytestmark = [
     pytest.mark.usefixtures("untranslated"),
-    pytest.mark.filterwarnings("error", "ignore:Consolidated metadata"),
+    pytest.mark.filterwarnings("error", "ignore:Consolidated metadata", "ignore:.*skipping"),
 ]
 
 
@@ -135,6 +135,8 @@ def test_a_changed_dataset_is_refused_and_leaves_the_store(budget, mode):
 def test_a_finished_store_is_replaced_only_with_the_mode_w():
     lazy(DATA).to_zarr("s")
 
+    with pytest.warns(UserWarning, match="skipping the write .* an earlier run has finished"):
+        lazy(DATA).to_zarr("s")
     with pytest.raises(FileExistsError):
         lazy(DATA + 1).to_zarr("s")
     with pytest.raises(ValueError, match="append_dim"):

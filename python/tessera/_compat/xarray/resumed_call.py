@@ -161,6 +161,7 @@ class Call:
 
     def _skip(self) -> Any:
         """Return what xarray would return, without changing the store."""
+        warn(f"to_zarr: skipping the write to {self._group}, which an earlier run has finished")
         if self._is_deferred:  # the lazy variables, as xarray encodes them, may yet be computed
             scratch = import_module("zarr.storage").MemoryStore()
             return self._write(store=scratch, storage_options=None)
