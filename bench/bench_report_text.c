@@ -20,12 +20,12 @@ print_series(FILE *out, const struct bench_view *view, const char *unit)
 }
 
 static void
-print_notes(FILE *out, const json_t *bench)
+print_notes(FILE *out, const json_t *contestant, const char *indent)
 {
     size_t i;
     json_t *note;
-    const char *separator = "  ";
-    json_array_foreach(json_object_get(bench, "notes"), i, note)
+    const char *separator = indent;
+    json_array_foreach(json_object_get(contestant, "notes"), i, note)
     {
         char value[BENCH_TEXT_BYTES];
         fprintf(out, "%s%s %s", separator, bench_view_text(note, "name"),
@@ -51,7 +51,7 @@ bench_report_text(FILE *out, const json_t *bench)
     }
     print_series(out, &own, unit);
     fprintf(out, "\n");
-    print_notes(out, bench);
+    print_notes(out, bench, "  ");
     json_array_foreach(json_object_get(bench, "rivals"), i, item)
     {
         char ratio[BENCH_VIEW_BYTES];
@@ -63,6 +63,7 @@ bench_report_text(FILE *out, const json_t *bench)
             fprintf(out, "%7s  ", bench_view_ratio(&rival, ratio));
             print_series(out, &rival, unit);
             fprintf(out, "\n");
+            print_notes(out, item, "        ");
         }
     }
     json_array_foreach(json_object_get(bench, "targets"), i, item)

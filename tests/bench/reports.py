@@ -46,6 +46,7 @@ def document(*benches):
 def full_document():
     limit = dict(series([0.08, 0.09]), name="by-hand", kind="limit", ratio=0.85)
     peer = dict(series([10.0, 12.0, 11.0]), name=EVIL, kind="peer", ratio=110.0)
+    peer["notes"] = [{"name": "written", "value": 25e6, "unit": "B"}]
     absent = {"name": "celery", "kind": "peer", "status": "absent", "why": "no " + EVIL}
     broken = {"name": "mpi", "kind": "peer", "status": "failed", "why": "it broke"}
     targets = [{"text": "≥ 120 × dask", "found": "110", "met": False},
@@ -150,6 +151,7 @@ def check_json(path):
     assert made["machine"]["processors"] >= 1 and made["versions"]["Tessera"]
     text, _ = run("report", path)
     assert "1 met, 1 missed" in text and "FAILED: killed" in text and "absent: no" in text
+    assert "written 25.0 MB" in text, "the notes of a rival are shown"
 
 
 def compare(room, before, now, code):
