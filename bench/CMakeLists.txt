@@ -22,6 +22,8 @@ file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/peer ${libexec}/peer SYMBOLIC)
 file(GLOB peers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/peer/*.py
                                   ${CMAKE_CURRENT_SOURCE_DIR}/peer/*.txt)
 install(FILES ${peers} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/tessera/peer)
+install(DIRECTORY peer/file_programs DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/tessera/peer
+        PATTERN __pycache__ EXCLUDE)
 
 # Their inner loops may fuse multiplications and additions, and need not raise what nobody reads.
 add_library(tess_limit STATIC limit/limit.c)

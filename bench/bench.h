@@ -117,6 +117,7 @@ extern const struct bench_suite bench_suite_programs;
 extern const struct bench_suite bench_suite_solvers;
 extern const struct bench_suite bench_suite_functions;
 extern const struct bench_suite bench_suite_workflows;
+extern const struct bench_suite bench_suite_jobs;
 
 // bench_suites.c: all suites, in the order of the list; ends with NULL.
 extern const struct bench_suite *const bench_suites[];

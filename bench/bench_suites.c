@@ -36,6 +36,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_cluster,
     &bench_suite_xarray,
     &bench_suite_workflows,
+    &bench_suite_jobs,
 #endif
     NULL,
 };

@@ -8,15 +8,13 @@ memory is the sum of the peaks of all processes.
 
 import contextlib
 import os
-import re
 import time
-from pathlib import Path
 
 import dask
 import dask.array as da
 import dask.threaded
 import numpy as np
-from peer import JOB, SIZE, THREADS, assert_same, local_cluster
+from peer import JOB, SIZE, THREADS, assert_same, local_cluster, total_peak_bytes
 
 PARTS = 64
 COLUMNS, ROW_ENTRIES = 2000, 100  # of the sparse matrix, so that a row has 1,200 bytes
@@ -101,14 +99,6 @@ def sparse(rows, get):
     return x.map_blocks(sums_along, 0, chunks=(1, COLUMNS), meta=dense).sum(0).compute(), expected
 
 
-def total_peak(pid):
-    """Return the sum of the peaks of resident memory of a process and its descendants."""
-    found = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())
-    lists = Path(f"/proc/{pid}/task").glob("*/children")
-    children = [child for path in lists for child in path.read_text().split()]
-    return (int(found[1]) * 1024 if found else 0) + sum(map(total_peak, children))
-
-
 def main():
     _, place, name = JOB.split("-")
     program = {x.__name__: x for x in (graph_sum, graph_array, graph_get, groups, sparse)}[name]
@@ -121,7 +111,7 @@ def main():
         program(2 * PARTS, get)
         start = time.perf_counter()
         found, expected = program(SIZE, get)
-        seconds, peak = time.perf_counter() - start, total_peak(os.getpid())
+        seconds, peak = time.perf_counter() - start, total_peak_bytes(os.getpid())
     assert_same(found, expected())
     print(f"{seconds} peak={peak}B")
 

@@ -10,7 +10,7 @@ import re
 import shutil
 import subprocess
 
-import workflow_packages
+import suite_packages
 
 versions = {"Python": platform.python_version()}
 titles = {"NumPy": "numpy", "Dask": "dask", "Dask distributed": "distributed", "Frisky": "frisky",
@@ -21,9 +21,10 @@ titles = {"NumPy": "numpy", "Dask": "dask", "Dask distributed": "distributed", "
 for title, name in titles.items():
     with contextlib.suppress(importlib.metadata.PackageNotFoundError):
         versions[title] = importlib.metadata.version(name)
-if not workflow_packages.missing():  # this is the environment of the suite `workflows`
-    versions |= {name: text for name, text in workflow_packages.installed().items()
-                 if name not in titles.values()}
+for suite in suite_packages.SUITES:
+    if not suite_packages.missing(suite):  # this is the environment of that suite
+        versions |= {name: text for name, text in suite_packages.installed(suite).items()
+                     if name not in titles.values()}
 for title, program in (("Open MPI", "mpirun"), ("Redis", "redis-server"), ("CDO", "cdo")):
     if shutil.which(program):
         answer = subprocess.run([program, "--version"], capture_output=True, text=True,

@@ -5,40 +5,10 @@ Each run is a new process of workflow_programs.py, which Tessera's side starts w
 `python -m tessera`. Tessera's results are compared with Dask's in the second run of a row.
 """
 
-import os
-import subprocess
-import sys
-from pathlib import Path
+from peer import SIZE, need
+from two_sides import HERE, PREFIXES, TOLERANCE, python, serve_suite
 
-import workflow_packages
-from peer import (
-    IS_TESSERA,
-    SIZE,
-    THREADS,
-    find_built_package,
-    need,
-    serve_sources,
-    shared_room,
-    tell,
-)
-
-HERE = Path(__file__).parent
-PREFIXES = {"dask": [], "tessera": ["-m", "tessera"]}
 WARM_UP_SIZE = 1
-TOLERANCE = 1e-4  # relative to the largest element of each result
-
-
-def python(*arguments):
-    """Return the last line that a new interpreter prints, or raise the last line of its errors."""
-    command = [sys.executable, *map(str, arguments)]
-    run = subprocess.run(
-        command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
-    )
-    if run.returncode != 0:
-        raise RuntimeError(
-            run.stderr.strip().rpartition("\n")[2] or f"exit status {run.returncode}"
-        )
-    return run.stdout.strip().rpartition("\n")[2]
 
 
 def write_inputs(room):
@@ -72,37 +42,5 @@ def compare(room, name):
                 raise ValueError(f"result {i} differs from Dask's by more than {limit:.3g}")
 
 
-class Runner:
-    def __init__(self, room):
-        self.room, self.name, self.count = room, None, 0
-
-    def __call__(self, name):
-        self.count = self.count + 1 if name == self.name else 1
-        self.name = name
-        answer = run_workflow(self.room, "tessera" if IS_TESSERA else "dask", name)
-        if IS_TESSERA and self.count == 2:
-            compare(self.room, name)
-        return answer
-
-
-def main():
-    if missing := workflow_packages.missing():
-        tell(
-            "absent",
-            f"{workflow_packages.REQUIREMENTS.name} is not installed: {', '.join(missing)}",
-        )
-        return
-    os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:THREADS])
-    os.environ.pop("TESSERA_SCHEDULER", None)
-    if IS_TESSERA:
-        find_built_package()
-    try:
-        room = shared_room("workflows", write_inputs)
-    except RuntimeError as error:
-        tell("failed", f"the inputs cannot be written: {error}")
-        sys.exit(1)
-    serve_sources(Runner(room))
-
-
 if __name__ == "__main__":
-    main()
+    serve_suite("workflows", run_workflow, compare, write_inputs)

@@ -45,17 +45,26 @@ runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run columns-
 runs 0 "$bin/tessera-bench" report mixed.json --csv mixed.csv
 grep -q 'gram,peer,dask-distributed,measured,.*,0.5,,1' mixed.csv || fail "$(cat mixed.csv)"
 
-# The workflows run only by name, and say which packages they lack.
-runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run all --only 'workflow-*' \
-    --json none.json
-if grep -q '"suite"' none.json; then
-    fail "a workflow ran without being named"
-fi
+# The workflows and the jobs run only by name, and say which packages they lack.
+for rows in 'workflow-*' 'job-*'; do
+    runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run all --only "$rows" \
+        --json none.json
+    if grep -q '"suite"' none.json; then
+        fail "a row of $rows ran without being named"
+    fi
+done
 printf '#!/bin/sh\nexec python3 -B -S "$@"\n' >bare
 chmod +x bare
 runs 0 env TESSERA_BENCH_PYTHON="$room/bare" "$bin/tessera-bench" run workflows
 says "requirements-workflows.txt is not installed: anndata, dask,"
 says "xskillscore, zarr"
+runs 0 env TESSERA_BENCH_PYTHON="$room/bare" "$bin/tessera-bench" run jobs
+says "requirements-jobs.txt is not installed: "
+
+# Each job has its program.
+for job in $("$bin/tessera-bench" list | sed -n 's/^  job-[^ ]* *\([^ ]*\) on .*/\1/p' | tr - _); do
+    [ -f "$TESSERA_SOURCE/bench/peer/file_programs/$job.py" ] || fail "$job has no program"
+done
 
 python=$TESSERA_SOURCE/build/python-env/bin/python
 [ -x "$python" ] || python=python3
@@ -76,3 +85,8 @@ for dtype in ("f8", "f4", "c16", "i8"):
             continue
         raise AssertionError(f"a permutation of {dtype} was accepted")
 END
+
+if "$python" -c 'from importlib.util import find_spec as f; exit(not (f("netCDF4") and f("zarr")))'; then
+    PYTHONPATH=$TESSERA_SOURCE/bench/peer "$python" -B "$TESSERA_SOURCE/tests/bench/outputs.py" ||
+        fail "the files of jobs are compared wrongly"
+fi

@@ -12,7 +12,7 @@ cd "$room"
 [ -z "${TESSERA_SANITIZED:-}" ] || exit 77
 
 # The suite `far` mostly waits, and Python mostly starts processes, so they run beside the rest.
-# The suite `workflows` needs libraries that the tests do not install.
+# The suites `workflows` and `jobs` need libraries that the tests do not install.
 suites=$("$bin/tessera-bench" list | sed -n 's/^\([a-z]*\): .*/\1/p')
 quick()
 {
@@ -27,12 +27,12 @@ far=$!
 quick python 'python|xarray' &
 python=$!
 code=0
-quick rest -v 'far|graphs|python|xarray|workflows' || code=$?
+quick rest -v 'far|graphs|python|xarray|workflows|jobs' || code=$?
 wait "$far" || code=$?
 wait "$python" || code=$?
 [ "$code" -eq 0 ] || fail "it ended with $code"
 ran=$(cat far.json python.json rest.json | grep -c '"suite"')
-listed=$("$bin/tessera-bench" list | grep -v '^  workflow-' | grep -c '^  ')
+listed=$("$bin/tessera-bench" list | grep -Ev '^  (workflow|job)-' | grep -c '^  ')
 [ "$ran" -eq "$listed" ] || fail "$ran of $listed benches ran"
 if grep -E 'FAILED|failed:' far.log python.log rest.log; then
     fail "a bench or a limit failed"
