@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Axes with very many chunks share their tuples of sizes, and behave like short axes."""
 
+import contextlib
 import pickle
 
 import numpy as np
 import pytest
 import tessera.array as da
 from tessera._runtime import chunk_sizes
+from tessera.array._ops.io.destination import Destination
 
 AXES = {
     "equal": (3,) * 2000,
@@ -67,3 +69,15 @@ def test_each_block_gets_its_own_coordinates(anywhere, name):
     expected = np.repeat(np.cumsum(sizes) - sizes, sizes)
     for part in (slice(7), slice(4495, 4510), slice(-7, None)):
         np.testing.assert_array_equal(made[part], expected[part])
+
+
+@pytest.mark.parametrize(("start", "unit"), [(0, 3), (3, 3), (1, 3), (0, 2), (0, 6)])
+def test_many_chunks_are_stored_with_any_alignment(start, unit):
+    zarr = pytest.importorskip("zarr")
+    values = np.arange(3 * chunk_sizes.SHARED_MIN + 1)
+    target = zarr.create_array({}, shape=start + len(values), chunks=(unit,), dtype=int)
+    x = da.from_array(values, 3)
+    place = Destination(x, target, (slice(start, None),), contextlib.nullcontext(), None)
+    boundaries = start + np.cumsum(place.aligned().chunks[0])[:-1]
+    assert not np.any(boundaries % unit)
+    assert (place.aligned() is place) == (start % unit == 3 % unit == 0)

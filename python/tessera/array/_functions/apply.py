@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from tessera import _core
+from tessera._runtime.chunk_sizes import total
 from tessera._runtime.sessions import current
 from tessera.array._base.chunks import Sizes, packed
 
@@ -44,7 +45,8 @@ def bound_arguments(kernel: Any) -> Iterator[Any]:
 
 def _declared(results: Sequence[Result]) -> tuple[Any, ...]:
     return tuple(
-        (np.dtype(dtype).name, tuple(map(sum, chunks)), packed(chunks)) for dtype, chunks in results
+        (np.dtype(dtype).name, tuple(map(total, chunks)), packed(chunks))
+        for dtype, chunks in results
     )
 
 

@@ -18,6 +18,7 @@ import numpy as np
 from tessera._graph.collections import ARRAYS, Masked, has_grid
 from tessera._graph.compute import compute
 from tessera._graph.sources import unwrapped
+from tessera._runtime.chunk_sizes import closed_form
 from tessera._util.locations import is_zarr_array
 from tessera.array._base.adapt import MaskError
 from tessera.array._base.chunk_types import ChunkType
@@ -50,6 +51,20 @@ def _plain(masked: Any) -> Any:
     if not masked._was_clear:
         raise MaskError("store: the target cannot hold a mask; store x.filled(value) instead")
     return masked._unmasked()
+
+
+def _aligned_sizes(sizes: tuple[int, ...], unit: int, start: int, step: int) -> tuple[int, ...]:
+    """Move each boundary between chunks back to the first element of its unit in the target."""
+
+    def excess(boundary: int) -> int:
+        return (start + boundary * step) % unit // step
+
+    if (form := closed_form(sizes)) and not excess(form.first) and form.step * step % unit == 0:
+        return sizes
+    ends = list(accumulate(sizes))
+    moved = {at - excess(at) for at in ends if at < ends[-1]}
+    edges = [0, *sorted(at for at in moved if at > 0), ends[-1]]
+    return tuple(stop - first for first, stop in pairwise(edges))
 
 
 class Destination:
@@ -119,16 +134,8 @@ class Destination:
         """Return chunk sizes with which no two chunks of the array share a unit."""
         if not (units := self._units) or self.x.size == 0:
             return tuple(self.chunks)
-        found = []
-        for (axis, (start, step)), sizes in zip(
-            self.region.spans.items(), self.chunks, strict=True
-        ):
-            unit, ends = units[axis], list(accumulate(sizes))
-            # Each boundary moves back to the first element of its unit.
-            moved = {at - (start + at * step) % unit // step for at in ends if at < ends[-1]}
-            edges = [0, *sorted(at for at in moved if at > 0), ends[-1]]
-            found.append(tuple(stop - first for first, stop in pairwise(edges)))
-        return tuple(found)
+        axes = zip(self.region.spans.items(), self.chunks, strict=True)
+        return tuple(_aligned_sizes(sizes, units[axis], *span) for (axis, span), sizes in axes)
 
     def _splits_units(self) -> bool:
         return self.has_partial_units or self._aligned_chunks() != tuple(self.chunks)
