@@ -94,3 +94,44 @@ def test_any_array_in_memory_is_copied(convert, wrap):
     x = convert(wrap(a))
     a += 10
     assert_array_equal(x.compute(), np.arange(4.0))
+
+
+LISTS = {
+    "gap": np.r_[0:6, -1, -1, 6:14],
+    "some": [0, 1, 4, 5, 6, 9, 13],
+    "range": list(range(1, 12)),
+    "all": np.arange(14),
+    "mask": np.arange(14) % 3 > 0,
+    "shuffled": np.random.default_rng(0).permutation(14),
+}
+
+
+@pytest.mark.parametrize("name", LISTS)
+@pytest.mark.parametrize(
+    ("sizes", "step"), [((2,) * 7, 2), ((4, 4, 4, 2), 3), ((2, 2, 2, 6, 2), 2)]
+)
+def test_a_list_selects_regular_chunks_of_the_average_size(name, sizes, step):
+    values, index = np.arange(3 * 14 * 5).reshape(3, 14, 5), LISTS[name]
+    x = da.from_array(values, (2, sizes, 3))
+    selected = values[:, index]
+    chunks = x[:, index].chunks[1]
+    # Dask may add a short remainder to the last chunk.
+    assert chunks == sizes if name == "all" else set(chunks[:-1]) == {step}
+    for found in x[:, index], x[..., index, :], da.take(x, index, axis=1):
+        assert found.chunks == ((2, 1), chunks, (3, 2))
+        assert_array_equal(found, selected)
+    assert x[1, index, 1:].chunks == (chunks, (2, 2))
+
+
+@pytest.mark.parametrize("dtype", ["f4", "M8[s]", "U3"])
+def test_selected_and_reindexed_variables_can_be_saved(tmp_path, dtype):
+    values = np.arange(63).reshape(21, 3).astype(dtype)
+    data = xr.Dataset({"a": (("t", "x"), values), "b": ("t", np.arange(21.0))}, {"t": range(21)})
+    changes = [
+        lambda x: x.isel(t=x.t % 3 > 0),
+        lambda x: x.drop_sel(t=[5, 6, 7]).reindex(t=range(21), method="ffill"),
+        lambda x: x.reindex(t=np.sort(np.r_[0:21, np.linspace(0.1, 9.1, 50)]), method="ffill"),
+    ]
+    for change in changes:
+        change(data.chunk(t=3)).to_zarr(tmp_path, mode="w", zarr_format=2)
+        xr.testing.assert_equal(xr.open_zarr(tmp_path).load(), change(data))

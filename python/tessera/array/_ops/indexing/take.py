@@ -14,6 +14,7 @@ from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.elementwise.table import FUNCTIONS
+from tessera.array._ops.indexing.keys import evenly_chunked
 from tessera.array._ops.manipulation.shape import axis_of, moveaxis, ravel, reshape
 
 if TYPE_CHECKING:
@@ -91,7 +92,11 @@ def take(a: Any, indices: Any, axis: int | None = 0, *, mode: str = "raise") -> 
     x, axis = along(a, axis, "take")
     if _is_key(a, indices) and mode == "raise":
         return x[(*[slice(None)] * axis, indices)]
-    return make.take(x, bounded(indices, x.shape[axis], mode), axis)
+    index = bounded(indices, x.shape[axis], mode)
+    made = make.take(x, index, axis)
+    if policy.rechunks_after_lists and index.ndim == 1 and not isinstance(indices, _core.Array):
+        return evenly_chunked(made, x, indices, axis)
+    return made
 
 
 def take_along_axis(arr: Any, indices: Any, axis: int | None = -1) -> Array:
