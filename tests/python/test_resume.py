@@ -2,6 +2,7 @@
 """Resumable writes of arrays. A resumed store is compared with one that was written at once."""
 
 import contextlib
+import importlib
 import json
 import os
 import pathlib
@@ -205,11 +206,54 @@ def test_a_program_of_several_writes_continues_with_the_interrupted_one(budget):
     assert os.stat("a/c/0/0").st_mtime_ns == first
 
 
+def test_an_edited_append_does_not_follow_the_one_that_it_replaces(capfd):
+    def program(*values):
+        da.ones(2).to_zarr("a", overwrite=True, resume=True)
+        for value in values:
+            da.full(2, value).to_zarr("a", append_axis=0, resume=True)
+
+    program(2.0)
+    with pytest.raises(ValueError, match="has appended other elements"):
+        program(3.0)
+
+    assert "an earlier run has finished this write" in capfd.readouterr().err
+    assert_array_equal(zarr.open_array("a")[:], [1, 1, 2, 2])
+
+
 SCALE = {"factor": 2}
 
 
 def scaled(block):
     return block * SCALE["factor"]
+
+
+def in_a_package(a):
+    pathlib.Path("models").mkdir(exist_ok=True)
+    pathlib.Path("models/__init__.py").write_text(
+        "def f(x):\n    from .first import K\n    return x"
+    )
+    pathlib.Path("models/first.py").write_text("from models.second import K")
+    pathlib.Path("models/second.py").write_text(f"K = {a[0, 0]}")
+
+
+def with_a_package():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(os.getcwd())
+        return da.ones((12, 10)).map_blocks(importlib.import_module("models").f)
+
+
+def scaled_by(load, *names):
+    return da.ones((12, 10)).map_blocks(lambda x: x * load(names[0])[0, 0], dtype=float)
+
+
+def by_names_in_chunks():
+    names = da.from_array(np.array([["s.npy"]]))
+    return names.map_blocks(lambda x: np.load(x[0, 0]), chunks=(12, 10), dtype=float)
+
+
+def by_a_ufunc():
+    ufunc = np.frompyfunc(scaled, 1, 1)
+    return da.ones((12, 10)).map_blocks(lambda x: ufunc(x).astype(float), dtype=float)
 
 
 def in_hdf5(a):
@@ -236,6 +280,17 @@ SOURCES = {
         lambda: da.from_array(zarr.open_array("s"), 4, getitem=lambda x, key: x[key]),
     ),
     "hdf5": (in_hdf5, lambda: da.open_store("s.h5", "v").array()),
+    "package": (in_a_package, with_a_package),
+    "ufunc": (lambda a: SCALE.update(factor=a[0, 0]), by_a_ufunc),
+    "name of a store": (
+        lambda a: zarr.save_array("s.zarr", a, overwrite=True),
+        lambda: scaled_by(zarr.open_array, "s.zarr"),
+    ),
+    "array of names": (
+        lambda a: np.save("s.npy", a),
+        lambda: scaled_by(lambda names: np.load(names[0]), np.array(["s.npy"])),
+    ),
+    "chunks of names": (lambda a: np.save("s.npy", a), by_names_in_chunks),
     "global": (
         lambda a: SCALE.update(factor=a[0, 0]),
         lambda: da.ones((12, 10)).map_blocks(scaled),
@@ -281,6 +336,7 @@ def test_what_cannot_be_recognized_is_refused_before_anything_is_written():
         cases = {
             "without a seed": (da.random.default_rng().random(4), "a"),
             "class socket": (da.ones(4).map_blocks(lambda x: x if opaque else x), "a"),
+            "calls globals": (da.ones(4).map_blocks(lambda x: x * len(globals())), "a"),
             "directory or to a bucket": (da.ones(4), "a.zip"),
             "zarr-python": (da.ones(4), zarr.storage.MemoryStore()),
             "the array that it writes": (da.from_zarr("own") + 1, "own"),

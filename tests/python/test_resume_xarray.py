@@ -146,6 +146,32 @@ def test_a_finished_store_is_replaced_only_with_the_mode_w():
     xarray.testing.assert_equal(xarray.open_zarr("s", chunks=None), DATA + 1)
 
 
+def test_an_edited_append_does_not_follow_the_one_that_it_replaces():
+    def program(shift):
+        lazy(DATA).to_zarr("s", mode="w")
+        lazy(later(DATA, 1) + shift).to_zarr("s", append_dim="t")
+
+    program(1)
+    before = contents("s")
+    with pytest.raises(ValueError, match="has written other data"):
+        program(2)
+
+    assert contents("s") == before
+
+
+def test_a_finished_region_does_not_keep_an_append_from_resuming(budget):
+    def program():
+        lazy(DATA).to_zarr("s", mode="w")
+        lazy(DATA + 1).to_zarr("s", region={"t": slice(12), "x": slice(10)})
+        lazy(later(DATA, 1), budget).to_zarr("s", append_dim="t")
+
+    budget.interrupt(program, (3, 1))
+    program()
+
+    expected = xarray.concat([DATA + 1, later(DATA, 1)], "t")
+    xarray.testing.assert_equal(xarray.open_zarr("s", chunks=None), expected)
+
+
 def test_what_cannot_be_resumed_raises():
     with pytest.raises(ValueError, match="neither a directory"):
         lazy(DATA).to_zarr(zarr.storage.MemoryStore())

@@ -7,6 +7,7 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/hash.h"
+#include "engine/base/log.h"
 #include "engine/base/map.h"
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/lock.h"
@@ -16,6 +17,10 @@
 
 // The resumable appends that this process has made or skipped. Under TSI_LOCK_CLAIMS.
 static struct tsi_map appends;
+
+// The arrays whose creation this process has skipped, each with the number of elements that it has
+// skipped so far, plus 1. It is 0 once the process writes the array. Under TSI_LOCK_CLAIMS.
+static struct tsi_map replays;
 
 static uint64_t
 add_text(uint64_t digest, const char *text)
@@ -208,6 +213,46 @@ note_append(const struct tess_storing *storing, struct tsi_error *error)
     return is_noted ? TESS_OK : tsi_entry_no_memory(error);
 }
 
+static uint64_t
+element_count(const tess_shape *shape)
+{
+    uint64_t count = 1;
+    for (int a = 0; a < shape->ndim; a++) {
+        count *= (uint64_t)shape->size[a];
+    }
+    return count;
+}
+
+// A program that has been edited must not append after the elements that it no longer appends.
+static tess_status
+follow_replay(const struct tess_storing *storing, struct tsi_error *error)
+{
+    const uint64_t key = add_text(add_text(1, storing->root), storing->name);
+    const bool is_append = storing->mode == TESS_STORE_APPEND;
+    const bool is_skipped = storing->resume.stage == TSI_RESUME_FINISHED;
+    tsi_lock_take(TSI_LOCK_CLAIMS);
+    const uint64_t *known = tsi_map_get(&replays, key);
+    const uint64_t before = !is_append ? 1 : known != NULL ? *known : 0;
+    const bool is_astray = is_append && before != 0 && storing->resume.stage == TSI_RESUME_FRESH &&
+                           before - 1 != element_count(&storing->entry->told.shape);
+    const uint64_t after =
+        is_skipped && before != 0 ? before + element_count(&storing->resume.record.shape) : 0;
+    const bool is_noted = is_astray || tsi_map_put(&replays, key, after);
+    tsi_lock_give(TSI_LOCK_CLAIMS);
+    if (is_astray) {
+        return tsi_error_set(error, TESS_EINVAL,
+                             "cannot append to '/%s', because an earlier run has appended other "
+                             "elements after the writes that this one has skipped. Nothing was "
+                             "changed. To start again, overwrite the array without resuming",
+                             storing->name);
+    }
+    if (is_skipped) {
+        tsi_log(TSI_LOG_WARNING, "write skipped", "an earlier run has finished this write to %s/%s",
+                storing->root, storing->name);
+    }
+    return is_noted ? TESS_OK : tsi_entry_no_memory(error);
+}
+
 void
 tsi_resume_forget_appends(void)
 {
@@ -282,6 +327,9 @@ tsi_resume_find(struct tess_storing *storing, const tess_shape *shape,
         status == TESS_OK ? tsi_zarr_record_list_unfinished(&array, &unfinished, error) : status;
     status = status == TESS_OK ? decide(storing, &unfinished, axis, error) : status;
     tsi_vec_fini(&unfinished);
+    if (status == TESS_OK && storing->mode != TESS_STORE_REGION) {
+        status = follow_replay(storing, error);
+    }
     return status == TESS_OK && storing->mode == TESS_STORE_APPEND ? note_append(storing, error)
                                                                    : status;
 }

@@ -31,6 +31,7 @@ DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
 UNHASHED = ("store", "storage_options", "chunkmanager_store_kwargs", "synchronizer", "mode")
 
 _appends: set[tuple[str, str]] = set()  # that this process has made or skipped, since any failure
+_replayed: dict[str, set[str]] = {}  # the calls that it has skipped since the creation of a group
 
 
 def _nodes_of(data: Any, inherits: bool) -> Iterator[tuple[str, Any]]:
@@ -86,7 +87,7 @@ class Call:
 
     def _identify(self, nodes: Mapping[str, Any]) -> None:
         """Find the fingerprint, and the names of the records. Rival calls have the same names."""
-        given, fingerprints = self._given, Fingerprints()
+        given, fingerprints = self._given, Fingerprints(self._root)
         lazy = [x.data for x in self._variables.values() if isinstance(x._data, ARRAYS)]
         if any(Sources(lazy).include_path(joined(self._group, key)) for key in self._variables):
             raise UnidentifiedError("it reads a variable that it writes")
@@ -132,7 +133,7 @@ class Call:
         own = records.pop(self._unfinished, None)
         rivals = list(records.values())
         if self._is_region:
-            rivals = [x for x in rivals if not x.get("is_region")]
+            rivals = [x for x in rivals if x.get("is_new")]
         elif own is None and self._mode == "w":  # the variables of a deferred write
             folders = (f"{name}/{UNFINISHED}" for name in self._variables)
             rivals += [x for folder in folders for x in self._objects.records(folder).values()]
@@ -181,7 +182,24 @@ class Call:
             )
         _appends.add((self._group, self._id))
 
+    def _check_replay(self) -> None:
+        """Refuse to append after data of an earlier run that this one has not written."""
+        if (skipped := _replayed.get(self._group)) is None:
+            return
+        folders = (f"{name}/{FINISHED}" for name in self._variables)
+        records = (x for folder in folders for x in self._objects.records(folder).values())
+        if any(x.get("mode") == "dataset" and x.get("id") not in skipped for x in records):
+            raise ValueError(
+                f"to_zarr: cannot append to {self._group}, because an earlier run has written other "
+                "data after the writes that this one has skipped. Nothing was changed. To start "
+                "again, delete the store, or write it with mode='w' and without resuming"
+            )
+
     def _begin(self) -> Any:
+        if self._appends:
+            self._check_replay()
+        if not self._is_region:
+            _replayed.pop(self._group, None)
         is_new = self._mode in ("w", "w-")
         self._before = {} if is_new or self._is_region else self._documents()
         self._needs_record = True
@@ -197,6 +215,7 @@ class Call:
         self._objects.lock(self._unfinished)
         if self._is_region:
             return self._write()
+        _replayed.pop(self._group, None)
         self._restore(record["documents"])
         self._remove_temporary_files()
         return self._write(mode="a" if self._mode in ("w", "w-") else self._mode)
@@ -210,6 +229,9 @@ class Call:
         if is_finished:
             if (self._objects.record(self._unfinished) or {}).get("id") == self._id:
                 self._objects.remove(self._unfinished)
+            if self._mode in ("w", "w-"):
+                _replayed[self._group] = set()
+            _replayed.get(self._group, set()).add(self._id)
             return self._skip()
         record = self._own_record()
         made = self._begin() if record is None else self._continue(record)
@@ -237,7 +259,7 @@ class Call:
             return
         if self._objects.record(self._unfinished) is not None:
             raise OSError(f"to_zarr: another write to {self._group} has just begun")
-        fields = {"is_region": self._is_region, "documents": self._before}
+        fields = {"is_new": self._mode in ("w", "w-"), "documents": self._before}
         self._objects.put_record(self._unfinished, self._id, **fields)
         self._objects.lock(self._unfinished)
         self._needs_record = False

@@ -13,8 +13,11 @@ import contextlib
 import copyreg
 import dis
 import functools
+import gc
 import importlib.util
+import itertools
 import os
+import pathlib
 import site
 import sys
 import sysconfig
@@ -40,12 +43,13 @@ from tessera._util.warnings import PACKAGE
 DATA_SUFFIXES = tuple(
     f".{suffix}"
     for suffix in """bin csv czi dat dcm fits grb grib grib2 gz h5 hdf hdf5 jp2 jpeg jpg mat mrc nc
-    nc4 nd2 nii npy npz parquet pickle pkl png raw tif tiff""".split()  # noqa: SIM905
+    nc4 nd2 nii npy npz parquet pickle pkl png raw tif tiff toml yaml yml zarr""".split()  # noqa: SIM905
 )
 # The tokens that these packages define are incomplete, or last only as long as the process.
 PARTIAL_TOKENS = (*tokens.PARTIAL_TOKENS, "dask", "tessera")
 CLASS_DETAILS = (*tokens.UNHASHED_ATTRIBUTES, "__dict__", "__weakref__", "__firstlineno__")
 LOCKS = (type(threading.Lock()), type(threading.RLock()), threading.Condition, threading.Event)
+DYNAMIC = ("eval", "exec", "globals")  # with these, a function may use any variable
 LOCK_NAMES = ("SerializableLock", "CombinedLock", "DummyLock")
 
 
@@ -101,6 +105,10 @@ def _file_state(path: str) -> Any:
     return info.st_size, info.st_mtime_ns, info.st_ctime_ns
 
 
+def _names_file(text: str) -> bool:
+    return text.lower().rstrip("/").endswith(DATA_SUFFIXES) and "://" not in text
+
+
 def _is_chunk(key: str) -> bool:
     return not key.startswith(".") and "/." not in key and not key.endswith("zarr.json")
 
@@ -137,19 +145,44 @@ def _codes_in(code: types.CodeType) -> Iterator[types.CodeType]:
             yield from _codes_in(inner)
 
 
-def _source_of(module: str) -> Any:
-    """Return the hash of a module of the user's, which need not have been imported."""
-    with contextlib.suppress(ImportError, OSError, ValueError):
-        spec = importlib.util.find_spec(module)
-        if spec is not None and spec.origin is not None and _is_users(spec.origin):
-            with open(spec.origin, "rb") as file:
-                return module, digest(file.read())
-    return module
+def _imports_of(code: types.CodeType, package: str | None) -> Iterator[str]:
+    """Yield the modules that code may import, each after its packages."""
+    for inner in _codes_in(code):
+        steps = [one for one in dis.get_instructions(inner) if one.opname != "EXTENDED_ARG"]
+        for level, members, step in zip(steps, steps[1:], steps[2:], strict=False):
+            if step.opname == "IMPORT_NAME" and (package or not level.argval):
+                name = importlib.util.resolve_name("." * level.argval + step.argval, package)
+                yield from itertools.accumulate(name.split("."), "{}.{}".format)
+                yield from (f"{name}.{member}" for member in members.argval or ())
 
 
-def _imports_of(code: types.CodeType) -> list[str]:
-    instructions = (one for inner in _codes_in(code) for one in dis.get_instructions(inner))
-    return [one.argval for one in instructions if one.opname == "IMPORT_NAME" and one.argval]
+def _sources_of(modules: Iterable[str]) -> list[tuple[str, str]]:
+    """Return the hashes of the user's modules among these, and of those that they import."""
+    found: dict[str, str] = {}
+    seen, waiting = set(), list(modules)
+    while waiting:
+        name = waiting.pop(0)
+        parent = name.rpartition(".")[0]
+        # Looking for a module imports its package, so those of libraries are not searched.
+        if name in seen or (parent in seen and parent not in found):
+            continue
+        seen.add(name)
+        with contextlib.suppress(AttributeError, ImportError, OSError, SyntaxError, ValueError):
+            spec = importlib.util.find_spec(name)
+            if spec is None or (spec.origin is not None and not _is_users(spec.origin)):
+                continue
+            source = pathlib.Path(spec.origin).read_bytes() if spec.origin else b""
+            found[name] = digest(source)
+            waiting += _imports_of(compile(source, name, "exec"), spec.parent)
+    return sorted(found.items())
+
+
+def _check_static(function: Any) -> None:
+    for inner in _codes_in(function.__code__):
+        loads = (one.argval for one in dis.get_instructions(inner) if one.opname == "LOAD_GLOBAL")
+        for name in loads:
+            if name in DYNAMIC and name not in function.__globals__:
+                raise UnidentifiedError(f"its function {function.__qualname__} calls {name}()")
 
 
 def _check_seeds(x: Any) -> None:
@@ -162,7 +195,8 @@ def _check_seeds(x: Any) -> None:
 class Fingerprints:
     """Finds the fingerprints of values, and remembers them while these cannot change."""
 
-    def __init__(self) -> None:
+    def __init__(self, target: str) -> None:
+        self._target = os.path.join(location_of(target), "")
         self._known: dict[int, tuple[Any, str]] = {}
         self._open: dict[int, int] = {}  # the depths of the objects that are being examined
 
@@ -178,13 +212,27 @@ class Fingerprints:
         _check_seeds(x)
 
         def of_lender(lender: Any) -> bytes:
-            return self.of(lender.kernel).encode() if isinstance(lender, Handle) else b""  # type: ignore[attr-defined]
+            if isinstance(lender, Handle):
+                return self.of(lender.kernel).encode()  # type: ignore[attr-defined]
+            return repr(self._files_in(lender)).encode()
 
         return tokens.digest_of_steps(x, lambda words: b"", of_lender, lambda number: b"")
 
+    def _named_file(self, name: str) -> Any:
+        """Return the state of a file or a store, unless the write itself changes that store."""
+        location = location_of(name)
+        return None if self._target.startswith(os.path.join(location, "")) else _state_of(location)
+
+    def _files_in(self, x: Any) -> list[Any]:
+        """Return the states of the files that an array of strings, or a view of one, names."""
+        while isinstance(x, np.ndarray) and x.dtype.kind not in "SU":
+            x = x.base
+        texts = map(os.fsdecode, x.ravel().tolist()) if isinstance(x, np.ndarray) else ()
+        return [self._named_file(text) for text in texts if _names_file(text)]
+
     def _reduced(self, value: Any) -> Any:
-        if type(value) is str and value.lower().endswith(DATA_SUFFIXES) and "://" not in value:
-            return value, _file_state(location_of(value))
+        if type(value) in (str, np.str_) and _names_file(value):
+            return str(value), self._named_file(value)
         if type(value) in tokens.PLAIN:
             return tokens.normalize_token(value)
         if (key := id(value)) in self._open:
@@ -245,7 +293,8 @@ class Fingerprints:
         except Exception as error:
             raise _opaque(value) from error
         module = getattr(value, "__module__", None)
-        code = _source_of(module) if module != "__main__" and _is_users_module(module) else None
+        is_users = module != "__main__" and _is_users_module(module)
+        code = _sources_of([str(module)]) if is_users else None
         return [module, parts, _version_of(_package_of(value)), code, _wrapped(value)]
 
     def _of_zarr(self, array: Any) -> Any:
@@ -266,7 +315,7 @@ class Fingerprints:
         if x.dtype.hasobject:
             return x.shape, self._each(x.ravel().tolist())
         plain = np.asarray(x)
-        return tokens.normalize_token(plain), self._each(tokens.details_of(x))
+        return tokens.normalize_token(plain), self._each(tokens.details_of(x)), self._files_in(x)
 
     def _of_class(self, kind: type) -> Any:
         if not _is_users_module(kind.__module__):
@@ -276,7 +325,7 @@ class Fingerprints:
 
     def _of_module(self, module: types.ModuleType) -> Any:
         if module.__name__ != "__main__" and _is_users_module(module.__name__):
-            return _source_of(module.__name__)
+            return module.__name__, _sources_of([module.__name__])
         return module.__name__, _version_of(module.__name__.partition(".")[0])
 
     def _of_function(self, function: Any) -> Any:
@@ -288,9 +337,15 @@ class Fingerprints:
             is_named = tokens._import_path(function) and not _is_users_module(function.__module__)
             return name, None if is_named else self._each(bound)
         names = sorted({name for inner in _codes_in(code) for name in inner.co_names})
-        imported = list(map(_source_of, _imports_of(code)))
+        _check_static(function)
+        imported = _sources_of(_imports_of(code, function.__globals__.get("__package__")))
         used = _used(function.__globals__, names, set())
         return imported, self._each((code, *bound, vars(function), used))
+
+    def _of_ufunc(self, ufunc: Any) -> Any:
+        """That of `frompyfunc` has no attribute for the function that it holds."""
+        held = filter(callable, gc.get_referents(ufunc))
+        return ufunc.__name__, ufunc.types, _version_of(_package_of(ufunc)), self._each(held)
 
     def _of_code(self, code: types.CodeType) -> Any:
         arguments = code.co_argcount, code.co_kwonlyargcount, code.co_varnames, code.co_flags
@@ -339,6 +394,7 @@ RULES: list[tuple[Any, Callable[[Fingerprints, Any], Any]]] = [
     (type, Fingerprints._of_class),
     (types.ModuleType, Fingerprints._of_module),
     (types.FunctionType, Fingerprints._of_function),
+    (np.ufunc, Fingerprints._of_ufunc),
     (types.CodeType, Fingerprints._of_code),
     (types.MethodType, _through(lambda method: (method.__func__, method.__self__))),
     (types.CellType, _through(lambda x: () if x == types.CellType() else (x.cell_contents,))),

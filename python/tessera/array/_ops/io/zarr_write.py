@@ -104,9 +104,8 @@ class ZarrWrite(Write):
         if options.resume_key is not None:
             from tessera.array._ops.io.fingerprints import Fingerprints
 
-            options = options._replace(
-                resume_key=options.resume_key + Fingerprints().key_of(stored)
-            )
+            key = Fingerprints(self.location).key_of(stored)
+            options = options._replace(resume_key=options.resume_key + key)
         self._run.storing, written = _core.store_begin(
             current(), *where, options, stored, *self.dimensions
         )
