@@ -273,3 +273,23 @@ def test_a_real_factor_or_divisor_is_converted_to_complex(dtype, real):
         for found, expected in pairs:
             assert found.dtype == expected.dtype
             assert_array_equal(signed(found.compute()), signed(expected))
+
+
+@pytest.mark.parametrize(
+    "expression",
+    [
+        "x.sum(0)",
+        "x.mean(0)",
+        "x.std(0)",
+        "x.min(0)",
+        "x.cumsum(0)",
+        "x.dot(x.T)",
+        "m.ma.average(x, 0)",
+    ],
+)
+def test_a_masked_result_has_the_fill_value_of_numpy(expression):
+    masked = np.ma.masked_array(VALUES, [[True, False, False, False]] * 3, fill_value=-9)
+    found = eval(expression, {"x": da.from_array(masked, 2), "m": da})
+    expected = eval(expression, {"x": masked, "m": np})
+    assert found.fill_value == found.compute().fill_value == expected.fill_value
+    assert_allclose(found.filled(), expected.filled())

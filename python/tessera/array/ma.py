@@ -510,6 +510,7 @@ def average(
     mean, total = da.average(x.data, axis, each, True, keepdims, where=~x.mask)
     is_plain = policy.keeps_averages_plain and not has_mask(a) and not has_mask(weights)
     made = mean if is_plain else x.like(mean, total == 0)
+    set_fill_value(made, None)
     return (made, total) if returned else made
 
 

@@ -488,14 +488,18 @@ def _reduced(name: str, function: Any, x: MaskedArray, args: Any, options: dict[
     if plain in ("argmin", "argmax", "count_nonzero"):
         return da.maximum(made, 0)
     count = da.sum(there, options.get("axis"), keepdims=options.get("keepdims", False))
-    return x.like(made, count <= max(options.get("correction") or options.get("ddof", 0), 0))
+    mask = count <= max(options.get("correction") or options.get("ddof", 0), 0)
+    keeps_fill = (
+        name in ("var", "std") and not policy.resets_fill_values
+    )  # as only these do in NumPy
+    return x.like(made, mask) if keeps_fill else MaskedArray(made, mask)
 
 
 def _multiplied(function: Any, args: Any, options: dict[str, Any]) -> MaskedArray:
     """Sums of the products whose factors are both there; missing where there is none."""
     x, y = masked(args[0]), masked(args[1])
     pairs = function(*((~one.mask).astype("float32") for one in (x, y)), *args[2:], **options)
-    return x.like(function(x.filled(0), y.filled(0), *args[2:], **options), pairs == 0)
+    return MaskedArray(function(x.filled(0), y.filled(0), *args[2:], **options), pairs == 0)
 
 
 def _chosen(condition: Any, x: Any = None, y: Any = None) -> Any:
@@ -539,7 +543,7 @@ def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
     else:
         x = masked(args[0])
         made = function(x.filled(name == "cumprod"), *args[1:], **options)
-        made = x.like(made, x.mask.reshape(made.shape))
+        made = MaskedArray(made, x.mask.reshape(made.shape))
     for part in leaves(made, MaskedArray):
         part._was_clear = clearness(args, options)
     return made
