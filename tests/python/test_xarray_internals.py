@@ -53,6 +53,12 @@ def test_nothing_is_loaded_or_patched_before_the_first_use(first_use):
     subprocess.run([sys.executable, "-c", program], check=True, timeout=PATIENCE)
 
 
+def test_a_module_of_the_backend_can_be_imported_before_xarray():
+    program = "import tessera.array, tessera._compat.xarray.backend"  # as a worker's pickle does
+    command = [sys.executable, "-W", "error::UserWarning", "-c", program]
+    subprocess.run(command, check=True, timeout=PATIENCE)
+
+
 @pytest.fixture
 def edit(monkeypatch):
     """Replaces text in a function of xarray, in a process that has not yet probed it."""
