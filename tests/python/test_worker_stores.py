@@ -267,3 +267,12 @@ def test_the_forked_sessions_of_icechunk_return_from_the_workers(client):
     equal(zarr.open_array(session.store, path="v")[:], VALUES)
     with pytest.raises(ValueError, match="regions that cover whole chunks"):
         da.store([da.ones((1, 7))] * 2, [target] * 2, regions=[np.s_[:1], np.s_[1:2]], **options)
+
+
+def test_reading_the_memory_of_fsspec_on_workers_warns(client, recwarn):
+    url = f"memory://{os.urandom(4).hex()}"
+    da.from_array(VALUES, 3).to_zarr(url)
+    assert not [one for one in recwarn if "memory://" in str(one.message)]
+    equal(zarr.open_array(url)[:], VALUES)
+    with pytest.warns(UserWarning, match="memory:// is sent to the workers without its files"):
+        da.from_zarr(url).compute()

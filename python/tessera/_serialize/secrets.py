@@ -57,6 +57,11 @@ def for_cluster() -> contextlib.AbstractContextManager[None]:
     return scoped.variable(_is_for_cluster, True)
 
 
+def is_for_cluster() -> bool:
+    """Whether what is pickled now is for a cluster."""
+    return _is_for_cluster.get()
+
+
 def _paths_of(name: str) -> Iterator[str]:
     """Find a vault in the client that has started this process, or else in this one."""
     folder = os.environ.get(VAULT_VARIABLE, "/proc/self/fd")
