@@ -7,7 +7,7 @@
 #   build/release/bin/tessera-bench run all --peers
 #
 # `sh scripts/bench-peers.sh workflows` instead installs the pinned libraries of the suite
-# `workflows` into build/workflow-env, which needs Python 3.11.
+# `workflows` into build/workflow-env, which needs Python 3.11. With `jobs`, it makes build/job-env.
 #
 # An installed tessera-bench is told of them by TESSERA_BENCH_PYTHON=$PWD/build/bench-env/bin/python.
 # The Redis that a bench needs it starts itself, on a socket of its own.
@@ -20,11 +20,11 @@ case ${1:-} in
     env=build/bench-env requirements=requirements.txt
     sh scripts/install-deps.sh bench
     ;;
-workflows)
-    env=build/workflow-env requirements=requirements-workflows.txt
+workflows | jobs)
+    env=build/${1%s}-env requirements=requirements-$1.txt
     ;;
 *)
-    echo "usage: sh scripts/bench-peers.sh [workflows]" >&2
+    echo "usage: sh scripts/bench-peers.sh [workflows | jobs]" >&2
     exit 2
     ;;
 esac

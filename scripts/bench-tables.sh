@@ -10,9 +10,9 @@
 # Several documents must be parts of one run: from one machine and day, with the same versions. If a
 # row was repeated, its later measurement counts. Without documents, the published run is used.
 #
-# The rows of the suites `solvers`, `functions`, `workloads`, `workflows` and `graphs` replace
-# bench/results/SUITE.json instead, so each of them can be measured alone. The summary of all suites
-# is also printed.
+# The rows of the suites `solvers`, `functions`, `workloads`, `workflows`, `jobs` and `graphs`
+# replace bench/results/SUITE.json instead, so each of them can be measured alone. The summary of
+# all suites is also printed.
 #
 # A new run also renews the profile of the main job, if perf is installed and the program is found.
 # TESSERA_BENCH names the program. The tables name the commit that was measured, which is
