@@ -74,7 +74,7 @@ expect_elements(tess_array *x, const int16_t *expected, size_t count)
 {
     int16_t *found = compute(x);
     cr_assert_eq(tess_array_bytes(x), count * sizeof *expected);
-    cr_expect_arr_eq(found, expected, count * sizeof *expected);
+    cr_assert_eq(memcmp(found, expected, count * sizeof *expected), 0);
     free(found);
 }
 
@@ -87,15 +87,15 @@ joined(const tess_files_part *part)
 Test(files, entries_describe_each_file)
 {
     cr_expect(tess_files_entry(files, 0, NULL)->is_group);
-    cr_expect_eq(tess_files_entry(files, 2, "a")->shape.size[0], 3);
-    cr_expect_eq(tess_files_entry(files, 0, "first"), tess_files_entry(files, 2, "first"));
+    cr_assert_eq(tess_files_entry(files, 2, "a")->shape.size[0], 3);
+    cr_assert_eq(tess_files_entry(files, 0, "first"), tess_files_entry(files, 2, "first"));
     const uint64_t plain = tess_files_codecs(tess_files_entry(files, 0, "a"));
-    cr_expect_neq(tess_files_codecs(tess_files_entry(files, 1, "a")), plain);
-    cr_expect_eq(tess_files_codecs(tess_files_entry(files, 2, "a")), plain);
-    cr_expect_null(tess_files_entry(files, 0, "absent"));
+    cr_assert_neq(tess_files_codecs(tess_files_entry(files, 1, "a")), plain);
+    cr_assert_eq(tess_files_codecs(tess_files_entry(files, 2, "a")), plain);
+    cr_assert_eq(tess_files_entry(files, 0, "absent"), NULL);
     const int64_t without[] = {NOT_NETCDF, MISSING, COUNT, -1};
     for (size_t i = 0; i < sizeof without / sizeof *without; i++) {
-        cr_expect_null(tess_files_entry(files, without[i], NULL));
+        cr_assert_eq(tess_files_entry(files, without[i], NULL), NULL);
     }
 }
 
@@ -110,7 +110,7 @@ Test(files, a_variable_is_joined_repeated_and_read)
     };
     int16_t read[12];
     cr_assert_eq(tess_files_read(session, files, part, read, sizeof read), TESS_OK);
-    cr_expect_arr_eq(read, counting, sizeof read);
+    cr_assert_eq(memcmp(read, counting, sizeof read), 0);
     tess_files_close(files);
     files = NULL;
     expect_elements(arrays[0], counting, 12);
@@ -135,17 +135,17 @@ Test(files, invalid_parts_are_refused)
         {PART(.name = "a", .indices = matching, .count = 2, .axis = 2), TESS_EAXIS},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        cr_expect_eq(tess_array_status(joined(cases[i].part)), cases[i].status, "case %zu", i);
+        cr_assert_eq(tess_array_status(joined(cases[i].part)), cases[i].status, "case %zu", i);
     }
     const tess_files_part *part =
         PART(.name = "first", .indices = matching, .count = 2, .repeats = (int64_t[]){1, -1});
-    cr_expect_neq(tess_array_status(joined(part)), TESS_OK);
+    cr_assert_neq(tess_array_status(joined(part)), TESS_OK);
     int16_t read[3];
     part = PART(.name = "a", .indices = matching, .count = 1);
-    cr_expect_eq(tess_files_read(session, files, part, read, sizeof read), TESS_EINVAL);
+    cr_assert_eq(tess_files_read(session, files, part, read, sizeof read), TESS_EINVAL);
     tess_files *none = files;
-    cr_expect_eq(tess_files_open(session, (const char *[]){NULL}, 1, NULL, &none), TESS_EINVAL);
-    cr_expect_null(none);
+    cr_assert_eq(tess_files_open(session, (const char *[]){NULL}, 1, NULL, &none), TESS_EINVAL);
+    cr_assert_eq(none, NULL);
 }
 
 Test(files, a_replaced_file_fails_the_compute)
@@ -153,8 +153,8 @@ Test(files, a_replaced_file_fails_the_compute)
     tess_array *x = joined(PART(.name = "a", .indices = matching, .count = MATCHING));
     write_file(1, counting, TESS_SHAPE(2, 2), TESS_I16);
     int16_t found[12];
-    cr_expect_eq(tess_compute(x, found, sizeof found), TESS_EFORMAT);
-    cr_expect_not_null(strstr(tess_session_error(session), paths[1]));
+    cr_assert_eq(tess_compute(x, found, sizeof found), TESS_EFORMAT);
+    cr_assert_not_null(strstr(tess_session_error(session), paths[1]));
 }
 
 Test(files, joining_fails_cleanly_wherever_memory_runs_out)
@@ -206,7 +206,7 @@ Test(files, a_recipe_of_version_1_is_read_and_a_damaged_one_does_no_harm)
     expect_elements(of_recipe(recipe, count), (int16_t[]){258, 1}, 2);
     int16_t found[2];
     for (size_t shorter = 0; shorter < count; shorter++) {
-        cr_expect_neq(tess_compute(of_recipe(recipe, shorter), found, sizeof found), TESS_OK);
+        cr_assert_neq(tess_compute(of_recipe(recipe, shorter), found, sizeof found), TESS_OK);
     }
     const int64_t others[] = {-1, 0, 1, 3, 200, INT32_MAX, INT64_MAX, INT64_MIN};
     size_t refused = 0;
@@ -218,5 +218,5 @@ Test(files, a_recipe_of_version_1_is_read_and_a_damaged_one_does_no_harm)
         }
         recipe[i] = right;
     }
-    cr_expect_gt(refused, count * 4);
+    cr_assert_gt(refused, count * 4);
 }

@@ -130,7 +130,10 @@ def test_only_the_missing_chunks_are_computed(budget, way, name):
 
 def test_damaged_removed_and_rewritten_chunks_are_computed_again(budget):
     da.ones((12, 10), chunks=(3, 5)).to_zarr("a")
-    write = lambda: budget.on(da.from_array(A, (3, 5))).to_zarr("a", region=slice(12), resume=True)
+
+    def write():
+        return budget.on(da.from_array(A, (3, 5))).to_zarr("a", region=slice(12), resume=True)
+
     budget.interrupt(write, (3, 1))
     missing = ALL - done_in("a")
     os.truncate("a/c/0/0", 9)
@@ -170,9 +173,11 @@ def test_awkward_arrays(a):
 def test_a_region_that_shares_its_chunks_keeps_their_other_elements(budget):
     want = np.ones((17, 13))
     da.from_array(want, 4).to_zarr("a", shards=8)
-    write = lambda: budget.on(da.from_array(A, (3, 5))).to_zarr(
-        "a", region=np.s_[3:15, 1:11], resume=True
-    )
+
+    def write():
+        return budget.on(da.from_array(A, (3, 5))).to_zarr(
+            "a", region=np.s_[3:15, 1:11], resume=True
+        )
 
     budget.interrupt(write, (3, 1))
     write()
@@ -301,16 +306,20 @@ SOURCES = {
 @pytest.mark.parametrize("kind", SOURCES)
 def test_a_changed_source_is_refused_and_an_unchanged_one_is_not(budget, kind):
     save, source = SOURCES[kind]
-    write = lambda: budget.on(source().rechunk((3, 5))).to_zarr("a", overwrite=True, resume=True)
+
+    def write():
+        return budget.on(source().rechunk((3, 5))).to_zarr("a", overwrite=True, resume=True)
+
     save(A)
     budget.refused = ALL
     for _ in range(2):
-        pytest.raises(Interruption, write)
+        with pytest.raises(Interruption):
+            write()
     budget.refused = ()
     before = contents("a")
     save(A + 1)
 
-    with pytest.raises(ValueError, match="has changed since it began.*To start again"):
+    with pytest.raises(ValueError, match=r"has changed since it began.*To start again"):
         write()
 
     assert contents("a") == before and not budget.calls
@@ -335,7 +344,7 @@ def test_what_cannot_be_recognized_is_refused_before_anything_is_written():
     with socket.socket() as opaque:
         cases = {
             "without a seed": (da.random.default_rng().random(4), "a"),
-            "class socket": (da.ones(4).map_blocks(lambda x: x if opaque else x), "a"),
+            "class socket": (da.ones(4).map_blocks(lambda x: x * bool(opaque)), "a"),
             "calls globals": (da.ones(4).map_blocks(lambda x: x * len(globals())), "a"),
             "directory or to a bucket": (da.ones(4), "a.zip"),
             "zarr-python": (da.ones(4), zarr.storage.MemoryStore()),
@@ -391,7 +400,9 @@ def test_a_stored_record_is_understood():
     da.ones(4, chunks=2).to_zarr("a")
     (record := pathlib.Path("a/.tessera-unfinished/0123456789abcdef.json")).parent.mkdir()
     record.write_text(RECORD)
-    write = lambda start: da.zeros(2).to_zarr("a", region=slice(start, start + 2), resume=True)
+
+    def write(start):
+        return da.zeros(2).to_zarr("a", region=slice(start, start + 2), resume=True)
 
     write(0)
     with pytest.raises(ValueError, match="cannot resume"):

@@ -18,6 +18,8 @@ from test_resume import ALL, WAYS, A, budget  # noqa: F401
 from test_resume_xarray import DATA, later, lazy
 from test_worker_buckets import options, url  # noqa: F401
 
+# ruff: noqa: F811
+
 
 def objects(url, options):
     system, path = fsspec.url_to_fs(url, **options)

@@ -13,6 +13,8 @@ import xarray
 import zarr
 from test_resume import ALL, A, budget, contents, done_in, in_a_room, run  # noqa: F401
 
+# ruff: noqa: F811
+
 DATA = xarray.Dataset(
     {"a": (("t", "x"), A, {"units": "K"}), "b": (("t", "x"), A * 2), "c": ("t", np.arange(12))},
     {"t": np.arange(12).astype("M8[D]").astype("M8[ns]"), "x": np.arange(10)},
@@ -126,7 +128,7 @@ def test_a_changed_dataset_is_refused_and_leaves_the_store(budget, mode):
     data = lazy(DATA, budget)
 
     for changed in data.assign(a=data.a + 1), later(data, 1), data.assign_attrs(title="other"):
-        with pytest.raises(ValueError, match="has changed since it began.*To start again"):
+        with pytest.raises(ValueError, match=r"has changed since it began.*To start again"):
             changed.to_zarr("s", mode=mode)
 
     assert contents("s") == before

@@ -99,7 +99,7 @@ class Call:
         indexes = [(name, node[name].values) for node in nodes.values() for name in node.xindexes]
         place = fingerprints.of((given["region"], indexes))[:16] if self._is_region else "dataset"
         self._unfinished = f"{UNFINISHED}/{place}.json"
-        name = self._id if self._appends else combined_key(kind, sorted(self._variables))
+        name = self._id if self._appends else combined_key(kind, *sorted(self._variables))
         first = min(self._variables, default=None)
         self._finished = first and f"{first}/{FINISHED}/dataset-{name[:16]}.json"
 
