@@ -20,6 +20,7 @@
 // The objects of a write.
 struct box {
     const struct tsi_layout *layout;
+    int ndim;
     int64_t first[TESS_NDIM_MAX];
     int64_t count[TESS_NDIM_MAX];
     int64_t total;
@@ -65,8 +66,8 @@ tsi_receipts_put(const struct tsi_layout *layout, const struct tsi_objects *obje
 static struct box
 box_of(const struct tsi_layout *layout, const struct tsi_zarr_record *record)
 {
-    struct box box = {.layout = layout, .total = 1};
-    for (int a = 0; a < record->shape.ndim; a++) {
+    struct box box = {.layout = layout, .ndim = layout->shape.ndim, .total = 1};
+    for (int a = 0; a < box.ndim; a++) {
         const int64_t size = record->shape.size[a];
         box.first[a] = record->start[a] / layout->object[a];
         box.count[a] =
@@ -80,7 +81,7 @@ static void
 key_of(const struct box *box, int64_t number, char key[TSI_LAYOUT_KEY_MAX])
 {
     int64_t place[TESS_NDIM_MAX] = {0};
-    for (int a = box->layout->shape.ndim - 1; a >= 0; a--) {
+    for (int a = box->ndim - 1; a >= 0; a--) {
         place[a] = box->first[a] + number % box->count[a];
         number /= box->count[a];
     }
@@ -92,7 +93,7 @@ static int64_t
 take_number(const struct box *box, const char **text)
 {
     int64_t number = 0;
-    for (int a = 0; a < box->layout->shape.ndim; a++) {
+    for (int a = 0; a < box->ndim; a++) {
         char *end = NULL;
         const int64_t index = strtoll(*text + strcspn(*text, DIGITS), &end, 10) - box->first[a];
         if (index < 0 || index >= box->count[a]) {
