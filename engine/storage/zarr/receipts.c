@@ -82,6 +82,7 @@ key_of(const struct box *box, int64_t number, char key[TSI_LAYOUT_KEY_MAX])
 {
     int64_t place[TESS_NDIM_MAX] = {0};
     for (int a = box->ndim - 1; a >= 0; a--) {
+        // NOLINTNEXTLINE(clang-analyzer-core.DivideZero): box_of() makes each count at least 1
         place[a] = box->first[a] + number % box->count[a];
         number /= box->count[a];
     }
