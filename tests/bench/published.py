@@ -44,7 +44,7 @@ def check_one_run_is_published():
     path = TOP / "bench/results/run.json"
     for published in path.parent.iterdir():
         assert published.name in ("run.json", "solvers.json", "functions.json", "workflows.json",
-                                  "workloads.json", "graphs.json")
+                                  "workloads.json", "graphs.json", "jobs.json")
         run("report", published)
     page = (TOP / "docs/reference/benchmarks.md").read_text("utf-8")
     tables = page.split("<!-- bench: begin -->")[1].split("<!-- bench: end -->")[0]
