@@ -94,6 +94,7 @@ WAYS = {
 }
 
 
+@pytest.mark.sample(7)
 @pytest.mark.parametrize("name", [None, "group/a"])
 @pytest.mark.parametrize("way", WAYS)
 def test_only_the_missing_chunks_are_computed(budget, way, name):

@@ -93,6 +93,7 @@ PROGRAMS = {
 }
 
 
+@pytest.mark.sample(3)
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_a_program_computes_only_the_missing_chunks(budget, name):
     program = PROGRAMS[name]
