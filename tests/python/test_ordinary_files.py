@@ -284,6 +284,31 @@ def test_damaged_hdf5_ends_in_an_error(tmp_path):
         assert not isinstance(caught.value, UnsupportedError)
 
 
+@pytest.mark.parametrize(
+    ("damaged", "refused"), [("t", "short"), ("long", "short"), ("x", "y"), ("other", None)]
+)
+def test_a_damaged_header_changes_no_dimension_of_another_variable(tmp_path, damaged, refused):
+    with netCDF4.Dataset(tmp_path / "a.nc", "w") as file:
+        for name, size in {"t": None, "x": 2, "y": 3}.items():
+            file.createDimension(name, size)
+        file.createVariable("long", "i1", "t")[:] = range(4)
+        file.createVariable("short", "i1", "t")[:2] = range(2)
+        file.createVariable("y", "i1", ("y", "x"))
+        file.createVariable("other", "i1", "x")
+        file.createVariable("fixed", "i1", "x")[:] = [5, 6]
+    with h5py.File(tmp_path / "a.nc") as file:
+        header = h5py.h5o.get_info(file[damaged].id).addr
+    data = bytearray((tmp_path / "a.nc").read_bytes())
+    data[header + 20] ^= 1
+    (tmp_path / "b.nc").write_bytes(data)
+    same(native(tmp_path / "b.nc", "fixed"), np.int8([5, 6]))
+    if refused is None:
+        assert native(tmp_path / "b.nc", "short").shape == (4,)
+    else:
+        with pytest.raises(ValueError, match=r"its dimensions depend on .*damaged"):
+            native(tmp_path / "b.nc", refused)
+
+
 def test_virtual_datasets_may_be_nested_but_not_in_a_circle(tmp_path):
     with h5py.File(tmp_path / "a.h5", "w") as file:
         file["a"] = A

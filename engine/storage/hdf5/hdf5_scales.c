@@ -60,6 +60,7 @@ remember_number(struct search *search, hid_t group, const struct tsi_hdf5_name *
 {
     tess_dtype dtype = TESS_NONE;
     const hid_t member = tsi_hdf5.H5Oopen(group, name->text, H5P_DEFAULT);
+    search->scales->lacks_numbers |= member < 0;
     json_t *number =
         tsi_hdf5_is_scale(member) ? tsi_hdf5_value_of(member, "_Netcdf4Dimid", &dtype) : NULL;
     if (json_is_integer(number)) {
@@ -119,6 +120,26 @@ open_at(const struct search *search, hobj_ref_t address)
 }
 
 static void
+note_damage(const char *name)
+{
+    struct tsi_error damage;
+    tsi_error_set(&damage, TESS_EFORMAT, "its dimensions depend on %s, which is damaged", name);
+    tsi_hdf5_note_failure(&damage);
+}
+
+// A reference may outlast its object. But one that still has a name must be readable.
+static hid_t
+open_intact(struct search *search, hobj_ref_t address)
+{
+    const hid_t object = open_at(search, address);
+    const uint64_t *name = object < 0 ? look_up(search, &search->scales->names, address) : NULL;
+    if (name != NULL && *(const char *)(uintptr_t)*name != '\0') {
+        note_damage((const char *)(uintptr_t)*name);
+    }
+    return object;
+}
+
+static void
 set_name(struct search *search, int axis, const char *name)
 {
     if (name != NULL && name[0] != '\0') {
@@ -162,7 +183,7 @@ raise_size(hid_t dataset, int axis, int64_t *size)
 }
 
 static int64_t
-longest_use(const struct search *search, hid_t scale)
+longest_use(struct search *search, hid_t scale)
 {
     const hid_t type = tsi_hdf5.H5Tcreate(H5T_COMPOUND, sizeof(struct use));
     tsi_hdf5.H5Tinsert(type, "dataset", offsetof(struct use, dataset), *tsi_hdf5.H5T_STD_REF_OBJ_g);
@@ -172,7 +193,7 @@ longest_use(const struct search *search, hid_t scale)
     int64_t size = 0;
     raise_size(scale, 0, &size);
     for (size_t i = 0; i < values.count; i++) {
-        const hid_t user = open_at(search, uses[i].dataset);
+        const hid_t user = open_intact(search, uses[i].dataset);
         raise_size(user, uses[i].axis, &size);
         tsi_hdf5_drop(user);
     }
@@ -189,7 +210,7 @@ set_length(struct search *search, int axis, hobj_ref_t address)
         return;
     }
     if (tsi_map_get(lengths, address) == NULL) {
-        const hid_t scale = open_at(search, address);
+        const hid_t scale = open_intact(search, address);
         const bool is_of_netcdf = tsi_hdf5.H5Aexists(scale, "_Netcdf4Dimid") > 0;
         remember(search, lengths, address, is_of_netcdf ? (uint64_t)longest_use(search, scale) : 0);
         tsi_hdf5_drop(scale);
@@ -224,6 +245,8 @@ set_own_scale(struct search *search)
                 : NULL;
         if (address != NULL) {
             set_scale(search, a, *address);
+        } else if (json_is_integer(number) && search->scales->lacks_numbers) {
+            note_damage("another variable");
         }
     }
     json_decref(numbers);

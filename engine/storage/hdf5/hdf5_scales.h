@@ -16,12 +16,14 @@ struct tsi_hdf5_scales {
     struct tsi_map lengths; // from the address of an unlimited scale to its longest variable
     struct tsi_map numbers; // from NetCDF's number of a dimension to the address of its scale
     struct tsi_map groups;  // those whose members have been entered, by a checksum of their path
+    bool lacks_numbers;     // a member could not be opened for its number
 };
 
 void tsi_hdf5_scales_fini(struct tsi_hdf5_scales *scales);
 
 // Names the axes of the entry by their scales or labels. An unlimited dimension of NetCDF gets the
-// size of the longest variable along it. It is called inside of the library.
+// size of the longest variable along it. Fails the input if these depend on a damaged object.
+// It is called inside of the library.
 tess_status tsi_hdf5_scales_apply(struct tsi_hdf5_scales *scales, hid_t dataset,
                                   struct tsi_entry *entry, struct tsi_error *error);
 
