@@ -269,10 +269,11 @@ def test_the_forked_sessions_of_icechunk_return_from_the_workers(client):
         da.store([da.ones((1, 7))] * 2, [target] * 2, regions=[np.s_[:1], np.s_[1:2]], **options)
 
 
-def test_reading_the_memory_of_fsspec_on_workers_warns(client, recwarn):
+def test_workers_read_the_memory_of_fsspec(client):
     url = f"memory://{os.urandom(4).hex()}"
     da.from_array(VALUES, 3).to_zarr(url)
-    assert not [one for one in recwarn if "memory://" in str(one.message)]
     equal(zarr.open_array(url)[:], VALUES)
-    with pytest.warns(UserWarning, match="memory:// is sent to the workers without its files"):
-        da.from_zarr(url).compute()
+    equal(da.from_zarr(url).compute(), VALUES)
+    equal(da.from_array(zarr.open_array(url), 2).compute(), VALUES)
+    zarr.open_array(url)[:] = VALUES + 1
+    equal(da.from_zarr(url).compute(), VALUES + 1)

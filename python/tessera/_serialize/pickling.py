@@ -26,9 +26,8 @@ from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._runtime import clock
-from tessera._serialize import secrets
+from tessera._serialize import memory_stores, secrets
 from tessera._util import hooks, mode
-from tessera._util.warnings import warn
 
 if TYPE_CHECKING:
     from tessera._distributed.cluster.base import Cluster
@@ -163,19 +162,6 @@ def _reduced_code(code: types.CodeType) -> tuple[Any, ...]:
     return marshal.loads, (marshal.dumps(code, 2),)
 
 
-MEMORY_IS_LEFT = (
-    "memory:// is sent to the workers without its files, so its chunks may be read as fill values. "
-    "Use a directory, or zarr.storage.MemoryStore"
-)
-
-
-def is_in_memory(value: Any) -> bool:
-    """Whether `value` is the file system of fsspec that belongs to the process, or a URL of it."""
-    kind = type(value).__name__
-    url = next(iter(getattr(value, "arguments", ())), "") if kind == "UrlStore" else ""
-    return kind == "MemoryFileSystem" or str(url).startswith("memory:")
-
-
 @functools.cache
 def pickler_class() -> Any:
     """Return the base of our picklers. cloudpickle is imported when it is first needed."""
@@ -187,8 +173,8 @@ def pickler_class() -> Any:
                 return _reduced_code(value)
             if type(value).__name__ == "ufunc" and (wrapper := _wrapper_of(value)) is not None:
                 return getattr, (wrapper, "ufunc")
-            if is_in_memory(value) and secrets.is_for_cluster():
-                warn(MEMORY_IS_LEFT)
+            if (with_contents := memory_stores.reduced(value)) is not None:
+                return with_contents
             if secrets.has_keys(value) and _may_be_journaled():
                 return secrets.reduced_without_keys(value)
             return super().reducer_override(value)

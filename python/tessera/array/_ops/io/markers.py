@@ -105,8 +105,6 @@ def pickled(value: Any) -> Pickled:
     class Pickler(pickling.pickler_class()):  # type: ignore[misc]
         def reducer_override(self, part: Any) -> Any:
             classes.add(type(part))
-            if pickling.is_in_memory(part):  # needs no warning, as it will fail the test
-                return NotImplemented
             return super().reducer_override(part)
 
     file.write(pickling.header())
