@@ -123,6 +123,13 @@ def test_a_list_selects_regular_chunks_of_the_average_size(name, sizes, step):
     assert x[1, index, 1:].chunks == (chunks, (2, 2))
 
 
+def test_a_long_mask_selects_regular_chunks():
+    mask = np.random.default_rng(0).random(2**20 + 4) < 0.7
+    found = da.arange(mask.size, chunks=2**18 + 1)[mask]
+    assert set(found.chunks[0][:-1]) == {2**18 + 1}
+    assert_array_equal(found, mask.nonzero()[0])
+
+
 @pytest.mark.parametrize("dtype", ["f4", "M8[s]", "U3"])
 def test_selected_and_reindexed_variables_can_be_saved(tmp_path, dtype):
     values = np.arange(63).reshape(21, 3).astype(dtype)

@@ -168,9 +168,9 @@ def _read(x: Array, key: Any, order: int) -> Array:
     if not any(map(_is_array, entries)):
         return make.slice(x, _basic(entries, taken))
     masks = [one for one in entries if isinstance(one, np.ndarray)]
-    lists = all(mask.ndim == 1 and mask.size <= MASK_LISTED_MAX for mask in masks)
+    is_rechunked = policy.rechunks_after_lists and order == NUMPY
+    lists = all(mask.ndim == 1 and (is_rechunked or mask.size <= MASK_LISTED_MAX) for mask in masks)
     made = make.getitem(x, *_advanced(x, entries, taken, order, lists))
-    is_rechunked = policy.rechunks_after_lists and order == NUMPY and lists
     if is_rechunked and (index := _only_list(key, entries)) is not None:
         source = make.slice(x, _basic(entries, taken))
         return evenly_chunked(made, source, index, _axis_of_list(entries, taken))
