@@ -7,7 +7,9 @@
 
 #include <string.h>
 
+#include "engine/base/memory.h"
 #include "engine/program/fused.h"
+#include "engine/program/needed.h"
 
 #define READER TSI_FUNCTION_OWN "read_"
 
@@ -62,14 +64,17 @@ add_inputs(const struct tsi_program *program, const struct tsi_chunk_op *op, str
 }
 
 static void
-add_op(const struct tsi_program *program, int i, int workers, struct tsi_text *text)
+add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, struct tsi_text *text)
 {
     const struct tsi_chunk_op *op = &program->ops[i];
     char bytes[TSI_BYTES_TEXT_MAX];
     char place[256];
     tsi_chunk_op_place(op, place, sizeof place);
-    tsi_text_add(text, "%%%-3d %-11s %s: %lld chunks of ", i, work_name(op), place,
-                 (long long)tsi_grid_chunk_count(&op->loop));
+    tsi_text_add(text, "%%%-3d %-11s %s: ", i, work_name(op), place);
+    if (tasks < op->task_count) {
+        tsi_text_add(text, "%llu of ", (unsigned long long)tasks);
+    }
+    tsi_text_add(text, "%lld chunks of ", (long long)tsi_grid_chunk_count(&op->loop));
     add_chunk_shape(op, text);
     tsi_text_add(text, " %s", tess_dtype_name((tess_dtype)op->dtype));
     if (op->work != TSI_WORK_FILE) {
@@ -88,7 +93,7 @@ add_op(const struct tsi_program *program, int i, int workers, struct tsi_text *t
         tsi_text_add(text, "; native reader");
     }
     add_inputs(program, op, text);
-    const uint64_t moved = tsi_estimate_moved(program, i, workers);
+    const uint64_t moved = tsi_estimate_moved(program, i, tasks, workers);
     if (moved > 0) {
         tsi_text_add(text, "; fetches %s", tsi_text_bytes(bytes, moved));
     }
@@ -102,9 +107,12 @@ tsi_explain(const struct tsi_program *program, const struct tsi_estimate_crew *c
     const struct tsi_estimate estimate = tsi_estimate(program, crew);
     char a[TSI_BYTES_TEXT_MAX];
     char b[TSI_BYTES_TEXT_MAX];
+    struct tsi_needed *hulls = tsi_needed_hulls_new(program);
     for (int i = 0; i < program->op_count; i++) {
-        add_op(program, i, crew->workers, text);
+        add_op(program, i, hulls != NULL ? (uint64_t)hulls[i].count : program->ops[i].task_count,
+               crew->workers, text);
     }
+    tsi_free(hulls);
     tsi_text_add(text, "%llu tasks; ", (unsigned long long)estimate.tasks);
     tsi_text_add(text, "%s read and %s written by tasks; ", tsi_text_bytes(a, estimate.bytes_read),
                  tsi_text_bytes(b, estimate.bytes_written));

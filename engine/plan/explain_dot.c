@@ -4,7 +4,9 @@
 
 #include <string.h>
 
+#include "engine/base/memory.h"
 #include "engine/plan/explain.h"
+#include "engine/program/needed.h"
 
 enum { LINE_CHARS = 36 }; // after which the names of fused operations start a new line
 
@@ -27,12 +29,12 @@ add_escaped(const char *plain, bool wraps, struct tsi_text *text)
 }
 
 static void
-add_op(const struct tsi_program *program, int i, int workers, struct tsi_text *text)
+add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, struct tsi_text *text)
 {
     const struct tsi_chunk_op *op = &program->ops[i];
     const bool is_source =
         op->work == TSI_WORK_FOREIGN || op->work == TSI_WORK_KEPT || op->work == TSI_WORK_FILE;
-    const long long chunks = tsi_grid_chunk_count(&op->loop);
+    const long long chunks = is_source ? tsi_grid_chunk_count(&op->loop) : (long long)tasks;
     const struct tess_shape size = tsi_grid_shape(&op->array);
     const char *slash = strrchr(op->site, '/');
     char shape[TSI_SHAPE_TEXT_MAX];
@@ -43,7 +45,7 @@ add_op(const struct tsi_program *program, int i, int workers, struct tsi_text *t
                  tess_dtype_name((tess_dtype)op->dtype), chunks, is_source ? "chunk" : "task",
                  chunks == 1 ? "" : "s", tsi_text_bytes(bytes, tsi_chunk_op_bytes_max(op)));
     add_escaped(slash != NULL ? slash + 1 : op->site, false, text);
-    const uint64_t moved = tsi_estimate_moved(program, i, workers);
+    const uint64_t moved = tsi_estimate_moved(program, i, tasks, workers);
     if (moved > 0) {
         tsi_text_add(text, "\\nfetches %s", tsi_text_bytes(bytes, moved));
     }
@@ -68,9 +70,12 @@ tsi_explain_dot(const struct tsi_program *program, const struct tsi_estimate_cre
         tsi_text_add(text, "; %s on disk", tsi_text_bytes(bytes, estimate.spilled_bytes));
     }
     tsi_text_add(text, "\";\n");
+    struct tsi_needed *hulls = tsi_needed_hulls_new(program);
     for (int i = 0; i < program->op_count; i++) {
-        add_op(program, i, crew->workers, text);
+        add_op(program, i, hulls != NULL ? (uint64_t)hulls[i].count : program->ops[i].task_count,
+               crew->workers, text);
     }
+    tsi_free(hulls);
     for (int i = 0; i < count; i++) {
         tsi_text_add(text, "  result%d [shape=ellipse, label=\"array %d\"];\n  op%d -> result%d;\n",
                      i, i, target_ops[i], i);

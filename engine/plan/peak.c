@@ -11,6 +11,7 @@
 // Chunks with one reader go when it has run. Chunks with several readers may all wait for the last
 // of them, so of such an operation everything is counted once, apart from the threads. Chunks in
 // the client's memory are copied to workers, so they count as made; files are read in place.
+// Only the tasks that the targets may need are counted.
 
 #include "engine/plan/peak.h"
 
@@ -20,11 +21,13 @@
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/program/move.h"
+#include "engine/program/needed.h"
 
 // Chunks of a window that the scheduler may have open beside the one that a thread works on.
 #define OPEN_PER_THREAD 2u
 
 struct op_peak {
+    uint64_t tasks;       // that may be needed
     uint64_t chunk_bytes; // of the largest chunk
     uint64_t need;        // to make one chunk
     uint64_t readers;     // tasks that read one chunk, at most; saturated
@@ -40,6 +43,22 @@ all_bytes(const struct tsi_chunk_op *op)
     const uint64_t dense =
         (uint64_t)tsi_grid_element_count(&op->array) * tess_dtype_bytes((tess_dtype)op->dtype);
     return op->is_planes || op->result_count > 0 || most < dense ? most : dense;
+}
+
+// The part of `bytes`, which are of all tasks of `op`, that `tasks` of them account for.
+static uint64_t
+share_of(uint64_t bytes, const struct tsi_chunk_op *op, uint64_t tasks)
+{
+    return tasks < op->task_count ? (uint64_t)((double)bytes * (double)tasks / op->task_count)
+                                  : bytes;
+}
+
+// Bytes of `tasks` of the chunks of `op`, at most.
+static uint64_t
+needed_bytes(const struct tsi_chunk_op *op, uint64_t tasks)
+{
+    return tsi_number_smaller_u64(all_bytes(op),
+                                  tsi_saturate_multiply(tasks, tsi_chunk_op_bytes_max(op)));
 }
 
 // The chunks of input `input` that one chunk of `op` reads: those of a chunk in the middle of the
@@ -107,12 +126,13 @@ find_need(const struct tsi_program *program, int i, struct op_peak *peaks)
 
 // What the tasks of `op` take that wait for a server beside the worker's threads.
 static uint64_t
-waiting_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op, uint64_t need,
-              const struct tsi_estimate_crew *crew)
+waiting_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op,
+              const struct op_peak *peak, const struct tsi_estimate_crew *crew)
 {
     const uint64_t most = (uint64_t)tsi_chunk_op_waits(program, op) * (uint64_t)crew->threads;
-    const uint64_t tasks = tsi_number_smaller_u64(op->task_count, most) / (uint64_t)crew->workers;
-    const uint64_t all = tsi_saturate_multiply(need, tsi_number_smaller_u64(tasks, TSI_WAITS_MAX));
+    const uint64_t tasks = tsi_number_smaller_u64(peak->tasks, most) / (uint64_t)crew->workers;
+    const uint64_t all =
+        tsi_saturate_multiply(peak->need, tsi_number_smaller_u64(tasks, TSI_WAITS_MAX));
     return crew->memory_bytes != 0
                ? tsi_number_smaller_u64(all, crew->memory_bytes / TSI_WAITS_MEMORY_PART)
                : all;
@@ -130,18 +150,18 @@ find_peak(const struct tsi_program *program, const struct op_peak *peaks,
     uint64_t need = 0;
     uint64_t dealt = 0; // the largest chunk of which each worker has some
     for (int i = 0; i < program->op_count; i++) {
-        const uint64_t tasks = program->ops[i].task_count;
+        const uint64_t tasks = peaks[i].tasks;
         const uint64_t open =
             tsi_saturate_multiply(peaks[i].need, tasks < open_max ? tasks : open_max);
-        const uint64_t held = peaks[i].shared ? all_bytes(&program->ops[i]) : 0;
+        const uint64_t held = peaks[i].shared ? needed_bytes(&program->ops[i], tasks) : 0;
         // One chunk that is all of its array is no more for being made.
         const uint64_t twice = tasks == 1 ? tsi_number_smaller_u64(held / workers, open) : 0;
         dealt =
             tsi_number_larger_u64(dealt, held > 0 && tasks > workers ? peaks[i].chunk_bytes : 0);
         whole = tsi_saturate_add(whole, held);
         need = tsi_number_larger_u64(need, open - twice);
-        need = tsi_number_larger_u64(need,
-                                     waiting_bytes(program, &program->ops[i], peaks[i].need, crew));
+        need =
+            tsi_number_larger_u64(need, waiting_bytes(program, &program->ops[i], &peaks[i], crew));
     }
     // Shares differ by about a chunk, and the largest of n such deviations is about √(2 ln n).
     const double uneven = fmin((double)dealt * sqrt(2 * log((double)workers)), (double)whole / 2);
@@ -175,7 +195,7 @@ copies_of(const struct tsi_program *program, const struct tsi_chunk_op *op,
 }
 
 uint64_t
-tsi_estimate_moved(const struct tsi_program *program, int op, int workers)
+tsi_estimate_moved(const struct tsi_program *program, int op, uint64_t tasks, int workers)
 {
     const struct tsi_chunk_op *reader = &program->ops[op];
     double moved = 0;
@@ -189,7 +209,7 @@ tsi_estimate_moved(const struct tsi_program *program, int op, int workers)
             moved += (double)all_bytes(source) * copies_of(program, reader, input, workers);
         }
     }
-    return moved < 0x1p63 ? (uint64_t)moved : UINT64_MAX;
+    return moved < 0x1p63 ? share_of((uint64_t)moved, reader, tasks) : UINT64_MAX;
 }
 
 // What all tasks of `op` read of an input. A tile program reads only the elements that it uses.
@@ -212,11 +232,13 @@ bytes_read(const struct tsi_program *program, const struct tsi_chunk_op *op,
 struct tsi_estimate
 tsi_estimate(const struct tsi_program *program, const struct tsi_estimate_crew *crew)
 {
-    struct tsi_estimate estimate = {.tasks = program->task_count};
+    struct tsi_estimate estimate = {0};
     struct op_peak *peaks = tsi_calloc((size_t)program->op_count + 1, sizeof *peaks);
-    if (peaks == NULL) {
-        estimate.peak_bytes = UINT64_MAX;
-        return estimate;
+    struct tsi_needed *hulls = tsi_needed_hulls_new(program);
+    if (peaks == NULL || hulls == NULL) {
+        tsi_free(peaks);
+        tsi_free(hulls);
+        return (struct tsi_estimate){.tasks = program->task_count, .peak_bytes = UINT64_MAX};
     }
     for (int i = 0; i < program->target_count; i++) {
         peaks[program->targets[i].op].is_target = true;
@@ -224,20 +246,25 @@ tsi_estimate(const struct tsi_program *program, const struct tsi_estimate_crew *
     count_readers(program, peaks);
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
+        const uint64_t tasks = (uint64_t)hulls[i].count;
+        estimate.tasks += tasks;
+        // The chunks that an earlier program has kept are there, needed or not.
+        peaks[i].tasks = op->work == TSI_WORK_KEPT ? op->task_count : tasks;
         peaks[i].shared =
             op->work == TSI_WORK_KEPT ||
             (op->work != TSI_WORK_FILE && (peaks[i].is_target || peaks[i].readers > 1));
-        estimate.bytes_moved =
-            tsi_saturate_add(estimate.bytes_moved, tsi_estimate_moved(program, i, crew->workers));
+        estimate.bytes_moved = tsi_saturate_add(
+            estimate.bytes_moved, tsi_estimate_moved(program, i, tasks, crew->workers));
         find_need(program, i, peaks);
-        estimate.bytes_written = tsi_saturate_add(estimate.bytes_written,
-                                                  op->work == TSI_WORK_FOREIGN ? 0 : all_bytes(op));
+        estimate.bytes_written = tsi_saturate_add(
+            estimate.bytes_written, op->work == TSI_WORK_FOREIGN ? 0 : needed_bytes(op, tasks));
         for (int k = 0; k < op->input_count; k++) {
-            estimate.bytes_read =
-                tsi_saturate_add(estimate.bytes_read, bytes_read(program, op, &op->inputs[k]));
+            estimate.bytes_read = tsi_saturate_add(
+                estimate.bytes_read, share_of(bytes_read(program, op, &op->inputs[k]), op, tasks));
         }
     }
     find_peak(program, peaks, crew, &estimate);
+    tsi_free(hulls);
     tsi_free(peaks);
     return estimate;
 }

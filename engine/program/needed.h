@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A lower bound of the chunks of each operation that the targets of a program need. Finding it
+// Bounds of the chunks of each operation that the targets of a program need. Finding them
 // takes time by the number of operations, however many tasks there are.
 
 #ifndef TSI_PROGRAM_NEEDED_H
@@ -15,7 +15,11 @@ struct tsi_needed {
     int64_t count;
 };
 
-// Returns a box for each operation, or NULL when memory is out. Free it with tsi_free().
+// Returns a box for each operation, all of whose chunks are needed, or NULL when memory is out.
+// Free it with tsi_free().
 struct tsi_needed *tsi_needed_new(const struct tsi_program *program);
+
+// The same, but no chunk outside of these boxes is needed.
+struct tsi_needed *tsi_needed_hulls_new(const struct tsi_program *program);
 
 #endif

@@ -56,6 +56,23 @@ def test_a_slice_reads_only_the_elements_that_it_depends_on(expression, elements
     assert source.count == elements
 
 
+@pytest.mark.parametrize("rows", [100, 100_000])
+def test_explain_counts_only_the_tasks_that_a_slice_needs(rows):
+    calls = []
+
+    def counted(block):
+        calls.append(block.shape)
+        return block
+
+    x = da.random.default_rng(0).random((rows, 20), chunks=(1, 10))
+    part = x.map_blocks(counted, meta=np.empty((0, 0)))[40:43, 12:]
+    part.compute(scheduler="sync")
+    assert len(calls) == 3
+    assert f"3 of {2 * rows} chunks" in part.explain()
+    assert tasks(part) == 3 * len(calls)
+    assert bytes_written(part) < 1000
+
+
 def test_work_that_slices_share_is_done_once():
     source = Source(numbers(8, 40))
     mean = da.from_array(source, chunks=(4, 40), meta=source.data).mean(0)

@@ -25,7 +25,7 @@ mark_inputs(const struct tsi_program *program, const struct tsi_chunk_op *op, bo
     return count;
 }
 
-Test(needed, the_bound_is_never_too_high_and_mostly_exact)
+Test(needed, the_bounds_hold_and_are_mostly_exact)
 {
     int exact = 0;
     int all = 0;
@@ -33,20 +33,22 @@ Test(needed, the_bound_is_never_too_high_and_mostly_exact)
         struct tsi_program *program = test_program_random(
             seed, &(struct test_program_options){.tasks_max = 100, .with_held = true});
         struct tsi_needed *needed = tsi_needed_new(program);
+        struct tsi_needed *hulls = tsi_needed_hulls_new(program);
         bool *marks = tsi_calloc((size_t)program->task_count + 1, sizeof *marks);
-        REQUIRE(needed != NULL && marks != NULL);
+        REQUIRE(needed != NULL && hulls != NULL && marks != NULL);
         for (int i = 0; i < program->target_count; i++) {
             const struct tsi_chunk_op *op = &program->ops[program->targets[i].op];
             memset(marks + op->task_base, true, op->task_count);
         }
         for (int i = program->op_count - 1; i >= 0; i--, all++) {
             const int64_t count = mark_inputs(program, &program->ops[i], marks);
-            if (needed[i].count > count) {
+            if (needed[i].count > count || hulls[i].count < count) {
                 cr_assert_fail("seed %" PRIu64 ": operation %d", seed, i);
             }
-            exact += needed[i].count == count;
+            exact += needed[i].count == count && hulls[i].count == count;
         }
         tsi_free(marks);
+        tsi_free(hulls);
         tsi_free(needed);
         tsi_program_free(program);
     }
