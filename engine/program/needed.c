@@ -157,7 +157,7 @@ static void
 widen_hull(struct tsi_needed *hull, const struct corners *tasks, const struct tsi_index_map *map,
            const struct tsi_grid *loop, const struct tsi_grid *source)
 {
-    struct corners old;
+    struct corners old = {0};
     struct corners read;
     int64_t count = 1;
     if (hull->count > 0) {
