@@ -229,14 +229,12 @@ static tess_status
 await_keys(const char *path, uint64_t deadline_ns, bool (*stop)(void),
            struct tsi_connection *connection, struct tsi_error *error)
 {
-    char secret[TSI_KEY_TEXT];
     bool is_absent;
     struct tsi_error why;
     tess_status status = await_file(path, deadline_ns, stop, connection, &why);
     if (status == TESS_EFORMAT) {
         struct tsi_error as_keys = {.status = TESS_OK};
-        status = tsi_keys_read(path, connection, secret, &is_absent, &as_keys);
-        explicit_bzero(secret, sizeof secret);
+        status = tsi_keys_read_member(path, connection, &is_absent, &as_keys);
         why = status == TESS_EFORMAT ? why : as_keys;
     }
     if (status == TESS_OK) {

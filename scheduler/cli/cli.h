@@ -39,6 +39,9 @@ int tsi_cli_metrics(const struct tsi_cli_options *options);
 int tsi_cli_cancel(const struct tsi_cli_options *options);
 int tsi_cli_purge(const struct tsi_cli_options *options);
 
+// member_keys.c: the command that prints the keys of a member.
+int tsi_cli_member_keys(const struct tsi_cli_options *options);
+
 // launch.c: the command that reads its own words, up to NULL.
 int tsi_cli_launch(char **words);
 

@@ -31,6 +31,8 @@ static const char help[] =
     "  cancel    cancel a job or terminate tasks; --job and --task may be omitted before a\n"
     "            NUMBER or an ID\n"
     "  purge     discard the tasks that have not started\n"
+    "  keys      print the keys that a worker or client needs, without the scheduler's secret;\n"
+    "            SCHEDULER may also be the scheduler's .keys file\n"
     "  launch    start -n N ranks on this host, or run under mpirun or srun. Rank 0 runs the\n"
     "            scheduler and PROGRAM, and the others are workers. With --all-ranks, every\n"
     "            rank runs PROGRAM, which may use tessera.mpi or call tess_worker_run().\n"
@@ -61,10 +63,11 @@ static const struct command {
     int (*run)(const struct tsi_cli_options *options);
     bool ends_work;
 } commands[] = {
-    {"status", tsi_cli_status, false},   {"top", tsi_cli_top, false},
-    {"profile", tsi_cli_profile, false}, {"trace", tsi_cli_trace, false},
-    {"metrics", tsi_cli_metrics, false}, {"failures", tsi_cli_failures, false},
-    {"cancel", tsi_cli_cancel, true},    {"purge", tsi_cli_purge, true},
+    {"status", tsi_cli_status, false},    {"top", tsi_cli_top, false},
+    {"profile", tsi_cli_profile, false},  {"trace", tsi_cli_trace, false},
+    {"metrics", tsi_cli_metrics, false},  {"failures", tsi_cli_failures, false},
+    {"cancel", tsi_cli_cancel, true},     {"purge", tsi_cli_purge, true},
+    {"keys", tsi_cli_member_keys, false},
 };
 
 enum option_id {

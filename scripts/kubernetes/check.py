@@ -67,7 +67,7 @@ def start_scheduler() -> Pod:
 
 
 def start_client(connection_file: str) -> Pod:
-    """Start an idle pod that has both the chart's Secret and one with a connection file."""
+    """Start an idle pod that has both a worker's keys and a Secret with a connection file."""
     run("kubectl", "create", "secret", "generic", "copy", "--from-file=json=/dev/stdin", text=connection_file)
     template = template_of("worker")
     template["spec"]["volumes"].append({"name": "copy", "secret": {"secretName": "copy"}})

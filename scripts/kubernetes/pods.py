@@ -80,10 +80,10 @@ class Pod:
         (self.container,) = self.spec["containers"]
         self.ip = ip or f"{NETWORK}.{next(_numbers)}"
 
-    def _mounts(self) -> Iterator[str]:
+    def _mounts(self, container: Any) -> Iterator[str]:
         group = self.spec["securityContext"]["fsGroup"]
         volumes = {volume["name"]: volume for volume in self.spec["volumes"]}
-        for mount in self.container["volumeMounts"]:
+        for mount in container["volumeMounts"]:
             volume = volumes[mount["name"]]
             claim = volume.get("persistentVolumeClaim", {}).get("claimName")
             folder = Path(claim or f"{self.name}-{volume['name']}")
@@ -95,19 +95,27 @@ class Pod:
             source = (folder / mount.get("subPath", "")).resolve()
             yield f"--volume={source}:{mount['mountPath']}:{'ro' if mount.get('readOnly') else 'rw'}"
 
-    def _restrictions(self) -> Iterator[str]:
-        context = self.spec["securityContext"] | self.container["securityContext"]
+    def _restrictions(self, container: Any) -> Iterator[str]:
+        context = self.spec["securityContext"] | container["securityContext"]
         yield f"--user={context['runAsUser']}:{context['runAsGroup']}"
         yield from (f"--cap-drop={name}" for name in context["capabilities"]["drop"])
         if context["readOnlyRootFilesystem"]:
             yield from ("--read-only", "--read-only-tmpfs=false")
         if not context["allowPrivilegeEscalation"]:
             yield "--security-opt=no-new-privileges"
-        if limits := self.container["resources"].get("limits"):
+        if limits := container["resources"].get("limits"):
             yield from (f"--cpus={limits['cpu']}", f"--memory={limits['memory'].removesuffix('i')}")
 
     def start(self, service: str) -> None:
         """Start the container, in which the name `service` resolves to the scheduler."""
+        for first in self.spec.get("initContainers", []):
+            run(
+                *("podman", "run", "--rm", "--pull=never", "--network=none", f"--timeout={PATIENCE}"),
+                *self._mounts(first),
+                *self._restrictions(first),
+                first["image"],
+                *first["command"],
+            )
         fields = {"metadata.name": self.name, "status.podIP": self.ip}
         env = {
             entry["name"]: entry.get("value") or fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
@@ -119,8 +127,8 @@ class Pod:
             *(f"--name={self.name}", f"--hostname={self.name}", f"--network=ns:{_attach(self.ip)}"),
             *("--dns=none", "--http-proxy=false", f"--add-host={service}:{SCHEDULER_IP}"),
             *(f"--env={name}={value}" for name, value in env.items()),
-            *self._mounts(),
-            *self._restrictions(),
+            *self._mounts(self.container),
+            *self._restrictions(self.container),
             self.container["image"],
             *(re.sub(r"\$\((\w+)\)", lambda found: env[found[1]], word) for word in words),
         )

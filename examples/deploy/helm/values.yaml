@@ -34,9 +34,11 @@ worker:
   replicas: 2
   # Lets clients run their Python code on the workers.
   allowPickle: false
-  # A worker derives its number of threads and its memory limit from these limits.
+  # A worker has a thread for each CPU, and 90 % of the memory for its chunks and functions.
   resources:
     limits: {cpu: "2", memory: 4Gi}
+  # The size of the volume for chunks that do not fit in memory. With "", they go to /tmp, unbounded.
+  spillSize: 50Gi
   # The time for finishing the running tasks and handing chunks to other workers.
   terminationGracePeriodSeconds: 300
   # More command-line flags.

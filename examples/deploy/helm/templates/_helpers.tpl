@@ -4,9 +4,21 @@
 {{ .Values.existingSecret | default (printf "%s-keys" .Release.Name) }}
 {{- end }}
 
-{{/* The value of TESSERA_SCHEDULER in a pod that mounts the Secret at /etc/tessera. */}}
+{{/* The value of TESSERA_SCHEDULER in a pod that has its keys in /etc/tessera. */}}
 {{- define "tessera.scheduler" -}}
 tcp://{{ .Release.Name }}-scheduler.{{ .Release.Namespace }}.svc:8786?scheduler_file=/etc/tessera/keys
+{{- end }}
+
+{{/* 90 % of a quantity such as 4Gi, in bytes. The rest is a margin for what a worker cannot count. */}}
+{{- define "tessera.budget" -}}
+{{- $number := regexFind "^[0-9]*[.]?[0-9]+([eE][-+]?[0-9]+)?" (toString .) }}
+{{- $unit := trimPrefix $number (toString .) }}
+{{- $units := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 }}
+{{- $units = merge $units (dict "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50) }}
+{{- if not (and $number (hasKey $units $unit)) }}
+{{- fail (printf "%v is not a size such as 4Gi" .) }}
+{{- end }}
+{{- mulf $number (get $units $unit) 0.9 | int64 }}
 {{- end }}
 
 {{/* The templates below take Release, Values and a role, which is "scheduler" or "worker". */}}
