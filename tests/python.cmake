@@ -64,7 +64,8 @@ tess_add_python_test(collections_thorough --collections ${PROJECT_BINARY_DIR})
 tess_add_python_test(collections_client --collections ${PROJECT_BINARY_DIR} --client --scale 0.2)
 tess_thorough(python.collections_thorough python.collections_client)
 
-tess_add_python_tiers(credentials --isolated ${PROJECT_BINARY_DIR} isolated_credentials.py)
+tess_add_python_tiers(credentials --isolated ${PROJECT_BINARY_DIR}
+    isolated_credentials.py isolated_endpoints.py)
 
 # Without Dask, flox and bottleneck.
 tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR} test_requests.py test_xarray.py)

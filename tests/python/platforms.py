@@ -36,14 +36,13 @@ def traces(folder):
     return b"".join(found).decode("latin-1")
 
 
-def service_account(path, url):
+def service_account(path, url, **more):
     key = rsa.generate_private_key(65537, 2048).private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
     account = {"type": "service_account", "client_email": "a@b.invalid", "project_id": "lab"}
-    path.write_text(
-        json.dumps(account | {"private_key": key.decode(), "token_uri": f"{url}/token"})
-    )
+    account |= {"private_key": key.decode(), "token_uri": f"{url}/token"}
+    path.write_text(json.dumps(account | more))
     return str(path)
 
 
@@ -98,6 +97,8 @@ class Platform:
             for name in ("Credentials", f"{found[1].decode()}Result", "Response"):
                 text = f"<{name}>{text}</{name}>"
             return 200, text.encode()
+        if request.key.startswith("computeMetadata/v1/universe/"):
+            return (404,)  # as in the default universe
         if document := self.document(request.key):
             headers = {"Content-Type": "application/json", "Metadata-Flavor": "Google"}
             return 200, json.dumps(document).encode(), headers

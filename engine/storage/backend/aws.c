@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The files are read anew each time, so keys that another program has renewed are used at once.
-// Keys that come from a service or a program are left to credentials.h.
+// Keys that come from a service or a program are left to credentials.h. Unlike botocore, this
+// file reads AWS_REGION, as the other AWS SDKs do, and takes an empty value for a missing one.
 
 #include "engine/storage/backend/aws.h"
 
@@ -32,6 +33,12 @@ either(const char *first, const char *second)
         return first;
     }
     return second != NULL && second[0] != '\0' ? second : NULL;
+}
+
+static bool
+is_word(const char *text, const char *word)
+{
+    return text != NULL && strcasecmp(text, word) == 0;
 }
 
 static tess_status
@@ -71,6 +78,19 @@ load(struct tsi_arena *arena, const char *path, struct tsi_ini *ini, struct tsi_
     return status;
 }
 
+// The config file may have both [default] and [profile default]. The later one counts.
+static const char *
+find_default_section(const struct tsi_ini *config)
+{
+    for (size_t i = config->entries.count; i > 0; i--) {
+        const char *section = config->entries.items[i - 1].section;
+        if (strcmp(section, "default") == 0 || strcmp(section, "profile default") == 0) {
+            return section;
+        }
+    }
+    return "default";
+}
+
 // `name` is NULL if no profile was named; then the default one need not exist.
 static tess_status
 open_profile(struct tsi_arena *arena, const char *name, struct profile *profile,
@@ -85,12 +105,13 @@ open_profile(struct tsi_arena *arena, const char *name, struct profile *profile,
     }
     tess_status status = load(arena, credentials, &profile->credentials, error);
     status = status == TESS_OK ? load(arena, config, &profile->config, error) : status;
-    if (status != TESS_OK || tsi_ini_find(&profile->config, profile->section, "", "") != NULL) {
+    if (status != TESS_OK) {
         return status;
     }
     if (strcmp(profile->name, "default") == 0) {
-        profile->section = "default";
-    } else if (tsi_ini_find(&profile->credentials, profile->name, "", "") == NULL) {
+        profile->section = find_default_section(&profile->config);
+    } else if (tsi_ini_find(&profile->config, profile->section, "", "") == NULL &&
+               tsi_ini_find(&profile->credentials, profile->name, "", "") == NULL) {
         return tsi_error_set(error, TESS_EACCESS, "there is no AWS profile '%s' in %s or %s",
                              profile->name, credentials, config);
     }
@@ -104,20 +125,20 @@ setting_of(const struct profile *profile, const char *name)
                   tsi_ini_find(&profile->config, profile->section, "", name));
 }
 
+// A setting under `s3`. That of the credentials file replaces that of the config file as a whole.
 static const char *
-find_endpoint(const struct profile *profile)
+s3_setting_of(const struct profile *profile, const char *name)
 {
-    const char *ignores = either(getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"),
-                                 setting_of(profile, "ignore_configured_endpoint_urls"));
-    if (ignores != NULL && strcasecmp(ignores, "true") == 0) {
-        return NULL;
-    }
-    char section[256];
-    const char *services = setting_of(profile, "services");
-    snprintf(section, sizeof section, "services %s", services != NULL ? services : "");
-    return either(either(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL")),
-                  either(tsi_ini_find(&profile->config, section, "s3", "endpoint_url"),
-                         setting_of(profile, "endpoint_url")));
+    return either(tsi_ini_find(&profile->credentials, profile->name, "", "s3") != NULL
+                      ? tsi_ini_find(&profile->credentials, profile->name, "s3", name)
+                      : tsi_ini_find(&profile->config, profile->section, "s3", name),
+                  NULL);
+}
+
+static bool
+is_enabled(const struct profile *profile, const char *variable, const char *name)
+{
+    return is_word(either(getenv(variable), setting_of(profile, name)), "true");
 }
 
 // False if the section has no key.
@@ -126,8 +147,8 @@ take_keys(const struct tsi_ini *ini, const char *section, tess_s3_options *s3)
 {
     s3->access_key = either(tsi_ini_find(ini, section, "", "aws_access_key_id"), NULL);
     s3->secret_key = either(tsi_ini_find(ini, section, "", "aws_secret_access_key"), NULL);
-    s3->session_token = either(tsi_ini_find(ini, section, "", "aws_session_token"),
-                               tsi_ini_find(ini, section, "", "aws_security_token"));
+    s3->session_token = either(tsi_ini_find(ini, section, "", "aws_security_token"),
+                               tsi_ini_find(ini, section, "", "aws_session_token"));
     return s3->access_key != NULL;
 }
 
@@ -187,25 +208,26 @@ find_keys(const struct profile *profile, struct tsi_aws_settings *settings, stru
     return TESS_OK;
 }
 
-// Keys in the environment override AWS_PROFILE, but not a profile that the call names.
+// Keys in the environment override its profile, but not a profile that the call names.
 static tess_status
 complete(const struct profile *profile, struct tsi_aws_settings *settings, bool needs_keys,
          struct tsi_error *error)
 {
     tess_s3_options *s3 = &settings->s3;
-    s3->endpoint = either(s3->endpoint, find_endpoint(profile));
-    s3->region = either(either(s3->region, getenv("AWS_REGION")),
-                        either(getenv("AWS_DEFAULT_REGION"), setting_of(profile, "region")));
     settings->certificates = either(getenv("AWS_CA_BUNDLE"), setting_of(profile, "ca_bundle"));
     if (!needs_keys || s3->access_key != NULL) {
         return TESS_OK;
     }
     s3->access_key = either(getenv("AWS_ACCESS_KEY_ID"), NULL);
     s3->secret_key = either(getenv("AWS_SECRET_ACCESS_KEY"), NULL);
-    s3->session_token = either(getenv("AWS_SESSION_TOKEN"), NULL);
-    return settings->profile == NULL && s3->access_key != NULL && s3->secret_key != NULL
+    s3->session_token = either(getenv("AWS_SECURITY_TOKEN"), getenv("AWS_SESSION_TOKEN"));
+    if (settings->profile != NULL || s3->access_key == NULL) {
+        return find_keys(profile, settings, error);
+    }
+    return s3->secret_key != NULL
                ? TESS_OK
-               : find_keys(profile, settings, error);
+               : tsi_error_set(error, TESS_EACCESS,
+                               "AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not");
 }
 
 static tess_status
@@ -220,7 +242,7 @@ static tess_status
 read_size(const struct profile *profile, const char *name, uint64_t *bytes, struct tsi_error *error)
 {
     static const char *const units[] = {"", "", "KB", "KiB", "MB", "MiB", "GB", "GiB", "TB", "TiB"};
-    const char *text = either(tsi_ini_find(&profile->config, profile->section, "s3", name), NULL);
+    const char *text = s3_setting_of(profile, name);
     if (text == NULL) {
         return TESS_OK;
     }
@@ -233,12 +255,6 @@ read_size(const struct profile *profile, const char *name, uint64_t *bytes, stru
         }
     }
     return refuse_setting(name, text, "a size such as 64MB", error);
-}
-
-static bool
-is_word(const char *text, const char *word)
-{
-    return text != NULL && strcasecmp(text, word) == 0;
 }
 
 static tess_status
@@ -276,16 +292,94 @@ read_transfer(const struct profile *profile, struct tsi_aws_transfer *transfer,
 }
 
 static tess_status
+read_endpoint(const struct profile *profile, tess_s3_options *s3, struct tsi_error *error)
+{
+    if (is_enabled(profile, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
+                   "ignore_configured_endpoint_urls")) {
+        return TESS_OK;
+    }
+    s3->endpoint =
+        either(s3->endpoint, either(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL")));
+    const char *services = setting_of(profile, "services");
+    if (s3->endpoint == NULL && services != NULL) {
+        char section[256];
+        snprintf(section, sizeof section, "services %s", services);
+        if (tsi_ini_find(&profile->config, section, "", "") == NULL) {
+            return refuse_setting("services", services, "the name of a [services] section", error);
+        }
+        s3->endpoint = tsi_ini_find(&profile->config, section, "s3", "endpoint_url");
+    }
+    s3->endpoint = either(s3->endpoint, setting_of(profile, "endpoint_url"));
+    return TESS_OK;
+}
+
+// Names such as "fips-us-gov-west-1" and "aws-global" stand for a region and a variant.
+static tess_status
+read_region(struct tsi_arena *arena, const struct profile *profile,
+            struct tsi_aws_settings *settings, struct tsi_error *error)
+{
+    const char *name = either(either(settings->s3.region, getenv("AWS_REGION")),
+                              either(getenv("AWS_DEFAULT_REGION"), setting_of(profile, "region")));
+    settings->s3.region = name;
+    if (name == NULL) {
+        return TESS_OK;
+    }
+    const char *fips = either(strstr(name, "fips-"), strstr(name, "-fips"));
+    if (fips != NULL) {
+        settings->variant.is_fips = true;
+        settings->s3.region =
+            tsi_arena_printf(arena, "%.*s%s", (int)(fips - name), name, fips + strlen("fips-"));
+    } else if (strcmp(name, "aws-global") == 0) {
+        settings->variant.is_global = true;
+        settings->s3.region = TSI_AWS_DEFAULT_REGION;
+    }
+    return settings->s3.region != NULL ? TESS_OK : no_memory(error);
+}
+
+static tess_status
+read_variant(const struct profile *profile, struct tsi_aws_variant *variant,
+             struct tsi_error *error)
+{
+    const char *east = either(getenv("AWS_S3_US_EAST_1_REGIONAL_ENDPOINT"),
+                              either(setting_of(profile, "s3_us_east_1_regional_endpoint"),
+                                     s3_setting_of(profile, "us_east_1_regional_endpoint")));
+    *variant = (struct tsi_aws_variant){
+        .is_fips = is_enabled(profile, "AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint"),
+        .is_dualstack = is_word(s3_setting_of(profile, "use_dualstack_endpoint"), "true") ||
+                        is_enabled(profile, "AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint"),
+        .is_accelerated = is_word(s3_setting_of(profile, "use_accelerate_endpoint"), "true"),
+        .is_global = is_word(east, "legacy")};
+    return east == NULL || variant->is_global || is_word(east, "regional")
+               ? TESS_OK
+               : refuse_setting("AWS_S3_US_EAST_1_REGIONAL_ENDPOINT or us_east_1_regional_endpoint",
+                                east, "legacy or regional", error);
+}
+
+// The variants have botocore's default style, since not all of them serve buckets in the path.
+static tess_status
 read_addressing(const struct profile *profile, struct tsi_aws_settings *settings,
                 struct tsi_error *error)
 {
+    const struct tsi_aws_variant variant = settings->variant;
+    const bool is_plain = !variant.is_fips && !variant.is_dualstack && !variant.is_global;
     const char *style =
-        either(tsi_ini_find(&profile->config, profile->section, "s3", "addressing_style"), "path");
+        either(s3_setting_of(profile, "addressing_style"), is_plain ? "path" : "auto");
+    if (!is_word(style, "virtual") && !is_word(style, "path") && !is_word(style, "auto")) {
+        return refuse_setting("addressing_style", style, "auto, path or virtual", error);
+    }
     settings->is_virtual =
-        is_word(style, "virtual") || (is_word(style, "auto") && settings->s3.endpoint == NULL);
-    return settings->is_virtual || is_word(style, "path") || is_word(style, "auto")
-               ? TESS_OK
-               : refuse_setting("addressing_style", style, "auto, path or virtual", error);
+        is_word(style, "virtual") || (settings->s3.endpoint == NULL && is_word(style, "auto"));
+    return TESS_OK;
+}
+
+static tess_status
+read_server(struct tsi_arena *arena, const struct profile *profile,
+            struct tsi_aws_settings *settings, struct tsi_error *error)
+{
+    tess_status status = read_endpoint(profile, &settings->s3, error);
+    status = status == TESS_OK ? read_variant(profile, &settings->variant, error) : status;
+    status = status == TESS_OK ? read_region(arena, profile, settings, error) : status;
+    return status == TESS_OK ? read_addressing(profile, settings, error) : status;
 }
 
 // A profile that the call has not named must not keep it from reading a public bucket, or from
@@ -310,7 +404,7 @@ tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings, boo
 {
     struct profile profile = {.name = NULL};
     const char *name =
-        either(settings->profile, either(getenv("AWS_PROFILE"), getenv("AWS_DEFAULT_PROFILE")));
+        either(settings->profile, either(getenv("AWS_DEFAULT_PROFILE"), getenv("AWS_PROFILE")));
     struct tsi_error cause;
     const tess_status opened = open_profile(arena, name, &profile, &cause);
     tess_status status = defer(arena, settings, opened, &cause, error);
@@ -322,7 +416,7 @@ tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings, boo
         settings->s3.access_key = completed == TESS_OK ? settings->s3.access_key : NULL;
         status = defer(arena, settings, completed, &cause, error);
     }
-    status = status == TESS_OK ? read_addressing(usable, settings, error) : status;
+    status = status == TESS_OK ? read_server(arena, usable, settings, error) : status;
     tsi_vec_fini(&profile.credentials.entries);
     tsi_vec_fini(&profile.config.entries);
     return status;

@@ -13,15 +13,14 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/vec.h"
+#include "engine/storage/backend/aws_host.h"
 #include "engine/storage/backend/vault.h"
 #include "engine/storage/lock.h"
 
 #define S3 "s3://"
-#define DEFAULT_REGION "us-east-1"
-#define GOOGLE_ENDPOINT "https://storage.googleapis.com"
+#define GOOGLE_UNIVERSE "googleapis.com"
 // Buckets whose region is remembered; the oldest is forgotten first.
 #define REGIONS_MAX 256
-#define LABEL_BYTES_MAX 63
 #define TEXT_COUNT 6
 
 struct setting {
@@ -252,31 +251,12 @@ tsi_bucket_set_region(const struct tsi_bucket_server *server, const char *region
 static const char *
 region_of(struct tsi_arena *arena, uint64_t mark, const char *configured)
 {
-    const char *region = configured != NULL ? configured : DEFAULT_REGION;
+    const char *region = configured != NULL ? configured : TSI_AWS_DEFAULT_REGION;
     tsi_lock_take(TSI_LOCK_URLS);
     const size_t at = find_region(mark);
     region = tsi_arena_strdup(arena, at < REGIONS_MAX ? regions[at].name : region);
     tsi_lock_give(TSI_LOCK_URLS);
     return region;
-}
-
-// As in the AWS SDKs, the bucket stays in the path if the host is an IP address, or if its name
-// would not make a valid host name. A certificate does not cover names with further dots.
-static void
-move_bucket_to_host(struct tsi_arena *arena, const char *bucket, struct tsi_bucket_server *server)
-{
-    static const char letters[] = ".abcdefghijklmnopqrstuvwxyz0123456789-";
-    const char *endpoint = server->endpoint;
-    const char *host = tsi_url_is(endpoint) ? endpoint + strcspn(endpoint, "/") + 2 : endpoint;
-    const size_t length = strcspn(bucket, "/");
-    const bool is_secure = strncmp(endpoint, "https:", strlen("https:")) == 0;
-    server->is_virtual = host[0] != '[' && strspn(host, "0123456789.") < strcspn(host, ":/") &&
-                         length >= 3 && length <= LABEL_BYTES_MAX &&
-                         strspn(bucket, is_secure ? letters + 1 : letters) == length;
-    if (server->is_virtual) {
-        server->endpoint = tsi_arena_printf(arena, "%.*s%.*s.%s", (int)(host - endpoint), endpoint,
-                                            (int)length, bucket, host);
-    }
 }
 
 static void
@@ -285,8 +265,8 @@ take_credentials(const struct tsi_aws_settings *found, struct tsi_bucket_server 
     const tess_s3_options *s3 = &found->s3;
     const bool has_keys = s3->access_key != NULL && s3->secret_key != NULL;
     if (has_keys) {
-        server->credentials.keys =
-            (struct tsi_provider_keys){s3->access_key, s3->secret_key, s3->session_token};
+        server->credentials.keys = (struct tsi_provider_keys){
+            .key = s3->access_key, .secret = s3->secret_key, .token = s3->session_token};
     }
     server->credentials.trouble = has_keys ? NULL : found->trouble;
     if (found->trouble == NULL && (!has_keys || found->source != NULL)) {
@@ -302,9 +282,9 @@ resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice ch
            bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
 {
     struct tsi_aws_settings found = {.profile = NULL};
-    const tess_status status = find_given(arena, url, choice, &found)
-                                   ? tsi_aws_complete(arena, &found, !is_anonymous, error)
-                                   : no_memory(error);
+    tess_status status = find_given(arena, url, choice, &found)
+                             ? tsi_aws_complete(arena, &found, !is_anonymous, error)
+                             : no_memory(error);
     if (status != TESS_OK) {
         return status;
     }
@@ -320,30 +300,38 @@ resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice ch
     if (server->region == NULL) {
         return no_memory(error);
     }
-    server->endpoint =
-        found.s3.endpoint != NULL
-            ? found.s3.endpoint
-            : tsi_arena_printf(arena, "https://s3.%s.amazonaws.com%s", server->region,
-                               strncmp(server->region, "cn-", 3) == 0 ? ".cn" : "");
     server->certificates = found.certificates;
     server->transfer = found.transfer;
-    if (found.is_virtual && server->endpoint != NULL) {
-        move_bucket_to_host(arena, bucket, server);
-    }
     if (!is_anonymous) {
         take_credentials(&found, server);
     }
-    return TESS_OK;
+    struct tsi_aws_host host;
+    status = tsi_aws_host_find(arena, &found, bucket, server->region, &host, error);
+    server->endpoint = host.endpoint;
+    server->is_virtual = host.is_virtual;
+    return status;
 }
 
-static const char *
-google_endpoint(struct tsi_arena *arena)
+static tess_status
+find_google_endpoint(struct tsi_arena *arena, const char **endpoint, struct tsi_error *error)
 {
+    static const char letters[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.";
     const char *emulator = getenv("STORAGE_EMULATOR_HOST");
-    if (is_same(emulator, "") || is_same(emulator, "default")) {
-        return GOOGLE_ENDPOINT;
+    const char *universe = getenv("GOOGLE_CLOUD_UNIVERSE_DOMAIN");
+    universe = universe != NULL && universe[0] != '\0' ? universe : GOOGLE_UNIVERSE;
+    if (!is_same(emulator, "") && !is_same(emulator, "default")) {
+        *endpoint =
+            tsi_arena_printf(arena, "%s%s", tsi_url_is(emulator) ? "" : "http://", emulator);
+    } else if (universe[strspn(universe, letters)] == '\0') {
+        *endpoint = tsi_arena_printf(arena, "https://storage.%s", universe);
+    } else {
+        return tsi_error_set(error, TESS_EINVAL,
+                             "GOOGLE_CLOUD_UNIVERSE_DOMAIN is '%.100s', but must be a domain such "
+                             "as " GOOGLE_UNIVERSE,
+                             universe);
     }
-    return tsi_arena_printf(arena, "%s%s", tsi_url_is(emulator) ? "" : "http://", emulator);
+    return *endpoint != NULL ? TESS_OK : no_memory(error);
 }
 
 static tess_status
@@ -356,12 +344,12 @@ resolve_google(struct tsi_arena *arena, const char *url, struct tsi_bucket_choic
         return no_memory(error);
     }
     const char *source = is_same(getenv(variable), "") ? NULL : variable;
-    server->endpoint = google_endpoint(arena);
+    const tess_status status = find_google_endpoint(arena, &server->endpoint, error);
     server->need = (struct tsi_credentials_need){
         .question = {.service = is_anonymous ? NULL : "gs", .profile = given.profile},
         .endpoint = server->endpoint,
         .source = given.profile != NULL ? "token" : source};
-    return TESS_OK;
+    return status;
 }
 
 tess_status

@@ -46,8 +46,9 @@ struct tsi_bucket_server {
     struct tsi_aws_transfer transfer;
 };
 
-// Texts are in `arena`. Fails as tsi_aws_complete(), and with TESS_EACCESS if another process has
-// chosen an endpoint that is not the one of this process.
+// Texts are in `arena`. Fails as tsi_aws_complete() and tsi_aws_host_find(), with TESS_EINVAL for
+// an invalid universe domain of Google, and with TESS_EACCESS if another process has chosen an
+// endpoint that is not the one of this process.
 tess_status tsi_bucket_resolve(struct tsi_arena *arena, const char *url,
                                struct tsi_bucket_choice choice, bool is_anonymous,
                                struct tsi_bucket_server *server, struct tsi_error *error);

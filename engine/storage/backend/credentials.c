@@ -78,7 +78,8 @@ static bool
 copy_texts(struct tsi_arena *arena, struct tsi_credentials *credentials)
 {
     const char **const texts[] = {&credentials->keys.key, &credentials->keys.secret,
-                                  &credentials->keys.token, &credentials->trouble};
+                                  &credentials->keys.token, &credentials->keys.project,
+                                  &credentials->trouble};
     bool is_done = true;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         if (*texts[i] != NULL) {

@@ -128,7 +128,7 @@ tsi_provider_ask(const struct tsi_provider_question *question, struct tsi_arena 
     const char *lifetime_ms = field_of(&answer, "lifetime_ms");
     const char *reason = field_of(&answer, "error");
     *keys = (struct tsi_provider_keys){field_of(&answer, "key"), field_of(&answer, "secret"),
-                                       field_of(&answer, "token")};
+                                       field_of(&answer, "token"), field_of(&answer, "project")};
     tsi_vec_fini(&answer.entries);
     if (reason != NULL) {
         return tsi_error_set(error, TESS_EACCESS, "%s", reason);

@@ -21,11 +21,12 @@ struct tsi_provider_question {
     void *user;
 };
 
-// Any of them may be NULL. Google has only a token.
+// Any of them may be NULL. Google has no key and no secret.
 struct tsi_provider_keys {
     const char *key;
     const char *secret;
     const char *token;
+    const char *project; // of Google, to which quota and billing are attributed
 };
 
 // The keys are in `arena`. Fails with TESS_EACCESS and a reason that contains no secret, with

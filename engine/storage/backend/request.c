@@ -237,7 +237,9 @@ sign(struct tsi_route *route, CURL *easy, struct curl_slist **headers)
     const struct tsi_provider_keys *keys = &server->credentials.keys;
     if (server->region == NULL) {
         const char *bearer = tsi_arena_printf(&route->arena, "Bearer %s", keys->token);
-        return bearer != NULL && add_header(&route->arena, headers, "authorization", bearer);
+        return bearer != NULL && add_header(&route->arena, headers, "authorization", bearer) &&
+               (keys->project == NULL ||
+                add_header(&route->arena, headers, "x-goog-user-project", keys->project));
     }
     return add_header(&route->arena, headers, "x-amz-content-sha256", "UNSIGNED-PAYLOAD") &&
            (keys->token == NULL ||

@@ -18,11 +18,39 @@ from typing import Any
 LIFETIME_SECONDS_MAX = 3600
 ORPHAN_SECONDS = 90  # the caller gives up earlier, unless it was killed
 GOOGLE_SCOPES = ["https://www.googleapis.com/auth/devstorage.read_only"]
+GOOGLE_UNIVERSE = "googleapis.com"
+OPTIONAL_FIELDS = ("token", "project")
 
 Found = tuple[dict[str, Any], datetime | None]
 
 
+class UnusableError(Exception):
+    """The credentials do not suit the native backend. The message contains no secret."""
+
+
+def needs_client_certificate() -> bool:
+    """Whether google-auth is configured for mutual TLS, which the native backend lacks."""
+    try:
+        mtls = import_module("google.auth.transport.mtls")
+        return bool(mtls.should_use_client_cert() and mtls.has_default_client_cert_source())
+    except (ImportError, AttributeError):  # an old release leaves the choice to its caller
+        return False
+
+
+def _check_universe(credentials: object) -> None:
+    """Keep a token from being sent to another universe than the one that has issued it."""
+    wanted = os.environ.get("GOOGLE_CLOUD_UNIVERSE_DOMAIN") or GOOGLE_UNIVERSE
+    own = getattr(credentials, "universe_domain", GOOGLE_UNIVERSE)
+    if own.lower() != wanted.lower():
+        raise UnusableError(
+            f"the credentials belong to the universe {own!r}, but GOOGLE_CLOUD_UNIVERSE_DOMAIN "
+            f"selects {wanted!r}"
+        )
+
+
 def _of_amazon(profile: str | None = None) -> Found:
+    for name in [name for name, value in os.environ.items() if name[:4] == "AWS_" and not value]:
+        del os.environ[name]  # the native backend takes it for unset, and botocore does not
     session = import_module("botocore.session").Session(profile=profile)
     region = os.environ.get("AWS_REGION") or session.get_config_variable("region") or "us-east-1"
     session.set_config_variable("region", region)  # as the native backend finds it
@@ -38,10 +66,17 @@ def _of_google(path: str | None = None) -> Found:
     if path is not None:
         os.environ["GOOGLE_APPLICATION_CREDENTIALS"] = path
     os.environ.setdefault("GOOGLE_CLOUD_PROJECT", "unused")  # which would otherwise be looked up
+    if needs_client_certificate():
+        raise UnusableError(
+            "a client certificate needs Python and the package gcsfs; set "
+            "GOOGLE_API_USE_CLIENT_CERTIFICATE=false to do without it"
+        )
     request = import_module("google.auth.transport.requests").Request()
     found, _ = import_module("google.auth").default(GOOGLE_SCOPES, request)
+    _check_universe(found)
     found.refresh(request)
-    return {"token": found.token}, found.expiry and found.expiry.replace(tzinfo=UTC)
+    fields = {"token": found.token, "project": found.quota_project_id}
+    return fields, found.expiry and found.expiry.replace(tzinfo=UTC)
 
 
 SERVICES = {"s3": ("botocore", _of_amazon), "gs": ("google-auth[requests]", _of_google)}
@@ -64,10 +99,13 @@ def _answer(service: str, *profile: str) -> dict[str, Any]:
         seconds = (expiry - datetime.now(UTC)).total_seconds() if expiry else LIFETIME_SECONDS_MAX
     except ImportError:
         return {"error": f"the platform's credentials need the package {package}"}
+    except UnusableError as error:
+        return {"error": str(error)}
     except Exception as error:
         return {"error": f"{package.partition('[')[0]} reports {_reason(error)}"}
-    keys = {name: value for name, value in keys.items() if value or name != "token"}
-    if not keys or not all(isinstance(x, str) and x and x.isprintable() for x in keys.values()):
+    keys = {name: value for name, value in keys.items() if value or name not in OPTIONAL_FIELDS}
+    are_texts = all(isinstance(x, str) and x and x.isprintable() for x in keys.values())
+    if not are_texts or keys.keys().isdisjoint({"key", "token"}):
         return {"error": "the platform's credentials are malformed"}
     return keys | {"lifetime_ms": int(1000 * min(max(seconds, 0), LIFETIME_SECONDS_MAX))}
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import os
 from collections.abc import Mapping
+from importlib.util import find_spec
 from typing import Any
 
 from tessera._runtime.fsspec_config import (
@@ -21,6 +22,8 @@ from tessera._util.warnings import warn
 
 GOOGLE_SCHEMES = ("gs", "gcs")
 BUCKET_SCHEMES = ("s3", *GOOGLE_SCHEMES)
+# Directory buckets and access points on Outposts, whose requests are signed in other ways.
+SPECIAL_BUCKET_ENDS = ("--x-s3", "--xa-s3", "--op-s3")
 SERVER_OPTIONS = ("anon", "forbidden_is_missing", "attempts", "timeout")
 # Options of s3fs that are supported only with the value that they have by default.
 DEFAULTS = {
@@ -89,6 +92,17 @@ def _flattened(storage_options: Mapping[str, Any] | None, location: str) -> dict
     return options
 
 
+def _needs_provider(scheme: str, bucket: str) -> bool:
+    """Whether only s3fs or gcsfs can reach the bucket."""
+    if scheme == "s3":
+        return bucket.startswith("arn:") or bucket.endswith(SPECIAL_BUCKET_ENDS)
+    if scheme not in GOOGLE_SCHEMES or find_spec("gcsfs") is None:
+        return False
+    from tessera._runtime.credentials import needs_client_certificate
+
+    return needs_client_certificate()
+
+
 def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -> bool:
     """Whether the native backend understands a path or URL and all of its options.
 
@@ -97,6 +111,8 @@ def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -
     scheme, separator, rest = location.partition("://")
     if not separator:
         return True
+    if _needs_provider(scheme, rest.partition("/")[0]):
+        return False
     known = SERVER_OPTIONS + (S3_OPTIONS if scheme == "s3" else ())
     known += ("profile",) if scheme in GOOGLE_SCHEMES else ()
     is_plain = scheme in ("http", "https") and "?" not in rest and "@" not in rest.split("/")[0]
