@@ -13,12 +13,19 @@ from typing import Any
 from tessera import _core
 from tessera._runtime import settings
 
+# Set in a worker that runs calls on its own threads (engine/task/runner.h).
+_WORKER_SCHEDULER = os.environ.get("TESSERA_RUNNER_SCHEDULER")
+
 _embedded: list[_core.Session] = []
 _own: list[_core.Session] = []
 _clients: list[_core.Session] = []
 _inner: dict[tuple[int, int], _core.Session] = {}  # by thread, and by the depth of its calls
 dispatchers: dict[_core.Session, Any] = {}  # which submit the calls of the open clients
 _chosen = contextvars.ContextVar[_core.Session | None]("session", default=None)
+
+
+_of_worker: list[_core.Session] = []
+_opening = threading.Lock()
 
 
 def _open(where: str | None) -> _core.Session:
@@ -31,6 +38,29 @@ def embedded() -> _core.Session:
     if not _embedded:
         _embedded.append(_open(None))
     return _embedded[0]
+
+
+def worker_address() -> str | None:
+    """Return the scheduler of the worker whose calls this process runs, if it does."""
+    if "TESSERA_RUNNER" in os.environ:
+        return os.environ.get("TESSERA_SCHEDULER")
+    return _WORKER_SCHEDULER
+
+
+def of_worker() -> _core.Session:
+    """Return the session of that scheduler."""
+    if "TESSERA_RUNNER" in os.environ:
+        return embedded()
+    with _opening:
+        if not _of_worker:
+            _of_worker.append(_open(_WORKER_SCHEDULER))
+    return _of_worker[0]
+
+
+def _default() -> _core.Session:
+    """In a worker, only calls use the cluster. Its other threads may be waited for by tasks."""
+    is_call = _WORKER_SCHEDULER is not None and _core.request() is not None
+    return of_worker() if is_call else embedded()
 
 
 def local() -> _core.Session:
@@ -63,7 +93,7 @@ def current() -> _core.Session:
     """The session of the client that was opened last and is open, else that of this process."""
     if _core.is_called_back():
         return of_thread()
-    return _chosen.get() or (_clients[-1] if _clients else embedded())
+    return _chosen.get() or (_clients[-1] if _clients else _default())
 
 
 @contextlib.contextmanager
@@ -111,6 +141,7 @@ def _forget() -> None:
     _core.forked()
     _embedded.clear()
     _own.clear()
+    _of_worker.clear()
     settings.fixed_threads.clear()
     _inner.clear()
     _clients.clear()
