@@ -111,10 +111,26 @@ foresee(const struct tsi_plan *plan, struct keeper *keepers, int count, bool are
                                 are_aliases ? count_burden(plan->foreign, plan->foreign_count) : 0};
 }
 
+// The callback of tess_persisted_with(). It is zeroed for the other calls.
+struct waiter {
+    int (*wait)(void *user, tess_future *future);
+    void *user;
+};
+
+static tess_status
+finish(struct tess_future *future, struct waiter waiter)
+{
+    if (waiter.wait != NULL && waiter.wait(waiter.user, future) == 0) {
+        tess_future_cancel(future);
+    }
+    return tsi_future_finish(future, -1);
+}
+
 // Runs the job of a persist on a cluster. TESS_RUNNING: its results could not be saved, and it is
 // to run again with snapshots.
 static tess_status
-run_remote(struct tess_future *future, enum cover cover, struct tsi_node_lineage *lineage)
+run_remote(struct tess_future *future, enum cover cover, struct waiter waiter,
+           struct tsi_node_lineage *lineage)
 {
     struct tess_session *session = future->session;
     struct tsi_error error = {.status = TESS_ECANCELLED, .text = "cancelled"};
@@ -129,7 +145,7 @@ run_remote(struct tess_future *future, enum cover cover, struct tsi_node_lineage
     }
     tsi_compute_start(future);
     const bool goes_on = tsi_checkpoint_take_snapshots(future);
-    status = tsi_future_finish(future, -1);
+    status = finish(future, goes_on ? waiter : (struct waiter){0});
     if (status != TESS_OK || (goes_on && !saves_results)) {
         return status;
     }
@@ -145,7 +161,8 @@ run_remote(struct tess_future *future, enum cover cover, struct tsi_node_lineage
 }
 
 static tess_status
-run(const struct tsi_plan_target *targets, struct keeper *keepers, int count, enum cover cover)
+run(const struct tsi_plan_target *targets, struct keeper *keepers, int count, enum cover cover,
+    struct waiter waiter)
 {
     struct tess_future *future = NULL;
     tess_status status = tsi_compute_plan("persist", TSI_PURPOSE_PERSIST, targets, count, &future);
@@ -154,24 +171,24 @@ run(const struct tsi_plan_target *targets, struct keeper *keepers, int count, en
     }
     struct outcome outcome =
         foresee(&future->plan, keepers, count, keepers[0].array != targets[0].array);
-    future->is_awaited = future->session->options.on_progress == NULL;
+    future->is_awaited = waiter.wait == NULL && future->session->options.on_progress == NULL;
     if (future->session->backend->room != NULL) {
-        status = run_remote(future, cover, &outcome.lineage);
+        status = run_remote(future, cover, waiter, &outcome.lineage);
     } else {
         tsi_compute_start(future);
-        status = tsi_future_finish(future, -1);
+        status = finish(future, waiter);
     }
     if (status == TESS_OK) {
         keep(future, keepers, count, &outcome);
     }
     tsi_future_drop(future);
-    return status == TESS_RUNNING ? run(targets, keepers, count, COVER_SNAPSHOTS) : status;
+    return status == TESS_RUNNING ? run(targets, keepers, count, COVER_SNAPSHOTS, waiter) : status;
 }
 
 // Computes those of `arrays` that are not kept, for their keepers.
 static tess_status
 persist(struct tess_array *const *arrays, struct tess_array *const *keepers, int count,
-        enum cover cover)
+        enum cover cover, struct waiter waiter)
 {
     struct tsi_plan_target *targets = tsi_calloc((size_t)count, sizeof *targets);
     struct keeper *waiting = tsi_calloc((size_t)count, sizeof *waiting);
@@ -189,7 +206,7 @@ persist(struct tess_array *const *arrays, struct tess_array *const *keepers, int
             waiting[found++].array = keepers[i];
         }
     }
-    const tess_status status = found > 0 ? run(targets, waiting, found, cover) : TESS_OK;
+    const tess_status status = found > 0 ? run(targets, waiting, found, cover, waiter) : TESS_OK;
     tsi_free(targets);
     tsi_free(waiting);
     return status;
@@ -198,7 +215,8 @@ persist(struct tess_array *const *arrays, struct tess_array *const *keepers, int
 tess_status(tess_persist_many)(tess_array *const *arrays, int count)
 {
     const tess_status status = check(arrays, count);
-    return status != TESS_OK ? status : persist(arrays, arrays, count, COVER_CHEAPEST);
+    return status != TESS_OK ? status
+                             : persist(arrays, arrays, count, COVER_CHEAPEST, (struct waiter){0});
 }
 
 tess_status(tess_persist)(tess_array *x)
@@ -210,12 +228,12 @@ tess_status
 tsi_compute_persist_alone(struct tess_array *x)
 {
     tess_status status = check(&x, 1);
-    status = status == TESS_OK ? persist(&x, &x, 1, COVER_NONE) : status;
+    status = status == TESS_OK ? persist(&x, &x, 1, COVER_NONE, (struct waiter){0}) : status;
     if (status != TESS_OK || tsi_half_stored(x)->kept_token != 0) {
         return status;
     }
     const struct tsi_plan_target target = {.array = x, .mode = TSI_TARGET_KEEP};
-    return run(&target, &(struct keeper){.array = x}, 1, COVER_NONE);
+    return run(&target, &(struct keeper){.array = x}, 1, COVER_NONE, (struct waiter){0});
 }
 
 static struct tess_array *
@@ -229,8 +247,27 @@ make_keeper(struct tess_array *x)
                                      : tsi_detached_as(tsi_node_alias(stored), x->dtype, "persist");
 }
 
-tess_status(tess_persisted)(tess_array *const *arrays, tess_array **results, int count)
+// Whoever uses the session during the wait may free the arrays.
+static tess_status
+persist_held(struct tess_array *const *arrays, struct tess_array *const *keepers, int count,
+             struct waiter waiter)
 {
+    const int held = waiter.wait != NULL ? count : 0;
+    for (int i = 0; i < held; i++) {
+        tsi_owner_hold(arrays[i]);
+    }
+    const tess_status status = persist(arrays, keepers, count, COVER_CHEAPEST, waiter);
+    for (int i = 0; i < held; i++) {
+        tsi_owner_unhold(arrays[i]);
+    }
+    return status;
+}
+
+tess_status
+tess_persisted_with(tess_array *const *arrays, tess_array **results, int count,
+                    int (*wait)(void *user, tess_future *future), void *user)
+{
+    const struct waiter waiter = {wait, user};
     tess_status status = results != NULL ? check(arrays, count) : TESS_EINVAL;
     struct tess_array **keepers =
         status == TESS_OK ? tsi_calloc((size_t)count, sizeof(struct tess_array *)) : NULL;
@@ -243,7 +280,7 @@ tess_status(tess_persisted)(tess_array *const *arrays, tess_array **results, int
             keepers[i] = make_keeper(arrays[i]);
         }
         status = tsi_owner_give_all(keepers, count);
-        status = status == TESS_OK ? persist(arrays, keepers, count, COVER_CHEAPEST) : status;
+        status = status == TESS_OK ? persist_held(arrays, keepers, count, waiter) : status;
     }
     for (int i = 0; i < count && results != NULL; i++) {
         results[i] = status == TESS_OK && keepers != NULL ? keepers[i] : NULL;
@@ -253,6 +290,11 @@ tess_status(tess_persisted)(tess_array *const *arrays, tess_array **results, int
     }
     tsi_free(keepers);
     return status;
+}
+
+tess_status(tess_persisted)(tess_array *const *arrays, tess_array **results, int count)
+{
+    return tess_persisted_with(arrays, results, count, NULL, NULL);
 }
 
 void

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "tessera/array.h"
+#include "tessera/compute.h"
 #include "tessera/function.h"
 
 #ifdef __cplusplus
@@ -195,6 +196,16 @@ TESS_API tess_array *tess_expression_read(tess_session *session, const int64_t *
 // tess_array_copy_with() and tess_compute(). `pause` may be NULL.
 TESS_API void tess_session_on_wait(tess_session *session, void (*pause)(void *user, int is_waiting),
                                    void *user);
+
+// Like tess_persisted(), but lets the caller wait for the computation in its own way, and use the
+// session meanwhile. `wait` is called after the computation has started, unless nothing has to be
+// computed. It may pass `future` to tess_future_wait(), tess_future_fd() and
+// tess_future_progress(). Until it returns, one thread at a time may use the session and its
+// arrays, but must not close it. Returning 0 cancels the call. Otherwise the call waits for what
+// remains of the computation.
+TESS_NODISCARD TESS_API tess_status
+tess_persisted_with(tess_array *const *arrays, tess_array **results, int count,
+                    int (*wait)(void *user, tess_future *future), void *user);
 
 // Returns 1 if the calling thread is one of those that run the tasks of an embedded session, and
 // otherwise 0. Any thread may call it while the session is open.

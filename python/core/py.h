@@ -28,6 +28,7 @@ struct tsi_py_session {
     PyThreadState *waiter;    // that thread, and whether it had the GIL
     PyGILState_STATE waiter_gil;
     int generation;              // of processes: each fork() begins one
+    int persists;                // that wait without the lock, and so keep it from being closed
     bool is_inner;               // it was opened for a function on chunks
     bool is_foreign;             // it was opened by a parent process
     bool has_disabled_passes;    // of the optimizer
@@ -214,8 +215,10 @@ PyObject *tsi_py_attribute(PyObject *object, struct tsi_py_name *name);
 // Calls a function of the package; takes the reference to `args`, which is NULL after a failure.
 PyObject *tsi_py_call_back(const char *module_name, const char *name, PyObject *args);
 
-// Whether this thread runs Python for the library, and how many such calls are nested. It may wait
-// only for inner sessions then; the last function sets an exception for others.
+// Whether this thread works for a task, so that it computes in an inner session. It does if it runs
+// Python for the library, or if it is a helper of a function on chunks while any such function
+// runs. The depth counts only calls of the first kind. Within those, the thread may wait only for
+// inner sessions, and the last function sets an exception for others.
 bool tsi_py_is_called_back(void);
 int tsi_py_call_back_depth(void);
 void tsi_py_count_call_back(int change);

@@ -101,19 +101,19 @@ tell_progress(PyObject *progress, tess_progress now)
 // Waits without the session until the future has ended; false with an exception set if a signal or
 // the progress raised one.
 static bool
-wait_long(struct job *job, tess_future *future)
+wait_long(struct tsi_py_session *home, PyObject *progress, tess_future *future)
 {
     struct pollfd ended = {.fd = tess_future_fd(future), .events = POLLIN};
     bool goes_on = true;
-    PyThread_release_lock(job->home->lock);
+    PyThread_release_lock(home->lock);
     while (goes_on && ended.revents == 0) {
         Py_BEGIN_ALLOW_THREADS poll(&ended, 1, TURN_MS);
         Py_END_ALLOW_THREADS goes_on = PyErr_CheckSignals() == 0;
         if (goes_on && ended.revents == 0) {
-            goes_on = tell_progress(job->progress, tess_future_progress(future));
+            goes_on = tell_progress(progress, tess_future_progress(future));
         }
     }
-    tsi_py_lock(job->home);
+    tsi_py_lock(home);
     return goes_on;
 }
 
@@ -125,7 +125,8 @@ run(struct job *job, tess_status *status)
     Py_BEGIN_ALLOW_THREADS future =
         (tess_submit_into)(job->arrays, job->outs, job->bytes, job->sinks, job->count);
     *status = (tess_future_wait)(future, SHORT_MS);
-    Py_END_ALLOW_THREADS const bool ended = *status != TESS_RUNNING || wait_long(job, future);
+    Py_END_ALLOW_THREADS const bool ended =
+        *status != TESS_RUNNING || wait_long(job->home, job->progress, future);
     if (ended && *status == TESS_RUNNING) {
         *status = tess_future_poll(future);
     }
@@ -191,7 +192,30 @@ wrap_all(struct tsi_py_session *home, tess_array *const *arrays, struct tsi_py_a
     return tuple;
 }
 
-// `arrays` has room for twice `count`. The session's watch tells the progress, and sees Ctrl-C.
+struct persisting {
+    struct tsi_py_session *home;
+    PyObject *progress;
+    PyThreadState *thread; // which has given the GIL away
+};
+
+// For tess_persisted_with(). Leaves the exception of a signal or of the progress set.
+static int
+wait_for_persist(void *user, tess_future *future)
+{
+    struct persisting *persisting = user;
+    if ((tess_future_wait)(future, SHORT_MS) != TESS_RUNNING) {
+        return 1;
+    }
+    PyEval_RestoreThread(persisting->thread);
+    persisting->home->persists++;
+    const bool goes_on = wait_long(persisting->home, persisting->progress, future);
+    persisting->home->persists--;
+    (void)tsi_py_apply_passes(persisting->home); // another thread may have set its own
+    persisting->thread = PyEval_SaveThread();
+    return goes_on;
+}
+
+// `arrays` has room for twice `count`.
 static PyObject *
 persist_handles(struct tsi_py_session *home, struct tsi_py_array *const *handles,
                 tess_array **arrays, int count, PyObject *progress)
@@ -203,9 +227,10 @@ persist_handles(struct tsi_py_session *home, struct tsi_py_array *const *handles
     for (int i = 0; i < count; i++) {
         arrays[i] = tsi_py_joined(handles[i]);
     }
-    PyThreadState *thread = PyEval_SaveThread();
-    const tess_status status = (tess_persisted)(arrays, arrays + count, count);
-    PyEval_RestoreThread(thread);
+    struct persisting persisting = {home, progress, PyEval_SaveThread()};
+    const tess_status status =
+        tess_persisted_with(arrays, arrays + count, count, wait_for_persist, &persisting);
+    PyEval_RestoreThread(persisting.thread);
     const tess_report report = tess_session_report(home->session);
     if (status != TESS_OK) {
         snprintf(text, sizeof text, "%s", tess_session_error(home->session));

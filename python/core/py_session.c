@@ -5,6 +5,9 @@
 #include "python/core/py.h"
 #include "python/core/py_interrupt.h"
 
+// After Python.h, which has to be the first.
+#include <poll.h>
+
 PyTypeObject *tsi_py_session_type;
 
 static int generation; // counts the processes from the first to this one
@@ -125,7 +128,7 @@ session_new(PyTypeObject *type, PyObject *args, PyObject *keywords)
     }
     PyThread_acquire_lock(home->pause, NOWAIT_LOCK);
     home->generation = generation;
-    home->is_inner = tsi_py_is_called_back();
+    home->is_inner = tsi_py_call_back_depth() > 0;
     Py_BEGIN_ALLOW_THREADS home->session = tess_session_open_with(where, &options);
     Py_END_ALLOW_THREADS const tess_status status = tess_session_status(home->session);
     if (status != TESS_OK) {
@@ -154,6 +157,19 @@ close_session(struct tsi_py_session *home)
     }
 }
 
+static void
+lock_after_persists(struct tsi_py_session *home)
+{
+    tsi_py_lock(home);
+    while (home->persists > 0 && tsi_py_is_usable(home)) {
+        PyThread_release_lock(home->lock);
+        PyThreadState *state = PyEval_SaveThread();
+        poll(NULL, 0, 1);
+        PyEval_RestoreThread(state);
+        tsi_py_lock(home);
+    }
+}
+
 static PyObject *
 session_close(PyObject *self, PyObject *unused)
 {
@@ -162,7 +178,7 @@ session_close(PyObject *self, PyObject *unused)
     struct tsi_py_section section;
     tsi_py_section_begin(&section);
     tsi_py_evacuate(home);
-    tsi_py_lock(home);
+    lock_after_persists(home);
     close_session(home);
     PyThread_release_lock(home->lock);
     tsi_py_section_end(&section);
@@ -277,7 +293,7 @@ PyMethodDef tsi_py_session_methods[] = {
     {"call_back_depth", call_back_depth, METH_NOARGS,
      "call_back_depth()\n--\n\nHow many calls for the library are nested on this thread."},
     {"is_called_back", is_called_back, METH_NOARGS,
-     "is_called_back()\n--\n\nWhether this thread runs Python for the library."},
+     "is_called_back()\n--\n\nWhether this thread works for a task of the library."},
     {"forked", forked, METH_NOARGS, "forked()\n--\n\nTells that this process is a new child."},
     {NULL, NULL, 0, NULL},
 };

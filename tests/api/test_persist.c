@@ -33,6 +33,31 @@ expect_line(tess_array *x, double first, double step)
     free(have);
 }
 
+// Frees the array that is being persisted, and computes another in its session.
+static int
+use_session(void *user, tess_future *future)
+{
+    tess_array *x = user;
+    tess_session *s = tess_array_session(x);
+    tess_array_free(x);
+    expect_line(read_source(s), 0, 1);
+    return tess_future_wait(future, -1) == TESS_OK;
+}
+
+Test(api_persist, the_session_may_be_used_during_a_wait_of_the_caller)
+{
+    tess_session *s = open_embedded(2);
+    fill_source(0);
+    tess_array *x = tess_add(read_source(s), read_source(s));
+    tess_array *kept = NULL;
+
+    cr_assert(tess_persisted_with(&x, &kept, 1, use_session, x) == TESS_OK);
+
+    fill_source(100);
+    expect_line(kept, 0, 2);
+    tess_session_close(s);
+}
+
 Test(api_persist, many_takes_duplicates_persisted_arrays_and_inputs_of_each_other)
 {
     tess_session *s = open_embedded(2);
