@@ -11,7 +11,7 @@
 static PyThreadState *
 begin(struct tsi_py_session *home)
 {
-    if (tsi_py_is_called_back()) {
+    if (tsi_py_call_back_depth() > 0) {
         PyErr_SetString(PyExc_RuntimeError, "a function on chunks cannot use the task queue");
         return NULL;
     }

@@ -11,13 +11,19 @@
 #include "python/core/py_box.h"
 #include "python/core/py_interrupt.h"
 
+// After Python.h, which has to be the first.
+#include <pthread.h>
+#include <stdatomic.h>
+
 static _Thread_local int calls_back; // that are under way
 static _Thread_local tess_task *own_task;
+static _Thread_local bool is_helper; // a function on chunks may be waiting for this thread
+static atomic_int tasks_running;
 
 bool
 tsi_py_is_called_back(void)
 {
-    return calls_back > 0;
+    return calls_back > 0 || (is_helper && tasks_running > 0);
 }
 
 int
@@ -169,6 +175,7 @@ run_task(tess_task *task)
     tsi_py_interrupt_enter(&interruptible, task);
     tess_task *outer_task = own_task;
     own_task = task;
+    tasks_running++;
     calls_back++;
     PyObject *failure = tsi_py_call_back(
         "tessera.array._functions.execution", "run_stages",
@@ -176,6 +183,7 @@ run_task(tess_task *task)
                       (long long)task->chunk, tsi_py_box_inputs(task), tsi_py_box_results(task),
                       describe_selection(&task->arguments)));
     calls_back--;
+    tasks_running--;
     own_task = outer_task;
     tsi_py_interrupt_leave(&interruptible);
     tess_status status = TESS_OK;
@@ -218,6 +226,15 @@ run_called_back(PyObject *module, PyObject *function)
 }
 
 static PyObject *
+set_helper(PyObject *module, PyObject *value)
+{
+    (void)module;
+    const bool before = is_helper;
+    is_helper = value == Py_True;
+    return PyBool_FromLong(before);
+}
+
+static PyObject *
 is_cancelled(PyObject *module, PyObject *unused)
 {
     (void)module;
@@ -229,10 +246,19 @@ is_cancelled(PyObject *module, PyObject *unused)
 static PyMethodDef methods[] = {
     {"is_cancelled", is_cancelled, METH_NOARGS,
      "is_cancelled()\n--\n\nWhether this thread runs a task whose compute has ended."},
+    {"set_helper", set_helper, METH_O,
+     "set_helper(is_helper, /)\n--\n\n"
+     "Sets whether a function on chunks may wait for this thread, and returns the earlier value."},
     {"run_called_back", run_called_back, METH_O,
      "run_called_back(function, /)\n--\n\nCalls `function` on behalf of a task."},
     {NULL, NULL, 0, NULL},
 };
+
+static void
+forget_tasks(void)
+{
+    tasks_running = own_task != NULL;
+}
 
 int
 tsi_py_function_init(PyObject *module)
@@ -246,6 +272,7 @@ tsi_py_function_init(PyObject *module)
         return -1;
     }
     tsi_py_interrupt_init();
+    (void)pthread_atfork(NULL, NULL, forget_tasks);
     if (PyModule_AddFunctions(module, methods) < 0 || tsi_py_box_init(module) < 0) {
         return -1;
     }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A function on chunks, a source or a delayed call may use arrays that were made outside it."""
 
+import asyncio
 import collections
 import gc
 import pickle
@@ -12,6 +13,7 @@ import numpy as np
 import pytest
 import tessera
 import tessera.array as da
+from daemons import PATIENCE, Daemons
 from numpy.testing import assert_array_equal
 from tessera import _core
 from tessera._runtime import sessions
@@ -178,6 +180,84 @@ def test_several_threads_compute_at_once():
 
     with ThreadPoolExecutor(4) as pool:
         assert all(pool.map(work, range(40)))
+
+
+def on_thread(call):
+    results = []
+    thread = threading.Thread(target=lambda: results.append(call()), daemon=True)
+    thread.start()
+    thread.join(PATIENCE)
+    return results[0]
+
+
+def in_new_pool(call):
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(call).result(PATIENCE)
+
+
+HELPERS = {
+    "thread": on_thread,
+    "pool": in_new_pool,
+    "thread of a thread": lambda call: on_thread(lambda: in_new_pool(call)),
+    "asyncio": lambda call: asyncio.run(asyncio.to_thread(call)),
+}
+
+
+def shifted_by_helper(x, helper):
+    """Return 8 chunks, to each of which another thread adds two numbers that it computes."""
+
+    def shifted(block):
+        return block + helper(lambda: x[x > 40].shape[0] + (x + da.ones(6)).sum().compute())
+
+    return da.zeros(8, chunks=1).map_blocks(shifted, meta=np.empty(0))
+
+
+SHIFTED = np.full(8, 8 + (DATA + 1).sum())
+
+
+@pytest.mark.usefixtures("_threads")
+@pytest.mark.parametrize("name", HELPERS)
+def test_a_thread_of_a_function_computes(name):
+    y = shifted_by_helper(da.from_array(DATA, 3).persist(), HELPERS[name])
+    assert_array_equal(y.compute(), SHIFTED)
+    assert_array_equal(y.persist(), SHIFTED)
+    assert_array_equal(y.compute(scheduler="sync"), SHIFTED)
+
+
+@pytest.mark.parametrize("is_started", [False, True])
+def test_a_pool_that_serves_a_function_also_serves_the_program(is_started):
+    with ThreadPoolExecutor(1) as pool:
+        assert not is_started or pool.submit(sessions.current).result() is sessions.current()
+        y = shifted_by_helper(da.from_array(DATA, 3), lambda f: pool.submit(f).result(PATIENCE))
+        assert_array_equal(y, SHIFTED)
+        assert pool.submit(sessions.current).result() is sessions.current()
+        with pytest.raises(KeyError):
+            flipped(y.map_blocks(lambda _: pool.submit(lambda: {}[0]).result(), meta=y)).compute()
+
+
+def test_a_thread_of_a_function_may_use_a_client():
+    with Client(n_workers=1, threads_per_worker=1, processes=False, dashboard_address=None) as c:
+
+        def ask():
+            return c.submit(abs, -1).result() + da.ones(2).sum().compute(scheduler=c)
+
+        x = da.zeros(2, chunks=1).map_blocks(lambda b: b + on_thread(ask), meta=np.empty(0))
+        assert_array_equal(x.compute(scheduler="threads"), [3, 3])
+
+
+def test_a_thread_of_a_function_does_not_wait_for_its_own_worker(tmp_path):
+    def in_pool(call):
+        with ThreadPoolExecutor(1) as pool:
+            return pool.submit(call).result(60)
+
+    with Daemons(tmp_path) as daemons:
+        daemons.scheduler()
+        daemons.environment["TESSERA_SCHEDULER"] = daemons.file
+        daemons.worker("--allow-pickle")
+        with Client(daemons.file, timeout=PATIENCE):
+            assert_array_equal(
+                shifted_by_helper(da.from_array(DATA, 3).persist(), in_pool), SHIFTED
+            )
 
 
 def test_an_error_of_the_inner_compute_is_raised():

@@ -146,7 +146,8 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
     if limit is not None and limit < 1:
         raise ValueError(f"compute: num_workers must be positive, not {limit}")
     if _core.is_called_back():  # a compute inside a task runs one task at a time, in this process
-        scheduler = limit = None
+        is_client = hasattr(getattr(scheduler, "__self__", scheduler), "session")
+        scheduler, limit = scheduler if is_client and not _core.call_back_depth() else None, None
     session = _session_of(scheduler)
     if options.get("num_workers") and not sessions.is_local(session):
         warn("compute: num_workers does not limit the workers of a cluster")

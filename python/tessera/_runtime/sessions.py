@@ -91,9 +91,19 @@ def inner_of_thread() -> _core.Session | None:
 
 def current() -> _core.Session:
     """The session of the client that was opened last and is open, else that of this process."""
-    if _core.is_called_back():
-        return of_thread()
-    return _chosen.get() or (_clients[-1] if _clients else _default())
+    chosen = _chosen.get()
+    if _core.is_called_back() and (_core.call_back_depth() or not chosen or is_local(chosen)):
+        return of_thread()  # but a helper of a function on chunks may choose a client
+    return chosen or (_clients[-1] if _clients else _default())
+
+
+def for_calls() -> _core.Session:
+    """The same, but a helper of a function on chunks submits calls like any other thread."""
+    before = _core.set_helper(False)
+    try:
+        return current()
+    finally:
+        _core.set_helper(before)
 
 
 @contextlib.contextmanager

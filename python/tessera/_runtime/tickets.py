@@ -65,7 +65,7 @@ ERRORS: dict[str, type[Exception]] = {
 def session() -> _core.Session:
     """That of the open client, else of TESSERA_SCHEDULER, else of this machine's scheduler."""
     if _sessions.clients() or (not _inherited and os.environ.get("TESSERA_SCHEDULER")):
-        return _sessions.current()
+        return _sessions.for_calls()
     if not _default:
         _default.append(_core.Session(_inherited[-1] if _inherited else "default"))
     return _default[0]

@@ -24,7 +24,7 @@ from tessera._graph.labels import label_of, label_of_call
 from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
-from tessera._runtime import errors, memory, sessions
+from tessera._runtime import errors, helper_threads, memory, sessions
 from tessera._serialize.identity import serial_of
 from tessera._util import policy
 from tessera._util.nested import leaves
@@ -313,6 +313,7 @@ def run_stages(
 
     `runner` names one of the three functions above. Returns why the task failed, if it did.
     """
+    helper_threads.watch()
     run: Callable[..., str | None] = globals()[runner]
     read: Sequence[Any] = inputs
     try:
