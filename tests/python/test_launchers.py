@@ -13,7 +13,10 @@ import urllib.parse
 import numpy as np
 import pytest
 import tessera.array as da
+from daemons import PATIENCE, until
 from tessera import config
+from tessera._distributed.cluster.lifetime import Lifetime
+from tessera._runtime import clock
 from tessera.distributed import Client, LocalCluster, Scheduler, Worker, get_worker
 from test_served import output, served
 
@@ -54,6 +57,70 @@ def test_scripts_of_all_batch_systems_name_a_private_file_and_no_key():
             assert isinstance(own, distributed.deploy.Cluster)
     """)
     assert found == "0o600\n" * 7
+
+
+def lifetime(**values):
+    return config.set({f"distributed.worker.lifetime.{name}": x for name, x in values.items()})
+
+
+def test_arguments_override_the_settings_of_the_lifetime():
+    with lifetime(duration="1 hour", stagger="10 minutes", restart=True):
+        assert Lifetime.of() == (3600, 600, True)
+        assert Lifetime.of("2s", 0, False) == (2, 0, False)
+        lengths = [Lifetime.of().end() - clock.now() for _ in range(100)]
+    assert 2990 < min(lengths) < 3600 < max(lengths) <= 4200
+    with lifetime(duration="soon"), pytest.raises(ValueError, match=r"lifetime\.duration"):
+        LocalCluster(1)
+    with pytest.raises(ValueError, match="negative"):
+        LocalCluster(1, lifetime=-1)
+
+
+@pytest.mark.filterwarnings("error")
+def test_the_worker_of_a_local_cluster_ends_after_its_lifetime():
+    with LocalCluster(1, 1, lifetime="10ms", dashboard_address=None) as cluster:
+        until(lambda: not cluster.workers and not cluster.worker_count)
+
+
+@pytest.mark.thorough
+@pytest.mark.filterwarnings("error")
+def test_workers_that_restart_keep_their_number_and_the_results():
+    seen = set()
+    with (
+        lifetime(duration="2s", stagger="500ms", restart=True),
+        LocalCluster(2, 1, allow_pickle=True, dashboard_address=None) as cluster,
+        Client(cluster, timeout=PATIENCE) as client,
+    ):
+        x = da.arange(100, chunks=10).persist()
+        while len(seen) < 5:
+            seen |= {row["pid"] for row in cluster.workers.values()}
+            assert x.sum().compute() == 4950 and client.submit(abs, -1).result() == 1
+            assert cluster.worker_count <= 2
+        until(lambda: cluster.worker_count == 2)
+
+
+@pytest.mark.parametrize("restart", [False, pytest.param(True, marks=pytest.mark.thorough)])
+def test_a_worker_object_follows_the_settings_of_the_lifetime(restart):
+    async def main():
+        async with (
+            Scheduler(dashboard=False) as scheduler,
+            Worker(scheduler.address, nthreads=1, allow_pickle=False) as worker,
+        ):
+            seen = set()
+            while restart and len(seen) < 2:
+                seen |= {row["pid"] for row in scheduler.identity()["workers"].values()}
+                await asyncio.sleep(0.02)
+            await asyncio.sleep(0) if restart else await worker.finished()
+
+    with lifetime(duration="10ms", restart=restart):
+        asyncio.run(asyncio.wait_for(main(), PATIENCE))
+
+
+@pytest.mark.thorough
+def test_the_command_dask_worker_follows_the_settings_of_the_lifetime(monkeypatch):
+    monkeypatch.setenv("DASK_DISTRIBUTED__WORKER__LIFETIME__DURATION", "1s")
+    with LocalCluster(0, dashboard_address=None) as cluster:
+        file = cluster.scheduler_file
+        output("-m", "tessera", "-m", "dask", "worker", "--nthreads=1", "--scheduler-file", file)
 
 
 def test_an_address_without_its_keys_admits_nobody():

@@ -225,9 +225,19 @@ def check_cluster() -> None:
     _warn_of_unused({"distributed": get("distributed")})
 
 
+def flag(key: str, default: bool) -> bool:
+    """Return a setting that must be True or False."""
+    value = get(key, default)
+    if value not in (True, False):
+        raise ValueError(f"the setting {key} must be True or False, not {value!r}")
+    return bool(value)
+
+
 def resumes_writes() -> bool:
     """Whether writes to Zarr are resumable by default."""
-    value = get("array.resume", False)
-    if value not in (True, False):
-        raise ValueError(f"the setting array.resume must be True or False, not {value!r}")
-    return bool(value)
+    return flag("array.resume", False)
+
+
+def persist_waits() -> bool:
+    """Whether `persist` returns only when its results exist."""
+    return flag("persist.wait", True)

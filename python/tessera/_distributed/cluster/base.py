@@ -152,6 +152,10 @@ class Cluster:
     def _stop_adapting(self) -> None:
         """No further workers may be started."""
 
+    def _stop_threads(self) -> None:
+        """The cluster is about to close."""
+        self._stop_adapting()
+
     def _running_workers(self) -> list[Daemon]:
         workers = self._workdir.daemons[1:]
         return [one for one in workers if not one.is_retired and one.exit_status is None]
@@ -261,7 +265,7 @@ class Cluster:
         cluster or None
             If the cluster is asynchronous, the cluster itself, so that you can await the call.
         """
-        self._stop_adapting()
+        self._stop_threads()
         self._finalizer()
         return self if self.asynchronous else None
 

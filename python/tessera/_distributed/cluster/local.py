@@ -8,6 +8,7 @@ import json
 import math
 import os
 import re
+import threading
 from collections.abc import Iterable, Mapping
 from datetime import timedelta
 from numbers import Integral, Real
@@ -31,6 +32,7 @@ from tessera._distributed.cluster.base import (
     log_flags,
 )
 from tessera._distributed.cluster.daemons import WorkDirectory
+from tessera._distributed.cluster.lifetime import Lifetime, Timer
 from tessera._runtime import clock, machine, sessions, settings
 from tessera._runtime.resources import text_of
 from tessera._serialize import pickling, secrets
@@ -137,6 +139,8 @@ class LocalCluster(Cluster):
         The arguments of a `dask_setup` that is a Click command.
     plugins : list of WorkerPlugin, optional
         Plugins that the workers have from their start.
+    lifetime, lifetime_stagger, lifetime_restart : optional
+        How long each worker runs, and whether a new one then takes its place, as for `Worker`.
     name : str, optional
         A label, which is only stored as the attribute `name`.
     host : str, optional
@@ -169,6 +173,7 @@ class LocalCluster(Cluster):
     """
 
     _scaler: Scaler | None = None
+    _timer: Timer | None = None
     _is_local = True
 
     def __init__(
@@ -189,6 +194,9 @@ class LocalCluster(Cluster):
         preload: str | Iterable[str] | None = None,
         preload_argv: Iterable[str] | None = None,
         plugins: Iterable[Any] = (),
+        lifetime: Any = None,
+        lifetime_stagger: Any = None,
+        lifetime_restart: bool | None = None,
         name: str | None = None,
         host: str | None = None,
         interface: str | None = None,
@@ -234,6 +242,8 @@ class LocalCluster(Cluster):
         is_soft = str(memory_limit) == "auto"  # a function may take more than an equal share
         if is_soft:
             memory_limit = f"{1 / max(1, count):.3f}"
+        life = Lifetime.of(lifetime, lifetime_stagger, lifetime_restart)
+        self._resizing = threading.RLock()
         super().__init__(WorkDirectory())
         self.threads = sum(places[i % len(places)][0] for i in range(max(1, count)))
         self._workers_max = max(1, count, machine.processors() // places[0][0])
@@ -267,6 +277,7 @@ class LocalCluster(Cluster):
             )
             self.scale(count)
             self._wait_for_workers(count)
+            self._timer = Timer(self, life) if life.duration < math.inf else None
         except BaseException:
             self.close()
             raise
@@ -386,19 +397,28 @@ class LocalCluster(Cluster):
         self._take_control("scale")
         self._resize(n)
 
+    def _start_worker(self, command: list[str]) -> None:
+        daemon = self._workdir.start(command, is_silent=self._is_silent)
+        daemon.is_patient = self._has_modules or not self.pickles_calls
+
     def _resize(self, n: int) -> None:
-        for daemon in self._workdir.daemons[1:]:
-            if daemon.exit_status is not None:
+        with self._resizing:
+            for daemon in self._workdir.daemons[1:]:
+                if daemon.exit_status is not None:
+                    self._workdir.stop(daemon)
+            running = self._running_workers()
+            commands = [daemon.words for daemon in running]
+            for _ in range(n - len(running)):
+                commands.append(min(self._commands, key=commands.count))
+                self._start_worker(commands[-1])
+            for daemon in reversed(running[max(0, n) :]):
+                daemon.is_patient = True
                 self._workdir.stop(daemon)
-        running = self._running_workers()
-        commands = [daemon.words for daemon in running]
-        for _ in range(n - len(running)):
-            commands.append(min(self._commands, key=commands.count))
-            daemon = self._workdir.start(commands[-1], is_silent=self._is_silent)
-            daemon.is_patient = self._has_modules or not self.pickles_calls
-        for daemon in reversed(running[max(0, n) :]):
-            daemon.is_patient = True
-            self._workdir.stop(daemon)
+
+    def _stop_threads(self) -> None:
+        self._stop_adapting()
+        if self._timer is not None:
+            self._timer.stop()
 
     def __repr__(self) -> str:
         return f"LocalCluster({self.worker_count} workers)"

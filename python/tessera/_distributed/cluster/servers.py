@@ -13,7 +13,6 @@ import logging
 import math
 import os
 import pathlib
-import random
 import socket
 import weakref
 from collections.abc import Iterable, Mapping
@@ -37,6 +36,7 @@ from tessera._distributed.cluster.launching import (
     shut_down,
     status_at,
 )
+from tessera._distributed.cluster.lifetime import Lifetime
 from tessera._distributed.cluster.local import LOG_CHARACTERS_MAX
 from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
@@ -233,9 +233,11 @@ class Worker(Server):
         How long to wait for a scheduler. The default is a minute, after its keys have been found.
     lifetime, lifetime_stagger : float, str or timedelta, optional
         The worker hands over its work and ends after `lifetime`, plus or minus a random part of
-        `lifetime_stagger`.
-    lifetime_restart : bool, default False
-        Whether a new worker then takes its place.
+        `lifetime_stagger`. The defaults are the settings "distributed.worker.lifetime.duration" and
+        "distributed.worker.lifetime.stagger", or else no limit.
+    lifetime_restart : bool, optional
+        Whether a new worker then takes its place. The default is the setting
+        "distributed.worker.lifetime.restart", or else false.
     local_directory, env, preload, preload_argv, plugins, silence_logs : optional
         As for `LocalCluster`.
     **unknown
@@ -264,7 +266,7 @@ class Worker(Server):
         death_timeout: Any = None,
         lifetime: Any = None,
         lifetime_stagger: Any = None,
-        lifetime_restart: bool | None = False,
+        lifetime_restart: bool | None = None,
         local_directory: str | os.PathLike[str] | None = None,
         env: Mapping[str, Any] | None = None,
         preload: str | Iterable[str] | None = None,
@@ -280,9 +282,8 @@ class Worker(Server):
         if not (address or scheduler_file or (address := settings.get("scheduler-address"))):
             raise ValueError("Worker: pass the address of the scheduler, or scheduler_file")
         self.name, self.nthreads, self.address = name, nthreads, ""
-        self._patience, self._restarts = seconds_of(death_timeout), lifetime_restart
-        stagger = random.Random().uniform(-1, 1) * seconds_of(lifetime_stagger or 0)
-        self._lifetime = seconds_of(lifetime) + stagger if lifetime else math.inf
+        self._patience = seconds_of(death_timeout)
+        self._lifetime = Lifetime.of(lifetime, lifetime_stagger, lifetime_restart)
         if spill := local_directory or settings.temporary_directory():
             os.makedirs(spill := base.absolute(spill), exist_ok=True)
         self._flags = self._network_flags(unknown) + flags_of(
@@ -376,12 +377,12 @@ class Worker(Server):
 
     async def _watch(self) -> None:
         while self._daemon is not None:
-            end = clock.now() + self._lifetime
+            end = self._lifetime.end()
             while self._is_running():
                 if clock.now() >= end:
                     self._daemon.ask_to_stop()
                 await pause(WATCH_SECONDS)
-            if not (self._restarts and self._finalizer.alive and clock.now() >= end):
+            if not (self._lifetime.restarts and self._finalizer.alive and clock.now() >= end):
                 return
             self._workdir.stop(self._daemon)
             self._daemon = self._launch()

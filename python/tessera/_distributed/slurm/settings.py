@@ -14,6 +14,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from tessera._distributed.cluster.lifetime import SECTION, Lifetime
 from tessera._distributed.slurm import commands
 from tessera._runtime import settings
 from tessera._runtime.clock import seconds_of
@@ -149,7 +150,10 @@ class Settings:
                 raise NotImplementedError(
                     f"SLURMCluster: {flag} in worker_extra_args is not supported"
                 )
-        times = dict(zip(LIFETIME_FLAGS, (math.inf, 0.0), strict=True))
+        usual = Lifetime.of()
+        if usual.restarts:
+            warn(f"SLURMCluster: the setting {SECTION}.restart has no effect; use adapt()")
+        times = dict(zip(LIFETIME_FLAGS, (usual.duration, usual.stagger), strict=True))
         while flag := next((word for word in words if word in times), ""):
             at = words.index(flag)
             times[flag] = seconds_of("".join(words[at + 1 : at + 2]) or flag)
