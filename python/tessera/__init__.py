@@ -69,16 +69,22 @@ def load_ipython_extension(shell: object) -> None:
     """Make `import dask` load Tessera in an IPython session.
 
     IPython calls this function for `%load_ext tessera`, which has the same effect as running a
-    program with `python -m tessera`. Load the extension before you import Dask.
+    program with `python -m tessera`. If Dask has been imported already, the variables that refer
+    to its modules, functions and classes are changed to refer to Tessera's.
 
     Parameters
     ----------
     shell : InteractiveShell
-        The IPython shell. It is not used.
-    """
-    from tessera._compat.dask.modules import install
+        The IPython shell.
 
-    install()
+    Raises
+    ------
+    RuntimeError
+        If objects of Dask, or libraries that have imported it, are in use. Nothing is changed then.
+    """
+    from tessera._compat.dask.takeover import install
+
+    install(shell)
 
 
 class _Package(ModuleType):

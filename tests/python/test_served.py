@@ -211,10 +211,9 @@ def test_a_wrong_command_line(words):
     assert done.returncode == 2 and "python -m tessera" in done.stderr
 
 
-def test_the_extension_of_ipython_comes_before_dask():
+def test_the_extension_of_ipython_serves_the_names():
     load = "import tessera; tessera.load_ipython_extension(None)"
     assert output("-c", f"{load}; import dask; print(dask.delayed is tessera.delayed)") == "True\n"
-    assert "dask is already imported" in run("-c", f"import dask; {load}").stderr
 
 
 def test_importing_tessera_serves_nothing():

@@ -240,9 +240,14 @@ class _Finder:
         return [DaskDistribution(context.name, _version(name))]
 
 
+def is_installed() -> bool:
+    """Whether Dask mode is on."""
+    return mode.is_dask
+
+
 def install() -> None:
     """Serve the names from now on, in this process and in those that it starts."""
-    if mode.is_dask:
+    if is_installed():
         return
     if loaded := [name for name in PACKAGES if name in sys.modules]:
         raise RuntimeError(

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from xarray.namedarray import daskmanager, parallelcompat
+from xarray.namedarray import daskmanager, parallelcompat, pycompat
 
 from tessera._compat.patches import Function, wraps
 from tessera._compat.xarray.manager import TesseraManager
@@ -43,4 +43,6 @@ def _scheduler_of_writes(usual: Function, /, *args: Any, **keywords: Any) -> str
 
 _usual_load, parallelcompat.load_chunkmanagers = parallelcompat.load_chunkmanagers, _load
 parallelcompat.list_chunkmanagers.cache_clear()
+# xarray remembers the class of Dask's arrays, if it has looked for that before Dask mode began.
+getattr(pycompat, "_cached_duck_array_modules", {}).pop("dask", None)
 daskmanager.DaskManager = TesseraManager
