@@ -8,6 +8,7 @@ import threading
 from collections.abc import Callable
 
 from tessera import _core
+from tessera._runtime import notebook
 from tessera._util import scoped
 
 Progress = Callable[[int, int, float], object]  # tasks done, tasks in all, seconds
@@ -35,15 +36,17 @@ def observed_by(observer: Progress) -> contextlib.AbstractContextManager[None]:
 
 
 def redirected(other: Progress) -> contextlib.AbstractContextManager[None]:
-    """Tell `other` in place of the last listener, while this thread runs a part of a compute."""
+    """Tell `other` of the progress of this thread's computes, in place of the last listener."""
     return scoped.attribute(_of_thread, "listener", other)
+
+
+def _last_listener() -> Progress | None:
+    return _of_thread.listener or (listeners[-1] if listeners else notebook.bar())
 
 
 def listener() -> Progress | None:
     """Return the listener for a compute that this thread starts, if there is one."""
-    return (
-        (_of_thread.listener or listeners[-1]) if listeners and not _core.is_called_back() else None
-    )
+    return None if _core.is_called_back() else _last_listener()
 
 
 def checker() -> Callable[[], object] | None:
@@ -76,5 +79,5 @@ def current() -> Progress | None:
 def tell(done: int, total: int, seconds: float) -> None:
     """Tells it, if there is one."""
     go_on()
-    if listeners:
-        (_of_thread.listener or listeners[-1])(done, total, seconds)
+    if (told := _last_listener()) is not None:
+        told(done, total, seconds)
