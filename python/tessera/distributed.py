@@ -47,6 +47,7 @@ from tessera._distributed.cluster.local import LocalCluster
 from tessera._distributed.cluster.local import check_types as _check_types
 from tessera._distributed.cluster.servers import Nanny, Scheduler, Security, Worker
 from tessera._graph.explicit import get
+from tessera._runtime import background as _background
 from tessera._runtime import sessions as _sessions
 from tessera._runtime import settings as _settings
 from tessera._runtime import tickets as _tickets
@@ -354,6 +355,7 @@ class Client(Work, Deployment):
             return
         for logger in list(self._forwarded):
             self._stop_forwarding(logger)
+        _background.stop(self.session)
         _sessions.leave(self.session)
         _tickets.ADDRESSES.pop(self.session, None)
         if self._awaits_workers:

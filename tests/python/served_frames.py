@@ -4,6 +4,9 @@
 import contextlib
 import io
 import os
+import signal
+import threading
+import time
 
 import dask
 import dask.array as da
@@ -13,8 +16,9 @@ import numpy as np
 import pandas as pd
 import pytest
 import tessera.array
+from daemons import PATIENCE, until
 from dask.diagnostics import ProgressBar
-from dask.distributed import Client
+from dask.distributed import Client, futures_of, wait
 from pandas.testing import assert_frame_equal
 
 RNG = np.random.default_rng(0)
@@ -50,6 +54,84 @@ def test_a_query_gives_what_pandas_does(frame, name):
 def test_partitions_are_computed_on_the_workers_of_a_client(frame, place):
     pids = frame.x.map_partitions(lambda x: x * 0 + os.getpid()).compute()
     assert set(pids == os.getpid()) == {place == "threads"}
+
+
+def gated(kind, folder, count):
+    """Return a collection whose partitions leave a mark, and then wait for the file "go"."""
+    (folder / "marks").mkdir()
+
+    def load(number):
+        (folder / "marks" / f"{number}-{os.urandom(4).hex()}").touch()
+        end = time.monotonic() + 120
+        while not (folder / "go").exists() and time.monotonic() < end:
+            time.sleep(0.01)
+        time.sleep(0.02 * (count > 10))
+        return pd.DataFrame({"a": [number]}) if kind == "frame" else number
+
+    if kind == "frame":
+        return dd.from_map(load, range(count), meta={"a": int}).a
+    return db.from_sequence(range(count), npartitions=count).map(load)
+
+
+def marks(folder):
+    return len(os.listdir(folder / "marks"))
+
+
+def settled_marks(folder):
+    """Open the gate, and count the marks when later work of the same size has ended."""
+    (folder / "go").touch()
+    dask.compute([dask.delayed(time.sleep)(0.1) for _ in range(4)])
+    return marks(folder)
+
+
+@pytest.mark.parametrize("kind", ["frame", pytest.param("bag", marks=pytest.mark.thorough)])
+def test_an_interrupt_stops_a_persist(place, kind, tmp_path):
+    def interrupt():
+        until(lambda: marks(tmp_path))
+        os.kill(os.getpid(), signal.SIGINT)
+        (tmp_path / "go").touch()
+
+    lazy, usual = gated(kind, tmp_path, 200), signal.signal(2, signal.default_int_handler)
+    threading.Thread(target=interrupt).start()
+    with pytest.raises(KeyboardInterrupt):
+        lazy.persist()
+    signal.signal(2, usual)
+    assert settled_marks(tmp_path) < 200
+
+
+@pytest.mark.parametrize("kind", ["frame", "bag"])
+def test_a_persist_may_return_at_once(place, kind, tmp_path):
+    lazy = gated(kind, tmp_path, 3)
+    with dask.config.set({"persist.wait": False}):
+        held = lazy.persist()
+    futures = futures_of(held)
+    assert [one.status for one in futures] == ["pending"] * 3
+    with pytest.raises(TimeoutError):
+        wait(held, timeout=0.01)
+    (tmp_path / "go").touch()
+    assert len(wait(held, PATIENCE).done) == 3
+    assert [list(one.result()) for one in futures] == [[0], [1], [2]]
+    assert held.sum().compute() == 3 and marks(tmp_path) == 3
+
+
+def test_a_persist_in_the_background_replaces_an_equal_one(place, tmp_path):
+    lazy = gated("bag", tmp_path, 2)
+    with dask.config.set({"persist.wait": False}):
+        held = lazy.persist()
+        until(lambda: marks(tmp_path))
+        held = lazy.persist()
+    (tmp_path / "go").touch()
+    assert held.compute() == [0, 1]
+
+
+def test_dropping_a_persisted_bag_stops_its_work(place, tmp_path):
+    with dask.config.set({"persist.wait": False}):
+        held = gated("bag", tmp_path, 200).persist()
+    until(lambda: marks(tmp_path))
+    del held
+    (tmp_path / "go").touch()
+    until(lambda: all(one.name != "tessera-persist" for one in threading.enumerate()))
+    assert settled_marks(tmp_path) < 200
 
 
 def test_a_persisted_frame_does_not_need_its_files(frame, tmp_path):

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from tessera._graph.annotations import NO_RESOURCES, NO_WORKERS, refuse_resources
@@ -87,6 +87,9 @@ class Queue:
 
     def fetch(self, nodes: Sequence[Node], tick: Tick) -> None:
         """Replace the runs of nodes by their results."""
+
+    def wait(self, values: Iterable[Any], tick: Tick, *, raises: bool = True) -> None:
+        """Wait for the runs among some values. If it `raises`, the first failure ends the wait."""
 
     def future(self, node: Node) -> Any:
         """Return a future for the result of a submitted task."""

@@ -3,11 +3,14 @@
 
 from __future__ import annotations
 
+import copy
 import sys
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any
 
+from tessera import _core
+from tessera._graph.annotations import annotated
 from tessera._graph.collections import (
     as_deferred,
     has_grid,
@@ -16,7 +19,7 @@ from tessera._graph.collections import (
     tasks_of,
     with_arrays_changed,
 )
-from tessera._graph.evaluation import evaluate, real_arrays
+from tessera._graph.evaluation import Submitted, evaluate, real_arrays
 from tessera._graph.order import in_order_of, is_fortran, ordered
 from tessera._graph.plan import elements, persisted
 from tessera._graph.reuse.attempts import attempted
@@ -24,8 +27,10 @@ from tessera._graph.reuse.memo import holding
 from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
+from tessera._runtime import settings
+from tessera._runtime.background import Persist
 from tessera._runtime.limits import check_chunk_objects
-from tessera._util import hooks, policy
+from tessera._util import hooks, policy, scoped
 from tessera._util.nested import leaves, mapped, parts_of
 
 __all__ = ["compute", "persist"]
@@ -130,8 +135,8 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
 
     Notes
     -----
-    The call returns when all chunks have been computed. With a cluster, `dask.persist` returns at
-    once and computes in the background.
+    The call returns when all chunks have been computed. If the setting "persist.wait" is false, it
+    returns at once and computes in the background, as `dask.persist` does with a cluster.
 
     Examples
     --------
@@ -141,21 +146,94 @@ def persist(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     >>> (squares + cubes).compute()
     array([ 0,  2, 12, 36])
     """
-    if _are_plain(args) and all(x._origin is None and x._is_counted for x in args):
-        return tuple(persisted(args, scheduling_of(options)))
+    return _persist(args, traverse, options, waits=settings.persist_waits())
+
+
+def persist_now(*args: Any) -> tuple[Any, ...]:
+    """Like `persist`, but wait whatever the settings say."""
+    return _persist(args, True, {}, waits=True)
+
+
+def may_leave(how: Scheduling) -> bool:
+    """Whether another thread may run a compute in place of this one."""
+    is_part = how.memo is not None or _core.is_called_back()
+    return not (is_part or how.is_synchronous or how.through or how.observer)
+
+
+def _persist(
+    args: Sequence[Any], traverse: bool, options: dict[str, Any], *, waits: bool
+) -> tuple[Any, ...]:
     are_plain = _are_plain(args)
+    if waits and are_plain and all(x._origin is None and x._is_counted for x in args):
+        return tuple(persisted(args, scheduling_of(options)))
     values = args if are_plain else _prepared(args, traverse)
     how = scheduling_of(options, may_have_calls=not are_plain)
     if policy.runs_dask_collections and not are_plain:
         values = hooks.foreign_persisted(values, how, options)
+    made = _waited_for(values, how) if waits or not may_leave(how) else in_background(values, how)
+    return _finished(made, "persist", options)
+
+
+def _arrays_in(values: Any) -> dict[int, Any]:
     found: dict[int, Any] = {}
     for leaf in leaves(values, object):
         with_arrays_changed(lambda x: found.setdefault(id(x), x), leaf)
+    return found
+
+
+def _waited_for(values: Any, how: Scheduling, submitted: Submitted | None = None) -> Any:
+    found = _arrays_in(values)
     wanted = [*found.values(), *leaves(values, Deferred)]
-    return _finished(attempted(partial(_persisted, values, found), wanted, how), "persist", options)
+    return attempted(partial(_persisted, values, found, submitted), wanted, how)
 
 
-def _persisted(values: Any, found: dict[int, Any], how: Scheduling) -> Any:
+def in_background(values: Any, how: Scheduling) -> Any:
+    """Start to persist `values`, and return them with objects that wait for the results."""
+    found = _arrays_in(values)
+    check_chunk_objects("persist", sum(x.npartitions for x in found.values() if has_grid(x)))
+    blocks = {key: list(x.to_delayed().flat) for key, x in found.items() if has_grid(x)}
+    calls = leaves([values, list(blocks.values())], Deferred)
+    arrays = [x for key, x in found.items() if key not in blocks]
+    if not calls and not arrays:
+        return values
+    if calls:  # this marks the annotations as used, since the thread reads them too late for that
+        annotated()
+    work = partial(_results, calls, list(map(copy.copy, arrays)), how)
+    parts = Persist(how.session).start(work, len(calls) + len(arrays))
+    made = dict(zip(map(id, (*calls, *arrays)), parts, strict=True))
+    return mapped(partial(_waiting, made, blocks), values)
+
+
+def _results(
+    calls: list[Deferred], arrays: list[Any], how: Scheduling, submitted: Submitted
+) -> list[Any]:
+    """Return the results or futures of the calls, followed by the persisted arrays."""
+    results: list[Any] = []
+
+    def note(found: list[Any]) -> None:
+        results[:] = found[: len(calls)]
+        submitted(results)
+
+    held = _waited_for([calls, arrays], how, note)[1]
+    return [*results, *held]
+
+
+def _waiting(parts: dict[int, Any], blocks: dict[int, list[Any]], leaf: Any) -> Any:
+    """Return what stands for `leaf` until it is persisted. The dicts are by the ids of objects."""
+
+    def array(x: Any) -> Any:
+        if id(x) not in blocks:
+            return x._postponed(parts[id(x)])
+        return x._backing.with_blocks([holding(parts[id(block)]) for block in blocks[id(x)]])
+
+    if isinstance(leaf, Deferred):
+        return holding(parts[id(leaf)], getattr(leaf, "_length", None))
+    return with_arrays_changed(array, leaf)
+
+
+def _persisted(
+    values: Any, found: dict[int, Any], submitted: Submitted | None, how: Scheduling
+) -> Any:
     """Return `values` persisted. `found` has the arrays inside them by their ids."""
     real = dict(zip(found, real_arrays(list(found.values()), how), strict=True))
     parts: dict[int, Any] = {}
@@ -166,7 +244,12 @@ def _persisted(values: Any, found: dict[int, Any], how: Scheduling) -> Any:
     arrays = {key: x for key, x in parts.items() if key not in blocks}
     calls = leaves([values, list(blocks.values())], Deferred)
     if calls:
-        results, held = evaluate(calls, list(arrays.values()), how, keeps_results=True)
+        to_persist = list(arrays.values())
+        # Other computes must not share calls that are cancelled when the result is dropped.
+        with scoped.attribute(how.memo, "is_in_step", submitted is not None or how.memo.is_in_step):
+            results, held = evaluate(
+                calls, to_persist, how, keeps_results=True, submitted=submitted
+            )
     else:
         results, held = [], persisted(how.memo.bound(list(arrays.values()), how), how)
     made = dict(zip(map(id, (*calls, *arrays.values())), (*results, *held), strict=True))

@@ -27,13 +27,15 @@ from tessera._graph.reuse.memo import holding
 from tessera._graph.reuse.sharing import shared
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, scheduling_of
 from tessera._graph.staging import Staged, staged
-from tessera._graph.task_graph import filled
+from tessera._graph.task_graph import Awaited, filled
 from tessera._graph.tasks import Task
-from tessera._runtime import progress, sessions
+from tessera._runtime import background, progress, sessions
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import scoped
 from tessera._util.warnings import warn
+
+Submitted = Callable[[Any], object]
 
 
 def _names(tasks: Sequence[Node]) -> dict[Node, Hashable]:
@@ -63,7 +65,10 @@ def _is_working(node: Node) -> bool:
 class Run:
     """One attempt at a staged compute."""
 
-    def __init__(self, work: Staged, queue: Queue | None, keeps_results: bool) -> None:
+    def __init__(
+        self, work: Staged, queue: Queue | None, keeps_results: bool, submitted: Submitted | None
+    ) -> None:
+        self._submitted = submitted
         self._work, self._how, self._queue = work, work.graph.how, queue
         self._keeps_results, self._memo = keeps_results, work.graph.how.memo
         self._boxes: list[tuple[Any, int, Any]] = []  # on the workers, for another attempt
@@ -128,15 +133,24 @@ class Run:
             request.finish(value)
 
     def _run_stages(self) -> list[Any]:
+        if background.is_running():  # unlike other threads, this one can be interrupted
+            own = (function_of(node) for node in self._work.tasks if not node.is_remote)
+            background.wait_for_parts_in(one.future for one in own if type(one) is Awaited)
         for tasks, program in self._work.stages:
             self._run_tasks([node for node in tasks if node.state == NEW])
             if program is not None:
                 self._run_program(program)
         roots = self._work.roots
         if self._queue and self._keeps_results:
-            return [self._queue.future(x) if x.is_remote else x.value for x in roots]
+            values = [self._queue.future(x) if x.is_remote else x.value for x in roots]
+            if self._submitted is not None:
+                self._submitted(values)
+                self._queue.wait([x.value for x in roots], self._tick, raises=False)
+            return values
         if self._queue:
             self._queue.fetch(roots, self._tick)
+        elif self._submitted is not None:
+            self._submitted([node.value for node in roots])
         return [node.value for node in roots]
 
     def _keep_results(self) -> None:
@@ -262,7 +276,10 @@ def resolve(*arrays: Any, how: Scheduling | None = None) -> None:
 
 
 def _run(
-    roots_in: Callable[[Discovery], list[Node]], keeps_results: bool, how: Scheduling
+    roots_in: Callable[[Discovery], list[Node]],
+    keeps_results: bool,
+    how: Scheduling,
+    submitted: Submitted | None = None,
 ) -> list[Any]:
     choices = Choices()
     with _in_session(how):
@@ -280,15 +297,22 @@ def _run(
                 and any(node.is_remote for node in work.roots)
                 and choices.avoid_unseen_misfits(work.graph)
             ):
-                return list(run_through(how, Run(work, queue, keeps_results).values))
+                return list(run_through(how, Run(work, queue, keeps_results, submitted).values))
 
 
 def evaluate(
-    values: Any, to_persist: Sequence[Any], how: Scheduling, *, keeps_results: bool = False
+    values: Any,
+    to_persist: Sequence[Any],
+    how: Scheduling,
+    *,
+    keeps_results: bool = False,
+    submitted: Submitted | None = None,
 ) -> tuple[Any, list[Any]]:
     """Return `values` with arrays and delayed calls computed, and `to_persist` as persisted arrays.
 
     With `keeps_results`, a result that is on the workers stays there, and its future is returned.
+    If `submitted` is given too, it gets the values with these futures, and the compute then waits
+    for them, so that an interrupt cancels their calls.
     """
     wanted = None
 
@@ -297,7 +321,9 @@ def evaluate(
         wanted, nodes = graph.with_references(values)
         return [*nodes, *map(graph.persist, to_persist)]
 
-    found = attempted(partial(_run, roots_in, keeps_results), [values, to_persist], how)
+    tell = submitted and (lambda found: submitted(filled(wanted, (), found)))
+    run = partial(_run, roots_in, keeps_results, submitted=tell)
+    found = attempted(run, [values, to_persist], how)
     return filled(wanted, (), found), found[len(found) - len(to_persist) :]
 
 

@@ -31,7 +31,7 @@ from tessera._graph.scheduling import (
 from tessera._graph.sources import Sources, reader_lines
 from tessera._graph.task_graph import sending_to
 from tessera._graph.writes import Write
-from tessera._runtime import memory, sessions
+from tessera._runtime import background, memory, sessions, settings
 from tessera._runtime import progress as _progress
 from tessera._serialize import pickling
 from tessera._util.warnings import warn
@@ -146,6 +146,8 @@ def _run(
             how.observer.computing({}, has_plan=True) if how.observer else contextlib.nullcontext()
         ):
             return run_through(how, functools.partial(_run, start, arrays, inner, results))
+    if background.is_running() and not _core.is_called_back():
+        background.wait_for_parts_in(one.kernel for one in handles_of(arrays, how))
     if how.disabled:
         start = functools.partial(without_passes, how.disabled, how.session, start)
     with checking_versions(arrays, how):
@@ -248,10 +250,11 @@ def _direct_session(x: Any) -> _core.Session | None:
     if not _core.is_plain(x) or x._is_fortran or (x._alternative is not None and tasks_of(x)):
         return None
     session = default_session()
-    # Functions on chunks need help only in loops, with delayed calls and with context variables.
+    # Functions on chunks need help only in loops, with delayed calls, with context variables, and
+    # if they could wait for a persist.
     if session is None or involves_versions(x, session):
         return None
-    if with_delayed_calls or contextvars.copy_context():
+    if with_delayed_calls or contextvars.copy_context() or background.is_running():
         return None if handles_of((x,), Scheduling(session)) else session
     return session
 
@@ -267,7 +270,7 @@ def computed_directly(x: Any) -> Any:
 
 def persisted_directly(x: Any) -> Any:
     """Return a plain array as a persisted one, or None if it needs the general path."""
-    session = _direct_session(x)
+    session = _direct_session(x) if settings.persist_waits() else None
     return None if session is None else _core.persist(session, (x,), _progress.current())[0]
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import importlib
 import math
 from collections.abc import Sequence
+from functools import partial
 from itertools import accumulate, pairwise
 from typing import Any
 
@@ -16,15 +17,15 @@ import numpy as np
 
 from tessera._compat.dask import installed
 from tessera._graph.collections import ARRAYS, variables_of
-from tessera._graph.compute import persist
+from tessera._graph.compute import in_background, may_leave, persist
 from tessera._graph.delayed import Delayed
 from tessera._graph.evaluation import evaluate
 from tessera._graph.explicit import Lazy, delayed_of
 from tessera._graph.reuse.memo import holding
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
-from tessera._graph.task_graph import Constant, Deferred
-from tessera._runtime import sessions
+from tessera._graph.task_graph import Constant, Deferred, futures_in
+from tessera._runtime import sessions, settings
 from tessera._runtime.tickets import Promise
 from tessera._util.nested import leaves, mapped
 
@@ -112,14 +113,21 @@ def as_delayed(values: Any, optimize_graph: bool = True) -> Any:
     return mapped(converted, values)
 
 
-def _persisted_tasks(graph: Any, keys: list[Any], how: Scheduling) -> list[Any]:
-    """Compute keys of a graph, and return tasks that give their results."""
-    results = evaluate(delayed_of(graph, keys), (), how, keeps_results=True)[0]
+def _name(results: Sequence[Any], keys: Sequence[Any]) -> None:
     for key, result in zip(keys, results, strict=True):
         if isinstance(result, Promise):
             future: Any = result
             future.key = key
-            future._settled()
+
+
+def _persisted_tasks(graph: Any, keys: list[Any], how: Scheduling) -> list[Any]:
+    """Compute keys of a graph, and return tasks that give their results."""
+    calls = delayed_of(graph, keys)
+    if not settings.persist_waits() and may_leave(how):
+        made = in_background(calls, how)
+        _name([next(futures_in(x)) for x in made], keys)
+        return [(Lazy(x),) for x in made]
+    results = evaluate(calls, (), how, keeps_results=True, submitted=partial(_name, keys=keys))[0]
     has_client = how.session in sessions.dispatchers
     return [(Lazy(holding(x)) if has_client else Constant(x),) for x in results]
 

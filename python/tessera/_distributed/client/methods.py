@@ -15,9 +15,11 @@ from tessera._distributed.client.computes import futures_for
 from tessera._distributed.client.datasets import Publishing
 from tessera._distributed.client.futures import FUTURES, Future, calls_in, find_futures
 from tessera._distributed.client.persisted import futures_of
+from tessera._distributed.client.persisting import PartFuture, promises_in
 from tessera._graph import explicit
 from tessera._graph.explicit import get
 from tessera._runtime import sessions, tickets
+from tessera._runtime.background import Part
 from tessera.array import compute, persist
 
 
@@ -76,7 +78,8 @@ class Work(Publishing):
         Notes
         -----
         Unlike Dask's, this method waits until arrays are computed. It also waits for delayed calls
-        that run in this process, but not for those on the workers.
+        that run in this process, but not for those on the workers. If the setting "persist.wait"
+        is false, it waits for nothing.
         """
         with sessions.using(self.session):
             return persist(collections, **{"scheduler": self.get} | options)[0]
@@ -321,7 +324,8 @@ class Work(Publishing):
         -----
         Unlike in Dask, a call that is already running on a worker is stopped. See `Future.cancel`.
         """
-        found = list(find_futures(futures, (tickets.Ticket, *FUTURES)))
+        given = find_futures(futures, (tickets.Ticket, *FUTURES), promises_in)
+        found = [PartFuture(one) if type(one) is Part else one for one in given]
         for future in reversed(found):
             if isinstance(future, Future):
                 future._task.cancel()

@@ -15,14 +15,17 @@ from tessera._distributed.calls import dispatch, payloads
 from tessera._distributed.calls.current_client import get_client
 from tessera._distributed.calls.inputs import ELEMENTS
 from tessera._distributed.calls.task_state import LOCAL, Ready, TaskState
-from tessera._distributed.client.futures import Future, find_futures
+from tessera._distributed.client.futures import Future, OnWorkers, find_futures
+from tessera._distributed.client.persisting import PartFuture, part_of, placeholders_in
 from tessera._graph import explicit
 from tessera._graph.collections import arrays_of, has_grid, is_expression, lazy_variables
 from tessera._graph.reuse.memo import holders
 from tessera._graph.task_graph import Awaited, Deferred, TaskGraph
 from tessera._graph.tasks import ChunkIndex, ChunkTask
+from tessera._runtime.background import Part
 from tessera._runtime.limits import check_chunk_objects
 from tessera.array._base.encoded import stored
+from tessera.array._functions.layouts import declared_chunks
 
 
 class ChunkFuture(Future):
@@ -46,10 +49,10 @@ class ChunkFuture(Future):
         self._task, self._array = TaskState.cancelled(self._dispatcher), None
 
 
-def _known(dispatcher: Any, key: Hashable, make: Callable[[], Future]) -> Future:
+def _known(dispatcher: Any, key: Hashable, make: Callable[[], Any]) -> Any:
     """Return the same future for a key, for as long as the program has it."""
     known = dispatcher.client()._by_key
-    future: Future | None = known.get(key)
+    future = known.get(key)
     if future is None or ("_task" in vars(future) and future.cancelled()):
         future = known[key] = make()
         future.key = key
@@ -65,10 +68,29 @@ def _sources_of(x: Any) -> list[Any]:
     return [x.copy()] if all(part._node in found for part in parts) else list(found.values())
 
 
+def _chunk_of(index: ChunkIndex, home: _core.Session, x: Any) -> OnWorkers:
+    return OnWorkers(ChunkFuture(x, index, home))
+
+
+def _of_placeholder(x: Any, part: Part) -> Iterator[Any]:
+    """The futures of the chunks end together, when the whole array has been persisted."""
+    home, chunks = part.persist.session, declared_chunks(x)
+    if home not in dispatch.by_session or chunks is None:
+        yield PartFuture(part)
+        return
+    check_chunk_objects("futures_of", x.npartitions)
+    for index in np.ndindex(*map(len, chunks)):
+        make = functools.partial(PartFuture, part, functools.partial(_chunk_of, index, home))
+        yield _known(dispatch.by_session[home], (x.name, *index), make)
+
+
 def _of_array(x: Any, only: ChunkIndex | None = None) -> Iterator[Any]:
     if has_grid(x):
         blocks = x.to_delayed()
         yield from _of_calls(list(blocks.flat) if only is None else [blocks[only]])
+        return
+    if waiting := [(one, part) for one in placeholders_in(x) if (part := part_of(one))]:
+        yield from (future for pair in waiting for future in _of_placeholder(*pair))
         return
     for source in _sources_of(x):
         home = arrays_of(source)[0].session
@@ -88,13 +110,21 @@ def _of_value(key: Hashable, value: Any) -> Iterator[Future]:
         yield _known(dispatcher, key, lambda: Future(dispatcher.home, task))
 
 
+def _of_promise(future: Any) -> Any:
+    if type(future) is not Part:
+        return future
+    if (dispatcher := dispatch.by_session.get(future.persist.session)) is None:
+        return PartFuture(future)
+    return _known(dispatcher, future.key, functools.partial(PartFuture, future))
+
+
 def _of_calls(values: list[Deferred]) -> Iterator[Any]:
     (graph := TaskGraph()).add(values)
     chunks = set()
     for number, (function, args, _) in enumerate(graph.calls):
         origin = graph.calls.origins[number]
         if type(function) is Awaited:
-            yield function.future
+            yield _of_promise(function.future)
         elif type(origin) is ChunkTask:
             chunks.add(args[0].number)
             yield from _of_array(origin._array, origin._index)

@@ -12,12 +12,14 @@ from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
 from tessera._distributed.calls import dispatch, task_state, threads
-from tessera._distributed.client.futures import FUTURES, Future, calls_in
+from tessera._distributed.client.futures import FUTURES, Future
+from tessera._distributed.client.persisting import PartFuture, log_failures, unfinished_in
 from tessera._runtime import clock
 from tessera._runtime import tickets as _tickets
 from tessera._runtime.clock import seconds_of
 
 MIXED_SECONDS = 0.01  # between looks, where futures cannot be waited for together
+PROGRESS_STEPS = 100  # of a future whose persist tells how far it has come
 WATCHED_MAX = 256  # of the oldest futures, whose end stops a pause at once
 
 
@@ -260,6 +262,7 @@ def wait_for(futures: list[Any], timeout: Any, return_when: str) -> DoneAndNotDo
             if return_when == "FIRST_COMPLETED":
                 break
     done = set(_ended(futures))
+    log_failures(done)
     return DoneAndNotDone(done, set(futures) - done)
 
 
@@ -278,8 +281,7 @@ def wait(fs: Any, timeout: Any = None, return_when: str = "ALL_COMPLETED") -> An
     Parameters
     ----------
     fs : object
-        A future, a persisted delayed value, or a container of these. Persisted arrays are already
-        complete.
+        A future, a result of `persist`, or a container of these.
     timeout : float, str or timedelta, optional
         The maximum time to wait. By default there is no limit.
     return_when : {"ALL_COMPLETED", "FIRST_COMPLETED"}, default "ALL_COMPLETED"
@@ -293,9 +295,9 @@ def wait(fs: Any, timeout: Any = None, return_when: str = "ALL_COMPLETED") -> An
     Notes
     -----
     This function returns after the timeout, whereas Dask raises TimeoutError. It does not raise for
-    cancelled futures either.
+    cancelled futures either. As in Dask, a failed future counts as done.
     """
-    return soon_or_now(calls_in(fs), wait_for, timeout, return_when)
+    return soon_or_now(unfinished_in(fs), wait_for, timeout, return_when)
 
 
 def progress(*arrays: Any, notebook: Any = None, multi: bool = True, **options: Any) -> None:
@@ -304,7 +306,7 @@ def progress(*arrays: Any, notebook: Any = None, multi: bool = True, **options: 
     Parameters
     ----------
     *arrays
-        Futures, persisted delayed values, or containers of these.
+        Futures, results of `persist`, or containers of these.
     notebook : bool, optional
         Accepted for compatibility with Dask. The bar is always text.
     multi : bool, default True
@@ -314,16 +316,23 @@ def progress(*arrays: Any, notebook: Any = None, multi: bool = True, **options: 
 
     Notes
     -----
-    It shows nothing for arrays, because `persist` waits for them. Use
-    `tessera.diagnostics.ProgressBar` instead.
+    It shows nothing for arrays and data frames unless the setting "persist.wait" is false, because
+    `persist` otherwise waits for them. Use `tessera.diagnostics.ProgressBar` instead.
     """
     from tessera._util.warnings import warn_unknown
     from tessera.diagnostics import ProgressBar
 
     warn_unknown("progress", options, ("complete", "interval"))
-    futures, start = calls_in(arrays), time.monotonic()
-    bar, done, shown = ProgressBar(), 0, 0.0
-    for batch in as_completed(futures).batches():
-        done, seconds = done + len(batch), time.monotonic() - start
-        if done == len(futures) or seconds > shown + 0.1:
-            bar._show(done, len(futures), shown := seconds)
+    futures, start = unfinished_in(arrays), time.monotonic()
+    parts = [one for one in futures if type(one) is PartFuture]
+    stream, bar, shown = as_completed(futures), ProgressBar(), 0.0
+    while not stream.is_empty():
+        stream._wait(is_brief=True)
+        stream.next_batch(block=False)
+        if (seconds := time.monotonic() - start) > shown + 0.1 or stream.is_empty():
+            running = (one.part.persist.progress for one in parts if not one.done())
+            done = len(futures) - stream.count() + sum(a / b for a, b, _ in running)
+            total = PROGRESS_STEPS * len(futures)
+            steps = min(int(PROGRESS_STEPS * done), total - (not stream.is_empty()))
+            bar._show(steps, total, shown := seconds)
+    log_failures(parts)

@@ -32,7 +32,8 @@ from tessera.array._classes import display, methods
 from tessera.array._classes import protocol as _protocol
 from tessera.array._classes.dispatch import dispatch, method
 from tessera.array._classes.operators import add_operators
-from tessera.array._functions.layouts import declared_shape
+from tessera.array._functions.layouts import declared_shape, layout_of
+from tessera.array._functions.recorded import postponed
 from tessera.array._functions.resolver import Resolver
 from tessera.array._ops.apply import map_blocks as _map_blocks
 from tessera.array._ops.creation.basic import zeros_like
@@ -198,6 +199,12 @@ class Array(_core.Array):
     def _converted(self, dtype: np.dtype[Any]) -> Array:
         """Cast the elements, where the array has an origin or either dtype is encoded."""
         return hooks.cast_encoded(self, dtype)  # type: ignore[no-any-return]
+
+    def _postponed(self, make: Callable[[], Array]) -> Array:
+        """Return a placeholder for the result of `make`, which has the layout of this array."""
+        made: Array = postponed(make, (), layout_of(self))
+        made._is_fortran = self._is_fortran
+        return made
 
     def _with_mask(self, mask: Any = False, fill_value: Any = None) -> MaskedArray:
         """Return a masked array with these elements."""

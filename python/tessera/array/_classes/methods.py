@@ -311,8 +311,8 @@ def persist(self: Array, **options: Any) -> Array:
 
     Notes
     -----
-    The call returns when all chunks have been computed. With a cluster, Dask returns at once and
-    computes in the background.
+    The call returns when all chunks have been computed. If the setting "persist.wait" is false, it
+    returns at once and computes in the background, as Dask does with a cluster.
 
     Examples
     --------

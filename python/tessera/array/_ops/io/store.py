@@ -17,7 +17,7 @@ from tessera._graph.annotations import NOT_RETRIED
 from tessera._graph.cluster import queue_of
 from tessera._graph.collections import ARRAYS, has_grid, with_arrays_changed
 from tessera._graph.compute import compute as compute_all
-from tessera._graph.compute import persist
+from tessera._graph.compute import persist_now
 from tessera._graph.delayed import Delayed, delayed, has_retries
 from tessera._graph.scheduling import OPTIONS, Scheduling
 from tessera._graph.snapshots import Captured
@@ -85,7 +85,7 @@ class ObjectWrite(Write):
         own = [one for one in grids if one.writer is None]
         arrays = [one.x for one in own]
         if own and self._is_read(Sources(arrays)):
-            arrays = list(persist(*arrays))
+            arrays = list(persist_now(*arrays))
         for destination, x in zip(own, arrays, strict=True):
             destination.parts = [x]
             destination.fetch()
@@ -174,7 +174,7 @@ class ObjectWrite(Write):
     def passed(self, *, gives_targets: bool) -> list[Any]:
         """Return arrays that write their chunks whenever they are computed."""
         if self._is_read(Sources(self.sources)):
-            self._replace_sources(persist(*self.sources))
+            self._replace_sources(persist_now(*self.sources))
         if not gives_targets:
             return list(map(Destination.passed, self.destinations, self._obstacles()))
         is_for_workers = _has_python_workers()

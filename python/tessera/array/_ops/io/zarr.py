@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from tessera import _core
 from tessera._graph.collections import has_grid
+from tessera._graph.compute import persist_now
 from tessera._graph.delayed import Delayed
 from tessera._graph.writes import deferred, perform
 from tessera._runtime.sessions import current
@@ -263,7 +264,7 @@ def _append(target: zarr_python.Target, axis: int, return_stored: bool, x: Any) 
 def _after_computing(x: Any, finish: Any, compute: bool) -> Any:
     """Call `finish` with `x` when that is persisted, so that a failure leaves the store as it was."""
     if has_grid(x):
-        later = Delayed(partial(lambda lazy: finish(lazy.persist()), x))
+        later = Delayed(partial(lambda lazy: finish(*persist_now(lazy)), x))
     else:
         later = deferred(zarr_python.Staged(x, finish))
     return later.compute() if compute else later

@@ -7,6 +7,7 @@ import math
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from tessera import _core
+from tessera._graph.compute import persist_now
 from tessera.array import random
 from tessera.array._base.calls import make, number_of
 from tessera.array._ops.convert import asarray
@@ -71,7 +72,7 @@ def _runs_in_passes(x: Array, k: int, n_power_iter: int, compute: bool) -> bool:
 
 def _span(x: Array, vectors: Array) -> Array:
     """Compute orthonormal columns that span `x @ vectors`, in one pass over `x`."""
-    made: Array = qr(x @ vectors)[0].persist()
+    made: Array = persist_now(qr(x @ vectors)[0])[0]
     return made
 
 
@@ -82,7 +83,7 @@ def _in_passes(x: Array, k: int, probes: Array, n_power_iter: int) -> tuple[Arra
     q = _span(x, probes.astype(x.real.dtype))
     for _ in range(n_power_iter):
         q = _span(x, _span(conj(x).mT, q))
-    u, s, vh = svd((conj(q).mT @ x).persist(), coerce_signs=False, full_matrices=False)
+    u, s, vh = svd(persist_now(conj(q).mT @ x)[0], coerce_signs=False, full_matrices=False)
     return q @ u[..., :k], s[..., :k], vh[..., :k, :]
 
 

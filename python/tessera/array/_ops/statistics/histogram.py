@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.compute import persist
+from tessera._graph.compute import persist_now
 from tessera.array._base.calls import make, number_of
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import where
@@ -320,7 +320,7 @@ def bincount(
         # If all elements are below `minlength`, one pass is enough. With more bins, a pass that
         # finds the largest element costs less than keeping and checking the counts.
         plain, weighted = (make.bincount(labels, one, minlength) for one in (None, each))
-        plain, weighted = persist(plain) * 2 if each is None else persist(plain, weighted)
+        plain, weighted = persist_now(plain) * 2 if each is None else persist_now(plain, weighted)
         if plain.sum().compute() == labels.size:
             return asarray(weighted)
     counts = make.bincount(labels, each, -1 if length is None else length)
