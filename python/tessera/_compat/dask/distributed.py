@@ -7,14 +7,15 @@
 from __future__ import annotations
 
 import atexit
-from builtins import print
 from typing import Any
-from warnings import warn
 
 from tessera import distributed
 from tessera._distributed.client import futures as _futures
 from tessera._distributed.client import waiting
 from tessera._distributed.client.administration import identity_of
+from tessera._distributed.client.persisting import unfinished_in
+from tessera._distributed.client.remote_output import Listener, print, warn
+from tessera._runtime import sessions
 from tessera._util.positions import with_positions
 
 __all__ = ["Client", "Future", "as_completed", "print", "wait", "warn"]
@@ -28,6 +29,7 @@ class Client(distributed.Client):
     """Calls are pure by default, and a client stays open without a reference to it."""
 
     _is_dask = True
+    _listener: Listener | None = None
 
     def __init__(self, address: Any = None, *, timeout: Any = None, **options: Any) -> None:
         for name in (
@@ -38,6 +40,8 @@ class Client(distributed.Client):
             options.pop(name, None)
         super().__init__(address, timeout=timeout, **options)
         _open.add(self)
+        if sessions.worker_address() is None:
+            self._listener = Listener(self)
         self._workers()
 
     compute = with_positions(
@@ -63,6 +67,8 @@ class Client(distributed.Client):
         return identity_of(super().scheduler_info(), n_workers)
 
     def _close(self) -> None:
+        if self._listener is not None:
+            self._listener.close()
         super()._close()
         _open.discard(self)
 
@@ -116,4 +122,4 @@ def _wait(futures: list[Any], timeout: Any, return_when: str) -> waiting.DoneAnd
 
 def wait(fs: Any, timeout: Any = None, return_when: str = "ALL_COMPLETED") -> Any:
     """Wait for futures. Raises TimeoutError after `timeout`, and CancelledError for cancelled ones."""
-    return waiting.soon_or_now(_futures.calls_in(fs), _wait, timeout, return_when)
+    return waiting.soon_or_now(unfinished_in(fs), _wait, timeout, return_when)
