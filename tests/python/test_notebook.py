@@ -50,6 +50,50 @@ def shown_errors(channels, request):
                 return re.sub(r"\x1b\[[\d;]*m", "", "\n".join(lines))
 
 
+def outputs(channels, code):
+    """Run a cell, and return its messages as pairs of a type and a text."""
+    request, found = channels.execute(code), []
+    while True:
+        message = channels.get_iopub_msg(timeout=PATIENCE)
+        content = message["content"]
+        if message["parent_header"].get("msg_id") != request:
+            continue
+        if content.get("execution_state") == "idle":
+            return found
+        if text := content.get("text") or content.get("evalue") or content.get("data"):
+            found.append((message["msg_type"], text if type(text) is str else text["text/plain"]))
+
+
+@pytest.mark.thorough
+def test_the_extension_is_loaded_late_and_long_computes_show_a_bar(kernel):
+    def run(code):
+        return outputs(kernel[1], code)
+
+    run("import dask, dask.array as da, numpy as np, time, xarray as xr, distributed")
+    run("field = xr.DataArray(np.arange(4.0)); field")
+    run("old = field.chunk(2); old")
+    ((kind, text),) = run("%load_ext tessera")
+    assert kind == "error" and "objects of Dask: old;" in text
+    assert run("del old\n%load_ext tessera") == []
+    assert run("print(type(field.chunk(2).data).__module__.split('.')[0])")[0][1] == "tessera\n"
+
+    run("slow = da.ones(60, chunks=1).map_blocks(lambda b: time.sleep(0.1) or b, meta=np.ones(0))")
+    assert run("_ = da.ones(4).sum().compute()") == []
+    for code in ("slow.compute(num_workers=2)", "slow.persist(scheduler='sync')"):
+        first, *updates = run(f"_ = {code}")
+        assert first[0] == "display_data" and {kind for kind, _ in updates} == {
+            f"update_{first[0]}"
+        }
+        assert updates[-1][1].startswith("100% Completed")
+    failing = "dask.delayed(lambda _: 1 / 0)([dask.delayed(time.sleep)(0.1) for _ in range(60)])"
+    assert "Stopped" in run(f"{failing}.compute(num_workers=2)")[-1][1]
+    run("dask.config.set({'notebook.progress-bar': False})")
+    assert run("_ = slow.compute(num_workers=2)") == []
+
+    run("client = distributed.Client(n_workers=1, dashboard_address=None)")
+    assert run("client.submit(distributed.print, 'hello').result()") == [("stream", "hello\n")]
+
+
 def test_a_notebook_continues_after_errors_and_an_interrupt(kernel, tmp_path):
     for start in (0, 20, 40):
         TABLE[start : start + 20].to_csv(tmp_path / f"readings-{start}.csv", index=False)
