@@ -124,6 +124,7 @@ def test_a_persist_in_the_background_replaces_an_equal_one(place, tmp_path):
     assert held.compute() == [0, 1]
 
 
+@pytest.mark.thorough
 def test_dropping_a_persisted_bag_stops_its_work(place, tmp_path):
     with dask.config.set({"persist.wait": False}):
         held = gated("bag", tmp_path, 200).persist()

@@ -68,6 +68,7 @@ def test_every_open_client_prints(client, daemons, capsys):
     assert capsys.readouterr().out == "both\nboth\none\n"
 
 
+@pytest.mark.thorough
 def test_clients_that_connect_at_once_all_print(client, daemons, capsys):
     def lines():
         in_call(client, lambda: distributed.print("line"))
@@ -96,6 +97,7 @@ def test_a_killed_client_does_not_hold_up_the_calls(client, daemons, capsys):
 
 
 @pytest.mark.filterwarnings("always")
+@pytest.mark.thorough
 def test_a_local_cluster_shows_everything_once(capfd):
     def speak():
         distributed.print("text")

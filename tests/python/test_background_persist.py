@@ -198,6 +198,7 @@ def test_a_wrong_setting():
         da.ones(2).persist()
 
 
+@pytest.mark.thorough
 def test_the_program_does_not_wait_for_it_at_exit():
     code = """import time, tessera.array as da, tessera.config
 tessera.config.set({"persist.wait": False})

@@ -37,6 +37,7 @@ def test_names_and_settings_are_taken_over(tmp_path):
     assert printed(code, tmp_path) == ["True True", "((10, 10),) 3 True"]
 
 
+@pytest.mark.thorough
 def test_objects_of_dask_prevent_it_until_they_are_gone(tmp_path):
     (library := tmp_path / "site-packages").mkdir()
     (library / "theirs.py").write_text("import dask")
@@ -69,8 +70,10 @@ def test_objects_of_dask_prevent_it_until_they_are_gone(tmp_path):
 
 
 @pytest.mark.thorough
-def test_clients_frames_and_xarray_are_taken_over():
+@pytest.mark.parametrize("first", ["sys", "tessera.array"])
+def test_clients_frames_and_xarray_are_taken_over(first):
     code = """
+    import FIRST
     import dask.bag, dask.dataframe as dd, numpy as np, xarray as xr, flox.xarray, pint
     from dask.distributed import Client, wait
     field = xr.DataArray(np.arange(6.0), {"g": ("x", [0, 1] * 3)}, "x")
@@ -90,4 +93,9 @@ def test_clients_frames_and_xarray_are_taken_over():
         frame = dd.from_dict({"a": [1, 2, 3]}, npartitions=2).persist()
         print(frame.a.sum().compute(), dask.bag.range(4, 2).sum().compute())
     """
-    assert printed(code)[1:] == ["True True", "[6. 9.] True", "[600. 900.]", "6 6"]
+    assert printed(code.replace("FIRST", first))[1:] == [
+        "True True",
+        "[6. 9.] True",
+        "[600. 900.]",
+        "6 6",
+    ]

@@ -76,6 +76,7 @@ def test_arguments_override_the_settings_of_the_lifetime():
 
 
 @pytest.mark.filterwarnings("error")
+@pytest.mark.thorough
 def test_the_worker_of_a_local_cluster_ends_after_its_lifetime():
     with LocalCluster(1, 1, lifetime="10ms", dashboard_address=None) as cluster:
         until(lambda: not cluster.workers and not cluster.worker_count)

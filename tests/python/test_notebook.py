@@ -87,10 +87,12 @@ def test_the_extension_is_loaded_late_and_long_computes_show_a_bar(kernel):
         assert updates[-1][1].startswith("100% Completed")
     failing = "dask.delayed(lambda _: 1 / 0)([dask.delayed(time.sleep)(0.1) for _ in range(60)])"
     assert "Stopped" in run(f"{failing}.compute(num_workers=2)")[-1][1]
-    run("dask.config.set({'notebook.progress-bar': False})")
-    assert run("_ = slow.compute(num_workers=2)") == []
+    quiet = "with dask.config.set({'notebook.progress-bar': False}): slow.compute(num_workers=2)"
+    assert run(quiet) == []
 
-    run("client = distributed.Client(n_workers=1, dashboard_address=None)")
+    run("client = distributed.Client(n_workers=1, threads_per_worker=1)")
+    bag = "dask.bag.range(30, npartitions=30).map(lambda _: time.sleep(0.1))"
+    assert run(f"_ = {bag}.persist()")[-1][1].startswith("100% Completed")
     assert run("client.submit(distributed.print, 'hello').result()") == [("stream", "hello\n")]
 
 

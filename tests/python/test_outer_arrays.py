@@ -235,6 +235,7 @@ def test_a_pool_that_serves_a_function_also_serves_the_program(is_started):
             flipped(y.map_blocks(lambda _: pool.submit(lambda: {}[0]).result(), meta=y)).compute()
 
 
+@pytest.mark.thorough
 def test_a_thread_of_a_function_may_use_a_client():
     with Client(n_workers=1, threads_per_worker=1, processes=False, dashboard_address=None) as c:
 

@@ -197,7 +197,9 @@ def _choose_scheduler(usual: Function, /, *args: Any, **keywords: Any) -> Any:
 
 
 def _take_operand(usual: Function, /, value: Any, *args: Any, **keywords: Any) -> Any:
-    return usual(value, *args, **keywords) if _as_collection(value) is value else value
+    """This may be installed after `%load_ext tessera` has replaced the Dask that it was meant for."""
+    is_usual = policy.exposes_task_graphs or _as_collection(value) is value
+    return usual(value, *args, **keywords) if is_usual else value
 
 
 def adapt() -> None:
