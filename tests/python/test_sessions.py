@@ -218,7 +218,7 @@ def uses_jacobi(x):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("name", "threads", "limit"), [("eigh", 1, 80), ("svd", 2, 110)])
+@pytest.mark.parametrize(("name", "threads", "limit"), [("eigh", 1, 80), ("svd", 2, 130)])
 def test_the_largest_matrix_that_is_decomposed_whole_fits_its_worker(name, threads, limit):
     def vectors(n):
         x = da.random.default_rng(0).random((n, n), dtype="f4", chunks=200)

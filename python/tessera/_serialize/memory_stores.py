@@ -12,7 +12,9 @@ from typing import Any
 
 from tessera._util.locations import store_locations
 
-STORE_CLASSES = frozenset({"FsspecStore", "FSStore", "UrlStore"})  # of zarr-python 3 and 2, and ours
+STORE_CLASSES = frozenset(
+    {"FsspecStore", "FSStore", "UrlStore"}
+)  # of zarr-python 3 and 2, and ours
 
 
 def _copy(files: dict[str, bytes], is_read_only: bool) -> Any:
