@@ -70,18 +70,25 @@ tsi_locate_home(struct tsi_loop *loop, const struct tsi_daemon_job *job)
     return own == TSI_PEER_NONE && is_one_chunk ? take_turn(loop) : own;
 }
 
+// The workers of an array's chunks, and then those that have the token's value as an object.
 static void
 put_holders(const struct tsi_loop *loop, uint64_t token, struct tsi_put *answer)
 {
     const struct tsi_daemon_job *job = tsi_jobs_by_token(loop, token);
-    if (job == NULL || job->program->target_count == 0) {
-        tsi_put_u32(answer, 0);
-        return;
+    const struct tsi_chunk_op *op = job != NULL && job->program->target_count > 0
+                                        ? &job->program->ops[job->program->targets[0].op]
+                                        : NULL;
+    uint32_t count = op != NULL ? op->task_count : 0;
+    for (size_t at = 0; tsi_queue_next_holder(loop->tasks.queue, token, &at) != 0;) {
+        count++;
     }
-    const struct tsi_chunk_op *op = &job->program->ops[job->program->targets[0].op];
-    tsi_put_u32(answer, op->task_count);
-    for (uint32_t i = 0; i < op->task_count; i++) {
+    tsi_put_u32(answer, count);
+    for (uint32_t i = 0; op != NULL && i < op->task_count; i++) {
         tsi_put_u32(answer, tsi_sched_view_holder(loop->sched, job->number, op->task_base + i));
+    }
+    uint32_t runner;
+    for (size_t at = 0; (runner = tsi_queue_next_holder(loop->tasks.queue, token, &at)) != 0;) {
+        tsi_put_u32(answer, worker_of(loop, runner));
     }
 }
 

@@ -199,8 +199,9 @@ prepare_wait(const struct tsi_loop *loop)
 static void
 watch_idleness(struct tsi_loop *loop, uint64_t now)
 {
+    const struct tsi_queue_stats queue = tsi_queue_stats(loop->tasks.queue);
     if (loop->options->idle_timeout_ns == 0 || tsi_sched_stats(loop->sched).jobs > 0 ||
-        tsi_queue_stats(loop->tasks.queue).tasks > 0) {
+        queue.tasks > queue.output) {
         loop->idle_since_ns = now;
     } else if (now - loop->idle_since_ns >= loop->options->idle_timeout_ns) {
         tsi_log(TSI_LOG_INFO, "stopping", "no work for the idle timeout");

@@ -44,6 +44,7 @@ tsi_queue_free(struct tsi_queue *queue)
     for (size_t cursor = 0; tsi_map_next(&queue->peers, &cursor, &key, &record);) {
         tsi_queue_peer_free((void *)(uintptr_t)record);
     }
+    tsi_queue_process_fini(queue);
     tsi_map_fini(&queue->tasks);
     tsi_map_fini(&queue->names);
     tsi_map_fini(&queue->peers);

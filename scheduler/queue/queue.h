@@ -37,7 +37,8 @@ bool tsi_queue_receive(struct tsi_queue *queue, uint32_t peer, const unsigned ch
 // The tasks of a runner are given to others; unless it said goodbye, they are suspected.
 void tsi_queue_leave(struct tsi_queue *queue, uint32_t peer, bool is_clean, uint64_t now_ns);
 
-// Whether the peer is a runner or waits for a message, so that its silence would hold up others.
+// Whether the peer is a runner, has taken a lease or waits for a message, so that its silence would
+// hold up others.
 bool tsi_queue_relies_on(const struct tsi_queue *queue, uint32_t peer);
 
 // The queue could not be reached for `pause_ns`, which does not count against any result.
@@ -49,6 +50,10 @@ void tsi_queue_excuse(struct tsi_queue *queue, uint64_t now_ns);
 
 // The peer that has run a task last; 0 if there is none.
 uint32_t tsi_queue_maker(const struct tsi_queue *queue, uint64_t id);
+
+// Steps through the processes that hold the object of a token, from `*at` = 0. Returns a peer of
+// each, and 0 at the end.
+uint32_t tsi_queue_next_holder(const struct tsi_queue *queue, uint64_t token, size_t *at);
 
 // Starts what may start. Returns when it has to run again though nothing comes.
 uint64_t tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns);
@@ -89,6 +94,7 @@ struct tsi_queue_stats {
     uint64_t open;  // that have not ended
     uint64_t running;
     uint64_t bytes;
+    uint64_t output; // of `tasks`: those that carry output to clients, which are not work
 };
 struct tsi_queue_stats tsi_queue_stats(const struct tsi_queue *queue);
 

@@ -4,7 +4,8 @@
 // run stays, for its counters. Needs of resources may differ from call to call, so those do not.
 //
 // Calls of "tessera.pickled~X" prefer the runners that offer "tessera.pickled@X". Any runner takes
-// them if X does not exist, or if it is a worker that has kept them waiting.
+// them if X does not exist, or if it is a worker that has kept them waiting. Functions named
+// "tessera.pickled#X" are bound (queue_near.c).
 
 #include <stdio.h>
 
@@ -13,6 +14,7 @@
 #include "scheduler/queue/queue_state.h"
 
 #define PICKLED "tessera.pickled" // as in engine/task/runner.h
+#define LEASE "tessera.lease:"
 #define PATIENCE_NS TSI_SECOND
 
 void
@@ -69,6 +71,7 @@ tsi_queue_name_free(struct tsi_queue_name *name)
 {
     if (name != NULL) {
         tsi_vec_fini(&name->runners);
+        tsi_vec_fini(&name->leases);
         tsi_free(name->needs);
         tsi_free(name);
     }
@@ -92,6 +95,8 @@ new_name(uint8_t kind, const char *text)
         name->preferred = name->function + strlen(PICKLED) + 1;
     }
     if (name->function == name->text) {
+        name->is_bound = kind == TSI_VERB_CALL && name->is_pickled && text[strlen(PICKLED)] == '#';
+        name->is_semaphore = kind == TSI_VERB_CALL && strncmp(text, LEASE, strlen(LEASE)) == 0;
         return name;
     }
     name->needs = tsi_alloc(sizeof needs);
@@ -122,7 +127,7 @@ tsi_queue_name(struct tsi_queue *queue, uint8_t verb, const char *text)
         return NULL;
     }
     name->key = key;
-    if (kind == TSI_VERB_CALL) {
+    if (kind == TSI_VERB_CALL && !name->is_semaphore) {
         TAILQ_INSERT_TAIL(&queue->functions, name, of_functions);
     }
     tsi_queue_name_wake(queue, name);
@@ -135,11 +140,11 @@ tsi_queue_name_rest(struct tsi_queue *queue, struct tsi_queue_name *name)
     name->is_active = false;
     name->impatient_ns = 0;
     TAILQ_REMOVE(&queue->active, name, of_active);
-    if (name->open > 0 || name->runners.count > 0 ||
+    if (name->open > 0 || name->runners.count > 0 || name->leases.count > 0 ||
         (name->needs == NULL && (name->duration_ns > 0 || name->keeps_counts))) {
         return;
     }
-    if (name->verb == TSI_VERB_CALL) {
+    if (name->verb == TSI_VERB_CALL && !name->is_semaphore) {
         TAILQ_REMOVE(&queue->functions, name, of_functions);
     }
     tsi_map_remove(&queue->names, name->key);

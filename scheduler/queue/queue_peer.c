@@ -120,6 +120,24 @@ tsi_queue_peer_relieve(struct tsi_queue *queue, struct tsi_queue_task *task)
     return is_open;
 }
 
+bool
+tsi_queue_peer_offers(const struct tsi_queue_peer *runner, const struct tsi_queue_name *offered)
+{
+    for (size_t i = 0; i < runner->offers.count; i++) {
+        if (runner->offers.items[i] == offered) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool
+tsi_queue_peer_may_take(const struct tsi_queue_peer *runner, const struct tsi_queue_name *name,
+                        uint64_t below_ns)
+{
+    return !runner->is_busy && runner->load_ns < below_ns && tsi_queue_resource_fits(runner, name);
+}
+
 static void
 take_tasks_back(struct tsi_queue *queue, struct tsi_queue_peer *runner, bool is_clean)
 {
@@ -199,9 +217,13 @@ tsi_queue_leave(struct tsi_queue *queue, uint32_t number, bool is_clean, uint64_
     }
     queue->now_ns = now_ns;
     tsi_map_remove(&queue->peers, number);
+    tsi_queue_process_leave(queue, peer);
     take_tasks_back(queue, peer, is_clean);
     withdraw_offers(queue, peer);
     tsi_queue_resource_leave(queue, peer);
+    if (peer->has_leased) {
+        tsi_queue_lease_leave(queue, number);
+    }
     if (peer->has_taken) {
         drop_takers(queue, number);
     }
@@ -219,8 +241,9 @@ bool
 tsi_queue_relies_on(const struct tsi_queue *queue, uint32_t number)
 {
     const struct tsi_queue_peer *peer = tsi_queue_find(&queue->peers, number);
-    if (peer == NULL || !peer->has_taken || peer->offers.count > 0) {
-        return peer != NULL && peer->offers.count > 0;
+    const bool is_needed = peer != NULL && (peer->offers.count > 0 || peer->has_leased);
+    if (peer == NULL || is_needed || !peer->has_taken) {
+        return is_needed;
     }
     for (const struct tsi_queue_task *task = TAILQ_FIRST(&queue->open); task != NULL;
          task = TAILQ_NEXT(task, of_queue)) {

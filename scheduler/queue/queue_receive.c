@@ -122,8 +122,11 @@ tell_state(struct tsi_queue *queue, struct tsi_queue_peer *caller, struct tsi_qu
 {
     struct tsi_queue_task *cause = find_cause(task);
     struct tsi_note note = {.kind = TSI_NOTE_STATE, .id = task->id, .number = task->state};
-    if (question == TSI_STATE_URGENT && cause->state == TESS_TICKET_READY &&
-        cause->verb == TSI_VERB_CALL) {
+    // A further runner would not help a call of a semaphore or of a bound function.
+    const bool is_ready = cause->state == TESS_TICKET_READY && cause->verb == TSI_VERB_CALL;
+    const bool needs_runner = is_ready && !cause->name->is_semaphore && !cause->name->is_bound;
+    note.number = is_ready && !needs_runner && cause == task ? TESS_TICKET_DELAYED : note.number;
+    if (question == TSI_STATE_URGENT && needs_runner) {
         tsi_queue_task_hurry(queue, cause);
     }
     if (question == TSI_STATE_PROGRESS) {
@@ -133,8 +136,7 @@ tell_state(struct tsi_queue *queue, struct tsi_queue_peer *caller, struct tsi_qu
                                           .count = task->progress.count};
         tsi_note_put(tsi_queue_peer_notes(queue, caller), &progress);
     }
-    if (cause->state == TESS_TICKET_READY && cause->verb == TSI_VERB_CALL &&
-        tsi_queue_resource_runners(queue, cause->name) == 0) {
+    if (needs_runner && tsi_queue_resource_runners(queue, cause->name) == 0) {
         note.number = TESS_TICKET_UNOFFERED;
         note.bytes = (const unsigned char *)cause->name->text;
         note.count = strlen(cause->name->text);
@@ -153,14 +155,15 @@ offer(struct tsi_queue *queue, struct tsi_queue_peer *runner, const struct tsi_n
         !tsi_vec_reserve(&runner->offers, 1)) {
         return false;
     }
-    for (size_t i = 0; i < runner->offers.count; i++) {
-        if (runner->offers.items[i] == name) {
-            return true;
-        }
+    if (tsi_queue_peer_offers(runner, name)) {
+        return true;
     }
     if (name->interval_ns != note->time_ns) {
         name->interval_ns = note->time_ns;
         name->next_start_ns = 0;
+    }
+    if (name->is_bound && runner->process != NULL) {
+        tsi_queue_near_offer(queue, runner);
     }
     tsi_queue_name_wake(queue, name);
     return tsi_vec_push(&name->runners, runner) && tsi_vec_push(&runner->offers, name);
@@ -250,7 +253,7 @@ take_about_task(struct tsi_queue *queue, struct tsi_queue_peer *peer, struct tsi
         tsi_queue_task_cancel(queue, task, (enum tsi_cancel)note->number, note->time_ns);
     } else if (note->kind == TSI_NOTE_RETURN && task->runner == peer &&
                tsi_queue_peer_relieve(queue, task)) {
-        tsi_queue_task_requeue(queue, task);
+        tsi_queue_task_postpone(queue, task, note->time_ns);
     }
 }
 
@@ -274,6 +277,10 @@ take_note(struct tsi_queue *queue, struct tsi_queue_peer *peer, const struct tsi
         return offer(queue, peer, note);
     case TSI_NOTE_RESOURCES:
         return tsi_queue_resource_join(queue, peer, note);
+    case TSI_NOTE_PROCESS:
+        return tsi_queue_process_join(queue, peer, note->id);
+    case TSI_NOTE_OBJECT:
+        return tsi_queue_process_hear(queue, peer, note);
     case TSI_NOTE_BUSY:
         peer->is_busy = note->number != 0;
         return true;

@@ -84,6 +84,12 @@ tsi_queue_resource_fits(const struct tsi_queue_peer *runner, const struct tsi_qu
            (runner->holder == NULL && covers(runner->stock, name->needs, true));
 }
 
+bool
+tsi_queue_resource_suits(const struct tsi_queue_peer *runner, const struct tsi_queue_name *name)
+{
+    return name->needs == NULL || covers(runner->stock, name->needs, false);
+}
+
 size_t
 tsi_queue_resource_runners(const struct tsi_queue *queue, const struct tsi_queue_name *name)
 {
@@ -93,7 +99,7 @@ tsi_queue_resource_runners(const struct tsi_queue *queue, const struct tsi_queue
     }
     size_t count = 0;
     for (size_t i = 0; offered != NULL && i < offered->runners.count; i++) {
-        count += covers(offered->runners.items[i]->stock, name->needs, false) ? 1 : 0;
+        count += tsi_queue_resource_suits(offered->runners.items[i], name) ? 1 : 0;
     }
     return count;
 }

@@ -2,8 +2,7 @@
 //
 // The policy. A runner gets tasks until it has two milliseconds of work, by what their function
 // has taken so far: short ones travel by hundreds, and none waits behind one that is known to be
-// long. Runners that have nothing are served first, and of those the one that has made a large
-// input of the task.
+// long. Runners that have nothing are served first.
 
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
@@ -19,6 +18,10 @@ enum { CROWDED_BYTES = 64 << 20 };
 
 // Timers ring late by so much; a rate above theirs is kept by starting several tasks at once.
 #define LATE_NS (2 * TSI_MILLISECOND)
+
+// Tasks with so many losses do not share a process, and look for another after this pause.
+enum { SUSPECT_LOSSES = 2 };
+#define SUSPECT_PAUSE_NS (100 * TSI_MILLISECOND)
 
 static const unsigned char none[] = {TESS_VALUE_NONE};
 static const struct tsi_note no_result = {.bytes = none, .count = sizeof none};
@@ -36,10 +39,12 @@ give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_name
     tsi_queue_value_put(task, notes);
     tsi_note_close(notes, start);
     tsi_queue_task_move(task, TESS_TICKET_RUNNING);
-    // Nothing is put behind a task that may be what killed a runner, or that holds resources.
-    task->cost_ns = name->duration_ns == 0 || task->losses > 0 || name->needs != NULL
-                        ? LOAD_NS
-                        : name->duration_ns + TASK_NS + BYTE_NS * (notes->count - start);
+    // Nothing is put behind a task that may be what killed a runner, or that holds resources. Nor
+    // behind a bound one, since calls that are returned would lose their order.
+    task->cost_ns =
+        name->duration_ns == 0 || task->losses > 0 || name->needs != NULL || name->is_bound
+            ? LOAD_NS
+            : name->duration_ns + TASK_NS + BYTE_NS * (notes->count - start);
     task->runner = runner;
     task->maker = runner->number;
     tsi_queue_resource_take(task);
@@ -66,8 +71,9 @@ is_indirect(const struct tsi_queue_name *name)
 static bool
 has_work(const struct tsi_queue *queue, const struct tsi_queue_name *name)
 {
-    return name->ready != NULL && (name->runners.count > 0 || is_indirect(name)) &&
-           !queue->is_draining;
+    return name->ready != NULL &&
+           (name->runners.count > 0 || is_indirect(name) || name->is_bound) &&
+           !name->is_semaphore && !queue->is_draining;
 }
 
 // The function whose next task is the most urgent of those that may start.
@@ -85,57 +91,126 @@ pick_function(const struct tsi_queue *queue)
     return best;
 }
 
-static bool
-may_take(const struct tsi_queue_peer *runner, const struct tsi_queue_name *name, uint64_t below_ns)
-{
-    return !runner->is_busy && runner->load_ns < below_ns && tsi_queue_resource_fits(runner, name);
-}
-
-static bool
-offers(const struct tsi_queue_peer *runner, const struct tsi_queue_name *offered)
-{
-    for (size_t i = 0; i < runner->offers.count; i++) {
-        if (runner->offers.items[i] == offered) {
-            return true;
-        }
-    }
-    return false;
-}
-
-// An idle runner that has made a stored input of the next task, and may still have it in memory.
-static struct tsi_queue_peer *
-pick_maker(const struct tsi_queue *queue, const struct tsi_queue_name *name,
-           const struct tsi_queue_name *offered)
-{
-    const struct tsi_queue_task *task = tsi_queue_first(name->ready);
-    for (size_t i = 0; i < task->input_count; i++) {
-        const struct tsi_queue_task *input = task->inputs[i].input;
-        struct tsi_queue_peer *runner =
-            input->value.has_kept ? tsi_queue_find(&queue->peers, input->maker) : NULL;
-        if (runner != NULL && may_take(runner, name, 1) && offers(runner, offered)) {
-            return runner;
-        }
-    }
-    return NULL;
-}
-
 static struct tsi_queue_peer *
 pick_runner(struct tsi_queue_name *name, const struct tsi_queue_name *offered, uint64_t below_ns)
 {
     const size_t count = offered->runners.count;
     for (size_t i = 0; i < count; i++) {
         struct tsi_queue_peer *runner = offered->runners.items[name->turn++ % count];
-        if (may_take(runner, name, below_ns)) {
+        if (tsi_queue_peer_may_take(runner, name, below_ns)) {
             return runner;
         }
     }
     return NULL;
 }
 
+// A task that may be what kills its process must not take the same others along each time.
+static bool
+would_join_suspect(const struct tsi_queue_task *task, const struct tsi_queue_peer *runner)
+{
+    if (task->losses < SUSPECT_LOSSES || runner->process == NULL) {
+        return false;
+    }
+    for (const struct tsi_queue_peer *other = TAILQ_FIRST(&runner->process->runners); other != NULL;
+         other = TAILQ_NEXT(other, of_process)) {
+        const struct tsi_queue_task *last = TAILQ_LAST(&other->tasks, tsi_queue_tasks);
+        if (other != runner && last != NULL && last->losses >= SUSPECT_LOSSES) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void
+start(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_name *offered,
+      struct tsi_queue_peer *runner)
+{
+    if (would_join_suspect(task, runner)) {
+        tsi_queue_task_postpone(queue, task, SUSPECT_PAUSE_NS);
+    } else {
+        give(queue, task, offered, runner);
+    }
+}
+
+// Returns false if the runner cannot take the first of these parked tasks.
+static bool
+start_parked(struct tsi_queue *queue, struct tsi_heap_node *parked, struct tsi_queue_peer *runner,
+             uint64_t below_ns)
+{
+    struct tsi_queue_task *task = tsi_queue_near_first(parked);
+    if (task == NULL || !tsi_queue_peer_may_take(runner, task->name, below_ns)) {
+        return false;
+    }
+    struct tsi_queue_name *offered =
+        is_indirect(task->name) ? tsi_queue_name_offered(queue, task->name) : task->name;
+    const bool is_offered = tsi_queue_peer_offers(runner, offered);
+    if (is_offered) {
+        start(queue, task, offered, runner);
+    }
+    return is_offered;
+}
+
+static void
+fill_awaited(struct tsi_queue *queue, uint64_t below_ns)
+{
+    struct tsi_queue_process *next;
+    for (struct tsi_queue_process *process = LIST_FIRST(&queue->awaited); process != NULL;
+         process = next) {
+        bool has_parked = false;
+        next = LIST_NEXT(process, of_awaited);
+        for (struct tsi_queue_peer *runner = TAILQ_FIRST(&process->runners); runner != NULL;
+             runner = TAILQ_NEXT(runner, of_process)) {
+            while (start_parked(queue, runner->parked, runner, below_ns) ||
+                   start_parked(queue, process->parked, runner, below_ns)) {
+            }
+            has_parked = has_parked || runner->parked != NULL;
+        }
+        if (!has_parked && process->parked == NULL) {
+            process->is_awaited = false;
+            LIST_REMOVE(process, of_awaited);
+        }
+    }
+}
+
+// Returns false if no runner can take the first task of the name.
+static bool
+start_first(struct tsi_queue *queue, struct tsi_queue_name *name, struct tsi_queue_name *offered,
+            uint64_t below_ns)
+{
+    struct tsi_queue_task *task = tsi_queue_first(name->ready);
+    struct tsi_queue_peer *runner = pick_runner(name, offered, below_ns);
+    if (runner == NULL && (offered = tsi_queue_name_overflow(queue, name)) != NULL) {
+        runner = pick_runner(name, offered, below_ns);
+    }
+    if (runner == NULL) {
+        return false;
+    }
+    if (queue->objects.count > 0 && name->preferred == NULL) {
+        runner = tsi_queue_near_choose(queue, task, offered, runner, below_ns);
+    }
+    if (runner != NULL) {
+        start(queue, task, offered, runner);
+    }
+    return true;
+}
+
+static void
+start_bound(struct tsi_queue *queue, struct tsi_queue_name *name)
+{
+    struct tsi_queue_task *task = tsi_queue_first(name->ready);
+    struct tsi_queue_peer *runner = tsi_queue_near_bind(queue, task);
+    if (runner != NULL) {
+        give(queue, task, name, runner);
+    }
+}
+
 static void
 fill_runners(struct tsi_queue *queue, uint64_t below_ns)
 {
     struct tsi_queue_name *name;
+    if (!queue->is_draining) {
+        fill_awaited(queue, below_ns);
+    }
     for (name = TAILQ_FIRST(&queue->active); name != NULL; name = TAILQ_NEXT(name, of_active)) {
         name->is_exhausted = false;
     }
@@ -145,21 +220,13 @@ fill_runners(struct tsi_queue *queue, uint64_t below_ns)
         if (offered == NULL) {
             name->is_exhausted = true;
             name->impatient_ns = 0;
-            continue;
-        }
-        if (offered->next_start_ns > queue->now_ns) {
+        } else if (offered->next_start_ns > queue->now_ns) {
             name->next_start_ns = offered->next_start_ns; // they share a rate limit
-            continue;
+        } else if (name->is_bound) {
+            start_bound(queue, name);
+        } else {
+            name->is_exhausted = !start_first(queue, name, offered, below_ns);
         }
-        struct tsi_queue_peer *runner = pick_maker(queue, name, offered);
-        runner = runner != NULL ? runner : pick_runner(name, offered, below_ns);
-        if (runner == NULL && (offered = tsi_queue_name_overflow(queue, name)) != NULL) {
-            runner = pick_runner(name, offered, below_ns);
-        }
-        if (runner != NULL) {
-            give(queue, tsi_queue_first(name->ready), offered, runner);
-        }
-        name->is_exhausted = runner == NULL;
     }
 }
 
@@ -204,6 +271,9 @@ sift_names(struct tsi_queue *queue)
     struct tsi_queue_name *next;
     for (struct tsi_queue_name *name = TAILQ_FIRST(&queue->active); name != NULL; name = next) {
         tsi_queue_match(queue, name);
+        if (name->is_semaphore) {
+            tsi_queue_lease_serve(queue, name);
+        }
         next = TAILQ_NEXT(name, of_active);
         if (!has_work(queue, name)) {
             tsi_queue_name_rest(queue, name);
@@ -234,7 +304,12 @@ tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns)
 {
     queue->now_ns = now_ns;
     while (queue->delayed != NULL && queue->delayed->key <= now_ns) {
-        tsi_queue_task_place(queue, tsi_queue_first(queue->delayed));
+        struct tsi_queue_task *task = tsi_queue_first(queue->delayed);
+        if (task->state == TESS_TICKET_READY) {
+            tsi_queue_near_time_out(queue, task);
+        } else {
+            tsi_queue_task_place(queue, task);
+        }
     }
     tsi_queue_result_expire(queue);
     (void)tsi_queue_result_make_room(queue, 0);

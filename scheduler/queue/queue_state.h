@@ -3,6 +3,8 @@
 // What the files of the queue's core share: queue_receive.c takes notes in, queue_task.c is the
 // life of a task, queue_run.c the policy, queue_peer.c gives notes out, queue_name.c keeps names,
 // queue_result.c decides how long results stay, queue_journal.c what outlives the process.
+// queue_process.c knows where objects are, queue_near.c sends calls there, and queue_lease.c is the
+// semaphores.
 //
 //     BLOCKED ──► DELAYED ──► READY ──► RUNNING ──► ENDED      any state may go to ENDED
 //                    ▲          ▲──────────┤ its runner left or returned it
@@ -42,11 +44,13 @@ struct tsi_queue_edge {
 
 struct tsi_queue_task {
     struct tsi_heap_node node; // the first member; `order` is that in which tasks came
+    struct tsi_heap_node near; // among the calls that are parked with it
     uint64_t id;
     tess_ticket_state state;
     tess_status status; // once it has ended
     uint8_t verb;
     bool is_forgotten;
+    bool is_output;  // its name is one of python/tessera/_distributed/client/remote_output.py
     bool is_leaving; // its result goes as soon as nobody holds it
     bool is_revoked; // while a runner had it: it is not given out again
     uint32_t pins;
@@ -72,12 +76,19 @@ struct tsi_queue_task {
     struct tsi_queue_edge inputs[];
 };
 
+struct tsi_queue_lease {
+    uint64_t id;
+    uint32_t holder; // a peer
+};
+
 // A function, a queue of messages, or the place of a published value: `verb` is CALL, SEND,
 // PUBLISH.
 struct tsi_queue_name {
     uint64_t key;
     uint8_t verb;
     bool is_pickled;   // its calls name their own function
+    bool is_bound;     // its calls run only where their first object is
+    bool is_semaphore; // the queue answers its calls
     bool is_active;    // in the list of those to be looked at
     bool keeps_counts; // it has failed on a runner
     bool is_exhausted; // no runner takes its next task in this pass
@@ -86,6 +97,7 @@ struct tsi_queue_name {
     struct tsi_heap_node *ready;
     struct tsi_heap_node *takers;
     TSI_VEC(struct tsi_queue_peer *) runners;
+    TSI_VEC(struct tsi_queue_lease) leases; // the oldest first
     struct tsi_amounts *needs; // of each call; NULL: nothing. It then has no runners of its own.
     const char *function;      // what runners offer: `text` without the needs
     const char *preferred;     // the worker or runner that its calls prefer, or NULL
@@ -110,10 +122,23 @@ struct tsi_queue_stock {
     LIST_HEAD(, tsi_queue_peer) runners;
 };
 
+// Runners that share their objects, and that die together.
+struct tsi_queue_process {
+    uint64_t id;
+    TAILQ_HEAD(, tsi_queue_peer) runners; // in the order in which they joined
+    struct tsi_heap_node *parked;
+    bool is_awaited; // calls have been parked at it or at its runners
+    LIST_ENTRY(tsi_queue_process) of_awaited;
+    uint64_t weighing; // of the queue, to which the next two belong
+    uint64_t weight;   // the bytes that it has of a task's objects
+    struct tsi_queue_process *next_weighed;
+};
+
 struct tsi_queue_peer {
     uint32_t number;
     bool has_news;
     bool has_taken; // it has submitted a RECEIVE or LOOKUP
+    bool has_leased;
     bool is_busy;
     LIST_ENTRY(tsi_queue_peer) of_news;
     struct tsi_put notes;
@@ -122,7 +147,10 @@ struct tsi_queue_peer {
     TSI_VEC(struct tsi_queue_name *) offers;
     struct tsi_queue_tasks tasks; // that it has, in order
     uint64_t load_ns;
-    uint64_t first_since_ns;       // when the first of these became the first
+    uint64_t first_since_ns;           // when the first of these became the first
+    struct tsi_queue_process *process; // NULL: none
+    TAILQ_ENTRY(tsi_queue_peer) of_process;
+    struct tsi_heap_node *parked;  // calls of the bound function that it offers
     struct tsi_queue_stock *stock; // NULL: none
     LIST_ENTRY(tsi_queue_peer) of_stock;
     const struct tsi_queue_task *holder; // the one of its tasks that holds resources, or NULL
@@ -135,11 +163,15 @@ struct tsi_queue {
     uint64_t next_order;
     uint64_t excuses_until_ns; // runners that die before are not held against their tasks
     bool is_draining;
-    struct tsi_map tasks;             // by id
-    struct tsi_map names;             // by key
-    struct tsi_map peers;             // by number
-    struct tsi_map stocks;            // by id
-    struct tsi_map kept;              // by token: how often values have it
+    struct tsi_map tasks;     // by id
+    struct tsi_map names;     // by key
+    struct tsi_map peers;     // by number
+    struct tsi_map stocks;    // by id
+    struct tsi_map kept;      // by token: how often values have it
+    struct tsi_map processes; // by id
+    struct tsi_map objects;   // by token
+    uint64_t weighings;
+    LIST_HEAD(, tsi_queue_process) awaited;
     struct tsi_queue_tasks open;      // in the order in which they came
     struct tsi_queue_tasks ended;     // and are not forgotten, the oldest first
     struct tsi_queue_tasks leaving;   // have ended, and wait for their holders to let go
@@ -197,12 +229,16 @@ tess_status tsi_queue_task_submit(struct tsi_queue *queue, const struct tsi_note
 tess_status tsi_queue_task_store(struct tsi_queue *queue, const struct tsi_note *note);
 // Takes a REPLACED. False if it is malformed.
 bool tsi_queue_task_replace(struct tsi_queue *queue, const struct tsi_note *note);
-// The one place that changes a state; the task leaves its heap.
+// The one place that changes a state; the task leaves its heaps.
 void tsi_queue_task_move(struct tsi_queue_task *task, tess_ticket_state state);
 // Makes a task that has its inputs DELAYED or READY.
 void tsi_queue_task_place(struct tsi_queue *queue, struct tsi_queue_task *task);
 // The same for one that its runner has not finished, unless it was revoked: then it ends.
 void tsi_queue_task_requeue(struct tsi_queue *queue, struct tsi_queue_task *task);
+// The same for one that shall not start for `pause_ns`.
+void tsi_queue_task_postpone(struct tsi_queue *queue, struct tsi_queue_task *task,
+                             uint64_t pause_ns);
+
 // Does what a CANCEL asks for; the task may be gone afterwards.
 void tsi_queue_task_cancel(struct tsi_queue *queue, struct tsi_queue_task *task,
                            enum tsi_cancel how, uint64_t grace_ns);
@@ -246,6 +282,60 @@ void tsi_queue_peer_tell(struct tsi_queue *queue, uint32_t number, struct tsi_qu
 bool tsi_queue_peer_relieve(struct tsi_queue *queue, struct tsi_queue_task *task);
 void tsi_queue_peer_free(struct tsi_queue_peer *peer);
 
+bool tsi_queue_peer_offers(const struct tsi_queue_peer *runner,
+                           const struct tsi_queue_name *offered);
+
+// Whether the runner has less work than `below_ns`, and what a call of this name needs.
+bool tsi_queue_peer_may_take(const struct tsi_queue_peer *runner, const struct tsi_queue_name *name,
+                             uint64_t below_ns);
+
+// queue_process.c
+
+// These take a PROCESS and an OBJECT. False when memory is out.
+bool tsi_queue_process_join(struct tsi_queue *queue, struct tsi_queue_peer *runner, uint64_t id);
+bool tsi_queue_process_hear(struct tsi_queue *queue, const struct tsi_queue_peer *runner,
+                            const struct tsi_note *note);
+void tsi_queue_process_leave(struct tsi_queue *queue, struct tsi_queue_peer *runner);
+void tsi_queue_process_fini(struct tsi_queue *queue);
+
+// No value has this token any more.
+void tsi_queue_process_release(struct tsi_queue *queue, uint64_t token);
+
+// Steps through the holders of an object, from `*at` = 0; NULL at the end.
+struct tsi_queue_process *tsi_queue_process_next(const struct tsi_queue *queue, uint64_t token,
+                                                 size_t *at);
+
+// Lists the processes that hold objects of a READY task, by `next_weighed`, and sets their weights.
+struct tsi_queue_process *tsi_queue_process_weigh(struct tsi_queue *queue,
+                                                  const struct tsi_queue_task *task);
+
+// queue_near.c
+
+// Return the runner for the first task of a name, or NULL if the task has left that heap. The first
+// is for bound functions. For the others, `any` is a runner that could take the task.
+struct tsi_queue_peer *tsi_queue_near_bind(struct tsi_queue *queue, struct tsi_queue_task *task);
+struct tsi_queue_peer *tsi_queue_near_choose(struct tsi_queue *queue, struct tsi_queue_task *task,
+                                             const struct tsi_queue_name *offered,
+                                             struct tsi_queue_peer *any, uint64_t below_ns);
+
+// The first task of a heap of parked ones, or NULL.
+struct tsi_queue_task *tsi_queue_near_first(struct tsi_heap_node *parked);
+
+// A parked task has waited long enough, and becomes the last of its name as well.
+void tsi_queue_near_time_out(struct tsi_queue *queue, struct tsi_queue_task *task);
+
+// The runner, which has a process, has begun to offer a bound function.
+void tsi_queue_near_offer(struct tsi_queue *queue, const struct tsi_queue_peer *runner);
+
+// The runner has just left its process.
+void tsi_queue_near_leave(struct tsi_queue *queue, struct tsi_queue_peer *runner);
+
+// queue_lease.c
+
+// Answers the calls of a semaphore that need not wait.
+void tsi_queue_lease_serve(struct tsi_queue *queue, struct tsi_queue_name *name);
+void tsi_queue_lease_leave(struct tsi_queue *queue, uint32_t peer);
+
 // queue_resource.c
 
 // Reads the needs at the start of a name, and returns the rest; `text` itself if there are none.
@@ -257,6 +347,10 @@ void tsi_queue_resource_leave(struct tsi_queue *queue, struct tsi_queue_peer *ru
 // Whether the runner has what a call of this name needs now.
 bool tsi_queue_resource_fits(const struct tsi_queue_peer *runner,
                              const struct tsi_queue_name *name);
+// Whether it would have that if its worker were idle.
+bool tsi_queue_resource_suits(const struct tsi_queue_peer *runner,
+                              const struct tsi_queue_name *name);
+
 // How many runners could take a call of this name if they were idle.
 size_t tsi_queue_resource_runners(const struct tsi_queue *queue, const struct tsi_queue_name *name);
 // Called when a task has got its runner, and before it loses it.

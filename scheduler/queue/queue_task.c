@@ -3,6 +3,8 @@
 // The life of a task. Inputs are always older than their user, so there are no cycles. A failure
 // goes from task to user by a list and not by recursion: a chain may be a million long.
 
+#include <string.h>
+
 #include "engine/base/check.h"
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
@@ -24,6 +26,7 @@ tsi_queue_task_unpin(struct tsi_queue *queue, struct tsi_queue_task *task)
         tsi_queue_value_fini(queue, &task->value);
         tsi_vec_fini(&task->more_watchers);
         queue->stats.tasks--;
+        queue->stats.output -= task->is_output;
         queue->stats.bytes -= record_bytes(task->input_count);
         tsi_free(task);
     }
@@ -48,6 +51,7 @@ void
 tsi_queue_task_move(struct tsi_queue_task *task, tess_ticket_state state)
 {
     tsi_heap_remove(&task->node);
+    tsi_heap_remove(&task->near);
     task->name->counts[task->state]--;
     if (state != TESS_TICKET_ENDED) {
         task->name->counts[state]++;
@@ -81,6 +85,13 @@ tsi_queue_task_requeue(struct tsi_queue *queue, struct tsi_queue_task *task)
     }
 }
 
+void
+tsi_queue_task_postpone(struct tsi_queue *queue, struct tsi_queue_task *task, uint64_t pause_ns)
+{
+    task->due_ns = tsi_saturate_add(queue->now_ns, pause_ns);
+    tsi_queue_task_requeue(queue, task);
+}
+
 // Only the runner knows whether it has begun a task. It may still run one that has ended here.
 void
 tsi_queue_task_cancel(struct tsi_queue *queue, struct tsi_queue_task *task, enum tsi_cancel how,
@@ -106,6 +117,7 @@ tsi_queue_task_hurry(struct tsi_queue *queue, struct tsi_queue_task *task)
     task->node.key = 0;
     task->node.order = UINT64_MAX - queue->next_order++;
     tsi_heap_push(&task->name->ready, &task->node);
+    tsi_queue_name_wake(queue, task->name);
 }
 
 struct tsi_note
@@ -334,6 +346,8 @@ tsi_queue_task_submit(struct tsi_queue *queue, const struct tsi_note *note)
     task->verb = order.verb;
     task->options = order.options;
     task->name = name;
+    task->is_output = strncmp(name->text, "tessera.output", strlen("tessera.output")) == 0;
+    queue->stats.output += task->is_output;
     task->value = value;
     if (!tsi_verb_takes(order.verb)) {
         tsi_queue_write(queue, *note);

@@ -17,6 +17,9 @@ count_kept(struct tsi_queue *queue, const struct tsi_queue_value *value, bool is
         } else if (is_held ? tsi_map_put(&queue->kept, token, 1)
                            : tsi_map_remove(&queue->kept, token)) {
             queue->config.on_kept(queue->config.context, token, is_held);
+            if (!is_held) {
+                tsi_queue_process_release(queue, token);
+            }
         }
     }
 }

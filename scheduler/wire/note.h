@@ -22,7 +22,7 @@ enum tsi_note_kind {
     TSI_NOTE_RESULT, // runner, journal, to callers: status; time taken and value, or pause and text
     TSI_NOTE_OFFER,  // runner: a name, and the time between two starts
     TSI_NOTE_RUN,    // to a runner: retries so far, an order without tickets
-    TSI_NOTE_RETURN, // runner: it has not begun this task, and will not
+    TSI_NOTE_RETURN, // runner: it has not begun this task; the pause before another try
     TSI_NOTE_BUSY,   // runner: 1 if it wants no tasks for now, else 0
     TSI_NOTE_ACK,    // to all: `id` more bytes of their notes are taken in
     TSI_NOTE_RETRY,  // journal: retries so far, and the time of the next
@@ -34,7 +34,13 @@ enum tsi_note_kind {
     TSI_NOTE_PROGRESS,  // caller, and to one that asks: a value that an open task carries
     TSI_NOTE_RESOURCES, // runner: the amounts that it shares with all runners that give this `id`
     TSI_NOTE_REPLACED, // caller, journal: another value for the result of a task that has succeeded
+    TSI_NOTE_PROCESS,  // runner: it shares its memory with all runners that give this `id`
+    TSI_NOTE_OBJECT, // runner: 1 if its process has the object of this token, else 0, and its size;
+                     // to a runner: nobody needs that object any more
 };
+
+// The size of an object that cannot leave its process.
+#define TSI_OBJECT_PINNED UINT64_MAX
 
 // The number of a CANCEL.
 enum tsi_cancel { TSI_CANCEL_USUAL, TSI_CANCEL_TERMINATE, TSI_CANCEL_UNSTARTED };
