@@ -176,7 +176,7 @@ def main():
     np, da = need("numpy", MODULE)
     if PLACE:
         need("cloudpickle")
-    options = {"allow_pickle": True} if IS_TESSERA else {}
+    options = {"run_calls": "threads"} if IS_TESSERA else {}
     if PLACE == "encrypted":
         os.environ["TESSERA_SHARE_MEMORY"] = "0"
         options |= {"host": "127.0.0.1"} if IS_TESSERA else {"security": True}

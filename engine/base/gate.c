@@ -109,6 +109,17 @@ tsi_gate_enter(struct tsi_gate *gate, bool is_extra, const atomic_bool *cancelle
     take_permit(gate);
 }
 
+bool
+tsi_gate_try(struct tsi_gate *gate)
+{
+    pthread_mutex_lock(&gate->lock);
+    const bool is_free = gate->free > 0;
+    gate->free -= is_free ? 1 : 0;
+    pthread_mutex_unlock(&gate->lock);
+    entered.gate = is_free ? gate : NULL;
+    return is_free;
+}
+
 void
 tsi_gate_leave(void)
 {

@@ -34,6 +34,9 @@ void tsi_gate_fini(struct tsi_gate *gate);
 void tsi_gate_enter(struct tsi_gate *gate, bool is_extra, const atomic_bool *cancelled);
 void tsi_gate_leave(void);
 
+// Enters the gate if that needs no wait. The thread must not pause then.
+bool tsi_gate_try(struct tsi_gate *gate);
+
 // These enclose a wait, and may be nested. They do nothing on a thread that has entered no gate.
 void tsi_gate_pause(void);
 void tsi_gate_resume(void);

@@ -55,6 +55,7 @@ new_job(struct tsi_remote *remote, struct tess_future *future)
     if (getrandom(&job->token, sizeof job->token, 0) != (ssize_t)sizeof job->token) {
         job->token = tsi_clock_wall_ns() ^ (uint64_t)getpid() << 40 ^ (uintptr_t)job;
     }
+    job->token &= INT64_MAX; // the other tokens name objects (engine/task/objects.h)
     job->future = future;
     job->delivered =
         tsi_calloc((size_t)future->plan.program->task_count / 64 + 1, sizeof *job->delivered);

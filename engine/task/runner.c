@@ -10,12 +10,13 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/saturate.h"
+#include "engine/task/objects.h"
 #include "engine/task/runner_state.h"
 
 #define PATIENCE_NS (60 * TSI_SECOND)
 
-static void
-tell(struct tsi_runner *runner, struct tsi_note note)
+void
+tsi_runner_tell(struct tsi_runner *runner, struct tsi_note note)
 {
     if (tsi_channel_put(&runner->channel, note, NULL, NULL, NULL) != TESS_OK) {
         runner->has_lost_note = true;
@@ -38,7 +39,8 @@ tsi_runner_set_busy(struct tsi_runner *runner, bool is_busy)
     if (runner->is_busy != is_busy) {
         show_busy(runner, is_busy);
         runner->is_busy = is_busy;
-        tell(runner, (struct tsi_note){.kind = TSI_NOTE_BUSY, .number = is_busy ? 1 : 0});
+        tsi_runner_tell(runner,
+                        (struct tsi_note){.kind = TSI_NOTE_BUSY, .number = is_busy ? 1 : 0});
     }
 }
 
@@ -48,8 +50,19 @@ tsi_runner_return_waiting(struct tsi_runner *runner)
     struct tsi_runner_job *job;
     while ((job = STAILQ_FIRST(&runner->waiting)) != NULL) {
         STAILQ_REMOVE_HEAD(&runner->waiting, of_runner);
-        tell(runner, (struct tsi_note){.kind = TSI_NOTE_RETURN, .id = job->request.id});
+        tsi_runner_tell(runner, (struct tsi_note){.kind = TSI_NOTE_RETURN, .id = job->request.id});
         tsi_free(job);
+    }
+}
+
+void
+tsi_runner_return_job(struct tsi_runner_job *job, uint64_t pause_ns)
+{
+    if (!job->has_ended) {
+        tsi_runner_tell(
+            job->runner,
+            (struct tsi_note){.kind = TSI_NOTE_RETURN, .id = job->request.id, .time_ns = pause_ns});
+        job->has_ended = true;
     }
 }
 
@@ -66,7 +79,7 @@ tsi_runner_end_badly(struct tsi_runner_job *job, tess_status status, const char 
         note.time_ns = pause_ms * TSI_MILLISECOND;
         tsi_runner_log_failure(job->offer->name, &job->request, &job->options,
                                (tess_status)note.number, text);
-        tell(job->runner, note);
+        tsi_runner_tell(job->runner, note);
         job->has_ended = true;
     }
 }
@@ -101,7 +114,8 @@ end_well(struct tsi_runner_job *job, const tess_value *result)
         return error.status;
     }
     job->has_ended = true;
-    if (has_kept) {
+    tsi_runner_tell_objects(job);
+    if (tsi_runner_has_arrays(result)) {
         tsi_channel_sync(channel, PATIENCE_NS);
     }
     return TESS_OK;
@@ -146,10 +160,10 @@ tell_resources(struct tsi_runner *runner)
     char *amounts = NULL;
     const uint64_t id = text != NULL ? strtoull(text, &amounts, 16) : 0;
     if (amounts != NULL && *amounts == ' ') {
-        tell(runner, (struct tsi_note){.kind = TSI_NOTE_RESOURCES,
-                                       .id = id,
-                                       .bytes = (const unsigned char *)amounts,
-                                       .count = strlen(amounts)});
+        tsi_runner_tell(runner, (struct tsi_note){.kind = TSI_NOTE_RESOURCES,
+                                                  .id = id,
+                                                  .bytes = (const unsigned char *)amounts,
+                                                  .count = strlen(amounts)});
     }
 }
 
@@ -158,19 +172,23 @@ static void
 join(void *context, bool is_first)
 {
     struct tsi_runner *runner = context;
-    (void)is_first;
     tsi_runner_return_waiting(runner);
     runner->is_busy = runner->current != NULL || runner->is_stopping;
     show_busy(runner, runner->is_busy);
-    tell(runner, (struct tsi_note){.kind = TSI_NOTE_BUSY, .number = runner->is_busy ? 1 : 0});
+    tsi_runner_tell(runner,
+                    (struct tsi_note){.kind = TSI_NOTE_BUSY, .number = runner->is_busy ? 1 : 0});
     tell_resources(runner);
+    if (runner->offer_count > 0 &&
+        tsi_runner_is_pickled(&runner->offers[runner->offer_count - 1])) {
+        tsi_runner_tell_process(runner, is_first);
+    }
     for (size_t i = 0; i < runner->offer_count; i++) {
         const tess_offer *offer = &runner->offers[i];
-        tell(runner,
-             (struct tsi_note){.kind = TSI_NOTE_OFFER,
-                               .time_ns = offer->rate > 0 ? (uint64_t)(1e9 / offer->rate) : 0,
-                               .bytes = (const unsigned char *)offer->name,
-                               .count = strlen(offer->name) + 1});
+        tsi_runner_tell(runner, (struct tsi_note){
+                                    .kind = TSI_NOTE_OFFER,
+                                    .time_ns = offer->rate > 0 ? (uint64_t)(1e9 / offer->rate) : 0,
+                                    .bytes = (const unsigned char *)offer->name,
+                                    .count = strlen(offer->name) + 1});
     }
 }
 
@@ -196,8 +214,9 @@ take_task(struct tsi_runner *runner, const struct tsi_note *note)
     struct tsi_runner_job *job =
         offer != NULL ? tsi_alloc(sizeof *job + tsi_take_left(&take)) : NULL;
     if (job == NULL) {
-        tell(runner, tsi_note_failure(note->id, offer != NULL ? TESS_ENOMEM : TESS_EPROTOCOL,
-                                      "the runner cannot take the task"));
+        tsi_runner_tell(runner,
+                        tsi_note_failure(note->id, offer != NULL ? TESS_ENOMEM : TESS_EPROTOCOL,
+                                         "the runner cannot take the task"));
         return;
     }
     *job = (struct tsi_runner_job){.request = {.id = note->id,
@@ -207,6 +226,8 @@ take_task(struct tsi_runner *runner, const struct tsi_note *note)
                                                .fail = fail,
                                                .is_cancelled = is_cancelled,
                                                .is_queue_crowded = note->time_ns != 0},
+                                   .calls = &tsi_runner_request_calls,
+                                   .is_waiting = tsi_runner_is_pickled(offer),
                                    .runner = runner,
                                    .offer = offer,
                                    .options = order.options,
@@ -242,6 +263,8 @@ hear(void *context, const struct tsi_note *note)
         runner->is_stopping = runner->is_stopping || runner->is_sentinel;
     } else if (note->kind == TSI_NOTE_CANCEL) {
         cancel(runner, note);
+    } else if (note->kind == TSI_NOTE_OBJECT) {
+        tsi_objects_release(note->id);
     }
 }
 
@@ -277,7 +300,9 @@ run_first(struct tsi_runner *runner)
     } else {
         tsi_runner_end_badly(job, status, tess_status_text(status), job->request.pause_ms);
     }
+    tsi_runner_tell_objects(job);
     runner->current = NULL;
+    tsi_vec_fini(&job->objects);
     tsi_free(job);
     end_busy(runner);
     tsi_channel_wake(&runner->channel);

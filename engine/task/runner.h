@@ -61,6 +61,13 @@ enum { TSI_RUNNER_STOP_FD = 3 };
 #define TSI_RUNNER_WORKER "TESSERA_RUNNER_WORKER"
 #define TSI_RUNNER_MEMORY "TESSERA_RUNNER_MEMORY"
 
+// The scheduler of a worker that allows pickle, in that worker's own process.
+#define TSI_RUNNER_SCHEDULER "TESSERA_RUNNER_SCHEDULER"
+
+// A worker that runs pickled calls on its own threads has a runner's name, resources and memory
+// too. This variable gives the numbers of its threads and of its Python runners, as "4/0".
+#define TSI_RUNNER_THREADS "TESSERA_RUNNER_THREADS"
+
 // Makes this process log in the format of its worker.
 void tsi_runner_log_setup(void);
 

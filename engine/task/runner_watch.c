@@ -13,6 +13,10 @@
 #include "engine/task/runner_state.h"
 
 #define LOOK_NS (20 * TSI_MILLISECOND)
+// How long a call may wait for its interpreter. That doubles with each call that is returned, so
+// that calls do not starve between long functions on chunks.
+#define BEGIN_NS (500 * TSI_MILLISECOND)
+enum { DOUBLINGS_MAX = 16 };
 #define STOP_LOOK_NS (100 * TSI_MILLISECOND)
 
 static atomic_bool is_over_memory;
@@ -75,6 +79,9 @@ void
 tsi_runner_doom(struct tsi_runner_job *job, uint64_t exit_ns)
 {
     job->is_cancelled = true;
+    if (job->terminated_ns == 0) {
+        job->terminated_ns = tsi_clock_ns();
+    }
     job->exit_ns = exit_ns < job->exit_ns ? exit_ns : job->exit_ns;
 }
 
@@ -103,12 +110,16 @@ watch_limits(struct tsi_runner *runner, struct tsi_runner_job *job, uint64_t now
     }
 }
 
-// Python cannot interrupt a pickled call, so one that is cancelled would hold up its worker's stop.
-static bool
-is_useless(const struct tsi_runner_job *job)
+static void
+watch_pickled(struct tsi_runner *runner, struct tsi_runner_job *job, uint64_t now)
 {
-    return job != NULL && job->is_cancelled &&
-           strncmp(job->offer->name, TSI_RUNNER_PICKLED, strlen(TSI_RUNNER_PICKLED)) == 0;
+    if (job->is_waiting && !job->has_ended && now > job->start_ns + (BEGIN_NS << runner->returns)) {
+        tsi_runner_return_job(job, 0);
+        runner->returns += runner->returns < DOUBLINGS_MAX ? 1 : 0;
+    }
+    if (runner->is_stopping && job->is_cancelled) { // it would hold up its worker for nothing
+        tsi_runner_doom(job, now + TSI_RUNNER_GRACE_NS);
+    }
 }
 
 // A substitute must not take along the task that it stands in for, so it leaves the exit to the
@@ -122,12 +133,12 @@ exit_if_due(const struct tsi_runner *runner, uint64_t now)
     const bool is_heard = channel->acked == channel->notes.count || channel->alone_since_ns != 0;
     const bool is_spent = is_over_memory || (first == runner && overdue > 0);
     const bool is_due = is_heard && (job != NULL ? now >= job->exit_ns : is_spent);
-    if (!is_due && !(runner->is_stopping && is_useless(job))) {
+    if (!is_due) {
         return;
     }
     if (first == NULL || first == runner || is_over_memory) {
         tsi_process_kill_descendants(getpid());
-        _exit(runner->is_stopping && is_useless(job) ? EXIT_SUCCESS : TSI_RUNNER_EXIT_ENDED);
+        _exit(TSI_RUNNER_EXIT_ENDED);
     }
     if (job != NULL && !job->is_overdue) {
         job->is_overdue = true;
@@ -149,6 +160,9 @@ tsi_runner_turn(void *context, uint64_t now)
     }
     if (runner->current != NULL) {
         watch_limits(runner, runner->current, now);
+    }
+    if (runner->current != NULL && tsi_runner_is_pickled(runner->current->offer)) {
+        watch_pickled(runner, runner->current, now);
     }
     if (runner->is_busy) {
         tsi_runner_return_waiting(runner);

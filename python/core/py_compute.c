@@ -5,7 +5,7 @@
 
 #include <poll.h>
 
-#include "python/core/py.h"
+#include "python/core/py_calls.h"
 
 // How long a compute is waited for in the library, which is quicker than by a descriptor, and how
 // often a longer one looks for signals and tells its progress.
@@ -106,6 +106,7 @@ wait_long(struct tsi_py_session *home, PyObject *progress, tess_future *future)
     struct pollfd ended = {.fd = tess_future_fd(future), .events = POLLIN};
     bool goes_on = true;
     PyThread_release_lock(home->lock);
+    tsi_py_calls_pause();
     while (goes_on && ended.revents == 0) {
         Py_BEGIN_ALLOW_THREADS poll(&ended, 1, TURN_MS);
         Py_END_ALLOW_THREADS goes_on = PyErr_CheckSignals() == 0;

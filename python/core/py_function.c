@@ -9,6 +9,7 @@
 
 #include "engine/base/reads.h"
 #include "python/core/py_box.h"
+#include "python/core/py_calls.h"
 #include "python/core/py_interrupt.h"
 
 // After Python.h, which has to be the first.
@@ -164,6 +165,12 @@ describe_exception(void)
     return text;
 }
 
+static bool
+has_ended(const void *task)
+{
+    return ((const tess_task *)task)->is_cancelled(task);
+}
+
 // The task's `user` names the function of tessera.array._functions.execution that runs a stage.
 // That returns None, or why the task failed.
 static tess_status
@@ -172,7 +179,7 @@ run_task(tess_task *task)
     keep_thread_state();
     const PyGILState_STATE gil = PyGILState_Ensure();
     struct tsi_py_interruptible interruptible;
-    tsi_py_interrupt_enter(&interruptible, task);
+    tsi_py_interrupt_enter(&interruptible, TSI_PY_INTERRUPT_FUNCTION, has_ended, task);
     tess_task *outer_task = own_task;
     own_task = task;
     tasks_running++;
@@ -273,7 +280,8 @@ tsi_py_function_init(PyObject *module)
     }
     tsi_py_interrupt_init();
     (void)pthread_atfork(NULL, NULL, forget_tasks);
-    if (PyModule_AddFunctions(module, methods) < 0 || tsi_py_box_init(module) < 0) {
+    if (PyModule_AddFunctions(module, methods) < 0 || tsi_py_box_init(module) < 0 ||
+        tsi_py_calls_init(module) < 0) {
         return -1;
     }
     PyObject *capsule = PyCapsule_New(&of_worker, "tessera._core.worker_function", NULL);

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Interrupts Python functions on chunks whose compute has ended.
+// Interrupts Python functions on chunks whose compute has ended, and calls that were terminated.
 //
 // A thread watches while any of them runs. It raises KeyboardInterrupt in a function that outlives
 // its compute, and does so again every half second. Python delivers that only between two
 // instructions, so from the second time on the programs that the function's thread has started, and
 // may be waiting for, are killed.
+//
+// A call is interrupted at once, and its programs are killed with that. It then has five seconds to
+// clean up before the next interruption.
 //
 // The GIL is taken before the lock of the list, never after it.
 
@@ -13,34 +16,43 @@
 
 #include <poll.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/process.h"
 #include "engine/base/thread.h"
 
-enum { LOOK_MS = 100, LOOKS_BETWEEN = 5 };
+enum { LOOK_MS = 100, FUNCTION_LOOKS = 5, CALL_LOOKS = 50 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static LIST_HEAD(, tsi_py_interruptible) running;
 static bool is_watched;
+static _Atomic uint64_t waiting_since_ns; // for the GIL
 
 static bool
 is_due(const struct tsi_py_interruptible *one)
 {
-    return one->looks > 0 && one->looks % LOOKS_BETWEEN == 0;
+    return one->kind == TSI_PY_INTERRUPT_CALL ? one->looks % CALL_LOOKS == 1
+                                              : one->looks > 0 && one->looks % FUNCTION_LOOKS == 0;
 }
 
 static void
 raise_in_due(void)
 {
+    waiting_since_ns = tsi_clock_ns();
     const PyGILState_STATE gil = PyGILState_Ensure();
+    waiting_since_ns = 0;
     pthread_mutex_lock(&lock);
     for (struct tsi_py_interruptible *one = LIST_FIRST(&running); one != NULL;
          one = LIST_NEXT(one, link)) {
         if (is_due(one)) {
-            one->was_raised = true;
             PyThreadState_SetAsyncExc(one->thread, PyExc_KeyboardInterrupt);
+            if (one->kind == TSI_PY_INTERRUPT_CALL && !one->was_raised) {
+                tsi_process_kill_children_of_thread(one->thread_id);
+            }
+            one->was_raised = true;
         }
     }
     pthread_mutex_unlock(&lock);
@@ -55,7 +67,7 @@ look(void)
     pthread_mutex_lock(&lock);
     for (struct tsi_py_interruptible *one = LIST_FIRST(&running); one != NULL;
          one = LIST_NEXT(one, link)) {
-        one->looks += one->task->is_cancelled(one->task) ? 1 : 0;
+        one->looks += one->must_stop(one->task) ? 1 : 0;
         any = any || is_due(one);
         if (is_due(one) && one->was_raised) {
             tsi_process_kill_children_of_thread(one->thread_id);
@@ -101,9 +113,12 @@ tsi_py_interrupt_init(void)
 }
 
 void
-tsi_py_interrupt_enter(struct tsi_py_interruptible *one, const tess_task *task)
+tsi_py_interrupt_enter(struct tsi_py_interruptible *one, enum tsi_py_interrupt_kind kind,
+                       bool (*must_stop)(const void *task), const void *task)
 {
-    *one = (struct tsi_py_interruptible){.task = task,
+    *one = (struct tsi_py_interruptible){.kind = kind,
+                                         .must_stop = must_stop,
+                                         .task = task,
                                          .thread = PyThread_get_thread_ident(),
                                          .thread_id = (pid_t)syscall(SYS_gettid)};
     pthread_mutex_lock(&lock);
@@ -121,6 +136,13 @@ tsi_py_interrupt_leave(struct tsi_py_interruptible *one)
     if (one->was_raised) {
         PyThreadState_SetAsyncExc(one->thread, NULL); // it may not have been delivered
     }
+}
+
+uint64_t
+tsi_py_interrupt_wait_ns(void)
+{
+    const uint64_t since_ns = waiting_since_ns;
+    return since_ns != 0 ? tsi_clock_ns() - since_ns : 0;
 }
 
 // Python 3.13 and later may block the threads that still run at its exit. Earlier releases end

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes a Python function on chunks end soon after its task was cancelled.
+// Makes a Python function on chunks or a pickled call end soon after its task was cancelled.
 
 #ifndef TSI_PY_INTERRUPT_H
 #define TSI_PY_INTERRUPT_H
@@ -10,9 +10,13 @@
 // After Python.h, which has to be the first.
 #include <sys/queue.h>
 
+enum tsi_py_interrupt_kind { TSI_PY_INTERRUPT_FUNCTION, TSI_PY_INTERRUPT_CALL };
+
 struct tsi_py_interruptible {
     LIST_ENTRY(tsi_py_interruptible) link;
-    const tess_task *task;
+    enum tsi_py_interrupt_kind kind;
+    bool (*must_stop)(const void *task);
+    const void *task;
     unsigned long thread; // as Python calls it
     pid_t thread_id;      // as the kernel does
     int looks;            // at which the task was cancelled
@@ -22,8 +26,12 @@ struct tsi_py_interruptible {
 void tsi_py_interrupt_init(void);
 
 // The calling thread, which holds the GIL, begins and ends the function of `task`.
-void tsi_py_interrupt_enter(struct tsi_py_interruptible *one, const tess_task *task);
+void tsi_py_interrupt_enter(struct tsi_py_interruptible *one, enum tsi_py_interrupt_kind kind,
+                            bool (*must_stop)(const void *task), const void *task);
 void tsi_py_interrupt_leave(struct tsi_py_interruptible *one);
+
+// For how long an interruption has been waiting for the GIL; 0 if none is.
+uint64_t tsi_py_interrupt_wait_ns(void);
 
 // Whether the exit of Python has stopped a function for good. Its thread cannot be joined.
 bool tsi_py_interrupt_has_frozen(void);

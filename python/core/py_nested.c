@@ -14,7 +14,7 @@
 #include <time.h>
 
 #include "engine/base/vec.h"
-#include "python/core/py.h"
+#include "python/core/py_calls.h"
 
 // The pause that this thread has taken. Its own waits in that session must not end or begin one.
 static _Thread_local PyThread_type_lock taken_pause;
@@ -41,6 +41,7 @@ tsi_py_on_wait(void *user, int is_waiting)
         return;
     }
     if (is_waiting != 0) {
+        tsi_py_calls_pause();
         home->waiter_gil = PyGILState_Ensure();
         home->waiter = PyEval_SaveThread();
     }

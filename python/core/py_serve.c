@@ -5,7 +5,27 @@
 
 #include "python/core/py_task.h"
 
+#include "engine/task/request.h"
+#include "python/core/py_calls.h"
+
 static _Thread_local tess_request *current;
+
+tess_request *
+tsi_py_request(void)
+{
+    return current;
+}
+
+static void
+give(tess_request *request, const tess_value *value)
+{
+    PyThreadState *state =
+        tsi_request_calls_of(request)->has_arrays(value) ? PyEval_SaveThread() : NULL;
+    request->give(request, *value);
+    if (state != NULL) {
+        PyEval_RestoreThread(state);
+    }
+}
 
 static void
 fail_by_exception(tess_request *request)
@@ -44,9 +64,10 @@ run(tess_request *request)
     current = request;
     PyObject *arguments = Py_BuildValue("(N)", tsi_py_object_of(&list, request->user));
     PyObject *result = arguments != NULL ? tsi_py_call_outside(request->user, arguments) : NULL;
+    tsi_py_calls_end();
     PyObject *keep = result != NULL ? PyList_New(0) : NULL;
     if (result != NULL && tsi_py_value_of(result, Py_None, keep, &value)) {
-        request->give(request, value);
+        give(request, &value);
     } else {
         fail_by_exception(request);
     }

@@ -2,7 +2,7 @@
 //
 // Sessions and their locks.
 
-#include "python/core/py.h"
+#include "python/core/py_calls.h"
 #include "python/core/py_interrupt.h"
 
 // After Python.h, which has to be the first.
@@ -78,6 +78,7 @@ tsi_py_leave(struct tsi_py_session *home)
     PyThread_release_lock(home->lock);
     Py_DECREF((PyObject *)home);
     tsi_py_give_back();
+    tsi_py_calls_resume();
 }
 
 void

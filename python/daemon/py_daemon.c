@@ -11,6 +11,7 @@
 #include "python/core/py_section.h"
 #include "tessera/function.h"
 #include "worker/daemon/start.h"
+#include "worker/loop/marks.h"
 
 #define PROCESS "tessera._worker.process"
 
@@ -74,6 +75,18 @@ register_functions(struct tsi_worker_options *options)
            (!options->allow_pickle || tess_function_register(&noted) == TESS_OK);
 }
 
+static bool
+share_interpreter(struct tsi_worker_options *options)
+{
+    options->interpreter = PyCapsule_Import("tessera._core.interpreter", 0);
+    if (options->interpreter == NULL) {
+        PyErr_Print();
+    } else if (options->marks != NULL) {
+        options->interpreter->mark(&options->marks->has_called);
+    }
+    return options->interpreter != NULL;
+}
+
 // The traceback has been printed. If it went to a client, the log gets the exception too.
 static void
 log_load_failure(const char *module)
@@ -92,13 +105,15 @@ static bool
 load(struct tsi_worker_options *options)
 {
     const PyGILState_STATE gil = PyGILState_Ensure();
-    bool is_good = register_functions(options);
+    bool is_good =
+        register_functions(options) && (!options->calls_on_threads || share_interpreter(options));
     for (int i = 0; is_good && i < options->python_module_count; i++) {
         is_good = call("load", options->python_modules[i]);
         if (!is_good) {
             log_load_failure(options->python_modules[i]);
         }
     }
+    is_good = is_good && (!options->calls_on_threads || call("start_calls", NULL));
     PyGILState_Release(gil);
     return is_good;
 }

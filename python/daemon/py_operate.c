@@ -68,6 +68,14 @@ tsi_py_plugins_await(const tess_task *task)
 }
 
 static PyObject *
+has_new_plugins(PyObject *module, PyObject *unused)
+{
+    (void)module;
+    (void)unused;
+    return PyBool_FromLong(mailbox.applied_count < mailbox.arrived_count);
+}
+
+static PyObject *
 take_plugins(PyObject *module, PyObject *unused)
 {
     (void)module;
@@ -155,6 +163,8 @@ PyMethodDef tsi_py_operate_methods[] = {
     {"ask", ask, METH_VARARGS,
      "ask(scheduler, timeout_ms, transfer_ms, what, job, number, name, data, /)\n--\n\n"
      "Returns \"\" and the scheduler's answer, or the name of a status and its message."},
+    {"has_new_plugins", has_new_plugins, METH_NOARGS,
+     "Whether tables of plugins have arrived that are not applied yet."},
     {"take_plugins", take_plugins, METH_NOARGS,
      "Waits for tables of plugins, and returns all that have arrived."},
     {"report_plugins", report_plugins, METH_VARARGS,

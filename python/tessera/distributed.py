@@ -5,7 +5,7 @@ While a `Client` is open, its cluster computes all arrays, including those that 
 earlier. `Client()` starts a cluster on this machine, and `Client(address)` connects to a running
 one.
 
-Actors and scheduler plugins are not supported. A few defaults differ from
+Scheduler plugins are not supported. A few defaults differ from
 Dask's, as the docstrings note. Under `python -m tessera`, those follow Dask.
 """
 
@@ -30,6 +30,7 @@ from tessera._distributed.calls.dispatch import Dispatcher
 from tessera._distributed.calls.plugins import WorkerPlugin
 from tessera._distributed.calls.threads import get_worker, rejoin, secede
 from tessera._distributed.client import tunnel as _tunnel
+from tessera._distributed.client.actors import Actor
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.coordination import Event, Lock, Queue, Semaphore, Variable
 from tessera._distributed.client.deployment import Deployment
@@ -60,6 +61,7 @@ from tessera._util.warnings import warn, warn_unknown
 from tessera.jobqueue import SLURMCluster
 
 __all__ = [
+    "Actor",
     "CancelledError",
     "Client",
     "Event",

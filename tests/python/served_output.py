@@ -19,7 +19,6 @@ from distributed import Client
 def daemons(tmp_path_factory):
     with Daemons(tmp_path_factory.mktemp("cluster")) as started:
         started.scheduler()
-        started.environment["TESSERA_RUNNER_SCHEDULER"] = started.file
         silent = dict.fromkeys(("stdout", "stderr"), subprocess.DEVNULL)
         started.start("tessera-worker", "--nthreads=1", "--allow-pickle", **silent)
         yield started
@@ -108,3 +107,10 @@ def test_a_local_cluster_shows_everything_once(capfd):
             in_call(client, speak)
         in_chunk(client, lambda: distributed.print("chunk"))
     assert capfd.readouterr() == ("text\nchunk\n", "")
+
+
+def test_a_client_that_only_listens_does_not_keep_an_idle_scheduler(tmp_path):
+    with Daemons(tmp_path) as started:
+        scheduler = started.scheduler("--idle-timeout=2s")
+        with Client(scheduler_file=started.file, timeout=PATIENCE):
+            assert scheduler.wait(PATIENCE) == 0

@@ -11,6 +11,7 @@ import pytest
 import tessera.array as da
 from daemons import PATIENCE
 from tessera._runtime import memory
+from tessera.distributed import Client
 
 COUNT = 3 * 2**20
 
@@ -122,3 +123,15 @@ def test_many_threads_never_share_a_block():
 
     with ThreadPoolExecutor(16) as pool:
         assert all(pool.map(lambda number: memory.reusing(work, number), range(64)))
+
+
+def test_nothing_is_kept_under_a_limit_that_covers_runners():
+    def allocator(*args):
+        return np.empty.__self__.get_handler_name(np.ones(COUNT))
+
+    def in_chunk(block):
+        return np.full(block.shape, allocator() == "default_allocator")
+
+    with Client(n_workers=1, threads_per_worker=1, allow_pickle=True, memory_limit="1GB") as client:
+        assert client.submit(allocator, client.submit(allocator)).result() == "default_allocator"
+        assert da.ones(2).map_blocks(in_chunk, dtype=bool).compute().all()

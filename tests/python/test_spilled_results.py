@@ -165,10 +165,7 @@ def test_a_call_outlasts_many_inputs_that_miss_the_same_value(client, log):
     assert client.submit(sum, readers).result() == 12 * MIB and log.count() == 2
 
 
-def test_requests_to_move_results_only_wait(client):
-    client.replicate(first := client.submit(np.ones, MIB))
-    with pytest.warns(UserWarning, match="replicate: n ignored"):
-        client.replicate(second := client.submit(np.zeros, MIB), 2)
-    with pytest.warns(UserWarning, match="rebalance: workers ignored"):
-        client.rebalance([third := client.submit(np.arange, MIB)], list(client.nthreads()))
-    assert first.done() and second.done() and third.done()
+def test_stored_results_can_be_replicated(client):
+    client.replicate(future := client.submit(np.ones, MIB))
+    assert sorted(client.who_has([future])[future.key]) == sorted(client.nthreads())
+    assert client.submit(np.sum, future).result() == MIB

@@ -47,7 +47,7 @@ begin(void)
     loop.epoch_obeyed = loop.connection.epoch = EPOCH;
     loop.core = tsi_worker_new(&config);
     loop.files = tsi_files_new(NULL, 0);
-    loop.pool = tsi_pool_new(1, loop.files, NULL);
+    loop.pool = tsi_pool_new(1, loop.files, NULL, NULL);
     cr_assert(loop.core != NULL && loop.files != NULL && loop.pool != NULL);
     program.program.job = JOB;
     program.program.program = make_program();

@@ -44,7 +44,7 @@ finish(struct tsi_pool *pool, size_t count)
 
 Test(worker_threads, the_loop_leaves_a_long_task_to_a_thread_that_is_still_waking)
 {
-    struct tsi_pool *pool = tsi_pool_new(1, NULL, NULL);
+    struct tsi_pool *pool = tsi_pool_new(1, NULL, NULL, NULL);
     cr_assert(pool != NULL);
     for (int round = 0; round < ROUNDS; round++) {
         start(pool, 0, UINT64_MAX);
@@ -58,7 +58,7 @@ Test(worker_threads, the_loop_leaves_a_long_task_to_a_thread_that_is_still_wakin
 
 Test(worker_threads, the_loop_executes_a_short_task_after_a_long_one_has_ended)
 {
-    struct tsi_pool *pool = tsi_pool_new(1, NULL, NULL);
+    struct tsi_pool *pool = tsi_pool_new(1, NULL, NULL, NULL);
     cr_assert(pool != NULL);
     bool has_run_here = false;
     for (int round = 0; round < 100 * ROUNDS && !has_run_here; round++) {

@@ -78,8 +78,9 @@ tsi_last_words_read(struct tsi_marks *marks, bool has_exited, struct tsi_last_wo
     const struct tsi_mark *crashed = list_marks(marks, TSI_ATTEMPT_CRASHED, words);
     const struct tsi_mark *first =
         crashed != NULL ? crashed : list_marks(marks, TSI_ATTEMPT_INSIDE, words);
-    words->suspects.is_certain = first != NULL && !has_reason && (crashed != NULL || has_exited);
-    words->is_of_function = first != NULL || has_reason;
+    words->suspects.is_certain =
+        first != NULL && !has_reason && (crashed != NULL || (has_exited && !marks->has_called));
+    words->is_of_function = first != NULL || has_reason || (marks->has_called && !marks->is_ending);
     if (has_reason) {
         snprintf(text, bytes, "%.*s", (int)sizeof marks->reason - 1, marks->reason);
     } else if (first != NULL && words->suspects.count == 1) {

@@ -59,6 +59,7 @@ static const char help[] =
     "                            combined with --insecure, --allow-path or --allow-url\n"
     "  --runners N               processes that run the tasks of these modules, for each of C\n"
     "                            and Python (default: one per thread; 0: none)\n"
+    "  --run-calls PLACE         run pickled calls in runners (default), or in threads\n"
     "  --resources AMOUNTS       abstract resources that calls can ask for, such as\n"
     "                            \"GPU=2 MEM=10e9\"\n"
     "  --record FILE             record every event and decision, for debugging\n"
@@ -66,8 +67,7 @@ static const char help[] =
     "  --no-restart              exit when the worker dies, instead of restarting it\n"
     "  --no-nanny                run without the parent process that reports how the worker\n"
     "                            died and restarts it\n"
-    "  --mpi                     under mpirun or srun, make rank 0 the scheduler and the\n"
-    "                            others workers; the same as 'tessera launch'\n"
+    "  --mpi                     under mpirun or srun, the same as 'tessera launch'\n"
     "  --log-level LEVEL         error, warning, info or debug (default info)\n"
     "  --log-format FORMAT       plain or json (default plain)\n"
     "  --version                 print the version and exit\n"
@@ -101,6 +101,7 @@ enum option_id {
     OPTION_MODULE,
     OPTION_PYTHON_MODULE,
     OPTION_RUNNERS,
+    OPTION_RUN_CALLS,
     OPTION_RESOURCES,
     OPTION_DEATH,
     OPTION_NO_RESTART,
@@ -129,6 +130,7 @@ static const struct option flags[] = {
     {"module", required_argument, NULL, OPTION_MODULE},
     {"python-module", required_argument, NULL, OPTION_PYTHON_MODULE},
     {"runners", required_argument, NULL, OPTION_RUNNERS},
+    {"run-calls", required_argument, NULL, OPTION_RUN_CALLS},
     {"resources", required_argument, NULL, OPTION_RESOURCES},
     {"death-timeout", required_argument, NULL, OPTION_DEATH},
     {"no-restart", no_argument, NULL, OPTION_NO_RESTART},
@@ -273,6 +275,9 @@ set_option(void *context, int id, const char *value)
         return add_path(value, options->allow_paths, &options->allow_path_count);
     case OPTION_RUNNERS:
         return parse_number(value, TSI_THREADS_MAX, &options->runners);
+    case OPTION_RUN_CALLS:
+        options->calls_on_threads = strcmp(value, "threads") == 0;
+        return options->calls_on_threads || strcmp(value, "runners") == 0;
     case OPTION_ALLOW_URL:
         return tsi_url_check_form(value, NULL) == TESS_OK &&
                add_path(value, options->allow_urls, &options->allow_url_count);
@@ -391,6 +396,11 @@ check_pickle(const struct tsi_worker_options *options, int *exit_code)
         : options->allow_path_count > 0 ? "--allow-path, which pickled code could bypass"
         : options->allow_url_count > 0  ? "--allow-url, which pickled code could bypass"
                                         : NULL;
+    if (options->calls_on_threads && !options->allow_pickle) {
+        fprintf(stderr, "%s: --run-calls=threads needs --allow-pickle\n", program);
+        *exit_code = TSI_WORKER_EXIT_NO_MODULE;
+        return false;
+    }
     if (!options->allow_pickle || conflict == NULL) {
         return true;
     }

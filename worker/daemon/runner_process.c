@@ -6,19 +6,16 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "engine/base/checksum.h"
-#include "engine/base/machine.h"
 #include "engine/base/vec.h"
 #include "engine/function/module.h"
-#include "engine/net/net.h"
 #include "engine/task/runner.h"
+#include "worker/daemon/environment.h"
 #include "worker/daemon/python.h"
 #include "worker/daemon/runners.h"
 
@@ -111,42 +108,8 @@ become_python(const struct tsi_worker_options *options, const char *name, struct
     for (int i = 0; i < options->python_module_count; i++) {
         words[OWN + i] = options->python_modules[i];
     }
-    // As in Dask: calls may divide data by hash(), and each processor has a runner already.
-    if (options->allow_pickle) {
-        setenv("PYTHONHASHSEED", "1", 0);
-        setenv("OMP_NUM_THREADS", "1", 0);
-    }
     execvp(words[0], (char *const *)words);
     return tsi_error_set(error, TESS_EIO, "%s: %s", words[0], strerror(errno));
-}
-
-// Neither names nor, across containers, process numbers are unique, so both identify the worker.
-static void
-pass_resources(const struct tsi_worker_options *options, const char *name)
-{
-    char host[TSI_WIRE_NAME_MAX + 1];
-    char text[TSI_AMOUNTS_TEXT_MAX + 32];
-    if (options->resources[0] == '\0') {
-        unsetenv(TSI_RUNNER_RESOURCES);
-        return;
-    }
-    tsi_net_host_identity(host, sizeof host);
-    snprintf(text, sizeof text, "%s %s %ld", host, name, (long)getppid());
-    const uint64_t id = tsi_checksum(text, strlen(text));
-    snprintf(text, sizeof text, "%" PRIx64 " %s", id, options->resources);
-    setenv(TSI_RUNNER_RESOURCES, text, 1);
-}
-
-static void
-pass_memory(const struct tsi_worker_options *options)
-{
-    char text[32];
-    const uint64_t most = tsi_machine_memory_bytes();
-    const uint64_t limit =
-        options->memory_bytes != 0 && options->memory_bytes < most ? options->memory_bytes : most;
-    const int count = options->runners > 0 ? options->runners : tsi_worker_options_threads(options);
-    snprintf(text, sizeof text, "%" PRIu64, limit / (uint64_t)count);
-    setenv(TSI_RUNNER_MEMORY, text, 1);
 }
 
 int
@@ -156,11 +119,7 @@ tsi_runner_process_run(const struct tsi_worker_options *options, bool is_python)
     struct tsi_error error;
     (void)prctl(PR_SET_PDEATHSIG, TSI_RUNNER_ORPHAN_SIGNAL);
     tsi_worker_options_name(options, getppid(), name);
-    setenv("TESSERA_SCHEDULER", options->scheduler[0] != '\0' ? options->scheduler : "default", 1);
-    setenv("TESSERA_INSECURE", options->insecure ? "1" : "0", 1);
-    setenv(TSI_RUNNER_WORKER, name, 1);
-    pass_resources(options, name);
-    pass_memory(options);
+    tsi_environment_of_runner(options);
     const char *place = getenv(TSI_RUNNER_PLACE);
     if (is_python && place != NULL && strcmp(place, TSI_RUNNER_SENTINEL) == 0) {
         await_call(name);

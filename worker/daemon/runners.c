@@ -247,15 +247,27 @@ open_stop_pipe(int stop[2])
     return stop[0] >= 0;
 }
 
+static int
+count_for_each_language(const struct tsi_worker_options *options)
+{
+    return options->runners >= 0 ? options->runners : tsi_worker_options_threads(options);
+}
+
+int
+tsi_runners_of_python(const struct tsi_worker_options *options)
+{
+    const bool takes_calls = options->allow_pickle && !options->calls_on_threads;
+    return options->python_module_count > 0 || takes_calls ? count_for_each_language(options) : 0;
+}
+
 tess_status
 tsi_runners_open(char **argv, const struct tsi_worker_options *options, struct tsi_runners **out,
                  struct tsi_error *error)
 {
     size_t tasks = 0;
     const tess_status status = tsi_runner_process_count(options, &tasks, error);
-    const int each = options->runners >= 0 ? options->runners : tsi_worker_options_threads(options);
-    const int of_c = tasks > 0 ? each : 0;
-    const int count = of_c + (options->python_module_count > 0 || options->allow_pickle ? each : 0);
+    const int of_c = tasks > 0 ? count_for_each_language(options) : 0;
+    const int count = of_c + tsi_runners_of_python(options);
     *out = NULL;
     if (status != TESS_OK || count == 0) {
         return status;

@@ -15,6 +15,9 @@ struct tsi_runners;
 tess_status tsi_runners_open(char **argv, const struct tsi_worker_options *options,
                              struct tsi_runners **runners, struct tsi_error *error);
 
+// How many runners of Python a worker has.
+int tsi_runners_of_python(const struct tsi_worker_options *options);
+
 // Accepts NULL.
 struct tsi_worker_runners tsi_runners_for_loop(struct tsi_runners *runners);
 

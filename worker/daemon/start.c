@@ -5,6 +5,7 @@
 #include "worker/daemon/start.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,18 +15,22 @@
 #include "engine/base/clock.h"
 #include "engine/base/log_ring.h"
 #include "engine/base/numa.h"
+#include "engine/base/process.h"
 #include "engine/base/sibling.h"
+#include "engine/base/signals.h"
 #include "engine/daemon/init.h"
 #include "engine/storage/backend/url.h"
 #include "engine/task/runner.h"
 #include "tessera/function.h"
 #include "worker/daemon/drive.h"
+#include "worker/daemon/environment.h"
 #include "worker/daemon/nanny.h"
 #include "worker/daemon/python.h"
 #include "worker/daemon/runners.h"
 
-// How long the runners of a worker that restarts may take to end by themselves.
+// How long the runners and calls of a worker that restarts may take to end by themselves.
 #define RESTART_PATIENCE_NS (2 * TSI_SECOND)
+enum { CALLS_LOOK_MS = 5 };
 
 static bool
 load_modules(struct tsi_worker_options *options, tsi_worker_python_load *load_python)
@@ -40,6 +45,26 @@ load_modules(struct tsi_worker_options *options, tsi_worker_python_load *load_py
     return load_python == NULL || load_python(options);
 }
 
+// Lets the calls on threads finish, until a signal comes or the time `until_ns`. Returns whether
+// they have.
+static bool
+outwait_calls(const struct tsi_interpreter *interpreter, uint64_t until_ns)
+{
+    interpreter->dismiss();
+    for (;; poll(NULL, 0, CALLS_LOOK_MS)) {
+        const struct tsi_interpreter_calls calls = interpreter->look();
+        const uint64_t now = tsi_clock_ns();
+        if (calls.running == 0) {
+            return true;
+        }
+        const bool is_useless =
+            calls.terminated == calls.running && now > calls.terminated_ns + RESTART_PATIENCE_NS;
+        if (is_useless || now >= until_ns || tsi_signals_next() != 0) {
+            return false;
+        }
+    }
+}
+
 static int
 work(char **argv, struct tsi_worker_options *options)
 {
@@ -52,13 +77,18 @@ work(char **argv, struct tsi_worker_options *options)
     options->children = tsi_runners_for_loop(runners);
     bool has_threads = false;
     int exit_code = tsi_drive_worker(options, &has_threads);
+    uint64_t until_ns = exit_code == EXIT_SUCCESS ? UINT64_MAX : 0;
     if (exit_code == TSI_WORKER_EXIT_RESTART) {
-        tsi_runners_close(runners, tsi_clock_ns() + RESTART_PATIENCE_NS);
+        until_ns = tsi_clock_ns() + RESTART_PATIENCE_NS;
         exit_code = options->is_watched ? exit_code : EXIT_SUCCESS;
-    } else {
-        tsi_runners_close(runners, exit_code == EXIT_SUCCESS ? UINT64_MAX : 0);
     }
-    if (has_threads) {
+    const bool has_calls =
+        options->interpreter != NULL && !outwait_calls(options->interpreter, until_ns);
+    tsi_runners_close(runners, has_calls ? 0 : until_ns);
+    if (has_calls) {
+        tsi_process_kill_descendants(getpid());
+    }
+    if (has_threads || has_calls) {
         _exit(exit_code);
     }
     return exit_code;
@@ -142,6 +172,7 @@ tsi_worker_start(int argc, char **argv, tsi_worker_python_load *load_python)
         return tsi_nanny_run(argv, &options);
     }
     if (load_python == NULL && (options.python_module_count > 0 || options.allow_pickle)) {
+        tsi_environment_of_interpreter(&options);
         tsi_worker_python_exec(argc, argv);
         return TSI_WORKER_EXIT_NO_MODULE;
     }

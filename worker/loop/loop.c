@@ -99,8 +99,9 @@ start(struct tsi_worker_loop *loop, struct tsi_error *error)
     loop->core = tsi_worker_new(&config);
     loop->files = tsi_files_new(options->allow_path_count > 0 ? options->allow_paths : NULL,
                                 options->allow_path_count);
-    loop->pool =
-        loop->files != NULL ? tsi_pool_new(loop->threads, loop->files, options->rest) : NULL;
+    loop->pool = loop->files != NULL
+                     ? tsi_pool_new(loop->threads, loop->files, options->rest, options->interpreter)
+                     : NULL;
     return loop->core != NULL && loop->pool != NULL && tsi_warden_init(loop)
                ? TESS_OK
                : tsi_error_set(error, TESS_ENOMEM, "out of memory or threads");

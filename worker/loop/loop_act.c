@@ -96,6 +96,11 @@ tsi_worker_loop_recall(struct tsi_worker_loop *loop, struct tsi_sequences retrac
             tsi_pool_start(loop->pool, runs[i], UINT64_MAX);
         }
     }
+    for (uint32_t run = 0; run < TSI_ATTEMPT_SLOTS && tsi_pool_lacks_turn(loop->pool); run++) {
+        if (tsi_worker_view_is_retracted(loop->core, run, retract)) {
+            tsi_pool_give_up(loop->pool, run);
+        }
+    }
 }
 
 // A task that has read memory that was taken back meanwhile has read anything. The worker starts
@@ -123,7 +128,11 @@ tsi_worker_loop_collect(struct tsi_worker_loop *loop)
 {
     uint32_t runs[TSI_ATTEMPT_SLOTS];
     const size_t count = tsi_pool_ended(loop->pool, runs);
-    if (count > 0) {
+    bool has_run = false;
+    for (size_t i = 0; i < count; i++) {
+        has_run |= tsi_pool_attempts(loop->pool)->slots[runs[i]].error.status != TESS_RUNNING;
+    }
+    if (has_run) {
         tsi_warden_note_ends(loop);
     }
     for (size_t i = 0; i < count; i++) {
@@ -199,6 +208,7 @@ act(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
         break;
     case TSI_WORKER_CANCEL_RUN:
         atomic_store(&tsi_pool_attempts(loop->pool)->slots[action->cancel_run.run].cancelled, true);
+        tsi_pool_give_up(loop->pool, action->cancel_run.run);
         break;
     case TSI_WORKER_FETCH:
         fetch(loop, action);

@@ -19,6 +19,9 @@ retire(struct tsi_worker_loop *loop)
     if (runners->count > 0) {
         runners->dismiss(runners->context);
     }
+    if (loop->options->interpreter != NULL) {
+        loop->options->interpreter->dismiss();
+    }
     tsi_worker_loop_drain(loop);
 }
 

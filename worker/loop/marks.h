@@ -20,6 +20,7 @@ struct tsi_mark {
 struct tsi_marks {
     bool is_ending;   // for a reason that has nothing to do with the functions that still run
     bool restarts;    // because a client has asked for that
+    bool has_called;  // its interpreter has run a call, which may end the process in any way
     char reason[256]; // why the worker ends because of functions; "" if it does not
     struct tsi_mark runs[TSI_ATTEMPT_SLOTS];
 };

@@ -46,6 +46,9 @@ struct tsi_pool {
     int thread_count;
     int fd;
     void (*rest)(void);
+    const struct tsi_interpreter *interpreter;
+    atomic_int lacking_turns;
+    atomic_bool gives_up[TSI_ATTEMPT_SLOTS];
     atomic_bool has_more;
     atomic_bool closing;
     _Atomic(uint64_t) unread; // writes to `fd`, also those under way, that the loop has not read
@@ -112,6 +115,28 @@ report_waiting(void *context, uint32_t run)
 }
 
 static void
+execute(struct tsi_pool *pool, struct tsi_attempt_batch *batch, uint32_t run)
+{
+    struct tsi_attempt_slot *slot = &pool->attempts.slots[run];
+    if (pool->interpreter == NULL || slot->mark == NULL) {
+        tsi_attempt_batch_execute(batch, &pool->attempts, run);
+        return;
+    }
+    pool->lacking_turns++;
+    pool->interpreter->begin_turn(&pool->gives_up[run]);
+    pool->lacking_turns--;
+    if (pool->gives_up[run] && !slot->cancelled) {
+        slot->output = NULL;
+        slot->error.status = TESS_RUNNING;
+        slot->error.text[0] = '\0';
+        batch->runs[batch->count++] = run;
+    } else {
+        tsi_attempt_batch_execute(batch, &pool->attempts, run);
+    }
+    pool->interpreter->end_turn();
+}
+
+static void
 execute_exposed(struct thread *thread, struct tsi_attempt_batch *batch, uint32_t run)
 {
     struct tsi_pool *pool = thread->pool;
@@ -119,7 +144,7 @@ execute_exposed(struct thread *thread, struct tsi_attempt_batch *batch, uint32_t
     tsi_attempt_batch_end(batch, &pool->attempts);
     thread->gathered = batch->runs;
     thread->exposed = count;
-    tsi_attempt_batch_execute(batch, &pool->attempts, run);
+    execute(pool, batch, run);
     if (atomic_exchange(&thread->exposed, 0) == 0) {
         pthread_mutex_lock(&pool->lock); // the loop may still be reading them
         batch->runs[0] = run;
@@ -141,7 +166,7 @@ run_next(struct tsi_pool *pool, struct thread *thread, struct tsi_attempt_batch 
     if (pool->attempts.slots[run].may_block && thread != NULL && batch->count > 0) {
         execute_exposed(thread, batch, run);
     } else {
-        tsi_attempt_batch_execute(batch, &pool->attempts, run);
+        execute(pool, batch, run);
     }
     take_checksum(pool, run);
     return true;
@@ -202,7 +227,8 @@ add_thread(struct tsi_pool *pool)
 }
 
 struct tsi_pool *
-tsi_pool_new(int threads, struct tsi_files *files, void (*rest)(void))
+tsi_pool_new(int threads, struct tsi_files *files, void (*rest)(void),
+             const struct tsi_interpreter *interpreter)
 {
     struct tsi_pool *pool = tsi_calloc(1, sizeof *pool);
     if (pool == NULL) {
@@ -212,6 +238,7 @@ tsi_pool_new(int threads, struct tsi_files *files, void (*rest)(void))
     tsi_attempts_init(&pool->attempts, files);
     pool->team = tsi_team_new(threads, find_demand, pool);
     pool->rest = rest;
+    pool->interpreter = interpreter;
     pool->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pool->waiters =
         tsi_waiters_new(&pool->attempts, threads, tsi_pages_may_wait, report_waiting, pool);
@@ -233,6 +260,9 @@ tsi_pool_free(struct tsi_pool *pool)
         return;
     }
     tsi_attempts_cancel(&pool->attempts);
+    for (uint32_t run = 0; run < TSI_ATTEMPT_SLOTS; run++) {
+        tsi_pool_give_up(pool, run);
+    }
     pool->closing = true;
     if (pool->team != NULL) {
         tsi_team_wake(pool->team, 0);
@@ -270,6 +300,8 @@ tsi_pool_start(struct tsi_pool *pool, uint32_t run, uint64_t cost_ns)
 {
     const uint64_t room = UINT64_MAX - pool->started_ns;
     pool->started_ns += cost_ns < room ? cost_ns : room;
+    atomic_store_explicit(&pool->gives_up[run], pool->attempts.slots[run].cancelled,
+                          memory_order_relaxed);
     tsi_attempts_start(&pool->attempts, run);
 }
 
@@ -359,6 +391,18 @@ tsi_pool_recall(struct tsi_pool *pool, uint32_t runs[TSI_ATTEMPT_SLOTS])
         count++;
     }
     return count;
+}
+
+void
+tsi_pool_give_up(struct tsi_pool *pool, uint32_t run)
+{
+    pool->gives_up[run] = true;
+}
+
+bool
+tsi_pool_lacks_turn(const struct tsi_pool *pool)
+{
+    return pool->lacking_turns > 0;
 }
 
 int

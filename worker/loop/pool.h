@@ -7,12 +7,14 @@
 #define TSI_WORKER_LOOP_POOL_H
 
 #include "engine/exec/attempt.h"
+#include "worker/loop/interpreter.h"
 
 struct tsi_pool;
 
 // NULL if not all threads start. A thread calls `rest`, unless that is NULL, when no task is left
-// to start.
-struct tsi_pool *tsi_pool_new(int threads, struct tsi_files *files, void (*rest)(void));
+// to start. With an `interpreter`, the functions of users take turns with its calls.
+struct tsi_pool *tsi_pool_new(int threads, struct tsi_files *files, void (*rest)(void),
+                              const struct tsi_interpreter *interpreter);
 void tsi_pool_free(struct tsi_pool *pool); // cancels what runs; what is not collected is dropped
 
 // The slots of the runs, to be prepared and read by the loop alone.
@@ -41,6 +43,12 @@ void tsi_pool_take_exposed(struct tsi_pool *pool);
 
 // Takes back all runs that no thread has begun, oldest first; how many.
 size_t tsi_pool_recall(struct tsi_pool *pool, uint32_t runs[TSI_ATTEMPT_SLOTS]);
+
+// If the run still waits for its turn, it ends with TESS_RUNNING instead, unless it is cancelled.
+void tsi_pool_give_up(struct tsi_pool *pool, uint32_t run);
+
+// Whether some run waits for its turn.
+bool tsi_pool_lacks_turn(const struct tsi_pool *pool);
 
 // Readable while there are ended runs.
 int tsi_pool_fd(const struct tsi_pool *pool);

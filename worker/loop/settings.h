@@ -13,6 +13,7 @@
 #include "engine/base/text.h"
 #include "engine/net/ports.h"
 #include "scheduler/wire/message.h"
+#include "worker/loop/interpreter.h"
 
 #define TSI_WORKER_PATHS_MAX 64
 
@@ -63,15 +64,17 @@ struct tsi_worker_options {
     int python_module_count;
     char resources[TSI_AMOUNTS_TEXT_MAX - 1]; // that its runners share; a space must fit before
     struct tsi_worker_runners children;
-    struct tsi_worker_plugins plugins; // NULL without an interpreter
-    struct tsi_marks *marks;           // shared with the nanny; may be NULL
-    bool has_soft_limit;               // functions and runners are not held to `memory_bytes`
-    bool allow_pickle;                 // it runs Python code that clients send
-    void (*rest)(void); // called by a thread that has run tasks and finds no more; may be NULL
-    bool insecure;      // a tcp address without keys may be used
-    bool nanny;         // a parent process watches over the worker
-    bool restart;       // and starts it again when it died
-    bool is_watched;    // this process is the child of that parent
+    struct tsi_worker_plugins plugins;         // NULL without an interpreter
+    const struct tsi_interpreter *interpreter; // NULL unless calls run on its threads
+    struct tsi_marks *marks;                   // shared with the nanny; may be NULL
+    bool has_soft_limit;   // functions and runners are not held to `memory_bytes`
+    bool allow_pickle;     // it runs Python code that clients send
+    bool calls_on_threads; // pickled calls run in its own process, and not in runners
+    void (*rest)(void);    // called by a thread that has run tasks and finds no more; may be NULL
+    bool insecure;         // a tcp address without keys may be used
+    bool nanny;            // a parent process watches over the worker
+    bool restart;          // and starts it again when it died
+    bool is_watched;       // this process is the child of that parent
     bool is_hosted; // by a program, whose memory is beside `memory_bytes` and whose allocator stays
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The warden looks ten times a second, and only while tasks run or memory is watched.
+// The warden looks ten times a second, and only while tasks or calls may run or memory is watched.
 //
 // A thread cannot be ended from outside. A function that ignores the end of its job therefore costs
 // a restart of the worker, and with it all chunks. That is done only if the thread is missed, if
@@ -95,11 +95,19 @@ tsi_warden_restart(struct tsi_worker_loop *loop, const char *reason, bool blames
     return true;
 }
 
+struct tsi_interpreter_calls
+tsi_warden_calls(const struct tsi_worker_loop *loop)
+{
+    const struct tsi_interpreter *interpreter = loop->options->interpreter;
+    return interpreter != NULL ? interpreter->look() : (struct tsi_interpreter_calls){0};
+}
+
+// An interpreter that runs calls has their results, and whatever they have set up.
 static bool
 has_something_to_lose(const struct tsi_worker_loop *loop)
 {
     const struct tsi_worker_runners *runners = &loop->options->children;
-    return !tsi_worker_view_is_spare(loop->core) ||
+    return !tsi_worker_view_is_spare(loop->core) || loop->options->interpreter != NULL ||
            (runners->count > 0 && runners->are_busy(runners->context));
 }
 
@@ -138,12 +146,23 @@ watch_cancelled(struct tsi_worker_loop *loop, uint64_t now_ns)
     }
 }
 
+static void
+end_stuck_calls(struct tsi_worker_loop *loop)
+{
+    static const char reason[] =
+        "a cancelled call does not stop, and keeps all others from running";
+    if (!tsi_warden_restart(loop, reason, false) && !loop->warden.has_told) {
+        loop->warden.has_told = true;
+        tsi_log(TSI_LOG_WARNING, "thread is held", "%s", reason);
+    }
+}
+
 static bool
 has_work(const struct tsi_worker_loop *loop)
 {
     const struct tsi_warden_memory *memory = &loop->warden.memory;
     return (memory->is_held && (memory->has_functions || loop->options->children.count > 0)) ||
-           tsi_worker_stats(loop->core).running > 0;
+           loop->options->interpreter != NULL || tsi_worker_stats(loop->core).running > 0;
 }
 
 void
@@ -158,13 +177,19 @@ tsi_warden_look(struct tsi_worker_loop *loop, uint64_t now_ns)
         return;
     }
     tsi_pool_take_exposed(loop->pool);
-    if (!tsi_worker_view_is_full(loop->core)) {
+    const struct tsi_interpreter_calls calls = tsi_warden_calls(loop);
+    const bool is_left_to_calls =
+        calls.has_all_turns && (warden->is_blocked || tsi_pool_lacks_turn(loop->pool));
+    if (!tsi_worker_view_is_full(loop->core) && !is_left_to_calls) {
         warden->full_since_ns = 0;
     } else if (warden->full_since_ns == 0) {
         warden->full_since_ns = now_ns;
     }
     tell_blocked(loop, warden->full_since_ns != 0 && now_ns - warden->full_since_ns >= BLOCKED_NS);
     watch_cancelled(loop, now_ns);
+    if (calls.is_stuck) {
+        end_stuck_calls(loop);
+    }
     tsi_warden_memory_look(loop, now_ns);
 }
 

@@ -3,9 +3,9 @@
 // Holds the memory of functions and runners to the worker's limit.
 //
 // What they take is first taken from the room of the chunks, which then go to disk. If the worker
-// stays over its limit, whoever takes most is ended: a runner, or the job whose functions run. The
-// threads of a process share their memory, so among functions of several jobs the guilty one is not
-// known. The worker then restarts, and the scheduler runs them apart.
+// stays over its limit, whoever takes most is ended: a runner, a call, or the job whose functions
+// run. The threads of a process share their memory, so among functions of several jobs the guilty
+// one is not known. The worker then restarts, and the scheduler runs them apart.
 
 #include <malloc.h>
 #include <stdio.h>
@@ -22,6 +22,8 @@
 #define ALLOWANCE_BYTES ((uint64_t)32 << 20)
 
 #define YIELD_NS (2 * TSI_SECOND)
+// How long a terminated call may take to free its memory.
+#define STOPPING_NS (1500 * TSI_MILLISECOND)
 
 // Looks for which chunks may take to make room.
 enum { LOOKS_OVER_MAX = 3 };
@@ -55,6 +57,7 @@ tsi_warden_memory_init(struct tsi_worker_loop *loop)
     struct tsi_warden_memory *memory = &loop->warden.memory;
     memory->is_held = options->memory_bytes != 0 && options->memory_bytes != UINT64_MAX &&
                       !options->has_soft_limit && !options->is_hosted;
+    memory->has_functions = options->interpreter != NULL;
     if (memory->is_held && tsi_usage_measure(&loop->usage, &options->children, 0)) {
         memory->base_bytes = loop->usage.families[0].bytes;
     }
@@ -181,13 +184,37 @@ judge_functions(struct tsi_worker_loop *loop)
     }
 }
 
+// One call alone is failed. Otherwise the worker restarts, and the queue keeps the calls apart.
 static void
-judge(struct tsi_worker_loop *loop, const struct account *account)
+judge_calls(struct tsi_worker_loop *loop, const struct tsi_interpreter_calls *calls,
+            uint64_t now_ns)
+{
+    const bool is_alone = calls->running == 1 && take_census(&loop->warden).count == 0;
+    char amount[TSI_BYTES_TEXT_MAX];
+    char limit[TSI_BYTES_TEXT_MAX];
+    char text[sizeof loop->warden.memory.verdict];
+    snprintf(text, sizeof text, "%s held %s, which put worker %.100s over its --memory-limit of %s",
+             is_alone ? "the call" : "calls",
+             tsi_text_bytes(amount, loop->warden.memory.outside_bytes), loop->name,
+             tsi_text_bytes(limit, loop->room.limit_bytes));
+    if (is_alone && calls->terminated == 0) {
+        tsi_log(TSI_LOG_WARNING, "over the memory limit", "%s", text);
+        loop->options->interpreter->condemn(text);
+    } else if (calls->terminated == 0 || now_ns > calls->terminated_ns + STOPPING_NS) {
+        (void)tsi_warden_restart(loop, text, false);
+    }
+}
+
+static void
+judge(struct tsi_worker_loop *loop, const struct account *account, uint64_t now_ns)
 {
     const struct tsi_worker_runners *runners = &loop->options->children;
+    const struct tsi_interpreter_calls calls = tsi_warden_calls(loop);
     if (account->largest_bytes > loop->warden.memory.outside_bytes) {
         const struct tsi_process_family *family = &loop->usage.families[1 + account->largest];
         runners->end(runners->context, account->largest, family->head, family->bytes);
+    } else if (calls.running > 0) {
+        judge_calls(loop, &calls, now_ns);
     } else {
         judge_functions(loop);
     }
@@ -229,7 +256,7 @@ tsi_warden_memory_look(struct tsi_worker_loop *loop, uint64_t now_ns)
     const bool has_spilled =
         memory->looks_over == LOOKS_OVER_MAX && tsi_worker_stats(loop->core).spills == 0;
     if (is_over && (outside > limit || has_spilled)) {
-        judge(loop, &account);
+        judge(loop, &account, now_ns);
     }
     memory->is_recent = false;
 }

@@ -13,7 +13,7 @@ from typing import Any
 from tessera import _core
 from tessera._runtime import settings
 
-# Set in a worker that runs calls on its own threads (engine/task/runner.h).
+# Set in a worker that allows pickle (engine/task/runner.h).
 _WORKER_SCHEDULER = os.environ.get("TESSERA_RUNNER_SCHEDULER")
 
 _embedded: list[_core.Session] = []
@@ -41,7 +41,7 @@ def embedded() -> _core.Session:
 
 
 def worker_address() -> str | None:
-    """Return the scheduler of the worker whose calls this process runs, if it does."""
+    """Return the scheduler of the worker that this process is or belongs to, if there is one."""
     if "TESSERA_RUNNER" in os.environ:
         return os.environ.get("TESSERA_SCHEDULER")
     return _WORKER_SCHEDULER

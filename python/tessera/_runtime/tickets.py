@@ -29,7 +29,7 @@ AFTER_INPUTS, FINAL_LIMIT, CONFIRM = 1 << 63, 1 << 62, 1 << 61
 ANY_OUTCOME, DETACHED, HARD_LIMIT, CONFIRM_IF_AWAY = 1 << 60, 1 << 59, 1 << 58, 1 << 57
 START_MS_MAX = CONFIRM_IF_AWAY - 1
 
-CANCEL_GRACE_MS = 1000  # for which the function of a cancelled future may go on
+CANCEL_GRACE_MS = 3000  # after which the runner of a call that ignores its interruption is killed
 
 # The addresses of the open default clients. A forked child calls the last one of its parent.
 ADDRESSES: dict[_core.Session, str] = {}
@@ -66,6 +66,8 @@ def session() -> _core.Session:
     """That of the open client, else of TESSERA_SCHEDULER, else of this machine's scheduler."""
     if _sessions.clients() or (not _inherited and os.environ.get("TESSERA_SCHEDULER")):
         return _sessions.for_calls()
+    if not _inherited and _sessions.worker_address() is not None:
+        return _sessions.of_worker()
     if not _default:
         _default.append(_core.Session(_inherited[-1] if _inherited else "default"))
     return _default[0]

@@ -35,6 +35,16 @@ class PersistedArray:
     def __init__(self, dtype: str, token: int, array: Any = None) -> None:
         self.dtype, self.token, self.array = dtype, token, array
 
+    @classmethod
+    def of_object(cls, token: int) -> PersistedArray:
+        """Return the value that names an object in a worker's interpreter, as if it were an array."""
+        return cls("bool", token)
+
+    @property
+    def is_object(self) -> bool:
+        """Only arrays of earlier releases have negative tokens too, and their pickles are uint8."""
+        return self.token < 0 and self.dtype == "bool"
+
     def borrowed(self, home: _core.Session) -> Any:
         import tessera.array  # noqa: F401 - it gives the extension its class of arrays
 

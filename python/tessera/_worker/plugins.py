@@ -21,7 +21,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from tessera import _core
+from tessera import _core, _daemon
 from tessera._distributed.calls import startup, threads
 from tessera._distributed.calls.plugins import LOGGER, Installed
 
@@ -125,20 +125,25 @@ class Leader:
         parent = os.path.abspath(os.environ.get("TMPDIR") or "/tmp")
         self._directory = os.path.join(parent, f"tessera-worker-{os.urandom(16).hex()}")
         os.environ.update({FD_VARIABLE: str(self._fd), DIRECTORY_VARIABLE: self._directory})
-        self._worker = threads.Worker("", None, {})
-        self._worker._shared_directory = self._directory
-        threads.process.worker = self._worker
-        self._installed = Installed(self._worker, writes_files=True)
+        self.worker = threads.Worker("", None, {})
+        self.worker._shared_directory = self._directory
+        threads.process.worker = self.worker
+        self._installed = Installed(self.worker, writes_files=True)
         self._first = startup.first_plugins()
         self._table: dict[str, tuple[int, bytes]] = {}
         self._errors: dict[str, list[Any]] = {}
         self._count = 0
+        threads.process.prepare = self._await_plugins
         threading.Thread(target=self._run, name="tessera-plugins", daemon=True).start()
+
+    def _await_plugins(self) -> None:
+        while self._count == 0 or _daemon.has_new_plugins():
+            time.sleep(FIRST_LOOK_SECONDS)
 
     def _take(self, reader: _Reader) -> int:
         """Read one table, which leaves out the pickles that were sent before. Returns its version."""
-        self._worker.name = self._worker.id = reader.text()
-        self._worker._address = reader.text()
+        self.worker.name = self.worker.id = reader.text()
+        self.worker._address = reader.text()
         version, rows = reader.number(), _Reader(reader.blob())
         known, self._table = self._table, dict(self._first)
         while rows:
@@ -147,7 +152,7 @@ class Leader:
         return version
 
     def _publish(self) -> None:
-        data = marshal.dumps((self._worker.name, self._worker._address, self._table))
+        data = marshal.dumps((self.worker.name, self.worker._address, self._table))
         self._count += 1
         with _locked(self._fd, fcntl.LOCK_EX):
             os.ftruncate(self._fd, COUNTER.size + len(data))
@@ -155,8 +160,6 @@ class Leader:
             os.pwrite(self._fd, COUNTER.pack(self._count), 0)
 
     def _run(self) -> None:
-        from tessera import _daemon
-
         while reader := _Reader(_daemon.take_plugins()):
             while reader:
                 version = self._take(reader)

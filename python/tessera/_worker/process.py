@@ -10,10 +10,13 @@ import importlib
 import os
 import signal
 import sys
-from typing import NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
 from tessera import _daemon
 from tessera._serialize import pickling, registry
+
+if TYPE_CHECKING:
+    from tessera._worker.calls import Calls
 
 # Importing these modules registers all functions of the package that a plan may name.
 WITH_FUNCTIONS = (
@@ -26,11 +29,19 @@ WITH_FUNCTIONS = (
 )
 
 
+_calls: list[Calls] = []
+
+
 def load(module: bytes) -> None:
     """Register the functions of a --python-module, and those of the package."""
     registry.load(module)
     for name in WITH_FUNCTIONS:  # now, so that the worker's memory limit counts them
         importlib.import_module(name)
+
+
+def start_calls() -> None:
+    """The modules are loaded, so calls may start."""
+    _calls[0].start()
 
 
 def rest() -> None:
@@ -46,12 +57,20 @@ def main() -> NoReturn:
     words, sys.argv[:] = sys.argv[1:], [""]
     leader = None
     if pickling.is_allowed():
-        from tessera._worker import plugins
+        from tessera._distributed.calls import pickled
+        from tessera._worker import plugins, sleeping
 
         pickling.print_with_the_client()
         plugins.keep_logs()
+        sleeping.install()
         leader = plugins.Leader()
+        if pickled.runs_on_threads():
+            from tessera._worker.calls import Calls
+
+            _calls.append(Calls(leader.worker))
     exit_code = _daemon.run(*map(os.fsencode, words))
+    for calls in _calls:
+        calls.close(exit_code)
     if leader is not None:
         leader.close()
     os._exit(exit_code)

@@ -13,7 +13,7 @@ from tessera import _core
 from tessera._distributed.calls import pickled, threads
 from tessera._runtime.tickets import Keywords
 from tessera._serialize import pickling, registry
-from tessera._worker import plugins
+from tessera._worker import plugins, sleeping
 from tessera.tasks import Retry, Task
 from tessera.tasks._task import REGISTERED, milliseconds
 
@@ -51,6 +51,7 @@ def main(name: str, *modules: str) -> None:
     if pickling.is_allowed():
         pickling.print_with_the_client()
         plugins.keep_logs()
+        sleeping.install()
     for module in modules:
         registry.load(module)
     functions = {
@@ -68,13 +69,13 @@ def main(name: str, *modules: str) -> None:
         (key, registration, registration.rate) for key, registration in registrations.items()
     )
     follower = plugins.Follower() if pickling.is_allowed() else None
-    if follower is None:
-        worker = threads.Worker(name, None, {})
-    elif follower.await_worker(STOP_FD):
-        follower.start(worker := pickled.start(name))
-    else:
-        return
+    worker = threads.Worker(name, None, {})
     worker._is_runner = True
+    if follower is not None:
+        if not follower.await_worker(STOP_FD):
+            return
+        follower.start(worker)
+        pickled.offer(worker, takes_calls=pickled.THREADS_VARIABLE not in os.environ)
     own = tuple((key, registration, 0.0) for key, registration in worker._registrations.items())
     _core.serve(rows + own, None, os.fsencode(name), STOP_FD, True)
     worker._close()

@@ -18,7 +18,16 @@ from tessera._distributed.client.remote_output import Listener, print, warn
 from tessera._runtime import sessions
 from tessera._util.positions import with_positions
 
-__all__ = ["Client", "Future", "as_completed", "print", "wait", "warn"]
+__all__ = [
+    "ActorFuture",
+    "BaseActorFuture",
+    "Client",
+    "Future",
+    "as_completed",
+    "print",
+    "wait",
+    "warn",
+]
 
 PLACEMENT = "workers allow_other_workers resources retries priority fifo_timeout actors"
 
@@ -92,6 +101,9 @@ class Future(metaclass=_EitherKind):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         raise NotImplementedError("a Future cannot be made from a key; submit() returns one")
+
+
+ActorFuture = BaseActorFuture = Future
 
 
 class as_completed(waiting.as_completed):

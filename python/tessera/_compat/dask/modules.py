@@ -42,7 +42,7 @@ ARRAY_HELPERS = (
     "sliding_window_view",
 )
 # These define classes and functions that only work with Dask's own scheduler and workers.
-CLIENT_FILES = """diagnostics.progressbar event lock multi_lock nanny queues scheduler semaphore
+CLIENT_FILES = """actor diagnostics.progressbar event lock multi_lock nanny queues scheduler semaphore
     threadpoolexecutor variable worker_client"""
 JOBQUEUE_PARTS = ",.core,.htcondor,.local,.lsf,.moab,.oar,.pbs,.sge,.slurm"
 

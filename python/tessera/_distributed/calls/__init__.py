@@ -3,5 +3,5 @@
 
 On the client, `dispatch` decides where a call runs, and `task_state` follows it to its end.
 `threads` and `pickled` run calls. `payloads` and `failures` are the forms in which values and
-exceptions travel.
+exceptions travel. `objects` has the results that stay in the process that made them.
 """

@@ -13,11 +13,11 @@ from typing import Any
 BYTES_MAX, ITEMS_MAX = 2**28, 256
 UNUSED_SECONDS = 5
 LASTING_BYTES_MAX = 2**17  # of an item that stays although it is not used
-CLIENT_BYTES = 2**24  # that stand for the memory of a process that is not a runner
+CLIENT_BYTES = 2**24  # that stand for the memory of a process that runs no calls
 
 
 def runner_bytes() -> int:
-    """Return this runner's share of its worker's memory limit."""
+    """Return this process's share of its worker's memory limit."""
     return int(os.environ.get("TESSERA_RUNNER_MEMORY", CLIENT_BYTES))
 
 

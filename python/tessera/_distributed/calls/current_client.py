@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 from tessera._distributed.calls import threads
 from tessera._distributed.calls.threads import get_worker, rejoin, secede
+from tessera._runtime import sessions
 from tessera._serialize import pickling
 from tessera._util import hooks, policy
 
@@ -75,11 +76,12 @@ def get_client(address: str | None = None, timeout: Any = None) -> Client:
     worker = threads.task.worker
     if address is None and (client := current.get() or (worker and worker._client())):
         return client
-    is_runner = "TESSERA_RUNNER" in os.environ and (worker or _core.request() or not defaults)
+    own = None if _core.is_called_back() else sessions.worker_address()
+    is_runner = own is not None and (worker or _core.request() or not defaults)
     if address is None and not is_runner:
         return default_client()
     with _lock:
-        where = address or os.environ["TESSERA_SCHEDULER"]
+        where = address or str(own)
         for client in filter(None, [*_opened, *(one() for one in defaults)]):
             if client.status == "running" and client._is_at(where):
                 return client

@@ -17,7 +17,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from tessera import _core
-from tessera._distributed.calls import payloads, pickled, threads
+from tessera._distributed.calls import payloads, pickled, replicas, threads
 from tessera._distributed.calls.in_process import InProcess, Memo, private
 from tessera._distributed.calls.inputs import PAYLOAD, PLAIN
 from tessera._distributed.calls.offload import Offloader
@@ -72,19 +72,6 @@ def _runs_of(sources: Sequence[Source]) -> tuple[list[TaskState], Any]:
     pairs = ((x.task, x.index) if isinstance(x, Item) else (x, None) for x in sources)
     picks = [(numbers.setdefault(run, len(numbers)), index) for run, index in pairs]
     return list(numbers), picks if Item in map(type, sources) else None
-
-
-def _routed(name: str, runs: Sequence[TaskState], picks: Any) -> tuple[str, str | None]:
-    """Return the name for a call, and the runner that has an input which cannot be pickled."""
-    for number, index in picks or ((number, None) for number in range(len(runs))):
-        if (run := runs[number]).form != PAYLOAD or run._status != "finished":
-            continue
-        if runner := payloads.runner_of(run.result if index is None else run.result[index]):
-            needs, _, place = name.partition(pickled.NAME)
-            if place.startswith("@") and place[1:].partition("#")[0] != runner.rpartition("/")[0]:
-                return name, place  # the call fails there, with the error of pickling
-            return needs + pickled.name_near(runner), runner
-    return name, None
 
 
 class Dispatcher(Registry):
@@ -261,15 +248,15 @@ class Dispatcher(Registry):
 
         def start(task: TaskState) -> object:
             given, forms = [one.argument for one in task.inputs], [one.form for one in task.inputs]
-            route, runner = _routed(name, task.inputs, picks) if given else (name, None)
-            arguments = label, (*header, runner), parts, names, given, forms
-            return tickets.call(self.home, route, arguments, {}, options)
+            return tickets.call(
+                self.home, name, (label, header, parts, names, given, forms), {}, options
+            )
 
         return TaskState.started(self, PLAIN if is_export else PAYLOAD, start, runs)
 
     def scattered(self, value: Any, worker: str | None = None) -> TaskState:
         if worker is not None:
-            task = self.pickled(_itself, [value], {}, name=pickled.name_at(worker, 0))
+            task = self.pickled(replicas.placed, [value], {}, name=pickled.name_at(worker, 0))
             task.call = None  # which would keep a second copy on the workers
             if (error := task.error()) is not None:
                 raise error

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs a group of fused tasks in a runner, with about the memory that one of them needs.
+"""Runs a group of fused tasks, with about the memory that one of them needs.
 
 An input is fetched when it is first read, and an output is stored as soon as it exists. If the
 results in between make the process grow, they are stored too, where the worker can spill them.
@@ -8,34 +8,18 @@ results in between make the process grow, they are stored too, where the worker 
 from __future__ import annotations
 
 import contextlib
-import mmap
 import time
 from collections.abc import Sequence
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import inputs, payloads, residents
+from tessera._distributed.calls import inputs, objects, payloads, pickled, sizes
 from tessera._distributed.calls.cache import runner_bytes
 from tessera._distributed.calls.inputs import Input
 from tessera._distributed.calls.packs import Packer
 from tessera._graph.nodes import FusedCall
 
 LOOK_SECONDS = 0.005
-
-
-def _private_bytes() -> int:
-    with open("/proc/self/statm", "rb", buffering=0) as file:
-        _, resident, shared, *_ = file.read().split()
-    return (int(resident) - int(shared)) * mmap.PAGESIZE
-
-
-def _trimmed_bytes() -> int:
-    """Return the same, after the allocator has given free pages back to the system."""
-    import ctypes
-
-    with contextlib.suppress(AttributeError):  # only glibc has it
-        ctypes.CDLL(None).malloc_trim(0)
-    return _private_bytes()
 
 
 class _Results:
@@ -60,14 +44,14 @@ class _Results:
     def make_room(self, needed: Sequence[int]) -> None:
         if (now := time.monotonic()) < self._looked + LOOK_SECONDS:
             return
-        self._looked, used, share = now, _private_bytes(), runner_bytes()
+        self._looked, used, share = now, sizes.private_bytes(), runner_bytes()
         if not self._bytes_max:
-            used = _trimmed_bytes() if used > share // 2 else used
+            used = sizes.trimmed_bytes() if used > share // 2 else used
             self._bytes_max = used + max((share - used) // 4, share // 16)
         elif used > self._bytes_max:
             self._spill(self.values.keys() - set(needed))
             # Spilling does not help against what a task has imported or cached.
-            self._bytes_max = max(self._bytes_max, _trimmed_bytes())
+            self._bytes_max = max(self._bytes_max, sizes.trimmed_bytes())
 
     def _spill(self, numbers: set[int]) -> None:
         packer, stored = Packer(), dict[int, Any]()
@@ -84,11 +68,11 @@ class _Results:
 
 
 def _add_output(packer: Packer, parts: dict[int, Any], index: int, value: Any) -> None:
+    prefers_object = pickled.runs_on_threads()
+    inline_max = payloads.INLINE_BYTES_MAX if prefers_object else packer.member_bytes_max
     with inputs.transferring():
-        try:
-            packer.add(parts, index, value)
-        except payloads.Unpicklable as failure:
-            parts[index] = residents.keep(value, failure.error)
+        payload = objects.packed(value, inline_max, prefers_object=prefers_object)
+        packer.add_payload(parts, index, payload)
 
 
 def _run_group(calls: Sequence[FusedCall], wanted: Sequence[int] | None, *given: Any) -> Any:
@@ -99,6 +83,8 @@ def _run_group(calls: Sequence[FusedCall], wanted: Sequence[int] | None, *given:
     last_readers = {read: number for number, call in numbered for _, read in call[2]}
     for number, (function, constants, links) in numbered:
         args, reads, value = list(constants), [read for _, read in links], None
+        if (request := _core.request()) is not None and request[2]:
+            return None  # it was cancelled
         results.make_room(reads)
         results.fetch(reads)
         for position, read in links:

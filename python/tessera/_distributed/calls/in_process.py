@@ -187,7 +187,7 @@ class InProcess:
 
         def job(task: TaskState) -> None:
             own_args, own_keywords = given if is_bare else values.copied(given, _filled)
-            task.result = values.copied(_threads.awaited(function(*own_args, **own_keywords)))
+            task.result = values.copied(_threads.called(function, own_args, own_keywords))
 
         self.tell()
         name = self._registered("client", dispatcher.cluster.threads)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How a runner gets the results that a call takes."""
+"""How a call gets the results that it takes."""
 
 from __future__ import annotations
 
@@ -7,8 +7,9 @@ import contextlib
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from tessera._distributed.calls import handover, payloads, residents
+from tessera._distributed.calls import exports, objects, payloads
 from tessera._distributed.calls.cache import cache
+from tessera._distributed.calls.objects import ABSENT
 from tessera._runtime import tickets
 from tessera._serialize.values import PersistedArray
 from tessera._util.nested import mapped
@@ -21,10 +22,11 @@ PLAIN, PAYLOAD, ELEMENTS = range(3)
 class Input:
     """A result that has not been fetched yet."""
 
-    __slots__ = ("form", "value")
+    __slots__ = ("export", "form", "value")
 
     def __init__(self, value: Any, form: int = PAYLOAD) -> None:
         self.value, self.form = value, form
+        self.export: exports.Export | None = None  # of an object that another process has
 
 
 @contextlib.contextmanager
@@ -40,48 +42,90 @@ def lazy(leaf: Any) -> Any:
     return payloads.borrowed(tickets.session(), leaf) if type(leaf) is PersistedArray else leaf
 
 
-def _is_stored(one: Input) -> bool:
-    return one.form == PAYLOAD and payloads.is_stored(one.value)
-
-
 def _unstored(one: Input) -> Any:
     if one.form == ELEMENTS:
         return payloads.elements(one.value, tickets.session())
     if one.form == PLAIN:
         return mapped(lazy, one.value)
-    if payloads.runner_of(one.value) and residents.is_here(one.value):
-        return residents.value_of(one.value)
     return payloads.unpack(one.value, tickets.session)
 
 
-def _at_hand(payload: Any) -> Any:
-    """Return the value of a stored result if this runner still has it, or else None."""
-    array, span, arrays = payload
-    if span is not None:
-        return None
-    if (spare := handover.take(array.token)) is not None:
-        return payloads.loads(spare[0], list(map(lazy, arrays)), is_own=True, apart=spare[1])
-    return cache.find(array.token)
+def _at_hand(one: Input) -> tuple[Any, Any]:
+    """Return the value of an input if this process has it, or else the payload to load it from."""
+    is_large = (
+        one.form == PAYLOAD and type(one.value) is tuple and type(one.value[0]) is PersistedArray
+    )
+    if not is_large:
+        return _unstored(one), None
+    if payloads.is_object(one.value):
+        return objects.find(one.value[0].token)
+    if one.value[1] is not None:
+        return ABSENT, one.value
+    value = objects.find(one.value[0].token)[0]
+    if value is ABSENT and (cached := cache.find(one.value[0].token)) is not None:
+        value = cached
+    return value, one.value
 
 
-def _load(inputs: Sequence[Input]) -> list[Any]:
-    values = [_at_hand(one.value) if _is_stored(one) else _unstored(one) for one in inputs]
-    missing = [i for i, one in enumerate(inputs) if values[i] is None and _is_stored(one)]
-    if missing:
-        handover.drop()
-        pickles = payloads.pickles_of(tickets.session(), [inputs[i].value for i in missing])
-        for i in reversed(missing):
-            (array, span, arrays), data = inputs[i].value, pickles.pop()
-            values[i] = payloads.loads(data, list(map(lazy, arrays)), is_own=not data.readonly)
+def _request(absent: Sequence[Input], *, is_patient: bool) -> None:
+    if asked := [one for one in absent if one.export is None]:
+        tokens = [one.value[0].token for one in asked]
+        found = exports.request(tickets.session(), tokens, is_patient=is_patient)
+        for one, token in zip(asked, tokens, strict=True):
+            one.export = found[token]
+
+
+def prepare(inputs: Sequence[Input]) -> bool:
+    """Have the objects of other processes pickled. Returns False if one of them cannot be.
+
+    Raises exports.Unanswered if that does not begin soon.
+    """
+    held = [one for one in inputs if one.form == PAYLOAD and payloads.is_object(one.value)]
+    absent = [one for one in held if not objects.has(one.value[0].token)]
+    with transferring():
+        _request(absent, is_patient=False)
+    return not any(one.export and type(one.export.payload) is list for one in absent)
+
+
+def _fetch(wanted: Sequence[Any]) -> list[Any]:
+    stored = [payload for payload in wanted if payloads.is_stored(payload)]
+    pickles = payloads.pickles_of(tickets.session(), stored)[::-1] if stored else []
+    values = []
+    for payload in wanted:
+        if payloads.is_stored(payload):
+            (array, span, arrays), data = payload, pickles.pop()
+            values.append(payloads.loads(data, list(map(lazy, arrays)), is_own=not data.readonly))
             if span is None and not arrays and cache.is_repeated(array.token):
-                cache.add(array.token, values[i], len(data))
+                cache.add(array.token, values[-1], len(data))
+        else:
+            values.append(payloads.unpack(payload, tickets.session))
     return values
 
 
-def load(inputs: Sequence[Input]) -> list[Any]:
+def _load(inputs: Sequence[Input], keeps_copies: bool) -> list[Any]:
+    found = list(map(_at_hand, inputs))
+    values = [value for value, _ in found]
+    missing = {i: payload for i, (value, payload) in enumerate(found) if value is ABSENT}
+    if not missing:
+        return values
+    foreign = {i: inputs[i] for i, payload in missing.items() if payload is None}
+    _request(list(foreign.values()), is_patient=True)
+    for i, one in foreign.items():
+        assert one.export is not None
+        missing[i] = payloads.checked(one.value, one.export)
+    for i, value in zip(missing, _fetch(list(missing.values())), strict=True):
+        values[i] = value
+    for i, one in foreign.items():
+        one.export = None
+        if keeps_copies:
+            objects.keep_copy(one.value[0].token, values[i])
+    return values
+
+
+def load(inputs: Sequence[Input], *, keeps_copies: bool = False) -> list[Any]:
     """Return the values. Those that are stored are fetched together."""
     with transferring():
-        return _load(inputs)
+        return _load(inputs, keeps_copies)
 
 
 def lost_among(inputs: Sequence[Input]) -> list[int]:

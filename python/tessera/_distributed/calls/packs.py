@@ -24,12 +24,13 @@ class Packer:
 
     def __init__(self) -> None:
         self._capacity = min(max(runner_bytes() // 32, PACK_BYTES_MIN), PACK_BYTES_MAX)
+        self.member_bytes_max = self._capacity // 2
         self._waiting: list[tuple[dict[Any, Any], Any]] = []
         self._bytes = 0
 
     def add(self, target: dict[Any, Any], key: Any, value: Any) -> None:
         self.add_payload(
-            target, key, payloads.pack(value, tickets.session, inline_max=self._capacity // 2)
+            target, key, payloads.pack(value, tickets.session, inline_max=self.member_bytes_max)
         )
 
     def add_payload(self, target: dict[Any, Any], key: Any, payload: Any) -> None:

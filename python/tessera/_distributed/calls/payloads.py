@@ -9,7 +9,8 @@ The detail of an argument is the hash of its pickle. That of a result is one of 
 
 - None;
 - a span, if the array is a pack (packs.py): the start and end of a chunk, and those of the pickle;
-- the name of a runner, if the result could not be pickled (residents.py).
+- a size, if the result has stayed an object (objects.py). Its token is then negative;
+- a text, in older journals, if the result could not be pickled and the array has that error.
 
 A call with several results returns a dict of their payloads.
 """
@@ -26,7 +27,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import failures, handover
+from tessera._distributed.calls import exports, failures
 from tessera._distributed.calls.cache import cache
 from tessera._runtime import memory
 from tessera._serialize import pickling
@@ -57,6 +58,19 @@ class Unpicklable(Exception):
         self.error = error
 
 
+class TooLarge(Exception):
+    """A pickle has at least `size` bytes, and was not to be stored."""
+
+    def __init__(self, size: int) -> None:
+        self.size = size
+
+
+class Packed(tuple[Any, ...]):
+    """A payload that a call returns in place of its result."""
+
+    __slots__ = ()
+
+
 class Parts(dict[int, Any]):
     """The payloads of the results of a call that has several."""
 
@@ -77,6 +91,25 @@ class Persisted:
         self.array = array
 
 
+class ObjectReference:
+    """Is unpickled as the token of an object, which the payload keeps alive."""
+
+    def __init__(self, token: PersistedArray) -> None:
+        self.token = token
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return PersistedArray, (self.token.dtype, self.token.token)
+
+
+class _BoundedFile(io.BytesIO):
+    bytes_max = 0
+
+    def write(self, data: Any) -> int:
+        if (size := self.tell() + memoryview(data).nbytes) > self.bytes_max:
+            raise TooLarge(size)
+        return super().write(data)
+
+
 @functools.cache
 def _pickler() -> type:
     class Pickler(pickling.pickler_class()):  # type: ignore[misc]
@@ -89,7 +122,8 @@ def _pickler() -> type:
                 from tessera.array._classes.transport import reduced
 
                 return reduced(self.equivalent(value) if self.equivalent else value, Persisted)
-            if (found := self.reference(value)) is None:
+            found = value.token if type(value) is ObjectReference else self.reference(value)
+            if found is None:
                 return super().reducer_override(value)
             self.references.append(found)
             return _referenced, (len(self.references) - 1,)
@@ -102,11 +136,13 @@ def dumps(
     reference: Reference,
     equivalent: Callable[[Any], Any] | None = None,
     buffers: list[memoryview] | None = None,
+    bytes_max: int | None = None,
 ) -> tuple[bytes, list[Any]]:
     """Return the pickle of `value`, and what `reference` returned for the objects in it.
 
     An array of Tessera, or its `equivalent`, stays lazy. What it reads of persisted arrays is given
     to `reference` as Persisted. If there is a list of `buffers`, large ones go there, uncopied.
+    A pickle that would exceed `bytes_max` raises TooLarge.
     """
 
     def is_in_band(buffer: pickle.PickleBuffer) -> bool:
@@ -115,7 +151,8 @@ def dumps(
         buffers.append(buffer.raw())
         return False
 
-    file = io.BytesIO()
+    file = io.BytesIO() if bytes_max is None else _BoundedFile()
+    vars(file)["bytes_max"] = bytes_max
     file.write(pickling.header())
     pickler = _pickler()(file, 5, buffer_callback=is_in_band)
     pickler.reference, pickler.references, pickler.equivalent = reference, [], equivalent
@@ -124,12 +161,10 @@ def dumps(
     return file.getvalue(), pickler.references
 
 
-def loads(
-    data: Any, references: Sequence[Any], *, is_own: bool = False, apart: Sequence[Any] = ()
-) -> Any:
+def loads(data: Any, references: Sequence[Any], *, is_own: bool = False) -> Any:
     outer, _loading.references = getattr(_loading, "references", ()), references
     try:
-        return pickling.loads(data, is_own=is_own, apart=apart)
+        return pickling.loads(data, is_own=is_own)
     finally:
         _loading.references = outer
 
@@ -164,6 +199,8 @@ def stored_chunks(home: _core.Session, data: bytes, chunks: tuple[int, ...]) -> 
 
 
 def borrowed(home: _core.Session, array: PersistedArray) -> Any:
+    if array.is_object:  # of an ObjectReference
+        return array
     if array.array is not None and array.array.session is home:  # the queue may not know it
         return _core.alias(array.array)
     try:
@@ -223,7 +260,9 @@ def pickles_of(home: _core.Session, wanted: Sequence[Any]) -> list[memoryview]:
 
 
 def is_lost(home: _core.Session, array: PersistedArray) -> bool:
-    """Whether a chunk of an array is gone."""
+    """Whether an object, or a chunk of an array, is gone."""
+    if array.is_object:
+        return exports.is_lost(home, array.token)
     try:
         x = borrowed(home, array)
         if x.ndim == 1 and x.size > 0:
@@ -243,11 +282,11 @@ def pack(
     home: Callable[[], _core.Session],
     *,
     recovers: bool = False,
-    spares: list[handover.Spare] | None = None,
+    stores: bool = True,
     inline_max: int = INLINE_BYTES_MAX,
 ) -> Any:
-    """Return the payload of a result. What could be handed over of it is added to `spares`."""
-    if is_scalar(value) or type(value) is Parts:
+    """Return the payload of a result. If it is large, and not to be stored, raise TooLarge."""
+    if is_scalar(value):
         return value
 
     def reference(part: Any) -> PersistedArray | None:
@@ -255,18 +294,21 @@ def pack(
 
     buffers: list[memoryview] = []
     try:
-        data, arrays = dumps(value, reference, buffers=None if recovers else buffers)
-    except (ConnectionError, TimeoutError, MemoryError):
+        data, arrays = dumps(
+            value,
+            reference,
+            None,
+            buffers if stores and not recovers else None,
+            None if stores else inline_max,
+        )
+    except (ConnectionError, TimeoutError, MemoryError, TooLarge):
         raise
     except Exception as error:
         raise Unpicklable(error) from None
     pieces = pickling.with_buffers(data, buffers) if buffers else [data]
     if sum(map(len, pieces)) <= inline_max:
         return b"".join(pieces), None, arrays
-    whole = stored(home(), *pieces, recovers=recovers)
-    if buffers and spares is not None:
-        spares += handover.spares_of(whole.token, data, buffers)
-    return whole, None, arrays
+    return stored(home(), *pieces, recovers=recovers), None, arrays
 
 
 def pack_in_client(value: Any, home: _core.Session, *, recovers: bool = False) -> Any:
@@ -277,14 +319,31 @@ def pack_in_client(value: Any, home: _core.Session, *, recovers: bool = False) -
         raise failure.error from None
 
 
-def runner_of(payload: Any) -> str | None:
-    """Return the runner that has a result which could not be pickled."""
-    return payload[1] if type(payload) is tuple and type(payload[1]) is str else None
+def is_object(payload: Any) -> bool:
+    """Whether a result has stayed an object in some process."""
+    return type(payload) is tuple and type(payload[1]) is int
 
 
 def is_stored(payload: Any) -> bool:
     """Whether the pickle of a result is on the workers."""
-    return type(payload) is tuple and type(payload[0]) is PersistedArray and not runner_of(payload)
+    is_array = type(payload) is tuple and type(payload[0]) is PersistedArray
+    return is_array and type(payload[1]) not in (int, str)
+
+
+def exported(home: _core.Session, payload: Any) -> exports.Export:
+    """Ask for the pickle of an object."""
+    if home.closed:
+        raise Lost(payload[0].token)
+    return exports.request(home, [payload[0].token])[payload[0].token]
+
+
+def checked(payload: Any, export: exports.Export) -> Any:
+    """Return the payload that stands for an object, or raise why there is none."""
+    if export.payload is None:
+        raise Lost(payload[0].token)
+    if (error := export.error) is not None:
+        raise error
+    return export.payload
 
 
 def inline_bytes(payload: Any) -> int:
@@ -294,13 +353,21 @@ def inline_bytes(payload: Any) -> int:
     return len(payload[0]) if type(payload) is tuple and type(payload[0]) is bytes else 0
 
 
-def unpack(payload: Any, home: Callable[[], _core.Session]) -> Any:
-    """Return the value that `pack` was given."""
+def unpack(
+    payload: Any, home: Callable[[], _core.Session], export: exports.Export | None = None
+) -> Any:
+    """Return the value that `pack` was given. The `export` of an object may be known already."""
     if type(payload) is dict:
         return {index: unpack(part, home) for index, part in payload.items()}
     if type(payload) is not tuple:
         return payload
-    if runner_of(payload):
+    if is_object(payload):
+        export = export or exported(home(), payload)
+        try:
+            return unpack(checked(payload, export), home)
+        except Lost as error:  # the client knows the result only by the token of the object
+            raise Lost(payload[0].token) from error
+    if type(payload[1]) is str:
         raise failures.rebuild(marshal.loads(fetched(home(), payload[0])))
     data = pickles_of(home(), [payload])[0] if is_stored(payload) else memoryview(payload[0])
     arrays = [borrowed(home(), array) for array in payload[2]]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs pickled calls. Only the runners of a worker with --allow-pickle offer this."""
+"""Runs pickled calls. Only a worker with --allow-pickle offers this, or its runners."""
 
 from __future__ import annotations
 
@@ -9,11 +9,13 @@ import os
 import threading
 import time
 import zlib
+from collections import deque
 from collections.abc import Sequence
+from functools import partial
 from typing import Any, NamedTuple
 
 from tessera import _core
-from tessera._distributed.calls import failures, handover, inputs, payloads, residents, threads
+from tessera._distributed.calls import exports, failures, inputs, objects, payloads, threads
 from tessera._distributed.calls.cache import cache
 from tessera._distributed.calls.inputs import PAYLOAD, Input
 from tessera._runtime import memory, tickets
@@ -22,10 +24,16 @@ from tessera._serialize.values import PersistedArray
 NAME = "tessera.pickled"  # as in engine/task/runner.h
 
 TRACE_MAX, PICKLE_MAX = 5000, 8000  # bytes; with the message they fit the text of a failure
+THREADS_VARIABLE = "TESSERA_RUNNER_THREADS"  # as in engine/task/runner.h
+POSTPONE_MS = 1000
+
+_IS_WORKER = THREADS_VARIABLE in os.environ and "TESSERA_RUNNER" not in os.environ
+_sent_back = deque[int](maxlen=2**16)  # the ids of tasks
+_importing = threading.RLock()  # threads that import one package at once may see half of it
 
 
 class Header(NamedTuple):
-    """How a call is run. Calls in older journals lack the fields that have defaults."""
+    """How a call is run. Calls in older journals lack the fields that have defaults, or have one more."""
 
     secret: str
     retries: int
@@ -34,31 +42,35 @@ class Header(NamedTuple):
     is_export: bool
     picks: Sequence[tuple[int, int | None]] | None = None  # for each input, a value and its part
     is_lazy: bool = False  # the function gets its inputs before they are fetched
-    runner: str | None = None  # that the client knows to have an input which cannot be pickled
 
 
 def name_at(worker: str, runner: int | None = None) -> str:
-    """The name of the calls for one worker, or of those that one of its runners takes at once."""
+    """The name of the calls for one worker, or of those that one of its processes takes at once."""
     return f"{NAME}@{worker}" + ("" if runner is None else f"#{runner}")
 
 
 def name_near(place: str) -> str:
-    """The name of the calls that prefer a worker or runner (scheduler/queue/queue_name.c)."""
+    """The name of the calls that prefer a worker (scheduler/queue/queue_name.c)."""
     return f"{NAME}~{place}"
 
 
-def runner_place() -> tuple[int, int]:
-    """The number of this runner, and how many its worker has."""
-    number, count = os.environ.get("TESSERA_RUNNER", "0/1").split("/")
-    return int(number), int(count)
+def runs_on_threads() -> bool:
+    """Whether this process is a worker that runs calls itself, as opposed to a runner."""
+    return _IS_WORKER
+
+
+def process_place() -> tuple[int, int]:
+    """The number of this process, and how many of its worker's processes run Python tasks."""
+    number, count = map(int, os.environ.get("TESSERA_RUNNER", "-1/0").split("/"))
+    if (counts := os.environ.get(THREADS_VARIABLE)) is None:
+        return number, count
+    return number + 1, 1 + int(counts.partition("/")[2])
 
 
 def _expire() -> None:
     while True:
         time.sleep(1)
         cache.drop_unused()
-        handover.drop(handover.KEPT_SECONDS)
-        residents.sweep()
 
 
 def _bytes_of(array: PersistedArray) -> tuple[Any, int]:
@@ -78,7 +90,9 @@ def _argument(part: Any, given: list[Any]) -> Any:
     data, digest, references = part
     if type(data) is PersistedArray:
         data = cache.get(digest, lambda: _bytes_of(part[0]))
-    return payloads.loads(data, [_referenced(one, given) for one in references])
+    referenced = [_referenced(one, given) for one in references]
+    with _importing:
+        return payloads.loads(data, referenced)
 
 
 def _inputs(header: Header, values: list[Any], forms: list[int]) -> list[Input]:
@@ -90,31 +104,35 @@ def _inputs(header: Header, values: list[Any], forms: list[int]) -> list[Input]:
     ]
 
 
-def _tail_of_miss(header: Header, kind: str, tokens: Sequence[int]) -> bytes:
+def _tail_of_loss(header: Header, tokens: Sequence[int]) -> bytes:
     """Dependent tasks inherit this text, so it names the task that has missed the values."""
     numbers = (_core.request() or (0,))[0], *tokens[:256]
-    return f"\f{header.secret} {kind} {' '.join(map(str, numbers))}".encode()
+    return f"\f{header.secret} lost {' '.join(map(str, numbers))}".encode()
 
 
-def _check_residents(header: Header, given: list[Input]) -> None:
-    """The client may not have known yet that an input is in another runner."""
-    for payload in (one.value for one in given if one.form == PAYLOAD):
-        if (runner := payloads.runner_of(payload)) is None or residents.is_here(payload):
-            continue
-        if header.runner in (None, runner):
-            kind = "lost" if header.runner else "elsewhere"
-            raise threads.Failed(_tail_of_miss(header, kind, [payload[0].token]), may_retry=False)
+def _is_postponed(wanted: list[Input]) -> bool:
+    """Give the task back if an input is out of reach, so that its thread can run others.
+
+    The queue may not have known that an input cannot be pickled, so it gets one more chance to send
+    the task to that input.
+    """
+    try:
+        if inputs.prepare(wanted) or (task := (_core.request() or (0,))[0]) in _sent_back:
+            return False
+        _sent_back.append(task)
+        _core.postpone(0)
+    except exports.Unanswered:
+        _core.postpone(POSTPONE_MS)
+    return True
 
 
-def _packed(result: Any, spares: list[handover.Spare]) -> Any:
-    if payloads.is_scalar(result):
-        return result
+def _packed(result: Any) -> Any:
+    """An actor or Client.run() may return its own state, so their results are pickled at once."""
+    prefers_object = _IS_WORKER and threads.task.is_ordinary
+    inline_max = _core.result_bytes_max(payloads.INLINE_BYTES_MAX)
     with inputs.transferring():
-        try:
-            inline_max = _core.result_bytes_max(payloads.INLINE_BYTES_MAX)
-            return payloads.pack(result, tickets.session, spares=spares, inline_max=inline_max)
-        except payloads.Unpicklable as failure:
-            return residents.keep(result, failure.error)
+        small = objects.SMALL_BYTES if prefers_object else inline_max
+        return objects.packed(result, small, prefers_object=prefers_object)
 
 
 def _failure(error: BaseException, secret: str, retries: int) -> list[Any]:
@@ -130,62 +148,55 @@ def _failure(error: BaseException, secret: str, retries: int) -> list[Any]:
 
 
 def _run(
-    worker: threads.Worker,
-    spares: list[handover.Spare],
     fields: tuple[Any, ...],
     parts: list[Any],
     keywords: list[str],
     values: list[Any],
     forms: list[int],
 ) -> Any:
-    header = Header(*fields)
-    threads.task.worker, threads.task.depth = worker, header.depth
+    header = Header(*fields[: len(Header._fields)])
+    threads.task.worker, threads.task.depth = threads.get_worker(), header.depth
     for value, form in zip(values, forms, strict=True):
         if form == PAYLOAD and type(value) is list:
             if header.is_export:
                 raise threads.Failed(value[1])
             return value
-    given: list[Any] = []
-    if wanted := values and _inputs(header, values, forms):
-        _check_residents(header, given := wanted)
+    given: list[Any] = values and _inputs(header, values, forms)
+    wanted = given
     try:
-        if not header.is_lazy:
-            given = given and inputs.load(given)
-            handover.drop()
+        if wanted and _is_postponed(wanted):
+            return None
+        if given and not header.is_lazy:
+            given = inputs.load(given, keeps_copies=_IS_WORKER)
         for _ in range(header.levels):
             given = [one for some in given for one in some]
         function, *args = [_argument(part, given) for part in parts]
         named = {name: args.pop(i - len(keywords)) for i, name in enumerate(keywords)}
-        result = threads.awaited(function(*args, **named))
+        result = _core.call_interruptibly(partial(threads.called, function, args, named))
         del given, args, named
-        return result if header.is_export else _packed(result, spares)
+        return result if header.is_export or payloads.is_scalar(result) else _packed(result)
     except payloads.Lost as error:
         tokens = sorted({*error.args, *inputs.lost_among(wanted)})
-        tail = _tail_of_miss(header, "lost", tokens)
+        tail = _tail_of_loss(header, tokens)
         raise threads.Failed(str(error).encode() + tail, may_retry=False) from None
     except BaseException as error:
+        if (request := _core.request()) is not None and request[2]:
+            raise threads.Failed(b"\fcancelled", may_retry=False) from None
         return _failure(error, header.secret, header.retries)
 
 
-def _call(worker: threads.Worker, *arguments: Any) -> Any:
-    spares: list[handover.Spare] = []
-    payload = memory.reusing(_run, worker, spares, *arguments)
-    handover.drop()
-    for spare in spares:
-        handover.keep(spare)
-    return payload
+def call(*arguments: Any) -> Any:
+    """The first of six arguments is a label. Calls in older journals have only the other five."""
+    return memory.reusing(_run, *arguments[-5:])
 
 
-def start(name: str) -> threads.Worker:
-    """Return the worker whose functions the runner adds to its own.
+def offer(worker: threads.Worker, *, takes_calls: bool) -> None:
+    """Give `worker` the functions for calls, unless another process of its worker takes those.
 
-    A second thread takes the calls of Client.run(), which do not wait for a long call to end.
+    A thread of its own takes the calls of Client.run(), which do not wait for a long call to end.
     """
-    # The first of six arguments is a label. Calls in older journals have only the other five.
-    registration = threads.Registration(lambda *arguments: _call(worker, *arguments[-5:]))
-    names = NAME, name_at(name), name_at(residents.own_name())
-    worker: threads.Worker = threads.Worker(name, None, dict.fromkeys(names, registration))
-    worker._is_runner = True
-    worker._add_thread({name_at(name, runner_place()[0]): registration})
+    registration = threads.PickledRegistration(call, is_ordinary=True)
+    names = (NAME, name_at(worker.name)) if takes_calls else ()
+    worker._registrations = dict.fromkeys(names, registration)
+    worker._add_service(name_at(worker.name, process_place()[0]), call)
     threading.Thread(target=_expire, daemon=True).start()
-    return worker

@@ -2,7 +2,7 @@
 """The client's record of a call: its state, its outcome, and how to repeat it.
 
 The queue repeats a call whose runner dies. It does not know that a large result is lost with the
-worker that stores it: a later call finds that out, and fails. Then the client submits again what
+worker that has it: a later call finds that out, and fails. Then the client submits again what
 made the result. For that, a Call remembers the calls of its inputs, but not their results.
 """
 
@@ -10,17 +10,18 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import itertools
 import marshal
 import threading
 import time
 import weakref
 import zlib
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import CancelledError
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from tessera import _core
-from tessera._distributed.calls import failures, payloads, threads
+from tessera._distributed.calls import exports, failures, payloads, threads
 from tessera._distributed.calls.inputs import ELEMENTS, PAYLOAD, PLAIN
 from tessera._runtime import tickets
 from tessera._serialize import values
@@ -32,6 +33,8 @@ PROBE_SECONDS = 5
 LOOSE_SECONDS = 0.5
 SMALL_BYTES_MAX = 2**11  # of a result that is no larger than the record of its call
 INLINE_BYTES_MAX = 2**24  # of all other results that stay in the client and the scheduler
+AHEAD_BYTES = 2**25  # of the objects that are pickled before they are read
+T = TypeVar("T")
 USUAL: tickets.Options = (0, 0, 0, 0, 0, 0)
 STATUSES = {"TESS_OK": "finished", "TESS_ECANCELLED": "cancelled"}
 
@@ -110,12 +113,14 @@ class TaskState:
         "_missed",
         "_status",
         "call",
+        "export",
         "failure",
         "form",
         "handle",
         "inputs",
         "job",
         "pack",
+        "places",
         "portable",
         "registry",
         "result",
@@ -126,7 +131,9 @@ class TaskState:
     ):
         self.registry, self.form, self.call, self.inputs = registry, form, call, inputs
         self.handle: Any = None
-        self.pack: Any = None  # the handle that keeps an offloaded result on the workers
+        self.pack: Any = None  # what keeps an offloaded or replicated result on the workers
+        self.export: exports.Export | None = None  # of an object that is about to be read
+        self.places: tuple[str, ...] = ()  # the workers that a small result was replicated to
         self.job: Callable[[TaskState], Any] | None = None  # of a call in this process
         self.portable: TaskState | None = None  # a copy of the result that workers can read
         self.result: Any = None  # a payload or a local object
@@ -165,7 +172,7 @@ class TaskState:
 
     def _start(self) -> None:
         assert self.call is not None
-        self.failure = self.pack = None
+        self.failure = self.pack = self.export = None
         self._take(self.call.start(self))
         if self.inputs or self.form in (LOCAL, PAYLOAD):
             self.registry.watch(self)
@@ -184,6 +191,8 @@ class TaskState:
             self.result = result = _core.ticket_outcome(self.handle, values.TOKENS)
             if type(result) is list:
                 return "error"
+            for token in payloads.arrays_of(result):  # the handle of an actor outlives its future
+                token.array = self.handle if token.is_object else token.array
             if (call := self.call) is not None:
                 if not self.registry.admits(call, payloads.inline_bytes(result)):
                     self.registry.offload(self)
@@ -201,13 +210,13 @@ class TaskState:
         kind, _, detail = rest.partition(" ")
         return (kind, detail) if secret and secret == self.registry.secret else ("", "")
 
-    def _note_miss(self, kind: str, detail: str) -> bool:
+    def _note_miss(self, detail: str) -> bool:
         """Return whether another attempt may succeed, which it does not after several equal ones.
 
         Many inputs may miss the same value in turn, so inherited failures differ by their origins.
         """
         origin, _, tokens = detail.partition(" ")
-        self.registry.note_loss(map(int, tokens.split()) if kind == "lost" else ())
+        self.registry.note_loss(map(int, tokens.split()))
         is_own = int(origin) == _core.ticket_id(self.handle) % 2**64  # a runner's ids are unsigned
         self._missed += (tokens if is_own else detail,)
         return self.call is not None and self._missed.count(self._missed[-1]) <= MISSES_MAX
@@ -220,7 +229,7 @@ class TaskState:
             self._status = self._succeed()
         elif code != "TESS_RUNNING":
             kind, detail = self._tail()
-            can_repeat = kind in ("lost", "elsewhere") and self._note_miss(kind, detail)
+            can_repeat = kind == "lost" and self._note_miss(detail)
             self._status = "lost" if can_repeat else STATUSES.get(code, "error")
         return self._status
 
@@ -282,7 +291,8 @@ class TaskState:
             text, (kind, detail) = _core.ticket_outcome(self.handle, home), self._tail()
         if kind == "local" and (origin := self.registry.local.get(int(detail))) and origin.failure:
             return origin.failure[0].with_traceback(origin.failure[1])
-        if kind in ("lost", "elsewhere"):
+        if kind == "lost":
+            code = "TESS_ELOST"
             text = text.partition("\f")[0].removesuffix(str(payloads.Lost())) + str(payloads.Lost())
         try:
             if kind in ("raised", "large"):
@@ -304,7 +314,9 @@ class TaskState:
     def _read(self, part: int | None) -> Any:
         home = self.registry.home
         if self.form == PAYLOAD:
-            return payloads.unpack(self.result if part is None else self.result[part], lambda: home)
+            export, self.export = self.export, None
+            payload = self.result if part is None else self.result[part]
+            return payloads.unpack(payload, lambda: home, export)
         if self.form == ELEMENTS:
             return payloads.elements(self.result, home)
         if self.form == LOCAL:
@@ -313,9 +325,26 @@ class TaskState:
 
     def value(self, timeout: float | None = None, part: int | None = None) -> Any:
         """Wait for the end, and return the result or raise the failure."""
+        return self._recovering(self._read, part, timeout)
+
+    def _exported(self, unused: None) -> exports.Export:
+        if not payloads.is_object(self.result):  # it was made again, and in another way
+            return exports.Export(self.result, self)
+        export = payloads.exported(self.registry.home, self.result)
+        payloads.checked(self.result, export)
+        return export
+
+    def exported(self) -> exports.Export:
+        """Wait for the end, and have the result pickled if it is an object."""
+        export: exports.Export = self._recovering(self._exported, None, None)
+        return export
+
+    def _recovering(
+        self, read: Callable[[Any], Any], part: int | None, timeout: float | None
+    ) -> Any:
         while (error := self.error(timeout)) is None:
             try:
-                return self._read(part)
+                return read(part)
             except payloads.Lost as lost:
                 if self.registry.home.closed:
                     raise CancelledError(
@@ -343,6 +372,32 @@ class Item:
 
 # What stands for a result among arguments.
 INPUTS = (TaskState, Item, tickets.Promise, tickets.Ticket)
+
+
+def _lacks_export(task: TaskState | None) -> bool:
+    is_done = task is not None and task._status == "finished" and task.form == PAYLOAD
+    return is_done and task is not None and task.export is None and payloads.is_object(task.result)
+
+
+def _export_some(tasks: Iterable[TaskState | None]) -> None:
+    chosen, size = list[TaskState](), 0
+    for task in itertools.takewhile(lambda x: x is None or x.status() != "pending", tasks):
+        if task is not None and _lacks_export(task) and size < AHEAD_BYTES:
+            chosen.append(task)
+            size += task.result[1]
+    home = chosen[0].registry.home
+    tokens = {task: task.result[0].token for task in chosen if task.registry.home is home}
+    found = {} if home.closed else exports.request(home, tokens.values())
+    for task, token in tokens.items():
+        task.export = found.get(token)
+
+
+def reading_ahead(items: Sequence[T], task_of: Callable[[T], TaskState | None]) -> Iterator[T]:
+    """Yield `items`, whose results the caller reads. Objects are requested many at a time."""
+    for index, item in enumerate(items):
+        if (task := task_of(item)) is not None and task.wait(None) and _lacks_export(task):
+            _export_some(map(task_of, items[index : index + exports.BATCH]))
+        yield item
 
 
 def ended(tasks: Sequence[TaskState]) -> list[int]:

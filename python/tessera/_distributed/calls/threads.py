@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Threads that run calls, in a runner or in the client's own process, and what a call knows."""
+"""Threads that run calls, in a worker, a runner or the client's own process, and what a call knows."""
 
 from __future__ import annotations
 
@@ -60,6 +60,18 @@ def awaited(result: Any) -> Any:
     return asyncio.run(result)
 
 
+def called(function: Any, args: Any, keywords: Any) -> Any:
+    """Call the function of a task. If it fails or is interrupted, its leases end."""
+    try:
+        return awaited(function(*args, **keywords))
+    except BaseException:
+        for undo in list(task.after_failure.values()):
+            undo()
+        raise
+    finally:
+        task.after_failure.clear()
+
+
 def call_with_worker(function: Any, args: Any, kwargs: Any, worker: Worker) -> Any:
     """As in Dask, a parameter `dask_worker` receives the worker."""
     import inspect
@@ -99,8 +111,25 @@ class Registration:
         return True, 0, report_of(without_own_frames(error))
 
 
-class _Thread(threading.Thread):
-    def __init__(self, worker: Worker, registrations: Mapping[str, Registration]) -> None:
+class PickledRegistration(Registration):
+    """The queue takes a task back that waits long for its plugins, its turn or the interpreter."""
+
+    def __init__(self, function: Callable[..., Any], *, is_ordinary: bool) -> None:
+        super().__init__(function)
+        self._is_ordinary = is_ordinary  # it takes one of the worker's threads
+
+    def __call__(self, arguments: list[Any]) -> Any:
+        process.prepare()
+        task.is_ordinary = self._is_ordinary
+        return super().__call__(arguments) if _core.begin_call(self._is_ordinary) else None
+
+
+class ServingThread(threading.Thread):
+    """Takes tasks until `stop` is called, or else until `stop_fd` is readable."""
+
+    def __init__(
+        self, worker: Worker, registrations: Mapping[str, Registration], stop_fd: int | None
+    ) -> None:
         super().__init__(name="tessera-calls", daemon=True)
         self._worker, self._rows = (
             worker,
@@ -108,11 +137,12 @@ class _Thread(threading.Thread):
         )
         self._stop_fd, writer = os.pipe()
         self._writer = os.fdopen(writer, "wb", 0)
+        self._watched_fd = self._stop_fd if stop_fd is None else stop_fd
 
     def run(self) -> None:
         worker, name = self._worker, self._worker.name.encode()
         try:
-            _core.serve(self._rows, worker._scheduler, name, self._stop_fd, worker._is_runner)
+            _core.serve(self._rows, worker._scheduler, name, self._watched_fd, worker._is_runner)
         finally:
             self.stop()
             os.close(self._stop_fd)
@@ -137,7 +167,8 @@ class Worker:
         self._scheduler, self._registrations = scheduler, registrations
         self._address = self._shared_directory = ""  # unless its worker has told them
         self._is_runner = False  # whose process may be ended to stop a call
-        self._threads: set[_Thread] = set()
+        self._services: dict[str, Registration] = {}
+        self._threads: set[ServingThread] = set()
         self._lock = threading.Lock()
         self._client: Callable[[], Any] = lambda: None
 
@@ -187,18 +218,28 @@ class Worker:
         self._directory = tempfile.TemporaryDirectory(prefix="tessera-calls-")
         return self._directory.name
 
-    def _add_thread(self, registrations: Mapping[str, Registration] | None = None) -> _Thread:
-        self._threads.add(thread := _Thread(self, registrations or self._registrations))
+    def _add_thread(
+        self, registrations: Mapping[str, Registration] | None = None, stop_fd: int | None = None
+    ) -> ServingThread:
+        self._threads.add(
+            thread := ServingThread(self, registrations or self._registrations, stop_fd)
+        )
         thread.start()
         return thread
 
-    def _close(self) -> None:
-        """Wait for the tasks at hand."""
+    def _add_service(self, name: str, function: Callable[..., Any]) -> None:
+        """Offer a function on a thread of its own, unless that has been done."""
+        registration = PickledRegistration(function, is_ordinary=False)
+        if self._services.setdefault(name, registration) is registration:
+            self._add_thread({name: registration})
+
+    def _close(self, timeout: float | None = None) -> None:
+        """Wait for the tasks at hand, each for at most `timeout` seconds."""
         while others := self._threads.copy() - {threading.current_thread()}:
             for thread in others:
                 thread.stop()
             for thread in others:
-                thread.join()
+                thread.join(timeout)
             self._threads -= others  # at the end of the interpreter they cannot do that themselves
 
     def __repr__(self) -> str:
@@ -209,8 +250,12 @@ class _Task(threading.local):
     """The call that this thread runs."""
 
     worker: Worker | None = None
+    is_ordinary = False
     depth = 0  # of calls that were submitted by calls
-    substitute: _Thread | None = None
+    substitute: ServingThread | None = None
+
+    def __init__(self) -> None:
+        self.after_failure: dict[int, Callable[[], None]] = {}  # end its leases, by their ids
 
 
 class _Process:
@@ -241,8 +286,8 @@ def get_worker() -> Worker:
 
     Notes
     -----
-    The object belongs to one process of the worker, and has none of the other members of Dask's
-    `Worker`.
+    The object has none of the other members of Dask's `Worker`. If calls run in runners, each of
+    those processes has its own.
     """
     if (worker := task.worker or process.worker) is None:
         raise ValueError("No worker found: get_worker() works only in code that a worker runs")
@@ -260,7 +305,8 @@ def secede() -> None:
     """
     if task.worker is None:
         raise ValueError("No worker found: secede() works only inside a submitted call")
-    if task.substitute is None:
+    if task.substitute is None and task.worker._registrations:
+        _core.secede()
         task.substitute = task.worker._add_thread()
 
 

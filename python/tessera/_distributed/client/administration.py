@@ -107,7 +107,7 @@ def _run_function(function: Any, args: Any, kwargs: Any) -> Any:
 
 
 def _runner_count() -> int:
-    return pickled.runner_place()[1]
+    return pickled.process_place()[1]
 
 
 def _table(rows: list[dict[str, Any]], columns: Iterable[str]) -> str:
@@ -278,7 +278,7 @@ class Administration:
     ncores = nthreads
 
     def _run_everywhere(self, call: tuple[Any, ...], workers: Any = None) -> dict[str, list[Any]]:
-        """Start a call in each runner, and return the runs by the addresses of their workers."""
+        """Start a call in each process that runs calls, and return the runs by the addresses of their workers."""
         send, rows = self._dispatcher.pickled, self._workers(workers)
         if not self._dispatcher.may_pickle() or not all(row["allows_pickle"] for row in rows):
             raise PermissionError(
@@ -341,8 +341,8 @@ class Administration:
 
         Notes
         -----
-        Unlike in Dask, a worker runs calls in several processes. The function is called in each of
-        them, and the result is that of the first.
+        If a worker runs calls or tasks in runners, the function is called in each of them, and the
+        result is that of the first process.
         """
         if nanny:
             raise NotImplementedError("run: the option 'nanny' is not supported")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Dask's Lock, Semaphore, Event, Variable and Queue, built on the scheduler's messages.
+"""Dask's Lock, Semaphore, Event, Variable and Queue, built on the scheduler's leases and messages.
 
 They use their own connection, so that functions on chunks can use them while the client's
 connection is busy with the computation.
@@ -13,11 +13,13 @@ from typing import Any, Self
 
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.futures import attached, reference_to
+from tessera._distributed.client.leases import Leased
 from tessera._distributed.client.named import _Counted, _Shared
 from tessera._runtime.tickets import Promise
+from tessera._util.warnings import warn
 
 
-class Semaphore(_Counted):
+class Semaphore(Leased):
     """A semaphore that limits how many holders in a cluster can proceed at once.
 
     You can use it in a `with` statement, and pass it to calls and to functions on chunks.
@@ -32,22 +34,24 @@ class Semaphore(_Counted):
 
     Notes
     -----
-    Unlike in Dask, leases do not expire, so a holder that dies does not release the semaphore.
+    A lease ends as soon as the process that holds it ends or loses its scheduler, or the call that
+    took it fails or is cancelled. Unlike in Dask, it needs no renewal and has no timeout.
     """
+
+    _is_checked = False
 
     def __init__(self, max_leases: int = 1, name: Any = None) -> None:
         super().__init__(name)
         self.max_leases = max_leases
 
+    def _check_size(self) -> None:
+        if not self._is_checked:
+            self._is_first(self.max_leases)
+            self._is_checked = True
+
     def _acquire(self, timeout: Any) -> bool:
-        self._make(self.max_leases)
-        if self._count(1) > self.max_leases and timeout == 0:
-            is_held = False
-        else:  # a free place may be on its way back
-            is_held = self._take_place(1 if timeout == 0 else timeout)
-        if not is_held:
-            self._count(-1)
-        return is_held
+        self._check_size()
+        return super()._acquire(timeout)
 
     @awaitable
     def acquire(self, timeout: Any = None, *, asynchronous: bool | None = None) -> bool:
@@ -81,19 +85,18 @@ class Semaphore(_Counted):
         Returns
         -------
         bool
-            Always True.
+            True, unless the lease had ended before. That causes a warning.
 
         Raises
         ------
         RuntimeError
             If no lease is held.
         """
-        self._make(self.max_leases)
-        if self._count(-1) < 0:
-            self._count(1)
+        if (has_ended := self._release()) is None:
+            warn(f"{type(self).__name__} {self.name!r}: the lease had ended before it was released")
+        elif not has_ended:
             raise RuntimeError(f"{type(self).__name__} {self.name!r} was released too often")
-        self._post("places", 1)
-        return True
+        return bool(has_ended)
 
     @awaitable
     def get_value(self, *, asynchronous: bool | None = None) -> int:
@@ -110,8 +113,8 @@ class Semaphore(_Counted):
         int
             The number of holders.
         """
-        self._make(self.max_leases)
-        return min(self._count(), self.max_leases)
+        self._check_size()
+        return self._lease_count()
 
     def close(self) -> None:
         """Do nothing. Unlike in Dask, the name remains until the scheduler stops."""
@@ -146,8 +149,11 @@ class Lock(Semaphore):
 
     Notes
     -----
-    Unlike in Dask, a holder that dies does not release the lock.
+    The lock is released if the process that holds it ends or loses its scheduler, or if the call
+    that took it fails or is cancelled.
     """
+
+    _is_checked = True  # all locks have the same size
 
     def __init__(self, name: Any = None, client: Any = None) -> None:
         _Shared.__init__(self, name, client)

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from tessera import _core
 from tessera._distributed.calls import dispatch, payloads, threads
 from tessera._distributed.calls.current_client import get_client
-from tessera._distributed.calls.inputs import PLAIN
+from tessera._distributed.calls.inputs import PAYLOAD, PLAIN
 from tessera._distributed.calls.task_state import LOCAL, Call, Registry, TaskState
 from tessera._graph.delayed import _itself
 from tessera._graph.task_graph import futures_in
@@ -79,16 +79,14 @@ class _Common(Promise):
     def type(self: Any) -> Any:
         """The class of the result, or None if there is no result yet.
 
-        Unlike in Dask, reading this property fetches the result.
+        Unlike in Dask, reading this property fetches the result or asks its worker.
         """
         if self.status != "finished":
             return None
-        try:
-            return self._value().__class__
-        except Exception:
-            if not payloads.runner_of((task := self._settled()).result):
-                raise
-        return self._dispatcher.pickled(type, [task], {}).value()  # where the result has stayed
+        task = self._task
+        if task is not None and task.form == PAYLOAD and payloads.is_object(task.result):
+            return self._dispatcher.pickled(type, [task], {}).value()
+        return self._value().__class__
 
     def _settled(self: Any) -> Any:
         """Wait for the end, even in a coroutine, and return the run."""
@@ -263,9 +261,9 @@ class Future(_Common, tickets.Ticket):
 
         Notes
         -----
-        Unlike in Dask, a call that is running on a worker is stopped: its process is ended after
-        one second. A call on a thread of this process runs to its end. Cancelling a finished future
-        has no effect.
+        Unlike in Dask, a call that is running on a worker is stopped: KeyboardInterrupt is raised
+        in it. A call on a thread of this process runs to its end. Cancelling a finished future has
+        no effect.
         """
         self._task.cancel()
         if self._task.wait(None) != "cancelled" and getattr(self._dispatcher, "is_dask", False):
@@ -478,6 +476,12 @@ def find_futures(
             yield from find_futures(part, kinds, inside)
     else:
         yield from inside(value)
+
+
+def run_of(value: Any) -> TaskState | None:
+    """Return the run of a future whose result may be an object on a worker."""
+    task: TaskState | None = vars(value).get("_task") if isinstance(value, Future) else None
+    return task
 
 
 def calls_in(value: Any) -> list[Any]:

@@ -15,6 +15,7 @@ import time
 import weakref
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from concurrent.futures import CancelledError
 from typing import Any
 
 from tessera import _core
@@ -55,6 +56,13 @@ FETCHED_BYTES_MAX = 2**28  # of the result logs of all workers
 
 def _options(queued: dict[str, Any]) -> tickets.Options:
     return options_of(default_retry_delay=0, **queue_options(dict(queued)))
+
+
+def _stop(run: TaskState, reason: BaseException) -> None:
+    if isinstance(reason, Exception) and not isinstance(reason, CancelledError):
+        _core.ticket_cancel(run.handle)
+    else:
+        _core.ticket_terminate(run.handle, tickets.CANCEL_GRACE_MS)
 
 
 def _call_of(node: Node) -> Any:
@@ -136,11 +144,11 @@ class ClientQueue(Queue):
             self._gathered = {node for node in read if node.readers == 1}
         try:
             yield
-        except BaseException:
+        except BaseException as error:  # only an interruption stops the calls that have started
             for reference, _ in reversed(self._submitted):
                 one = reference()
                 if one is not None and one.handle is not None and one.status() == "pending":
-                    _core.ticket_terminate(one.handle, tickets.CANCEL_GRACE_MS)
+                    _stop(one, error)
             raise
         finally:
             self._memo.clear()
@@ -276,7 +284,7 @@ class ClientQueue(Queue):
     def fetch(self, nodes: Sequence[Node], tick: Tick) -> None:
         self.wait((node.value for node in nodes), tick)
         remote = RemoteValues(self._how, self._blocks)
-        for node in nodes:
+        for node in task_state.reading_ahead(nodes, remote.unread):
             node.value = remote.value(node.value)
 
     def future(self, node: Node) -> Future:

@@ -1,20 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The methods of Client that tell where results are."""
+"""The methods of Client that tell where results are, and move them."""
 
 from __future__ import annotations
 
 import zlib
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import numpy as np
 
 from tessera import _core
-from tessera._distributed.calls import payloads
+from tessera._distributed.calls import payloads, replicas
 from tessera._distributed.calls.inputs import ELEMENTS, PAYLOAD
+from tessera._distributed.calls.task_state import TaskState
 from tessera._distributed.client.administration import awaitable
-from tessera._distributed.client.futures import Computed, calls_in
+from tessera._distributed.client.futures import Computed, Future, calls_in, run_of
 from tessera._distributed.client.persisted import ChunkFuture, futures_of
 from tessera._distributed.client.questions import Ask
 from tessera._distributed.client.registration import Registration
@@ -34,15 +35,27 @@ def _place_of(future: Any) -> Place | None:
         number = None
         if type(future) is ChunkFuture and task.form == ELEMENTS and future._index:
             number = int(np.ravel_multi_index(future._index, future._array.numblocks))
-        if not payloads.runner_of(task.result):
-            return Ask.HOLDERS, arrays[0].token, number
+        return Ask.HOLDERS, arrays[0].token, number
     return None if task.handle is None else (Ask.MAKERS, _core.ticket_id(task.handle), None)
 
 
-def _wait_in_place(method: str, futures: Any, **options: Any) -> None:
-    if given := [name for name, value in options.items() if value is not None]:
-        warn(f"{method}: {', '.join(given)} ignored, because workers fetch results when needed")
-    wait_for(calls_in(futures), None, "ALL_COMPLETED")
+def _can_be_copied(task: TaskState) -> bool:
+    """Whether a result is one object or array, as opposed to a small one that has no token."""
+    is_whole = payloads.is_stored(task.result) and task.result[1] is None
+    return task.form == PAYLOAD and (is_whole or payloads.is_object(task.result))
+
+
+def _moves(loads: dict[str, list[TaskState]]) -> Iterator[tuple[TaskState, str, str]]:
+    """Yield objects, with their workers and new ones, as long as that makes the loads more equal."""
+    totals = {name: sum(task.result[1] for task in tasks) for name, tasks in loads.items()}
+    for source in sorted(loads, key=totals.__getitem__, reverse=True):
+        for task in sorted(loads[source], key=lambda one: -one.result[1]):
+            target, size = min(totals, key=totals.__getitem__), task.result[1]
+            is_above = (totals[source] - size / 2) * len(totals) > sum(totals.values())
+            if is_above and totals[target] + size < totals[source]:
+                totals[source] -= size
+                totals[target] += size
+                yield task, source, target
 
 
 class Locations(Registration):
@@ -67,7 +80,59 @@ class Locations(Registration):
             turn = zlib.crc32(repr(key).encode()) if number is None else number
             return (everywhere[turn % len(everywhere)],)
 
-        return {one.key: () for one in futures} | {k: holders(k, x) for k, x in places.items()}
+        found = {one.key: () for one in futures} | {k: holders(k, x) for k, x in places.items()}
+        for one in futures:
+            if (task := run_of(one)) is not None and (live := set(task.places) & set(everywhere)):
+                found[one.key] = tuple(sorted(live))
+        return found
+
+    def _finished(self, method: str, futures: Any) -> list[Any]:
+        """Wait for futures, and return those whose results are on the workers."""
+        wait_for(calls_in(futures), None, "ALL_COMPLETED")
+        found = [one for one in futures_of(futures) if one.status == "finished"]
+        if any(type(one) is ChunkFuture for one in found):
+            warn(
+                f"{method}: the chunks of persisted arrays stay where they are, until tasks need them"
+            )
+        found = [one._remote() if isinstance(one, Computed) else one for one in found]
+        return [one for one in found if type(one) is Future]
+
+    def _copy(self, copies: dict[str, list[TaskState]]) -> None:
+        """Give results to workers, by their names."""
+        calls = [
+            (name, some, replicas.copy_to(self._dispatcher, name, some))
+            for name, tasks in copies.items()
+            for some in (
+                tasks[i : i + replicas.BATCH] for i in range(0, len(tasks), replicas.BATCH)
+            )
+        ]
+        for name, tasks, call in calls:
+            if (error := replicas.finish(self._dispatcher, name, call)) is not None:
+                raise error
+            for task in tasks:
+                if task.handle is None and task.pack is None:
+                    task.pack = call.handle
+
+    def _replicate(self, method: str, futures: Any, count: int | None, workers: Any) -> None:
+        if count is not None and count < 1:
+            raise ValueError(f"{method}: n must be at least 1, not {count}")
+        rows = [row for row in self._workers(workers) if row["allows_pickle"]]
+        names = {row["address"]: row["name"] for row in rows}
+        finished, loads = self._finished(method, futures), Counter[str]()
+        holders, copies = self._holders(method, finished), dict[str, list[TaskState]]()
+        for future in finished:
+            task, held = future._task, [x for x in holders[future.key] if x in names]
+            others = sorted(names.keys() - set(held), key=lambda x: (loads[x], x))
+            chosen = [*held, *others][:count]
+            loads.update(chosen)
+            if not _can_be_copied(task):
+                task.places = tuple(chosen)
+                continue
+            for (
+                address
+            ) in chosen:  # a worker may have only the pickle, or a copy that it would drop
+                copies.setdefault(names[address], []).append(task)
+        self._copy(copies)
 
     def _own_futures(self) -> list[Any]:
         return [one for one in list(self._dispatcher.futures) if not one.cancelled()]
@@ -140,21 +205,42 @@ class Locations(Registration):
     def rebalance(
         self, futures: Any = None, workers: Any = None, *, asynchronous: bool | None = None
     ) -> None:
-        """Wait for futures. Unlike in Dask, their results are not moved.
-
-        Calls run on any free worker, wherever their inputs are, and a full worker spills to disk.
+        """Move results between workers, until these hold about the same number of bytes.
 
         Parameters
         ----------
         futures : object, optional
-            Futures or persisted collections.
+            Futures or persisted collections. The default is all futures that this client has.
         workers : list, optional
-            Accepted for compatibility with Dask. It has no effect, and causes a warning.
+            The workers between which results may move. The default is all workers.
         asynchronous : bool, optional
             If true, return an awaitable instead of waiting. An asynchronous client always does
             that.
+
+        Notes
+        -----
+        Only results that workers keep as objects are moved. Small results travel with their calls,
+        and stored ones are spread when they are written.
         """
-        _wait_in_place("rebalance", futures, workers=workers)
+        names = {
+            row["address"]: row["name"] for row in self._workers(workers) if row["allows_pickle"]
+        }
+        own = [one for one in self._own_futures() if one.done() and type(one) is Future]
+        finished = self._finished("rebalance", own if futures is None else futures)
+        holders = self._holders("rebalance", finished)
+        loads: dict[str, list[TaskState]] = {name: [] for name in names.values()}
+        for future in finished:
+            task, held = future._task, holders[future.key]
+            is_object = task.form == PAYLOAD and payloads.is_object(task.result)
+            if is_object and len(held) == 1 and held[0] in names:
+                loads[names[held[0]]].append(task)
+        moves = list(_moves(loads))
+        self._copy({name: [task for task, _, to in moves if to == name] for name in loads})
+        for name in {source for _, source, _ in moves}:
+            tokens = [task.result[0].token for task, source, _ in moves if source == name]
+            replicas.finish(
+                self._dispatcher, name, replicas.drop_at(self._dispatcher, name, tokens)
+            )
 
     @awaitable
     def replicate(
@@ -166,17 +252,25 @@ class Locations(Registration):
         *,
         asynchronous: bool | None = None,
     ) -> None:
-        """Wait for futures. Unlike in Dask, a worker copies a result only when it first needs it.
+        """Wait for futures, and copy their results to several workers.
 
         Parameters
         ----------
         futures : object
             Futures or persisted collections.
-        n, workers, branching_factor : optional
-            Accepted for compatibility with Dask. They have no effect, and cause a warning.
+        n : int, optional
+            The number of workers that shall have each result. The default is all of them.
+        workers : list, optional
+            The workers to choose from. The default is all workers that allow pickle.
+        branching_factor : int, optional
+            Accepted for compatibility with Dask. All workers fetch their copies at the same time.
         asynchronous : bool, optional
             If true, return an awaitable instead of waiting. An asynchronous client always does
             that.
+
+        Notes
+        -----
+        A small result is not copied, because it travels with the calls that take it. Unlike in Dask,
+        copies beyond `n` are not removed, and the chunks of persisted arrays are not copied.
         """
-        options = {"n": n, "workers": workers, "branching_factor": branching_factor}
-        _wait_in_place("replicate", futures, **options)
+        self._replicate("replicate", futures, n, workers)

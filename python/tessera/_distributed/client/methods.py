@@ -9,11 +9,12 @@ import os
 from collections.abc import Callable, Iterator, ValuesView
 from typing import Any
 
+from tessera._distributed.calls.task_state import reading_ahead
 from tessera._distributed.client import submit as _submit
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.computes import futures_for
 from tessera._distributed.client.datasets import Publishing
-from tessera._distributed.client.futures import FUTURES, Future, calls_in, find_futures
+from tessera._distributed.client.futures import FUTURES, Future, calls_in, find_futures, run_of
 from tessera._distributed.client.persisted import futures_of
 from tessera._distributed.client.persisting import PartFuture, promises_in
 from tessera._graph import explicit
@@ -137,7 +138,7 @@ class Work(Publishing):
         Notes
         -----
         Unlike in Dask, `pure` is false by default, and a call runs even if you drop its future.
-        `actor` raises NotImplementedError, and `fifo_timeout` has no effect. If `func` itself
+        With `actor=True`, the result is an `Actor`. `fifo_timeout` has no effect. If `func` itself
         accepts one of these keywords, `workers` or `resources`, it receives the keyword and you
         get a warning. See `Client` for where the call runs.
 
@@ -210,9 +211,9 @@ class Work(Publishing):
             The value. The items of a list, tuple, set or dict get one future each.
         workers : str, int or list, optional
             The addresses or names of the workers that get the values in turn. They must allow
-            pickle. Unlike other scattered values, a large one is then lost if its worker dies.
+            pickle. Unlike other scattered values, such a value is lost if its worker dies.
         broadcast : bool, default False
-            Accepted for compatibility with Dask. It has no effect.
+            Whether each worker, or each of `workers`, gets a copy at once. See `replicate`.
         direct : bool, optional
             Accepted for compatibility with Dask. It has no effect.
         hash : bool, default True
@@ -232,19 +233,26 @@ class Work(Publishing):
         names = [] if workers is None else [row["name"] for row in self._workers(workers)]
         if names and not self._dispatcher.may_pickle():
             raise NotImplementedError("scatter: the option 'workers' needs pickled calls")
-        places = itertools.cycle(names or [None])
+        places = itertools.cycle(names if names and not broadcast else [None])
+        made: list[Future] = []
 
         def future_of(value: Any, key: Any = None) -> Future:
             future = Future(self.session, self._dispatcher.scattered(value, next(places)))
             future.key = f"{type(value).__name__}-{os.urandom(16).hex()}" if key is None else key
             self._dispatcher.futures.add(future)
+            made.append(future)
             return future
 
         data = list(data) if isinstance(data, (range, Iterator)) else data
         if isinstance(data, dict):
-            return {key: future_of(value, key) for key, value in data.items()}
-        is_several = type(data) in (list, tuple, set, frozenset)
-        return type(data)(map(future_of, data)) if is_several else future_of(data)
+            futures: Any = {key: future_of(value, key) for key, value in data.items()}
+        elif type(data) in (list, tuple, set, frozenset):
+            futures = type(data)(map(future_of, data))
+        else:
+            futures = future_of(data)
+        if broadcast:
+            self._replicate("scatter", made, None, workers)
+        return futures
 
     @awaitable
     def gather(
@@ -295,9 +303,9 @@ class Work(Publishing):
             if isinstance(part, FUTURES):
                 return None if errors == "skip" and is_skipped(part) else part.result()
             if isinstance(part, (list, tuple, set, frozenset)):
-                return type(part)(map(results, part))
+                return type(part)(map(results, reading_ahead(list(part), run_of)))
             if isinstance(part, dict):
-                return {key: results(one) for key, one in part.items()}
+                return dict(zip(part, results(list(part.values())), strict=True))
             return results(list(part)) if isinstance(part, (Iterator, ValuesView)) else part
 
         if errors == "skip" and isinstance(futures, (list, Iterator)):

@@ -12,7 +12,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._distributed.calls.current_client import get_client
-from tessera._runtime import tickets
+from tessera._runtime import sessions, tickets
 from tessera._runtime.clock import seconds_of
 
 _sessions: dict[str, _core.Session] = {}
@@ -74,11 +74,12 @@ class _Shared:
         """Whether methods that wait return awaitables in the current context."""
         return self._awaits()
 
-    def _call(self, function: Callable[[_core.Session, str], Any], part: str) -> Any:
-        own = os.environ.get("TESSERA_SCHEDULER") if "TESSERA_RUNNER" in os.environ else None
-        address = own or self._address or self._connect()
+    def _call(
+        self, function: Callable[[_core.Session, str], Any], part: str, bytes_max: int = 255
+    ) -> Any:
+        address = sessions.worker_address() or self._address or self._connect()
         name = f"tessera.{type(self).__name__}.{part}:{self.name!r}"
-        if len(name.encode()) > 255:
+        if len(name.encode()) > bytes_max:
             from tessera._serialize.tokens import tokenize
 
             name = f"tessera.{tokenize(name)}"
@@ -102,8 +103,8 @@ class _Shared:
             _core.ticket_cancel(ticket.handle)  # after Ctrl-C it would swallow the next message
         return None if ticket.cancel() else ticket.outcome()
 
-    def _is_first(self, value: Any = None) -> tuple[bool, Any]:
-        """Whether no other object of this name has asked before, and the `value` of one that has.
+    def _is_first(self, value: int) -> bool:
+        """Whether no other object of this name has asked before. All must have the same size.
 
         A lookup gets the first value that exists after it, which is its own only for the first.
         """
@@ -112,7 +113,10 @@ class _Shared:
         theirs, found = ticket.outcome()
         if found != value:
             self._post("made", (theirs, found), publishes=True)
-        return theirs == own, found
+            raise ValueError(
+                f"{type(self).__name__} {self.name!r} already exists with the size {found}"
+            )
+        return theirs == own
 
 
 class _Counted(_Shared):
@@ -123,12 +127,7 @@ class _Counted(_Shared):
     def _make(self, size: int) -> None:
         """Make sure that the count, and `size` places, exist."""
         if not self._is_made:
-            is_first, found = self._is_first(size)
-            if found != size:
-                raise ValueError(
-                    f"{type(self).__name__} {self.name!r} already exists with the size {found}"
-                )
-            if is_first:
+            if self._is_first(size):
                 self._post("count", 0)
                 self._post("places", size) if size else None
             self._is_made = True

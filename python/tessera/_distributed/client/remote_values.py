@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """How values pass between the tasks of the queue and the programs of the engine.
 
-A small result goes through the client into the pickle of a function. A large one is an array of
-bytes on the workers, which becomes an input of the engine's tasks.
+A small result goes through the client into the pickle of a function. A large one is stored as an
+array of bytes on the workers, which becomes an input of the engine's tasks.
 """
 
 from __future__ import annotations
@@ -11,22 +11,16 @@ import weakref
 from collections.abc import Sequence
 from typing import Any
 
-from tessera._distributed.calls import dispatch, payloads
+from tessera._distributed.calls import dispatch, exports, payloads
 from tessera._distributed.calls.inputs import ELEMENTS, PAYLOAD
 from tessera._distributed.calls.task_state import Item, Ready, TaskState
 from tessera._graph import plan
+from tessera._graph.nodes import Node
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Constant, Stored
+from tessera._serialize.values import PersistedArray
 
 STORED_MAX = 2  # inputs that are added to one function; more are collected in a list
-
-
-def _is_stored(value: Any) -> bool:
-    if type(value) is not TaskState:
-        return False
-    if (error := value.error()) is not None:
-        raise error
-    return value.form == PAYLOAD and payloads.is_stored(value.result) and value.result[1] is None
 
 
 class RemoteValues:
@@ -39,6 +33,26 @@ class RemoteValues:
         self._how, self._home, self._blocks = how, how.session, blocks
         self._stored: dict[TaskState, Stored] = {}
         self._values: dict[TaskState, Any] = {}
+        self._exports: dict[TaskState, exports.Export] = {}
+
+    def unread(self, node: Node) -> TaskState | None:
+        """Return the run of a node, unless its result has been fetched."""
+        return (
+            node.value if type(node.value) is TaskState and node.value not in self._values else None
+        )
+
+    def _array_of(self, result: Any) -> PersistedArray | None:
+        """Return the array that has the pickle of a large result, and nothing else."""
+        if type(result) is not TaskState:
+            return None
+        if (error := result.error()) is not None:
+            raise error
+        payload = result.result if result.form == PAYLOAD else None
+        if payloads.is_object(payload) and payload[1] > payloads.INLINE_BYTES_MAX:
+            if result not in self._exports:
+                self._exports[result] = result.exported()
+            payload = self._exports[result].payload
+        return payload[0] if payloads.is_stored(payload) and payload[1] is None else None
 
     def value(self, result: Any) -> Any:
         """Fetch a result, unless it is in this process."""
@@ -52,10 +66,9 @@ class RemoteValues:
 
     def stored(self, result: Any) -> Any:
         """Return the pickle of a large result as an array of bytes, or None for a small one."""
-        if not _is_stored(result):
+        if (array := self._array_of(result)) is None:
             return None
         if result not in self._stored:
-            array = result.result[0]
             self._stored[result] = stored = Stored(None, array.token)  # even if it is lost
             stored.array = payloads.borrowed(self._home, array)
         return self._stored[result].array
@@ -66,7 +79,7 @@ class RemoteValues:
 
     def constants(self, results: Sequence[Any]) -> list[Constant]:
         """Return functions that give the results inside the tasks of one function on chunks."""
-        large = [number for number, result in enumerate(results) if _is_stored(result)]
+        large = [number for number, result in enumerate(results) if self._array_of(result)]
         if len(large) <= STORED_MAX:
             return list(map(self._constant, results))
         send = dispatch.by_session[self._home].pickled
@@ -88,8 +101,10 @@ class RemoteValues:
 
     def replace_lost(self) -> bool:
         """Submit again what made the results that are lost. Returns whether there are any."""
-        lost = [task for task in self._stored if payloads.is_lost(self._home, task.result[0])]
+        arrays = {task: PersistedArray("uint8", one.token) for task, one in self._stored.items()}
+        lost = [task for task, array in arrays.items() if payloads.is_lost(self._home, array)]
         for task in lost:
-            task.registry.lost.add(task.result[0].token)
-            task.repeat()
+            if task not in self._exports or payloads.is_lost(self._home, task.result[0]):
+                task.registry.lost.add(task.result[0].token)
+                task.repeat()
         return bool(lost)

@@ -81,6 +81,11 @@ def obstacle_to_uploading(
     return _ask(dispatcher, f"{choice:x} {endpoint:x} {bool(server[0]):d} {marker}", passed)
 
 
+def _is_offered(dispatcher: Any, row: Row) -> bool:
+    name = pickled.name_at(row["name"], 0)
+    return any(one["name"] == name and one["runners"] for one in dispatcher.status()["functions"])
+
+
 def _outcome(dispatcher: Any, row: Row, call: Any) -> str | None:
     """Wait for a call that only one worker can run, unless that worker goes away."""
     start = clock.now()
@@ -91,7 +96,7 @@ def _outcome(dispatcher: Any, row: Row, call: Any) -> str | None:
             alive = [one for one in dispatcher.status()["workers"] if one["id"] == row["id"]]
             if not alive:
                 return None
-            if waited > RUNNER_SECONDS and not alive[0]["runner_bytes"]:
+            if waited > RUNNER_SECONDS and not _is_offered(dispatcher, row):
                 return "there is no runner to test the target"
         else:
             return f"the test raises {type(error).__name__}" if error else call.value()

@@ -11,6 +11,7 @@ from typing import Any
 
 from tessera._distributed.calls import dispatch, pickled
 from tessera._distributed.calls.inputs import PLAIN
+from tessera._distributed.client import actors
 from tessera._distributed.client.futures import Future
 from tessera._distributed.client.places import names_for, names_of
 from tessera._graph.annotations import NO_WORKERS, annotated
@@ -25,8 +26,7 @@ from tessera._util.warnings import warn
 from tessera.tasks._task import Task, options_of
 
 HINTS = ("allow_other_workers", "batch_size", "fifo_timeout")  # no result depends on them
-UNSUPPORTED = ("actor", "actors")
-PLACEMENT = ("workers", "resources")
+PLACEMENT = ("workers", "resources", "actor", "actors")
 
 
 def _accepts(function: Callable[..., Any], keyword: str) -> bool:
@@ -46,15 +46,15 @@ def take_dask_keywords(
     A function that accepts one, or is known only by its name, still gets it, as in earlier releases.
     """
     is_loose, placement = kwargs.get("allow_other_workers"), {}
-    for name in [name for name in kwargs if name in (*HINTS, *UNSUPPORTED, *PLACEMENT)]:
+    for name in [name for name in kwargs if name in (*HINTS, *PLACEMENT)]:
         if name == "batch_size" and method == "submit":  # only map() has it
             continue
         if not is_dask and (isinstance(function, str) or _accepts(function, name)):
             warn(f"{method}: {name!r} is passed to the function; Dask would take it as an option")
         elif name in PLACEMENT:
             placement[name] = kwargs.pop(name)
-        elif kwargs.pop(name) and name in UNSUPPORTED:
-            raise NotImplementedError(f"{method}: the option {name!r} is not supported")
+        else:
+            del kwargs[name]
     return placement | {"is_loose": is_loose}
 
 
@@ -89,6 +89,11 @@ class Submission:
         if self._pure is None:
             self._pure = client._is_dask and not isinstance(function, (str, Task))
         placement = take_dask_keywords(method, function, kwargs, is_dask=client._is_dask)
+        self._is_actor = bool(placement.get("actor") or placement.get("actors"))
+        if self._is_actor:
+            if self._must_be_named() or not self._dispatcher.may_pickle():
+                raise NotImplementedError(f"{method}: the option 'actor' needs pickled calls")
+            self._name, self._pickles, self._pure = None, True, False
         self._needs = placement.get("resources") or annotations.get("resources")
         self._places: Iterator[str] = itertools.repeat(self._with_needs(pickled.NAME))
         self._pickles = self._pickles or (bool(self._needs) and self._dispatcher.may_pickle())
@@ -161,7 +166,12 @@ class Submission:
         if self._name is not None and (future := self._by_name(self._name, row)) is not None:
             return future
         call = self._function, row, self._kwargs, self._options, self._memo
-        if self._pickles:
+        if self._is_actor:
+            task = dispatcher.pickled(
+                actors.create, (call[0], *row), *call[2:], name=next(self._places)
+            )
+            task.call = None  # a new actor would not have the state of a lost one
+        elif self._pickles:
             task = dispatcher.pickled(*call, name=next(self._places))
         elif self._needs:
             raise PermissionError(

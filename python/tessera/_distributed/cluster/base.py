@@ -89,6 +89,16 @@ def configured_worker_flags() -> list[str]:
     return [] if limit is None or limit is False else [f"--spill-limit={parse_bytes(limit)}"]
 
 
+def call_flags(owner: str, run_calls: str | None, allows_pickle: bool) -> list[str]:
+    """The flags that say whether and where a worker runs pickled code."""
+    if run_calls not in (None, "runners", "threads"):
+        raise ValueError(f'{owner}: run_calls must be "runners" or "threads", not {run_calls!r}')
+    if run_calls == "threads" and not allows_pickle:
+        raise ValueError(f'{owner}: run_calls="threads" needs workers that allow pickle')
+    place = run_calls or ("threads" if policy.shares_interpreters else "runners")
+    return ["--allow-pickle", *["--run-calls=threads"] * (place == "threads")] * allows_pickle
+
+
 def setting_seconds(key: str, value: Any) -> Any:
     try:
         return seconds_of(value)

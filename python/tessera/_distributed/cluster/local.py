@@ -26,6 +26,7 @@ from tessera._distributed.cluster.base import (
     UNKNOWN_WORKER_BYTES,
     Cluster,
     absolute,
+    call_flags,
     configured_worker_flags,
     dashboard_flags,
     listen_flags,
@@ -121,6 +122,10 @@ class LocalCluster(Cluster):
         If true, the workers also run delayed and submitted calls. If false, they run no pickled
         code. By default they run only pickled functions on chunks, and not even those if you pass
         `allow_paths`, `allow_urls` or `insecure`.
+    run_calls : {"runners", "threads"}, optional
+        Whether a worker runs each call in a separate process, or on a thread of its own interpreter
+        as in Dask. The default is "threads" under `python -m tessera`, and otherwise "runners". If
+        you pass it, calls run on the workers, as with `allow_pickle=True`.
     allow_paths : list of str or path, optional
         The directories that the workers may access, as with `--allow-path`.
     allow_urls : list of str, optional
@@ -186,6 +191,7 @@ class LocalCluster(Cluster):
         modules: Iterable[str | os.PathLike[str]] = (),
         python_modules: Iterable[str | os.PathLike[str]] = (),
         allow_pickle: bool | None = None,
+        run_calls: str | None = None,
         allow_paths: Iterable[str | os.PathLike[str]] = (),
         allow_urls: Iterable[str] = (),
         insecure: bool = False,
@@ -222,7 +228,9 @@ class LocalCluster(Cluster):
             )
         self.allows_pickle = not limits if allow_pickle is None else allow_pickle
         is_expected = policy.sends_calls_to_workers and not is_threaded  # calls may share variables
-        self.pickles_calls = self.allows_pickle and (allow_pickle or is_expected or bool(resources))
+        is_requested = allow_pickle or bool(resources or run_calls)
+        self.pickles_calls = self.allows_pickle and (is_requested or is_expected)
+        calls = call_flags("LocalCluster", run_calls, bool(self.allows_pickle))
         offered = [f"--resources={text_of('LocalCluster', resources)}"] if resources else []
         self.name, self.asynchronous = name, asynchronous
         self._is_silent, self._has_started = silence_logs is True, False
@@ -258,7 +266,7 @@ class LocalCluster(Cluster):
             *(f"--module={os.fspath(module)}" for module in modules),
             *(f"--python-module={module}" for module in self.python_modules),
             *([f"--spill-dir={absolute(local_directory)}"] if local_directory else []),
-            *(["--allow-pickle"] if self.allows_pickle else limits),
+            *(calls or limits),
             *offered,
             *configured_worker_flags(),
             *logs,

@@ -227,6 +227,8 @@ class Worker(Server):
         Accepted for compatibility with Dask. Connections are always encrypted.
     allow_pickle : bool, default True
         Whether the worker runs pickled code.
+    run_calls : {"runners", "threads"}, optional
+        As for `LocalCluster`.
     resources : dict, optional
         The abstract resources that calls can ask for, such as `{"GPU": 2}`.
     death_timeout : float, str or timedelta, optional
@@ -262,6 +264,7 @@ class Worker(Server):
         protocol: str | None = None,
         security: Security | None = None,
         allow_pickle: bool = True,
+        run_calls: str | None = None,
         resources: dict[str, float] | None = None,
         death_timeout: Any = None,
         lifetime: Any = None,
@@ -294,7 +297,9 @@ class Worker(Server):
             death_timeout=self._patience or DEATH_SECONDS,
             spill_dir=spill,
         )
-        self._flags += ["--allow-pickle"] * allow_pickle + base.configured_worker_flags()
+        self._flags += (
+            base.call_flags("Worker", run_calls, allow_pickle) + base.configured_worker_flags()
+        )
         self._flags += ["--soft-memory-limit"] * (memory_limit == "auto")
         self._flags += base.log_flags(silence_logs or False) or ["--log-level=warning"]
         warn_unknown("Worker", [key for key in unknown if unknown[key] and key not in ABSENT_PARTS])

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Actors: objects that stay in the process that created them, and whose methods run there.
+
+One thread of that process runs the methods of all its actors in order. Coroutines run on a shared
+event loop, and another thread takes over while they wait.
+"""
+
+from __future__ import annotations
+
+import functools
+import threading
+from types import CoroutineType
+from typing import TYPE_CHECKING, Any
+
+from tessera._distributed.calls import objects, pickled, threads
+from tessera._runtime import tickets
+from tessera._serialize.values import PersistedArray
+
+if TYPE_CHECKING:
+    import asyncio
+
+NAME = "tessera.pickled#actor"  # a bound function (scheduler/queue/queue_near.c)
+
+_turn = threading.RLock()  # of a method
+_inside = threading.local()
+
+
+@functools.cache
+def _loop() -> asyncio.AbstractEventLoop:
+    import asyncio
+
+    loop = asyncio.new_event_loop()
+    threading.Thread(target=loop.run_forever, name="tessera-actors", daemon=True).start()
+    return loop
+
+
+def create(kind: Any, /, *args: Any, **keywords: Any) -> tuple[Any, PersistedArray]:
+    """Create an actor in this process. Returns its class and its token."""
+    token = objects.keep_actor(instance := kind(*args, **keywords))
+    threads.get_worker()._add_service(NAME, pickled.call)
+    return type(instance), token
+
+
+def is_called_here(token: PersistedArray) -> bool:
+    """Whether this thread runs a method of an actor in the same process."""
+    return getattr(_inside, "is_set", False) and objects.find(token.token)[0] is not objects.ABSENT
+
+
+def _instance(token: PersistedArray) -> Any:
+    if (instance := objects.find(token.token)[0]) is objects.ABSENT:
+        raise tickets.WorkerLostError("the actor was lost with its worker")
+    return instance
+
+
+def attribute(token: PersistedArray, name: str) -> Any:
+    with _turn:
+        return getattr(_instance(token), name)
+
+
+def invoke(token: PersistedArray, name: str, /, *args: Any, **keywords: Any) -> Any:
+    with _turn:
+        was_inside, _inside.is_set = getattr(_inside, "is_set", False), True
+        try:
+            result = getattr(_instance(token), name)(*args, **keywords)
+        finally:
+            _inside.is_set = was_inside
+        if type(result) is not CoroutineType:
+            return result
+        import asyncio
+
+        running = asyncio.run_coroutine_threadsafe(result, _loop())
+    worker = threads.get_worker()
+    substitute = worker._add_thread({NAME: worker._services[NAME]})
+    try:
+        return running.result()
+    finally:
+        substitute.stop()

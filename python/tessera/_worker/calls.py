@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Pickled calls on threads of the worker's own interpreter, with --run-calls=threads."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import signal
+import time
+
+from tessera import _core
+from tessera._distributed.calls import objects, pickled, threads
+from tessera._runtime import sessions
+
+STOP_SECONDS = 2.0  # for which threads are waited for if the worker does not end in order
+
+
+class Calls:
+    """The threads. They wait for the scheduler and the plugins by themselves."""
+
+    def __init__(self, worker: threads.Worker) -> None:
+        count = int(os.environ[pickled.THREADS_VARIABLE].partition("/")[0])
+        worker.name = worker.id = os.environ["TESSERA_RUNNER_WORKER"]
+        worker._scheduler = sessions.worker_address()
+        self._worker, self._count, self._stop_fd = worker, count, _core.share_turns(count)
+        self._threads: list[threads.ServingThread] = []
+
+    def start(self) -> None:
+        pickled.offer(self._worker, takes_calls=True)
+        self._threads = [
+            self._worker._add_thread(stop_fd=self._stop_fd) for _ in range(self._count)
+        ]
+
+    def close(self, exit_code: int) -> None:
+        """Give the results to other workers. The worker has already told the threads to stop."""
+        for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
+            signal.signal(number, lambda *_: os._exit(exit_code))
+        end = time.monotonic() + STOP_SECONDS
+        for thread in self._threads:
+            thread.join(max(0.0, end - time.monotonic()) if exit_code else None)
+        if exit_code == 0 and objects.movable():
+            from tessera._distributed.calls import current_client, replicas
+
+            with contextlib.suppress(OSError, RuntimeError):  # the scheduler has ended too
+                replicas.hand_over(current_client.get_client(timeout=STOP_SECONDS)._dispatcher)
+        self._worker._close(STOP_SECONDS)

@@ -1,0 +1,307 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Workers with --run-calls=threads: calls and functions on chunks share one interpreter."""
+
+import builtins
+import ctypes
+import os
+import signal
+import sys
+import threading
+import time
+from concurrent.futures import CancelledError
+
+import cloudpickle
+import numpy as np
+import pytest
+import tessera.array as da
+from calling import LARGE, LOCAL
+from daemons import PATIENCE, until
+from tessera import delayed
+from tessera.distributed import Actor, Client, Event, KilledWorker, get_client, get_worker, wait
+
+cloudpickle.register_pickle_by_value(sys.modules[__name__])
+pytestmark = pytest.mark.usefixtures("untranslated")
+
+MIB = 2**17  # in float64 elements
+
+
+def start(workers=2, threads=2, **options):
+    return Client(
+        n_workers=workers, threads_per_worker=threads, run_calls="threads", **options, **LOCAL
+    )
+
+
+@pytest.fixture(scope="module")
+def client():
+    with start() as opened:
+        yield opened
+
+
+def addresses(client):
+    return sorted(client.nthreads())
+
+
+def object_counts(client):
+    def count():
+        from tessera._distributed.calls import objects
+
+        return len(objects._table.entries)
+
+    return list(client.run(count).values())
+
+
+def test_calls_and_functions_on_chunks_see_what_run_has_set_up(client):
+    pids = set(
+        client.run(lambda: setattr(builtins, "own_pid", os.getpid()) or os.getpid()).values()
+    )
+    x = da.zeros(8, chunks=1).map_blocks(lambda b: b + builtins.own_pid, meta=np.empty(0))
+    assert len(pids) == 2
+    assert set(client.gather(client.map(lambda _: builtins.own_pid, range(8)))) <= pids
+    assert set(x.compute()) <= pids
+
+
+def test_calls_and_functions_on_chunks_share_the_threads(client):
+    def busy(value):
+        builtins.running.append(None)
+        builtins.counts.append(len(builtins.running))
+        time.sleep(0.03)
+        builtins.running.pop()
+        return value
+
+    client.run(lambda: vars(builtins).update(running=[], counts=[0]))
+    futures = client.map(busy, range(24))
+    assert da.ones(24, chunks=1).map_blocks(busy, meta=np.empty(0)).sum().compute() == 24
+    assert client.gather(futures) == list(range(24))
+    assert max(client.run(lambda: max(builtins.counts)).values()) == 2
+
+
+@pytest.mark.parametrize("run_calls", [pytest.param("runners", marks=pytest.mark.thorough), None])
+def test_all_tasks_have_the_same_environment(client, run_calls):
+    def environment(*unused):
+        return np.array([hash("text"), int(os.environ["OMP_NUM_THREADS"])])
+
+    with Client(n_workers=2, run_calls=run_calls, **LOCAL) if run_calls else client.as_current():
+        x = da.zeros(16, chunks=2).map_blocks(environment, meta=np.empty(0, int))
+        expected = get_client().submit(environment).result()
+        np.testing.assert_array_equal(x.compute(), np.tile(expected, 8))
+
+
+def test_a_call_gets_the_very_object_that_another_has_returned(client):
+    def make():
+        x = np.ones(10 * MIB)
+        return {"x": x, "id": (os.getpid(), id(x))}
+
+    made = client.submit(make)
+    for _ in range(3):
+        assert client.submit(lambda d: d["id"] == (os.getpid(), id(d["x"])), made).result()
+    assert made.type is dict and made.result()["x"].sum() == 10 * MIB
+
+
+@pytest.mark.parametrize("size", [1, 300, 3000, LARGE, 5 * MIB + 1])
+def test_results_reach_other_workers_arrays_and_the_client(client, size):
+    first, second = addresses(client)
+    made = client.submit(np.arange, size, workers=first)
+    assert client.submit(np.sum, made, workers=second).result() == size * (size - 1) // 2
+    np.testing.assert_array_equal(made.result(), np.arange(size))
+    x = da.from_delayed(delayed(made), (size,), int)
+    assert (x + 1).sum().compute() == size * (size + 1) // 2
+    assert (
+        da.ones(3, chunks=1).map_blocks(lambda b, y: b * len(y), made, dtype=float).sum()
+        == 3 * size
+    )
+
+
+def test_objects_are_freed_with_their_futures(client):
+    made = client.map(np.ones, range(LARGE, LARGE + 200))
+    total = client.submit(lambda parts: sum(map(len, parts)), made)
+    assert (
+        total.result() == sum(map(len, client.gather(made))) and sum(object_counts(client)) >= 200
+    )
+    del made, total
+    until(lambda: object_counts(client) == [0, 0])
+
+
+def test_calls_go_to_a_result_that_cannot_be_pickled(client):
+    made = client.submit(lambda: (threading.Lock(), np.ones(LARGE), os.getpid()))
+    assert all(client.gather(client.map(lambda _, x: x[2] == os.getpid(), range(12), x=made)))
+    with pytest.raises(TypeError, match="pickle"):
+        made.result()
+
+
+def test_nested_calls_do_not_wait_for_threads(client):
+    def fibonacci(n):
+        return n if n < 2 else sum(get_client().gather(get_client().map(fibonacci, [n - 1, n - 2])))
+
+    def total(n):
+        return da.ones(n, chunks=1).map_blocks(lambda b: b + 1, dtype=float).sum().compute()
+
+    assert client.submit(fibonacci, 6).result() == 8
+    assert client.gather(client.map(total, range(1, 9))) == list(range(2, 18, 2))
+
+
+def test_cancelling_runs_finally_and_keeps_the_worker(client, log):
+    def sleep():
+        try:
+            log(None, "began")
+            time.sleep(PATIENCE)
+        finally:
+            log(None, "ended")
+
+    pids, future = client.run(os.getpid), client.submit(sleep)
+    until(lambda: log.count("began"))
+    future.cancel()
+    until(lambda: log.count("ended"))
+    with pytest.raises(CancelledError):
+        future.result()
+    assert client.run(os.getpid) == pids
+
+
+def test_the_error_of_another_task_lets_a_running_call_finish(client, log):
+    def slow():
+        Event("began").set()
+        Event("has failed").wait(PATIENCE)
+        time.sleep(0.2)
+        log(None)
+
+    def fail():
+        Event("began").wait(PATIENCE)
+        raise KeyError(1)
+
+    with pytest.raises(KeyError):
+        delayed(print)(delayed(slow)(), delayed(fail)()).compute()
+    Event("has failed").set()
+    until(log.count)
+
+
+def test_replicate_broadcast_and_rebalance_move_results(client):
+    first, second = addresses(client)
+    made = [client.submit(np.full, LARGE, i, workers=first) for i in range(6)]
+    client.rebalance(made)
+    until(lambda: sorted(client.who_has(made).values()) == [(first,)] * 3 + [(second,)] * 3)
+    client.replicate(made[:2])
+    scattered = client.scatter([np.ones(LARGE), 5], broadcast=True)
+    for future in [*made[:2], *scattered]:
+        assert sorted(client.who_has([future])[future.key]) == [first, second]
+    assert [x[0] for x in client.gather(made)] == list(range(6))
+    assert client.submit(np.dot, scattered[0], made[1]).result() == LARGE
+    with pytest.raises(ValueError, match="at least 1"):
+        client.replicate(made, 0)
+
+
+class Counter:
+    def __init__(self, start=0):
+        self.seen = [start]
+
+    def add(self, value):
+        self.seen.append(value)
+        return self.seen
+
+    def fail(self):
+        raise KeyError(len(self.seen))
+
+    async def later(self, value):
+        import asyncio
+
+        await asyncio.sleep(0.01)
+        return len(self.add(value))
+
+
+def test_the_methods_of_an_actor_run_in_order_on_one_object(client):
+    counter = client.submit(Counter, start=-1, actor=True).result()
+    assert isinstance(counter, Actor) and "add" in dir(counter)
+    answers = [counter.add(i) for i in range(50)]
+    assert answers[1].result() == [-1, 0, 1] and counter.seen == list(range(-1, 50))
+    wait(client.map(lambda i, one: one.add(i).result(), range(8), one=counter))
+    assert counter.later(0).result() == 60
+    with pytest.raises(KeyError, match="60"):
+        counter.fail().result()
+    with pytest.raises(AttributeError, match="missing"):
+        counter.missing  # noqa: B018
+    del counter, answers
+    until(lambda: object_counts(client) == [0, 0])
+
+
+@pytest.mark.thorough
+def test_a_crash_loses_no_result_of_another_call(log):
+    with start(1) as client:
+        made = client.submit(lambda: log(np.ones(LARGE)))
+        actor = client.submit(Counter, actor=True).result()
+        wait(made)
+        others = client.map(lambda i: time.sleep(0.1) or i, range(4))
+        with pytest.raises(KilledWorker):
+            client.submit(ctypes.string_at, 0).result()
+        assert client.gather(others) == list(range(4))
+        assert client.submit(np.sum, made).result() == LARGE and log.count() == 2
+        with pytest.raises(KilledWorker):
+            actor.add(1).result()
+
+
+@pytest.mark.thorough
+def test_a_chain_is_made_again_after_its_worker_was_killed():
+    with start(2, 1) as client:
+        last = client.submit(np.zeros, LARGE)
+        for _ in range(5):
+            last = client.submit(np.add, last, 1)
+        os.kill(client.submit(lambda _: os.getpid(), last).result(), signal.SIGKILL)
+        assert last.result().sum() == 5 * LARGE
+
+
+@pytest.mark.thorough
+def test_a_call_that_holds_the_interpreter_does_not_stop_the_cluster(log):
+    def hold():
+        log(None)
+        ctypes.PyDLL(None).sleep(PATIENCE)
+
+    with start() as client:
+        first = addresses(client)[0]
+        made = client.submit(np.ones, LARGE, workers=first, allow_other_workers=True)
+        wait(made)
+        stuck = client.submit(hold, workers=first)
+        until(log.count)
+        assert client.gather(client.map(abs, range(-40, 0))) == list(range(40, 0, -1))
+        assert da.ones(8, chunks=1).map_blocks(lambda b: b + 1, dtype=float).sum().compute() == 16
+        assert not stuck.done()
+        stuck.cancel()
+        assert made.result().sum() == LARGE
+
+
+@pytest.mark.thorough
+def test_a_worker_that_retires_gives_its_results_to_the_others(log):
+    with start(2, 1) as client:
+        first, second = addresses(client)
+        made = client.map(lambda i: log(np.full(LARGE, i)), range(10))
+        wait(made)
+        client.retire_workers([first])
+        assert [x[0] for x in client.gather(made)] == list(range(10)) and log.count() == 10
+        assert set(client.who_has(made).values()) == {(second,)}
+
+
+@pytest.mark.thorough
+def test_results_beyond_the_memory_limit_are_spilled(log):
+    with start(1, memory_limit="256MiB") as client:
+        pids = client.run(os.getpid)
+        made = client.map(lambda i: log(np.full(8 * MIB, i, float)), range(64))
+        assert client.gather(client.map(np.mean, made)) == list(range(64))
+        assert made[0].result().sum() == 0 and log.count() == 64
+        assert client.run(os.getpid) == pids
+
+
+@pytest.mark.thorough
+def test_a_call_beyond_the_memory_limit_fails_alone():
+    def grow():
+        parts = []
+        while len(parts) < 256:
+            parts.append(np.ones(4 * MIB))
+            time.sleep(0.02)
+
+    with start(1, memory_limit="256MiB") as client:
+        with pytest.raises(MemoryError):
+            client.submit(grow).result()
+        assert client.submit(lambda: get_worker().name).result()
+
+
+def test_a_wrong_choice_is_refused():
+    with pytest.raises(ValueError, match="run_calls must be"):
+        Client(run_calls="processes")
+    with pytest.raises(ValueError, match="allow pickle"):
+        Client(run_calls="threads", allow_pickle=False)

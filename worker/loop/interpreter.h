@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a worker asks of the interpreter that it runs in, if that also runs calls on threads
+// (python/core/py_calls.c). None of these functions waits for the interpreter's lock.
+
+#ifndef TSI_WORKER_LOOP_INTERPRETER_H
+#define TSI_WORKER_LOOP_INTERPRETER_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct tsi_interpreter_calls {
+    int running;
+    int terminated;         // of those
+    uint64_t terminated_ns; // when the first of these was told to stop
+    bool has_all_turns;     // no function on chunks can start
+    bool is_stuck;          // no call can start either, since terminated calls do not stop
+};
+
+struct tsi_interpreter {
+    // Calls and functions on chunks take turns, so that no more of them run than the worker has
+    // threads. The wait for a turn also ends when `*gives_up` is set. Either way, the turn is
+    // ended.
+    void (*begin_turn)(const atomic_bool *gives_up);
+    void (*end_turn)(void);
+
+    struct tsi_interpreter_calls (*look)(void);
+
+    // Fails the call with TESS_EMEMLIMIT, if exactly one runs.
+    void (*condemn)(const char *text);
+
+    // No further calls start.
+    void (*dismiss)(void);
+
+    // It sets `*has_called` before the first call starts.
+    void (*mark)(bool *has_called);
+};
+
+#endif
