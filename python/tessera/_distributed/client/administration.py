@@ -278,7 +278,7 @@ class Administration:
     ncores = nthreads
 
     def _run_everywhere(self, call: tuple[Any, ...], workers: Any = None) -> dict[str, list[Any]]:
-        """Start a call in each process that runs calls, and return the runs by the addresses of their workers."""
+        """Start a call in each Python process of the workers, and return the runs by their addresses."""
         send, rows = self._dispatcher.pickled, self._workers(workers)
         if not self._dispatcher.may_pickle() or not all(row["allows_pickle"] for row in rows):
             raise PermissionError(
