@@ -6,7 +6,7 @@
 //
 // A call stays parked for good if an object cannot be copied, or if its function is *bound* to the
 // first object in its arguments. Such calls are parked at the newest runner that offers the
-// function.
+// function, or at any other until one does, so that they keep their order.
 
 #include <stddef.h>
 
@@ -16,8 +16,6 @@
 #include "scheduler/queue/queue_state.h"
 
 #define WAIT_NS_MAX (2 * TSI_SECOND)
-// After this time, a bound call looks again whether its process offers its function by now.
-#define LOOK_NS (10 * TSI_MILLISECOND)
 enum { COPY_BYTE_NS = 4 };
 
 // What one process can do for a task.
@@ -97,7 +95,7 @@ tsi_queue_near_leave(struct tsi_queue *queue, struct tsi_queue_peer *runner)
 }
 
 void
-tsi_queue_near_offer(struct tsi_queue *queue, const struct tsi_queue_peer *runner)
+tsi_queue_near_unbind(struct tsi_queue *queue, const struct tsi_queue_peer *runner)
 {
     for (struct tsi_queue_peer *other = TAILQ_FIRST(&runner->process->runners); other != NULL;
          other = TAILQ_NEXT(other, of_process)) {
@@ -141,7 +139,7 @@ tsi_queue_near_bind(struct tsi_queue *queue, struct tsi_queue_task *task)
     if (ever.process != NULL) {
         park(queue, task, &ever, UINT64_MAX);
     } else if (holders != NULL) {
-        tsi_queue_task_postpone(queue, task, LOOK_NS);
+        park(queue, task, &(struct choice){holders, TAILQ_FIRST(&holders->runners), 0}, UINT64_MAX);
     } else {
         tsi_queue_task_end(queue, task,
                            tsi_note_failure(0, TESS_ELOST, "its object was lost with a worker"));

@@ -9,9 +9,16 @@
 #include "engine/base/saturate.h"
 #include "scheduler/queue/queue_state.h"
 
+// A process that has left and joined again announces its objects anew.
+struct holder {
+    uint64_t id;
+    uint32_t first_peer;
+};
+
 struct object {
     uint64_t bytes;
-    TSI_VEC(uint64_t) holders; // the ids of processes, which may have left
+    uint64_t counted_bytes; // for each holder; one that cannot be copied may have no known size
+    TSI_VEC(struct holder) holders; // which may have left
 };
 
 bool
@@ -28,10 +35,12 @@ tsi_queue_process_join(struct tsi_queue *queue, struct tsi_queue_peer *runner, u
             return false;
         }
         process->id = id;
+        process->first_peer = runner->number;
         TAILQ_INIT(&process->runners);
     }
     runner->process = process;
     TAILQ_INSERT_TAIL(&process->runners, runner, of_process);
+    tsi_queue_near_unbind(queue, runner);
     return true;
 }
 
@@ -87,8 +96,9 @@ tsi_queue_process_release(struct tsi_queue *queue, uint64_t token)
     if (object == NULL) {
         return;
     }
-    const struct tsi_queue_process *holder;
+    struct tsi_queue_process *holder;
     for (size_t at = 0; (holder = tsi_queue_process_next(queue, token, &at)) != NULL;) {
+        holder->object_bytes -= object->counted_bytes;
         tell_to_drop(queue, holder, token);
     }
     tsi_map_remove(&queue->objects, token);
@@ -96,10 +106,12 @@ tsi_queue_process_release(struct tsi_queue *queue, uint64_t token)
 }
 
 static void
-remove_holder(struct object *object, uint64_t id)
+remove_holder(struct object *object, struct tsi_queue_process *process)
 {
     for (size_t i = object->holders.count; i-- > 0;) {
-        if (object->holders.items[i] == id) {
+        if (object->holders.items[i].id == process->id &&
+            object->holders.items[i].first_peer == process->first_peer) {
+            process->object_bytes -= object->counted_bytes;
             object->holders.items[i] = tsi_vec_last(&object->holders);
             object->holders.count--;
         }
@@ -110,13 +122,13 @@ bool
 tsi_queue_process_hear(struct tsi_queue *queue, const struct tsi_queue_peer *runner,
                        const struct tsi_note *note)
 {
-    const struct tsi_queue_process *process = runner->process;
+    struct tsi_queue_process *process = runner->process;
     struct object *object = tsi_queue_find(&queue->objects, note->id);
     if (process == NULL) { // it repeats notes before it has joined, and all of them afterwards
         return true;
     }
     if (object != NULL) {
-        remove_holder(object, process->id);
+        remove_holder(object, process);
     }
     if (note->number == 0) {
         return true;
@@ -131,9 +143,28 @@ tsi_queue_process_hear(struct tsi_queue *queue, const struct tsi_queue_peer *run
             tsi_free(object);
             return false;
         }
+        object->counted_bytes = note->time_ns != TSI_OBJECT_PINNED ? note->time_ns : 1;
     }
     object->bytes = note->time_ns;
-    return tsi_vec_push(&object->holders, process->id);
+    const bool is_added =
+        tsi_vec_push(&object->holders, ((struct holder){process->id, process->first_peer}));
+    process->object_bytes += is_added ? object->counted_bytes : 0;
+    return is_added;
+}
+
+bool
+tsi_queue_next_process(const struct tsi_queue *queue, size_t *cursor, uint32_t *peer,
+                       uint64_t *object_bytes)
+{
+    uint64_t key;
+    uint64_t record;
+    if (!tsi_map_next(&queue->processes, cursor, &key, &record)) {
+        return false;
+    }
+    const struct tsi_queue_process *process = (void *)(uintptr_t)record;
+    *peer = TAILQ_FIRST(&process->runners)->number;
+    *object_bytes = process->object_bytes;
+    return true;
 }
 
 struct tsi_queue_process *
@@ -142,7 +173,9 @@ tsi_queue_process_next(const struct tsi_queue *queue, uint64_t token, size_t *at
     const struct object *object = tsi_queue_find(&queue->objects, token);
     struct tsi_queue_process *holder = NULL;
     while (object != NULL && holder == NULL && *at < object->holders.count) {
-        holder = tsi_queue_find(&queue->processes, object->holders.items[(*at)++]);
+        const struct holder next = object->holders.items[(*at)++];
+        holder = tsi_queue_find(&queue->processes, next.id);
+        holder = holder != NULL && holder->first_peer == next.first_peer ? holder : NULL;
     }
     return holder;
 }

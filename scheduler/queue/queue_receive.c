@@ -163,7 +163,7 @@ offer(struct tsi_queue *queue, struct tsi_queue_peer *runner, const struct tsi_n
         name->next_start_ns = 0;
     }
     if (name->is_bound && runner->process != NULL) {
-        tsi_queue_near_offer(queue, runner);
+        tsi_queue_near_unbind(queue, runner);
     }
     tsi_queue_name_wake(queue, name);
     return tsi_vec_push(&name->runners, runner) && tsi_vec_push(&runner->offers, name);
@@ -253,6 +253,9 @@ take_about_task(struct tsi_queue *queue, struct tsi_queue_peer *peer, struct tsi
         tsi_queue_task_cancel(queue, task, (enum tsi_cancel)note->number, note->time_ns);
     } else if (note->kind == TSI_NOTE_RETURN && task->runner == peer &&
                tsi_queue_peer_relieve(queue, task)) {
+        if (task->name->is_bound) {
+            tsi_queue_near_unbind(queue, peer); // so that the later calls do not overtake it
+        }
         tsi_queue_task_postpone(queue, task, note->time_ns);
     }
 }

@@ -125,8 +125,10 @@ struct tsi_queue_stock {
 // Runners that share their objects, and that die together.
 struct tsi_queue_process {
     uint64_t id;
+    uint32_t first_peer;
     TAILQ_HEAD(, tsi_queue_peer) runners; // in the order in which they joined
     struct tsi_heap_node *parked;
+    uint64_t object_bytes;
     bool is_awaited; // calls have been parked at it or at its runners
     LIST_ENTRY(tsi_queue_process) of_awaited;
     uint64_t weighing; // of the queue, to which the next two belong
@@ -324,8 +326,9 @@ struct tsi_queue_task *tsi_queue_near_first(struct tsi_heap_node *parked);
 // A parked task has waited long enough, and becomes the last of its name as well.
 void tsi_queue_near_time_out(struct tsi_queue *queue, struct tsi_queue_task *task);
 
-// The runner, which has a process, has begun to offer a bound function.
-void tsi_queue_near_offer(struct tsi_queue *queue, const struct tsi_queue_peer *runner);
+// Places the bound calls of the runner's process anew, since its runners or their tasks have
+// changed.
+void tsi_queue_near_unbind(struct tsi_queue *queue, const struct tsi_queue_peer *runner);
 
 // The runner has just left its process.
 void tsi_queue_near_leave(struct tsi_queue *queue, struct tsi_queue_peer *runner);

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Workers with --run-calls=threads: calls and functions on chunks share one interpreter."""
 
+import asyncio
 import builtins
 import ctypes
+import gc
 import os
 import signal
 import sys
@@ -14,7 +16,7 @@ import cloudpickle
 import numpy as np
 import pytest
 import tessera.array as da
-from calling import LARGE, LOCAL
+from calling import LARGE, LOCAL, held_bytes
 from daemons import PATIENCE, until
 from tessera import delayed
 from tessera.distributed import Actor, Client, Event, KilledWorker, get_client, get_worker, wait
@@ -117,8 +119,11 @@ def test_objects_are_freed_with_their_futures(client):
     assert (
         total.result() == sum(map(len, client.gather(made))) and sum(object_counts(client)) >= 200
     )
+    assert sum(row["object_bytes"] for row in client.scheduler_info()["workers"]) >= 200 * 8 * LARGE
     del made, total
     until(lambda: object_counts(client) == [0, 0])
+    assert not any(row["object_bytes"] for row in client.scheduler_info()["workers"])
+    until(lambda: held_bytes(client) == 0)
 
 
 def test_calls_go_to_a_result_that_cannot_be_pickled(client):
@@ -154,6 +159,18 @@ def test_cancelling_runs_finally_and_keeps_the_worker(client, log):
     with pytest.raises(CancelledError):
         future.result()
     assert client.run(os.getpid) == pids
+
+
+def test_awaiting_a_cancelled_future_does_not_cancel_the_coroutine(client):
+    async def main():
+        async with Client(client.cluster, asynchronous=True) as own:
+            future = own.submit(time.sleep, PATIENCE)
+            assert await future.cancel()
+            for awaitable in future, own.gather([future]):
+                with pytest.raises(CancelledError):
+                    await awaitable
+
+    asyncio.run(main())
 
 
 def test_the_error_of_another_task_lets_a_running_call_finish(client, log):
@@ -200,8 +217,6 @@ class Counter:
         raise KeyError(len(self.seen))
 
     async def later(self, value):
-        import asyncio
-
         await asyncio.sleep(0.01)
         return len(self.add(value))
 
@@ -218,7 +233,29 @@ def test_the_methods_of_an_actor_run_in_order_on_one_object(client):
     with pytest.raises(AttributeError, match="missing"):
         counter.missing  # noqa: B018
     del counter, answers
+    gc.collect()  # the tracebacks refer to it
     until(lambda: object_counts(client) == [0, 0])
+
+
+def test_an_actor_may_call_another_in_its_process(client):
+    class User:
+        def use(self, other):
+            other.add(1).result()
+            return get_client().sync(other.add, 2)
+
+    place = {"workers": addresses(client)[0], "actor": True}
+    counter, user = (client.submit(kind, **place).result() for kind in (Counter, User))
+    assert user.use(counter).result(PATIENCE) == [0, 1, 2]
+    with pytest.raises(NotImplementedError, match="actors"):
+        delayed(Counter)().compute(actors=True)
+
+
+@pytest.mark.thorough
+def test_a_large_worker_runs_as_many_calls_as_it_has_threads():
+    with start(1, 24) as client:
+        client.run(lambda: setattr(builtins, "barrier", threading.Barrier(24)))
+        places = client.map(lambda _: builtins.barrier.wait(PATIENCE), range(24))
+        assert sorted(client.gather(places)) == list(range(24))
 
 
 @pytest.mark.thorough

@@ -8,6 +8,7 @@
 //   N3  no other call runs away from its input while a runner there is idle
 //   N4  every task ends
 //   N5  an object is dropped when its result is forgotten, and not before
+//   N6  the bound calls of an object start in the order of their submission
 
 #include <criterion/criterion.h>
 
@@ -28,7 +29,8 @@ struct task {
     int runner;
     int holder;
     bool is_bound;
-    bool has_ended;
+    bool has_finished;
+    bool has_ended; // as the caller has heard
     bool is_forgotten;
     bool is_away; // it has just started away from its input
 };
@@ -169,8 +171,9 @@ submit(struct world *world)
         task->is_bound ? object_of(input)
                        : (tess_value){.kind = TESS_VALUE_TICKET, .integer = (int64_t)input};
     const tess_value arguments = tess_value_list(&argument, task->input != 0 ? 1 : 0);
-    tsi_order_put(&put, &(struct tsi_order){.options = {.priority = draw(world, 2)},
-                                            .name = task->is_bound ? bound_name : "f"});
+    tsi_order_put(&put,
+                  &(struct tsi_order){.options = {.priority = task->is_bound ? 0 : draw(world, 2)},
+                                      .name = task->is_bound ? bound_name : "f"});
     cr_assert(tsi_value_put(&put, &arguments, NULL) == TESS_OK);
     say(world, CALLER,
         (struct tsi_note){
@@ -187,6 +190,11 @@ note_start(struct world *world, struct task *task, int runner)
     task->runner = runner;
     task->is_away = has_holder && input->holder != runner % PROCESSES;
     cr_assert(!task->is_bound || (has_holder && !task->is_away), "N1, seed %llu", seed);
+    for (const struct task *older = world->tasks + 1; task->is_bound && older < task; older++) {
+        cr_assert(!older->is_bound || older->input != task->input || older->has_finished ||
+                      older->runner != NOWHERE,
+                  "N6, seed %llu", seed);
+    }
     cr_assert(!task->is_away || input->bytes != TSI_OBJECT_PINNED, "N2, seed %llu", seed);
 }
 
@@ -228,7 +236,8 @@ run(struct world *world)
     for (struct task *task = world->tasks + 1; task <= world->tasks + world->count; task++) {
         for (int runner = world->tasks[task->input].holder; task->is_away && !serves_bound(runner);
              runner += PROCESSES) {
-            cr_assert(has_task[runner], "N3, seed %llu", (unsigned long long)world->seed);
+            cr_assert(has_task[runner] || world->peers[runner] == 0, "N3, seed %llu",
+                      (unsigned long long)world->seed);
         }
         task->is_away = false;
     }
@@ -248,6 +257,7 @@ finish(struct world *world, uint64_t id)
     announce(world, task->runner, id);
     task->holder = task->runner % PROCESSES;
     task->runner = NOWHERE;
+    task->has_finished = true;
 }
 
 static void
@@ -263,7 +273,7 @@ disturb_task(struct world *world, uint64_t id, bool is_stormy)
     struct task *task = &world->tasks[id];
     const bool is_unusual = is_stormy && draw(world, 5) == 0;
     if (task->runner != NOWHERE && is_unusual) {
-        const uint64_t pause_ns = (uint64_t)draw(world, 1) * TSI_SECOND;
+        const uint64_t pause_ns = task->is_bound ? 0 : (uint64_t)draw(world, 1) * TSI_SECOND;
         say(world, world->peers[task->runner],
             (struct tsi_note){.kind = TSI_NOTE_RETURN, .id = id, .time_ns = pause_ns});
         task->runner = NOWHERE;
@@ -289,6 +299,8 @@ live(struct world *world)
             replace_process(world, runner % PROCESSES);
         } else if (event < 8) {
             leave(world, runner);
+            world->peers[runner] = 0;
+            run(world);
             join(world, runner);
         } else if (world->count == 0 || (event < 30 && world->count < TASKS)) {
             submit(world);

@@ -108,6 +108,8 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
     check_may_compute()
     if _thread.inherited and not options and not _core.is_called_back():
         return _thread.inherited
+    if options.get("actors"):
+        raise NotImplementedError("compute: 'actors' is not supported; use submit(..., actor=True)")
     known = options
     if policy.ignores_unknown_options:
         known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}

@@ -6,17 +6,20 @@ from __future__ import annotations
 import contextlib
 import os
 import signal
+import threading
 import time
+from typing import Any
 
 from tessera import _core
 from tessera._distributed.calls import objects, pickled, threads
 from tessera._runtime import sessions
 
+FIRST_THREADS = 4
 STOP_SECONDS = 2.0  # for which threads are waited for if the worker does not end in order
 
 
 class Calls:
-    """The threads. They wait for the scheduler and the plugins by themselves."""
+    """The threads. Each has its own connection, so most start only when they are needed."""
 
     def __init__(self, worker: threads.Worker) -> None:
         count = int(os.environ[pickled.THREADS_VARIABLE].partition("/")[0])
@@ -24,12 +27,26 @@ class Calls:
         worker._scheduler = sessions.worker_address()
         self._worker, self._count, self._stop_fd = worker, count, _core.share_turns(count)
         self._threads: list[threads.ServingThread] = []
+        self._lock, self._busy = threading.Lock(), 0
+
+    def _grow(self, count: int) -> None:
+        while len(self._threads) < min(count, self._count):
+            self._threads.append(self._worker._add_thread(stop_fd=self._stop_fd))
+
+    def _run(self, *arguments: Any) -> Any:
+        with self._lock:
+            self._busy += 1
+            self._grow(2 * self._busy)
+        try:
+            return pickled.call(*arguments)
+        finally:
+            with self._lock:
+                self._busy -= 1
 
     def start(self) -> None:
-        pickled.offer(self._worker, takes_calls=True)
-        self._threads = [
-            self._worker._add_thread(stop_fd=self._stop_fd) for _ in range(self._count)
-        ]
+        pickled.offer(self._worker, self._run)
+        with self._lock:
+            self._grow(FIRST_THREADS)
 
     def close(self, exit_code: int) -> None:
         """Give the results to other workers. The worker has already told the threads to stop."""

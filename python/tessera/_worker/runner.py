@@ -75,7 +75,7 @@ def main(name: str, *modules: str) -> None:
         if not follower.await_worker(STOP_FD):
             return
         follower.start(worker)
-        pickled.offer(worker, takes_calls=pickled.THREADS_VARIABLE not in os.environ)
+        pickled.offer(worker, None if pickled.THREADS_VARIABLE in os.environ else pickled.call)
     own = tuple((key, registration, 0.0) for key, registration in worker._registrations.items())
     _core.serve(rows + own, None, os.fsencode(name), STOP_FD, True)
     worker._close()

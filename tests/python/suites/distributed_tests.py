@@ -117,7 +117,7 @@ def main():
         good, bad = (sum(test.startswith(name) for test in some) for some in (passed, failed))
         print(f"{name or 'all'}: {good} of {good + bad}")
     for test in failed * options.list:
-        print(f"\n{test}\n{ours[test].get('report', ours[test]['error'])[-1200:]}")
+        print(f"\n{test}\n{ours[test]['error']}")
 
 
 if __name__ == "__main__":

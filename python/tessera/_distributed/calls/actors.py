@@ -7,8 +7,11 @@ event loop, and another thread takes over while they wait.
 
 from __future__ import annotations
 
+import contextlib
+import contextvars
 import functools
 import threading
+from collections.abc import Iterator
 from types import CoroutineType
 from typing import TYPE_CHECKING, Any
 
@@ -21,8 +24,8 @@ if TYPE_CHECKING:
 
 NAME = "tessera.pickled#actor"  # a bound function (scheduler/queue/queue_near.c)
 
-_turn = threading.RLock()  # of a method
-_inside = threading.local()
+_turn = threading.Lock()
+_is_inside = contextvars.ContextVar("is_inside", default=False)  # a method, which has the turn
 
 
 @functools.cache
@@ -42,8 +45,8 @@ def create(kind: Any, /, *args: Any, **keywords: Any) -> tuple[Any, PersistedArr
 
 
 def is_called_here(token: PersistedArray) -> bool:
-    """Whether this thread runs a method of an actor in the same process."""
-    return getattr(_inside, "is_set", False) and objects.find(token.token)[0] is not objects.ABSENT
+    """Whether the caller works for a method of an actor in the same process."""
+    return _is_inside.get() and objects.find(token.token)[0] is not objects.ABSENT
 
 
 def _instance(token: PersistedArray) -> Any:
@@ -52,23 +55,30 @@ def _instance(token: PersistedArray) -> Any:
     return instance
 
 
+@contextlib.contextmanager
+def _in_turn() -> Iterator[None]:
+    with contextlib.nullcontext() if _is_inside.get() else _turn:
+        before = _is_inside.set(True)
+        try:
+            yield
+        finally:
+            _is_inside.reset(before)
+
+
 def attribute(token: PersistedArray, name: str) -> Any:
-    with _turn:
+    with _in_turn():
         return getattr(_instance(token), name)
 
 
 def invoke(token: PersistedArray, name: str, /, *args: Any, **keywords: Any) -> Any:
-    with _turn:
-        was_inside, _inside.is_set = getattr(_inside, "is_set", False), True
-        try:
-            result = getattr(_instance(token), name)(*args, **keywords)
-        finally:
-            _inside.is_set = was_inside
-        if type(result) is not CoroutineType:
-            return result
-        import asyncio
+    with _in_turn():
+        result = getattr(_instance(token), name)(*args, **keywords)
+    if type(result) is not CoroutineType:
+        return result
+    import asyncio
 
-        running = asyncio.run_coroutine_threadsafe(result, _loop())
+    # In a new context, so that the coroutine does not pass for the holder of the turn.
+    running = contextvars.Context().run(asyncio.run_coroutine_threadsafe, result, _loop())
     worker = threads.get_worker()
     substitute = worker._add_thread({NAME: worker._services[NAME]})
     try:

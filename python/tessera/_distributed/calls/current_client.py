@@ -109,7 +109,7 @@ def worker_client(timeout: Any = None, separate_thread: bool = True) -> Iterator
     """
     get_worker()
     client = get_client(timeout=timeout)
-    if separate_thread:
+    if separate_thread and threads.task.worker is not None:
         secede()
     try:
         with client.as_current():

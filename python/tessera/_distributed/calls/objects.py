@@ -18,7 +18,7 @@ import os
 import threading
 import time
 from collections import OrderedDict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tessera import _core
@@ -56,8 +56,8 @@ class _Table:
         self.entries = OrderedDict[int, Entry]()  # the least recently used first
         self.exported: dict[int, Entry] = {}  # which have both forms
         self.lock, self.spilling = threading.Lock(), threading.Lock()
-        self.serials = itertools.count()
-        self.prefix = -1 - int.from_bytes(os.urandom(4)) // 2
+        self.serials: Iterator[int] = itertools.count()
+        self.prefix: int = -1 - int.from_bytes(os.urandom(4)) // 2
         self.added_bytes = 0  # since the last look at the memory
         self.is_served = False
 
@@ -77,14 +77,18 @@ def _forget(token: int) -> None:
     del dropped  # its destructor runs without the lock
 
 
+def _drop_old_exports() -> None:
+    with _table.lock:
+        for token, entry in list(_table.exported.items()):
+            if time.monotonic() > entry.exported + LINGER_SECONDS:
+                entry.payload = entry.payload if entry.value is ABSENT else None
+                del _table.exported[token]
+
+
 def _tend() -> None:
     while True:
         time.sleep(LOOK_SECONDS)
-        with _table.lock:
-            for token, entry in list(_table.exported.items()):
-                if time.monotonic() > entry.exported + LINGER_SECONDS:
-                    entry.payload = entry.payload if entry.value is ABSENT else None
-                    del _table.exported[token]
+        _drop_old_exports()
         if _table.entries:
             with contextlib.suppress(OSError, RuntimeError, MemoryError):  # a call will report it
                 _make_room()
@@ -105,7 +109,7 @@ def _add(token: int, entry: Entry, announced_size: int) -> None:
 
 
 def _new_token() -> int:
-    return _table.prefix << exports.SERIAL_BITS | next(_table.serials) % 2**exports.SERIAL_BITS
+    return _table.prefix << exports.SERIAL_BITS | next(_table.serials) % (1 << exports.SERIAL_BITS)
 
 
 def keep(value: Any, size: int, *, is_pinned: bool = False) -> payloads.Packed:

@@ -10,7 +10,7 @@ import threading
 import time
 import zlib
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -190,13 +190,13 @@ def call(*arguments: Any) -> Any:
     return memory.reusing(_run, *arguments[-5:])
 
 
-def offer(worker: threads.Worker, *, takes_calls: bool) -> None:
-    """Give `worker` the functions for calls, unless another process of its worker takes those.
+def offer(worker: threads.Worker, run: Callable[..., Any] | None) -> None:
+    """Let `worker` pass calls to `run`, which is None if another process of its worker takes those.
 
     A thread of its own takes the calls of Client.run(), which do not wait for a long call to end.
     """
-    registration = threads.PickledRegistration(call, is_ordinary=True)
-    names = (NAME, name_at(worker.name)) if takes_calls else ()
-    worker._registrations = dict.fromkeys(names, registration)
+    if run is not None:
+        registration = threads.PickledRegistration(run, is_ordinary=True)
+        worker._registrations = dict.fromkeys((NAME, name_at(worker.name)), registration)
     worker._add_service(name_at(worker.name, process_place()[0]), call)
     threading.Thread(target=_expire, daemon=True).start()

@@ -9,6 +9,7 @@ import os
 import threading
 import traceback
 from collections.abc import Callable, Mapping
+from concurrent.futures import CancelledError
 from types import CoroutineType, SimpleNamespace
 from typing import Any
 
@@ -58,6 +59,22 @@ def awaited(result: Any) -> Any:
     import asyncio
 
     return asyncio.run(result)
+
+
+async def in_thread(function: Callable[[], Any]) -> Any:
+    """Like asyncio.to_thread, which would make a cancelled future look like a cancelled coroutine."""
+    import asyncio
+
+    def attempt() -> tuple[Any, BaseException | None]:
+        try:
+            return function(), None
+        except CancelledError as error:
+            return None, error
+
+    result, error = await asyncio.to_thread(attempt)
+    if error is not None:
+        raise error
+    return result
 
 
 def called(function: Any, args: Any, keywords: Any) -> Any:

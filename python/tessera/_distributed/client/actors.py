@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from typing import Any
 
 from tessera._distributed.calls import actors
@@ -14,6 +14,14 @@ from tessera._distributed.calls.payloads import ObjectReference, Packed, pack
 from tessera._distributed.client.futures import Future
 from tessera._runtime import tickets
 from tessera._serialize.values import PersistedArray
+
+
+class _Finished(concurrent.futures.Future[Any]):
+    """The future of a method that has run at once."""
+
+    def __await__(self) -> Generator[Any, None, Any]:
+        yield from ()
+        return self.result()
 
 
 class Actor:
@@ -58,8 +66,9 @@ class Actor:
         return get_client()._dispatcher
 
     def _submit(self, function: Callable[..., Any], *args: Any, **keywords: Any) -> Any:
+        keywords.pop("separate_thread", None)  # Dask's choice of a thread
         if actors.is_called_here(self._token):  # it would wait for itself
-            done = concurrent.futures.Future[Any]()
+            done = _Finished()
             done.set_result(function(self._token, *args, **keywords))
             return done
         given = ObjectReference(self._token), *args

@@ -37,9 +37,7 @@ def awaitable(method: Callable[P, Any]) -> Callable[P, Any]:
     def either(self: Any, /, *args: Any, asynchronous: bool | None = None, **kwargs: Any) -> Any:
         if not (asynchronous or self.asynchronous):
             return call(self, *args, **kwargs)
-        import asyncio
-
-        return asyncio.to_thread(call, self, *args, **kwargs)
+        return threads.in_thread(functools.partial(call, self, *args, **kwargs))
 
     return cast("Callable[P, Any]", either)
 
@@ -77,7 +75,7 @@ def _is_row(value: Any) -> bool:
 def _limits(row: dict[str, Any]) -> dict[str, Any]:
     metrics = {
         "memory": row["process_bytes"] + row["runner_bytes"],
-        "managed_bytes": row["memory_bytes"],
+        "managed_bytes": row["memory_bytes"] + row["object_bytes"],
         "cpu": row["cpu_percent"],
     }
     return {"memory_limit": row["memory_limit_bytes"] or 0, "metrics": metrics}

@@ -8,7 +8,7 @@ import functools
 import os
 from collections.abc import Callable, Generator, Iterator, Mapping, MappingView
 from types import TracebackType
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 from tessera import _core
 from tessera._distributed.calls import dispatch, payloads, threads
@@ -20,6 +20,14 @@ from tessera._graph.task_graph import futures_in
 from tessera._runtime import tickets
 from tessera._runtime.clock import seconds_of
 from tessera._runtime.tickets import Promise
+
+
+class _Awaitable(int):
+    """A truth value that may also be awaited."""
+
+    def __await__(self) -> Generator[Any, None, bool]:
+        yield from ()
+        return bool(self)
 
 
 class _Common(Promise):
@@ -41,6 +49,10 @@ class _Common(Promise):
     def _is_awaited(self) -> bool:
         return self._dispatcher is not None and self._dispatcher.awaits()
 
+    def _answer(self, value: bool) -> bool:
+        """Return what a method has found at once. Dask's asynchronous programs await it."""
+        return cast("bool", _Awaitable(value)) if self._is_awaited() else value
+
     async def _later(self: Any, method: Callable[..., Any], timeout: Any = None) -> Any:
         import asyncio
 
@@ -53,7 +65,7 @@ class _Common(Promise):
         if not self.done():
             self.add_done_callback(wake)
             await asyncio.wait_for(ended.wait(), seconds_of(timeout))
-        return await asyncio.to_thread(method)
+        return await threads.in_thread(method)
 
     def __await__(self: Any) -> Generator[Any, None, Any]:
         return self._later(self.result).__await__()  # type: ignore[no-any-return]
@@ -268,7 +280,7 @@ class Future(_Common, tickets.Ticket):
         self._task.cancel()
         if self._task.wait(None) != "cancelled" and getattr(self._dispatcher, "is_dask", False):
             self.release()
-        return self.cancelled()
+        return self._answer(self.cancelled())
 
     def release(self) -> None:
         """Drop this future's reference to the result, and mark it as cancelled.
@@ -407,11 +419,11 @@ class Computed(_Common, concurrent.futures.Future[Any]):
             False if the computation has already ended.
         """
         if not super().cancel():
-            return False
+            return self._answer(False)
         with self._condition:
             if self._state == "CANCELLED":  # concurrent.futures.wait() has not been told
                 self.set_running_or_notify_cancel()
-        return True
+        return self._answer(True)
 
     def _reset(self) -> None:
         concurrent.futures.Future.__init__(self)

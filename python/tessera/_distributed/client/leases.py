@@ -26,7 +26,7 @@ class Request(IntEnum):
     COUNT = 3
 
 
-_held: dict[tuple[str, str], list[int]] = {}  # the ids of this process's leases, by class and name
+_held: dict[tuple[str, ...], list[int]] = {}  # the ids of this process's leases, by their places
 os.register_at_fork(after_in_child=_held.clear)
 
 
@@ -36,8 +36,8 @@ class Leased(_Shared):
     max_leases: int
 
     @property
-    def _place(self) -> tuple[str, str]:
-        return type(self).__name__, repr(self.name)
+    def _place(self) -> tuple[str, ...]:
+        return self._scheduler(), type(self).__name__, repr(self.name)
 
     def _ask(self, request: Request, number: int = 0) -> tickets.Ticket:
         def ticket(home: _core.Session, name: str) -> tickets.Ticket:

@@ -16,6 +16,7 @@ from tessera._distributed.client.administration import (
     worker_names,
 )
 from tessera._distributed.client.questions import Ask, log_entries
+from tessera._distributed.cluster.demand import held_bytes
 from tessera._runtime import clock, tickets
 from tessera._runtime.clock import seconds_of
 from tessera._util.warnings import warn
@@ -25,10 +26,6 @@ Row = dict[str, Any]
 ALL_ENTRIES = 2**63
 SETTLE_SECONDS = 1.0
 PICKLED_CALLS = "tessera.*pickled*"  # with or without needs, and for any worker
-
-
-def _held_bytes(row: Row) -> int:
-    return int(row["memory_bytes"] + row["disk_bytes"])
 
 
 def _still_there(asked: Iterable[Row], rows: Iterable[Row]) -> list[Row]:
@@ -52,10 +49,10 @@ def _spare(
     def is_busy(row: Row) -> bool:
         return bool(row["tasks_assigned"] or row["running"])
 
-    held = sum(map(_held_bytes, rows))
+    held = sum(map(held_bytes, rows))
     limit = sum(row["memory_limit_bytes"] or 0 for row in rows)
     chosen: list[Row] = []
-    for row in sorted(rows, key=lambda row: (is_busy(row), _held_bytes(row))):
+    for row in sorted(rows, key=lambda row: (is_busy(row), held_bytes(row))):
         limit -= row["memory_limit_bytes"] or 0
         is_asked = n is not None and len(chosen) < n
         has_room = memory_ratio is not None and limit >= memory_ratio * held
@@ -203,7 +200,7 @@ class Lifecycle(Administration):
 
         Notes
         -----
-        A worker that holds chunks is not retired if no other worker would remain. Unlike in Dask, a
+        A worker that holds chunks or results is not retired if no other worker would remain. Unlike in Dask, a
         worker finishes the tasks and calls that it has started.
         """
         rows = self._workers()
@@ -212,7 +209,7 @@ class Lifecycle(Administration):
             warn("retire_workers: the workers exit although close_workers is false")
         if not any(row["state"] == "up" and row not in chosen for row in rows):
             for present in self._looks(SETTLE_SECONDS):  # a compute's last chunks are being freed
-                if not (holders := list(filter(_held_bytes, _still_there(present, chosen)))):
+                if not (holders := list(filter(held_bytes, _still_there(present, chosen)))):
                     break
             chosen = [row for row in chosen if not _still_there([row], holders)]
         if self._cluster is not None:

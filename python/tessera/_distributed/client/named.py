@@ -70,14 +70,24 @@ class _Shared:
         return itself().__await__()
 
     @property
+    def client(self) -> Any:
+        """The current client, or None if there is none."""
+        with contextlib.suppress(ValueError):
+            return _outside(get_client)
+        return None
+
+    @property
     def asynchronous(self) -> bool:
         """Whether methods that wait return awaitables in the current context."""
         return self._awaits()
 
+    def _scheduler(self) -> str:
+        return sessions.worker_address() or self._address or self._connect()
+
     def _call(
         self, function: Callable[[_core.Session, str], Any], part: str, bytes_max: int = 255
     ) -> Any:
-        address = sessions.worker_address() or self._address or self._connect()
+        address = self._scheduler()
         name = f"tessera.{type(self).__name__}.{part}:{self.name!r}"
         if len(name.encode()) > bytes_max:
             from tessera._serialize.tokens import tokenize
@@ -116,7 +126,7 @@ class _Shared:
             raise ValueError(
                 f"{type(self).__name__} {self.name!r} already exists with the size {found}"
             )
-        return theirs == own
+        return bool(theirs == own)
 
 
 class _Counted(_Shared):

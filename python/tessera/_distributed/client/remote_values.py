@@ -47,7 +47,7 @@ class RemoteValues:
             return None
         if (error := result.error()) is not None:
             raise error
-        payload = result.result if result.form == PAYLOAD else None
+        payload: Any = result.result if result.form == PAYLOAD else None
         if payloads.is_object(payload) and payload[1] > payloads.INLINE_BYTES_MAX:
             if result not in self._exports:
                 self._exports[result] = result.exported()

@@ -54,9 +54,14 @@ def _threads_for(status: Status, target_duration: float) -> float:
     return min(tasks, max(1.0, seconds / target_duration))
 
 
+def held_bytes(worker: dict[str, Any]) -> int:
+    """The chunks and objects that a worker would have to hand over."""
+    return int(worker["memory_bytes"] + worker["disk_bytes"] + worker["object_bytes"])
+
+
 def count_for(status: Status, target_duration: float, threads: float, memory: float) -> int:
-    """How many workers or jobs of a size suffice for the tasks, and for the chunks that are held."""
-    held: int = sum(row["memory_bytes"] + row["disk_bytes"] for row in status["workers"])
+    """How many workers or jobs of a size suffice for the tasks, and for the data that is held."""
+    held = sum(map(held_bytes, status["workers"]))
     needed = _threads_for(status, target_duration) / threads
     return math.ceil(max(needed, held / (FULL_SHARE * memory)))
 

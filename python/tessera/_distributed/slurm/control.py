@@ -63,7 +63,7 @@ class Job:
 
     @property
     def held_bytes(self) -> int:
-        return sum(row["memory_bytes"] + row["disk_bytes"] for row in self.workers)
+        return sum(map(demand.held_bytes, self.workers))
 
 
 class Control:
