@@ -27,6 +27,7 @@
 
 // Looks for which chunks may take to make room.
 enum { LOOKS_OVER_MAX = 3 };
+enum { MARGIN_PARTS = 6 };
 
 struct account {
     uint64_t total_bytes;   // that count against the limit
@@ -97,6 +98,15 @@ give_up_room(struct tsi_worker_loop *loop, uint64_t outside_bytes)
         event.limited.memory_bytes = loop->room.chunk_bytes_now;
         tsi_worker_loop_event(loop, &event);
     }
+}
+
+// Chunks also make way for the libraries that calls map, and for what they take between two looks.
+static uint64_t
+margin_for_calls(const struct tsi_worker_loop *loop, uint64_t outside_bytes)
+{
+    return loop->options->interpreter != NULL
+               ? tsi_number_smaller_u64(outside_bytes, loop->room.limit_bytes / MARGIN_PARTS)
+               : 0;
 }
 
 // The scheduler has admitted the task by the whole limit, so it must not fail for what others take.
@@ -241,8 +251,9 @@ tsi_warden_memory_look(struct tsi_worker_loop *loop, uint64_t now_ns)
     const uint64_t outside = memory->outside_bytes + account.runners_bytes;
     const uint64_t limit = loop->room.limit_bytes;
     const uint64_t room_before = loop->room.chunk_bytes_now;
-    give_up_room(loop,
-                 yields || outside == 0 ? 0 : account.unplanned_bytes + account.runners_bytes);
+    const uint64_t wanted =
+        account.unplanned_bytes + account.runners_bytes + margin_for_calls(loop, outside);
+    give_up_room(loop, yields || outside == 0 ? 0 : wanted);
     if (loop->room.chunk_bytes_now < room_before) { // the chunks have not yet made way for this
         memory->looks_over = 0;
     }
