@@ -19,8 +19,8 @@
 #include "python/core/py_interrupt.h"
 #include "worker/loop/interpreter.h"
 
-// How long a terminated call may keep others from running before the worker is restarted.
-#define PATIENCE_NS (10 * TSI_SECOND)
+// How long a terminated call may keep the GIL before the worker is restarted.
+#define FROZEN_NS (10 * TSI_SECOND)
 // For how long the interpreter counts as responsive after it has answered.
 #define ANSWER_NS (100 * TSI_MILLISECOND)
 enum { RELEASED_MAX = 256, QUICK_LOOKS = 100, LOOK_MS = 20 };
@@ -34,6 +34,7 @@ struct call {
 };
 
 static _Thread_local struct call own;
+static _Thread_local const atomic_bool *own_may_finish;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static LIST_HEAD(, call) running;
 
@@ -78,10 +79,17 @@ await_interpreter(const atomic_bool *gives_up)
 }
 
 static void
-begin_turn(const atomic_bool *gives_up)
+begin_turn(const atomic_bool *gives_up, const atomic_bool *may_finish)
 {
+    own_may_finish = may_finish;
     tsi_gate_enter(&gate, false, gives_up);
     await_interpreter(gives_up);
+}
+
+const atomic_bool *
+tsi_py_calls_may_finish(void)
+{
+    return own_may_finish;
 }
 
 static void
@@ -154,13 +162,14 @@ look(void)
         if (since_ns != 0) {
             calls.terminated++;
             calls.terminated_ns = since_ns < calls.terminated_ns ? since_ns : calls.terminated_ns;
-            overdue += one->turn == TURN_HELD && now > since_ns + PATIENCE_NS ? 1 : 0;
+            overdue +=
+                one->turn == TURN_HELD && now > since_ns + TSI_INTERPRETER_PATIENCE_NS ? 1 : 0;
         }
     }
     pthread_mutex_unlock(&lock);
     calls.has_all_turns = held >= turns || is_probing;
     calls.is_stuck =
-        overdue >= turns || (overdue > 0 && tsi_py_interrupt_wait_ns() > PATIENCE_NS / 2);
+        overdue >= turns || (calls.terminated > 0 && tsi_py_interrupt_wait_ns() > FROZEN_NS);
     return calls;
 }
 

@@ -7,6 +7,9 @@
 
 #include "python/core/py.h"
 
+// After Python.h, which has to be the first.
+#include <stdatomic.h>
+
 // Adds the functions of py_calls.c to the module. Returns −1 with an exception set if that fails.
 int tsi_py_calls_init(PyObject *module);
 
@@ -21,5 +24,8 @@ void tsi_py_calls_pause(void);
 
 // It takes a turn again, if it had one. It holds the GIL, but no lock of a session.
 void tsi_py_calls_resume(void);
+
+// The flag by which this thread's function on chunks may outlast its compute, or NULL.
+const atomic_bool *tsi_py_calls_may_finish(void);
 
 #endif

@@ -165,10 +165,17 @@ describe_exception(void)
     return text;
 }
 
+struct running {
+    const tess_task *task;
+    const atomic_bool *may_finish; // may be NULL
+};
+
 static bool
-has_ended(const void *task)
+must_stop(const void *context)
 {
-    return ((const tess_task *)task)->is_cancelled(task);
+    const struct running *running = context;
+    return running->task->is_cancelled(running->task) &&
+           (running->may_finish == NULL || !*running->may_finish);
 }
 
 // The task's `user` names the function of tessera.array._functions.execution that runs a stage.
@@ -179,7 +186,8 @@ run_task(tess_task *task)
     keep_thread_state();
     const PyGILState_STATE gil = PyGILState_Ensure();
     struct tsi_py_interruptible interruptible;
-    tsi_py_interrupt_enter(&interruptible, TSI_PY_INTERRUPT_FUNCTION, has_ended, task);
+    const struct running running = {task, tsi_py_calls_may_finish()};
+    tsi_py_interrupt_enter(&interruptible, TSI_PY_INTERRUPT_FUNCTION, must_stop, &running);
     tess_task *outer_task = own_task;
     own_task = task;
     tasks_running++;

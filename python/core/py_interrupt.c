@@ -7,7 +7,7 @@
 // instructions, so from the second time on the programs that the function's thread has started, and
 // may be waiting for, are killed.
 //
-// A call is interrupted at once, and its programs are killed with that. It then has five seconds to
+// A call is interrupted at once, and its programs are killed with that. It then has 30 seconds to
 // clean up before the next interruption.
 //
 // The GIL is taken before the lock of the list, never after it.
@@ -24,7 +24,7 @@
 #include "engine/base/process.h"
 #include "engine/base/thread.h"
 
-enum { LOOK_MS = 100, FUNCTION_LOOKS = 5, CALL_LOOKS = 50 };
+enum { LOOK_MS = 100, FUNCTION_LOOKS = 5, CALL_LOOKS = 300 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static LIST_HEAD(, tsi_py_interruptible) running;

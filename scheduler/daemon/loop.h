@@ -75,6 +75,7 @@ struct tsi_daemon_job {
     uint32_t attached; // the client that it was given to; 0: nobody
     char *end_text;    // of a detached one that failed
     bool pending;      // the core does not have it yet: first it goes into the journal
+    bool has_failed;   // as DROP_JOB says it
     bool ended;        // what is left of it are chunks that its client keeps
     TSI_VEC(struct tsi_task_range) taken; // only with a journal
     bool is_shared;                       // and not released; see shared.c

@@ -156,6 +156,13 @@ send_ready(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_sc
     }
 }
 
+static bool
+has_failed(const struct tsi_loop *loop, uint32_t number)
+{
+    const struct tsi_daemon_job *job = tsi_jobs_by_number(loop, number);
+    return job != NULL && job->has_failed;
+}
+
 static const struct tsi_program *
 program_of(const struct tsi_loop *loop, uint32_t number)
 {
@@ -300,6 +307,7 @@ act_for_worker(struct tsi_loop *loop, struct tsi_member *member,
     case TSI_SCHED_DROP_JOB:
         message.type = TSI_MESSAGE_DROP_JOB;
         message.job.job = action->job;
+        message.job.has_failed = has_failed(loop, action->job);
         if (is_small(program_of(loop, action->job))) {
             tsi_loop_send_later(loop, member, &message);
             return;
@@ -331,7 +339,10 @@ follow_job(struct tsi_loop *loop, const struct tsi_sched_action *action)
     struct tsi_daemon_job *job =
         action->kind == TSI_SCHED_JOB_ENDED ? tsi_jobs_by_number(loop, action->job) : NULL;
     if (job != NULL && !job->ended) {
+        const tess_status status = action->ended.status;
         job->ended = true;
+        job->has_failed =
+            status != TESS_OK && status != TESS_ECANCELLED && status != TESS_EMEMLIMIT;
         tsi_job_log_end(&loop->job_log, job, action->ended.status, action->ended.costs.tasks_run,
                         action->ended.text);
         if (!only_delivers(loop, job->number)) { // its client waits for this end, and may look

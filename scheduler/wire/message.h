@@ -272,7 +272,8 @@ struct tsi_message {
         struct tsi_locations copy;
         struct {
             uint32_t job;
-        } job; // DROP_JOB, CANCEL, RELEASE
+            bool has_failed; // of DROP_JOB: not by a cancellation, or for lack of memory
+        } job;               // DROP_JOB, CANCEL, RELEASE
         struct tsi_completions done;
         struct tsi_attempt ended;
         struct {

@@ -502,6 +502,9 @@ take_body(struct tsi_take *take, struct tsi_message *message)
         message->copy.locations = take_locations(take, message, message->copy.count);
         break;
     case TSI_MESSAGE_DROP_JOB:
+        message->job.job = tsi_take_u32(take);
+        message->job.has_failed = take_bool(take);
+        break;
     case TSI_MESSAGE_CANCEL:
     case TSI_MESSAGE_RELEASE:
         message->job.job = tsi_take_u32(take);

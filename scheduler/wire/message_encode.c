@@ -399,6 +399,9 @@ put_body(struct tsi_put *put, const struct tsi_message *message)
         put_locations(put, message->copy.locations, message->copy.count);
         break;
     case TSI_MESSAGE_DROP_JOB:
+        tsi_put_u32(put, message->job.job);
+        tsi_put_u8(put, message->job.has_failed ? 1 : 0);
+        break;
     case TSI_MESSAGE_CANCEL:
     case TSI_MESSAGE_RELEASE:
         tsi_put_u32(put, message->job.job);

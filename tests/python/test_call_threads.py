@@ -173,20 +173,24 @@ def test_awaiting_a_cancelled_future_does_not_cancel_the_coroutine(client):
     asyncio.run(main())
 
 
-def test_the_error_of_another_task_lets_a_running_call_finish(client, log):
+@pytest.mark.parametrize("kind", ["calls", "chunks"])
+def test_the_error_of_another_task_lets_a_running_one_finish(client, log, kind):
+    began, has_failed = Event(), Event()
+
     def slow():
-        Event("began").set()
-        Event("has failed").wait(PATIENCE)
-        time.sleep(0.2)
+        began.set()
+        has_failed.wait(PATIENCE)
+        time.sleep(0.8)  # beyond the time after which a cancelled function is interrupted
         log(None)
 
     def fail():
-        Event("began").wait(PATIENCE)
+        began.wait(PATIENCE)
         raise KeyError(1)
 
+    chunks = da.arange(2, chunks=1).map_blocks(lambda b: (slow, fail)[b[0]](), meta=np.empty(0))
     with pytest.raises(KeyError):
-        delayed(print)(delayed(slow)(), delayed(fail)()).compute()
-    Event("has failed").set()
+        (chunks if kind == "chunks" else delayed(print)(delayed(slow)(), delayed(fail)())).compute()
+    has_failed.set()
     until(log.count)
 
 

@@ -425,6 +425,7 @@ test_message_fill(struct test_random *random, uint8_t type, struct tsi_arena *ar
     case TSI_MESSAGE_CANCEL:
     case TSI_MESSAGE_RELEASE:
         message->job.job = any32(random);
+        message->job.has_failed = message->type == TSI_MESSAGE_DROP_JOB && any32(random) % 2 == 0;
         break;
     case TSI_MESSAGE_DONE:
         fill_done(random, arena, message);

@@ -307,7 +307,7 @@ test_message_difference(const struct tsi_message *a, const struct tsi_message *b
     case TSI_MESSAGE_DROP_JOB:
     case TSI_MESSAGE_CANCEL:
     case TSI_MESSAGE_RELEASE:
-        same = a->job.job == b->job.job;
+        same = a->job.job == b->job.job && a->job.has_failed == b->job.has_failed;
         break;
     case TSI_MESSAGE_DONE:
         return done_difference(a, b);

@@ -10,6 +10,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "engine/base/clock.h"
+
+// How long what was cancelled may keep all else from running before the worker is restarted.
+#define TSI_INTERPRETER_PATIENCE_NS (60 * TSI_SECOND)
+
 struct tsi_interpreter_calls {
     int running;
     int terminated;         // of those
@@ -21,8 +26,8 @@ struct tsi_interpreter_calls {
 struct tsi_interpreter {
     // Calls and functions on chunks take turns, so that no more of them run than the worker has
     // threads. The wait for a turn also ends when `*gives_up` is set. Either way, the turn is
-    // ended.
-    void (*begin_turn)(const atomic_bool *gives_up);
+    // ended. The function is not interrupted if `*may_finish` is set.
+    void (*begin_turn)(const atomic_bool *gives_up, const atomic_bool *may_finish);
     void (*end_turn)(void);
 
     struct tsi_interpreter_calls (*look)(void);

@@ -239,6 +239,9 @@ take_task_message(struct tsi_worker_loop *loop, const struct tsi_message *messag
         event.free.count = message->keys.count;
         break;
     case TSI_MESSAGE_DROP_JOB:
+        if (message->job.has_failed) {
+            tsi_warden_spare(loop, message->job.job);
+        }
         event.kind = TSI_WORKER_DROP_JOB;
         event.drop_job.job = message->job.job;
         break;

@@ -49,6 +49,7 @@ struct tsi_pool {
     const struct tsi_interpreter *interpreter;
     atomic_int lacking_turns;
     atomic_bool gives_up[TSI_ATTEMPT_SLOTS];
+    atomic_bool may_finish[TSI_ATTEMPT_SLOTS];
     atomic_bool has_more;
     atomic_bool closing;
     _Atomic(uint64_t) unread; // writes to `fd`, also those under way, that the loop has not read
@@ -123,7 +124,7 @@ execute(struct tsi_pool *pool, struct tsi_attempt_batch *batch, uint32_t run)
         return;
     }
     pool->lacking_turns++;
-    pool->interpreter->begin_turn(&pool->gives_up[run]);
+    pool->interpreter->begin_turn(&pool->gives_up[run], &pool->may_finish[run]);
     pool->lacking_turns--;
     if (pool->gives_up[run] && !slot->cancelled) {
         slot->output = NULL;
@@ -302,6 +303,7 @@ tsi_pool_start(struct tsi_pool *pool, uint32_t run, uint64_t cost_ns)
     pool->started_ns += cost_ns < room ? cost_ns : room;
     atomic_store_explicit(&pool->gives_up[run], pool->attempts.slots[run].cancelled,
                           memory_order_relaxed);
+    atomic_store_explicit(&pool->may_finish[run], false, memory_order_relaxed);
     tsi_attempts_start(&pool->attempts, run);
 }
 
@@ -397,6 +399,12 @@ void
 tsi_pool_give_up(struct tsi_pool *pool, uint32_t run)
 {
     pool->gives_up[run] = true;
+}
+
+atomic_bool *
+tsi_pool_may_finish(struct tsi_pool *pool, uint32_t run)
+{
+    return &pool->may_finish[run];
 }
 
 bool

@@ -50,6 +50,9 @@ void tsi_pool_give_up(struct tsi_pool *pool, uint32_t run);
 // Whether some run waits for its turn.
 bool tsi_pool_lacks_turn(const struct tsi_pool *pool);
 
+// The flag by which the Python function of a run goes on although the run is cancelled.
+atomic_bool *tsi_pool_may_finish(struct tsi_pool *pool, uint32_t run);
+
 // Readable while there are ended runs.
 int tsi_pool_fd(const struct tsi_pool *pool);
 

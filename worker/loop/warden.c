@@ -102,6 +102,17 @@ tsi_warden_calls(const struct tsi_worker_loop *loop)
     return interpreter != NULL ? interpreter->look() : (struct tsi_interpreter_calls){0};
 }
 
+void
+tsi_warden_spare(struct tsi_worker_loop *loop, uint32_t job)
+{
+    for (uint32_t run = 0; run < TSI_ATTEMPT_SLOTS && loop->options->interpreter != NULL; run++) {
+        if (tsi_warden_is_inside(&loop->warden, run) &&
+            tsi_key_job(loop->warden.marks->runs[run].key) == job) {
+            *tsi_pool_may_finish(loop->pool, run) = true;
+        }
+    }
+}
+
 // An interpreter that runs calls has their results, and whatever they have set up.
 static bool
 has_something_to_lose(const struct tsi_worker_loop *loop)
@@ -133,14 +144,17 @@ watch_cancelled(struct tsi_worker_loop *loop, uint64_t now_ns)
 {
     struct tsi_warden *warden = &loop->warden;
     const bool is_over = warden->memory.looks_over > 0;
+    const uint64_t patience_ns =
+        loop->options->interpreter != NULL ? TSI_INTERPRETER_PATIENCE_NS : PATIENCE_NS;
     for (uint32_t run = 0; run < TSI_ATTEMPT_SLOTS && !loop->stopping; run++) {
         uint64_t *since_ns = &warden->cancelled_ns[run];
         if (!tsi_warden_is_inside(warden, run) ||
+            (*tsi_pool_may_finish(loop->pool, run) && !is_over) ||
             !tsi_pool_attempts(loop->pool)->slots[run].cancelled) {
             *since_ns = 0;
         } else if (*since_ns == 0) {
             *since_ns = now_ns;
-        } else if (now_ns - *since_ns > (is_over ? SHORT_PATIENCE_NS : PATIENCE_NS)) {
+        } else if (now_ns - *since_ns > (is_over ? SHORT_PATIENCE_NS : patience_ns)) {
             end_function(loop, run, is_over || warden->is_blocked);
         }
     }

@@ -64,6 +64,10 @@ bool tsi_warden_restart(struct tsi_worker_loop *loop, const char *reason, bool b
 // The worker ends, and has cancelled all runs. Waits a while for functions; false if some go on.
 bool tsi_warden_outwait(struct tsi_worker_loop *loop);
 
+// A task of the job has failed. As in Dask, a worker that runs calls lets its other functions
+// finish.
+void tsi_warden_spare(struct tsi_worker_loop *loop, uint32_t job);
+
 // The calls on threads of the worker's interpreter; all zero if it runs none there.
 struct tsi_interpreter_calls tsi_warden_calls(const struct tsi_worker_loop *loop);
 
