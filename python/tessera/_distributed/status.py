@@ -59,3 +59,8 @@ class SchedulerView:
             )
             for row in self._status()["workers"]
         }
+
+
+def held_bytes(worker: dict[str, Any]) -> int:
+    """The chunks and objects that a worker would have to hand over."""
+    return int(worker["memory_bytes"] + worker["disk_bytes"] + worker["object_bytes"])

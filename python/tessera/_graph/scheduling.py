@@ -108,7 +108,7 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
     check_may_compute()
     if _thread.inherited and not options and not _core.is_called_back():
         return _thread.inherited
-    if options.get("actors"):
+    if (actors := options.get("actors")) is not None and actors is not False:
         raise NotImplementedError("compute: 'actors' is not supported; use submit(..., actor=True)")
     known = options
     if policy.ignores_unknown_options:

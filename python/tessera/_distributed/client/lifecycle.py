@@ -16,7 +16,7 @@ from tessera._distributed.client.administration import (
     worker_names,
 )
 from tessera._distributed.client.questions import Ask, log_entries
-from tessera._distributed.cluster.demand import held_bytes
+from tessera._distributed.status import held_bytes
 from tessera._runtime import clock, tickets
 from tessera._runtime.clock import seconds_of
 from tessera._util.warnings import warn
@@ -200,8 +200,8 @@ class Lifecycle(Administration):
 
         Notes
         -----
-        A worker that holds chunks or results is not retired if no other worker would remain. Unlike in Dask, a
-        worker finishes the tasks and calls that it has started.
+        A worker that holds chunks or results is not retired if no other worker would remain. Unlike
+        in Dask, a worker finishes the tasks and calls that it has started.
         """
         rows = self._workers()
         chosen = self._to_retire(rows, workers, kwargs)

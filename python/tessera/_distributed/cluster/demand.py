@@ -6,6 +6,8 @@ from __future__ import annotations
 import math
 from typing import Any, NamedTuple
 
+from tessera._distributed.status import held_bytes
+
 UNKNOWN_SECONDS = 0.5  # of a task whose kind has not been measured
 FULL_SHARE = 0.6  # of its memory that a worker should hold at most, after others have left
 
@@ -52,11 +54,6 @@ def _threads_for(status: Status, target_duration: float) -> float:
         unknown = max(UNKNOWN_SECONDS, job["seconds"] if job["tasks_assigned"] else 0.0)
         tasks, seconds = tasks + count, seconds + count * (measured if done else unknown)
     return min(tasks, max(1.0, seconds / target_duration))
-
-
-def held_bytes(worker: dict[str, Any]) -> int:
-    """The chunks and objects that a worker would have to hand over."""
-    return int(worker["memory_bytes"] + worker["disk_bytes"] + worker["object_bytes"])
 
 
 def count_for(status: Status, target_duration: float, threads: float, memory: float) -> int:

@@ -27,6 +27,7 @@ from tessera._distributed.cluster.daemons import WorkDirectory, import_paths
 from tessera._distributed.slurm import commands, script
 from tessera._distributed.slurm.job import drain_seconds, working_seconds
 from tessera._distributed.slurm.settings import Settings
+from tessera._distributed.status import held_bytes
 from tessera._runtime.programs import path_of
 
 TURN_SECONDS = 0.25
@@ -63,7 +64,7 @@ class Job:
 
     @property
     def held_bytes(self) -> int:
-        return sum(map(demand.held_bytes, self.workers))
+        return sum(map(held_bytes, self.workers))
 
 
 class Control:
