@@ -12,11 +12,12 @@ from typing import Any, Self
 
 from tessera._distributed import keys
 from tessera._distributed.client import tunnel
-from tessera._distributed.client.lifecycle import ALL_ENTRIES, _held_bytes, _spare, _still_there
+from tessera._distributed.client.lifecycle import ALL_ENTRIES, _spare, _still_there
 from tessera._distributed.client.questions import Ask, Questions, log_entries
 from tessera._distributed.cluster import demand, launching
 from tessera._distributed.cluster.base import START_SECONDS
 from tessera._distributed.cluster.launching import ANSWER_SECONDS, in_thread
+from tessera._distributed.status import held_bytes
 from tessera._runtime import clock
 
 __all__ = ["rpc"]
@@ -123,7 +124,7 @@ class rpc:
         rows = [row for row in await self._rows() if row["state"] != "draining"]
         key = pickle.loads(key) if isinstance(key, bytes) else key  # from Adaptive, in this process
         groups = collections.defaultdict(list)
-        for row in sorted(rows, key=_held_bytes):
+        for row in sorted(rows, key=held_bytes):
             groups[key(SimpleNamespace(**row)) if key else row["address"]].append(row)
         count, chosen = len(_spare(rows, **bounds)), list[Row]()
         for group in groups.values():
@@ -155,7 +156,7 @@ class rpc:
             await self._ask(Ask.RETIRE, chosen)
             while clock.now() < end:
                 leaving = _still_there(rows := await self._rows(), chosen)
-                if len(leaving) == len(rows) or not any(map(_held_bytes, leaving)):
+                if len(leaving) == len(rows) or not any(map(held_bytes, leaving)):
                     break
                 await launching.pause()
         return {row["address"]: row for row in chosen}
