@@ -57,12 +57,6 @@ def of_worker() -> _core.Session:
     return _of_worker[0]
 
 
-def _default() -> _core.Session:
-    """In a worker, only calls use the cluster. Its other threads may be waited for by tasks."""
-    is_call = _WORKER_SCHEDULER is not None and _core.request() is not None
-    return of_worker() if is_call else embedded()
-
-
 def local() -> _core.Session:
     """Return a session whose tasks run on threads of this process."""
     if _core.is_called_back():
@@ -94,7 +88,11 @@ def current() -> _core.Session:
     chosen = _chosen.get()
     if _core.is_called_back() and (_core.call_back_depth() or not chosen or is_local(chosen)):
         return of_thread()  # but a helper of a function on chunks may choose a client
-    return chosen or (_clients[-1] if _clients else _default())
+    if chosen or _clients:
+        return chosen or _clients[-1]
+    # In a worker, only calls use the cluster. Its other threads may be waited for by tasks.
+    is_call = _WORKER_SCHEDULER is not None and _core.request() is not None
+    return of_worker() if is_call else embedded()
 
 
 def for_calls() -> _core.Session:

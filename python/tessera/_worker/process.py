@@ -57,14 +57,13 @@ def main() -> NoReturn:
     words, sys.argv[:] = sys.argv[1:], [""]
     leader = None
     if pickling.is_allowed():
-        from tessera._distributed.calls import pickled
         from tessera._worker import plugins, sleeping
 
         pickling.print_with_the_client()
         plugins.keep_logs()
         sleeping.install()
         leader = plugins.Leader()
-        if pickled.runs_on_threads():
+        if "TESSERA_RUNNER_THREADS" in os.environ:  # engine/task/runner.h
             from tessera._worker.calls import Calls
 
             _calls.append(Calls(leader.worker))
