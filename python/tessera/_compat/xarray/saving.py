@@ -101,12 +101,13 @@ def drafted(
                 continue
             file = files.get(draft.name) or SavedFile(draft, [] if mode == "a" else None)
             if file.changes is not None:
-                file.changes += (paths := _paths_of_variables(dataset, group))
-                _warn_of_leftovers(draft.path, paths)
+                file.changes += _paths_of_variables(dataset, group)
             # The engine refuses a locked file too, unless it can share the handle that has locked it.
             with contextlib.suppress(LockedError):
                 chosen[index] = stack.enter_context(file.transaction(keeps_contents=mode == "a"))
                 files[draft.name] = file
+            if file.changes is not None:  # only now, or it could lock another thread's append out
+                _warn_of_leftovers(draft.path, _paths_of_variables(dataset, group))
         if is_deferred:
             stack.callback(deferred_files.reset, deferred_files.set(files))
         yield chosen
