@@ -457,6 +457,13 @@ take_client_body(struct tsi_take *take, struct tsi_message *message)
 }
 
 static void
+take_drop_job(struct tsi_take *take, struct tsi_message *message)
+{
+    message->job.job = tsi_take_u32(take);
+    message->job.has_failed = take_bool(take);
+}
+
+static void
 take_body(struct tsi_take *take, struct tsi_message *message)
 {
     switch (message->type) {
@@ -502,8 +509,7 @@ take_body(struct tsi_take *take, struct tsi_message *message)
         message->copy.locations = take_locations(take, message, message->copy.count);
         break;
     case TSI_MESSAGE_DROP_JOB:
-        message->job.job = tsi_take_u32(take);
-        message->job.has_failed = take_bool(take);
+        take_drop_job(take, message);
         break;
     case TSI_MESSAGE_CANCEL:
     case TSI_MESSAGE_RELEASE:

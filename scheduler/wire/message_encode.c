@@ -354,6 +354,13 @@ put_client_body(struct tsi_put *put, const struct tsi_message *message)
 }
 
 static void
+put_drop_job(struct tsi_put *put, const struct tsi_message *message)
+{
+    tsi_put_u32(put, message->job.job);
+    tsi_put_u8(put, message->job.has_failed ? 1 : 0);
+}
+
+static void
 put_body(struct tsi_put *put, const struct tsi_message *message)
 {
     switch (message->type) {
@@ -399,8 +406,7 @@ put_body(struct tsi_put *put, const struct tsi_message *message)
         put_locations(put, message->copy.locations, message->copy.count);
         break;
     case TSI_MESSAGE_DROP_JOB:
-        tsi_put_u32(put, message->job.job);
-        tsi_put_u8(put, message->job.has_failed ? 1 : 0);
+        put_drop_job(put, message);
         break;
     case TSI_MESSAGE_CANCEL:
     case TSI_MESSAGE_RELEASE:
