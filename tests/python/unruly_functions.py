@@ -5,6 +5,7 @@ import ctypes
 import os
 import pathlib
 import subprocess
+import threading
 import time
 
 import numpy as np
@@ -39,8 +40,9 @@ def stall_at(block, path, value):
 
 
 def sleep(block, path):
+    """Block in a way that cannot be interrupted, unlike time.sleep on a worker."""
     note(path)
-    time.sleep(LIFE)
+    threading.Event().wait(LIFE)
     return block
 
 
