@@ -204,7 +204,7 @@ def test_large_operands_fit_small_workers():
     x = da.from_array(data, (1, 100_000, 2))
     built_before = x[:, rows], x[:, da.from_array(rows, 999) + 0] + 1, x.vindex[:, rows, columns]
     wanted = data[:, rows], data[:, rows] + 1, data[:, rows, columns].T
-    small = LocalCluster(n_workers=1, threads_per_worker=1, memory_limit=worker_limit(92 << 20))
+    small = LocalCluster(n_workers=1, threads_per_worker=1, memory_limit=worker_limit(80 << 20))
     with small, Client(small) as client:
         client.wait_for_workers(1)  # until then, a plan does not know how much a worker may use
         for taken, values in zip(built_before, wanted, strict=True):
@@ -218,7 +218,7 @@ def uses_jacobi(x):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize(("name", "threads", "limit"), [("eigh", 1, 92), ("svd", 2, 130)])
+@pytest.mark.parametrize(("name", "threads", "limit"), [("eigh", 1, 80), ("svd", 2, 110)])
 def test_the_largest_matrix_that_is_decomposed_whole_fits_its_worker(name, threads, limit):
     def vectors(n):
         x = da.random.default_rng(0).random((n, n), dtype="f4", chunks=200)

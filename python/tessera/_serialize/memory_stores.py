@@ -10,8 +10,6 @@ from __future__ import annotations
 from importlib import import_module
 from typing import Any
 
-from tessera._util.locations import store_locations
-
 STORE_CLASSES = frozenset(
     {"FsspecStore", "FSStore", "UrlStore"}
 )  # of zarr-python 3 and 2, and ours
@@ -30,6 +28,8 @@ def reduced(value: Any) -> tuple[Any, ...] | None:
     """Return how to pickle `value` if it is such a store, or else None."""
     if type(value).__name__ not in STORE_CLASSES:
         return None
+    from tessera._util.locations import store_locations  # it imports NumPy, which idle workers lack
+
     scheme, _, path = store_locations(value)[0].partition("://")
     if scheme != "memory" or not (system := import_module("fsspec").filesystem(scheme)).isdir(path):
         return None
