@@ -88,6 +88,7 @@ gate_gcc()
 gate_thorough()
 {
     sh scripts/python-releases.sh oldest
+    sh scripts/test-programs.sh
     build test
     ctest --preset thorough -j "$((jobs + 1))" --output-junit thorough.xml \
         --test-output-size-passed 1000000

@@ -9,7 +9,7 @@ set -eu
 cd "$(dirname "$0")/.."
 servers=$PWD/build/cloud-servers
 env=build/python-cloud
-sh scripts/s3-server.sh
+sh scripts/test-programs.sh
 [ -x "$servers/node_modules/.bin/azurite-blob" ] ||
     npm install --silent --ignore-scripts --prefix "$servers" azurite@3.37.0
 [ -x "$servers/bin/fake-gcs-server" ] ||

@@ -5,8 +5,8 @@
 A report is the JUnit file of a run of ctest. It has the entries that ctest skipped, and in their
 output the cases that Criterion and pytest skipped. A skip whose reason mentions a sanitizer is
 expected in a build that has one. The tests of several hosts are expected to skip where network
-namespaces cannot be made, as in a chroot or most containers, and those with MinIO where there is no
-micromamba to install it.
+namespaces cannot be made, as in a chroot or most containers, and those with MinIO or Helm where
+there is no micromamba to install these.
 """
 
 import argparse
@@ -41,7 +41,7 @@ def skips(report: str, is_sanitized: bool) -> Iterator[str]:
         ):
             yield f"{test.get('name')}: skipped as a whole"
         for line in CASE.findall(test.findtext("system-out", "")):
-            lacks_server = "there is no minio" in line and shutil.which("micromamba") is None
+            lacks_server = "test-programs.sh" in line and shutil.which("micromamba") is None
             lacks_server |= "no private mount namespaces" in line and not has_namespaces()
             if not lacks_server and not (is_sanitized and "sanitizer" in line.lower()):
                 yield f"{test.get('name')}: {line}"

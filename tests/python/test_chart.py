@@ -5,7 +5,6 @@ import base64
 import json
 import os
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -14,6 +13,7 @@ import pytest
 import tessera.array as da
 import yaml
 from daemons import PATIENCE, Daemons, until
+from programs import find_program, needs_program
 from tessera._runtime.programs import path_of
 from tessera.distributed import Client
 
@@ -24,7 +24,7 @@ SCHEDULER_PUBLIC = "rq:rM>}U?@Lns47E1%kR.o@n%FcmmsL/@{H8]yf7"
 MEMBER_SECRET = "D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs"
 KEYS = f"tessera-keys-1\n{SCHEDULER_SECRET}\n{MEMBER_SECRET}\n"
 MEMBER_KEYS = f"tessera-member-keys-1\n{SCHEDULER_PUBLIC}\n{MEMBER_SECRET}\n"
-needs_helm = pytest.mark.skipif(shutil.which("helm") is None, reason="needs helm")
+needs_helm = needs_program("helm")
 
 
 @pytest.fixture
@@ -83,7 +83,7 @@ def test_a_scheduler_refuses_the_keys_of_a_member(daemons):
 
 def render(**values):
     """The chart's objects by their kind and name."""
-    words = ["helm", "template", "demo", CHART, "--set=image=tessera", "--values=-"]
+    words = [find_program("helm"), "template", "demo", CHART, "--set=image=tessera", "--values=-"]
     done = subprocess.run(
         words, input=json.dumps(values), capture_output=True, text=True, check=False
     )

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Zarr on a real S3 server, MinIO, which runs on loopback. scripts/s3-server.sh installs it."""
+"""Zarr on a real S3 server, MinIO, which runs on loopback. scripts/test-programs.sh installs it."""
 
 import os
-import pathlib
 import shutil
 import socket
 import subprocess
@@ -13,15 +12,14 @@ import pytest
 import tessera.array as da
 from cuts import same
 from daemons import PATIENCE, Daemons, until
+from programs import find_program, needs_program
 from tessera.distributed import Client
 from test_buckets import AWKWARD
 from test_zarr import A
 
-INSTALLED = pathlib.Path(__file__).resolve().parents[2] / "build/s3-server/bin"
-MINIO = shutil.which("minio") or shutil.which("minio", path=INSTALLED)
 KEY, SECRET, REGION = "tessera", "made/up+secret", "eu-west-3"
 pytestmark = [
-    pytest.mark.skipif(MINIO is None, reason="there is no minio; run scripts/s3-server.sh"),
+    needs_program("minio"),
     pytest.mark.filterwarnings("ignore::UserWarning"),
 ]
 
@@ -56,7 +54,7 @@ def minio(tmp_path_factory):
         "MINIO_DRIVE_SYNC": "off",
         "MINIO_CI_CD": "on",  # allocates less memory in advance
     }
-    words = [MINIO, "server", "--quiet", "--address", address, room / "disk"]
+    words = [find_program("minio"), "server", "--quiet", "--address", address, room / "disk"]
     with subprocess.Popen(words, env=environment, stdout=subprocess.DEVNULL) as process:
         try:
             until(lambda: process.poll() is not None or is_ready(f"http://{address}"))
@@ -141,3 +139,11 @@ def test_a_large_object_is_uploaded_in_parts(bucket, tmp_path, monkeypatch):
     sizes = [path.stat().st_size >> 20 for path in sorted((bucket / "large é").rglob("part.*"))]
     assert sizes == [8, 1]
     same(da.from_zarr("s3://data/large é"), a)
+
+
+def test_signatures_can_cover_the_content(bucket, tmp_path, monkeypatch):
+    """The server compares the signed hash with that of the content."""
+    monkeypatch.setenv("AWS_PROFILE", "lab")
+    (tmp_path / ".aws/config").write_text("[profile lab]\ns3 =\n  payload_signing_enabled = true\n")
+    da.to_zarr(A, "s3://data/signed", chunks=4)
+    same(da.from_zarr("s3://data/signed"), A)
