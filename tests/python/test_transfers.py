@@ -284,6 +284,15 @@ def parts(server, tmp_path, monkeypatch):
     return server
 
 
+def test_the_profile_says_how_requests_are_signed(parts, tmp_path, capfd):
+    text = "[default]\ns3 =\n  payload_signing_enabled = true\n  signature_version = s3\n"
+    (tmp_path / ".aws/config").write_text(text)
+    da.to_zarr(np.arange(1, 5, dtype="u1"), "s3://b/signed", chunks=-1, codecs=None)
+    hashes = {headers["x-amz-content-sha256"] for _, headers in parts.log}
+    assert hashlib.sha256(bytes([1, 2, 3, 4])).hexdigest() in hashes
+    assert "UNSIGNED-PAYLOAD" not in hashes and "signature_version" in capfd.readouterr().err
+
+
 def write_large():
     da.to_zarr(LARGE, "s3://b/a é", chunks=-1, codecs=None)
 

@@ -8,13 +8,16 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "engine/base/log.h"
 #include "engine/base/saturate.h"
+#include "engine/storage/backend/digest.h"
 #include "engine/storage/backend/ini.h"
 
 #define FILE_BYTES_MAX ((off_t)16 << 20)
@@ -257,6 +260,27 @@ read_size(const struct profile *profile, const char *name, uint64_t *bytes, stru
     return refuse_setting(name, text, "a size such as 64MB", error);
 }
 
+// Another version is not refused, because most servers that accept it also accept version 4.
+static tess_status
+read_signing(const struct profile *profile, struct tsi_aws_transfer *transfer,
+             struct tsi_error *error)
+{
+    static atomic_bool has_warned;
+    const char *version = s3_setting_of(profile, "signature_version");
+    if (version != NULL && !is_word(version, "s3v4") && !is_word(version, "v4") &&
+        !atomic_exchange(&has_warned, true)) {
+        tsi_log(TSI_LOG_WARNING, "unsupported signature_version",
+                "the profile asks for \"%s\", but requests are signed with s3v4", version);
+    }
+    char hash[TSI_DIGEST_HEX_MAX];
+    transfer->signs_content = is_word(s3_setting_of(profile, "payload_signing_enabled"), "true");
+    if (transfer->signs_content && !tsi_digest_hex(TSI_DIGEST_SHA256, (struct tsi_span){0}, hash)) {
+        return tsi_error_set(error, TESS_EINVAL,
+                             "payload_signing_enabled needs a libcurl that uses OpenSSL");
+    }
+    return TESS_OK;
+}
+
 static tess_status
 read_transfer(const struct profile *profile, struct tsi_aws_transfer *transfer,
               struct tsi_error *error)
@@ -284,8 +308,9 @@ read_transfer(const struct profile *profile, struct tsi_aws_transfer *transfer,
         return refuse_setting("AWS_RESPONSE_CHECKSUM_VALIDATION or response_checksum_validation",
                               validation, "when_supported or when_required", error);
     }
-    const tess_status status =
+    tess_status status =
         read_size(profile, "multipart_threshold", &transfer->threshold_bytes, error);
+    status = status == TESS_OK ? read_signing(profile, transfer, error) : status;
     return status == TESS_OK
                ? read_size(profile, "multipart_chunksize", &transfer->part_bytes, error)
                : status;

@@ -25,8 +25,9 @@ struct tsi_aws_variant {
 // How requests are repeated, checked and split. A setting that is not given is zero.
 struct tsi_aws_transfer {
     int attempts;
-    bool is_adaptive;         // throttling of one request holds back the others
-    bool skips_validation;    // checksums of downloads are neither requested nor compared
+    bool is_adaptive;      // throttling of one request holds back the others
+    bool skips_validation; // checksums of downloads are neither requested nor compared
+    bool signs_content;
     uint64_t threshold_bytes; // of a multipart upload
     uint64_t part_bytes;
 };

@@ -177,3 +177,18 @@ tsi_digest_text(enum tsi_digest_kind kind, struct tsi_span content, char text[TS
     *text = '\0';
     return bytes > 0;
 }
+
+bool
+tsi_digest_hex(enum tsi_digest_kind kind, struct tsi_span content, char text[TSI_DIGEST_HEX_MAX])
+{
+    static const char digits[] = "0123456789abcdef";
+    unsigned char digest[DIGEST_BYTES_MAX] = {0};
+    pthread_once(&tables_once, fill_tables);
+    const size_t bytes = put_digest(kind, content, digest);
+    for (size_t at = 0; at < bytes; at++) {
+        *text++ = digits[digest[at] >> 4];
+        *text++ = digits[digest[at] & 15];
+    }
+    *text = '\0';
+    return bytes > 0;
+}

@@ -25,4 +25,10 @@ enum tsi_digest_kind {
 bool tsi_digest_text(enum tsi_digest_kind kind, struct tsi_span content,
                      char text[TSI_DIGEST_TEXT_MAX]);
 
+#define TSI_DIGEST_HEX_MAX 65
+
+// The same in hexadecimal digits, as signatures have it.
+bool tsi_digest_hex(enum tsi_digest_kind kind, struct tsi_span content,
+                    char text[TSI_DIGEST_HEX_MAX]);
+
 #endif

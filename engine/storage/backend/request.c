@@ -231,8 +231,9 @@ add_header(struct tsi_arena *arena, struct curl_slist **headers, const char *nam
 }
 
 static bool
-sign(struct tsi_route *route, CURL *easy, struct curl_slist **headers)
+sign(const struct tsi_request *request, struct tsi_route *route, struct curl_slist **headers)
 {
+    CURL *easy = request->easy;
     const struct tsi_bucket_server *server = &route->server;
     const struct tsi_provider_keys *keys = &server->credentials.keys;
     if (server->region == NULL) {
@@ -241,7 +242,10 @@ sign(struct tsi_route *route, CURL *easy, struct curl_slist **headers)
                (keys->project == NULL ||
                 add_header(&route->arena, headers, "x-goog-user-project", keys->project));
     }
-    return add_header(&route->arena, headers, "x-amz-content-sha256", "UNSIGNED-PAYLOAD") &&
+    char hash[TSI_DIGEST_HEX_MAX] = "UNSIGNED-PAYLOAD";
+    return (!server->transfer.signs_content ||
+            tsi_digest_hex(TSI_DIGEST_SHA256, request->content, hash)) &&
+           add_header(&route->arena, headers, "x-amz-content-sha256", hash) &&
            (keys->token == NULL ||
             add_header(&route->arena, headers, "x-amz-security-token", keys->token)) &&
            set_text(easy, CURLOPT_AWS_SIGV4,
@@ -277,7 +281,7 @@ set_headers(struct tsi_request *request, struct tsi_route *route)
            (request->content.data == NULL ||
             add_header(&route->arena, &headers, "content-type", "application/octet-stream")) &&
            add_checksums(request, route, &headers) &&
-           (!request->is_signed || sign(route, request->easy, &headers)) &&
+           (!request->is_signed || sign(request, route, &headers)) &&
            tsi_curl.curl_easy_setopt(request->easy, CURLOPT_HTTPHEADER, headers) == CURLE_OK;
 }
 
