@@ -92,6 +92,17 @@ static const struct bench benches[] = {
         .targets = {{BENCH_RATIO, "dask-distributed", 1, 0}, {BENCH_RATIO, "frisky", 1, 0}},
     },
     {
+        TIME("python-map-runners", "tessera-runners.calls",
+             "those loops on one worker of 2 threads, with --run-calls=runners", 100000, 100),
+        .rivals = {PEER("dask-distributed", "dask-threads.calls")},
+    },
+    {
+        TIME("python-map-threads", "tessera-threads.calls",
+             "the same with --run-calls=threads, where they share the interpreter lock", 100000,
+             100),
+        .rivals = {PEER("dask-distributed", "dask-threads.calls")},
+    },
+    {
         TIME("python-pass", "tessera-cluster.passing",
              "one submitted call makes n float64, and the next sums them, on 2 workers", 12500000,
              200000),

@@ -114,9 +114,9 @@ def find_built_package():
 
 @contextlib.contextmanager
 def local_cluster(library, **options):
-    """Yield the client of two worker processes with one thread each, on this machine only."""
+    """Yield the client of a cluster on this machine, by default of two workers of one thread."""
     module = need("frisky" if library == "frisky" else f"{library}.distributed")
-    options |= {"n_workers": 2, "threads_per_worker": 1, "processes": True}
+    options = {"n_workers": 2, "threads_per_worker": 1, "processes": True} | options
     with (
         module.LocalCluster(dashboard_address="127.0.0.1:0", **options) as cluster,
         cluster.get_client() as client,

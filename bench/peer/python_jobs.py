@@ -2,7 +2,8 @@
 """The jobs of bench/suite_python.c: the same functions with another import.
 
 A job is LIBRARY.WORK, or LIBRARY-cluster.WORK on two worker processes. Frisky runs Dask's arrays.
-LIBRARY-encrypted.WORK uses TLS and no shared memory, as between hosts.
+LIBRARY-encrypted.WORK uses TLS and no shared memory, as between hosts. LIBRARY-threads.WORK has
+one worker of two threads, and tessera-runners.WORK runs that worker's calls in two processes.
 Each function prepares a job and returns what measures it.
 """
 
@@ -177,6 +178,9 @@ def main():
     if PLACE:
         need("cloudpickle")
     options = {"run_calls": "threads"} if IS_TESSERA else {}
+    if PLACE in ("threads", "runners"):
+        options |= {"n_workers": 1, "threads_per_worker": 2}
+        options |= {"run_calls": PLACE} if IS_TESSERA else {}
     if PLACE == "encrypted":
         os.environ["TESSERA_SHARE_MEMORY"] = "0"
         options |= {"host": "127.0.0.1"} if IS_TESSERA else {"security": True}

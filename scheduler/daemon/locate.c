@@ -32,15 +32,19 @@ worker_of(const struct tsi_loop *loop, uint32_t peer)
     return member != NULL ? find_worker(loop, member->name) : TSI_PEER_NONE;
 }
 
-uint64_t
-tsi_locate_object_bytes(const struct tsi_loop *loop, const struct tsi_member *worker)
+struct tsi_queue_holdings
+tsi_locate_holdings(const struct tsi_loop *loop, const struct tsi_member *worker)
 {
-    uint64_t total = 0;
-    uint64_t bytes;
+    struct tsi_queue_holdings total = {0};
+    struct tsi_queue_holdings own;
     uint32_t peer;
-    for (size_t cursor = 0; tsi_queue_next_process(loop->tasks.queue, &cursor, &peer, &bytes);) {
-        const struct tsi_member *runner = bytes > 0 ? tsi_members_by_peer(loop, peer) : NULL;
-        total += runner != NULL && strcmp(runner->name, worker->name) == 0 ? bytes : 0;
+    for (size_t cursor = 0; tsi_queue_next_process(loop->tasks.queue, &cursor, &peer, &own);) {
+        const struct tsi_member *runner =
+            own.object_bytes > 0 ? tsi_members_by_peer(loop, peer) : NULL;
+        if (runner != NULL && strcmp(runner->name, worker->name) == 0) {
+            total.object_bytes += own.object_bytes;
+            total.actors += own.actors;
+        }
     }
     return total;
 }

@@ -287,8 +287,9 @@ void tsi_jobs_fini(struct tsi_loop *loop);
 
 // The queue's `has_worker`; `context` is the loop.
 bool tsi_locate_has_worker(void *context, const char *name);
-// The estimated size of the results that the processes of a worker keep as objects.
-uint64_t tsi_locate_object_bytes(const struct tsi_loop *loop, const struct tsi_member *worker);
+// What the processes of a worker keep as objects.
+struct tsi_queue_holdings tsi_locate_holdings(const struct tsi_loop *loop,
+                                              const struct tsi_member *worker);
 // The worker that should get the result or argument that this job stores, or TSI_PEER_NONE.
 uint32_t tsi_locate_home(struct tsi_loop *loop, const struct tsi_daemon_job *job);
 // Answers HOLDERS or MAKERS. A long answer covers only the first items of the question.

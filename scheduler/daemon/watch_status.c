@@ -109,7 +109,9 @@ write_worker(const struct tsi_loop *loop, const struct tsi_member *worker, struc
     tsi_json_number(out, "memory_limit_bytes", worker->memory_bytes);
     tsi_json_number(out, "process_bytes", vitals->process_bytes);
     tsi_json_number(out, "runner_bytes", vitals->runner_bytes);
-    tsi_json_number(out, "object_bytes", tsi_locate_object_bytes(loop, worker));
+    const struct tsi_queue_holdings holdings = tsi_locate_holdings(loop, worker);
+    tsi_json_number(out, "object_bytes", holdings.object_bytes);
+    tsi_json_number(out, "actors", holdings.actors);
     tsi_json_seconds(out, "cpu_seconds", vitals->cpu_ns);
     tsi_json_number(out, "cpu_percent", worker->watched.cpu_percent);
     tsi_json_number(out, "disk_bytes", vitals->disk_bytes);

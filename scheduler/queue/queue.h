@@ -55,9 +55,14 @@ uint32_t tsi_queue_maker(const struct tsi_queue *queue, uint64_t id);
 // each, and 0 at the end.
 uint32_t tsi_queue_next_holder(const struct tsi_queue *queue, uint64_t token, size_t *at);
 
+struct tsi_queue_holdings {
+    uint64_t object_bytes; // an estimate
+    uint64_t actors;
+};
+
 // Steps through the processes of runners, from `*cursor` = 0, with a peer of each.
 bool tsi_queue_next_process(const struct tsi_queue *queue, size_t *cursor, uint32_t *peer,
-                            uint64_t *object_bytes);
+                            struct tsi_queue_holdings *holdings);
 
 // Starts what may start. Returns when it has to run again though nothing comes.
 uint64_t tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns);

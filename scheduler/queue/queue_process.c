@@ -18,6 +18,7 @@ struct holder {
 struct object {
     uint64_t bytes;
     uint64_t counted_bytes; // for each holder; one that cannot be copied may have no known size
+    bool is_actor;
     TSI_VEC(struct holder) holders; // which may have left
 };
 
@@ -89,6 +90,13 @@ tell_to_drop(struct tsi_queue *queue, const struct tsi_queue_process *holder, ui
                  &(struct tsi_note){.kind = TSI_NOTE_OBJECT, .id = token});
 }
 
+static void
+deduct(struct tsi_queue_process *holder, const struct object *object)
+{
+    holder->holdings.object_bytes -= object->counted_bytes;
+    holder->holdings.actors -= object->is_actor ? 1 : 0;
+}
+
 void
 tsi_queue_process_release(struct tsi_queue *queue, uint64_t token)
 {
@@ -98,7 +106,7 @@ tsi_queue_process_release(struct tsi_queue *queue, uint64_t token)
     }
     struct tsi_queue_process *holder;
     for (size_t at = 0; (holder = tsi_queue_process_next(queue, token, &at)) != NULL;) {
-        holder->object_bytes -= object->counted_bytes;
+        deduct(holder, object);
         tell_to_drop(queue, holder, token);
     }
     tsi_map_remove(&queue->objects, token);
@@ -111,7 +119,7 @@ remove_holder(struct object *object, struct tsi_queue_process *process)
     for (size_t i = object->holders.count; i-- > 0;) {
         if (object->holders.items[i].id == process->id &&
             object->holders.items[i].first_peer == process->first_peer) {
-            process->object_bytes -= object->counted_bytes;
+            deduct(process, object);
             object->holders.items[i] = tsi_vec_last(&object->holders);
             object->holders.count--;
         }
@@ -143,18 +151,21 @@ tsi_queue_process_hear(struct tsi_queue *queue, const struct tsi_queue_peer *run
             tsi_free(object);
             return false;
         }
-        object->counted_bytes = note->time_ns != TSI_OBJECT_PINNED ? note->time_ns : 1;
+        object->counted_bytes = note->time_ns < TSI_OBJECT_ACTOR ? note->time_ns : 1;
+        object->is_actor = note->time_ns == TSI_OBJECT_ACTOR;
     }
-    object->bytes = note->time_ns;
-    const bool is_added =
-        tsi_vec_push(&object->holders, ((struct holder){process->id, process->first_peer}));
-    process->object_bytes += is_added ? object->counted_bytes : 0;
-    return is_added;
+    object->bytes = object->is_actor ? 1 : note->time_ns;
+    if (!tsi_vec_push(&object->holders, ((struct holder){process->id, process->first_peer}))) {
+        return false;
+    }
+    process->holdings.object_bytes += object->counted_bytes;
+    process->holdings.actors += object->is_actor ? 1 : 0;
+    return true;
 }
 
 bool
 tsi_queue_next_process(const struct tsi_queue *queue, size_t *cursor, uint32_t *peer,
-                       uint64_t *object_bytes)
+                       struct tsi_queue_holdings *holdings)
 {
     uint64_t key;
     uint64_t record;
@@ -163,7 +174,7 @@ tsi_queue_next_process(const struct tsi_queue *queue, size_t *cursor, uint32_t *
     }
     const struct tsi_queue_process *process = (void *)(uintptr_t)record;
     *peer = TAILQ_FIRST(&process->runners)->number;
-    *object_bytes = process->object_bytes;
+    *holdings = process->holdings;
     return true;
 }
 

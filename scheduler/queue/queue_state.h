@@ -128,7 +128,7 @@ struct tsi_queue_process {
     uint32_t first_peer;
     TAILQ_HEAD(, tsi_queue_peer) runners; // in the order in which they joined
     struct tsi_heap_node *parked;
-    uint64_t object_bytes;
+    struct tsi_queue_holdings holdings;
     bool is_awaited; // calls have been parked at it or at its runners
     LIST_ENTRY(tsi_queue_process) of_awaited;
     uint64_t weighing; // of the queue, to which the next two belong

@@ -41,6 +41,8 @@ enum tsi_note_kind {
 
 // The size of an object that cannot leave its process.
 #define TSI_OBJECT_PINNED UINT64_MAX
+// The size of an actor. It cannot leave either, but calls that refer to it may run anywhere.
+#define TSI_OBJECT_ACTOR (UINT64_MAX - 1)
 
 // The number of a CANCEL.
 enum tsi_cancel { TSI_CANCEL_USUAL, TSI_CANCEL_TERMINATE, TSI_CANCEL_UNSTARTED };

@@ -222,3 +222,11 @@ def test_threads_read_the_blocks_of_one_avro_file_independently(tmp_path):
         f"{tmp_path}/*.avro", schema, sync_interval=20
     )
     assert db.read_avro(paths, blocksize=100).compute(scheduler="threads", num_workers=8) == records
+
+
+def test_scatter_splits_a_named_tuple_and_keeps_a_subclass_of_dict(client):
+    point = collections.namedtuple("Point", "x y")(1, [2])
+    futures = client.scatter(point)
+    assert futures.y.result() == [2] and client.gather(futures) == point
+    counts = client.scatter(collections.Counter("aab"))
+    assert client.submit(lambda one: one.most_common(1), counts).result() == [("a", 2)]

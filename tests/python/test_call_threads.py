@@ -205,6 +205,9 @@ def test_replicate_broadcast_and_rebalance_move_results(client):
         assert sorted(client.who_has([future])[future.key]) == [first, second]
     assert [x[0] for x in client.gather(made)] == list(range(6))
     assert client.submit(np.dot, scattered[0], made[1]).result() == LARGE
+    client.replicate(made[:2], 1, branching_factor=1)
+    until(lambda: [len(held) for held in client.who_has(made[:2]).values()] == [1, 1])
+    assert [x[0] for x in client.gather(made[:2])] == [0, 1]
     with pytest.raises(ValueError, match="at least 1"):
         client.replicate(made, 0)
 
@@ -239,6 +242,35 @@ def test_the_methods_of_an_actor_run_in_order_on_one_object(client):
     del counter, answers
     gc.collect()  # the tracebacks refer to it
     until(lambda: object_counts(client) == [0, 0])
+
+
+def test_functions_on_chunks_can_use_an_actor(client):
+    def counted(block):
+        counter.add(int(block[0])).result()
+        return block + counter.seen[0] + isinstance(counter.fail().exception(), KeyError)
+
+    counter = client.submit(Counter, 10, actor=True).result()
+    x = da.arange(6, chunks=1).map_blocks(counted, meta=np.empty(0, int))
+    assert x.compute().tolist() == list(range(11, 17))
+    assert sorted(counter.seen) == [*range(6), 10]
+
+
+def test_a_worker_with_an_actor_does_not_retire():
+    with start(2, 1) as client:
+        first, second = addresses(client)
+        counter = client.submit(Counter, workers=first, actor=True).result()
+        with pytest.warns(UserWarning, match="actors"):
+            assert client.retire_workers([first]) == {}
+        assert list(client.retire_workers(n=2)) == [second]
+        assert counter.add(1).result() == [0, 1]
+        assert client.cluster.scheduler.workers[first].pid == client.run(os.getpid)[first]
+        del counter
+        until(lambda: client.scheduler_info()["workers"][first]["actors"] == 0)
+
+
+def test_an_event_knows_the_client_that_it_was_given(client):
+    with Client(client.cluster) as other:
+        assert Event(client=client).client is client and Event().client is other
 
 
 def test_an_actor_may_call_another_in_its_process(client):

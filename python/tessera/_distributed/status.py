@@ -53,6 +53,8 @@ class SchedulerView:
             row["address"]: SimpleNamespace(
                 address=row["address"],
                 name=row["name"],
+                host=host_of(row["address"]),
+                pid=row["pid"],
                 nthreads=row["threads"],
                 memory_limit=row["memory_limit_bytes"] or 0,
                 resources=row["resources"],
@@ -61,6 +63,13 @@ class SchedulerView:
         }
 
 
+def resident_object_bytes(worker: dict[str, Any]) -> int:
+    """Objects beyond the memory of the processes have been spilled, and are counted as chunks."""
+    return int(
+        min(worker["object_bytes"], max(1, worker["process_bytes"] + worker["runner_bytes"]))
+    )
+
+
 def held_bytes(worker: dict[str, Any]) -> int:
     """The chunks and objects that a worker would have to hand over."""
-    return int(worker["memory_bytes"] + worker["disk_bytes"] + worker["object_bytes"])
+    return int(worker["memory_bytes"] + worker["disk_bytes"] + resident_object_bytes(worker))

@@ -29,7 +29,10 @@ from tessera._runtime import tickets
 from tessera._serialize.values import PersistedArray
 
 ABSENT = object()
-PINNED = 2**64 - 1  # the size by which the queue knows that an object cannot move
+PINNED, ACTOR = (
+    2**64 - 1,
+    2**64 - 2,
+)  # the sizes of objects that cannot move (scheduler/wire/note.h)
 SMALL_BYTES = 2**11  # of a pickle that travels through the scheduler rather than stay here
 OVERESTIMATE = 8  # by which the size of small objects may exceed that of their pickles
 LOOK_BYTES, LOOK_SECONDS = 2**20, 0.2  # after which the memory is looked at again
@@ -53,13 +56,20 @@ class Entry:
 
 class _Table:
     def __init__(self) -> None:
-        self.entries = OrderedDict[int, Entry]()  # the least recently used first
+        self.entries: dict[int, Entry] = {}
+        self.spillable = OrderedDict[int, Entry]()  # the least recently used first
+        self.spillable_bytes = 0
         self.exported: dict[int, Entry] = {}  # which have both forms
         self.lock, self.spilling = threading.Lock(), threading.Lock()
         self.serials: Iterator[int] = itertools.count()
         self.prefix: int = -1 - int.from_bytes(os.urandom(4)) // 2
         self.added_bytes = 0  # since the last look at the memory
         self.is_served = False
+
+    def unlist(self, token: int) -> None:
+        """Note that spilling an entry would free nothing. The caller has the lock."""
+        if (entry := self.spillable.pop(token, None)) is not None:
+            self.spillable_bytes -= entry.size
 
 
 _table = _Table()
@@ -74,6 +84,7 @@ def _drop_released() -> None:
 def _forget(token: int) -> None:
     with _table.lock:
         dropped = _table.entries.pop(token, None), _table.exported.pop(token, None)
+        _table.unlist(token)
     del dropped  # its destructor runs without the lock
 
 
@@ -89,7 +100,7 @@ def _tend() -> None:
     while True:
         time.sleep(LOOK_SECONDS)
         _drop_old_exports()
-        if _table.entries:
+        if _table.spillable:
             with contextlib.suppress(OSError, RuntimeError, MemoryError):  # a call will report it
                 _make_room()
 
@@ -97,6 +108,10 @@ def _tend() -> None:
 def _add(token: int, entry: Entry, announced_size: int) -> None:
     with _table.lock:
         _table.entries[token] = entry
+        _table.unlist(token)
+        if not entry.is_pinned:
+            _table.spillable[token] = entry
+            _table.spillable_bytes += entry.size
         _table.added_bytes += entry.size
         was_served, _table.is_served = _table.is_served, True
     _core.hold_object(token, announced_size)
@@ -121,7 +136,7 @@ def keep(value: Any, size: int, *, is_pinned: bool = False) -> payloads.Packed:
 
 def keep_actor(value: Any) -> PersistedArray:
     """Keep an object that never leaves. Calls that only refer to it may run anywhere."""
-    _add(token := _new_token(), Entry(value, 1, False, True), 1)
+    _add(token := _new_token(), Entry(value, 1, False, True), ACTOR)
     return PersistedArray.of_object(token)
 
 
@@ -149,7 +164,8 @@ def find(token: int) -> tuple[Any, Any]:
     with _table.lock:
         if (entry := _table.entries.get(token)) is None:
             return ABSENT, None
-        _table.entries.move_to_end(token)
+        if token in _table.spillable:
+            _table.spillable.move_to_end(token)
         return entry.value, entry.payload
 
 
@@ -243,23 +259,30 @@ def _surplus(held: int) -> float:
     return surplus
 
 
+def _least_recent(size: float) -> dict[int, Entry]:
+    """Return the entries that were used least recently, and that take `size` bytes together."""
+    chosen = {}
+    with _table.lock:
+        for token, entry in _table.spillable.items():
+            if size <= 0:
+                break
+            chosen[token] = entry
+            size -= entry.size
+    return chosen
+
+
 def _make_room() -> None:
     """Spill the objects that were used least recently. Calls that add more wait for that."""
     with _table.spilling:
-        with _table.lock:
-            _table.added_bytes = 0
-            entries = list(_table.entries.items())
-        entries = [(key, x) for key, x in entries if x.value is not ABSENT and not x.is_pinned]
-        surplus, chosen = _surplus(sum(entry.size for _, entry in entries)), {}
-        for token, entry in entries:
-            if surplus > 0 and (entry.is_copy or token >= 0):  # it is stored elsewhere
-                _forget(token)
-            elif surplus > 0:
-                chosen[token] = entry
-            surplus -= entry.size
+        _table.added_bytes = 0
+        chosen = _least_recent(_surplus(_table.spillable_bytes))
+        for token in [token for token, entry in chosen.items() if entry.is_copy or token >= 0]:
+            _forget(token)  # it is stored elsewhere
+            del chosen[token]
         for token, payload in _pickles(chosen, 0).items():
-            if type(payload) is not list:
-                with _table.lock:
-                    value, chosen[token].value = chosen[token].value, ABSENT
-                    chosen[token].payload = payload
-                del value
+            value = chosen[token].value
+            with _table.lock:
+                _table.unlist(token)
+                if type(payload) is not list:
+                    chosen[token].value, chosen[token].payload = ABSENT, payload
+            del value  # its destructor runs without the lock

@@ -8,16 +8,25 @@ import functools
 from collections.abc import Callable, Generator
 from typing import Any
 
+from tessera import _core
 from tessera._distributed.calls import actors
 from tessera._distributed.calls.current_client import get_client
 from tessera._distributed.calls.payloads import ObjectReference, Packed, pack
 from tessera._distributed.client.futures import Future
+from tessera._distributed.client.named import outside_task
 from tessera._runtime import tickets
 from tessera._serialize.values import PersistedArray
 
 
 class _Finished(concurrent.futures.Future[Any]):
     """The future of a method that has run at once."""
+
+    def __init__(self, run: Callable[[], Any]) -> None:
+        super().__init__()
+        try:
+            self.set_result(run())
+        except Exception as error:
+            self.set_exception(error)
 
     def __await__(self) -> Generator[Any, None, Any]:
         yield from ()
@@ -28,7 +37,8 @@ class Actor:
     """A handle of an object that lives on a worker.
 
     `Client.submit(cls, actor=True).result()` returns one. Calling a method of the handle returns a
-    future. Reading any other attribute waits for its value. You can pass the handle to calls.
+    future. Reading any other attribute waits for its value. You can pass the handle to calls
+    and to functions on chunks.
 
     Parameters
     ----------
@@ -41,7 +51,7 @@ class Actor:
     -----
     The methods of a worker's actors run one at a time, in the order in which each process called
     them, and do not occupy the worker's threads. The object is freed with the client's last handle and
-    future. It is lost if its worker dies or retires, and its methods then raise `KilledWorker`.
+    future. It is lost if its worker dies, and its methods then raise `KilledWorker`.
 
     Examples
     --------
@@ -65,12 +75,20 @@ class Actor:
     def _dispatcher(self) -> Any:
         return get_client()._dispatcher
 
-    def _submit(self, function: Callable[..., Any], *args: Any, **keywords: Any) -> Any:
-        keywords.pop("separate_thread", None)  # Dask's choice of a thread
+    def _submit(self, function: Callable[..., Any], /, *args: Any, **keywords: Any) -> Any:
+        keywords.pop("separate_thread", None)  # Dask's other choice is the worker's event loop
         if actors.is_called_here(self._token):  # it would wait for itself
-            done = _Finished()
-            done.set_result(function(self._token, *args, **keywords))
-            return done
+            return _Finished(lambda: function(self._token, *args, **keywords))
+        if _core.is_called_back():
+            return outside_task(self._run_for_task, function, args, keywords)
+        return self._start(function, args, keywords)
+
+    def _run_for_task(self, function: Callable[..., Any], args: Any, keywords: Any) -> _Finished:
+        """Methods need none of the worker's threads, so this thread may use the worker's client."""
+        _core.set_helper(False)
+        return _Finished(lambda: self._start(function, args, keywords).result())
+
+    def _start(self, function: Callable[..., Any], args: Any, keywords: Any) -> Future:
         given = ObjectReference(self._token), *args
         task = self._dispatcher.pickled(function, given, keywords, name=actors.NAME)
         task.call = None  # a method must not run twice

@@ -17,7 +17,7 @@ from tessera._distributed.calls.dispatch import Dispatcher
 from tessera._distributed.client import tunnel
 from tessera._distributed.client.executors import ClientExecutor, Loop
 from tessera._distributed.client.questions import Questions
-from tessera._distributed.status import LOCAL_HOST, host_of
+from tessera._distributed.status import LOCAL_HOST, host_of, resident_object_bytes
 from tessera._runtime import clock, tickets
 from tessera._runtime.clock import seconds_of
 
@@ -75,7 +75,7 @@ def _is_row(value: Any) -> bool:
 def _limits(row: dict[str, Any]) -> dict[str, Any]:
     metrics = {
         "memory": row["process_bytes"] + row["runner_bytes"],
-        "managed_bytes": row["memory_bytes"] + row["object_bytes"],
+        "managed_bytes": row["memory_bytes"] + resident_object_bytes(row),
         "cpu": row["cpu_percent"],
     }
     return {"memory_limit": row["memory_limit_bytes"] or 0, "metrics": metrics}

@@ -95,7 +95,7 @@ class Semaphore(Leased):
         if (has_ended := self._release()) is None:
             warn(f"{type(self).__name__} {self.name!r}: the lease had ended before it was released")
         elif not has_ended:
-            raise RuntimeError(f"{type(self).__name__} {self.name!r} was released too often")
+            raise RuntimeError(f"Released too often: {type(self).__name__} {self.name!r}")
         return bool(has_ended)
 
     @awaitable

@@ -52,7 +52,8 @@ def _spare(
     held = sum(map(held_bytes, rows))
     limit = sum(row["memory_limit_bytes"] or 0 for row in rows)
     chosen: list[Row] = []
-    for row in sorted(rows, key=lambda row: (is_busy(row), held_bytes(row))):
+    movable = (row for row in rows if not row["actors"])
+    for row in sorted(movable, key=lambda row: (is_busy(row), held_bytes(row))):
         limit -= row["memory_limit_bytes"] or 0
         is_asked = n is not None and len(chosen) < n
         has_room = memory_ratio is not None and limit >= memory_ratio * held
@@ -200,11 +201,15 @@ class Lifecycle(Administration):
 
         Notes
         -----
-        A worker that holds chunks or results is not retired if no other worker would remain. Unlike
-        in Dask, a worker finishes the tasks and calls that it has started.
+        A worker that has an actor is not retired. Nor is one that holds chunks or results, if no
+        other worker would remain. Unlike in Dask, a worker finishes the tasks and calls that it has
+        started.
         """
         rows = self._workers()
         chosen = self._to_retire(rows, workers, kwargs)
+        if kept := [row["address"] for row in chosen if row["actors"]]:
+            warn(f"retire_workers: {', '.join(kept)} cannot retire, because actors live there")
+            chosen = [row for row in chosen if not row["actors"]]
         if chosen and not close_workers:
             warn("retire_workers: the workers exit although close_workers is false")
         if not any(row["state"] == "up" and row not in chosen for row in rows):

@@ -113,13 +113,35 @@ class Locations(Registration):
                 if task.handle is None and task.pack is None:
                     task.pack = call.handle
 
-    def _replicate(self, method: str, futures: Any, count: int | None, workers: Any) -> None:
+    def _drop(self, copies: Sequence[tuple[TaskState, str]]) -> None:
+        """Take results from the workers with these names. Other workers must have them."""
+        for name in {name for _, name in copies}:
+            tokens = [task.result[0].token for task, holder in copies if holder == name]
+            call = replicas.drop_at(self._dispatcher, name, tokens)
+            replicas.finish(self._dispatcher, name, call)
+
+    def _receivers(self, method: str, workers: Any) -> dict[str, str]:
+        """Return the names, by address, of the workers that can take results."""
+        rows = self._workers(workers)
+        closed = [row["address"] for row in rows if not row["allows_pickle"]]
+        if closed and self._dispatcher.pickles_calls():
+            warn(f"{method}: no results go to {', '.join(closed)}, where pickle is not allowed")
+        return {row["address"]: row["name"] for row in rows if row["allows_pickle"]}
+
+    def _replicate(
+        self,
+        method: str,
+        futures: Any,
+        count: int | None,
+        workers: Any,
+        branching: int | None = None,
+    ) -> None:
         if count is not None and count < 1:
             raise ValueError(f"{method}: n must be at least 1, not {count}")
-        rows = [row for row in self._workers(workers) if row["allows_pickle"]]
-        names = {row["address"]: row["name"] for row in rows}
+        names = self._receivers(method, workers)
         finished, loads = self._finished(method, futures), Counter[str]()
         holders, copies = self._holders(method, finished), dict[str, list[TaskState]]()
+        surplus: list[tuple[TaskState, str]] = []
         for future in finished:
             task, held = future._task, [x for x in holders[future.key] if x in names]
             others = sorted(names.keys() - set(held), key=lambda x: (loads[x], x))
@@ -128,11 +150,16 @@ class Locations(Registration):
             if not _can_be_copied(task):
                 task.places = tuple(chosen)
                 continue
-            for (
-                address
-            ) in chosen:  # a worker may have only the pickle, or a copy that it would drop
+            # A holder may have only the pickle, or a copy that it would drop.
+            for address in chosen:
                 copies.setdefault(names[address], []).append(task)
-        self._copy(copies)
+            surplus += [(task, names[address]) for address in held if address not in chosen]
+        waiting, served = list(copies), 0
+        while served < len(waiting):
+            batch = waiting[served:][: branching and branching * max(1, served)]
+            self._copy({name: copies[name] for name in batch})
+            served += len(batch)
+        self._drop(surplus)
 
     def _own_futures(self) -> list[Any]:
         return [one for one in list(self._dispatcher.futures) if not one.cancelled()]
@@ -222,9 +249,7 @@ class Locations(Registration):
         Only results that workers keep as objects are moved. Small results travel with their calls,
         and stored ones are spread when they are written.
         """
-        names = {
-            row["address"]: row["name"] for row in self._workers(workers) if row["allows_pickle"]
-        }
+        names = self._receivers("rebalance", workers)
         own = [one for one in self._own_futures() if one.done() and type(one) is Future]
         finished = self._finished("rebalance", own if futures is None else futures)
         holders = self._holders("rebalance", finished)
@@ -236,11 +261,7 @@ class Locations(Registration):
                 loads[names[held[0]]].append(task)
         moves = list(_moves(loads))
         self._copy({name: [task for task, _, to in moves if to == name] for name in loads})
-        for name in {source for _, source, _ in moves}:
-            tokens = [task.result[0].token for task, source, _ in moves if source == name]
-            replicas.finish(
-                self._dispatcher, name, replicas.drop_at(self._dispatcher, name, tokens)
-            )
+        self._drop([(task, source) for task, source, _ in moves])
 
     @awaitable
     def replicate(
@@ -259,11 +280,13 @@ class Locations(Registration):
         futures : object
             Futures or persisted collections.
         n : int, optional
-            The number of workers that shall have each result. The default is all of them.
+            The number of workers that shall have each result. Further copies are removed. The
+            default is all workers.
         workers : list, optional
             The workers to choose from. The default is all workers that allow pickle.
         branching_factor : int, optional
-            Accepted for compatibility with Dask. All workers fetch their copies at the same time.
+            How many workers fetch their copies at the same time, for each worker that has one.
+            By default, all do.
         asynchronous : bool, optional
             If true, return an awaitable instead of waiting. An asynchronous client always does
             that.
@@ -271,6 +294,10 @@ class Locations(Registration):
         Notes
         -----
         A small result is not copied, because it travels with the calls that take it. Unlike in Dask,
-        copies beyond `n` are not removed, and the chunks of persisted arrays are not copied.
+        the chunks of persisted arrays are not copied.
         """
-        self._replicate("replicate", futures, n, workers)
+        if branching_factor is not None and branching_factor < 1:
+            raise ValueError(
+                f"replicate: branching_factor must be positive, not {branching_factor}"
+            )
+        self._replicate("replicate", futures, n, workers, branching_factor)

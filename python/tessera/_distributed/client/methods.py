@@ -208,7 +208,8 @@ class Work(Publishing):
         Parameters
         ----------
         data : object
-            The value. The items of a list, tuple, set or dict get one future each.
+            The value. The items of a list, tuple, set or dict get one future each. In Dask mode,
+            so do those of a named tuple, and a subclass of dict is one value.
         workers : str, int or list, optional
             The addresses or names of the workers that get the values in turn. They must allow
             pickle. Unlike other scattered values, such a value is lost if its worker dies.
@@ -244,10 +245,13 @@ class Work(Publishing):
             return future
 
         data = list(data) if isinstance(data, (range, Iterator)) else data
-        if isinstance(data, dict):
+        is_dask = self._dispatcher.is_dask
+        if type(data) is dict or (isinstance(data, dict) and not is_dask):
             futures: Any = {key: future_of(value, key) for key, value in data.items()}
         elif type(data) in (list, tuple, set, frozenset):
             futures = type(data)(map(future_of, data))
+        elif is_dask and isinstance(data, tuple) and hasattr(data, "_make"):
+            futures = data._make(map(future_of, data))
         else:
             futures = future_of(data)
         if broadcast:
@@ -303,7 +307,8 @@ class Work(Publishing):
             if isinstance(part, FUTURES):
                 return None if errors == "skip" and is_skipped(part) else part.result()
             if isinstance(part, (list, tuple, set, frozenset)):
-                return type(part)(map(results, reading_ahead(list(part), run_of)))
+                make = getattr(part, "_make", type(part))
+                return make(map(results, reading_ahead(list(part), run_of)))
             if isinstance(part, dict):
                 return dict(zip(part, results(list(part.values())), strict=True))
             return results(list(part)) if isinstance(part, (Iterator, ValuesView)) else part

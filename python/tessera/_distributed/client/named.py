@@ -25,7 +25,7 @@ def close_sessions(address: str) -> None:
         session.close()
 
 
-def _outside(function: Callable[..., Any], *args: Any) -> Any:
+def outside_task(function: Callable[..., Any], *args: Any) -> Any:
     """The thread of a function on chunks may not use a session that other threads use."""
     if not _core.is_called_back():
         return function(*args)
@@ -43,6 +43,8 @@ def _session_at(address: str) -> _core.Session:
 class _Shared:
     """Something that has a name on the scheduler."""
 
+    _client: Callable[[], Any] | None = None  # a weak reference
+
     def __init__(self, name: Any = None, client: Any = None) -> None:
         self.name = (
             f"{type(self).__name__.lower()}-{os.urandom(16).hex()}" if name is None else name
@@ -53,12 +55,13 @@ class _Shared:
             self._connect(client)
 
     def _connect(self, client: Any = None) -> str:
-        dispatcher = (client or _outside(get_client))._dispatcher
+        dispatcher = (client or outside_task(get_client))._dispatcher
         self._address, self._awaits = dispatcher.address, dispatcher.awaits
+        self._client = dispatcher.client
         return str(dispatcher.address)
 
     def __getstate__(self) -> dict[str, Any]:
-        return vars(self) | {"_awaits": bool}
+        return vars(self) | {"_awaits": bool, "_client": None}
 
     def __dask_tokenize__(self) -> Any:
         return type(self).__name__, self.name
@@ -71,9 +74,11 @@ class _Shared:
 
     @property
     def client(self) -> Any:
-        """The current client, or None if there is none."""
+        """The client with which this object was made, or else the current one, or None."""
+        if self._client is not None and (client := self._client()) is not None:
+            return client
         with contextlib.suppress(ValueError):
-            return _outside(get_client)
+            return outside_task(get_client)
         return None
 
     @property
@@ -93,7 +98,7 @@ class _Shared:
             from tessera._serialize.tokens import tokenize
 
             name = f"tessera.{tokenize(name)}"
-        return _outside(lambda: function(_session_at(address), name))
+        return outside_task(lambda: function(_session_at(address), name))
 
     def _post(self, part: str, value: Any, *, publishes: bool = False) -> None:
         self._call(lambda home, name: _core.post(home, name, value, publishes), part)

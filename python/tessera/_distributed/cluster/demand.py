@@ -27,7 +27,7 @@ class Adaptive(NamedTuple):
 
 
 def is_busy(worker: dict[str, Any]) -> bool:
-    return bool(worker["tasks_assigned"] or worker["running"])
+    return bool(worker["tasks_assigned"] or worker["running"] or worker["actors"])
 
 
 def calls_of(status: Status) -> list[dict[str, Any]]:
@@ -60,7 +60,8 @@ def count_for(status: Status, target_duration: float, threads: float, memory: fl
     """How many workers or jobs of a size suffice for the tasks, and for the data that is held."""
     held = sum(map(held_bytes, status["workers"]))
     needed = _threads_for(status, target_duration) / threads
-    return math.ceil(max(needed, held / (FULL_SHARE * memory)))
+    with_actors = sum(row["threads"] for row in status["workers"] if row["actors"]) / threads
+    return math.ceil(max(needed, with_actors, held / (FULL_SHARE * memory)))
 
 
 def workers_for(status: Status, target_duration: float) -> int:
