@@ -63,6 +63,7 @@ static _Atomic(uint64_t) expected; // 0: no bound
 
 static bool has_taken;         // a block, since tsi_pages_look()
 static uint64_t busy_until_ns; // 0: the process is not busy
+static bool runs_functions;    // tsi_pages_expire() was called since it became busy
 static int holders;            // tsi_pages_hold()
 static int threads;            // tsi_pages_add_threads()
 static bool is_sweeping;       // a thread runs sweep()
@@ -192,7 +193,8 @@ sweep(void *unused)
 
 // What is kept beyond the usual makes way for `fresh_bytes`. Free blocks of other sizes add to the
 // peak, so most do if the process has taken much more than it keeps, or in a compute unless the
-// size recurs. The mutex is held, but not all the time.
+// size recurs. All do in a worker that runs functions, beside which fresh pages cost little. The
+// mutex is held, but not all the time.
 static void
 drop_held(size_t fresh_bytes)
 {
@@ -200,7 +202,10 @@ drop_held(size_t fresh_bytes)
     const uint64_t usual = kept_bytes_usual();
     const bool is_new = holders > 0 && !tsi_kept_was_evicted(&kept, fresh_bytes);
     const uint64_t staying = taken_bytes / 2 > usual ? usual / 8 : is_new ? usual / 4 : usual;
-    while (kept.bytes > staying && kept.bytes + fresh_bytes > before && drop_oldest()) {
+    while ((runs_functions || kept.bytes > staying) && kept.bytes + fresh_bytes > before &&
+           drop_oldest()) {
+    }
+    while (runs_functions && tsi_mapped_drop_oldest(&mapped)) {
     }
 }
 
@@ -442,6 +447,7 @@ tsi_pages_look(uint64_t now_ns)
         busy_until_ns = now_ns + TSI_SECOND;
     } else if (busy_until_ns != 0 && now_ns >= busy_until_ns) {
         busy_until_ns = 0;
+        runs_functions = false;
         drop_surplus();
     }
     pthread_mutex_unlock(&mutex);
@@ -470,7 +476,8 @@ void
 tsi_pages_expire(uint64_t age_ns)
 {
     pthread_mutex_lock(&mutex);
-    while (holders > 0 && tsi_kept_has_older(&kept, age_ns) && drop_oldest()) {
+    runs_functions = busy_until_ns != 0;
+    while ((holders > 0 || runs_functions) && tsi_kept_has_older(&kept, age_ns) && drop_oldest()) {
     }
     pthread_mutex_unlock(&mutex);
 }

@@ -79,7 +79,9 @@ void tsi_pages_hold(int change);
 // Gives all back that is kept.
 void tsi_pages_trim(void);
 
-// During a compute of this process, gives back the blocks that have been kept for `age_ns`.
+// Call this before a function that allocates its own memory. During a compute, or in a busy worker,
+// it gives back the blocks that have been kept for `age_ns`. Until that worker rests, its kept
+// blocks also make way for all fresh ones.
 void tsi_pages_expire(uint64_t age_ns);
 
 // A process that calls this now and then keeps more free blocks until it has taken none for a

@@ -34,6 +34,20 @@ Test(pages, kept_blocks_expire_by_their_age_and_only_during_a_compute)
     tsi_pages_hold(-1);
 }
 
+Test(pages, kept_blocks_do_not_raise_the_peak_of_a_worker_that_runs_functions)
+{
+    tsi_pages_give(tsi_pages_take(MIB), MIB);
+    tsi_pages_look(1);
+    tsi_pages_expire(UINT64_MAX);
+    tsi_pages_give(tsi_pages_take(2 * MIB), 2 * MIB);
+    cr_assert_eq(tsi_pages_kept_bytes(), 2 * MIB);
+
+    tsi_pages_look(2);
+    tsi_pages_look(UINT64_MAX);
+    tsi_pages_give(tsi_pages_take(4 * MIB), 4 * MIB);
+    cr_assert_eq(tsi_pages_kept_bytes(), 6 * MIB);
+}
+
 Test(pages, what_is_kept_and_what_is_taken_stay_below_what_is_expected)
 {
     void *blocks[BLOCKS];
