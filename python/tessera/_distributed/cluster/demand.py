@@ -58,9 +58,9 @@ def _threads_for(status: Status, target_duration: float) -> float:
 
 def count_for(status: Status, target_duration: float, threads: float, memory: float) -> int:
     """How many workers or jobs of a size suffice for the tasks, and for the data that is held."""
-    held = sum(map(held_bytes, status["workers"]))
+    held: int = sum(map(held_bytes, status["workers"]))
     needed = _threads_for(status, target_duration) / threads
-    with_actors = sum(row["threads"] for row in status["workers"] if row["actors"]) / threads
+    with_actors: float = sum(row["threads"] for row in status["workers"] if row["actors"]) / threads
     return math.ceil(max(needed, with_actors, held / (FULL_SHARE * memory)))
 
 

@@ -85,13 +85,13 @@ def _converted(x: Node, dtype: np.dtype[Any]) -> Node:
 def _truncated(x: Node, dtype: np.dtype[Any]) -> Node:
     """Convert floats as C does: to a signed integer of the processor, which is then wrapped."""
     wide = INT32 if dtype.itemsize < 4 or dtype == INT32 else INT64
-    made, lowest = _converted(x, wide), nodes.bounds_of(wide)[0]
+    result, lowest = _converted(x, wide), nodes.bounds_of(wide)[0]
     if not numpy_saturates():
-        made = where(combined("less", x, -float(lowest), BOOL), made, lowest)
-    made = _converted(made, dtype)
+        result = where(combined("less", x, -float(lowest), BOOL), result, lowest)
+    result = _converted(result, dtype)
     if dtype == np.uint64:
-        return where(combined("greater", x, 0, BOOL), _converted(x, dtype), made)
-    return made
+        return where(combined("greater", x, 0, BOOL), _converted(x, dtype), result)
+    return result
 
 
 def cast(x: Node, dtype: Any) -> Node:

@@ -5,14 +5,14 @@ from __future__ import annotations
 
 import ast
 import contextvars
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from types import FunctionType
 from typing import TYPE_CHECKING, Any
 
 from tessera.array._translate import source
-from tessera.array._translate.declined import Declined, require
-from tessera.array._translate.outside import MISSING, Outside, contents, is_trusted
-from tessera.array._translate.values import CONTAINERS, Sealed
+from tessera.array._translate.declined import Declined, Location, require
+from tessera.array._translate.environment import MISSING, Environment, contents, is_trusted
+from tessera.array._translate.values import CONTAINERS, Record, Symbolic, Value
 
 if TYPE_CHECKING:
     from tessera.array._translate.interpreter import Interpreter
@@ -28,7 +28,7 @@ class Raised(Exception):
     """
 
     def __init__(self, error: BaseException, message: str = "") -> None:
-        self.error, self.message, self.path, self.line = error, message, "", 0
+        self.error, self.message, self.location = error, message, Location()
 
 
 class Scope:
@@ -36,7 +36,9 @@ class Scope:
 
     __slots__ = ("declared", "function", "names", "parent")
 
-    def __init__(self, function: FunctionType, parent: Scope | None, declared: Any = ()) -> None:
+    def __init__(
+        self, function: FunctionType, parent: Scope | None, declared: Container[str] = ()
+    ) -> None:
         self.function, self.parent, self.declared = function, parent, declared
         self.names: dict[str, Any] = {}
 
@@ -52,7 +54,7 @@ class Scope:
         return MISSING
 
 
-class Closure(Sealed):
+class Closure(Symbolic):
     """A function whose syntax tree is known, with the values of its defaults."""
 
     __slots__ = ("defaults", "keyword_defaults", "scope", "tree")
@@ -61,8 +63,8 @@ class Closure(Sealed):
         self,
         tree: source.Function,
         scope: Scope,
-        defaults: Sequence[Any],
-        keyword_defaults: Mapping[str, Any],
+        defaults: Sequence[Value],
+        keyword_defaults: Mapping[str, Value],
     ) -> None:
         self.tree, self.scope = tree, scope
         self.defaults, self.keyword_defaults = defaults, keyword_defaults
@@ -70,7 +72,7 @@ class Closure(Sealed):
     def description(self) -> str:
         return "a function"
 
-    def entered(self, args: Sequence[Any], keywords: Mapping[str, Any]) -> Scope:
+    def entered(self, args: Sequence[Value], keywords: Mapping[str, Value]) -> Scope:
         """Return the scope of a call."""
         given: ast.arguments = self.tree.args
         scope = Scope(self.scope.function, self.scope, source.local_names(self.tree))
@@ -92,33 +94,33 @@ class Closure(Sealed):
         return scope
 
 
-class Bound(Sealed):
+class Bound(Symbolic):
     """A function with some of its arguments."""
 
     __slots__ = ("args", "function", "keywords")
 
-    def __init__(self, function: Any, /, *args: Any, **keywords: Any) -> None:
+    def __init__(self, function: Value, /, *args: Value, **keywords: Value) -> None:
         self.function, self.args, self.keywords = function, args, keywords
 
     def description(self) -> str:
         return "a function"
 
 
-def closure_of(function: FunctionType, outside: Outside) -> Closure:
+def closure_of(function: FunctionType, environment: Environment) -> Closure:
     """Return a function that was made outside the interpreter as a value."""
     code = function.__code__
     scope = Scope(function, None, code.co_freevars)
     for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
         if (value := contents(cell)) is not MISSING:
-            scope.names[name] = outside.value(value)
-    defaults = outside.value(function.__defaults__ or ())
+            scope.names[name] = environment.value(value)
+    defaults = environment.values(function.__defaults__ or ())
     return Closure(
-        source.tree_of(code), scope, defaults, outside.value(function.__kwdefaults__ or {})
+        source.tree_of(code), scope, defaults, environment.keywords(function.__kwdefaults__ or {})
     )
 
 
 def is_users(scope: Scope) -> bool:
-    """Whether a scope is one whose lines the user may want to look at."""
+    """Whether a scope belongs to other code than that of Python, NumPy and SciPy."""
     return not is_trusted(scope.function)
 
 
@@ -132,6 +134,8 @@ def reachable(roots: Any, skipped: Scope | None = None) -> list[Any]:
         found[id(value)], kind = value, type(value)
         if kind in CONTAINERS or kind is dict:
             stack += value.values() if kind is dict else value
+        elif kind is Record:
+            stack += [value.items, value.fields]
         elif kind is Bound:
             stack += [value.function, value.args, value.keywords]
         elif kind is Closure:

@@ -18,7 +18,7 @@ from tessera.array._ops.apply.map_blocks import _run_blocks, _run_checking_ndim
 from tessera.array._translate.declined import require
 
 if TYPE_CHECKING:
-    from tessera.array._translate.outside import Outside
+    from tessera.array._translate.environment import Environment
 
 BLOCK = object()  # the first item of a pair that stands for the chunk with the pair's number
 
@@ -29,7 +29,7 @@ class UserCall(NamedTuple):
     function: Any
     args: tuple[Any, ...]
     keywords: dict[str, Any]
-    told: tuple[str, ...]  # the keywords that describe the chunk
+    chunk_keywords: tuple[str, ...]  # the keywords that describe the chunk
     axes: Any  # for each input, the axes of the loop that are its own; or None
     borders: Any  # for each input, where it is divided into lists of chunks
     ndim: int | None  # that the result must have
@@ -41,7 +41,9 @@ class LabelledCall(Protocol):
     def reads(self) -> Any:
         """Return the values that a translation depends on, apart from those that have guards."""
 
-    def results(self, arrays: Sequence[Any], declared: Sequence[Any], outside: Outside) -> Any:
+    def results(
+        self, arrays: Sequence[Any], declared: Sequence[Any], environment: Environment
+    ) -> Any:
         """Return expressions of the kernel's inputs with the declared dtypes and chunks."""
 
 
@@ -88,8 +90,8 @@ def user_call(kernel: Any) -> Iterator[UserCall | LabelledCall]:
         return
     calls, *details = kernel.args
     require(len(calls) == 1, "has a delayed argument")
-    told = tuple(details[0]) if kernel.func is _run_blocks else ()
+    chunk_keywords = tuple(details[0]) if kernel.func is _run_blocks else ()
     borders = details[0] if kernel.func is _run_blockwise else {}
     with contextlib.ExitStack() as loans:
         function, args, keywords = _plain(calls[0], loans)
-        yield UserCall(function, args, keywords, told, axes, borders, ndim)
+        yield UserCall(function, args, keywords, chunk_keywords, axes, borders, ndim)

@@ -30,7 +30,7 @@ def _starts(node: Node) -> list[int]:
     return [0, *itertools.accumulate(x.shape[node.detail] for x in node.operands)]
 
 
-def _made_for(node: Node, box: Box) -> Box:
+def _needed_box(node: Node, box: Box) -> Box:
     """Return the part of a node that has to be computed for `box`."""
     if node.kind in (Kind.VIEW, Kind.CONCATENATE):
         return box
@@ -82,14 +82,14 @@ def _reads(node: Node, box: Box) -> list[Box | None]:
     ]
 
 
-def _remade(node: Node, box: Box, reads: list[Box | None], parts: list[Node]) -> Node:
+def _rebuild(node: Node, box: Box, reads: list[Box | None], parts: list[Node]) -> Node:
     shape = tuple(map(len, box))
     if node.kind is Kind.VIEW:
-        rules = [
+        axis_maps = [
             (axis, 0 if step > 0 else n - 1, step)
             for (axis, _, step), n in zip(node.detail, parts[0].shape, strict=True)
         ]
-        return nodes.view(parts[0], rules, shape)
+        return nodes.view(parts[0], axis_maps, shape)
     if node.kind is Kind.PASTE:
         if reads[0] is None or reads[1] is None:
             return parts[0]
@@ -103,12 +103,12 @@ def _remade(node: Node, box: Box, reads: list[Box | None], parts: list[Node]) ->
     return nodes.operated(node.detail, parts, shape, node.dtype, node.bounds)
 
 
-def cropped(roots: Sequence[Node]) -> list[Node]:
+def crop(roots: Sequence[Node]) -> list[Node]:
     """Return nodes with the elements of `roots`, in which no operation makes more than is read."""
-    order, boxes = nodes.in_order(roots), {root: _whole(root) for root in roots}
+    order, boxes = nodes.topological_order(roots), {root: _whole(root) for root in roots}
     reads = {}
     for node in (one for one in reversed(order) if one in boxes):
-        boxes[node] = _made_for(node, boxes[node])
+        boxes[node] = _needed_box(node, boxes[node])
         reads[node] = _reads(node, boxes[node])
         for x, box in zip(node.operands, reads[node], strict=True):
             if box is not None:
@@ -116,15 +116,15 @@ def cropped(roots: Sequence[Node]) -> list[Node]:
                 boxes[x] = tuple(
                     range(min(a.start, b.start), max(a.stop, b.stop)) for a, b in pairs
                 )
-    made: dict[Node, Node] = {}
+    result: dict[Node, Node] = {}
 
     def part(x: Node, box: Box) -> Node:
         pairs = enumerate(zip(box, boxes[x], strict=True))
-        rules = [(axis, span.start - own.start, 1) for axis, (span, own) in pairs]
-        return nodes.view(made[x], rules, tuple(map(len, box)))
+        axis_maps = [(axis, span.start - own.start, 1) for axis, (span, own) in pairs]
+        return nodes.view(result[x], axis_maps, tuple(map(len, box)))
 
     for node in (one for one in order if one in boxes):
         operands = zip(node.operands, reads[node], strict=True)
         parts = [part(x, box) for x, box in operands if box is not None]
-        made[node] = _remade(node, boxes[node], reads[node], parts) if parts else node
-    return [made[root] for root in roots]
+        result[node] = _rebuild(node, boxes[node], reads[node], parts) if parts else node
+    return [result[root] for root in roots]

@@ -1,23 +1,65 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The exception that ends an attempt to translate a function."""
+"""The exception that ends an attempt to translate a function, and the line that it blames."""
 
 from __future__ import annotations
 
+import enum
+import sys
+from types import FunctionType
+
+
+class Author(enum.IntEnum):
+    """Who wrote a function, in the order of a user's interest in its lines."""
+
+    PLATFORM = 0  # Python, NumPy, SciPy or Tessera
+    LIBRARY = 1
+    USER = 2
+
+
+def _author_of(function: FunctionType) -> Author:
+    package = str(function.__globals__.get("__name__")).partition(".")[0]
+    if package in ("numpy", "scipy", "tessera") or package in sys.stdlib_module_names:
+        return Author.PLATFORM
+    folders = function.__code__.co_filename.split("/")
+    return Author.LIBRARY if {"site-packages", "dist-packages"} & {*folders} else Author.USER
+
+
+class Location:
+    """The innermost line of the most interesting author that an exception has passed."""
+
+    def __init__(self) -> None:
+        self._author, self._subject = Author.PLATFORM, "it"
+        self._callee = ""  # that this line calls
+        self._last_callee = ""
+        self.has_passed_line = False
+
+    def leave_line(self, function: FunctionType, line: int) -> None:
+        self.has_passed_line = True
+        if (author := _author_of(function)) > self._author:
+            self._author, self._callee = author, self._last_callee
+            self._subject = f"{function.__code__.co_filename}:{line}"
+
+    def leave_call(self, name: str) -> None:
+        self._last_callee = name
+        if self._author is Author.PLATFORM:
+            self._callee = name
+
+    def __str__(self) -> str:
+        return f"{self._subject} calls {self._callee}, which" if self._callee else self._subject
+
 
 class Declined(BaseException):
-    """The function stays in Python. `reason` continues a sentence whose subject is a line of it.
+    """The function stays in Python. `reason` continues a sentence whose subject is the location.
 
-    `first_reason` stays as it was raised, while `reason` comes to name the call that the user wrote.
     This is no `Exception`, so that the handlers in NumPy's code and in ours let it pass.
     """
 
-    def __init__(self, reason: str, path: str = "", line: int = 0) -> None:
+    def __init__(self, reason: str, location: Location | None = None) -> None:
         super().__init__(reason)
-        self.reason = self.first_reason = reason
-        self.path, self.line = path, line
+        self.reason, self.location = reason, location or Location()
 
     def __str__(self) -> str:
-        return f"{self.path}:{self.line} {self.reason}" if self.path else f"it {self.reason}"
+        return f"{self.location} {self.reason}"
 
 
 class Widened(Declined):

@@ -28,7 +28,7 @@ from tessera.array._translate.declined import Declined, Widened, require
 from tessera.array.overlap import _run_trim
 
 if TYPE_CHECKING:
-    from tessera.array._translate.outside import Guards
+    from tessera.array._translate.environment import Guards
     from tessera.array._translate.tiling import Input
 
 SETTING = "optimization.translate"
@@ -140,18 +140,18 @@ class _Site:
         ]
 
     def _template(self, call: UserCall | LabelledCall, guards: Guards, origin: str) -> Template:
-        from tessera.array._translate.outside import Outside
+        from tessera.array._translate.environment import Environment
         from tessera.array._translate.tiling import Overlapping, Tiling
-        from tessera.array._translate.tracing import traced
+        from tessera.array._translate.tracing import trace_call
 
-        outside = Outside(guards, self._is_remote)
+        environment = Environment(guards, self._is_remote)
         if not isinstance(call, UserCall):
             require(not self._margins, "returns chunks that are trimmed")
             arrays = [_placeholder(*pair, origin) for pair in enumerate(self.parts.inputs)]
-            return Template(arrays, call.results(arrays, self._results, outside), False)
+            return Template(arrays, call.results(arrays, self._results, environment), False)
         dtypes, chunks = zip(*self._results, strict=True)
         given = [x.dtype for x in self.parts.inputs]
-        trace = functools.cache(functools.partial(traced, call, given, dtypes, outside))
+        trace = functools.cache(functools.partial(trace_call, call, given, dtypes, environment))
 
         def template(reads_halos: bool) -> Template:
             inputs = self._inputs(reads_halos)
@@ -179,7 +179,7 @@ class _Site:
             return Refusal(f"it cannot be made into an expression ({error})")
 
     def _key(self, call: UserCall | LabelledCall) -> Hashable:
-        from tessera.array._translate.outside import Unique, fingerprint
+        from tessera.array._translate.environment import Unique, fingerprint
 
         forms = tuple((x.dtype, x.chunks) for x in (*self.parts.inputs, *self.arrays(True)))
         halos = tuple(one and one.halos for one in self._halos)
@@ -198,7 +198,7 @@ class _Site:
 
     def decision(self) -> tuple[Guards, Template | Refusal]:
         """Return what the function reads, and the template or the reason why there is none."""
-        from tessera.array._translate.outside import Guards
+        from tessera.array._translate.environment import Guards
 
         require(not self.parts.has_stored_forms, "receives or returns complex numbers or float16")
         counts = (n for x in (self._result, *self.parts.inputs) for n in x.numblocks)
@@ -262,11 +262,11 @@ def expanded(x: Any, inspect: Inspect) -> Sequence[Any] | None:
         if decision.wider and (watch := watch_of(kernel)):
             watch.check_dtype(*decision.wider)  # the compute corrects it, and plans again
         return None
-    made = decision.results[site.parts.number]
+    result = decision.results[site.parts.number]
     pairs = list(zip(decision.placeholders, site.arrays(decision.reads_halos), strict=True))
     if setting == "check":
         from tessera.array._translate.checking import compared
 
         pairs.append((_placeholder(len(pairs), x), x))
-        made = compared(pairs[-1][0], made, handle.label)
-    return made, *(one for pair in pairs for one in pair)
+        result = compared(pairs[-1][0], result, handle.label)
+    return result, *(one for pair in pairs for one in pair)

@@ -139,8 +139,8 @@ def _operate(loop: Loop, arrays: list[Any], operation: Operation, dtype: str) ->
     along = tuple(loop.split + axis for axis in operation.along)
     operands = operands if operation.broadcasts or count == 1 else _alike(operands, along)
     tables = [make.slice(x, (0,) * loop.split) for x in tables]
-    made = operation.function([*operands, *tables], along, *operation.parameters)
-    return made if made.dtype_name == dtype else make.cast(made, dtype)
+    result = operation.function([*operands, *tables], along, *operation.parameters)
+    return result if result.dtype_name == dtype else make.cast(result, dtype)
 
 
 def _ordinary(length: int) -> Axis:
@@ -273,23 +273,23 @@ class Program(NamedTuple):
 
     def run(self, loop: Loop) -> list[Any]:
         """Return the results as arrays of the engine, which may still have to be broadcast."""
-        made: list[Any] = []
+        result: list[Any] = []
         for function, operands, parameters in self.steps:
-            made.append(function(loop, [made[number] for number in operands], *parameters))
-        return [made[number] for number in self.results]
+            result.append(function(loop, [result[number] for number in operands], *parameters))
+        return [result[number] for number in self.results]
 
 
-def lowered(
+def lower(
     roots: Sequence[Node],
     inputs: Sequence[Sequence[Merged | None]],
     results: Sequence[Sequence[Merged | None]],
 ) -> Program:
     """Return the steps for inputs and results with these merged axes, or raise NotMergeable."""
     lowering, values = _Lowering(inputs), dict[Node, Value]()
-    for node in nodes.in_order(roots):
+    for node in nodes.topological_order(roots):
         require(node.size > 0 or node.kind is Kind.INPUT, "computes with an empty array")
-        lower = getattr(lowering, node.kind.name.lower())
-        values[node] = lower(node, [values[x] for x in node.operands])
+        method = getattr(lowering, node.kind.name.lower())
+        values[node] = method(node, [values[x] for x in node.operands])
     for root, wanted in zip(roots, results, strict=True):
         for axis, own in zip(wanted, values[root].axes, strict=True):
             _check_ordinary([] if own in (None, axis) else [own, axis])

@@ -21,7 +21,7 @@ from tessera.array._translate.declined import require
 Shape = tuple[int, ...]
 Bounds = tuple[int, int]  # the least and the greatest value of integers
 # For each axis of its operand, a view has its own axis or None, the first index, and the step.
-Rule = tuple[int | None, int, int]
+AxisMap = tuple[int | None, int, int]
 
 DTYPES = "?bBhHiIlLqQfdFD"
 COMPARED_BYTES_MAX = 2**20  # larger constants are told apart by their identity
@@ -34,7 +34,7 @@ class Kind(enum.Enum):
 
     INPUT = enum.auto()  # anything that identifies it
     CONSTANT = enum.auto()  # the same
-    VIEW = enum.auto()  # a rule for each axis of the operand
+    VIEW = enum.auto()  # an AxisMap for each axis of the operand
     RESHAPE = enum.auto()
     PASTE = enum.auto()  # the start and the positive step of each axis
     CONCATENATE = enum.auto()  # the axis
@@ -134,47 +134,47 @@ def constant(value: Any) -> Node:
     return _node(Kind.CONSTANT, (), value.shape, value.dtype, name, bounds, value)
 
 
-def identity(ndim: int) -> tuple[Rule, ...]:
-    """Return the rules of a view that changes nothing."""
+def identity(ndim: int) -> tuple[AxisMap, ...]:
+    """Return the axis maps of a view that changes nothing."""
     return tuple((axis, 0, 1) for axis in range(ndim))
 
 
-def composed(inner: Sequence[Rule], outer: Sequence[Rule]) -> tuple[Rule, ...]:
-    """Return the rules of the view `outer` of the view `inner`."""
-    rules = []
+def composed(inner: Sequence[AxisMap], outer: Sequence[AxisMap]) -> tuple[AxisMap, ...]:
+    """Return the axis maps of the view `outer` of the view `inner`."""
+    axis_maps = []
     for axis, start, step in inner:
         own, first, stride = (None, 0, 0) if axis is None else outer[axis]
-        rules.append((own, start + step * first, step * stride if own is not None else 1))
-    return tuple(rules)
+        axis_maps.append((own, start + step * first, step * stride if own is not None else 1))
+    return tuple(axis_maps)
 
 
-def _viewed(value: Any, rules: Sequence[Rule], shape: Shape) -> Any:
+def _viewed(value: Any, axis_maps: Sequence[AxisMap], shape: Shape) -> Any:
     if 0 in shape:
         return np.empty(shape, value.dtype)
-    part = value[(*(slice(start, None) for _, start, _ in rules), ...)]
+    part = value[(*(slice(start, None) for _, start, _ in axis_maps), ...)]
     strides = [0] * len(shape)
-    for (axis, _, step), stride in zip(rules, value.strides, strict=True):
+    for (axis, _, step), stride in zip(axis_maps, value.strides, strict=True):
         if axis is not None:
             strides[axis] = step * stride
     return np.lib.stride_tricks.as_strided(part, shape, strides, writeable=False)
 
 
-def view(x: Node, rules: Sequence[Rule], shape: Shape) -> Node:
-    """Return a slice, transpose or broadcast. It repeats `x` along the axes that no rule names."""
+def view(x: Node, axis_maps: Sequence[AxisMap], shape: Shape) -> Node:
+    """Return a slice, transpose or broadcast. It repeats `x` along the axes that no map names."""
     if x.kind is Kind.VIEW:
-        x, rules = x.operands[0], composed(x.detail, rules)
-    rules = tuple(
+        x, axis_maps = x.operands[0], composed(x.detail, axis_maps)
+    axis_maps = tuple(
         (axis, start, 1 if axis is None or shape[axis] == 1 else step)
-        for axis, start, step in rules
+        for axis, start, step in axis_maps
     )
-    if shape == x.shape and rules == identity(x.ndim):
+    if shape == x.shape and axis_maps == identity(x.ndim):
         return x
-    value = None if x.value is None else _viewed(x.value, rules, shape)
-    return _node(Kind.VIEW, (x,), shape, x.dtype, rules, x.bounds, value)
+    value = None if x.value is None else _viewed(x.value, axis_maps, shape)
+    return _node(Kind.VIEW, (x,), shape, x.dtype, axis_maps, x.bounds, value)
 
 
-def broadcast_rules(old: Shape, shape: Shape) -> list[Rule]:
-    """Return the rules by which NumPy broadcasts one shape to another."""
+def broadcast_maps(old: Shape, shape: Shape) -> list[AxisMap]:
+    """Return the axis maps by which NumPy broadcasts one shape to another."""
     added = len(shape) - len(old)
     fits = added >= 0 and all(n in (1, m) for n, m in zip(old, shape[added:], strict=True))
     require(fits, f"broadcasts the shape {old} to {shape}")
@@ -183,7 +183,7 @@ def broadcast_rules(old: Shape, shape: Shape) -> list[Rule]:
 
 def broadcast(x: Node, shape: Shape) -> Node:
     """Return `x` as NumPy broadcasts it."""
-    return x if x.shape == shape else view(x, broadcast_rules(x.shape, shape), shape)
+    return x if x.shape == shape else view(x, broadcast_maps(x.shape, shape), shape)
 
 
 def full(shape: Shape, value: Any, dtype: Any) -> Node:
@@ -199,8 +199,8 @@ def with_length(shape: Shape, axes: Iterable[int], length: int) -> Shape:
 
 def part(x: Node, axis: int, start: int, length: int, step: int = 1) -> Node:
     """Return `length` elements along one axis."""
-    rules = [(a, start, step) if a == axis else (a, 0, 1) for a in range(x.ndim)]
-    return view(x, rules, with_length(x.shape, [axis], length))
+    axis_maps = [(a, start, step) if a == axis else (a, 0, 1) for a in range(x.ndim)]
+    return view(x, axis_maps, with_length(x.shape, [axis], length))
 
 
 def transposed(x: Node, order: Sequence[int]) -> Node:
@@ -213,12 +213,12 @@ def transposed(x: Node, order: Sequence[int]) -> Node:
 def squeezed(x: Node, axes: Sequence[int]) -> Node:
     """Return `x` without some axes of length 1."""
     kept = [a for a in range(x.ndim) if a not in axes]
-    rules = [(kept.index(a) if a in kept else None, 0, 1) for a in range(x.ndim)]
-    return view(x, rules, tuple(x.shape[a] for a in kept))
+    axis_maps = [(kept.index(a) if a in kept else None, 0, 1) for a in range(x.ndim)]
+    return view(x, axis_maps, tuple(x.shape[a] for a in kept))
 
 
-def unit_rules(old: Shape, shape: Shape) -> list[Rule] | None:
-    """Return the rules of a reshape that only adds and removes axes of length 1, or else None."""
+def unit_maps(old: Shape, shape: Shape) -> list[AxisMap] | None:
+    """Return the axis maps of a reshape that only adds and removes axes of length 1, or else None."""
     axes = [a for a, n in enumerate(shape) if n != 1]
     if [shape[a] for a in axes] != [n for n in old if n != 1]:
         return None
@@ -230,8 +230,8 @@ def reshaped(x: Node, shape: Shape) -> Node:
     x = x.operands[0] if x.kind is Kind.RESHAPE else x
     if x.shape == shape:
         return x
-    if (rules := unit_rules(x.shape, shape)) is not None:
-        return view(x, rules, shape)
+    if (axis_maps := unit_maps(x.shape, shape)) is not None:
+        return view(x, axis_maps, shape)
     if x.kind is Kind.VIEW and x.operands[0].size == 1:
         return view(x.operands[0], [(None, 0, 1)] * x.operands[0].ndim, shape)
     if x.value is not None:
@@ -247,11 +247,11 @@ def pasted(x: Node, values: Node, places: Sequence[tuple[int, int]]) -> Node:
         x = x.operands[0]
     if x.value is not None and values.value is not None and x.size <= FOLDED_SIZE_MAX:
         spans = zip(places, values.shape, strict=True)
-        made = x.value.copy()
-        made[tuple(slice(start, start + n * step, step) for (start, step), n in spans)] = (
+        result = x.value.copy()
+        result[tuple(slice(start, start + n * step, step) for (start, step), n in spans)] = (
             values.value
         )
-        return constant(made)
+        return constant(result)
     return _node(Kind.PASTE, (x, values), x.shape, x.dtype, tuple(places), hull((x, values)))
 
 
@@ -259,16 +259,18 @@ def _as_one_view(parts: Sequence[Node], axis: int, shape: Shape) -> Node | None:
     """Return the view whose rows along an axis are `parts`, or None."""
     if any(x.kind is not Kind.VIEW or x.operands != parts[0].operands for x in parts):
         return None
-    rules, pairs = list(parts[0].detail), zip(parts[0].detail, parts[1].detail, strict=True)
+    axis_maps, pairs = list(parts[0].detail), zip(parts[0].detail, parts[1].detail, strict=True)
     moving = [i for i, (a, b) in enumerate(pairs) if a != b and a[0] is b[0] is None]
-    if len(moving) != 1 or len(parts) != shape[axis] or any(own == axis for own, _, _ in rules):
+    if len(moving) != 1 or len(parts) != shape[axis] or any(own == axis for own, _, _ in axis_maps):
         return None
     at = moving[0]
-    start, step = rules[at][1], parts[1].detail[at][1] - rules[at][1]
+    start, step = axis_maps[at][1], parts[1].detail[at][1] - axis_maps[at][1]
     for i, x in enumerate(parts):
-        if x.detail != (*rules[:at], (None, start + i * step, 1), *rules[at + 1 :]):
+        if x.detail != (*axis_maps[:at], (None, start + i * step, 1), *axis_maps[at + 1 :]):
             return None
-    return view(parts[0].operands[0], [*rules[:at], (axis, start, step), *rules[at + 1 :]], shape)
+    return view(
+        parts[0].operands[0], [*axis_maps[:at], (axis, start, step), *axis_maps[at + 1 :]], shape
+    )
 
 
 def concatenated(parts: Sequence[Node], axis: int) -> Node:
@@ -299,7 +301,7 @@ def operated(
     return node
 
 
-def in_order(roots: Sequence[Node]) -> list[Node]:
+def topological_order(roots: Sequence[Node]) -> list[Node]:
     """Return the nodes that `roots` are made of, each after its operands."""
     found: dict[Node, None] = {}
     stack = list(reversed(roots))
@@ -316,8 +318,8 @@ def in_order(roots: Sequence[Node]) -> list[Node]:
 def _with_leading_axes(node: Node, operands: list[Node], loop: Shape) -> Node:
     added, shape, detail = len(loop), (*loop, *node.shape), node.detail
     if node.kind is Kind.VIEW:
-        rules = [(None if axis is None else axis + added, *rest) for axis, *rest in detail]
-        return view(operands[0], [*identity(added), *rules], shape)
+        axis_maps = [(None if axis is None else axis + added, *rest) for axis, *rest in detail]
+        return view(operands[0], [*identity(added), *axis_maps], shape)
     if node.kind is Kind.RESHAPE:
         return reshaped(operands[0], shape)
     if node.kind is Kind.PASTE:
@@ -333,17 +335,19 @@ def _with_leading_axes(node: Node, operands: list[Node], loop: Shape) -> Node:
 
 def vectorized(roots: Sequence[Node], inputs: dict[Node, Node], loop: Shape) -> list[Node]:
     """Return `roots` for many values of the inputs, which have the leading axes `loop`."""
-    made = dict(inputs)
+    result = dict(inputs)
 
     def repeated(x: Node) -> Node:
-        return made.get(x) or broadcast(x, (*loop, *x.shape))
+        return result.get(x) or broadcast(x, (*loop, *x.shape))
 
-    for node in in_order(roots):
-        if any(x in made for x in node.operands):
+    for node in topological_order(roots):
+        if any(x in result for x in node.operands):
             count = len(node.operands) - getattr(node.detail, "tables", 0)
             tables = node.operands[count:]
-            require(not any(x in made for x in tables), "searches a table that differs by element")
-            made[node] = _with_leading_axes(
+            require(
+                not any(x in result for x in tables), "searches a table that differs by element"
+            )
+            result[node] = _with_leading_axes(
                 node, [*map(repeated, node.operands[:count]), *tables], loop
             )
     return list(map(repeated, roots))

@@ -120,8 +120,8 @@ def tree_of(code: CodeType) -> Function:
     if (tree := _find(code, code.co_filename)) is not None:
         return tree
     if lines_of(code.co_filename) and code.co_filename != "<string>":
-        raise Declined(f"runs {code.co_name}, whose source differs from the loaded code")
-    raise Declined(f"runs {code.co_name}, whose source is not available")
+        raise Declined(f"runs {code.co_name}, whose source differs from the loaded code; reload it")
+    raise Declined(f"runs {code.co_name}, whose source is not available; define it in a file")
 
 
 def _bound(node: ast.AST) -> Iterator[str]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the statements and expressions of a function, without running any of its code.
+"""Traces the statements and expressions of a function, without running any of its code.
 
 Each kind of node in a syntax tree has a method with its name. A kind without one is declined. What
 values do in operators, calls and attributes is left to `interpreter.py`.
@@ -12,15 +12,21 @@ import ast
 import contextlib
 import enum
 import importlib
+import operator
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 from tessera.array._translate.callables import Closure, Raised, Scope, is_users, reachable
 from tessera.array._translate.declined import Declined, require
-from tessera.array._translate.outside import MISSING, TRUSTED, Outside
+from tessera.array._translate.environment import MISSING, TRUSTED, Environment
+from tessera.array._translate.operators import (
+    BY_SYNTAX,
+    IN_PLACE,
+    Operator,
+)
 from tessera.array._translate.source import local_names
-from tessera.array._translate.values import Chunk, Sealed, is_known, known
+from tessera.array._translate.values import Symbolic, Tracer, Value, concrete, is_concrete
 
 STEPS_MAX, DEPTH_MAX = 20_000, 24
 IMPORTABLE = {*TRUSTED, "collections", "copy", "itertools", "typing", "warnings"}  # without effects
@@ -34,7 +40,7 @@ class Jump(enum.Enum):
     RETURN = enum.auto()
 
 
-class Context(Sealed):
+class Context(Symbolic):
     """A context manager that only silences warnings."""
 
     __slots__ = ("keeps_filters",)
@@ -49,8 +55,8 @@ class Context(Sealed):
 RESULT = "<result>"  # the variable that a return statement assigns
 
 
-def _collector(loop: ast.For, scope: Scope, args: Any) -> str:
-    """Return the name of the list that a round appends to at its end, if nothing else reaches it."""
+def _collector(loop: ast.For, scope: Scope, args: Value) -> str:
+    """Return the name of the list that an iteration appends to at its end, if nothing else reaches it."""
     match loop.body[-1]:
         case ast.Expr(ast.Call(ast.Attribute(ast.Name(name), "append"), [_], [])):
             found, others = scope.names.get(name), dict(scope.names, **{name: None})
@@ -63,34 +69,35 @@ def _collector(loop: ast.For, scope: Scope, args: Any) -> str:
 class Syntax(abc.ABC):
     """The part of the interpreter that depends on the syntax tree."""
 
-    def __init__(self, outside: Outside) -> None:
-        self.outside, self.contexts = outside, list[Context]()
+    def __init__(self, environment: Environment) -> None:
+        self.environment, self.contexts = environment, list[Context]()
         self.checks: list[Any] = []  # the nodes that may raise an exception
         self._steps = self._depth = 0
 
     @abc.abstractmethod
-    def call(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any: ...
+    def call(
+        self, function: Value, args: Sequence[Value], keywords: Mapping[str, Value]
+    ) -> Value: ...
 
     @abc.abstractmethod
-    def attribute(self, owner: Any, name: str) -> Any: ...
+    def attribute(self, owner: Value, name: str) -> Value: ...
 
     @abc.abstractmethod
-    def operate(self, name: str, *operands: Any) -> Any:
-        """Apply an operator, which is named as in the syntax tree or like "iAdd" or "getitem"."""
+    def operate(self, op: Operator, *operands: Value) -> Value: ...
 
     @abc.abstractmethod
-    def truth(self, value: Any) -> bool: ...
+    def truth(self, value: Value) -> bool: ...
 
     @abc.abstractmethod
-    def items(self, value: Any) -> Iterator[Any]: ...
+    def items(self, value: Value) -> Iterator[Value]: ...
 
     @abc.abstractmethod
     def batched(
-        self, function: Any, args: Sequence[Any], body: Callable[[Any], Any], scope: Scope
-    ) -> list[Any] | None:
-        """Follow a loop once for all its rounds, or return None (batching.py)."""
+        self, function: Value, args: Sequence[Value], body: Callable[[Value], Value], scope: Scope
+    ) -> list[Value] | None:
+        """Trace a loop once for all its iterations, or return None (batching.py)."""
 
-    def run(self, function: Closure, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
+    def run(self, function: Closure, args: Sequence[Value], keywords: Mapping[str, Value]) -> Value:
         """Return the result of a call."""
         require(self._depth < DEPTH_MAX, f"nests more than {DEPTH_MAX} calls")
         scope, body = function.entered(args, keywords), function.tree.body
@@ -104,12 +111,24 @@ class Syntax(abc.ABC):
             self._depth -= 1
 
     def count_step(self) -> None:
-        """Decline if the function is taking too long to follow."""
+        """Decline if the function is taking too long to trace."""
         self._steps += 1
         if self._steps > STEPS_MAX:
-            raise Declined(f"takes more than {STEPS_MAX} steps")
+            raise Declined(
+                f"takes more than {STEPS_MAX} steps; replace its loops by operations on arrays"
+            )
 
-    def visit(self, node: Any, scope: Scope) -> Any:
+    def visit(self, node: ast.expr, scope: Scope) -> Value:
+        """Return the value of an expression."""
+        value: Value = self._dispatch(node, scope)
+        return value
+
+    def _mapping(self, node: ast.expr, scope: Scope) -> dict[Any, Value]:
+        if type(value := self.visit(node, scope)) is not dict:
+            raise Declined("applies ** to something other than a dict")
+        return value
+
+    def _dispatch(self, node: ast.expr | ast.stmt, scope: Scope) -> Any:
         """Return the value of an expression, or the jump of a statement."""
         try:
             self.count_step()
@@ -119,9 +138,8 @@ class Syntax(abc.ABC):
         except (Declined, Raised) as error:
             ending = error
         except Exception as error:
-            ending = Declined(f"cannot be followed in `{ast.unparse(node)[:40]}` ({error})")
-        if not ending.path and is_users(scope):
-            ending.path, ending.line = scope.function.__code__.co_filename, node.lineno
+            ending = Declined(f"cannot be traced in `{ast.unparse(node)[:40]}` ({error})")
+        ending.location.leave_line(scope.function, node.lineno)
         try:
             raise ending
         finally:
@@ -129,11 +147,12 @@ class Syntax(abc.ABC):
 
     def _block(self, statements: Sequence[ast.stmt], scope: Scope) -> Jump | None:
         for statement in statements:
-            if (jump := self.visit(statement, scope)) is not None:
-                return jump  # type: ignore[no-any-return]
+            jump: Jump | None = self._dispatch(statement, scope)
+            if jump is not None:
+                return jump
         return None
 
-    def _values(self, elements: Sequence[Any], scope: Scope) -> list[Any]:
+    def _values(self, elements: Sequence[Any], scope: Scope) -> list[Value]:
         found: list[Any] = []
         for one in elements:
             if isinstance(one, ast.Starred):
@@ -142,17 +161,19 @@ class Syntax(abc.ABC):
                 found.append(self.visit(one, scope))
         return found
 
-    def _assign(self, target: Any, value: Any, scope: Scope) -> None:
+    def _assign(self, target: Any, value: Value, scope: Scope) -> None:
         if isinstance(target, ast.Name):
             scope.names[target.id] = value
         elif isinstance(target, ast.Subscript):
-            self.operate("setitem", *self._values([target.value, target.slice], scope), value)
+            self.operate(
+                operator.setitem, *self._values([target.value, target.slice], scope), value
+            )
         elif isinstance(target, (ast.Tuple, ast.List)):
             self._unpack(target.elts, list(self.items(value)), scope)
         else:
             raise Declined(f"assigns to `{ast.unparse(target)}`")
 
-    def _unpack(self, targets: Sequence[Any], values: list[Any], scope: Scope) -> None:
+    def _unpack(self, targets: Sequence[Any], values: list[Value], scope: Scope) -> None:
         for at, target in enumerate(targets):
             if isinstance(target, ast.Starred) and len(values) >= len(targets) - 1:
                 rest = slice(at, len(values) - (len(targets) - 1 - at))
@@ -166,19 +187,19 @@ class Syntax(abc.ABC):
         defaults = self._values(node.args.defaults, scope)
         return Closure(node, scope, defaults, {a.arg: self.visit(x, scope) for a, x in pairs if x})
 
-    def _loop(self, node: Any, rounds: Iterator[Any], scope: Scope) -> Jump | None:
-        for _ in rounds:
+    def _loop(self, node: Any, iterations: Iterator[Value], scope: Scope) -> Jump | None:
+        for _ in iterations:
             if (jump := self._block(node.body, scope)) in (Jump.BREAK, Jump.RETURN):
                 return None if jump is Jump.BREAK else jump
         return self._block(node.orelse, scope)
 
     def _generated(
         self, node: Any, element: Callable[[Scope], Any], outer: Scope, iterable: Any = MISSING
-    ) -> Iterator[Any]:
+    ) -> Iterator[Value]:
         scope = Scope(outer.function, outer)
         iterable = self.visit(node.generators[0].iter, outer) if iterable is MISSING else iterable
 
-        def level(depth: int, values: Iterator[Any]) -> Iterator[Any]:
+        def level(depth: int, values: Iterator[Value]) -> Iterator[Value]:
             clause, rest = node.generators[depth], node.generators[depth + 1 :]
             for value in values:
                 self._assign(clause.target, value, scope)
@@ -194,13 +215,16 @@ class Syntax(abc.ABC):
     def _module(self, name: str, scope: Scope) -> Any:
         """Return a module if its import has no effect, whatever the process has loaded so far."""
         if name.partition(".")[0] in IMPORTABLE:
-            return self.outside.value(importlib.import_module(name))
+            return self.environment.value(importlib.import_module(name))
         module, names = sys.modules.get(name), scope.function.__globals__
         is_loaded = f"{names.get('__name__')}.".startswith(f"{name}.") or any(
             value is module for value in list(names.values())
         )
-        require(module is not None and is_loaded, f"imports {name} inside the function")
-        return self.outside.value(module)
+        require(
+            module is not None and is_loaded,
+            f"imports {name} inside the function; import it at the top of the file",
+        )
+        return self.environment.value(module)
 
     def _handled(self, node: ast.Try, scope: Scope) -> Jump | None:
         count = len(self.checks)
@@ -213,8 +237,8 @@ class Syntax(abc.ABC):
         except Raised as raised:
             for handler in node.handlers:
                 kind = BaseException if handler.type is None else self.visit(handler.type, scope)
-                if isinstance(raised.error, known(kind)):
-                    scope.names[handler.name or "<error>"] = self.outside.value(raised.error)
+                if isinstance(raised.error, concrete(kind)):
+                    scope.names[handler.name or "<error>"] = self.environment.value(raised.error)
                     return self._block(handler.body, scope)
             raise
         return jump or self._block(node.orelse, scope)
@@ -222,13 +246,13 @@ class Syntax(abc.ABC):
     def _Expr(self, node: ast.Expr, scope: Scope) -> None:
         self.visit(node.value, scope)
 
-    def _Pass(self, *_: Any) -> None:
+    def _Pass(self, *_: Value) -> None:
         return
 
-    def _Break(self, *_: Any) -> Jump:
+    def _Break(self, *_: Value) -> Jump:
         return Jump.BREAK
 
-    def _Continue(self, *_: Any) -> Jump:
+    def _Continue(self, *_: Value) -> Jump:
         return Jump.CONTINUE
 
     def _Return(self, node: ast.Return, scope: Scope) -> Jump:
@@ -245,21 +269,23 @@ class Syntax(abc.ABC):
             self._assign(node.target, self.visit(node.value, scope), scope)
 
     def _AugAssign(self, node: ast.AugAssign, scope: Scope) -> None:
-        name, target = f"i{type(node.op).__name__}", node.target
+        op, target = IN_PLACE[BY_SYNTAX[type(node.op)]], node.target
         if isinstance(target, ast.Subscript):
             place = self._values([target.value, target.slice], scope)
-            old = self.operate("getitem", *place)
-            self.operate("setitem", *place, self.operate(name, old, self.visit(node.value, scope)))
+            old = self.operate(operator.getitem, *place)
+            self.operate(
+                operator.setitem, *place, self.operate(op, old, self.visit(node.value, scope))
+            )
         else:
             require(isinstance(target, ast.Name), f"assigns to `{ast.unparse(target)}`")
             self._assign(
-                target, self.operate(name, *self._values([target, node.value], scope)), scope
+                target, self.operate(op, *self._values([target, node.value], scope)), scope
             )
 
     def _Delete(self, node: ast.Delete, scope: Scope) -> None:
         for target in node.targets:
             if isinstance(target, ast.Subscript):
-                self.operate("delitem", *self._values([target.value, target.slice], scope))
+                self.operate(operator.delitem, *self._values([target.value, target.slice], scope))
             else:
                 del scope.names[ast.unparse(target)]
 
@@ -275,15 +301,17 @@ class Syntax(abc.ABC):
         function, args = self.visit(node.func, scope), self._values(node.args, scope)
         values = self.call(function, args, {})
         return (
-            (values, iter, [values]) if type(values) in (range, Chunk) else (values, function, args)
+            (values, iter, [values])
+            if type(values) in (range, Tracer)
+            else (values, function, args)
         )
 
-    def _element(self, node: ast.expr, scope: Scope) -> Any:
-        require((made := self.visit(node, scope)) is not None, "makes a list of None")
-        return made
+    def _element(self, node: ast.expr, scope: Scope) -> Value:
+        require((result := self.visit(node, scope)) is not None, "makes a list of None")
+        return result
 
     def _For(self, node: ast.For, scope: Scope) -> Jump | None:
-        def body(item: Any) -> Any:
+        def body(item: Value) -> Value:
             scope.names = dict(kept)
             self._assign(node.target, item, scope)
             jump = self._block(node.body[:-1] if collector else node.body, scope)
@@ -293,12 +321,12 @@ class Syntax(abc.ABC):
         iterable, function, args = self._iterable(node.iter, scope)
         before, collector = scope.names, _collector(node, scope, args)
         kept = {k: x for k, x in before.items() if k not in local_names(node) and k != collector}
-        if (made := self.batched(function, args, body, scope)) is not None:
+        if (result := self.batched(function, args, body, scope)) is not None:
             scope.names = kept
             if collector:
-                self.outside.check_own(before[collector])
+                self.environment.check_own(before[collector])
                 scope.names[collector] = before[collector]
-                scope.names[collector] += made
+                scope.names[collector] += result
             return self._block(node.orelse, scope)
         scope.names, values = before, self.items(iterable)
         return self._loop(node, (self._assign(node.target, x, scope) for x in values), scope)  # type: ignore[func-returns-value]
@@ -312,8 +340,8 @@ class Syntax(abc.ABC):
         with contextlib.ExitStack() as stack:
             for item in node.items:
                 context = self.visit(item.context_expr, scope)
-                is_plain = type(context) is Context and item.optional_vars is None
-                require(is_plain, f"enters `{ast.unparse(item)[:40]}`")
+                if type(context) is not Context or item.optional_vars is not None:
+                    raise Declined(f"enters `{ast.unparse(item)[:40]}`")
                 self.contexts.append(context)
                 stack.callback(self.contexts.pop)
             return self._block(node.body, scope)
@@ -331,14 +359,15 @@ class Syntax(abc.ABC):
         """The arguments are not evaluated, and a handler cannot look into the exception."""
         named = node.exc.func if isinstance(node.exc, ast.Call) else node.exc
         kind = named and self.visit(named, scope)
-        require(isinstance(kind, type) and issubclass(kind, Exception), "raises an exception")
+        if not (isinstance(kind, type) and issubclass(kind, Exception)):
+            raise Declined("raises an exception")
         arguments = node.exc.args if isinstance(node.exc, ast.Call) else []
         if not is_users(scope):
             text = getattr(arguments[0], "value", None) if arguments else None
-            raise Raised(kind.__new__(kind), text if type(text) is str else "invalid elements")  # type: ignore[arg-type]
+            raise Raised(kind.__new__(kind), text if type(text) is str else "invalid elements")
         is_pure = not any(isinstance(x, ast.Call) for one in arguments for x in ast.walk(one))
-        require(is_pure, f"raises {kind.__name__}")  # type: ignore[union-attr]
-        raise Raised(kind.__new__(kind))  # type: ignore[arg-type]
+        require(is_pure, f"raises {kind.__name__}")
+        raise Raised(kind.__new__(kind))
 
     def _Assert(self, node: ast.Assert, scope: Scope) -> None:
         require(
@@ -347,10 +376,11 @@ class Syntax(abc.ABC):
         )
 
     def _FunctionDef(self, node: ast.FunctionDef, scope: Scope) -> None:
-        decorators, made = self._values(node.decorator_list, scope), self._closure(node, scope)
+        decorators = self._values(node.decorator_list, scope)
+        result: Value = self._closure(node, scope)
         for decorator in reversed(decorators):
-            made = self.call(decorator, [made], {})
-        scope.names[node.name] = made
+            result = self.call(decorator, [result], {})
+        scope.names[node.name] = result
 
     def _Import(self, node: ast.Import, scope: Scope) -> None:
         for alias in node.names:
@@ -365,52 +395,52 @@ class Syntax(abc.ABC):
         for alias in node.names:
             scope.names[alias.asname or alias.name] = self.attribute(module, alias.name)
 
-    def _Constant(self, node: ast.Constant, _: Scope) -> Any:
+    def _Constant(self, node: ast.Constant, _: Scope) -> Value:
         return node.value
 
     def _Name(self, node: ast.Name, scope: Scope) -> Any:
         if (found := scope.find(node.id)) is not MISSING:
             return found
-        return self.outside.global_value(scope.function.__globals__, node.id)
+        return self.environment.global_value(scope.function.__globals__, node.id)
 
-    def _NamedExpr(self, node: ast.NamedExpr, scope: Scope) -> Any:
+    def _NamedExpr(self, node: ast.NamedExpr, scope: Scope) -> Value:
         value = self.visit(node.value, scope)
         while node.target.id not in scope.declared and scope.parent is not None:
             scope = scope.parent
         scope.names[node.target.id] = value
         return value
 
-    def _Attribute(self, node: ast.Attribute, scope: Scope) -> Any:
+    def _Attribute(self, node: ast.Attribute, scope: Scope) -> Value:
         return self.attribute(self.visit(node.value, scope), node.attr)
 
-    def _Subscript(self, node: ast.Subscript, scope: Scope) -> Any:
-        return self.operate("getitem", *self._values([node.value, node.slice], scope))
+    def _Subscript(self, node: ast.Subscript, scope: Scope) -> Value:
+        return self.operate(operator.getitem, *self._values([node.value, node.slice], scope))
 
     def _Slice(self, node: ast.Slice, scope: Scope) -> slice:
         return slice(*(x and self.visit(x, scope) for x in (node.lower, node.upper, node.step)))
 
-    def _Tuple(self, node: ast.Tuple, scope: Scope) -> tuple[Any, ...]:
+    def _Tuple(self, node: ast.Tuple, scope: Scope) -> tuple[Value, ...]:
         return tuple(self._values(node.elts, scope))
 
-    def _List(self, node: ast.List, scope: Scope) -> list[Any]:
+    def _List(self, node: ast.List, scope: Scope) -> list[Value]:
         return self._values(node.elts, scope)
 
-    def _Set(self, node: ast.Set, scope: Scope) -> set[Any]:
+    def _Set(self, node: ast.Set, scope: Scope) -> set[Value]:
         return set(self._values(node.elts, scope))
 
     def _Dict(self, node: ast.Dict, scope: Scope) -> Any:
-        made: Any = {}
+        result: Any = {}
         for key, value in zip(node.keys, node.values, strict=True):
-            made.update(
-                [self._values([key, value], scope)] if key else {**self.visit(value, scope)}
+            result.update(
+                [self._values([key, value], scope)] if key else self._mapping(value, scope)
             )
-        return made
+        return result
 
-    def _GeneratorExp(self, node: ast.GeneratorExp, scope: Scope) -> Iterator[Any]:
+    def _GeneratorExp(self, node: ast.GeneratorExp, scope: Scope) -> Iterator[Value]:
         return self._generated(node, lambda inner: self.visit(node.elt, inner), scope)
 
-    def _ListComp(self, node: Any, scope: Scope) -> list[Any]:
-        def body(item: Any) -> Any:
+    def _ListComp(self, node: Any, scope: Scope) -> list[Value]:
+        def body(item: Value) -> Value:
             self._assign(clause.target, item, inner := Scope(scope.function, scope))
             return self._element(node.elt, inner)
 
@@ -418,64 +448,71 @@ class Syntax(abc.ABC):
         iterable, function, args = self._iterable(clause.iter, scope)
         assigns = any(type(x) is ast.NamedExpr for x in ast.walk(node.elt))
         if not (others or clause.ifs or assigns) and (
-            made := self.batched(function, args, body, scope)
+            result := self.batched(function, args, body, scope)
         ):
-            return made
+            return result
         return list(self._generated(node, lambda x: self.visit(node.elt, x), scope, iterable))
 
-    def _SetComp(self, node: Any, scope: Scope) -> set[Any]:
+    def _SetComp(self, node: Any, scope: Scope) -> set[Value]:
         return set(self._GeneratorExp(node, scope))
 
-    def _DictComp(self, node: ast.DictComp, scope: Scope) -> dict[Any, Any]:
+    def _DictComp(self, node: ast.DictComp, scope: Scope) -> dict[Value, Value]:
         pair = [node.key, node.value]
-        return dict(self._generated(node, lambda inner: self._values(pair, inner), scope))
+        pairs: Any = self._generated(node, lambda inner: self._values(pair, inner), scope)
+        return dict(pairs)
 
     def _Lambda(self, node: ast.Lambda, scope: Scope) -> Closure:
         return self._closure(node, scope)
 
     def _JoinedStr(self, node: ast.JoinedStr, scope: Scope) -> str:
-        return "".join(self._values(node.values, scope))
+        return "".join(map(str, self._values(node.values, scope)))
 
     def _FormattedValue(self, node: ast.FormattedValue, scope: Scope) -> str:
-        require(is_known(value := self.visit(node.value, scope)), "formats an array or an object")
+        require(
+            is_concrete(value := self.visit(node.value, scope)), "formats an array or an object"
+        )
         convert: Any = {ord("s"): str, ord("r"): repr, ord("a"): ascii}.get(
             node.conversion, lambda x: x
         )
         return format(
-            convert(known(value)), self.visit(node.format_spec, scope) if node.format_spec else ""
+            convert(concrete(value)),
+            str(self.visit(node.format_spec, scope)) if node.format_spec else "",
         )
 
-    def _UnaryOp(self, node: ast.UnaryOp, scope: Scope) -> Any:
+    def _UnaryOp(self, node: ast.UnaryOp, scope: Scope) -> Value:
         value = self.visit(node.operand, scope)
         is_not = isinstance(node.op, ast.Not)
-        return not self.truth(value) if is_not else self.operate(type(node.op).__name__, value)
+        return not self.truth(value) if is_not else self.operate(BY_SYNTAX[type(node.op)], value)
 
-    def _BinOp(self, node: ast.BinOp, scope: Scope) -> Any:
-        return self.operate(type(node.op).__name__, *self._values([node.left, node.right], scope))
+    def _BinOp(self, node: ast.BinOp, scope: Scope) -> Value:
+        return self.operate(BY_SYNTAX[type(node.op)], *self._values([node.left, node.right], scope))
 
-    def _BoolOp(self, node: ast.BoolOp, scope: Scope) -> Any:
+    def _BoolOp(self, node: ast.BoolOp, scope: Scope) -> Value:
         for operand in node.values[:-1]:
             if self.truth(value := self.visit(operand, scope)) == isinstance(node.op, ast.Or):
                 return value
         return self.visit(node.values[-1], scope)
 
-    def _Compare(self, node: ast.Compare, scope: Scope) -> Any:
-        left, made = self.visit(node.left, scope), True
+    def _Compare(self, node: ast.Compare, scope: Scope) -> Value:
+        left = self.visit(node.left, scope)
+        result: Value = True
         for op, operand in zip(node.ops, node.comparators, strict=True):
-            if not self.truth(made):
+            if not self.truth(result):
                 break
-            made = self.operate(type(op).__name__, left, left := self.visit(operand, scope))
-        return made
+            result = self.operate(BY_SYNTAX[type(op)], left, left := self.visit(operand, scope))
+        return result
 
-    def _IfExp(self, node: ast.IfExp, scope: Scope) -> Any:
+    def _IfExp(self, node: ast.IfExp, scope: Scope) -> Value:
         return self.visit(
             node.body if self.truth(self.visit(node.test, scope)) else node.orelse, scope
         )
 
-    def _Call(self, node: ast.Call, scope: Scope) -> Any:
+    def _Call(self, node: ast.Call, scope: Scope) -> Value:
         function, args = self.visit(node.func, scope), self._values(node.args, scope)
         keywords: dict[str, Any] = {}
         for one in node.keywords:
-            value = self.visit(one.value, scope)
-            keywords = dict(**keywords, **({one.arg: value} if one.arg else value))
+            if one.arg is None:
+                keywords = dict(**keywords, **self._mapping(one.value, scope))
+            else:
+                keywords = dict(**keywords, **{one.arg: self.visit(one.value, scope)})
         return self.call(function, args, keywords)

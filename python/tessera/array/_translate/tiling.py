@@ -23,7 +23,7 @@ from tessera.array._translate.lowering import (
     NotMergeable,
     Program,
     broadcast,
-    lowered,
+    lower,
     regridded,
 )
 from tessera.array._translate.nodes import Node, Shape
@@ -200,7 +200,7 @@ class Tiling:
         indices = list(itertools.islice(itertools.product(*kinds), SHAPES_MAX + 1))
         require(len(indices) <= SHAPES_MAX, f"receives chunks of more than {SHAPES_MAX} shapes")
         inputs, results = marked(self._input_axes), marked(self._result_axes)
-        return [lowered(self._trace(self._shapes(index)), inputs, results) for index in indices]
+        return [lower(self._trace(self._shapes(index)), inputs, results) for index in indices]
 
     def _input(self, number: int, x: Any, box: Box, split: list[int]) -> Any:
         """Return the part of an input that a box reads, with the split axes in front."""
@@ -278,14 +278,14 @@ class Tiling:
             if axis is not None
         }
         inputs = [self._input(number, x, box, split) for number, x in enumerate(arrays)]
-        made = program.run(Loop(inputs, len(split), chunks))
-        return [self._result(number, x, box, split) for number, x in enumerate(made)]
+        result = program.run(Loop(inputs, len(split), chunks))
+        return [self._result(number, x, box, split) for number, x in enumerate(result)]
 
     def try_first_chunk(self) -> None:
-        """Decline early, before any array is made, if the function cannot be followed."""
+        """Decline early, before any array is made, if the function cannot be traced."""
         self._trace(self._shapes([0] * len(self._counts)))
 
     def results(self, arrays: Sequence[Any]) -> list[Any]:
         """Return the results for arrays with the chunks of the inputs."""
-        made = self._built(arrays, tuple(map(range, self._counts)))
-        return [x.rechunk(chunks) for x, chunks in zip(made, self._results, strict=True)]
+        result = self._built(arrays, tuple(map(range, self._counts)))
+        return [x.rechunk(chunks) for x, chunks in zip(result, self._results, strict=True)]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows the call of a user's function for one shape of chunks, as a task would make it."""
+"""Traces the call of a user's function for one shape of chunks, as a task would make it."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from tessera.array._translate import nodes
 from tessera.array._translate.arithmetic import BOOL, cast, checked, combined, mapped
 from tessera.array._translate.callables import Bound
 from tessera.array._translate.calls import BLOCK, UserCall
-from tessera.array._translate.cropping import cropped
-from tessera.array._translate.declined import Widened, require
+from tessera.array._translate.cropping import crop
+from tessera.array._translate.declined import Declined, Widened, require
+from tessera.array._translate.environment import Environment
 from tessera.array._translate.interpreter import Interpreter
 from tessera.array._translate.nodes import Node, Shape
-from tessera.array._translate.outside import Outside
-from tessera.array._translate.rows.looping import VECTORIZED
+from tessera.array._translate.rules.looping import VECTORIZED
 from tessera.array._translate.tiling import Shapes
-from tessera.array._translate.values import Chunk, Unknown, node_of
+from tessera.array._translate.values import Tracer, Unknown, Value, node_of, without_names
 
 EXACT_INTEGER_MAX = 2**53
 KEPT_BYTES_MAX = 2**21  # of the constants in a translation that is kept for later computes
@@ -32,7 +32,7 @@ KEPT_BYTES_MAX = 2**21  # of the constants in a translation that is kept for lat
 
 def _nested(x: Node, borders: Sequence[tuple[int, list[int]]]) -> Any:
     if not borders:
-        return Chunk(x)
+        return Tracer(x)
     (axis, cuts), rest = borders[0], borders[1:]
     ends = [0, *cuts, x.shape[axis]]
     return [_nested(nodes.part(x, axis, a, b - a), rest) for a, b in itertools.pairwise(ends)]
@@ -57,29 +57,29 @@ def _has_block(value: Any) -> bool:
     return value is BLOCK or (type(value) in (list, tuple) and any(map(_has_block, value)))
 
 
-def _filled(value: Any, blocks: Sequence[Any], outside: Outside) -> Any:
+def _filled(value: Any, blocks: Sequence[Any], environment: Environment) -> Any:
     if not _has_block(value):
-        return outside.value(value)
+        return environment.value(value)
     if type(value) is dict:
-        return {key: _filled(item, blocks, outside) for key, item in value.items()}
+        return {key: _filled(item, blocks, environment) for key, item in value.items()}
     if value[0] is BLOCK:
         return blocks[value[1]]
-    return type(value)(_filled(item, blocks, outside) for item in value)
+    return type(value)(_filled(item, blocks, environment) for item in value)
 
 
 def _rounded(node: Node, dtype: np.dtype[Any]) -> Node:
-    made = cast(node, dtype)
+    result = cast(node, dtype)
     fits = combined(
         "logical_or",
-        mapped("isfinite", [made], BOOL),
+        mapped("isfinite", [result], BOOL),
         mapped("logical_not", [mapped("isfinite", [node], BOOL)]),
     )
     return checked(
-        made, fits, f"a function returned {node.dtype} that does not fit the declared {dtype}"
+        result, fits, f"a function returned {node.dtype} that does not fit the declared {dtype}"
     )
 
 
-def _declared(value: Any, shape: Shape, dtype: np.dtype[Any]) -> Node:
+def _declared(value: Value, shape: Shape, dtype: np.dtype[Any]) -> Node:
     """Convert a result as a task does, if that cannot fail. A dtype that a compute widens is kept."""
     require(value is not None, "returns None")
     node = node_of(value)
@@ -100,61 +100,70 @@ def _declared(value: Any, shape: Shape, dtype: np.dtype[Any]) -> Node:
 
 
 def _in_shape(node: Node, shape: Shape) -> Node:
-    fits = nodes.unit_rules(node.shape, shape) is not None
+    fits = nodes.unit_maps(node.shape, shape) is not None
     require(fits, f"returns the shape {node.shape} where {shape} is declared")
     return nodes.reshaped(node, shape)
 
 
-def _called(python: Interpreter, function: Any, args: Sequence[Any], keywords: Any) -> Any:
+def _called(interpreter: Interpreter, function: Any, args: Sequence[Any], keywords: Any) -> Any:
     """Call a function, which may be inside the wrappers of `apply_gufunc`."""
-    wrapper, value = function.func if type(function) is partial else None, python.outside.value
+    wrapper, value = (
+        function.func if type(function) is partial else None,
+        interpreter.environment.value,
+    )
     if wrapper is _with_constants:
         (inner, constants), given = function.args, list(args)
         for at, x in constants:
-            given.insert(at, value(np.array(None)) if x is None else Chunk(nodes.constant(x)))
-        return _called(python, inner, given, keywords)
-    inner = Bound(VECTORIZED, *value(function.args)) if wrapper is _vectorized else value(function)
-    return python.call(inner, args, keywords)
+            given.insert(at, value(np.array(None)) if x is None else Tracer(nodes.constant(x)))
+        return _called(interpreter, inner, given, keywords)
+    inner = (
+        Bound(VECTORIZED, *map(value, function.args)) if wrapper is _vectorized else value(function)
+    )
+    return interpreter.call(inner, args, keywords)
 
 
-def traced(
-    call: UserCall, dtypes: Sequence[Any], results: Sequence[Any], outside: Outside, shapes: Shapes
+def trace_call(
+    call: UserCall,
+    dtypes: Sequence[Any],
+    results: Sequence[Any],
+    environment: Environment,
+    shapes: Shapes,
 ) -> list[Node]:
     """Return the results of a call for inputs and results with these dtypes and shapes."""
     pairs = enumerate(zip(shapes.inputs, dtypes, strict=True))
     inputs = [nodes.placeholder(number, shape, dtype) for number, (shape, dtype) in pairs]
     margins = shapes.margins or [(0, 0)] * len(shapes.results[0])
     whole = [tuple(n + sum(sides) for n, sides in zip(shapes.results[0], margins, strict=True))]
-    python = Interpreter(outside)
+    interpreter = Interpreter(environment)
 
     def run() -> list[Node]:
-        args, keywords = _filled([call.args, call.keywords], _blocks(call, inputs), outside)
-        told = {name: Unknown(name) for name in call.told}
-        made = _called(python, call.function, args, keywords | told)
+        args, keywords = _filled([call.args, call.keywords], _blocks(call, inputs), environment)
+        chunk_keywords = {name: Unknown(name) for name in call.chunk_keywords}
+        result = _called(interpreter, call.function, args, keywords | chunk_keywords)
         require(
-            call.ndim is None or node_of(made).ndim == call.ndim, "returns the wrong number of axes"
+            call.ndim is None or node_of(result).ndim == call.ndim,
+            "returns the wrong number of axes",
         )
-        parts = [made] if len(results) == 1 else made
-        require(
-            type(parts) in (list, tuple) and len(parts) == len(results),
-            "returns the wrong number of results",
-        )
+        parts = [result] if len(results) == 1 else without_names(result)
+        if not isinstance(parts, (list, tuple)) or len(parts) != len(results):
+            raise Declined("returns the wrong number of results")
         return list(map(_declared, parts, [*whole, *shapes.results[1:]], results))
 
-    made = python.explored(run)
-    for number, (node, dtype) in enumerate(zip(made, results, strict=True)):
+    result = interpreter.trace_branches(run)
+    for number, (node, dtype) in enumerate(zip(result, results, strict=True)):
         if node.dtype != dtype:
             raise Widened(number, node.dtype, dtype)
-    rules = [(axis, before, 1) for axis, (before, _) in enumerate(margins)]
-    made[0] = nodes.view(made[0], rules, shapes.results[0])
+    axis_maps = [(axis, before, 1) for axis, (before, _) in enumerate(margins)]
+    result[0] = nodes.view(result[0], axis_maps, shapes.results[0])
     token = nodes.checks.set([])
-    made = cropped(made)
+    result = crop(result)
     nodes.checks.reset(token)
-    order = nodes.in_order(made)
+    order = nodes.topological_order(result)
     if sum(x.value.nbytes for x in order if x.kind is nodes.Kind.CONSTANT) > KEPT_BYTES_MAX:
-        outside.guards.are_complete = False
+        environment.guards.are_complete = False
     checks = {x for x in order if getattr(x.detail, "is_check", False)}
     require(
-        len(checks) >= len(set(python.checks)), "may raise an exception in a value that it drops"
+        len(checks) >= len(set(interpreter.checks)),
+        "may raise an exception in a value that it drops",
     )
-    return made
+    return result

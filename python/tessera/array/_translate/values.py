@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The values of the interpreter.
 
-Numbers, strings, dtypes and containers stand for themselves. A `Chunk` stands for a NumPy array,
+Numbers, strings, dtypes and containers stand for themselves. A `Tracer` stands for a NumPy array,
 and an `Opaque` for any other object. Both decline all of Python's operators, so that the built-in
 functions which the interpreter calls on containers can never run the user's code.
 """
@@ -11,16 +11,17 @@ from __future__ import annotations
 import copy
 import enum
 import operator
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from types import EllipsisType, NoneType
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn, TypeAlias
 
 import numpy as np
+from numpy.typing import DTypeLike
 
 from tessera.array._translate import nodes
 from tessera.array._translate.arithmetic import cast, combined, where
 from tessera.array._translate.declined import Declined, require
-from tessera.array._translate.nodes import Node, Rule, Shape
+from tessera.array._translate.nodes import AxisMap, Node, Shape
 
 NUMBERS = (bool, int, float, complex)
 NUMPY_SCALARS = frozenset(np.dtype(char).type for char in f"{nodes.DTYPES}e")
@@ -28,7 +29,7 @@ SCALARS = frozenset({*NUMBERS, *NUMPY_SCALARS, NoneType, EllipsisType, str, byte
 CONTAINERS = (tuple, list, set, frozenset)
 
 
-class Sealed:
+class Symbolic:
     """A value of the interpreter that Python itself must not use."""
 
     __slots__ = ()
@@ -44,7 +45,14 @@ class Sealed:
         __array__ = __getitem__ = __ne__ = __repr__ = _decline
 
 
-class Opaque(Sealed):
+Scalar: TypeAlias = "complex | str | bytes | range | EllipsisType | np.generic | None"
+Container: TypeAlias = (
+    "Sequence[Value] | Set[Value] | Mapping[Any, Value] | Iterator[Value] | slice"
+)
+Value: TypeAlias = "Symbolic | Scalar | Container | np.dtype[Any] | type"
+
+
+class Opaque(Symbolic):
     """An object that only the interpreter looks into, such as a module or a function.
 
     `on_identity` is called with the object when a result depends on which object it is.
@@ -75,7 +83,7 @@ class Opaque(Sealed):
         return not self == other
 
 
-class Unknown(Sealed):
+class Unknown(Symbolic):
     """A value that cannot be used, such as an argument that differs from chunk to chunk."""
 
     __slots__ = ("name",)
@@ -85,6 +93,27 @@ class Unknown(Sealed):
 
     def description(self) -> str:
         return self.name
+
+
+class Record(Symbolic):
+    """A named tuple that a rule returns. Some of its `fields` may not be among its `items`."""
+
+    __slots__ = ("fields", "items")
+
+    def __init__(self, items: Sequence[Value], **fields: Value) -> None:
+        self.items, self.fields = tuple(items), fields
+
+    def description(self) -> str:
+        return "a named tuple of results"
+
+    def field(self, name: str) -> Value:
+        require(name in self.fields, f"uses the attribute {name} of {self.description()}")
+        return self.fields[name]
+
+
+def without_names(value: Value) -> Value:
+    """Return the plain tuple of a record, and any other value as it is."""
+    return value.items if type(value) is Record else value
 
 
 class Storage:
@@ -103,40 +132,42 @@ class Storage:
 
     def read(self) -> Node:
         if self.node is None:
-            raise Declined("reads an array after a write to another that may share its memory")
+            raise Declined(
+                "reads an array after a write to another that may share its memory; copy one"
+            )
         return self.node
 
     def write(self, node: Node) -> None:
         is_own = all(one.is_own for one in self.relatives)
-        require(is_own, "writes to an array that it did not create")
+        require(is_own, "writes to an array that it did not create; write to a copy")
         for one in self.relatives:
             one.node = None
         self.node = node
 
 
 class Form(enum.Enum):
-    """The type of object that a `Chunk` stands for."""
+    """The type of object that a `Tracer` stands for."""
 
     ARRAY = enum.auto()
     SCALAR = enum.auto()  # of NumPy
     NUMBER = enum.auto()  # of Python, which takes the dtype of what it meets
 
 
-class Chunk(Sealed):
+class Tracer(Symbolic):
     """A view of a storage.
 
     If it has a `mask`, it stands for the vector of the elements where that is true, whose length is
-    unknown. Such a *selection* declines to give its shape or its elements, so a row cannot lose
+    unknown. Such a *selection* declines to give its shape or its elements, so a rule cannot lose
     the mask. It can be read only through `each`, which keeps the mask, and `filled`, which applies it.
     """
 
-    __slots__ = ("_mask", "_shape", "form", "is_writable", "rules", "storage")
+    __slots__ = ("_mask", "_shape", "axis_maps", "form", "is_writable", "storage")
 
     def __init__(self, node: Node, form: Form = Form.ARRAY, mask: Node | None = None) -> None:
         self.storage, self.form, self._mask = Storage(node), form, mask
-        self._shape, self.rules, self.is_writable = node.shape, None, form is Form.ARRAY
+        self._shape, self.axis_maps, self.is_writable = node.shape, None, form is Form.ARRAY
 
-    rules: tuple[Rule, ...] | None
+    axis_maps: tuple[AxisMap, ...] | None
 
     def description(self) -> str:
         return (
@@ -144,39 +175,42 @@ class Chunk(Sealed):
         )
 
     def __index__(self) -> int:
-        return operator.index(known(self))
+        return operator.index(concrete(self))
 
     @property
     def mask(self) -> Node | None:
         return self._mask
 
-    def _with_mask(self, mask: Node | None) -> Chunk:
-        made = copy.copy(self)
-        made._mask = mask
-        return made
+    def _with_mask(self, mask: Node | None) -> Tracer:
+        result = copy.copy(self)
+        result._mask = mask
+        return result
 
     def _check_whole(self) -> None:
-        require(self._mask is None, "needs the length of an array that a mask has selected")
+        require(
+            self._mask is None,
+            "needs the length of an array that a mask has selected; keep the shape with numpy.where",
+        )
 
     def filled(self, fill: Any) -> Node:
         """Return the elements in their places, with a number or a node where the mask is false."""
         node = self._with_mask(None).elements
         return node if self._mask is None else where(self._mask, node, fill)
 
-    def selected(self, condition: Chunk) -> Chunk:
+    def selected(self, condition: Tracer) -> Tracer:
         """Return the elements where an array of booleans with the same shape and mask is true."""
         require(condition.mask is self._mask, "indexes an array that a mask has selected")
         node, mask = (x._with_mask(None).elements for x in (self, condition))
         if self._mask is not None:
             mask = combined("logical_and", self._mask, mask)
-        return Chunk(node, mask=mask)
+        return Tracer(node, mask=mask)
 
     @property
     def elements(self) -> Node:
         self._check_whole()
         node = self.storage.read()
         self.storage.reads += 1
-        return node if self.rules is None else nodes.view(node, self.rules, self._shape)
+        return node if self.axis_maps is None else nodes.view(node, self.axis_maps, self._shape)
 
     @property
     def shape(self) -> Shape:
@@ -191,151 +225,151 @@ class Chunk(Sealed):
     def dtype(self) -> np.dtype[Any]:
         return self.storage.read().dtype
 
-    def view(self, rules: Sequence[Rule], shape: Shape) -> Chunk:
+    def view(self, axis_maps: Sequence[AxisMap], shape: Shape) -> Tracer:
         """Return an array that shares this one's memory."""
         self._check_whole()
-        made = Chunk(self.storage.read())
-        made.rules = nodes.composed(self.rules or nodes.identity(len(self.shape)), rules)
-        made._shape = shape
+        result = Tracer(self.storage.read())
+        result.axis_maps = nodes.composed(
+            self.axis_maps or nodes.identity(len(self.shape)), axis_maps
+        )
+        result._shape = shape
         if self.form is Form.ARRAY:
-            made.storage, made.is_writable = self.storage, self.is_writable
-        return made
+            result.storage, result.is_writable = self.storage, self.is_writable
+        return result
 
-    def relative(self, node: Node) -> Chunk:
+    def relative(self, node: Node) -> Tracer:
         """Return an array that may or may not share this one's memory."""
-        made = Chunk(node)
+        result = Tracer(node)
         if self.form is Form.ARRAY:
-            made.is_writable, made.storage.relatives = self.is_writable, self.storage.relatives
-            self.storage.relatives.append(made.storage)
-        return made
+            result.is_writable, result.storage.relatives = self.is_writable, self.storage.relatives
+            self.storage.relatives.append(result.storage)
+        return result
 
     def write(self, values: Node) -> None:
         """Replace all elements by those of a node with the same shape and dtype."""
         self._check_whole()
         require(self.is_writable, "writes to a read-only array")
-        if self.rules is None:
+        if self.axis_maps is None:
             self.storage.write(values)
             return
-        rules: list[Rule] = [(None, 0, 1)] * values.ndim
+        axis_maps: list[AxisMap] = [(None, 0, 1)] * values.ndim
         places, shape = [], []
-        for own, (axis, start, step) in enumerate(self.rules):
+        for own, (axis, start, step) in enumerate(self.axis_maps):
             length = 1 if axis is None else self._shape[axis]
             if axis is not None:
-                rules[axis] = (own, 0, 1) if step > 0 else (own, length - 1, -1)
+                axis_maps[axis] = (own, 0, 1) if step > 0 else (own, length - 1, -1)
             places.append((min(start, start + step * (length - 1)), abs(step) if length > 1 else 1))
             shape.append(length)
         if values.size > 0:
-            part = nodes.view(values, rules, tuple(shape))
+            part = nodes.view(values, axis_maps, tuple(shape))
             self.storage.write(nodes.pasted(self.storage.read(), part, places))
 
 
-class Flags(Sealed):
+class Flags(Symbolic):
     """The flags of an array. They are unknown, so a function may test them only to no effect."""
 
     __slots__ = ("node",)
 
-    def __init__(self, x: Chunk) -> None:
-        # Arrays with known elements share their flags, which saves following each combination.
-        self.node = None if is_known(x) else x.filled(0)
+    def __init__(self, x: Tracer) -> None:
+        # Arrays with known elements share their flags, which saves tracing each combination.
+        self.node = None if is_concrete(x) else x.filled(0)
 
     def description(self) -> str:
         return "the flags of an array"
 
-    def flag(self, name: str) -> Chunk:
+    def flag(self, name: str) -> Tracer:
         """Return one of them."""
         require(isinstance(getattr(np.empty(0).flags, name), bool), "reads the flags of an array")
-        return Chunk(nodes.placeholder((name, self.node), (), np.dtype(bool)), Form.NUMBER)
+        return Tracer(nodes.placeholder((name, self.node), (), np.dtype(bool)), Form.NUMBER)
 
 
-def result(node: Node) -> Chunk:
+def array_or_scalar(node: Node) -> Tracer:
     """Return what NumPy returns for a new array: a scalar, if it has no axes."""
-    return Chunk(node, Form.ARRAY if node.ndim else Form.SCALAR)
+    return Tracer(node, Form.ARRAY if node.ndim else Form.SCALAR)
 
 
 def node_of(value: Any) -> Node:
     """Return the elements of what `numpy.asarray` would make of a value."""
-    if type(value) is Chunk:
+    if type(value) is Tracer:
         return value.elements
-    if type(value) in (list, tuple) and not is_known(value):
+    value = without_names(value)
+    if type(value) in (list, tuple) and not is_concrete(value):
         parts = list(map(node_of, value))
         require(len({x.shape for x in parts}) == 1, "makes an array of parts that do not match")
         dtype = np.result_type(*(x.dtype for x in parts))
         return nodes.concatenated(
             [nodes.broadcast(cast(x, dtype), (1, *x.shape)) for x in parts], 0
         )
-    return nodes.constant(np.array(known(value)))
+    return nodes.constant(np.array(concrete(value)))
 
 
-def mask_of(values: Sequence[Any]) -> Node | None:
+def mask_of(values: Sequence[Value]) -> Node | None:
     """Return the mask that has selected some of the operands. The others must be single numbers."""
-    masks = {x.mask for x in values if type(x) is Chunk and x.mask is not None}
+    masks = {x.mask for x in values if type(x) is Tracer and x.mask is not None}
     if not masks:
         return None
-    others = (x for x in values if x is not None and (type(x) is not Chunk or x.mask is None))
+    others = (x for x in values if x is not None and (type(x) is not Tracer or x.mask is None))
     fits = len(masks) == 1 and all(node_of(x).ndim == 0 for x in others)
     require(fits, "combines an array that a mask has selected with another array")
     return masks.pop()
 
 
-def each(function: Callable[..., Chunk], *operands: Any) -> Chunk:
+def each(function: Callable[..., Tracer], *operands: Value) -> Tracer:
     """Apply an element-wise function to operands that may be selections, and keep their mask.
 
     The function receives whole arrays. It may write to them, or return one of them.
     """
     if (mask := mask_of(operands)) is None:
         return function(*operands)
-    whole = [x._with_mask(None) if type(x) is Chunk else x for x in operands]
-    made = function(*whole)
-    require(made.shape == mask.shape, "changes the shape of an array that a mask has selected")
-    same = (x for x, given in zip(operands, whole, strict=True) if given is made)
-    return next(same, made._with_mask(mask))
+    whole = [x._with_mask(None) if type(x) is Tracer else x for x in operands]
+    result = function(*whole)
+    require(result.shape == mask.shape, "changes the shape of an array that a mask has selected")
+    pairs = zip(operands, whole, strict=True)
+    same = (x for x, given in pairs if given is result and type(x) is Tracer)
+    return next(same, result._with_mask(mask))
 
 
-def converted(value: Any, dtype: Any) -> Chunk:
+def converted(value: Value, dtype: DTypeLike | None) -> Tracer:
     """Return a copy of an array or a selection in another dtype."""
-    return each(lambda x: Chunk(cast(node_of(x), dtype)), value)
+    return each(lambda x: Tracer(cast(node_of(x), dtype)), value)
 
 
-def is_known(value: Any, size_max: float = np.inf) -> bool:
+def is_concrete(value: Any, size_max: float = np.inf) -> bool:
     """Whether a value is plain data whose elements are known.
 
     It must also have no array with more than `size_max` elements that only repeats some of them.
     """
     kind = type(value)
-    if kind is Chunk:
+    if kind is Tracer:
         if value.mask is not None or (node := value.elements).value is None:
             return False
         return bool(node.size <= size_max or all(s.size >= node.size for s in node.operands))
     if kind in CONTAINERS or kind is dict:
-        return all(is_known(x, size_max) for x in (value.items() if kind is dict else value))
+        return all(is_concrete(x, size_max) for x in (value.items() if kind is dict else value))
     if kind is slice:
-        return is_known((value.start, value.stop, value.step))
-    return not isinstance(value, Sealed) and (
+        return is_concrete((value.start, value.stop, value.step))
+    return not isinstance(value, Symbolic) and (
         kind in SCALARS or isinstance(value, (np.dtype, type))
     )
 
 
-def known(value: Any) -> Any:
+def concrete(value: Any) -> Any:
     """Return the object that a value stands for, with read-only arrays, or decline."""
     kind = type(value)
-    if kind is Chunk:
+    if kind is Tracer:
         array = node_of(value).value
         require(array is not None, "needs a number that depends on the elements of a chunk")
         array = array.view()
         array.flags.writeable = False
-        return (
-            array
-            if value.form is Form.ARRAY
-            else array[()]
-            if value.form is Form.SCALAR
-            else array.item()
-        )
+        if value.form is Form.ARRAY:
+            return array
+        return array[()] if value.form is Form.SCALAR else array.item()
     if kind in CONTAINERS:
-        return kind(map(known, value))
+        return kind(map(concrete, value))
     if kind is dict:
-        return dict(map(known, value.items()))
+        return dict(map(concrete, value.items()))
     if kind is slice:
-        return slice(*known((value.start, value.stop, value.step)))
-    if isinstance(value, Sealed):
+        return slice(*concrete((value.start, value.stop, value.step)))
+    if isinstance(value, Symbolic):
         value._decline()
     return value

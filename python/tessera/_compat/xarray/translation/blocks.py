@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The blocks that one attempt follows at once, and their elements as arrays of the interpreter."""
+"""The blocks that one attempt traces at once, and their elements as arrays of the interpreter."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ import xarray
 import tessera.array as da
 from tessera._graph.collections import with_arrays_changed
 from tessera.array._translate import nodes
-from tessera.array._translate.cropping import cropped
+from tessera.array._translate.cropping import crop
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node
 from tessera.array._translate.tiling import Input, Tiling, spans_of
-from tessera.array._translate.values import Chunk, node_of
+from tessera.array._translate.values import Tracer, node_of
 
 SAMPLE_SIZE_MAX = 2**24
 
@@ -63,7 +63,7 @@ class Blocks:
             raise Uneven(dim)
         return int(first)
 
-    def elements(self, variable: Any) -> Chunk:
+    def elements(self, variable: Any) -> Tracer:
         """Return the NumPy array that one block of a variable has. It cannot be written to."""
         dtype, own = variable.dtype, variable.dims
         is_number = isinstance(dtype, np.dtype) and dtype.char in nodes.DTYPES and dtype.isnative
@@ -73,12 +73,12 @@ class Blocks:
             dims = [*(dim for dim in own if dim not in self.order), *self.order]
             wide = nodes.placeholder(len(self._arrays), tuple(sizes.get(d, 1) for d in dims), dtype)
             self._arrays.append((variable, dims))
-            rules = [(own.index(dim) if dim in own else None, 0, 1) for dim in dims]
-            made = Chunk(nodes.view(wide, rules, tuple(sizes.values())))
+            axis_maps = [(own.index(dim) if dim in own else None, 0, 1) for dim in dims]
+            result = Tracer(nodes.view(wide, axis_maps, tuple(sizes.values())))
         else:
-            made = Chunk(nodes.constant(np.array(variable.values)))
-        made.storage.is_own = False
-        return made
+            result = Tracer(nodes.constant(np.array(variable.values)))
+        result.storage.is_own = False
+        return result
 
     def _chunks(self, sizes: Mapping[Hashable, int]) -> tuple[tuple[int, ...], ...]:
         return tuple(self.chunked.get(dim, (size,)) for dim, size in sizes.items())
@@ -91,11 +91,11 @@ class Blocks:
             arrays.append(da.asarray(wide.data).rechunk([chunks.get(d, (1,)) for d in order]))
         loop = self._chunks(dict.fromkeys(self.order, 1))  # in case no input has all its axes
         arrays.append(da.zeros(tuple(map(sum, loop)), chunks=loop))
-        chunks_made = self._chunks(dict(zip(dims, node.shape, strict=True)))
-        tiling = Tiling(list(map(input_of, arrays)), [chunks_made], (), lambda _: cropped([node]))
+        result_chunks = self._chunks(dict(zip(dims, node.shape, strict=True)))
+        tiling = Tiling(list(map(input_of, arrays)), [result_chunks], (), lambda _: crop([node]))
         return tiling.results(arrays)[0]
 
-    def data(self, chunk: Chunk, dims: Any) -> Any:
+    def data(self, chunk: Tracer, dims: Any) -> Any:
         """Return the data of a variable in which each block has the elements of `chunk`."""
         node, dims = node_of(chunk), [dims] if type(dims) is str else list(dims)
         sizes = dict(zip(dims, node.shape, strict=True))

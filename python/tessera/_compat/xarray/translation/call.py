@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Turns the call that xarray's `map_blocks` makes for each block into expressions.
 
-The function is followed twice: on lazy objects, which gives the expressions, and on a sample in
+The function is traced twice: on lazy objects, which gives the expressions, and on a sample in
 memory. All objects along the way must have the same dimensions and dtypes both times.
 """
 
@@ -28,23 +28,23 @@ from tessera._util import policy
 from tessera.array._base.dtypes import is_wider
 from tessera.array._translate.calls import BLOCK, UserCall
 from tessera.array._translate.declined import Declined, Widened, require
-from tessera.array._translate.outside import Outside
+from tessera.array._translate.environment import Environment
 from tessera.array._translate.tiling import Tiling
-from tessera.array._translate.tracing import traced
+from tessera.array._translate.tracing import trace_call
 
 RUNS_MAX = 4  # of blocks with equal sizes along a dimension
 
 Box = Mapping[Hashable, range]  # the numbers of some blocks along each dimension
 
 
-def _converted(x: Any, number: int, dtype: Any, outside: Outside) -> Any:
+def _converted(x: Any, number: int, dtype: Any, environment: Environment) -> Any:
     """Give a result the dtype of the template, as a task would."""
     if x.dtype == dtype:
         return x
     if policy.widens_dtypes and is_wider(x, dtype):
         raise Widened(number, x.dtype, dtype)
     call = UserCall(np.asarray, ((BLOCK, 0),), {}, (), None, {}, None)
-    trace = functools.partial(traced, call, [x.dtype], [dtype], outside)
+    trace = functools.partial(trace_call, call, [x.dtype], [dtype], environment)
     return Tiling([input_of(x)], [x.chunks], (), trace).results([x])[0]
 
 
@@ -66,7 +66,7 @@ class Call:
             found += [one._data for k, one in x.rest.variables.items() if k not in x.rest.xindexes]
         return found
 
-    def _followed(self, inputs: Sequence[Any], box: Box, outside: Outside) -> list[Any]:
+    def _trace_box(self, inputs: Sequence[Any], box: Box, environment: Environment) -> list[Any]:
         """Return the variables of the result for a box of blocks."""
         chunks = {dim: sizes[box[dim].start : box[dim].stop] for dim, sizes in self._chunks.items()}
         places = {
@@ -77,52 +77,56 @@ class Call:
         args = [
             x.isel(places, missing_dims="ignore") if isinstance(x, LABELLED) else x for x in inputs
         ]
-        lazy = Labelled(outside, blocks := Blocks(chunks))
-        made = lazy.result(self._function, args, self._keywords)
-        eager = Labelled(outside, Sample(blocks))
-        eager.result(self._function, args, self._keywords)
+        lazy = Labelled(environment, blocks := Blocks(chunks))
+        result = lazy.trace(self._function, args, self._keywords)
+        eager = Labelled(environment, Sample(blocks))
+        eager.trace(self._function, args, self._keywords)
         require(lazy.forms == eager.forms, "would have other dtypes with lazy arrays")
         try:
-            parts = self._expected.joined(places).data(made, dict.fromkeys(places, 1))
+            parts = self._expected.joined(places).data(result, dict.fromkeys(places, 1))
         except ValueError:
             raise Declined("returns an object that differs from the template") from None
         pairs = zip(self._expected.lazy.values(), parts, strict=True)
         return [xarray.Variable(dims, da.asarray(data)) for (dims, _), data in pairs]
 
-    def _variables(self, inputs: Sequence[Any], box: Box, outside: Outside) -> list[Any]:
+    def _variables(self, inputs: Sequence[Any], box: Box, environment: Environment) -> list[Any]:
         """The same, after dividing the box if the function needs blocks of equal sizes."""
         try:
-            return self._followed(inputs, box, outside)
+            return self._trace_box(inputs, box, environment)
         except Uneven as uneven:
             dim = uneven.dim
         runs = [list(run) for _, run in itertools.groupby(box[dim], self._chunks[dim].__getitem__)]
         require(len(runs) <= RUNS_MAX, f"needs the size of {dim!r}, which varies too often")
         boxes = ({**box, dim: range(run[0], run[-1] + 1)} for run in runs)
-        parts = zip(*(self._variables(inputs, one, outside) for one in boxes), strict=True)
+        parts = zip(*(self._variables(inputs, one, environment) for one in boxes), strict=True)
         return [
             xarray.Variable.concat(own, dim) if dim in own[0].dims else own[-1] for own in parts
         ]
 
-    def _results(self, arrays: Sequence[Any], declared: Sequence[Any], outside: Outside) -> Any:
+    def _results(
+        self, arrays: Sequence[Any], declared: Sequence[Any], environment: Environment
+    ) -> Any:
         for dim, sizes in self._chunks.items():
             is_kept = len(sizes) == 1 or self._expected.chunks.get(dim) == sizes
             require(is_kept, f"changes the size of {dim!r}, which has several chunks")
         rest = iter(arrays)
         inputs = [x.around(rest, {}, {}) if isinstance(x, _Labels) else x for x in self._inputs]
         box = {dim: range(len(sizes)) for dim, sizes in self._chunks.items()}
-        variables, made = self._variables(inputs, box, outside), list[Any]()
+        variables, result = self._variables(inputs, box, environment), list[Any]()
         for one, order, (dtype, chunks) in zip(variables, self._orders, declared, strict=True):
             whole = one.set_dims(dict(zip(order, map(sum, chunks), strict=True))).data
-            made.append(_converted(whole.rechunk(chunks), len(made), dtype, outside))
-        return made
+            result.append(_converted(whole.rechunk(chunks), len(result), dtype, environment))
+        return result
 
-    def results(self, arrays: Sequence[Any], declared: Sequence[Any], outside: Outside) -> Any:
+    def results(
+        self, arrays: Sequence[Any], declared: Sequence[Any], environment: Environment
+    ) -> Any:
         """Return expressions of the kernel's inputs with the declared dtypes and chunks."""
         try:
-            made = dry_run(lambda: self._results(arrays, declared, outside))
+            result = dry_run(lambda: self._results(arrays, declared, environment))
         except ComputeNeeded:
             raise Declined("calls a method of xarray that needs the elements") from None
-        lenders = _core.lenders(sessions.current(), tuple(made))
+        lenders = _core.lenders(sessions.current(), tuple(result))
         is_native = not any(isinstance(x, Handle) for x in lenders)
         require(is_native, "calls a method of xarray that runs in Python")
-        return made
+        return result

@@ -21,19 +21,26 @@ import tessera.array as da
 from tessera._compat.xarray.translation import methods
 from tessera._compat.xarray.translation.blocks import Blocks, variables_of
 from tessera._compat.xarray.translation.methods import LABELLED, Kind
-from tessera.array._translate import table
+from tessera.array._translate import registry
 from tessera.array._translate.callables import Bound, Closure, Raised
 from tessera.array._translate.declined import Declined, require
-from tessera.array._translate.interpreter import OPERATORS, Interpreter
-from tessera.array._translate.outside import Outside
-from tessera.array._translate.table import Native, Row
-from tessera.array._translate.values import SCALARS, Chunk, Opaque, Sealed, known
+from tessera.array._translate.environment import Environment
+from tessera.array._translate.interpreter import Interpreter
+from tessera.array._translate.operators import (
+    IDENTITY_TESTS,
+    MEMBERSHIP_TESTS,
+    OUT_OF_PLACE,
+    SUBSCRIPTS,
+    Operator,
+)
+from tessera.array._translate.registry import Intrinsic, Rule
+from tessera.array._translate.values import SCALARS, Opaque, Symbolic, Tracer, concrete
 
 CALLS_MAX = 400
 EAGER_SIZE_MAX = 2**22  # of what xarray computes at once, from coordinates and data in memory
 
 
-class Held(Sealed):
+class Held(Symbolic):
     """A DataArray, a Dataset, or an object such as a GroupBy that xarray has made of `bases`.
 
     The function may change it if it `is_own`. Nothing shares its elements while it `is_fresh`.
@@ -61,7 +68,7 @@ def _is_labelled(value: Any) -> bool:
 
 def _is_variable(value: Any) -> bool:
     """Whether a value is a tuple of dimensions and an array, by which xarray takes a variable."""
-    has_array = type(value) is tuple and len(value) > 1 and type(value[1]) is Chunk
+    has_array = type(value) is tuple and len(value) > 1 and type(value[1]) is Tracer
     return has_array and value[1].ndim > 0 and set(map(type, methods.leaves(value[0]))) == {str}
 
 
@@ -75,24 +82,24 @@ def _check_eager_size(objects: Sequence[Any]) -> None:
     require(fits, "computes with large arrays that are not chunked")
 
 
-def _check_numbers(name: str, operands: Sequence[Any], objects: Sequence[Any], made: Any) -> None:
+def _check_numbers(name: str, operands: Sequence[Any], objects: Sequence[Any], result: Any) -> None:
     """Decline the operations in which lazy arrays differ from NumPy's."""
     given = {one.dtype.kind for x in objects for one in variables_of(x).values()}
-    kinds = {one.dtype.kind for one in variables_of(made).values()}
+    kinds = {one.dtype.kind for one in variables_of(result).values()}
     if name == "astype":
         require("f" not in given or not kinds & set("iu"), "converts floats to integers")
     if name in ("pow", "ipow", "power"):
         is_safe = type(operands[-1]) in SCALARS or not kinds & set("iu")
         require(is_safe, "takes integer powers, which may be negative")
-    for one in variables_of(made).values():
+    for one in variables_of(result).values():
         is_real = one.dtype.kind in "biuf" and one.dtype != np.float16
         require(is_real or one.chunks is None, f"computes with the dtype {one.dtype}")
 
 
-def _is_new(name: str, held: Sequence[Held], made: Any) -> bool:
+def _is_new(name: str, held: Sequence[Held], result: Any) -> bool:
     """Whether the result of a reduction cannot be a view of its operand."""
     x = held[0].target
-    return name != "squeeze" and type(x) is xarray.DataArray and made.ndim < x.ndim
+    return name != "squeeze" and type(x) is xarray.DataArray and result.ndim < x.ndim
 
 
 def _form(obj: Any) -> Any:
@@ -100,32 +107,34 @@ def _form(obj: Any) -> Any:
 
 
 class Labelled(Interpreter):
-    """Follows one call. `forms` gets the dimensions and dtypes of all that xarray has made."""
+    """Traces one call. `forms` gets the dimensions and dtypes of all that xarray has made."""
 
-    def __init__(self, outside: Outside, blocks: Blocks) -> None:
-        super().__init__(outside)
+    def __init__(self, environment: Environment, blocks: Blocks) -> None:
+        super().__init__(environment)
         self.forms: list[Any] = []
         self._blocks = blocks
         self._labels: dict[Hashable, tuple[int, Any]] = {}  # the size and index of chunked dims
 
-    def result(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
+    def trace(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
         """Return the DataArray or Dataset that a function of the user returns."""
-        made = []
+        result = []
 
         def run() -> list[Any]:
             given = [
-                self._argument(x) if isinstance(x, LABELLED) else self.outside.value(x)
+                self._argument(x) if isinstance(x, LABELLED) else self.environment.value(x)
                 for x in args
             ]
-            made.append(
-                self.call(self.outside.value(function), given, self.outside.value(keywords))
+            result.append(
+                self.call(
+                    self.environment.value(function), given, self.environment.keywords(keywords)
+                )
             )
             require(not self._path.taken, "branches on the elements")
             require(not self.checks, "may raise an exception that depends on the elements")
             return []
 
-        self.explored(run)
-        return self._returned(made[0])
+        self.trace_branches(run)
+        return self._returned(result[0])
 
     def _argument(self, obj: Any) -> Held:
         obj = self._blocks.entered(obj)
@@ -144,7 +153,7 @@ class Labelled(Interpreter):
         if type(value) is Held:
             return value
         obj = value.target
-        self.outside.guards.are_complete = False  # its elements may change
+        self.environment.guards.are_complete = False  # its elements may change
         is_loaded = all(one._in_memory for one in variables_of(obj).values())
         require(is_loaded, f"reads a {type(obj).__name__} that is not in memory")
         self._blocks.work_along(self._blocks.chunked.keys() & obj.dims)
@@ -157,7 +166,7 @@ class Labelled(Interpreter):
 
     def _callback(self, function: Any, is_own: bool, /, *args: Any, **keywords: Any) -> Any:
         def value(x: Any) -> Any:
-            return Held(x, is_own=is_own) if isinstance(x, LABELLED) else self.outside.value(x)
+            return Held(x, is_own=is_own) if isinstance(x, LABELLED) else self.environment.value(x)
 
         try:
             named = {name: value(x) for name, x in keywords.items()}
@@ -172,24 +181,24 @@ class Labelled(Interpreter):
             held.append(self._held(value))
             return held[-1].target
         if _is_variable(value):
-            return value[0], self._blocks.data(value[1], value[0]), *known(value[2:])
+            return value[0], self._blocks.data(value[1], value[0]), *concrete(value[2:])
         if kind in (list, tuple):
             return kind(self._real(name, part, held) for part in value)
         if kind is dict:
-            return {known(key): self._real(name, part, held) for key, part in value.items()}
-        if kind in (Closure, Bound, Native, Opaque) and name in methods.CALLING:
+            return {concrete(key): self._real(name, part, held) for key, part in value.items()}
+        if kind in (Closure, Bound, Intrinsic, Opaque) and name in methods.CALLING:
             return functools.partial(self._callback, value, all(x.is_own for x in held))
-        return known(value)
+        return concrete(value)
 
-    def _check_blocks(self, name: str, kind: Kind, objects: Sequence[Any], made: Any) -> None:
+    def _check_blocks(self, name: str, kind: Kind, objects: Sequence[Any], result: Any) -> None:
         """Decline unless the result has the chunked dimensions of the operands, unchanged."""
         chunked = self._blocks.chunked.keys()
-        given, kept = chunked & {dim for x in objects for dim in x.dims}, chunked & made.dims
+        given, kept = chunked & {dim for x in objects for dim in x.dims}, chunked & result.dims
         fits = kept >= given or kind is Kind.SELECTING
         for dim in kept:
             size, index = self._labels[dim]
-            is_same = dim not in made.xindexes or (index and index.equals(made.xindexes[dim]))
-            fits = fits and made.sizes[dim] == size and bool(is_same)
+            is_same = dim not in result.xindexes or (index and index.equals(result.xindexes[dim]))
+            fits = fits and result.sizes[dim] == size and bool(is_same)
         require(fits, f"changes a dimension with several chunks in {name}")
 
     def _called(
@@ -213,25 +222,27 @@ class Labelled(Interpreter):
             if inspect.isfunction(function) or inspect.ismethod(function):
                 along = methods.dims_worked_along(name, kind, function, objects, args, keywords)
                 self._blocks.work_along(along)
-            made = function(*args, **keywords)
+            result = function(*args, **keywords)
         except Exception as error:
             raise Declined(f"gets {type(error).__name__} from {name}") from None
-        if isinstance(made, LABELLED):
-            self._check_blocks(name, kind, objects, made)
-            _check_numbers(name, args, objects, made)
+        if isinstance(result, LABELLED):
+            self._check_blocks(name, kind, objects, result)
+            _check_numbers(name, args, objects, result)
         else:
-            require(methods.is_genuine(type(made)), f"gets a {type(made).__name__} from {name}")
-        self.forms.append(_form(made) if isinstance(made, LABELLED) else type(made))
-        is_fresh = kind is Kind.ARITHMETIC or (kind is Kind.REDUCING and _is_new(name, held, made))
+            require(methods.is_genuine(type(result)), f"gets a {type(result).__name__} from {name}")
+        self.forms.append(_form(result) if isinstance(result, LABELLED) else type(result))
+        is_fresh = kind is Kind.ARITHMETIC or (
+            kind is Kind.REDUCING and _is_new(name, held, result)
+        )
         for one in held:
             one.is_fresh = one.is_fresh and is_fresh
-        return Held(made, objects, is_fresh or all(one.is_own for one in held), is_fresh)
+        return Held(result, objects, is_fresh or all(one.is_own for one in held), is_fresh)
 
     def _with_data(
         self, name: str, function: Any, owner: Held | None, given: dict[str, Any]
     ) -> Held:
         """Call `copy` or `DataArray` with elements that the function has computed with NumPy."""
-        dims = known(given.get("dims")) if owner is None else owner.target.dims
+        dims = concrete(given.get("dims")) if owner is None else owner.target.dims
         require(dims is not None, "makes a DataArray without dims")
         data = self._blocks.data(given.pop("data"), dims)
         call = functools.partial(function, data=data)
@@ -242,7 +253,7 @@ class Labelled(Interpreter):
     ) -> Any:
         if name in ("copy", "DataArray"):
             given = inspect.signature(function).bind(*args, **keywords).arguments
-            if type(given.get("data")) is Chunk:
+            if type(given.get("data")) is Tracer:
                 return self._with_data(name, function, owner, given)
             require(not _is_labelled(given.get("data")), f"passes labelled data to {name}")
         kind = (methods.FUNCTIONS if owner is None else methods.METHODS)[name]
@@ -267,7 +278,7 @@ class Labelled(Interpreter):
             for at in [i for i, part in enumerate(parts) if part is ...][:1]:
                 parts[at : at + 1] = [slice(None)] * (len(dims) + 1 - len(parts))
             pairs = zip(dims[: len(parts)], parts, strict=True)
-            key = {d: x for d, x in pairs if type(x) is not slice or known(x) != slice(None)}
+            key = {d: x for d, x in pairs if type(x) is not slice or concrete(x) != slice(None)}
         return self.call(self.attribute(owner, "isel"), [key], {})
 
     def _assigned(self, owner: Held, name: Any, value: Any) -> None:
@@ -287,18 +298,20 @@ class Labelled(Interpreter):
         obj = owner.target
         is_array = type(obj) is xarray.DataArray
         if name in ("coords", "data_vars") and hasattr(type(obj), name):
-            made = {key: self._selected(owner, key) for key in getattr(obj, name)}
-            self.outside.frozen[id(made)] = made
-            return made
+            result = {key: self._selected(owner, key) for key in getattr(obj, name)}
+            self.environment.frozen[id(result)] = result
+            return result
         if name == "attrs":
             is_plain = owner.is_own and all(type(x) in SCALARS for x in obj.attrs.values())
-            return obj.attrs if is_plain else self.outside.value(dict(obj.attrs))
+            return obj.attrs if is_plain else self.environment.value(dict(obj.attrs))
         if name == "sizes" or (name in ("shape", "size") and is_array):
             sizes = {dim: self._blocks.size(obj, dim) for dim in obj.dims}
             shape = tuple(sizes.values())
-            return self.outside.value(dict(sizes=sizes, shape=shape, size=math.prod(shape))[name])
+            return self.environment.value(
+                dict(sizes=sizes, shape=shape, size=math.prod(shape))[name]
+            )
         if name in ("dims", "dtype", "name", "ndim") and is_array:
-            return self.outside.value(getattr(obj, name))
+            return self.environment.value(getattr(obj, name))
         if name in ("data", "values") and is_array:
             owner.is_fresh = False
             return self._blocks.elements(obj.variable)
@@ -318,7 +331,7 @@ class Labelled(Interpreter):
         """Return the methods that would do something else on lazy objects, or call the user."""
         return {
             "compute": lambda: self.call(self.attribute(owner, "copy"), [False], {}),
-            "get_axis_num": lambda dim: owner.target.get_axis_num(known(dim)),
+            "get_axis_num": lambda dim: owner.target.get_axis_num(concrete(dim)),
             "load": lambda: owner,
             "pipe": lambda function, /, *args, **more: self.call(function, [owner, *args], more),
             "to_numpy": lambda: self._fact(owner, "values"),
@@ -342,7 +355,7 @@ class Labelled(Interpreter):
             method = self._own_methods(owner)[name]
         else:
             return self._fact(owner, name)
-        return Native(f"the method {name}", Row(method, folds=False))
+        return Intrinsic(f"the method {name}", Rule(method, folds=False))
 
     def call(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
         target = function.target if type(function) is Opaque else None
@@ -353,7 +366,7 @@ class Labelled(Interpreter):
         if (
             type(target) is np.ufunc
             and len(args) == target.nin
-            and table.native(target) is not None
+            and registry.find_intrinsic(target) is not None
         ):
             require(target.signature is None, f"calls {target.__name__} on objects of xarray")
             return self._called(target.__name__, Kind.ARITHMETIC, target, None, args, {})
@@ -365,28 +378,31 @@ class Labelled(Interpreter):
             args = [self.attribute(args[0], "values")]
         return super().call(function, args, keywords)
 
-    def operate(self, name: str, *operands: Any) -> Any:
+    def operate(self, op: Operator, *operands: Any) -> Any:
         first, last = operands[0], operands[-1]
-        if name in ("In", "NotIn") and _is_labelled(last):
+        if op in MEMBERSHIP_TESTS and _is_labelled(last):
             is_dataset = type(obj := self._held(last).target) is xarray.Dataset
             require(is_dataset, "searches the elements of a DataArray")
-            return (known(first) in obj) == (name == "In")
-        if name.endswith("item") and _is_labelled(first):
-            require(name != "delitem", "deletes from an object of xarray")
-            access = self._item if name == "getitem" else self._assigned
+            return bool(op(concrete(first), obj))
+        if op in SUBSCRIPTS and _is_labelled(first):
+            require(op is not operator.delitem, "deletes from an object of xarray")
+            access = self._item if op is operator.getitem else self._assigned
             return access(self._held(first), *operands[1:])
-        if name not in OPERATORS or name.endswith("item") or not any(map(_is_labelled, operands)):
-            return super().operate(name, *operands)
-        own = OPERATORS[name]
-        require("matmul" not in own, "multiplies objects of xarray as matrices")
-        is_in_place = name[0] == "i" and type(first) not in SCALARS
+        is_arithmetic = op not in (*IDENTITY_TESTS, *MEMBERSHIP_TESTS, *SUBSCRIPTS)
+        if not is_arithmetic or not any(map(_is_labelled, operands)):
+            return super().operate(op, *operands)
+        require(
+            OUT_OF_PLACE.get(op, op) is not operator.matmul,
+            "multiplies objects of xarray as matrices",
+        )
+        is_in_place = op in OUT_OF_PLACE and type(first) not in SCALARS
         if is_in_place:
             require(
                 getattr(first, "is_fresh", False), "changes an array whose memory may be shared"
             )
             first.target = first.target.copy()  # lazy arrays may be shared where NumPy's are not
-        made = self._called(own, Kind.ARITHMETIC, getattr(operator, own), None, operands, {})
-        return first if is_in_place else made
+        result = self._called(op.__name__, Kind.ARITHMETIC, op, None, operands, {})
+        return first if is_in_place else result
 
     def truth(self, value: Any) -> bool:
         return super().truth(self.attribute(value, "values") if _is_labelled(value) else value)
@@ -396,4 +412,4 @@ class Labelled(Interpreter):
             return super().items(value)
         obj = self._held(value).target
         require(type(obj) is xarray.Dataset, f"iterates over a {type(obj).__name__}")
-        return iter(known(list(obj)))
+        return iter(concrete(list(obj)))

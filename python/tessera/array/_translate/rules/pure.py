@@ -9,22 +9,33 @@ from __future__ import annotations
 
 import functools
 import math
+import operator
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera.array._translate.declined import require
-from tessera.array._translate.table import Row, add
-from tessera.array._translate.values import known
+from tessera.array._translate.operators import Operator
+from tessera.array._translate.registry import Rule, add
+from tessera.array._translate.values import Value, concrete
 
 if TYPE_CHECKING:
     from tessera.array._translate.interpreter import Interpreter
 
 CREATED_SIZE_MAX = 2**24
 TOO_LARGE = "computes too much that does not depend on the chunk"
-PURE = Row(None)
-PURE_METHODS = {"astype", "item", "nonzero", "tolist", "is_integer", "conjugate", "searchsorted"}
-PURE_METHODS |= {"all", "any"}
+PURE = Rule(None)
+PURE_METHODS = {
+    "astype",
+    "item",
+    "nonzero",
+    "tolist",
+    "is_integer",
+    "conjugate",
+    "searchsorted",
+    "all",
+    "any",
+}
 
 add("builtins", "complex divmod pow range repr str format ord chr", PURE)
 add("math", " ".join(name for name in dir(math) if callable(getattr(math, name))), PURE)
@@ -47,9 +58,11 @@ add("scipy.ndimage", "generate_binary_structure iterate_structure", PURE)
 add("scipy.special", "comb factorial", PURE)
 
 
-def _created(function: Any, size: Any, python: Interpreter, /, *args: Any, **options: Any) -> Any:
-    require(size(*known(args), **known(options)) <= CREATED_SIZE_MAX, TOO_LARGE)
-    return python.folded(function, args, options)
+def _created(
+    function: Any, size: Any, interpreter: Interpreter, /, *args: Any, **options: Any
+) -> Any:
+    require(size(*concrete(args), **concrete(options)) <= CREATED_SIZE_MAX, TOO_LARGE)
+    return interpreter.fold(function, args, options)
 
 
 def _range_size(start: Any = 0, stop: Any = None, step: Any = None, *_: Any, **__: Any) -> Any:
@@ -67,13 +80,13 @@ for _names, _size in {
 }.items():
     for _name in _names.split():
         _function = functools.partial(_created, getattr(np, _name), _size)
-        add("numpy", _name, Row(_function, folds=False, interprets=True))
+        add("numpy", _name, Rule(_function, folds=False, takes_interpreter=True))
 
 
-def check_growth(name: str, first: Any, last: Any = None, *_: Any) -> None:
+def check_growth(op: Operator, first: Value, last: Value = None, *_: Value) -> None:
     """Decline an operator that would make a huge integer or sequence."""
-    if name.endswith(("pow", "lshift")) and type(first) is type(last) is int:
+    if op in (operator.pow, operator.lshift) and type(first) is type(last) is int:
         require(first.bit_length() * last <= CREATED_SIZE_MAX, TOO_LARGE)
-    for values, count in ((first, last), (last, first)) if name in ("mul", "imul") else ():
-        if type(values) in (list, tuple, str, bytes) and isinstance(count, (int, np.integer)):
+    for values, count in ((first, last), (last, first)) if op is operator.mul else ():
+        if isinstance(values, (list, tuple, str, bytes)) and isinstance(count, (int, np.integer)):
             require(len(values) * int(count) <= CREATED_SIZE_MAX, TOO_LARGE)

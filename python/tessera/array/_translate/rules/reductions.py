@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 from numpy.lib.array_utils import normalize_axis_index, normalize_axis_tuple
+from numpy.typing import DTypeLike
 
 from tessera.array._base.calls import make, routine
 from tessera.array._ops.statistics import quantile as quantiles
@@ -25,14 +26,30 @@ from tessera.array._translate.arithmetic import (
 from tessera.array._translate.callables import running
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Operation
-from tessera.array._translate.rows.elementwise import UFUNC_METHODS, call, written
-from tessera.array._translate.table import Row, family, row
-from tessera.array._translate.values import Chunk, converted, each, known, node_of, result
+from tessera.array._translate.registry import Rule, rule, rule_family
+from tessera.array._translate.rules.elementwise import UFUNC_METHODS, call, written
+from tessera.array._translate.values import (
+    Tracer,
+    Value,
+    array_or_scalar,
+    concrete,
+    converted,
+    each,
+    node_of,
+)
 
 STACKED_MAX = 128  # layers that are combined element-wise
 SELECTED_AXIS = "reduces a selection along an axis"
-FOLDS = {"add": "sum", "multiply": "prod", "minimum": "min", "maximum": "max"}
-FOLDS |= {"logical_and": "all", "logical_or": "any", "fmin": "nanmin", "fmax": "nanmax"}
+FOLDS = {
+    "add": "sum",
+    "multiply": "prod",
+    "minimum": "min",
+    "maximum": "max",
+    "logical_and": "all",
+    "logical_or": "any",
+    "fmin": "nanmin",
+    "fmax": "nanmax",
+}
 SCANS = {"add": "cumsum", "multiply": "cumprod", "minimum": "cummin", "maximum": "cummax"}
 PAIRWISE = {name: ufunc for ufunc, name in FOLDS.items()}
 INTERPOLATING = quantiles.METHODS[: quantiles.METHODS.index("lower")]
@@ -49,34 +66,34 @@ def _if_any(x: Node, mask: Node, error: type[Exception], message: str) -> Node:
     return running.get().required(x, combined("greater", count_of(mask), 0, BOOL), error, message)
 
 
-def _axes(axis: Any, ndim: int) -> Sequence[int]:
+def _axes(axis: Value, ndim: int) -> Sequence[int]:
     require(type(axis) is not list, "has a list of axes")
-    return range(ndim) if axis is None else normalize_axis_tuple(known(axis), ndim)
+    return range(ndim) if axis is None else normalize_axis_tuple(concrete(axis), ndim)
 
 
 @functools.lru_cache(256)
-def _dtype(name: str, dtype: np.dtype[Any], wanted: Any = None) -> np.dtype[Any]:
+def _dtype(name: str, dtype: np.dtype[Any], wanted: DTypeLike | None = None) -> np.dtype[Any]:
     options = {} if wanted is None else {"dtype": wanted}
     return np.asarray(getattr(np, name)(np.ones(1, dtype), **options)).dtype
 
 
-def _finished(node: Node, axes: Sequence[int], keepdims: Any, out: Any) -> Chunk:
+def _finished(node: Node, axes: Sequence[int], keepdims: Value, out: Value) -> Tracer:
     require(out is None, "reduces into another array")
-    return result(node if keepdims else nodes.squeezed(node, axes))
+    return array_or_scalar(node if keepdims else nodes.squeezed(node, axes))
 
 
-def _array(a: Any) -> Chunk:
-    return a if type(a) is Chunk else Chunk(node_of(a))
+def _array(a: Value) -> Tracer:
+    return a if type(a) is Tracer else Tracer(node_of(a))
 
 
-def _moment_of_selected(name: str, x: Chunk, axes: Sequence[int], ddof: Any) -> Node:
+def _moment_of_selected(name: str, x: Tracer, axes: Sequence[int], ddof: Value) -> Node:
     """Return the mean, the variance or the standard deviation in float64."""
     assert x.mask is not None
     wide, count = converted(x, float), cast(reduced("sum", x.mask, axes, INT64), float)
     mean = combined("divide", reduced("sum", wide.filled(0), axes, float), count)
     if name.endswith("mean"):
         return mean
-    deviations = each(lambda whole: Chunk(combined("subtract", whole.elements, mean)), wide)
+    deviations = each(lambda whole: Tracer(combined("subtract", whole.elements, mean)), wide)
     squares = reduced("sum", mapped("square", [deviations.filled(0)]), axes, float)
     freedom = combined("subtract", count, ddof)
     # Without degrees of freedom, `var` divides by zero, but `nanvar` is NaN.
@@ -86,18 +103,20 @@ def _moment_of_selected(name: str, x: Chunk, axes: Sequence[int], ddof: Any) -> 
     return mapped("sqrt", [variance]) if name.endswith("std") else variance
 
 
-def _of_selected(name: str, x: Chunk, axes: Sequence[int], dtype: Any, ddof: Any) -> Node:
+def _of_selected(
+    name: str, x: Tracer, axes: Sequence[int], dtype: DTypeLike | None, ddof: Value
+) -> Node:
     """Reduce a selection along axes of its mask."""
     mask, plain = x.mask, name.removeprefix("nan")
     assert mask is not None
     if name in ("nanmin", "nanmax"):
-        made = reduced(name, x.filled(np.nan), axes, dtype)
-        return _if_any(made, mask, ValueError, f"zero-size array in {name}")
+        result = reduced(name, x.filled(np.nan), axes, dtype)
+        return _if_any(result, mask, ValueError, f"zero-size array in {name}")
     if name in ("min", "max"):
         ends = (np.inf, -np.inf) if x.dtype.kind == "f" else nodes.bounds_of(x.dtype)[::-1]
-        made = reduced(name, x.filled(ends[name == "max"]), axes, dtype)
+        result = reduced(name, x.filled(ends[name == "max"]), axes, dtype)
         message = f"zero-size array to reduction operation {name}imum which has no identity"
-        return _if_any(made, mask, ValueError, message)
+        return _if_any(result, mask, ValueError, message)
     if name != plain:
         x = x.selected(call(np.equal, x, x))
     if plain in NEUTRAL:
@@ -113,7 +132,7 @@ def _is_stack(x: Node, axes: Sequence[int]) -> bool:
     return is_joined and len(x.operands) == x.shape[x.detail] <= STACKED_MAX
 
 
-def _of_stack(name: str, x: Node, axes: Sequence[int], dtype: Any) -> Node:
+def _of_stack(name: str, x: Node, axes: Sequence[int], dtype: DTypeLike | None) -> Node:
     """Combine the layers of a stack element-wise, so that the stack is never made."""
     if name == "mean":
         count = math.prod(x.shape[axis] for axis in axes)
@@ -126,21 +145,28 @@ def _of_stack(name: str, x: Node, axes: Sequence[int], dtype: Any) -> Node:
 
 
 def _reduction(
-    name: str, a: Any, axis: Any, dtype: Any, out: Any, keepdims: Any, where: Any, ddof: Any = 0
-) -> Chunk:
-    x, ddof = _array(a), known(ddof)
+    name: str,
+    a: Value,
+    axis: Value,
+    dtype: DTypeLike | None,
+    out: Any,
+    keepdims: Any,
+    where: Value,
+    ddof: Any = 0,
+) -> Tracer:
+    x, ddof = _array(a), concrete(ddof)
     if x.mask is not None:
         is_whole = axis in (None, 0, -1) and not keepdims and where is True
         require(is_whole, SELECTED_AXIS)
     axes = _axes(axis, x.ndim) if x.mask is None else range(x.mask.ndim)
-    made = _dtype(name, x.dtype, None if dtype is None else np.dtype(dtype))
+    result = _dtype(name, x.dtype, None if dtype is None else np.dtype(dtype))
     if dtype is not None:
-        fits = made.kind in "fc" or name.endswith(("sum", "prod"))
+        fits = result.kind in "fc" or name.endswith(("sum", "prod"))
         require(
-            fits and np.can_cast(x.dtype, made, "same_kind") and made != BOOL,
+            fits and np.can_cast(x.dtype, result, "same_kind") and result != BOOL,
             "reduces in a narrower dtype",
         )
-        x = converted(x, made)
+        x = converted(x, result)
     x = converted(x, BOOL) if name in ("any", "all") else x
     name = name.removeprefix("nan") if x.dtype.kind in "biu" else name
     require(x.dtype.kind != "c" or name in ("sum", "mean"), f"applies {name} to complex numbers")
@@ -149,62 +175,62 @@ def _reduction(
             node_of(where).dtype == BOOL and not name.endswith(("min", "max")),
             "reduces with where=",
         )
-        x = x.selected(Chunk(nodes.broadcast(node_of(where), x.shape)))
+        x = x.selected(Tracer(nodes.broadcast(node_of(where), x.shape)))
     if x.mask is not None:
-        return _finished(_of_selected(name, x, axes, made, ddof), axes, keepdims, out)
+        return _finished(_of_selected(name, x, axes, result, ddof), axes, keepdims, out)
     node = x.elements
     if (_is_stack(node, axes) or not axes) and (name in PAIRWISE or name == "mean"):
-        return _finished(_of_stack(name, node, axes, made), axes, keepdims, out)
+        return _finished(_of_stack(name, node, axes, result), axes, keepdims, out)
     require(axes and ddof < math.prod(x.shape[i] for i in axes), "reduces too few elements")
-    return _finished(reduced(name, node, axes, made, ddof), axes, keepdims, out)
+    return _finished(reduced(name, node, axes, result, ddof), axes, keepdims, out)
 
 
-@family("numpy ndarray", "sum prod mean")
-@family("numpy", "nansum nanprod nanmean")
+@rule_family("numpy ndarray", "sum prod mean")
+@rule_family("numpy", "nansum nanprod nanmean")
 def _sum(
     name: str,
-    a: Any,
+    a: Value,
     /,
-    axis: Any = None,
-    dtype: Any = None,
-    out: Any = None,
-    keepdims: Any = False,
+    axis: Value = None,
+    dtype: DTypeLike | None = None,
+    out: Value = None,
+    keepdims: Value = False,
     *,
-    where: Any = True,
-) -> Chunk:
+    where: Value = True,
+) -> Tracer:
     return _reduction(name, a, axis, dtype, out, keepdims, where)
 
 
-@family("numpy ndarray", "var std")
-@family("numpy", "nanvar nanstd")
+@rule_family("numpy ndarray", "var std")
+@rule_family("numpy", "nanvar nanstd")
 def _spread(
     name: str,
-    a: Any,
+    a: Value,
     /,
-    axis: Any = None,
-    dtype: Any = None,
-    out: Any = None,
-    ddof: Any = 0,
-    keepdims: Any = False,
+    axis: Value = None,
+    dtype: DTypeLike | None = None,
+    out: Value = None,
+    ddof: Value = 0,
+    keepdims: Value = False,
     *,
-    where: Any = True,
-) -> Chunk:
+    where: Value = True,
+) -> Tracer:
     return _reduction(name, a, axis, dtype, out, keepdims, where, ddof)
 
 
-@family("numpy ndarray", "min max any all")
-@family("numpy", "amin amax nanmin nanmax")
+@rule_family("numpy ndarray", "min max any all")
+@rule_family("numpy", "amin amax nanmin nanmax")
 def _extreme(
     name: str,
-    a: Any,
+    a: Value,
     /,
-    axis: Any = None,
-    out: Any = None,
-    keepdims: Any = False,
+    axis: Value = None,
+    out: Value = None,
+    keepdims: Value = False,
     *,
-    initial: Any = None,
-    where: Any = True,
-) -> Chunk:
+    initial: Value = None,
+    where: Value = True,
+) -> Tracer:
     name = name.replace("am", "m")
     if initial is None:
         return _reduction(name, a, axis, None, out, keepdims, where)
@@ -212,35 +238,35 @@ def _extreme(
         name in ("min", "max") and node_of(where).dtype == BOOL, f"gives {name} an initial value"
     )
     x = _array(a)
-    first = nodes.constant(np.array(known(initial), x.dtype).reshape(()))
+    first = nodes.constant(np.array(concrete(initial), x.dtype).reshape(()))
     require(x.mask is None or (axis is None and where is True and not keepdims), SELECTED_AXIS)
     if where is not True:
-        x = x.selected(Chunk(nodes.broadcast(node_of(where), x.shape)))
-    made = _reduction(name, Chunk(x.filled(first)), axis, None, out, keepdims, True)
-    return result(combined(PAIRWISE[name], made.elements, first))
+        x = x.selected(Tracer(nodes.broadcast(node_of(where), x.shape)))
+    result = _reduction(name, Tracer(x.filled(first)), axis, None, out, keepdims, True)
+    return array_or_scalar(combined(PAIRWISE[name], result.elements, first))
 
 
-@row("numpy")
-def _ptp(a: Any, axis: Any = None, *, keepdims: Any = False) -> Chunk:
+@rule("numpy")
+def _ptp(a: Value, axis: Value = None, *, keepdims: Value = False) -> Tracer:
     return call(np.subtract, *(_extreme(name, a, axis, None, keepdims) for name in ("max", "min")))
 
 
-@row("numpy")
-def _count_nonzero(a: Any, axis: Any = None, *, keepdims: bool = False) -> Chunk:
+@rule("numpy")
+def _count_nonzero(a: Value, axis: Value = None, *, keepdims: bool = False) -> Tracer:
     return _reduction("sum", converted(a, BOOL), axis, None, None, keepdims, True)
 
 
-def _along(a: Any, axis: Any) -> tuple[Node, int]:
+def _along(a: Value, axis: Value) -> tuple[Node, int]:
     """Return an array and an axis, for a function that flattens the array if there is no axis."""
     x = node_of(a)
     x = nodes.reshaped(x, (x.size,)) if axis is None else x
-    return x, normalize_axis_index(known(axis) or 0, x.ndim)
+    return x, normalize_axis_index(concrete(axis) or 0, x.ndim)
 
 
-@family("numpy ndarray", "argmin argmax")
+@rule_family("numpy ndarray", "argmin argmax")
 def _position(
-    name: str, a: Any, /, axis: Any = None, out: Any = None, *, keepdims: Any = False
-) -> Chunk:
+    name: str, a: Value, /, axis: Value = None, out: Value = None, *, keepdims: Value = False
+) -> Tracer:
     x, at = _along(a, axis)
     require(x.dtype.kind != "c", f"applies {name} to complex numbers")
     node = reduced(name, x, [at], INT64)
@@ -258,28 +284,30 @@ def _scanned(name: str, x: Node, axis: int) -> Node:
     return nodes.operated(Operation(_scan, (name,), (axis,)), [x], x.shape, x.dtype)
 
 
-@family("numpy ndarray", "cumsum cumprod")
-@family("numpy", "nancumsum nancumprod")
+@rule_family("numpy ndarray", "cumsum cumprod")
+@rule_family("numpy", "nancumsum nancumprod")
 def _cumulative(
-    name: str, a: Any, /, axis: Any = None, dtype: Any = None, out: Any = None
-) -> Chunk:
+    name: str, a: Value, /, axis: Value = None, dtype: DTypeLike | None = None, out: Value = None
+) -> Tracer:
     x, at = _along(a, axis)
-    made = _dtype(name, x.dtype, None if dtype is None else np.dtype(dtype))
-    require(made != BOOL, "accumulates truths")
+    result = _dtype(name, x.dtype, None if dtype is None else np.dtype(dtype))
+    require(result != BOOL, "accumulates truths")
     if name.startswith("nan"):
         x = arithmetic.where(combined("equal", x, x, BOOL), x, NEUTRAL[name[6:]])
-    return written(Chunk(_scanned(name.removeprefix("nan"), cast(x, made), at)), out, casting="no")
+    return written(
+        Tracer(_scanned(name.removeprefix("nan"), cast(x, result), at)), out, casting="no"
+    )
 
 
 def _reduce(
     ufunc: np.ufunc,
-    array: Any,
+    array: Value,
     /,
-    axis: Any = 0,
-    dtype: Any = None,
-    out: Any = None,
-    keepdims: Any = False,
-) -> Chunk:
+    axis: Value = 0,
+    dtype: DTypeLike | None = None,
+    out: Value = None,
+    keepdims: Value = False,
+) -> Tracer:
     require(
         ufunc.__name__ in FOLDS and getattr(np, ufunc.__name__) is ufunc,
         f"reduces with {ufunc.__name__}",
@@ -288,67 +316,74 @@ def _reduce(
 
 
 def _accumulate(
-    ufunc: np.ufunc, array: Any, /, axis: Any = 0, dtype: Any = None, out: Any = None
-) -> Chunk:
+    ufunc: np.ufunc,
+    array: Value,
+    /,
+    axis: Value = 0,
+    dtype: DTypeLike | None = None,
+    out: Value = None,
+) -> Tracer:
     name = SCANS.get(ufunc.__name__) if getattr(np, ufunc.__name__, None) is ufunc else None
     require(name and axis is not None, f"accumulates with {ufunc.__name__}")
     if name in ("cumsum", "cumprod"):
         return _cumulative(name, array, axis, dtype, out)
     x, at = _along(array, axis)
-    return written(Chunk(_scanned(str(name), cast(x, dtype or x.dtype), at)), out, casting="no")
+    return written(Tracer(_scanned(str(name), cast(x, dtype or x.dtype), at)), out, casting="no")
 
 
-def _reduceat(ufunc: np.ufunc, array: Any, /, indices: Any, axis: int = 0) -> Chunk:
+def _reduceat(ufunc: np.ufunc, array: Value, /, indices: Value, axis: int = 0) -> Tracer:
     """Only parts of equal length are translated."""
     x, at = _along(array, axis)
-    starts, length = np.asarray(known(indices)), x.shape[at]
+    starts, length = np.asarray(concrete(indices)), x.shape[at]
     size = length // max(len(starts), 1)
     is_regular = starts.dtype.kind == "i" and np.array_equal(starts, range(0, length, size))
     require(is_regular and length % size == 0, "calls reduceat for parts of different lengths")
     parts = nodes.reshaped(x, (*x.shape[:at], len(starts), size, *x.shape[at + 1 :]))
-    return _reduce(ufunc, Chunk(parts), at + 1)
+    return _reduce(ufunc, Tracer(parts), at + 1)
 
 
-UFUNC_METHODS["reduceat"] = Row(_reduceat, folds=False)
-UFUNC_METHODS.update(reduce=Row(_reduce, folds=False), accumulate=Row(_accumulate, folds=False))
+UFUNC_METHODS["reduceat"] = Rule(_reduceat, folds=False)
+UFUNC_METHODS.update(reduce=Rule(_reduce, folds=False), accumulate=Rule(_accumulate, folds=False))
 
 
 def _order(arrays: Sequence[Any], axes: tuple[int, ...], name: str) -> Any:
     return routine(name)(arrays[0], axes[0], False)
 
 
-@row("numpy")
-def _sort(a: Any, axis: Any = -1, kind: Any = None, *, stable: Any = None) -> Chunk:
+@rule("numpy")
+def _sort(a: Value, axis: Value = -1, kind: Any = None, *, stable: Any = None) -> Tracer:
     np.sort([], kind=kind, stable=stable)
     x, at = _along(a, axis)
     require(x.dtype.kind != "c", "sorts complex numbers")
-    return Chunk(
+    return Tracer(
         nodes.operated(Operation(_order, ("sort",), (at,)), [x], x.shape, x.dtype, x.bounds)
     )
 
 
-@row("ndarray", "sort", folds=False)
-def _sort_in_place(a: Chunk, /, axis: int = -1, kind: Any = None, *, stable: Any = None) -> None:
+@rule("ndarray", "sort", folds=False)
+def _sort_in_place(
+    a: Tracer, /, axis: int = -1, kind: Value = None, *, stable: Value = None
+) -> None:
     a.write(_sort(a, int(axis), kind, stable=stable).elements)
 
 
-@row("numpy ndarray")
-def _argsort(a: Any, /, axis: Any = -1, kind: Any = None, *, stable: Any = None) -> Chunk:
+@rule("numpy ndarray")
+def _argsort(a: Value, /, axis: Value = -1, kind: Value = None, *, stable: Value = None) -> Tracer:
     x, at = _along(a, axis)
     is_stable = (kind in ("stable", "mergesort")) != bool(stable) and x.dtype.kind != "c"
     require(
         is_stable, 'calls argsort without kind="stable", so the order of equal elements is open'
     )
     operation = Operation(_order, ("argsort",), (at,))
-    return Chunk(nodes.operated(operation, [x], x.shape, INT64, (0, x.shape[at] - 1)))
+    return Tracer(nodes.operated(operation, [x], x.shape, INT64, (0, x.shape[at] - 1)))
 
 
 def _ranks(arrays: Sequence[Any], axes: tuple[int, ...], name: str, q: Any, method: str) -> Any:
     """The first axis has length 1, and receives the quantiles."""
     if q is None:
         return getattr(quantiles, name)(arrays[0], axis=axes, keepdims=True)
-    made = quantiles.unchecked(name, arrays[0], list(q), axes, method, True)
-    return make.slice(make.swapaxes(made, 0, axes[0] + 1), (0,))
+    result = quantiles.unchecked(name, arrays[0], list(q), axes, method, True)
+    return make.slice(make.swapaxes(result, 0, axes[0] + 1), (0,))
 
 
 def _interpolated_infinities(x: Node, axes: Sequence[int], shares: Any, skips_nan: bool) -> Node:
@@ -358,7 +393,7 @@ def _interpolated_infinities(x: Node, axes: Sequence[int], shares: Any, skips_na
     this result to the engine's therefore gives NumPy's. The shares are along a new first axis.
     """
 
-    def count(value: Any) -> Node:
+    def count(value: Node | float) -> Node:
         return reduced("sum", cast(combined("equal", x, value, BOOL), float), axes, float)
 
     negative, positive = count(-np.inf), count(np.inf)
@@ -380,25 +415,25 @@ def _interpolated_infinities(x: Node, axes: Sequence[int], shares: Any, skips_na
     )
 
 
-def _quantiles_of_selected(name: str, a: Any, q: Any, method: str) -> Chunk:
+def _quantiles_of_selected(name: str, a: Any, q: Any, method: str) -> Tracer:
     """The elements that are not selected become NaN, and are skipped."""
     require(a.dtype.kind == "f" or q is None, f"applies {name} to a selection of integers")
     x, axes = a if a.dtype.kind == "f" else converted(a, float), range(a.mask.ndim)
     skipping = f"nan{name.removeprefix('nan')}"
-    made = _quantiles(skipping, Chunk(x.filled(np.nan)), q, None, False, method)
+    result = _quantiles(skipping, Tracer(x.filled(np.nan)), q, None, False, method)
     if name == skipping:
-        require(made.ndim == 0, f"applies {name} to a selection")  # an empty one gives a number
-        return made
+        require(result.ndim == 0, f"applies {name} to a selection")  # an empty one gives a number
+        return result
     has_nan = _of_selected("any", call(np.isnan, x), axes, BOOL, 0)
     node = arithmetic.where(
-        mapped("logical_not", [nodes.squeezed(has_nan, axes)]), made.elements, np.nan
+        mapped("logical_not", [nodes.squeezed(has_nan, axes)]), result.elements, np.nan
     )
     if q is not None:
         node = _if_any(node, a.mask, IndexError, "a quantile of an empty selection")
-    return result(node)
+    return array_or_scalar(node)
 
 
-def _quantiles(name: str, a: Any, q: Any, axis: Any, keepdims: Any, method: str) -> Chunk:
+def _quantiles(name: str, a: Any, q: Any, axis: Any, keepdims: Any, method: str) -> Tracer:
     if getattr(a, "mask", None) is not None and axis is None and not keepdims:
         return _quantiles_of_selected(name, a, q, method)
     x = node_of(a)
@@ -421,16 +456,22 @@ def _quantiles(name: str, a: Any, q: Any, axis: Any, keepdims: Any, method: str)
                 x, axes, shares.astype(float), name.startswith("nan")
             )
             node = combined("add", node, cast(infinities, node.dtype))
-    return result(nodes.squeezed(node, along[sample.ndim : 1 if keepdims else None]))
+    return array_or_scalar(nodes.squeezed(node, along[sample.ndim : 1 if keepdims else None]))
 
 
-@family("numpy", "median nanmedian")
-def _median(name: str, a: Any, axis: Any = None, *, keepdims: Any = False) -> Chunk:
+@rule_family("numpy", "median nanmedian")
+def _median(name: str, a: Value, axis: Value = None, *, keepdims: Value = False) -> Tracer:
     return _quantiles(name, a, None, axis, keepdims, "")
 
 
-@family("numpy", "quantile nanquantile percentile nanpercentile")
+@rule_family("numpy", "quantile nanquantile percentile nanpercentile")
 def _quantile(
-    name: str, a: Any, q: Any, axis: Any = None, *, method: str = "linear", keepdims: Any = False
-) -> Chunk:
-    return _quantiles(name, a, known(q), axis, keepdims, method)
+    name: str,
+    a: Value,
+    q: Value,
+    axis: Value = None,
+    *,
+    method: str = "linear",
+    keepdims: Value = False,
+) -> Tracer:
+    return _quantiles(name, a, concrete(q), axis, keepdims, method)

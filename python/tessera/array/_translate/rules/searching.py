@@ -23,10 +23,18 @@ from tessera.array._translate.arithmetic import (
 )
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Operation
-from tessera.array._translate.rows.indexing import confined, taken
-from tessera.array._translate.rows.shapes import array_of, shape_of
-from tessera.array._translate.table import row
-from tessera.array._translate.values import Chunk, each, is_known, known, node_of, result
+from tessera.array._translate.registry import rule
+from tessera.array._translate.rules.indexing import confined, taken
+from tessera.array._translate.rules.shapes import array_of, shape_of
+from tessera.array._translate.values import (
+    Tracer,
+    Value,
+    array_or_scalar,
+    concrete,
+    each,
+    is_concrete,
+    node_of,
+)
 
 
 def _search(arrays: Sequence[Any], _: Any, is_right: bool) -> Any:
@@ -42,28 +50,31 @@ def _searched(table: Any, x: Node, is_right: bool) -> Node:
     return nodes.operated(operation, operands, x.shape, INT64, (0, len(table)))
 
 
-@row("numpy ndarray")
-def _searchsorted(a: Any, /, v: Any, side: str = "left", sorter: None = None) -> Chunk:
-    require(is_known(a) and sorter is None, "searches a table that depends on the elements")
+@rule("numpy ndarray")
+def _searchsorted(a: Value, /, v: Value, side: str = "left", sorter: None = None) -> Tracer:
+    require(is_concrete(a) and sorter is None, "searches a table that depends on the elements")
     table, is_right = node_of(a).value, {"left": False, "right": True}[side]
-    return each(lambda x: result(_searched(table, node_of(x), is_right)), v)
+    return each(lambda x: array_or_scalar(_searched(table, node_of(x), is_right)), v)
 
 
 def _find(arrays: Sequence[Any], _: Any) -> Any:
     return make.isin(*arrays)
 
 
-@row("numpy")
+@rule("numpy")
 def _isin(
-    element: Any, test_elements: Any, assume_unique: bool = False, invert: bool = False
-) -> Chunk:
-    x, table = node_of(element), np.ravel(known(test_elements))
+    element: Value, test_elements: Value, assume_unique: bool = False, invert: bool = False
+) -> Tracer:
+    x, table = node_of(element), np.ravel(concrete(test_elements))
     dtype = np.result_type(x.dtype, table.dtype)
     is_exact = dtype.kind in "biu" or "f" in (x.dtype.kind, table.dtype.kind)
-    require(is_exact and dtype.kind != "c" and not assume_unique, "calls isin with such arrays")
+    require(
+        is_exact and dtype.kind != "c" and not assume_unique,
+        "calls isin with assume_unique, complex numbers or mixed 64-bit integers",
+    )
     operands = [cast(x, dtype), nodes.constant(table.astype(dtype))]
     found = nodes.operated(Operation(_find, tables=1), operands, x.shape, BOOL)
-    return Chunk(mapped("logical_not", [found]) if invert else found)
+    return Tracer(mapped("logical_not", [found]) if invert else found)
 
 
 def _interpolate(arrays: Sequence[Any], _: Any) -> Any:
@@ -78,18 +89,18 @@ def _resampled(points: Any, places: Any, values: Node) -> Node:
     low, high = (taken(values, nodes.constant(at), 0) for at in (below, above))
     widths = nodes.constant(places[above] - places[below])
     slope = combined("divide", combined("subtract", high, low), widths)
-    made, other = (
+    result, other = (
         combined("add", combined("multiply", slope, nodes.constant(points - places[at])), end)
         for at, end in ((below, low), (above, high))
     )
     # Next to an infinity, NumPy tries again from the other end.
     other = where(combined("equal", low, high, BOOL), low, other)
-    made = where(mapped("isnan", [made], BOOL), other, made)
-    return where(nodes.constant(points == places[below]), low, made)
+    result = where(mapped("isnan", [result], BOOL), other, result)
+    return where(nodes.constant(points == places[below]), low, result)
 
 
-def _interpolated(x: Any, xp: Any, fp: Any, left: Any, right: Any) -> Chunk:
-    points, places, values = cast(node_of(x), float), np.asarray(known(xp), float), node_of(fp)
+def _interpolated(x: Value, xp: Value, fp: Value, left: Value, right: Value) -> Tracer:
+    points, places, values = cast(node_of(x), float), np.asarray(concrete(xp), float), node_of(fp)
     fits = places.shape == values.shape == (len(places),) and len(places) > 1
     require(
         fits and (places[:-1] < places[1:]).all(),
@@ -97,28 +108,31 @@ def _interpolated(x: Any, xp: Any, fp: Any, left: Any, right: Any) -> Chunk:
     )
     operands = [points, nodes.constant(places), cast(values, float)]
     if points.value is not None and np.isfinite(points.value).all() and np.isfinite(places).all():
-        made = _resampled(points.value, places, operands[-1])
+        result = _resampled(points.value, places, operands[-1])
     else:
-        made = nodes.operated(Operation(_interpolate, tables=2), operands, points.shape, float)
+        result = nodes.operated(Operation(_interpolate, tables=2), operands, points.shape, float)
     for name, end, value in (("less", places[0], left), ("greater", places[-1], right)):
         if value is not None:
-            made = where(
-                combined(name, points, end, BOOL), nodes.full((), float(known(value)), float), made
+            result = where(
+                combined(name, points, end, BOOL),
+                nodes.full((), float(concrete(value)), float),
+                result,
             )
-    return result(made)
+    return array_or_scalar(result)
 
 
-@row("numpy")
-def _interp(x: Any, xp: Any, fp: Any, left: Any = None, right: Any = None) -> Chunk:
+@rule("numpy")
+def _interp(x: Value, xp: Value, fp: Value, left: Value = None, right: Value = None) -> Tracer:
     return each(lambda points: _interpolated(points, xp, fp, left, right), x)
 
 
-@row("numpy")
-def _ravel_multi_index(multi_index: Any, dims: Any, mode: str = "raise") -> Chunk:
-    lengths, made = shape_of(dims), nodes.full((), 0, INT64)
+@rule("numpy")
+def _ravel_multi_index(multi_index: Any, dims: Value, mode: str = "raise") -> Tracer:
+    lengths, result = shape_of(dims), nodes.full((), 0, INT64)
     fits = type(multi_index) in (list, tuple) and min(lengths) > 0 and math.prod(lengths) < 2**62
     require(
-        fits and mode in ("raise", "wrap", "clip"), "calls ravel_multi_index with such arguments"
+        fits and mode in ("raise", "wrap", "clip"),
+        "calls ravel_multi_index with an array in place of a tuple, or several modes",
     )
     parts = list(map(node_of, multi_index))
     require(all(np.can_cast(x.dtype, INT64) for x in parts), "has an invalid index")
@@ -129,21 +143,26 @@ def _ravel_multi_index(multi_index: Any, dims: Any, mode: str = "raise") -> Chun
             holds = combined("logical_and", holds, combined("greater_equal", x, 0, BOOL))
         if x.bounds[1] >= length:
             holds = combined("logical_and", holds, combined("less", x, length, BOOL))
-        made = combined("add", combined("multiply", made, length), x)
+        result = combined("add", combined("multiply", result, length), x)
     if holds.value is None:
-        made = within(
-            where(holds, made, -1), 0, math.prod(lengths) - 1, "invalid entry in coordinates array"
+        result = within(
+            where(holds, result, -1),
+            0,
+            math.prod(lengths) - 1,
+            "invalid entry in coordinates array",
         )
-    return result(made)
+    return array_or_scalar(result)
 
 
-@row("numpy")
-def _unravel_index(indices: Any, shape: Any) -> tuple[Chunk, ...]:
+@rule("numpy")
+def _unravel_index(indices: Value, shape: Value) -> tuple[Tracer, ...]:
     x, lengths = node_of(indices), shape_of(shape)
     require(x.dtype.kind == "i" and min(lengths) > 0, "has an invalid index")
     x = within(cast(x, INT64), 0, math.prod(lengths) - 1, "an index is out of bounds")
     return tuple(
-        result(combined("remainder", combined("floor_divide", x, math.prod(lengths[i + 1 :])), n))
+        array_or_scalar(
+            combined("remainder", combined("floor_divide", x, math.prod(lengths[i + 1 :])), n)
+        )
         for i, n in enumerate(lengths)
     )
 
@@ -160,15 +179,15 @@ def _counted(x: Node, weights: Node | None, length: int) -> Node:
     return nodes.operated(Operation(_tally, (length,), (0,)), operands, (length,), dtype, bounds)
 
 
-@row("numpy")
-def _bincount(x: Any, /, weights: Any = None, minlength: Any = 0) -> Chunk:
+@rule("numpy")
+def _bincount(x: Value, /, weights: Value = None, minlength: Value = 0) -> Tracer:
     values, length = node_of(x), shape_of(minlength)[0]
     is_bounded = np.can_cast(values.dtype, INT64) and values.bounds[1] < length
     require(is_bounded, "calls bincount, whose length depends on the elements")
     values = within(
         cast(values, INT64), 0, length - 1, "'list' argument must have no negative elements"
     )
-    return Chunk(_counted(values, None if weights is None else node_of(weights), length))
+    return Tracer(_counted(values, None if weights is None else node_of(weights), length))
 
 
 def _bins_of(x: Node, edges: Any) -> Node:
@@ -177,22 +196,23 @@ def _bins_of(x: Node, edges: Any) -> Node:
     return where(combined("not_equal", x, edges[-1], BOOL), places, len(edges) - 2)
 
 
-@row("numpy")
+@rule("numpy")
 def _histogram(
-    a: Any, bins: Any = 10, range: Any = None, density: Any = None
-) -> tuple[Chunk, Chunk]:
-    x, given = array_of(a), known(bins)
+    a: Value, bins: Value = 10, range: Value = None, density: Value = None
+) -> tuple[Tracer, Tracer]:
+    x, given = array_of(a), concrete(bins)
     has_edges = np.ndim(given) == 1 or (type(given) is int and range is not None)
     require(
-        has_edges and x.dtype.kind in "iuf", "makes a histogram whose bins depend on the elements"
+        has_edges and x.dtype.kind in "iuf",
+        "makes a histogram whose bins depend on the elements; pass range=",
     )
-    edges = np.histogram_bin_edges(np.ones(1, x.dtype), given, known(range))
-    places = each(lambda whole: Chunk(_bins_of(whole.elements, edges)), x).filled(-1)
+    edges = np.histogram_bin_edges(np.ones(1, x.dtype), given, concrete(range))
+    places = each(lambda whole: Tracer(_bins_of(whole.elements, edges)), x).filled(-1)
     counts = _counted(nodes.reshaped(places, (places.size,)), None, len(edges) - 1)
-    if known(density):
+    if concrete(density):
         widths, total = (
             nodes.constant(np.diff(edges).astype(float)),
             reduced("sum", counts, [0], float),
         )
         counts = combined("divide", combined("divide", cast(counts, float), widths), total)
-    return Chunk(counts), Chunk(nodes.constant(edges))
+    return Tracer(counts), Tracer(nodes.constant(edges))

@@ -12,10 +12,18 @@ from tessera.array._translate.arithmetic import BOOL, cast, combined, mapped, re
 from tessera.array._translate.callables import Bound, Raised
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Operation
-from tessera.array._translate.rows.linear import matmul
-from tessera.array._translate.rows.shapes import array_of
-from tessera.array._translate.table import row
-from tessera.array._translate.values import Chunk, Unknown, converted, is_known, known, node_of
+from tessera.array._translate.registry import rule
+from tessera.array._translate.rules.linear import matmul
+from tessera.array._translate.rules.shapes import array_of
+from tessera.array._translate.values import (
+    Tracer,
+    Unknown,
+    Value,
+    concrete,
+    converted,
+    is_concrete,
+    node_of,
+)
 from tessera.array._translate.warning import warn_of_rank
 
 if TYPE_CHECKING:
@@ -32,34 +40,36 @@ def _solved(matrix: Any, y: Node, cutoff: float) -> tuple[Node, Node]:
     values = np.linalg.svd(matrix := matrix.astype(float), compute_uv=False)
     is_sound = values[-1] > values[0] * max(1 / CONDITION_MAX, 2 * cutoff)
     require(is_sound and len(values) == matrix.shape[1], "makes a fit that is poorly conditioned")
-    made = matmul(Chunk(nodes.constant(np.linalg.pinv(matrix))), Chunk(y := cast(y, float)))
+    result = matmul(Tracer(nodes.constant(np.linalg.pinv(matrix))), Tracer(y := cast(y, float)))
     peaks = reduced("max", mapped("abs", [y]), [0], float)
     peak = reduced("max", peaks, [1], float) if y.ndim > 1 else peaks
     # LAPACK scales all columns by the peak, so an infinite one spoils them all.
     is_finite = combined("less", peaks, np.inf, BOOL), combined("not_equal", peak, np.inf, BOOL)
-    return where(mapped("logical_and", is_finite), made.elements, np.nan), peak
+    return where(mapped("logical_and", is_finite), result.elements, np.nan), peak
 
 
-def _fitted(a: Any, b: Any, cutoff: Any) -> tuple[Chunk, Node]:
-    matrix, y = np.asarray(known(a)), node_of(b)
+def _fitted(a: Value, b: Value, cutoff: Value) -> tuple[Tracer, Node]:
+    matrix, y = np.asarray(concrete(a)), node_of(b)
     is_short = matrix.dtype == y.dtype == np.float32
     least = float(np.finfo(np.float32 if is_short else float).eps)
-    made, peak = _solved(matrix, y, max(known(cutoff) or 0, least))
-    return Chunk(cast(made, np.float32) if is_short else made), peak
+    result, peak = _solved(matrix, y, max(concrete(cutoff) or 0, least))
+    return Tracer(cast(result, np.float32) if is_short else result), peak
 
 
-@row("numpy.linalg", "lstsq")
-def _least_squares(a: Any, b: Any, rcond: Any = None) -> tuple[Any, ...]:
+@rule("numpy.linalg", "lstsq")
+def _least_squares(a: Value, b: Value, rcond: Value = None) -> tuple[Value, ...]:
     return _fitted(a, b, rcond)[0], *DETAILS
 
 
-@row("scipy.linalg", "lstsq", interprets=True)
-def _checked_least_squares(python: Interpreter, /, a: Any, b: Any, cond: Any = None) -> Any:
+@rule("scipy.linalg", "lstsq", takes_interpreter=True)
+def _checked_least_squares(
+    interpreter: Interpreter, /, a: Value, b: Value, cond: Value = None
+) -> Value:
     require(all(node_of(x).dtype.char in "fd" for x in (a, b)), "fits such arrays")
-    made, peak = _fitted(a, b, cond)
-    if not python.truth(Chunk(mapped("isfinite", [peak], BOOL))):
+    result, peak = _fitted(a, b, cond)
+    if not interpreter.truth(Tracer(mapped("isfinite", [peak], BOOL))):
         raise Raised(ValueError(), "array must not contain infs or NaNs")
-    return made, *DETAILS
+    return result, *DETAILS
 
 
 def _line(x: Any, y: Any, eps: float) -> tuple[Any, Any, Any]:
@@ -77,38 +87,42 @@ def _line(x: Any, y: Any, eps: float) -> tuple[Any, Any, Any]:
     slope = np.where(is_deficient, shared / length, product / spread)
     intercept = np.where(is_deficient, sign * shared / np.sqrt(count), level - slope * middle)
     is_huge = length == np.inf
-    made = np.array([np.where(is_huge, 0 * level, slope), np.where(is_huge, level, intercept)])
-    return made, is_deficient | is_huge, ~np.isfinite(middle) | (length == 0)
+    result = np.array([np.where(is_huge, 0 * level, slope), np.where(is_huge, level, intercept)])
+    return result, is_deficient | is_huge, ~np.isfinite(middle) | (length == 0)
 
 
-@row("numpy", interprets=True)
-def _polyfit(python: Interpreter, /, x: Any, y: Any, deg: int) -> Any:
-    x, y, degree = array_of(x), array_of(y), known(deg)
+@rule("numpy", takes_interpreter=True)
+def _polyfit(interpreter: Interpreter, /, x: Value, y: Value, deg: int) -> Value:
+    x, y, degree = array_of(x), array_of(y), concrete(deg)
     fits = x.dtype.kind in "iuf" and y.dtype.kind in "iuf" and x.ndim == 1 and x.mask is y.mask
     require(fits and (x.mask is not None or x.shape == y.shape[:1]), "fits such arrays")
     eps = float(np.finfo(x.dtype if x.dtype.kind == "f" else float).eps)
-    if is_known(x):
-        powers = np.vander(known(x) + 0.0, degree + 1)
+    if is_concrete(x):
+        powers = np.vander(concrete(x) + 0.0, degree + 1)
         scale = np.sqrt((powers * powers).sum(axis=0))
-        made = _solved(powers / scale, node_of(y), len(powers) * eps)[0]
-        return Chunk(combined("divide", made, nodes.constant(scale[(..., *[None] * (y.ndim - 1))])))
+        result = _solved(powers / scale, node_of(y), len(powers) * eps)[0]
+        return Tracer(
+            combined("divide", result, nodes.constant(scale[(..., *[None] * (y.ndim - 1))]))
+        )
     require(degree == 1 and y.ndim == 1, "fits more than a line at places that are not known")
-    require(not any(one.keeps_filters for one in python.contexts), "filters a fit's warnings")
-    if x.mask is not None and not python.truth(python.attribute(x, "size")):
+    require(not any(one.keeps_filters for one in interpreter.contexts), "filters a fit's warnings")
+    if x.mask is not None and not interpreter.truth(interpreter.attribute(x, "size")):
         raise Raised(TypeError(), "expected non-empty vector for x")
     wide = [converted(one, float) for one in (x, y)]
-    line, warns, fails = python.call(python.outside.value(_line), [*wide, eps], {})
-    if python.truth(fails):
+    line, warns, fails = interpreter.items(
+        interpreter.call(interpreter.environment.value(_line), [*wide, eps], {})
+    )
+    if interpreter.truth(fails):
         raise Raised(np.linalg.LinAlgError(), "SVD did not converge in Linear Least Squares")
-    python.warn(Operation(warn_of_rank), warns.elements)
+    interpreter.warn(Operation(warn_of_rank), node_of(warns))
     return line
 
 
-@row("numpy", folds=False, interprets=True)
-def _poly1d(python: Interpreter, coefficients: Any, /) -> Bound:
+@rule("numpy", folds=False, takes_interpreter=True)
+def _poly1d(interpreter: Interpreter, coefficients: Value, /) -> Bound:
     """The polynomial can only be called."""
     require(len(array_of(coefficients).shape) == 1, "makes a polynomial of a matrix")
-    return Bound(python.outside.value(np.polyval), array_of(coefficients))
+    return Bound(interpreter.environment.value(np.polyval), array_of(coefficients))
 
 
 def _covariances(x: Any, y: Any) -> Any:
@@ -118,11 +132,13 @@ def _covariances(x: Any, y: Any) -> Any:
     return sums * (1 / np.maximum(np.float64(x.size) - 1, 0))
 
 
-@row("numpy", interprets=True)
-def _cov(python: Interpreter, /, m: Any, y: Any = None, *args: Any, **options: Any) -> Any:
+@rule("numpy", takes_interpreter=True)
+def _cov(
+    interpreter: Interpreter, /, m: Value, y: Value = None, *args: Value, **options: Value
+) -> Any:
     if (mask := getattr(m, "mask", None)) is None:
         return NotImplemented
     is_plain = args in ((), (True,)) and options in ({}, {"dtype": None})
     require(is_plain and getattr(y, "mask", None) is mask, "takes the covariance of a selection")
     wide = [converted(one, float) for one in (m, y)]
-    return python.call(python.outside.value(_covariances), wide, {})
+    return interpreter.call(interpreter.environment.value(_covariances), wide, {})

@@ -2,7 +2,7 @@
 """The special functions and the filters of SciPy.
 
 SciPy's filters are Python functions that prepare weights and call a few compiled ones. Only those
-have rows. A row pads its input and then takes the windows that lie inside, so that the padding
+have rules. A rule pads its input and then takes the windows that lie inside, so that the padding
 disappears where `map_overlap` trims it.
 """
 
@@ -23,25 +23,37 @@ from tessera.array._translate import nodes
 from tessera.array._translate.arithmetic import BOOL, cast, combined, mapped
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Operation
-from tessera.array._translate.rows.elementwise import applied, check_options
-from tessera.array._translate.rows.shapes import padded
-from tessera.array._translate.rows.windows import TERMS_MAX
-from tessera.array._translate.table import family, row
-from tessera.array._translate.values import Chunk, Unknown, known, node_of, result
+from tessera.array._translate.registry import rule, rule_family
+from tessera.array._translate.rules.elementwise import applied, check_options
+from tessera.array._translate.rules.shapes import padded
+from tessera.array._translate.rules.windows import TERMS_MAX
+from tessera.array._translate.values import (
+    Tracer,
+    Unknown,
+    Value,
+    array_or_scalar,
+    concrete,
+    node_of,
+)
 
 if TYPE_CHECKING:
     from tessera.array._translate.interpreter import Interpreter
 
 COMPILED = "scipy.ndimage._nd_image"
-MODES = {"nearest": "edge", "wrap": "wrap", "reflect": "symmetric", "mirror": "reflect"}
-MODES |= {"constant": "constant"}
+MODES = {
+    "nearest": "edge",
+    "wrap": "wrap",
+    "reflect": "symmetric",
+    "mirror": "reflect",
+    "constant": "constant",
+}
 
-compiled = functools.partial(row, COMPILED, folds=False)
+compiled = functools.partial(rule, COMPILED, folds=False)
 
 
-@row("scipy._lib.array_api_compat.common._helpers", "_check_device", folds=False)
-@row("scipy._external.array_api_compat.common._helpers", "_check_device", folds=False)
-def _check_device(_: Any, device: Any, /) -> None:
+@rule("scipy._lib.array_api_compat.common._helpers", "_check_device", folds=False)
+@rule("scipy._external.array_api_compat.common._helpers", "_check_device", folds=False)
+def _check_device(_: Value, device: Value, /) -> None:
     """SciPy's own version reads `sys.modules`."""
     check_options(None, device=device)
 
@@ -51,11 +63,13 @@ def _special_node(name: str, operands: Sequence[Node], dtype: np.dtype[Any], _: 
     return mapped(ROUTINES[name], operands, dtype)
 
 
-@family("scipy.special", " ".join(ROUTINES), interprets=True)
-def _special(name: str, python: Interpreter, /, *args: Any, **options: Any) -> Chunk:
+@rule_family("scipy.special", " ".join(ROUTINES), takes_interpreter=True)
+def _special(name: str, interpreter: Interpreter, /, *args: Any, **options: Any) -> Tracer:
     special = sys.modules["scipy.special"]
     modes = {
-        mode for kind, mode in python.outside.state(special, "geterr").items() if kind != "memory"
+        mode
+        for kind, mode in interpreter.environment.state(special, "geterr").items()
+        if kind != "memory"
     }
     require(modes == {"ignore"}, "runs under scipy.special.errstate")
     return applied(getattr(special, name), functools.partial(_special_node, name), *args, **options)
@@ -68,15 +82,15 @@ def _normalize(arrays: Sequence[Any], axes: tuple[int, ...], name: str) -> Any:
     return getattr(special, name)(arrays[0], axes, **options)
 
 
-@family("scipy.special", "softmax log_softmax logsumexp")
-def _normalized(name: str, x: Any, /, axis: Any = None, *, keepdims: Any = None) -> Chunk:
+@rule_family("scipy.special", "softmax log_softmax logsumexp")
+def _normalized(name: str, x: Value, /, axis: Value = None, *, keepdims: Value = None) -> Tracer:
     node, is_reduced = node_of(x), name == "logsumexp"
-    axes = range(node.ndim) if axis is None else normalize_axis_tuple(known(axis), node.ndim)
+    axes = range(node.ndim) if axis is None else normalize_axis_tuple(concrete(axis), node.ndim)
     fits = node.dtype.kind == "f" and axes and (is_reduced or keepdims is None)
     require(fits, f"applies {name} to numbers that are not floats")
     shape = nodes.with_length(node.shape, axes if is_reduced else (), 1)
-    made = nodes.operated(Operation(_normalize, (name,), tuple(axes)), [node], shape, node.dtype)
-    return result(nodes.squeezed(made, axes) if is_reduced and not keepdims else made)
+    result = nodes.operated(Operation(_normalize, (name,), tuple(axes)), [node], shape, node.dtype)
+    return array_or_scalar(nodes.squeezed(result, axes) if is_reduced and not keepdims else result)
 
 
 def _extended(
@@ -84,7 +98,7 @@ def _extended(
     sizes: Sequence[int],
     origins: Sequence[int],
     code: int,
-    cval: Any,
+    cval: Value,
     is_line: bool = False,
 ) -> Node:
     """Pad an array for windows of these sizes. SciPy's codes for modes are private.
@@ -94,7 +108,7 @@ def _extended(
     code_of = sys.modules["scipy.ndimage._ni_support"]._extend_mode_to_code
     modes = [own for name, own in MODES.items() if code_of(name) == code]
     require(modes and x.dtype.kind in "iuf", "filters in a mode or a dtype that is not translated")
-    value = np.array(known(cval) if modes[0] == "constant" else 0, float)
+    value = np.array(concrete(cval) if modes[0] == "constant" else 0, float)
     is_exact = np.array_equal(value.astype(x.dtype), value, equal_nan=True)
     require(is_exact, "filters with a constant that the dtype cannot hold")
     for axis, (size, origin) in enumerate(zip(sizes, origins, strict=True)):
@@ -109,7 +123,7 @@ def _on_axis(x: Node, axis: int, value: int, otherwise: int) -> tuple[int, ...]:
     return nodes.with_length((otherwise,) * x.ndim, [axis], value)
 
 
-def _extended_along(x: Node, axis: int, size: int, origin: int, code: int, cval: Any) -> Node:
+def _extended_along(x: Node, axis: int, size: int, origin: int, code: int, cval: Value) -> Node:
     sizes, origins = _on_axis(x, axis, size, 1), _on_axis(x, axis, origin, 0)
     return _extended(x, sizes, origins, code, cval, is_line=True)
 
@@ -124,30 +138,30 @@ def _slide_line(arrays: Sequence[Any], _: Any, from_end: int, dtype: str) -> Any
 
 
 def _write(
-    output: Chunk, operation: Operation, operands: Sequence[Node], dtype: Any, bounds: Any = None
+    output: Tracer, operation: Operation, operands: Sequence[Node], dtype: Any, bounds: Any = None
 ) -> None:
     require(output.dtype.kind in "iuf", "filters into a dtype that is not translated")
-    made = nodes.operated(operation, operands, output.shape, dtype, bounds)
+    result = nodes.operated(operation, operands, output.shape, dtype, bounds)
     require(
-        nodes.is_within(made.bounds, nodes.bounds_of(output.dtype))
+        nodes.is_within(result.bounds, nodes.bounds_of(output.dtype))
         or output.dtype.kind == "f"
         or dtype == output.dtype,
         "filters into a narrower dtype",
     )
-    output.write(cast(made, output.dtype))
+    output.write(cast(result, output.dtype))
 
 
-def _summed(x: Any, cval: Any) -> Node:
+def _summed(x: Value, cval: Value) -> Node:
     """Sums are of float64, so the input can be widened for a constant that it cannot hold."""
     node = node_of(x)
-    return node if np.array(known(cval)).astype(node.dtype) == cval else cast(node, float)
+    return node if np.array(concrete(cval)).astype(node.dtype) == cval else cast(node, float)
 
 
 @compiled()
 def _correlate1d(
-    x: Any, weights: Any, axis: int, output: Chunk, mode: int, cval: Any, origin: int, /
+    x: Value, weights: Value, axis: int, output: Tracer, mode: int, cval: Value, origin: int, /
 ) -> None:
-    node, line = _summed(x, cval), np.asarray(known(weights), float)
+    node, line = _summed(x, cval), np.asarray(concrete(weights), float)
     wide = _extended_along(node, axis, len(line), origin, mode, cval)
     parameters, reach = (
         (axis - node.ndim, output.dtype.name),
@@ -162,9 +176,11 @@ def _correlate1d(
 
 
 @compiled()
-def _correlate(x: Any, weights: Any, output: Chunk, mode: int, cval: Any, origins: Any, /) -> None:
-    window = nodes.constant(np.asarray(known(weights), float))
-    wide = _extended(_summed(x, cval), window.shape, known(origins), mode, cval)
+def _correlate(
+    x: Value, weights: Value, output: Tracer, mode: int, cval: Value, origins: Value, /
+) -> None:
+    window = nodes.constant(np.asarray(concrete(weights), float))
+    wide = _extended(_summed(x, cval), window.shape, concrete(origins), mode, cval)
     reach = tuple(size - 1 for size in window.shape)
     _write(
         output,
@@ -181,10 +197,10 @@ def _is_exact_as_float(x: Node) -> bool:
 
 @compiled()
 def _rank_filter(
-    x: Any, rank: int, footprint: Any, output: Chunk, mode: int, cval: Any, origins: Any, /
+    x: Value, rank: int, footprint: Value, output: Tracer, mode: int, cval: Value, origins: Value, /
 ) -> None:
-    window = nodes.constant(np.asarray(known(footprint), BOOL))
-    wide = _extended(node_of(x), window.shape, known(origins), mode, cval)
+    window = nodes.constant(np.asarray(concrete(footprint), BOOL))
+    wide = _extended(node_of(x), window.shape, concrete(origins), mode, cval)
     require(_is_exact_as_float(wide), "orders integers of 64 bits in a filter")
     operation = Operation(
         _slide, ("window_rank", int(rank)), (), tuple(n - 1 for n in window.shape), 1
@@ -194,18 +210,18 @@ def _rank_filter(
 
 @compiled()
 def _min_or_max_filter(
-    x: Any,
-    footprint: Any,
-    structure: Any,
-    output: Chunk,
+    x: Value,
+    footprint: Value,
+    structure: Value,
+    output: Tracer,
     mode: int,
-    cval: Any,
-    origins: Any,
+    cval: Value,
+    origins: Value,
     is_minimum: int,
     /,
 ) -> None:
     require(structure is None, "filters with a structure")
-    rank = 0 if is_minimum else int(np.count_nonzero(known(footprint))) - 1
+    rank = 0 if is_minimum else int(np.count_nonzero(concrete(footprint))) - 1
     _rank_filter(x, rank, footprint, output, mode, cval, origins)
 
 
@@ -217,7 +233,7 @@ def _run_along(
 
 @compiled()
 def _uniform_filter1d(
-    x: Any, size: int, axis: int, output: Chunk, mode: int, cval: Any, origin: int, /
+    x: Value, size: int, axis: int, output: Tracer, mode: int, cval: Value, origin: int, /
 ) -> None:
     node = _summed(x, cval)
     wide = _extended_along(node, axis, size, origin, mode, cval)
@@ -227,12 +243,12 @@ def _uniform_filter1d(
 
 @compiled()
 def _min_or_max_filter1d(
-    x: Any,
+    x: Value,
     size: int,
     axis: int,
-    output: Chunk,
+    output: Tracer,
     mode: int,
-    cval: Any,
+    cval: Value,
     origin: int,
     is_minimum: int,
     /,
@@ -250,23 +266,23 @@ def _min_or_max_filter1d(
 
 @compiled()
 def _binary_erosion(
-    x: Any,
-    structure: Any,
-    mask: Any,
-    output: Chunk,
+    x: Value,
+    structure: Value,
+    mask: Value,
+    output: Tracer,
     border: Any,
-    origins: Any,
+    origins: Value,
     is_inverted: int,
-    _: Any,
+    _: Value,
     returns_places: int,
     /,
 ) -> Unknown:
     """A dilation is an inverted erosion."""
-    window, node = np.asarray(known(structure), BOOL), cast(node_of(x), BOOL)
+    window, node = np.asarray(concrete(structure), BOOL), cast(node_of(x), BOOL)
     fits = mask is None and not returns_places and 0 < window.sum() <= TERMS_MAX
     require(fits, "erodes with a mask, repeatedly or with a large structure")
     shape, ends = node.shape, [nodes.constant(bool(operator.index(border)))] * 2
-    for axis, (size, origin) in enumerate(zip(window.shape, known(origins), strict=True)):
+    for axis, (size, origin) in enumerate(zip(window.shape, concrete(origins), strict=True)):
         node = padded(node, axis, (size // 2 + origin, (size - 1) // 2 - origin), "constant", ends)
     shifted = (
         nodes.view(node, [(axis, start, 1) for axis, start in enumerate(starts)], shape)

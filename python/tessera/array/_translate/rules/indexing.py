@@ -18,16 +18,25 @@ from tessera.array._translate.arithmetic import BOOL, INT64, cast, combined
 from tessera.array._translate.callables import running
 from tessera.array._translate.declined import Declined, require
 from tessera.array._translate.lowering import ALL
-from tessera.array._translate.nodes import Node, Operation, Rule, Shape
-from tessera.array._translate.rows.elementwise import (
+from tessera.array._translate.nodes import AxisMap, Node, Operation, Shape
+from tessera.array._translate.registry import rule
+from tessera.array._translate.rules.elementwise import (
     common_dtype,
     nonzero,
     operand,
     positions,
     written,
 )
-from tessera.array._translate.table import row
-from tessera.array._translate.values import Chunk, Form, converted, is_known, known, node_of, result
+from tessera.array._translate.values import (
+    Form,
+    Tracer,
+    Value,
+    array_or_scalar,
+    concrete,
+    converted,
+    is_concrete,
+    node_of,
+)
 
 POSITIONS_MAX = 16  # that an array is assigned to one by one
 
@@ -37,20 +46,20 @@ def _entry(given: Any) -> Any:
     if given is None or given is ... or type(given) is int:
         return given
     if type(given) is slice:
-        return known(given)
+        return concrete(given)
     node = node_of(given)
     require(node.dtype.kind in "iu" or (node.dtype == BOOL and node.ndim), "has an invalid index")
-    return node if node.ndim or node.value is None or type(given) is Chunk else int(node.value)
+    return node if node.ndim or node.value is None or type(given) is Tracer else int(node.value)
 
 
-def _with_masks(entries: tuple[Any, ...]) -> tuple[Any, ...]:
+def _with_masks(entries: tuple[Value, ...]) -> tuple[Value, ...]:
     """Replace the results of `nonzero` in a key by their mask."""
     for at, entry in enumerate(entries):
-        if type(entry) is Chunk and (mask := entry.mask) is not None:
+        if type(entry) is Tracer and (mask := entry.mask) is not None:
             parts = entries[at : at + mask.ndim]
-            found = [(x.mask, x.filled(0)) for x in parts if type(x) is Chunk]
-            if found == [(mask, x.filled(0)) for x in nonzero(Chunk(mask))]:
-                return (*entries[:at], Chunk(mask), *entries[at + mask.ndim :])
+            found = [(x.mask, x.filled(0)) for x in parts if type(x) is Tracer]
+            if found == [(mask, x.filled(0)) for x in nonzero(Tracer(mask))]:
+                return (*entries[:at], Tracer(mask), *entries[at + mask.ndim :])
     return entries
 
 
@@ -64,7 +73,7 @@ def _width(entry: Any) -> int:
 class _Key:
     """A key, as a view and at most one array that indexes the view from `axis` on."""
 
-    def __init__(self, x: Chunk, key: Any) -> None:
+    def __init__(self, x: Tracer, key: Value) -> None:
         entries = list(map(_entry, _with_masks(key if type(key) is tuple else (key,))))
         ellipses = [i for i, entry in enumerate(entries) if entry is ...]
         missing = len(x.shape) - sum(map(_width, entries))
@@ -75,19 +84,19 @@ class _Key:
         at = ellipses[0] if ellipses else len(entries)
         entries[at : at + 1] = [ALL] * missing
         self.array: Node | None = None
-        self.axis, self._rules, self._shape = 0, list[Rule](), list[int]()
+        self.axis, self._axis_maps, self._shape = 0, list[AxisMap](), list[int]()
         for entry in entries:
             self._add(entry, x)
-        self.view = x.view(self._rules, tuple(self._shape))
+        self.view = x.view(self._axis_maps, tuple(self._shape))
 
-    def _add(self, entry: Any, x: Chunk) -> None:
+    def _add(self, entry: Any, x: Tracer) -> None:
         if entry is None:
             self._shape.append(1)
         elif type(entry) is int:
-            self._rules.append((None, range(x.shape[len(self._rules)])[entry], 1))
+            self._axis_maps.append((None, range(x.shape[len(self._axis_maps)])[entry], 1))
         elif type(entry) is slice:
-            span = range(x.shape[len(self._rules)])[entry]
-            self._rules.append((len(self._shape), span.start if span else 0, span.step))
+            span = range(x.shape[len(self._axis_maps)])[entry]
+            self._axis_maps.append((len(self._shape), span.start if span else 0, span.step))
             self._shape.append(len(span))
         else:
             require(self.array is None, "indexes with several arrays")
@@ -108,8 +117,8 @@ def _look_up(arrays: Sequence[Any], _: Any) -> Any:
 
 def _take_along(arrays: Sequence[Any], axes: tuple[int, ...], may_fail: bool) -> Any:
     """A later slice does not cross a check, so it cannot skip an invalid index of its chunk."""
-    made = make.take_along_axis(arrays[0].rechunk({axes[0]: -1}), arrays[1], axes[0])
-    return make.require(made, asarray(True), "invalid index") if may_fail else made
+    result = make.take_along_axis(arrays[0].rechunk({axes[0]: -1}), arrays[1], axes[0])
+    return make.require(result, asarray(True), "invalid index") if may_fail else result
 
 
 def _may_fail(indices: Node, length: int) -> bool:
@@ -126,7 +135,7 @@ def _taken_along(x: Node, indices: Node, axis: int) -> Node:
     return nodes.operated(operation, operands, operands[1].shape, x.dtype, x.bounds)
 
 
-def _taken_by_known(x: Node, indices: Any, axis: int) -> Node:
+def _take_constant(x: Node, indices: Any, axis: int) -> Node:
     flat = np.arange(x.shape[axis])[indices.ravel()]
     steps = set(np.diff(flat).tolist())
     if len(flat) > 0 and len(steps) < 2 and steps != {0}:
@@ -144,7 +153,7 @@ def taken(x: Node, indices: Node, axis: int) -> Node:
     if indices.value is not None:
         if x.value is not None:
             return nodes.constant(np.take(x.value, indices.value, axis))
-        return nodes.reshaped(_taken_by_known(x, indices.value, axis), shape)
+        return nodes.reshaped(_take_constant(x, indices.value, axis), shape)
     if x.ndim == 1 and (x.value is not None or indices.ndim > 1):
         operation = Operation(_look_up, tables=1, is_check=_may_fail(indices, x.size))
         return nodes.operated(operation, [indices, x], shape, x.dtype, x.bounds)
@@ -176,32 +185,32 @@ def _points(x: Node, indices: Sequence[Node]) -> tuple[Node, int, Shape]:
     raise Declined("indexes with several arrays")
 
 
-def _is_scalar(entry: Any) -> bool:
-    return type(entry) is Chunk and entry.form is not Form.ARRAY
+def _is_scalar(entry: Value) -> bool:
+    return type(entry) is Tracer and entry.form is not Form.ARRAY
 
 
-def _has_points(x: Chunk, key: Any) -> bool:
+def _has_points(x: Tracer, key: Value) -> bool:
     """Whether a key has an array of integers for each of several axes."""
     if type(key) is not tuple or not len(key) == x.ndim > 1:
         return False
-    are_arrays = all(type(one) is Chunk and one.mask is None and one.ndim for one in key)
+    are_arrays = all(type(one) is Tracer and one.mask is None and one.ndim for one in key)
     return are_arrays and all(one.dtype != BOOL and np.can_cast(one.dtype, INT64) for one in key)
 
 
-def _of_selection(x: Chunk, mask: Node, key: Any) -> Chunk:
+def _of_selection(x: Tracer, mask: Node, key: Any) -> Tracer:
     """Return the first or the last element of a selection, or select again."""
-    if type(key) is Chunk and key.mask is mask and key.dtype == BOOL:
+    if type(key) is Tracer and key.mask is mask and key.dtype == BOOL:
         return x.selected(key)
     require(type(key) is int and key in (0, -1), "indexes an array that a mask has selected")
     flat = (nodes.reshaped(one, (mask.size,)) for one in (x.filled(0), mask))
     line, chosen = (nodes.part(one, 0, -key * (mask.size - 1), mask.size, key or 1) for one in flat)
-    made = _taken_along(line, arithmetic.reduced("argmax", chosen, [0], INT64), 0)
+    result = _taken_along(line, arithmetic.reduced("argmax", chosen, [0], INT64), 0)
     exists = arithmetic.reduced("any", chosen, [0], BOOL)
-    made = running.get().required(made, exists, IndexError, "an index into an empty selection")
-    return result(nodes.squeezed(made, [0]))
+    result = running.get().required(result, exists, IndexError, "an index into an empty selection")
+    return array_or_scalar(nodes.squeezed(result, [0]))
 
 
-def getitem(x: Chunk, key: Any) -> Any:
+def getitem(x: Tracer, key: Any) -> Any:
     """Return `x[key]`."""
     require(x.form is not Form.NUMBER, "indexes a number")
     if x.mask is not None:
@@ -210,14 +219,14 @@ def getitem(x: Chunk, key: Any) -> Any:
         return functools.reduce(getitem, key, x)
     if _has_points(x, key):
         places, axis, shape = _points(x.elements, list(map(node_of, key)))
-        return Chunk(nodes.reshaped(_taken_along(x.elements, places, axis), shape))
+        return Tracer(nodes.reshaped(_taken_along(x.elements, places, axis), shape))
     found = _Key(x, key)
     view, indices = found.view, found.array
     if indices is None:
-        made = result(view.elements) if found.is_element else view
+        result = array_or_scalar(view.elements) if found.is_element else view
     elif indices.dtype == BOOL and indices.value is None:
         require(indices.ndim == view.ndim, "selects whole rows or columns by a mask")
-        return Chunk(view.elements, mask=indices)
+        return Tracer(view.elements, mask=indices)
     else:
         node = view.elements
         if indices.dtype == BOOL:
@@ -226,19 +235,19 @@ def getitem(x: Chunk, key: Any) -> Any:
             indices = nodes.constant(np.flatnonzero(indices.value))
         node = taken(node, indices, found.axis)
         own = range(found.axis, found.axis + indices.ndim) if found.comes_first else ()
-        made = result(
+        result = array_or_scalar(
             nodes.transposed(node, [*own, *(a for a in range(node.ndim) if a not in own)])
         )
-        if made.ndim and not indices.ndim:  # NumPy returns a view for a scalar
-            made = view.relative(made.elements)
-    return known(made) if made.form is Form.SCALAR and is_known(made) else made
+        if result.ndim and not indices.ndim:  # NumPy returns a view for a scalar
+            result = view.relative(result.elements)
+    return concrete(result) if result.form is Form.SCALAR and is_concrete(result) else result
 
 
-def assigned(value: Any, dtype: np.dtype[Any], ndim: int) -> Node:
+def assigned(value: Value, dtype: np.dtype[Any], ndim: int) -> Node:
     """Return what an assignment makes of a value, for a place with this number of axes."""
-    if type(value) is not Chunk and is_known(value):
-        holder = np.empty(np.shape(known(value)), dtype)
-        holder[()] = known(value)
+    if type(value) is not Tracer and is_concrete(value):
+        holder = np.empty(np.shape(concrete(value)), dtype)
+        holder[()] = concrete(value)
         node = nodes.constant(holder)
     else:
         node = node_of(value)
@@ -252,9 +261,9 @@ def assigned(value: Any, dtype: np.dtype[Any], ndim: int) -> Node:
     return nodes.squeezed(cast(node, dtype), surplus)
 
 
-def _assign_by_mask(view: Chunk, mask: Node, axis: int, value: Any) -> None:
+def _assign_by_mask(view: Tracer, mask: Node, axis: int, value: Value) -> None:
     after = view.ndim - axis - mask.ndim
-    if type(value) is Chunk and value.mask is not None:
+    if type(value) is Tracer and value.mask is not None:
         require(
             value.mask is mask and mask.ndim == view.ndim, "assigns what another mask has selected"
         )
@@ -265,7 +274,7 @@ def _assign_by_mask(view: Chunk, mask: Node, axis: int, value: Any) -> None:
     view.write(arithmetic.where(condition, nodes.broadcast(new, view.shape), view.elements))
 
 
-def _assign_by_positions(view: Chunk, positions: Any, axis: int, value: Chunk) -> None:
+def _assign_by_positions(view: Tracer, positions: Any, axis: int, value: Tracer) -> None:
     require(positions.ndim == 1 and len(positions) <= POSITIONS_MAX, "assigns to many positions")
     shape = nodes.with_length(view.shape, [axis], len(positions))
     new = nodes.broadcast(assigned(value, view.dtype, view.ndim), shape)
@@ -273,7 +282,7 @@ def _assign_by_positions(view: Chunk, positions: Any, axis: int, value: Chunk) -
         getitem(view, (*[ALL] * axis, position, None)).write(nodes.part(new, axis, i, 1))
 
 
-def _assign_to_points(x: Chunk, indices: Sequence[Node], value: Any) -> None:
+def _assign_to_points(x: Tracer, indices: Sequence[Node], value: Value) -> None:
     places, axis, shape = _points(x.elements, indices)
     fits = places.shape[axis] == 1 and nodes.is_within(places.bounds, (0, x.shape[axis] - 1))
     require(fits, "assigns to positions that depend on the elements")
@@ -282,19 +291,20 @@ def _assign_to_points(x: Chunk, indices: Sequence[Node], value: Any) -> None:
     x.write(arithmetic.where(is_hit, nodes.reshaped(new, places.shape), x.elements))
 
 
-def _is_tangled(view: Chunk, value: Any) -> bool:
+def _is_tangled(view: Tracer, value: Value) -> bool:
     """NumPy assigns overlapping lines without a copy, which is only right for equal steps."""
-    if type(value) is not Chunk or value.storage is not view.storage or view.ndim != 1:
+    if type(value) is not Tracer or value.storage is not view.storage or view.ndim != 1:
         return False
-    rules = (x.rules or nodes.identity(x.ndim) for x in (view, value))
+    axis_maps = (x.axis_maps or nodes.identity(x.ndim) for x in (view, value))
     steps = [
-        [(at, step) for at, (axis, _, step) in enumerate(one) if axis is not None] for one in rules
+        [(at, step) for at, (axis, _, step) in enumerate(one) if axis is not None]
+        for one in axis_maps
     ]
     is_reversed = len(steps[0]) == len(steps[1]) == 1 and steps[0][0][1] * steps[1][0][1] < 0
     return bool(steps[1]) and steps[0] != steps[1] and not is_reversed
 
 
-def setitem(x: Chunk, key: Any, value: Any) -> None:
+def setitem(x: Tracer, key: Any, value: Any) -> None:
     """Do `x[key] = value`."""
     require(x.is_writable, "writes to a read-only array")
     if _has_points(x, key):
@@ -310,7 +320,7 @@ def setitem(x: Chunk, key: Any, value: Any) -> None:
     require(not found.comes_first, "assigns through an array that is separated from an integer")
     if indices.dtype != BOOL:
         require(indices.value is not None, "assigns to positions that depend on the elements")
-        if type(value) is Chunk and value.ndim >= view.ndim - found.axis:
+        if type(value) is Tracer and value.ndim >= view.ndim - found.axis:
             _assign_by_positions(view, indices.value, found.axis, value)
             return
         chosen = np.zeros(view.shape[found.axis], bool)
@@ -319,8 +329,8 @@ def setitem(x: Chunk, key: Any, value: Any) -> None:
     _assign_by_mask(view, indices, found.axis, value)
 
 
-@row("ndarray", folds=False)
-def _fill(a: Chunk, value: Any, /) -> None:
+@rule("ndarray", folds=False)
+def _fill(a: Tracer, value: Value, /) -> None:
     require(node_of(value).ndim == 0, "fills an array with another")
     setitem(a, ..., value)
 
@@ -332,41 +342,43 @@ def confined(places: Node, length: int, mode: str) -> Node:
     return combined("remainder", cast(places, INT64), length) if mode == "wrap" else places
 
 
-@row("numpy ndarray")
-def _choose(a: Any, /, choices: Any, *, mode: str = "raise") -> Chunk:
+@rule("numpy ndarray")
+def _choose(a: Any, /, choices: Any, *, mode: str = "raise") -> Tracer:
     fits = type(choices) in (list, tuple) and 0 < len(choices) <= 32
     fits = fits and np.can_cast(node_of(a).dtype, INT64) and mode in ("raise", "wrap", "clip")
-    require(fits, "calls choose with such arguments")
+    require(fits, "calls choose without integer indices and a list of at most 32 choices")
     places = confined(cast(node_of(a), INT64), len(choices), mode)
     places = arithmetic.within(places, 0, len(choices) - 1, "invalid entry in choice array")
-    made, *others = (operand(x, common_dtype(*choices)) for x in choices)
-    require(others, "calls choose with such arguments")
+    result, *others = (operand(x, common_dtype(*choices)) for x in choices)
+    require(others, "calls choose with only one choice")
     for i, other in enumerate(others, 1):
-        made = arithmetic.where(combined("equal", places, i, BOOL), other, made)
-    return result(made)
+        result = arithmetic.where(combined("equal", places, i, BOOL), other, result)
+    return array_or_scalar(result)
 
 
-@row("numpy")
-def _delete(arr: Any, obj: Any, axis: int) -> Chunk:
+@rule("numpy")
+def _delete(arr: Value, obj: Value, axis: int) -> Tracer:
     x = node_of(arr)
     at = normalize_axis_index(axis, x.ndim)
-    return Chunk(taken(x, nodes.constant(np.delete(np.arange(x.shape[at]), known(obj))), at))
+    return Tracer(taken(x, nodes.constant(np.delete(np.arange(x.shape[at]), concrete(obj))), at))
 
 
-@row("numpy ndarray", "take")
-def _take_row(
-    a: Any, /, indices: Any, axis: Any = None, out: Any = None, mode: str = "raise"
-) -> Chunk:
+@rule("numpy ndarray", "take")
+def _numpy_take(
+    a: Value, /, indices: Value, axis: Any = None, out: Value = None, mode: str = "raise"
+) -> Tracer:
     x, places = node_of(a), node_of(indices)
     x = nodes.reshaped(x, (x.size,)) if axis is None else x
     axis = normalize_axis_index(operator.index(axis or 0), x.ndim)
     require(places.dtype.kind in "iu" and mode in ("raise", "wrap", "clip"), "has an invalid index")
-    return written(result(taken(x, confined(places, x.shape[axis], mode), axis)), out, casting="no")
+    return written(
+        array_or_scalar(taken(x, confined(places, x.shape[axis], mode), axis)), out, casting="no"
+    )
 
 
-@row("numpy")
-def _take_along_axis(arr: Chunk, indices: Chunk, axis: Any = -1) -> Chunk:
+@rule("numpy")
+def _take_along_axis(arr: Tracer, indices: Tracer, axis: Any = -1) -> Tracer:
     x, places = node_of(arr), node_of(indices)
     fits = x.ndim == places.ndim and places.dtype != BOOL and np.can_cast(places.dtype, INT64)
     require(fits, "has an invalid index")
-    return Chunk(_taken_along(x, cast(places, INT64), normalize_axis_index(axis, x.ndim)))
+    return Tracer(_taken_along(x, cast(places, INT64), normalize_axis_index(axis, x.ndim)))

@@ -15,9 +15,9 @@ from tessera.array._translate import nodes
 from tessera.array._translate.arithmetic import cast, combined
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node
-from tessera.array._translate.rows.shapes import array_of, padded, shape_of
-from tessera.array._translate.table import family, row
-from tessera.array._translate.values import Chunk, known, node_of
+from tessera.array._translate.registry import rule, rule_family
+from tessera.array._translate.rules.shapes import array_of, padded, shape_of
+from tessera.array._translate.values import Tracer, Value, concrete, node_of
 
 TERMS_MAX = 64  # in a window
 
@@ -33,26 +33,26 @@ def _windows(x: Node, axes: Sequence[int], sizes: Sequence[int]) -> Node:
     return nodes.concatenated(parts, x.ndim - len(axes))
 
 
-@row("numpy.lib.stride_tricks")
-def _sliding_window_view(x: Any, window_shape: Any, axis: Any = None) -> Chunk:
+@rule("numpy.lib.stride_tricks")
+def _sliding_window_view(x: Value, window_shape: Value, axis: Value = None) -> Tracer:
     base, sizes = array_of(x), shape_of(window_shape)
-    axes = range(base.ndim) if axis is None else normalize_axis_tuple(known(axis), base.ndim)
+    axes = range(base.ndim) if axis is None else normalize_axis_tuple(concrete(axis), base.ndim)
     fits = len(axes) == len(sizes) and min(sizes) > 0 and math.prod(sizes) <= TERMS_MAX
     require(fits, f"has a window of more than {TERMS_MAX} elements")
     wide = nodes.reshaped(node_of(base), (*base.shape, *(1,) * len(sizes)))
-    made = base.relative(_windows(wide, axes, sizes))
-    made.is_writable = False
-    return made
+    result = base.relative(_windows(wide, axes, sizes))
+    result.is_writable = False
+    return result
 
 
-@family("numpy", "convolve correlate")
-def _convolve(name: str, a: Any, v: Any, mode: Any = None) -> Chunk:
+@rule_family("numpy", "convolve correlate")
+def _convolve(name: str, a: Value, v: Value, mode: Any = None) -> Tracer:
     x, weights = node_of(a), node_of(v)
     dtype, size = np.result_type(x.dtype, weights.dtype), weights.size
     fits = (
         x.ndim == weights.ndim == 1 and dtype.kind in "iuf" and 0 < size <= min(x.size, TERMS_MAX)
     )
-    require(fits, f"calls {name} with more than {TERMS_MAX} weights, or with such arrays")
+    require(fits, f"calls {name} with more than {TERMS_MAX} weights, or not on real vectors")
     mode = mode or ("full" if name == "convolve" else "valid")
     widths = {"valid": (0, 0), "same": (size // 2, (size - 1) // 2), "full": (size - 1, size - 1)}
     require(mode in widths, f"calls {name} in an unknown mode")
@@ -67,4 +67,4 @@ def _convolve(name: str, a: Any, v: Any, mode: Any = None) -> Chunk:
         )
         for i in range(size)
     )
-    return Chunk(functools.reduce(functools.partial(combined, "add"), terms))
+    return Tracer(functools.reduce(functools.partial(combined, "add"), terms))

@@ -18,14 +18,21 @@ import itertools
 import sys
 import types
 import weakref
-from collections.abc import Callable, Hashable
-from typing import Any
+from collections.abc import Callable, Hashable, Mapping
+from typing import Any, cast
 
 import numpy as np
 
 from tessera.array._translate import nodes, source
 from tessera.array._translate.declined import Declined, require
-from tessera.array._translate.values import CONTAINERS, NUMPY_SCALARS, SCALARS, Chunk, Opaque
+from tessera.array._translate.values import (
+    CONTAINERS,
+    NUMPY_SCALARS,
+    SCALARS,
+    Opaque,
+    Tracer,
+    Value,
+)
 
 ITEMS_MAX = 4096  # in the containers and closures of one value
 TRUSTED = ("builtins", "numpy", "scipy", "math", "operator", "_operator", "functools", "numbers")
@@ -227,7 +234,7 @@ def _is_importable(namespace: dict[str, Any]) -> bool:
     return is_loaded and name != "__main__" and str(name).partition(".")[0] not in TRUSTED
 
 
-class Outside:
+class Environment:
     """Converts objects to values of the interpreter, which may not change them.
 
     If the function `is_remote`, the modules that it reads may have other values on the workers.
@@ -235,16 +242,23 @@ class Outside:
 
     def __init__(self, guards: Guards, is_remote: bool) -> None:
         self.guards, self._is_remote = guards, is_remote
-        self._values: dict[int, tuple[Any, Any]] = {}
+        self._values: dict[int, tuple[object, Value]] = {}
         self.frozen: dict[int, Any] = {}  # containers and iterators, by their identity
 
-    def value(self, given: Any) -> Any:
+    def values(self, given: tuple[object, ...]) -> tuple[Value, ...]:
+        """Return the values for positional arguments."""
+        return tuple(map(self.value, given))
+
+    def keywords(self, given: Mapping[str, object]) -> dict[str, Value]:
+        """Return the values for keyword arguments."""
+        return {name: self.value(item) for name, item in given.items()}
+
+    def value(self, given: Any) -> Value:
         """Return the value for an object."""
         kind = type(given)
-        if kind in SCALARS or issubclass(kind, np.dtype):
-            return given
-        if issubclass(kind, type) and is_trusted(given):
-            return given
+        is_class = issubclass(kind, type) and is_trusted(given)
+        if kind in SCALARS or issubclass(kind, np.dtype) or is_class:
+            return cast("Value", given)
         if id(given) not in self._values:
             require(len(self._values) < ITEMS_MAX, "reads a container that is too large")
             self._values[id(given)] = given, Opaque(given)  # for a container that holds itself
@@ -255,7 +269,7 @@ class Outside:
         kind = type(given)
         if kind is np.ndarray and given.dtype.char in nodes.DTYPES and given.dtype.isnative:
             is_small = given.nbytes <= nodes.COMPARED_BYTES_MAX
-            chunk = Chunk(nodes.constant(given.copy() if is_small else given.view()))
+            chunk = Tracer(nodes.constant(given.copy() if is_small else given.view()))
             chunk.storage.is_own = False
             return chunk
         if kind is slice:
@@ -264,16 +278,18 @@ class Outside:
             return Opaque(given, self.guards.note_identity)
         require(len(given) < ITEMS_MAX, "reads a container that is too large")
         if kind is dict:
-            made: Any = {self.value(key): self.value(item) for key, item in given.items()}
+            result: Any = {self.value(key): self.value(item) for key, item in given.items()}
         else:
-            made = kind(map(self.value, given))
-        self.frozen[id(made)] = made
-        return made
+            result = kind(map(self.value, given))
+        self.frozen[id(result)] = result
+        return result
 
     def note_comparison(self, left: Any, right: Any) -> None:
         """Note that two values are compared with `is`."""
         if type(left) is type(right):
-            found = [x for one in (left, right) for x, made in self._values.values() if made is one]
+            found = [
+                x for one in (left, right) for x, result in self._values.values() if result is one
+            ]
             if len(found) == 2 and type(found[0]) is type(found[1]):
                 self.guards.note_identity(found[0])
 
@@ -285,9 +301,12 @@ class Outside:
                 if type(value) in (*SCALARS, tuple)
                 else False
             )
-            require(is_constant, f"reads {name}, which may have another value on the workers")
+            require(
+                is_constant,
+                f"reads {name}, which may have another value on the workers; pass it as an argument",
+            )
 
-    def global_value(self, namespace: dict[str, Any], name: str) -> Any:
+    def global_value(self, namespace: dict[str, Any], name: str) -> Value:
         """Return the value of a global or built-in name."""
         if (found := self.guards.read(_global, namespace, name)) is MISSING:
             raise Declined(f"reads {name}, which is not defined")
