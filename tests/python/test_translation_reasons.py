@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each construct that keeps a function in Python is named in its plan, and so is a translation."""
 
+import inspect
 import re
 
 import pytest
@@ -48,7 +49,8 @@ from test_translation import VALUES, loaded, remarks
         ("x = x + x[x > 0].shape[0]", "needs the length of an array"),
         ("x = x[x > 0] + x[x < 0]", "combines an array that a mask has selected"),
         ("x = x + x[x[:, 0] > 0].sum()", "selects whole rows or columns"),
-        ("x = x + x[[0, 1], [2, 3]].sum()", "indexes with several arrays"),
+        ("x = x + x[x[:, 0] > 0, [2]].sum()", "by a mask and by another array"),
+        ("x = x + np.median(x, overwrite_input=True)", "median with the keyword overwrite_input="),
         ("row = x[x[:, 0].argmax()]; row += 1", "another that may share its memory"),
         ("x[3, :7] = x[:, 1]", "assigns a line to another that overlaps it"),
         ("x[x.argmax(0)] = 0", "assigns to positions that depend on the elements"),
@@ -78,6 +80,15 @@ def test_each_obstacle_is_named(body, reason):
     function = loaded(f"def function(x):\n    {body}\n    return x\n", f"<{body}>")
     x = da.from_array(VALUES, chunks=(7, -1)).map_blocks(function, meta=VALUES[:0, :0])
     assert re.search(f"runs in Python, because .*{reason}", remarks(x)[0])
+
+
+def test_a_refusal_inside_a_library_names_the_line_of_the_user():
+    def function(block):
+        return block + len(inspect.stack())
+
+    x = da.from_array(VALUES, chunks=(7, -1)).map_blocks(function, meta=VALUES[:0, :0])
+    line = function.__code__.co_firstlineno + 1
+    assert f"because {__file__}:{line} calls inspect.stack, which " in remarks(x)[0]
 
 
 def test_a_profile_names_each_translated_function():

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from tessera.array._translate import batching, nodes, registry, rules
+from tessera.array._translate import batching, folding, nodes, registry, rules
 from tessera.array._translate.arithmetic import BOOL, cast, checked, mapped, where
 from tessera.array._translate.callables import Bound, Closure, Raised, Scope, closure_of, running
 from tessera.array._translate.declined import Declined, require
@@ -345,6 +345,8 @@ class Interpreter(Syntax):
         return self._inline(function.real, args, keywords) if result is NotImplemented else result
 
     def _inline(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Value:
+        if (result := folding.evaluate(function, args, keywords)) is not MISSING:
+            return self._lift(result, ())
         own = vars(function)["__wrapped__"] if type(function) is DISPATCHER else function
         require(
             type(own) is types.FunctionType, f"calls {_name(function)}, which is not translated"

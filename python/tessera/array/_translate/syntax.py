@@ -69,6 +69,8 @@ def _collector(loop: ast.For, scope: Scope, args: Value) -> str:
 class Syntax(abc.ABC):
     """The part of the interpreter that depends on the syntax tree."""
 
+    importable = IMPORTABLE
+
     def __init__(self, environment: Environment) -> None:
         self.environment, self.contexts = environment, list[Context]()
         self.checks: list[Any] = []  # the nodes that may raise an exception
@@ -214,7 +216,7 @@ class Syntax(abc.ABC):
 
     def _module(self, name: str, scope: Scope) -> Any:
         """Return a module if its import has no effect, whatever the process has loaded so far."""
-        if name.partition(".")[0] in IMPORTABLE:
+        if name.partition(".")[0] in self.importable:
             return self.environment.value(importlib.import_module(name))
         module, names = sys.modules.get(name), scope.function.__globals__
         is_loaded = f"{names.get('__name__')}.".startswith(f"{name}.") or any(
@@ -389,11 +391,14 @@ class Syntax(abc.ABC):
 
     def _ImportFrom(self, node: ast.ImportFrom, scope: Scope) -> None:
         package = str(scope.function.__globals__.get("__package__")).rsplit(".", node.level - 1)
-        module = self._module(
-            ".".join(filter(None, [package[0] if node.level else "", node.module])), scope
-        )
+        name = ".".join(filter(None, [package[0] if node.level else "", node.module]))
+        module = self._module(name, scope)
         for alias in node.names:
-            scope.names[alias.asname or alias.name] = self.attribute(module, alias.name)
+            try:
+                member = self.attribute(module, alias.name)
+            except Raised:  # a submodule becomes an attribute only when it is imported
+                member = self._module(f"{name}.{alias.name}", scope)
+            scope.names[alias.asname or alias.name] = member
 
     def _Constant(self, node: ast.Constant, _: Scope) -> Value:
         return node.value

@@ -1,24 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Indexing and assignment: by slices, by one mask, or by one array of integers."""
+"""Indexing and assignment: by slices, masks and arrays of integers."""
 
 from __future__ import annotations
 
 import functools
 import operator
-from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 from numpy.lib.array_utils import normalize_axis_index
 
-from tessera.array._base.calls import make
-from tessera.array._ops.convert import asarray
 from tessera.array._translate import arithmetic, nodes
 from tessera.array._translate.arithmetic import BOOL, INT64, cast, combined
 from tessera.array._translate.callables import running
-from tessera.array._translate.declined import Declined, require
+from tessera.array._translate.declined import require
 from tessera.array._translate.lowering import ALL
-from tessera.array._translate.nodes import AxisMap, Node, Operation, Shape
+from tessera.array._translate.nodes import AxisMap, Node, Shape
 from tessera.array._translate.registry import rule
 from tessera.array._translate.rules.elementwise import (
     common_dtype,
@@ -27,6 +24,7 @@ from tessera.array._translate.rules.elementwise import (
     positions,
     written,
 )
+from tessera.array._translate.rules.gathering import taken, taken_along, taken_at_points
 from tessera.array._translate.values import (
     Form,
     Tracer,
@@ -39,6 +37,7 @@ from tessera.array._translate.values import (
 )
 
 POSITIONS_MAX = 16  # that an array is assigned to one by one
+ASSIGNED_SIZE_MAX = 2**20  # of an array for whose elements a plan lists the assigned values
 
 
 def _entry(given: Any) -> Any:
@@ -71,7 +70,7 @@ def _width(entry: Any) -> int:
 
 
 class _Key:
-    """A key, as a view and at most one array that indexes the view from `axis` on."""
+    """A key, as a view and the arrays that index it, by their first axes in the view."""
 
     def __init__(self, x: Tracer, key: Value) -> None:
         entries = list(map(_entry, _with_masks(key if type(key) is tuple else (key,))))
@@ -83,11 +82,28 @@ class _Key:
         self.comes_first = bool(advanced) and advanced[-1] - advanced[0] >= len(advanced)
         at = ellipses[0] if ellipses else len(entries)
         entries[at : at + 1] = [ALL] * missing
-        self.array: Node | None = None
-        self.axis, self._axis_maps, self._shape = 0, list[AxisMap](), list[int]()
+        self.arrays: dict[int, Node] = {}
+        self._axis_maps, self._shape = list[AxisMap](), list[int]()
         for entry in entries:
             self._add(entry, x)
         self.view = x.view(self._axis_maps, tuple(self._shape))
+        self.axis = min(self.arrays, default=0)
+
+    def integer_arrays(self) -> dict[int, Node]:
+        """Return an array of integers for each axis that arrays index."""
+        found: dict[int, Node] = {}
+        for first, entry in self.arrays.items():
+            if entry.dtype == BOOL:
+                require(entry.value is not None, "indexes by a mask and by another array at once")
+                found.update(enumerate(map(nodes.constant, np.nonzero(entry.value)), first))
+            else:
+                found[first] = entry
+        return found
+
+    def ordered(self, x: Node, count: int) -> Node:
+        """Move the `count` axes of the arrays to the front, if NumPy does."""
+        own = range(self.axis, self.axis + count) if self.comes_first else ()
+        return nodes.transposed(x, [*own, *(axis for axis in range(x.ndim) if axis not in own)])
 
     def _add(self, entry: Any, x: Tracer) -> None:
         if entry is None:
@@ -99,66 +115,11 @@ class _Key:
             self._axis_maps.append((len(self._shape), span.start if span else 0, span.step))
             self._shape.append(len(span))
         else:
-            require(self.array is None, "indexes with several arrays")
-            self.array, self.axis = entry, len(self._shape)
+            self.arrays[first := len(self._shape)] = entry
             for _ in range(_width(entry)):
                 self._add(ALL, x)
-            fits = entry.dtype != BOOL or entry.shape == tuple(self._shape[self.axis :])
+            fits = entry.dtype != BOOL or entry.shape == tuple(self._shape[first:])
             require(fits, "indexes with a mask of the wrong shape")
-
-
-def _take(arrays: Sequence[Any], axes: tuple[int, ...]) -> Any:
-    return make.take(arrays[0], arrays[1], axes[0])
-
-
-def _look_up(arrays: Sequence[Any], _: Any) -> Any:
-    return make.take(arrays[1], arrays[0], 0)
-
-
-def _take_along(arrays: Sequence[Any], axes: tuple[int, ...], may_fail: bool) -> Any:
-    """A later slice does not cross a check, so it cannot skip an invalid index of its chunk."""
-    result = make.take_along_axis(arrays[0].rechunk({axes[0]: -1}), arrays[1], axes[0])
-    return make.require(result, asarray(True), "invalid index") if may_fail else result
-
-
-def _may_fail(indices: Node, length: int) -> bool:
-    return not nodes.is_within(indices.bounds, (-length, length - 1))
-
-
-def _taken_along(x: Node, indices: Node, axis: int) -> Node:
-    others = np.broadcast_shapes(*(nodes.with_length(y.shape, [axis], 1) for y in (x, indices)))
-    operands = [
-        nodes.broadcast(y, nodes.with_length(others, [axis], y.shape[axis])) for y in (x, indices)
-    ]
-    may_fail = _may_fail(indices, x.shape[axis])
-    operation = Operation(_take_along, (may_fail,), along=(axis,), is_check=may_fail)
-    return nodes.operated(operation, operands, operands[1].shape, x.dtype, x.bounds)
-
-
-def _take_constant(x: Node, indices: Any, axis: int) -> Node:
-    flat = np.arange(x.shape[axis])[indices.ravel()]
-    steps = set(np.diff(flat).tolist())
-    if len(flat) > 0 and len(steps) < 2 and steps != {0}:
-        return nodes.part(x, axis, int(flat[0]), len(flat), steps.pop() if steps else 1)
-    operation = Operation(_take, along=(axis,), tables=1)
-    shape = nodes.with_length(x.shape, [axis], len(flat))
-    return nodes.operated(operation, [x, nodes.constant(flat)], shape, x.dtype, x.bounds)
-
-
-def taken(x: Node, indices: Node, axis: int) -> Node:
-    """Return what `numpy.take` does."""
-    require(np.can_cast(indices.dtype, INT64), "indexes with an array that is not of integers")
-    shape = (*x.shape[:axis], *indices.shape, *x.shape[axis + 1 :])
-    indices = cast(indices, INT64) if indices.dtype == BOOL else indices
-    if indices.value is not None:
-        if x.value is not None:
-            return nodes.constant(np.take(x.value, indices.value, axis))
-        return nodes.reshaped(_take_constant(x, indices.value, axis), shape)
-    if x.ndim == 1 and (x.value is not None or indices.ndim > 1):
-        operation = Operation(_look_up, tables=1, is_check=_may_fail(indices, x.size))
-        return nodes.operated(operation, [indices, x], shape, x.dtype, x.bounds)
-    line = nodes.reshaped(indices, nodes.with_length((1,) * x.ndim, [axis], indices.size))
-    return nodes.reshaped(_taken_along(x, cast(line, INT64), axis), shape)
 
 
 def _counts(indices: Node, shape: Shape, layout: Shape, axis: int) -> bool:
@@ -168,11 +129,14 @@ def _counts(indices: Node, shape: Shape, layout: Shape, axis: int) -> bool:
     return value is not None and bool((value.reshape(layout) == positions).all())
 
 
-def _points(x: Node, indices: Sequence[Node]) -> tuple[Node, int, Shape]:
+def _points(x: Tracer, key: Any) -> tuple[Node, int, Shape] | None:
     """Return the indices and the axis for `take_along_axis`, and the shape of the result.
 
-    There is an array for each axis, and all but one must only count.
+    Return None unless there is an array for each axis, and all but one only count.
     """
+    if not _has_points(x, key):
+        return None
+    indices = list(map(node_of, key))
     shape = np.broadcast_shapes(*(one.shape for one in indices))
     for axis, own in enumerate(indices):
         layout = shape if len(shape) == x.ndim else (*shape[:axis], 1, *shape[axis:])
@@ -182,7 +146,7 @@ def _points(x: Node, indices: Sequence[Node]) -> tuple[Node, int, Shape]:
         ):
             places = nodes.reshaped(nodes.broadcast(cast(own, INT64), shape), layout)
             return places, axis, shape
-    raise Declined("indexes with several arrays")
+    return None
 
 
 def _is_scalar(entry: Value) -> bool:
@@ -204,7 +168,7 @@ def _of_selection(x: Tracer, mask: Node, key: Any) -> Tracer:
     require(type(key) is int and key in (0, -1), "indexes an array that a mask has selected")
     flat = (nodes.reshaped(one, (mask.size,)) for one in (x.filled(0), mask))
     line, chosen = (nodes.part(one, 0, -key * (mask.size - 1), mask.size, key or 1) for one in flat)
-    result = _taken_along(line, arithmetic.reduced("argmax", chosen, [0], INT64), 0)
+    result = taken_along(line, arithmetic.reduced("argmax", chosen, [0], INT64), 0)
     exists = arithmetic.reduced("any", chosen, [0], BOOL)
     result = running.get().required(result, exists, IndexError, "an index into an empty selection")
     return array_or_scalar(nodes.squeezed(result, [0]))
@@ -217,12 +181,17 @@ def getitem(x: Tracer, key: Any) -> Any:
         return _of_selection(x, x.mask, key)
     if type(key) is tuple and len(key) > 1 and all(map(_is_scalar, key)):
         return functools.reduce(getitem, key, x)
-    if _has_points(x, key):
-        places, axis, shape = _points(x.elements, list(map(node_of, key)))
-        return Tracer(nodes.reshaped(_taken_along(x.elements, places, axis), shape))
+    if (points := _points(x, key)) is not None:
+        places, axis, shape = points
+        return Tracer(nodes.reshaped(taken_along(x.elements, places, axis), shape))
     found = _Key(x, key)
-    view, indices = found.view, found.array
-    if indices is None:
+    view, indices = found.view, found.arrays.get(found.axis)
+    if len(found.arrays) > 1:
+        arrays = found.integer_arrays()
+        count = max(one.ndim for one in arrays.values())
+        node = found.ordered(taken_at_points(view.elements, arrays), count)
+        result = view.relative(node) if node.ndim and not count else array_or_scalar(node)
+    elif indices is None:
         result = array_or_scalar(view.elements) if found.is_element else view
     elif indices.dtype == BOOL and indices.value is None:
         require(indices.ndim == view.ndim, "selects whole rows or columns by a mask")
@@ -233,11 +202,7 @@ def getitem(x: Tracer, key: Any) -> Any:
             after = view.shape[found.axis + indices.ndim :]
             node = nodes.reshaped(node, (*view.shape[: found.axis], indices.size, *after))
             indices = nodes.constant(np.flatnonzero(indices.value))
-        node = taken(node, indices, found.axis)
-        own = range(found.axis, found.axis + indices.ndim) if found.comes_first else ()
-        result = array_or_scalar(
-            nodes.transposed(node, [*own, *(a for a in range(node.ndim) if a not in own)])
-        )
+        result = array_or_scalar(found.ordered(taken(node, indices, found.axis), indices.ndim))
         if result.ndim and not indices.ndim:  # NumPy returns a view for a scalar
             result = view.relative(result.elements)
     return concrete(result) if result.form is Form.SCALAR and is_concrete(result) else result
@@ -282,13 +247,25 @@ def _assign_by_positions(view: Tracer, positions: Any, axis: int, value: Tracer)
         getitem(view, (*[ALL] * axis, position, None)).write(nodes.part(new, axis, i, 1))
 
 
-def _assign_to_points(x: Tracer, indices: Sequence[Node], value: Value) -> None:
-    places, axis, shape = _points(x.elements, indices)
+def _assign_to_points(x: Tracer, places: Node, axis: int, shape: Shape, value: Value) -> None:
     fits = places.shape[axis] == 1 and nodes.is_within(places.bounds, (0, x.shape[axis] - 1))
     require(fits, "assigns to positions that depend on the elements")
     new = nodes.broadcast(assigned(value, x.dtype, len(shape)), shape)
     is_hit = combined("equal", positions(x.shape, axis), places, BOOL)
     x.write(arithmetic.where(is_hit, nodes.reshaped(new, places.shape), x.elements))
+
+
+def _assign_to_constant_key(x: Tracer, key: Any, value: Value) -> None:
+    """NumPy assigns the numbers of the new elements, which tells where each of them goes."""
+    require(x.elements.size <= ASSIGNED_SIZE_MAX, "assigns through several arrays to a large chunk")
+    sources = np.full(x.shape, -1, np.int32)
+    new = assigned(value, x.dtype, sources[key].ndim)
+    sources[key] = np.arange(new.size).reshape(new.shape)
+    if new.size == 1:
+        new = nodes.reshaped(new, ())
+    else:
+        new = taken(nodes.reshaped(new, (new.size,)), nodes.constant(sources), 0)
+    x.write(arithmetic.where(nodes.constant(sources >= 0), new, x.elements))
 
 
 def _is_tangled(view: Tracer, value: Value) -> bool:
@@ -307,11 +284,15 @@ def _is_tangled(view: Tracer, value: Value) -> bool:
 def setitem(x: Tracer, key: Any, value: Any) -> None:
     """Do `x[key] = value`."""
     require(x.is_writable, "writes to a read-only array")
-    if _has_points(x, key):
-        _assign_to_points(x, list(map(node_of, key)), value)
+    if not is_concrete(key) and (points := _points(x, key)) is not None:
+        _assign_to_points(x, *points, value)
         return
     found = _Key(x, key)
-    view, indices = found.view, found.array
+    view, indices = found.view, found.arrays.get(found.axis)
+    if len(found.arrays) > 1:
+        require(is_concrete(key), "assigns to positions that depend on the elements")
+        _assign_to_constant_key(x, concrete(key), value)
+        return
     if indices is None:
         require(not found.is_element or node_of(value).ndim == 0, "assigns an array to an element")
         require(not _is_tangled(view, value), "assigns a line to another that overlaps it")
@@ -381,4 +362,4 @@ def _take_along_axis(arr: Tracer, indices: Tracer, axis: Any = -1) -> Tracer:
     x, places = node_of(arr), node_of(indices)
     fits = x.ndim == places.ndim and places.dtype != BOOL and np.can_cast(places.dtype, INT64)
     require(fits, "has an invalid index")
-    return Tracer(_taken_along(x, cast(places, INT64), normalize_axis_index(axis, x.ndim)))
+    return Tracer(taken_along(x, cast(places, INT64), normalize_axis_index(axis, x.ndim)))

@@ -2,7 +2,7 @@
 """Functions that have no effects, and whose results depend only on their arguments.
 
 They really run if all their arguments are known. Otherwise they are interpreted if they are written
-in Python, and declined if not.
+in Python, and declined if not. folding.py covers most of NumPy and SciPy without such a list.
 """
 
 from __future__ import annotations
@@ -49,13 +49,8 @@ add(
     tile isclose average corrcoef sinc select tensordot trapezoid""",
     PURE,
 )
-add("numpy.linalg", "cholesky det inv matrix_power pinv solve", PURE)
-add("scipy.linalg", "det inv pinv", PURE)
-add("numpy.fft", "fftfreq rfftfreq", PURE)
 add("numpy.lib.array_utils", "normalize_axis_index normalize_axis_tuple", PURE)
 add("numpy._core.multiarray", "_monotonicity", PURE)
-add("scipy.ndimage", "generate_binary_structure iterate_structure", PURE)
-add("scipy.special", "comb factorial", PURE)
 
 
 def _created(

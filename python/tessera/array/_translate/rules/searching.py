@@ -24,7 +24,8 @@ from tessera.array._translate.arithmetic import (
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Operation
 from tessera.array._translate.registry import rule
-from tessera.array._translate.rules.indexing import confined, taken
+from tessera.array._translate.rules.gathering import taken
+from tessera.array._translate.rules.indexing import confined
 from tessera.array._translate.rules.shapes import array_of, shape_of
 from tessera.array._translate.values import (
     Tracer,

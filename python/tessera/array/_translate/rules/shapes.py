@@ -20,7 +20,8 @@ from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Shape
 from tessera.array._translate.registry import ATTRIBUTES, rule, rule_family
 from tessera.array._translate.rules.elementwise import check_options, keeps_masks
-from tessera.array._translate.rules.indexing import assigned, getitem, taken
+from tessera.array._translate.rules.gathering import taken
+from tessera.array._translate.rules.indexing import assigned, getitem
 from tessera.array._translate.rules.reductions import count_of
 from tessera.array._translate.values import (
     Flags,
