@@ -49,6 +49,8 @@ ACCEPTED = {
     "dask.distributed:get_client": "resolve_address",
     "dask.distributed:performance_report": "stacklevel mode storage_options",
     "distributed.threadpoolexecutor:secede": "adjust",
+    # Only the client creates these handles.
+    "dask.distributed:Actor": "cls address key worker",
     # Programs for earlier releases of Tessera pass `force` in the second place.
     "dask.distributed:Client.cancel": "asynchronous force reason msg",
 }
