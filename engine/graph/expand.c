@@ -140,6 +140,8 @@ hold(struct tsi_expansion *expansion, struct tess_array *node, struct tsi_error 
         return tsi_error_set(error, TESS_ENOMEM, "out of memory");
     }
     tsi_owner_use(node);
+    // Without an owner, each new node would make its whole expression wanted and unwanted again.
+    tsi_owner_hold(node);
     return TESS_OK;
 }
 
@@ -233,9 +235,13 @@ take_step(struct tsi_expansion *expansion, struct tsi_error *error)
 tess_status
 tsi_expand(struct tsi_expansion *expansion, struct tess_array **x, struct tsi_error *error)
 {
+    const size_t first = expansion->made.count;
     tess_status status = wait_for(expansion, *x, error);
     while (status == TESS_OK && expansion->waiting.count > 0) {
         status = take_step(expansion, error);
+    }
+    for (size_t i = first; i < expansion->made.count; i++) {
+        tsi_owner_unhold(expansion->made.items[i]);
     }
     *x = status == TESS_OK ? find_result(expansion, *x) : *x;
     return status;
