@@ -62,6 +62,17 @@ static const struct bench benches[] = {
     ROW("peaks", "overlap(peaks, f, 'reflect').sum()"),
     ROW("saturation", "mapped(saturation, img, drop_axis=2)"),
     ROW("crossings", "rows(crossings, r)"),
+    {
+        .name = "translation-cost",
+        .work = "the largest share of the bounds on time and memory, among n random functions",
+        .unit = "",
+        .once = true,
+        .size = 100,
+        .quick_size = 2,
+        .python_program = "cost_jobs.py",
+        .python_job = "tessera-cost",
+        .targets = {{BENCH_AT_MOST, NULL, 1, 0}},
+    },
     {0},
 };
 

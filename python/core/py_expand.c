@@ -57,6 +57,19 @@ call_parts(PyObject *self, PyObject *handle)
                          parts.has_stored_forms ? Py_True : Py_False);
 }
 
+// This relies on that lock too.
+static PyObject *
+cluster_status(PyObject *self, PyObject *unused)
+{
+    const char *json = NULL;
+    (void)unused;
+    PyThreadState *state = PyEval_SaveThread();
+    const tess_status status =
+        tess_session_cluster(((struct tsi_py_session *)self)->session, &json);
+    PyEval_RestoreThread(state);
+    return PyUnicode_FromString(status == TESS_OK ? json : "{}");
+}
+
 // `answer` has the expression, followed by each placeholder with its real array.
 static tess_array *
 instantiate(struct tsi_py_session *home, PyObject *answer)
@@ -87,6 +100,7 @@ tess_status
 tsi_py_expand(void *user, tess_array *result, tess_array **expression)
 {
     static PyMethodDef asking = {"call_parts", call_parts, METH_O, NULL};
+    static PyMethodDef status = {"cluster_status", cluster_status, METH_NOARGS, NULL};
     struct tsi_py_session *home = user;
     const PyGILState_STATE gil = PyGILState_Ensure();
     struct tsi_py_section section;
@@ -94,8 +108,9 @@ tsi_py_expand(void *user, tess_array *result, tess_array **expression)
     tsi_py_count_call_back(1);
     PyObject *answer =
         tsi_py_call_back("tessera.array._translate.expansion", "expanded",
-                         Py_BuildValue("NN", tsi_py_wrap(home, result),
-                                       tsi_py_section_function(&asking, (PyObject *)home)));
+                         Py_BuildValue("NNN", tsi_py_wrap(home, result),
+                                       tsi_py_section_function(&asking, (PyObject *)home),
+                                       tsi_py_section_function(&status, (PyObject *)home)));
     const bool is_good =
         answer == Py_None || (answer != NULL && (*expression = instantiate(home, answer)) != NULL);
     Py_XDECREF(answer);

@@ -32,6 +32,18 @@ def untranslated(monkeypatch):
         yield
 
 
+@pytest.fixture(autouse=True)
+def translated_at_any_cost(request):
+    """The files on the meaning of translations use tiny arrays, for which those would not pay."""
+    if "translation" not in request.path.name:
+        yield
+        return
+    import tessera
+
+    with tessera.config.set({"optimization.translate": "always"}):
+        yield
+
+
 def pytest_addoption(parser):
     parser.addoption("--seconds", type=float, help="start no further test after this time")
 

@@ -312,7 +312,7 @@ def test_a_function_that_is_seen_again_is_not_followed_again(function, monkeypat
 
     expected = by_chunks(function, ((7, 7), (13,)), VALUES)
     check(mapped(function), expected)
-    monkeypatch.delattr(tracing, "trace_call")
+    monkeypatch.delattr(tracing, "Traces")
     check(mapped(function), expected)
 
 

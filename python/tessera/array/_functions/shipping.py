@@ -94,6 +94,23 @@ class _Pickler(pickling.pickler_class()):  # type: ignore[misc]
         return self._file.getvalue()
 
 
+class _Probe(_Pickler):
+    """Leaves out arrays, which can always be pickled."""
+
+    def persistent_id(self, value: Any) -> Any:
+        is_array = type(value) in (np.ndarray, Stored) or isinstance(value, _core.Array)
+        return "array" if is_array else None
+
+
+def can_ship(kernel: Any, session: _core.Session, ask_cluster: Callable[[], str]) -> bool:
+    """Whether a compute that is being planned could send a function to its workers."""
+    try:
+        _Probe(set()).dumps(kernel)
+    except Exception:
+        return False
+    return pickling.is_open(session, ask_cluster)
+
+
 def _is_in(modules: set[str], function: Any) -> bool:
     """Workers offer only the public functions of a module that they have loaded."""
     is_public = not function.__name__.startswith("_")

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import math
 import operator
+import re
 from collections.abc import Sequence
 from typing import Any
 
@@ -24,12 +25,19 @@ from tessera.array._translate.nodes import Bounds, Node, Operation
 BOOL, INT32, INT64 = np.dtype(bool), np.dtype("int32"), np.dtype("int64")
 ARITHMETIC = {"add": operator.add, "subtract": operator.sub, "multiply": operator.mul}
 EXTREMES = {"minimum": min, "maximum": max, "fmin": min, "fmax": max}
+CHEAP_NS, TRANSCENDENTAL_NS = 1.0, 7.0  # for each element
+TRANSCENDENTAL = re.compile(r"a?(sin|cos|tan)|exp|log(?!ical)|erf|ndtr|hypot|cbrt|.*(power|gamma)")
 
 
 def _apply(arrays: Sequence[Any], _: Any, name: str, *parameters: Any) -> Any:
     if name in _core.ELEMENTWISE:
         return _core.map(_core.ELEMENTWISE[name][0], *arrays)
     return routine(name)(*arrays, *parameters)
+
+
+def _elementwise(name: str, *parameters: Any) -> Operation:
+    cost_ns = TRANSCENDENTAL_NS if TRANSCENDENTAL.match(name) else CHEAP_NS
+    return Operation(_apply, (name, *parameters), broadcasts=True, cost_ns=cost_ns, is_fused=True)
 
 
 def _bounds(name: str, operands: Sequence[Node]) -> Bounds | None:
@@ -51,7 +59,7 @@ def mapped(name: str, operands: Sequence[Node], dtype: Any = None, *parameters: 
     dtype = operands[-1].dtype if dtype is None else np.dtype(dtype)
     shapes = {x.shape for x in operands if x.shape}
     shape = np.broadcast_shapes(*shapes) if len(shapes) > 1 else shapes.pop() if shapes else ()
-    operation = Operation(_apply, (name, *parameters), broadcasts=True)
+    operation = _elementwise(name, *parameters)
     bounds = _bounds(name, operands) if dtype.kind in "iu" else None
     return nodes.operated(
         operation, [nodes.broadcast(x, shape) for x in operands], shape, dtype, bounds
@@ -74,12 +82,19 @@ def where(condition: Node, x: Node, y: Any) -> Node:
     return mapped("where", [condition, x, y])
 
 
+def branch(condition: Node, x: Node, y: Node) -> Node:
+    """Choose between the results of the two sides of a branch."""
+    node = where(condition, x, y)
+    operation = node.detail._replace(is_branch=True)
+    return nodes.operated(operation, node.operands, node.shape, node.dtype, node.bounds)
+
+
 def _converted(x: Node, dtype: np.dtype[Any]) -> Node:
     """The engine's own conversion, which wraps integers and saturates floats."""
     if x.dtype == dtype:
         return x
     bounds = x.bounds if x.dtype.kind in "biu" else None
-    return nodes.operated(Operation(_apply, ("cast", dtype.name)), [x], x.shape, dtype, bounds)
+    return nodes.operated(_elementwise("cast", dtype.name), [x], x.shape, dtype, bounds)
 
 
 def _truncated(x: Node, dtype: np.dtype[Any]) -> Node:
@@ -115,7 +130,7 @@ def _require(arrays: Sequence[Any], _: Any, message: str) -> Any:
 
 def checked(x: Node, condition: Node, message: str, bounds: Bounds | None = None) -> Node:
     """Return `x`, whose compute raises ValueError unless the condition holds everywhere."""
-    operation = Operation(_require, (message,), is_check=True)
+    operation = Operation(_require, (message,), is_check=True, cost_ns=CHEAP_NS)
     operands = [x, nodes.broadcast(condition, x.shape)]
     return nodes.operated(operation, operands, x.shape, x.dtype, bounds or x.bounds)
 
@@ -146,5 +161,7 @@ def reduced(name: str, x: Node, axes: Sequence[int], dtype: Any, ddof: float = 0
         "argmin": (0, count - 1),
         "argmax": (0, count - 1),
     }.get(name)
-    operation = Operation(_reduce, (name, float(ddof)), tuple(sorted(axes)))
+    operation = Operation(
+        _reduce, (name, float(ddof)), tuple(sorted(axes)), cost_ns=CHEAP_NS, is_fused=True
+    )
     return nodes.operated(operation, [x], nodes.with_length(x.shape, axes, 1), dtype, bounds)

@@ -268,7 +268,8 @@ def batched(
 
     interpreter.loops.append(loop)
     try:
-        result, views = loop.run(run, [scope, args])
+        with interpreter.environment.budget.loop(math.prod(shape)):
+            result, views = loop.run(run, [scope, args])
     except Declined:
         del interpreter.checks[count:]
         return None

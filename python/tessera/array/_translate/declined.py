@@ -62,6 +62,10 @@ class Declined(BaseException):
         return f"{self.location} {self.reason}"
 
 
+class TooCostly(Declined):
+    """The function may be translatable, but that would not pay (budget.py)."""
+
+
 class Widened(Declined):
     """Whatever the elements are, the result with this number has a wider dtype than is declared."""
 

@@ -24,6 +24,7 @@ from typing import Any, cast
 import numpy as np
 
 from tessera.array._translate import nodes, source
+from tessera.array._translate.budget import Budget
 from tessera.array._translate.declined import Declined, require
 from tessera.array._translate.values import (
     CONTAINERS,
@@ -240,7 +241,8 @@ class Environment:
     If the function `is_remote`, the modules that it reads may have other values on the workers.
     """
 
-    def __init__(self, guards: Guards, is_remote: bool) -> None:
+    def __init__(self, guards: Guards, is_remote: bool, budget: Budget) -> None:
+        self.budget = budget
         self.guards, self._is_remote = guards, is_remote
         self._values: dict[int, tuple[object, Value]] = {}
         self.frozen: dict[int, Any] = {}  # containers and iterators, by their identity

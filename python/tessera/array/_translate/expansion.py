@@ -8,8 +8,9 @@ function has read.
 
 from __future__ import annotations
 
-import functools
+import math
 import os
+import threading
 import warnings
 from collections.abc import Callable, Hashable, Sequence
 from types import FunctionType
@@ -24,11 +25,11 @@ from tessera._runtime import sessions
 from tessera._util import policy
 from tessera.array._functions.watched import watch_of, without_watch
 from tessera.array._translate.calls import LabelledCall, UserCall, calls_user, user_call
-from tessera.array._translate.declined import Declined, Widened, require
+from tessera.array._translate.declined import Declined, TooCostly, Widened, require
 from tessera.array.overlap import _run_trim
 
 if TYPE_CHECKING:
-    from tessera.array._translate.environment import Guards
+    from tessera.array._translate.environment import Environment, Guards
     from tessera.array._translate.tiling import Input
 
 SETTING = "optimization.translate"
@@ -62,15 +63,25 @@ class Refusal(NamedTuple):
 
     reason: str
     wider: tuple[int, Any] | None = None
+    is_too_costly: bool = False
 
 
+class _Thread(threading.local):
+    # The engine asks about the trim of `map_overlap`, and next about the function before it. This is
+    # the token of a function that has just been found too costly with its trim.
+    costly_token: object = None
+
+
+_thread = _Thread()
 _decisions: dict[Hashable, tuple[Guards, Template | Refusal]] = {}
 os.register_at_fork(after_in_child=_decisions.clear)
 
 
 def _setting() -> Any:
-    if (value := config.get(SETTING, True)) not in (True, False, "check"):
-        raise ValueError(f'the setting {SETTING} must be True, False or "check", not {value!r}')
+    if (value := config.get(SETTING, True)) not in (True, False, "always", "check"):
+        raise ValueError(
+            f'the setting {SETTING} must be True, False, "always" or "check", not {value!r}'
+        )
     return value
 
 
@@ -110,7 +121,7 @@ class _Site:
     """A call of a user's function in an expression, with the trim of `map_overlap` after it."""
 
     def __init__(self, x: Any, parts: Parts, margins: Any, inspect: Inspect) -> None:
-        self.parts, self._margins = parts, margins
+        self.parts, self.margins = parts, margins
         self._is_remote = not sessions.is_local(x._home)
         self._result = x
         found = [Parts(*one) if (one := inspect(y)) else None for y in parts.inputs]
@@ -119,7 +130,7 @@ class _Site:
     @property
     def _results(self) -> Sequence[Any]:
         x = self._result
-        return [(x.dtype, x.chunks)] if self._margins else self.parts.handle.results
+        return [(x.dtype, x.chunks)] if self.margins else self.parts.handle.results
 
     def arrays(self, reads_halos: bool) -> list[Any]:
         """Return the arrays that a template reads."""
@@ -139,24 +150,24 @@ class _Site:
             for x, y, one in triples
         ]
 
-    def _template(self, call: UserCall | LabelledCall, guards: Guards, origin: str) -> Template:
-        from tessera.array._translate.environment import Environment
+    def _template(
+        self, call: UserCall | LabelledCall, environment: Environment, origin: str
+    ) -> Template:
         from tessera.array._translate.tiling import Overlapping, Tiling
-        from tessera.array._translate.tracing import trace_call
+        from tessera.array._translate.tracing import Traces
 
-        environment = Environment(guards, self._is_remote)
         if not isinstance(call, UserCall):
-            require(not self._margins, "returns chunks that are trimmed")
+            require(not self.margins, "returns chunks that are trimmed")
             arrays = [_placeholder(*pair, origin) for pair in enumerate(self.parts.inputs)]
             return Template(arrays, call.results(arrays, self._results, environment), False)
         dtypes, chunks = zip(*self._results, strict=True)
         given = [x.dtype for x in self.parts.inputs]
-        trace = functools.cache(functools.partial(trace_call, call, given, dtypes, environment))
+        trace = Traces(call, given, dtypes, environment)
 
         def template(reads_halos: bool) -> Template:
             inputs = self._inputs(reads_halos)
-            tiling = Tiling(inputs, chunks, self._margins, trace)
-            tiling.try_first_chunk()
+            tiling = Tiling(inputs, chunks, self.margins, trace)
+            tiling.review(environment.budget)
             placeholders = [_placeholder(*pair, origin) for pair in enumerate(inputs)]
             return Template(placeholders, tiling.results(placeholders), reads_halos)
 
@@ -165,38 +176,47 @@ class _Site:
         except Overlapping:
             return template(False)
 
-    def _decided(self, call: UserCall | LabelledCall, guards: Guards) -> Template | Refusal:
+    def _decided(
+        self, call: UserCall | LabelledCall, guards: Guards, must_pay: bool
+    ) -> Template | Refusal:
+        from tessera.array._translate.budget import Budget, Unlimited
+        from tessera.array._translate.environment import Environment
+
+        arrays = self._result, *self.parts.inputs
+        chunks, size = math.prod(self._result.numblocks), max(math.prod(x.shape) for x in arrays)
+        budget = Budget(chunks, size) if must_pay else Unlimited()
+        environment = Environment(guards, self._is_remote, budget)
         origin = _origin(call, self.parts.handle.label)
         try:
             with np.errstate(all="ignore"):
-                return _core.call_at(origin, lambda: self._template(call, guards, origin))
+                return _core.call_at(origin, lambda: self._template(call, environment, origin))
         except Widened as widened:
             reason = f"{widened}; a compute that widens the dtype tries again"
             return Refusal(reason, (widened.number, widened.dtype))
         except Declined as declined:
-            return Refusal(str(declined))
+            return Refusal(str(declined), is_too_costly=isinstance(declined, TooCostly))
         except Exception as error:  # such as a limit of the engine
             return Refusal(f"it cannot be made into an expression ({error})")
 
-    def _key(self, call: UserCall | LabelledCall) -> Hashable:
+    def _key(self, call: UserCall | LabelledCall, must_pay: bool) -> Hashable:
         from tessera.array._translate.environment import Unique, fingerprint
 
         forms = tuple((x.dtype, x.chunks) for x in (*self.parts.inputs, *self.arrays(True)))
         halos = tuple(one and one.halos for one in self._halos)
-        where = sessions.current(), self._is_remote, policy.widens_dtypes
+        where = sessions.current(), self._is_remote, policy.widens_dtypes, must_pay
         try:
             return (
                 fingerprint(tuple(call) if isinstance(call, UserCall) else call.reads()),
                 forms,
                 halos,
                 tuple(self._results),
-                self._margins,
+                self.margins,
                 where,
             )
         except Unique:
             return None
 
-    def decision(self) -> tuple[Guards, Template | Refusal]:
+    def decision(self, *, must_pay: bool) -> tuple[Guards, Template | Refusal]:
         """Return what the function reads, and the template or the reason why there is none."""
         from tessera.array._translate.environment import Guards
 
@@ -206,9 +226,9 @@ class _Site:
             max(counts, default=0) <= CHUNKS_MAX, f"has more than {CHUNKS_MAX} chunks on an axis"
         )
         with user_call(self.parts.handle.kernel) as call:
-            kept = _decisions.pop(key := self._key(call), None)
+            kept = _decisions.pop(key := self._key(call, must_pay), None)
             if kept is None or not kept[0].hold():
-                kept = (guards := Guards()), self._decided(call, guards)
+                kept = (guards := Guards()), self._decided(call, guards, must_pay)
         if key is not None and kept[0].are_complete:
             _decisions[key] = kept
             for old in list(_decisions)[:-DECISIONS_MAX]:
@@ -243,21 +263,37 @@ def _note(handle: Any, obstacle: str) -> None:
     handle.remark = label and f"{label} {outcome}"
 
 
-def expanded(x: Any, inspect: Inspect) -> Sequence[Any] | None:
+def _can_run_in_python(handle: Any, session: _core.Session, ask_cluster: Callable[[], str]) -> bool:
+    if sessions.is_local(session):
+        return True
+    from tessera.array._functions.shipping import can_ship
+
+    return can_ship(handle.kernel, session, ask_cluster)
+
+
+def expanded(x: Any, inspect: Inspect, ask_cluster: Callable[[], str]) -> Sequence[Any] | None:
     """Return the expression for the result of a function, and then placeholders with their arrays."""
+    costly_token, _thread.costly_token = _thread.costly_token, None
     if (site := _site_of(x, inspect)) is None:
+        return None
+    if site.parts.handle.token == costly_token and not site.margins:
         return None
     setting, handle = _setting(), site.parts.handle
     try:
         require(setting, f"runs while the setting {SETTING} is off")
         require(not np.__version__.startswith("1."), "runs with NumPy 1, whose dtypes differ")
         _check_warnings()
-        guards, decision = site.decision()
+        guards, decision = site.decision(must_pay=setting not in ("always", "check"))
+        is_too_costly = isinstance(decision, Refusal) and decision.is_too_costly
+        if is_too_costly and not _can_run_in_python(handle, x._home, ask_cluster):
+            guards, decision = site.decision(must_pay=False)
     except Declined as declined:
         decision = Refusal(str(declined))
     _note(handle, decision.reason if isinstance(decision, Refusal) else "")
     handle.guards = None if isinstance(decision, Refusal) else guards
     if isinstance(decision, Refusal):
+        if decision.is_too_costly and site.margins:
+            _thread.costly_token = handle.token
         kernel = handle.running.get(x._home) or handle.running.get(None)
         if decision.wider and (watch := watch_of(kernel)):
             watch.check_dtype(*decision.wider)  # the compute corrects it, and plans again

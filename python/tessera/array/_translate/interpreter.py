@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from tessera.array._translate import batching, folding, nodes, registry, rules
-from tessera.array._translate.arithmetic import BOOL, cast, checked, mapped, where
+from tessera.array._translate.arithmetic import BOOL, branch, cast, checked, mapped
 from tessera.array._translate.callables import Bound, Closure, Raised, Scope, closure_of, running
 from tessera.array._translate.declined import Declined, require
 from tessera.array._translate.environment import (
@@ -157,7 +157,7 @@ class _Outcome(NamedTuple):
 
 def _joined(condition: Node, first: _Outcome, second: _Outcome) -> _Outcome:
     def chosen(x: Node, y: Node) -> Node:
-        return x if x is y else where(condition, x, y)
+        return x if x is y else branch(condition, x, y)
 
     errors = {
         message: chosen(first.errors.get(message, FALSE), second.errors.get(message, FALSE))
@@ -227,6 +227,7 @@ class Interpreter(Syntax):
     def trace_branches(self, run: Callable[[], list[Node]]) -> list[Node]:
         """Return the nodes that `run` makes, for every way that its branches may go."""
         token, own = nodes.checks.set(self.checks), running.set(self)
+        observing = nodes.observer.set(self._count_node)
         try:
             result, errors = self._trace_from(run, ())
             if result is None:
@@ -235,6 +236,10 @@ class Interpreter(Syntax):
         finally:
             nodes.checks.reset(token)
             running.reset(own)
+            nodes.observer.reset(observing)
+
+    def _count_node(self, node: Node) -> None:
+        self.environment.budget.count_node(node, may_be_skipped=self._paths > 0)
 
     def required(self, x: Node, holds: Node, error: type[Exception], message: str) -> Node:
         """Return `x` where NumPy raises an exception unless a single truth holds."""

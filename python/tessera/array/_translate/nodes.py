@@ -56,6 +56,11 @@ class Operation(NamedTuple):
     tables: int = 0
     broadcasts: bool = False  # it accepts operands that have length 1 on other axes
     is_check: bool = False  # it may raise an exception
+    # The other fields serve only the estimates of cost.
+    cost_ns: float = 5.0  # that NumPy takes for each element of the largest operand or result
+    is_fused: bool = False  # its operands need not be stored
+    is_branch: bool = False  # it chooses between two values, of which Python computes only one
+    loop_axes: int = 0  # the number of leading axes that Python loops over
 
 
 class Node:
@@ -82,6 +87,7 @@ class Node:
 
 _nodes: weakref.WeakValueDictionary[Hashable, Node] = weakref.WeakValueDictionary()
 checks = contextvars.ContextVar[list[Node]]("checks")  # that the running interpreter has made
+observer = contextvars.ContextVar[Callable[[Node], None] | None]("observer", default=None)
 
 
 def bounds_of(dtype: np.dtype[Any]) -> Bounds:
@@ -117,6 +123,8 @@ def _node(
         node.kind, node.operands, node.shape, node.dtype, node.detail = key
         node.value, node.bounds = value, bounds if bounds and is_within(bounds, widest) else widest
         _nodes[key] = node
+    if (observe := observer.get()) is not None:
+        observe(node)
     return node
 
 
@@ -329,6 +337,7 @@ def _with_leading_axes(node: Node, operands: list[Node], loop: Shape) -> Node:
     operation = detail._replace(
         along=tuple(axis + added for axis in detail.along),
         reach=detail.reach and (0,) * added + detail.reach,
+        loop_axes=detail.loop_axes + added,
     )
     return operated(operation, operands, shape, node.dtype, node.bounds)
 

@@ -17,6 +17,7 @@ import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
+from tessera.array._translate.budget import SYNTAX_NODE_NS
 from tessera.array._translate.callables import Closure, Raised, Scope, is_users, reachable
 from tessera.array._translate.declined import Declined, require
 from tessera.array._translate.environment import MISSING, TRUSTED, Environment
@@ -26,7 +27,7 @@ from tessera.array._translate.operators import (
     Operator,
 )
 from tessera.array._translate.source import local_names
-from tessera.array._translate.values import Symbolic, Tracer, Value, concrete, is_concrete
+from tessera.array._translate.values import Flags, Symbolic, Tracer, Value, concrete, is_concrete
 
 STEPS_MAX, DEPTH_MAX = 20_000, 24
 IMPORTABLE = {*TRUSTED, "collections", "copy", "itertools", "typing", "warnings"}  # without effects
@@ -114,6 +115,7 @@ class Syntax(abc.ABC):
 
     def count_step(self) -> None:
         """Decline if the function is taking too long to trace."""
+        self.environment.budget.spend(SYNTAX_NODE_NS)
         self._steps += 1
         if self._steps > STEPS_MAX:
             raise Declined(
@@ -416,7 +418,10 @@ class Syntax(abc.ABC):
         return value
 
     def _Attribute(self, node: ast.Attribute, scope: Scope) -> Value:
-        return self.attribute(self.visit(node.value, scope), node.attr)
+        owner = self.visit(node.value, scope)
+        if type(owner) is Flags and node.attr == "contiguous" and not is_users(scope):
+            return False  # SciPy then makes a copy, which saves tracing both cases
+        return self.attribute(owner, node.attr)
 
     def _Subscript(self, node: ast.Subscript, scope: Scope) -> Value:
         return self.operate(operator.getitem, *self._values([node.value, node.slice], scope))

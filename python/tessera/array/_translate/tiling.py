@@ -10,12 +10,15 @@ from __future__ import annotations
 
 import functools
 import itertools
+import math
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Sizes
-from tessera.array._translate.declined import require
+from tessera.array._translate.budget import Budget
+from tessera.array._translate.declined import TooCostly, require
+from tessera.array._translate.estimates import estimate
 from tessera.array._translate.lowering import (
     ALL,
     Loop,
@@ -129,6 +132,28 @@ def _merged(x: Any, whole: Sequence[tuple[int, ...]], places: list[int]) -> Any:
     return regridded(x, whole)
 
 
+def _batches(chunks: dict[int, tuple[int, ...]], count: int) -> dict[int, tuple[int, ...]]:
+    """Divide the chunks along the merged axes into at least `count` batches of rows each."""
+    batches = {}
+    for axis, sizes in chunks.items():
+        rows = max(1, max(sizes) // count)
+        batches[axis] = tuple(min(rows, n - start) for n in sizes for start in range(0, n, rows))
+        count = math.ceil(count * rows / max(sizes))
+    if count > 1:
+        raise TooCostly("has intermediate arrays that far exceed its chunk; use smaller chunks")
+    return batches
+
+
+def _in_batches(x: Any, axes: Sequence[int | None], batches: dict[int, tuple[int, ...]]) -> Any:
+    """Rechunk an input. One that has halos is longer than the result."""
+    wanted = {
+        place: batches[axis] if sum(batches[axis]) == x.shape[place] else max(batches[axis])
+        for place, axis in enumerate(axes, x.ndim - len(axes))
+        if axis in batches
+    }
+    return x.rechunk(wanted)
+
+
 class Tiling:
     """The loop of a function over chunks. Its axes are those that have several chunks.
 
@@ -145,6 +170,7 @@ class Tiling:
     ) -> None:
         self._inputs, self._results, self._margins = inputs, results, margins
         self._trace, self._boxes = trace, 0
+        self._batch_count = 1  # into which each chunk is divided
         self._outputs = [list(map(spans_of, chunks)) for chunks in results]
         counts = {
             axis: len(spans)
@@ -278,12 +304,41 @@ class Tiling:
             if axis is not None
         }
         inputs = [self._input(number, x, box, split) for number, x in enumerate(arrays)]
+        if self._batch_count > 1:
+            batches = _batches({axis: chunks[axis] for axis in sorted(merged)}, self._batch_count)
+            inputs = list(map(_in_batches, inputs, self._input_axes, itertools.repeat(batches)))
+            chunks |= batches
         result = program.run(Loop(inputs, len(split), chunks))
         return [self._result(number, x, box, split) for number, x in enumerate(result)]
 
-    def try_first_chunk(self) -> None:
-        """Decline early, before any array is made, if the function cannot be traced."""
-        self._trace(self._shapes([0] * len(self._counts)))
+    def _most_merged(self, index: Sequence[int]) -> tuple[Program, set[int]]:
+        """Return the steps for one chunk, and the axes along which they can be merged."""
+        merged = set(range(len(index)))
+        while True:
+            try:
+                return self._programs([[i] for i in index], merged)[0], merged
+            except NotMergeable as error:
+                merged.remove(error.axis)
+
+    def review(self, budget: Budget) -> None:
+        """Trace the largest chunk, and decline before any array is made if the rest would not pay."""
+        sizes = [[self._sizes(axis, i) for i in range(n)] for axis, n in enumerate(self._counts)]
+        lengths = [[max(one[:-1]) for one in along] for along in sizes]
+        index = [along.index(max(along)) for along in lengths]
+        chunk = estimate(self._trace(self._shapes(index)), is_trimmed=bool(self._margins))
+        program, merged = self._most_merged(index)
+        boxes = 1
+        for axis, count in enumerate(self._counts):
+            key = self._halos if axis in merged else self._sizes
+            boxes *= len(list(_runs(range(count), functools.partial(key, axis))))
+        budget.approve(
+            chunk,
+            count=math.prod(sum(along) / max(1, *along) for along in lengths),
+            steps=len(program.steps),
+            shapes=math.prod(len({one[:-1] for one in along}) for along in sizes),
+            boxes=boxes,
+        )
+        self._batch_count = budget.batch_count(chunk)
 
     def results(self, arrays: Sequence[Any]) -> list[Any]:
         """Return the results for arrays with the chunks of the inputs."""

@@ -15,6 +15,7 @@ from tessera.array._base.dtypes import is_wider
 from tessera.array._ops.apply.gufunc import _vectorized, _with_constants
 from tessera.array._translate import nodes
 from tessera.array._translate.arithmetic import BOOL, cast, checked, combined, mapped
+from tessera.array._translate.budget import LOWERING_NS
 from tessera.array._translate.callables import Bound
 from tessera.array._translate.calls import BLOCK, UserCall
 from tessera.array._translate.cropping import crop
@@ -122,48 +123,68 @@ def _called(interpreter: Interpreter, function: Any, args: Sequence[Any], keywor
     return interpreter.call(inner, args, keywords)
 
 
-def trace_call(
-    call: UserCall,
-    dtypes: Sequence[Any],
-    results: Sequence[Any],
-    environment: Environment,
-    shapes: Shapes,
-) -> list[Node]:
-    """Return the results of a call for inputs and results with these dtypes and shapes."""
-    pairs = enumerate(zip(shapes.inputs, dtypes, strict=True))
-    inputs = [nodes.placeholder(number, shape, dtype) for number, (shape, dtype) in pairs]
-    margins = shapes.margins or [(0, 0)] * len(shapes.results[0])
-    whole = [tuple(n + sum(sides) for n, sides in zip(shapes.results[0], margins, strict=True))]
-    interpreter = Interpreter(environment)
+class Traces:
+    """The expressions of a call whose inputs and results have these dtypes."""
 
-    def run() -> list[Node]:
-        args, keywords = _filled([call.args, call.keywords], _blocks(call, inputs), environment)
+    def __init__(
+        self,
+        call: UserCall,
+        dtypes: Sequence[Any],
+        results: Sequence[Any],
+        environment: Environment,
+    ) -> None:
+        self._call, self._dtypes, self._results = call, dtypes, results
+        self._environment = environment
+        self._untrimmed: dict[Shapes, tuple[list[Node], int]] = {}
+        self._trimmed: dict[Shapes, list[Node]] = {}
+
+    def _run(
+        self, interpreter: Interpreter, inputs: list[Node], shapes: Sequence[Shape]
+    ) -> list[Node]:
+        call = self._call
+        args, keywords = _filled(
+            [call.args, call.keywords], _blocks(call, inputs), self._environment
+        )
         chunk_keywords = {name: Unknown(name) for name in call.chunk_keywords}
         result = _called(interpreter, call.function, args, keywords | chunk_keywords)
-        require(
-            call.ndim is None or node_of(result).ndim == call.ndim,
-            "returns the wrong number of axes",
-        )
-        parts = [result] if len(results) == 1 else without_names(result)
-        if not isinstance(parts, (list, tuple)) or len(parts) != len(results):
+        has_axes = call.ndim is None or node_of(result).ndim == call.ndim
+        require(has_axes, "returns the wrong number of axes")
+        parts = [result] if len(shapes) == 1 else without_names(result)
+        if not isinstance(parts, (list, tuple)) or len(parts) != len(shapes):
             raise Declined("returns the wrong number of results")
-        return list(map(_declared, parts, [*whole, *shapes.results[1:]], results))
+        return list(map(_declared, parts, shapes, self._results))
 
-    result = interpreter.trace_branches(run)
-    for number, (node, dtype) in enumerate(zip(result, results, strict=True)):
-        if node.dtype != dtype:
-            raise Widened(number, node.dtype, dtype)
-    axis_maps = [(axis, before, 1) for axis, (before, _) in enumerate(margins)]
-    result[0] = nodes.view(result[0], axis_maps, shapes.results[0])
-    token = nodes.checks.set([])
-    result = crop(result)
-    nodes.checks.reset(token)
-    order = nodes.topological_order(result)
-    if sum(x.value.nbytes for x in order if x.kind is nodes.Kind.CONSTANT) > KEPT_BYTES_MAX:
-        environment.guards.are_complete = False
-    checks = {x for x in order if getattr(x.detail, "is_check", False)}
-    require(
-        len(checks) >= len(set(interpreter.checks)),
-        "may raise an exception in a value that it drops",
-    )
-    return result
+    def _trace(self, shapes: Shapes) -> tuple[list[Node], int]:
+        """Return the results, and the number of checks that stand for exceptions."""
+        inputs = list(map(nodes.placeholder, itertools.count(), shapes.inputs, self._dtypes))
+        interpreter = Interpreter(self._environment)
+        roots = interpreter.trace_branches(partial(self._run, interpreter, inputs, shapes.results))
+        for number, (node, dtype) in enumerate(zip(roots, self._results, strict=True)):
+            if node.dtype != dtype:
+                raise Widened(number, node.dtype, dtype)
+        self._environment.budget.spend(LOWERING_NS * len(nodes.topological_order(roots)))
+        return roots, len(set(interpreter.checks))
+
+    def _trim(self, shapes: Shapes) -> list[Node]:
+        shape, *other_shapes = shapes.results
+        margins = shapes.margins or [(0, 0)] * len(shape)
+        whole = tuple(n + sum(sides) for n, sides in zip(shape, margins, strict=True))
+        if (key := Shapes(shapes.inputs, (whole, *other_shapes), ())) not in self._untrimmed:
+            self._untrimmed[key] = self._trace(key)
+        (first, *others), check_count = self._untrimmed[key]
+        axis_maps = [(axis, before, 1) for axis, (before, _) in enumerate(margins)]
+        token = nodes.checks.set([])
+        roots = crop([nodes.view(first, axis_maps, shape), *others])
+        nodes.checks.reset(token)
+        order = nodes.topological_order(roots)
+        if sum(x.value.nbytes for x in order if x.kind is nodes.Kind.CONSTANT) > KEPT_BYTES_MAX:
+            self._environment.guards.are_complete = False
+        checks = {x for x in order if getattr(x.detail, "is_check", False)}
+        require(len(checks) >= check_count, "may raise an exception in a value that it drops")
+        return roots
+
+    def __call__(self, shapes: Shapes) -> list[Node]:
+        """Return the results for chunks of some shapes."""
+        if shapes not in self._trimmed:
+            self._trimmed[shapes] = self._trim(shapes)
+        return self._trimmed[shapes]

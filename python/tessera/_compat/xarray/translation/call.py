@@ -7,7 +7,6 @@ memory. All objects along the way must have the same dimensions and dtypes both 
 
 from __future__ import annotations
 
-import functools
 import itertools
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any
@@ -30,7 +29,7 @@ from tessera.array._translate.calls import BLOCK, UserCall
 from tessera.array._translate.declined import Declined, Widened, require
 from tessera.array._translate.environment import Environment
 from tessera.array._translate.tiling import Tiling
-from tessera.array._translate.tracing import trace_call
+from tessera.array._translate.tracing import Traces
 
 RUNS_MAX = 4  # of blocks with equal sizes along a dimension
 
@@ -44,7 +43,7 @@ def _converted(x: Any, number: int, dtype: Any, environment: Environment) -> Any
     if policy.widens_dtypes and is_wider(x, dtype):
         raise Widened(number, x.dtype, dtype)
     call = UserCall(np.asarray, ((BLOCK, 0),), {}, (), None, {}, None)
-    trace = functools.partial(trace_call, call, [x.dtype], [dtype], environment)
+    trace = Traces(call, [x.dtype], [dtype], environment)
     return Tiling([input_of(x)], [x.chunks], (), trace).results([x])[0]
 
 

@@ -214,6 +214,7 @@ class Labelled(Interpreter):
     ) -> Held:
         """Call xarray, or an operator or a ufunc that leads to it."""
         require(len(self.forms) < CALLS_MAX, f"calls xarray more than {CALLS_MAX} times")
+        self.environment.budget.count_xarray_call()
         held = [] if owner is None else [self._held(owner)]
         args, keywords = self._real(name, [list(args), dict(keywords)], held)
         objects = [x for one in held for x in one.objects]

@@ -52,7 +52,7 @@ def _product(x: Node, y: Node) -> Node:
         )
         result = functools.reduce(functools.partial(combined, "add"), terms)
     else:
-        operation = Operation(_multiply, along=(axis,), broadcasts=True)
+        operation = Operation(_multiply, along=(axis,), broadcasts=True, cost_ns=0.1)
         result = nodes.operated(
             operation, [left, right], nodes.with_length(shape, [axis], 1), dtype
         )

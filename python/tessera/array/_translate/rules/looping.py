@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import itertools
+import math
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
@@ -101,7 +102,7 @@ def _looped(
         result = interpreter.call(function.function, [*args, *function.args], function.keywords)
         return finish(without_names(result))
 
-    with frozen(interpreter, function):
+    with frozen(interpreter, function), interpreter.environment.budget.loop(math.prod(loop)):
         result = trace_iteration(interpreter, run)
     return nodes.vectorized(result, inputs, loop)
 

@@ -39,6 +39,7 @@ from tessera.array._translate.values import (
 )
 
 STACKED_MAX = 128  # layers that are combined element-wise
+SORT_NS = 15  # for each element
 SELECTED_AXIS = "reduces a selection along an axis"
 FOLDS = {
     "add": "sum",
@@ -281,7 +282,7 @@ def _scan(arrays: Sequence[Any], axes: tuple[int, ...], name: str) -> Any:
 
 def _scanned(name: str, x: Node, axis: int) -> Node:
     require(x.dtype.kind != "c" or name == "cumsum", f"applies {name} to complex numbers")
-    return nodes.operated(Operation(_scan, (name,), (axis,)), [x], x.shape, x.dtype)
+    return nodes.operated(Operation(_scan, (name,), (axis,), cost_ns=2), [x], x.shape, x.dtype)
 
 
 @rule_family("numpy ndarray", "cumsum cumprod")
@@ -356,7 +357,9 @@ def _sort(a: Value, axis: Value = -1, kind: Any = None, *, stable: Any = None) -
     x, at = _along(a, axis)
     require(x.dtype.kind != "c", "sorts complex numbers")
     return Tracer(
-        nodes.operated(Operation(_order, ("sort",), (at,)), [x], x.shape, x.dtype, x.bounds)
+        nodes.operated(
+            Operation(_order, ("sort",), (at,), cost_ns=SORT_NS), [x], x.shape, x.dtype, x.bounds
+        )
     )
 
 
@@ -374,7 +377,7 @@ def _argsort(a: Value, /, axis: Value = -1, kind: Value = None, *, stable: Value
     require(
         is_stable, 'calls argsort without kind="stable", so the order of equal elements is open'
     )
-    operation = Operation(_order, ("argsort",), (at,))
+    operation = Operation(_order, ("argsort",), (at,), cost_ns=3 * SORT_NS)
     return Tracer(nodes.operated(operation, [x], x.shape, INT64, (0, x.shape[at] - 1)))
 
 
@@ -444,7 +447,10 @@ def _quantiles(name: str, a: Any, q: Any, axis: Any, keepdims: Any, method: str)
     )
     along = (0, *(at + 1 for at in sorted(axes)))
     operation = Operation(
-        _ranks, (name, None if q is None else tuple(np.ravel(q).tolist()), method), along
+        _ranks,
+        (name, None if q is None else tuple(np.ravel(q).tolist()), method),
+        along,
+        cost_ns=SORT_NS,
     )
     shape = (sample.size, *nodes.with_length(x.shape, axes, 1))
     node = nodes.operated(operation, [nodes.broadcast(x, (1, *x.shape))], shape, sample.dtype)

@@ -39,6 +39,7 @@ from tessera.array._translate.values import (
 if TYPE_CHECKING:
     from tessera.array._translate.interpreter import Interpreter
 
+SUMMED_TERM_NS, RANKED_TERM_NS = 0.5, 10.0  # for each element of each window
 COMPILED = "scipy.ndimage._nd_image"
 MODES = {
     "nearest": "edge",
@@ -141,6 +142,9 @@ def _write(
     output: Tracer, operation: Operation, operands: Sequence[Node], dtype: Any, bounds: Any = None
 ) -> None:
     require(output.dtype.kind in "iuf", "filters into a dtype that is not translated")
+    terms = operands[1].size if operation.tables else 1
+    term_ns = RANKED_TERM_NS if "window_rank" in operation.parameters else SUMMED_TERM_NS
+    operation = operation._replace(cost_ns=operation.cost_ns + terms * term_ns)
     result = nodes.operated(operation, operands, output.shape, dtype, bounds)
     require(
         nodes.is_within(result.bounds, nodes.bounds_of(output.dtype))
