@@ -15,6 +15,7 @@
 #define TESSERA_FFT_H
 
 #include "tessera/array.h"
+#include "tessera/filter.h"
 #include "tessera/shape.h"
 
 // Selects the default length: the size of the axis, or 2·(m − 1) if the input is a half spectrum of
@@ -27,6 +28,20 @@ typedef enum tess_fft_norm {
     TESS_FFT_ORTHO,    // divide both by the square root of the length
     TESS_FFT_FORWARD,  // divide the forward transform by the length
 } tess_fft_norm;
+
+// What tess_welch() subtracts from each segment.
+typedef enum tess_trend {
+    TESS_TREND_NONE,
+    TESS_TREND_CONSTANT, // the mean
+    TESS_TREND_LINEAR,   // the least-squares line
+} tess_trend;
+
+// The flags of tess_welch(), which can be combined with `|`.
+enum {
+    TESS_WELCH_TWO_SIDED = 1, // keep the negative frequencies, as is always done for complex input
+    TESS_WELCH_SPECTRUM = 2,  // return the power instead of the power per unit of frequency
+    TESS_WELCH_MEDIAN = 4,    // average the segments by their median, corrected for its bias
+};
 
 TESS_BEGIN
 
@@ -81,6 +96,27 @@ TESS_API tess_array *tess_fftshift(tess_array *x, tess_axes axes);
 // Shifts the zero frequency back to the start of each axis in `axes`, undoing tess_fftshift().
 TESS_API tess_array *tess_ifftshift(tess_array *x, tess_axes axes);
 
+// Returns the analytic signal of real input. Its real part is `x`, and its imaginary part is the
+// Hilbert transform along `axis`.
+TESS_API tess_array *tess_hilbert(tess_array *x, int64_t length, int axis);
+
+// Returns the convolution along `axes`, computed by transforms. The other axes are broadcast. With
+// TESS_CONVOLVE_SAME, the result has the shape of `x`. Fails with TESS_ESHAPE if an operand is
+// empty or the shapes do not fit, and with TESS_EINVAL for an invalid mode.
+TESS_API tess_array *tess_fftconvolve(tess_array *x, tess_array *y, tess_convolve_mode mode,
+                                      tess_axes axes);
+
+// Estimates the power spectral density along `axis` by Welch's method, for `rate` samples per unit
+// of time. The segments have the size of the real vector `window`, and share `overlap` samples.
+// Each is detrended, multiplied by `window` and zero-padded to `length`, which defaults to its
+// size. The result is float64, at the frequencies of tess_rfftfreq(), or tess_fftfreq() if it is
+// two-sided.
+//
+// Fails with TESS_ESHAPE unless `window` fits the axis. Fails with TESS_EINVAL unless `rate` is
+// positive and 0 ≤ `overlap` < the size of `window` ≤ `length`.
+TESS_API tess_array *tess_welch(tess_array *x, tess_array *window, int64_t overlap, int64_t length,
+                                int axis, double rate, tess_trend trend, int flags);
+
 TESS_END
 
 #define tess_fft(...) TESS_SITED_ARRAY((tess_fft)(TESS_ARGS_4(_, _, AXIS, _, __VA_ARGS__)))
@@ -98,5 +134,10 @@ TESS_END
     TESS_SITED_ARRAY((tess_rfftfreq)(TESS_ARGS_4(_, _, REAL, _, __VA_ARGS__)))
 #define tess_fftshift(...) TESS_SITED_ARRAY((tess_fftshift)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
 #define tess_ifftshift(...) TESS_SITED_ARRAY((tess_ifftshift)(TESS_ARGS_2(_, AXES, __VA_ARGS__)))
+#define tess_hilbert(...) TESS_SITED_ARRAY((tess_hilbert)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_fftconvolve(...)                                                                      \
+    TESS_SITED_ARRAY((tess_fftconvolve)(TESS_ARGS_4(_, _, _, AXES, __VA_ARGS__)))
+#define tess_welch(...)                                                                            \
+    TESS_SITED_ARRAY((tess_welch)(TESS_ARGS_8(_, _, _, _, AXIS, REAL, _, _, __VA_ARGS__)))
 
 #endif

@@ -34,6 +34,7 @@ DOCUMENTED = [
     "tessera.array.ndimage",
     "tessera.array.overlap",
     "tessera.array.random",
+    "tessera.array.signal",
     "tessera.array.special",
     "tessera.array.stats",
     "tessera.base",

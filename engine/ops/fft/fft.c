@@ -10,16 +10,13 @@
 #include "engine/ops/fft/fft_axis.h"
 #include "engine/ops/fft/fft_mirror.h"
 
-// Longer ones could not be stored, and their factors would take long to find.
-#define LENGTH_MAX ((int64_t)1 << 48)
-
 // A transform is a set of these. HERMITIAN is the opposite transform of conjugates.
 enum { INVERSE = 1, REAL = 2, HERMITIAN = 4 };
 
 static tess_array *
 bad_length(tess_session *session, int64_t length)
 {
-    return length >= 1 && length <= LENGTH_MAX
+    return length >= 1 && length <= TSI_FFT_LENGTH_MAX
                ? NULL
                : tsi_node_fail(session, TESS_EINVAL, session->operation,
                                "a transform of %" PRId64 " elements; the length must be 1 to 2^48",
@@ -48,7 +45,8 @@ along_axis(tess_array *x, int64_t length, int axis, tess_fft_norm norm, int kind
     }
     if (length == TESS_FFT_OWN_LENGTH) {
         const int64_t size = tsi_array_size(x, axis);
-        fft.length = fft.is_real && fft.is_inverse && size <= LENGTH_MAX ? 2 * (size - 1) : size;
+        fft.length =
+            fft.is_real && fft.is_inverse && size <= TSI_FFT_LENGTH_MAX ? 2 * (size - 1) : size;
     }
     bad = bad_length(x->session, fft.length);
     if (bad != NULL) {

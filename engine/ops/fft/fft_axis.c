@@ -41,6 +41,15 @@ resize(tess_array *x, int axis, int64_t size)
                        : tsi_array_range(x, axis, 0, size);
 }
 
+tess_array *
+tsi_fft_axis_resize(struct tsi_builder *builder, tess_array *x, int axis, int64_t size)
+{
+    const bool stays_whole = x->status == TESS_OK && x->grid.axis[axis].count == 1 &&
+                             size / 4 <= tsi_array_size(x, axis);
+    x = resize(x, axis, size);
+    return stays_whole ? tsi_array_rechunk_axis(builder, x, axis, tsi_axis_regular(size, size)) : x;
+}
+
 static tess_array *
 in_tasks(tess_array *x, int axis, struct tsi_fft fft)
 {

@@ -65,3 +65,16 @@ tsi_function_correlate(tess_task *task)
     return tsi_parts_run(task, tsi_sliding_runs(task, weights->count / PRODUCTS_A_NS + 1, 0),
                          correlate_runs, &work);
 }
+
+// Makes an array of weights that the caller has given as numbers.
+tess_status
+tsi_function_filter_taps(tess_task *task)
+{
+    const tsi_filter_taps_parameters *taps = TSI_PARAMETERS(filter_taps, task);
+    if (task->results->dtype != TESS_F64 || task->results->count != taps->count ||
+        taps->count < 1) {
+        return tsi_function_refuse(task);
+    }
+    memcpy(task->results->data, taps->values, (size_t)taps->count * sizeof(double));
+    return TESS_OK;
+}

@@ -6,8 +6,9 @@ The functions of this module build expressions. The elements are computed when y
 the chunks on the threads of this process, or on a cluster if a `Client` is open. A few functions,
 such as `setdiff1d`, compute when you call them, and their documentation says so.
 
-The submodules are `fft`, `image`, `linalg`, `ma`, `ndimage`, `overlap`, `random`, `special` and
-`stats`. The objects `mgrid` and `ogrid` turn slices into lazy grids of coordinates, as in NumPy.
+The submodules are `fft`, `image`, `linalg`, `ma`, `ndimage`, `overlap`, `random`, `signal`,
+`special` and `stats`. The objects `mgrid` and `ogrid` turn slices into lazy grids of coordinates, as
+in NumPy.
 
 Notes
 -----
@@ -133,6 +134,7 @@ _hooks.watch_libraries()
 if TYPE_CHECKING:  # without __getattr__, type checkers report misspelt names
     from tessera.array import image as image
     from tessera.array import ma as ma
+    from tessera.array import signal as signal
     from tessera.array import special as special
     from tessera.array import stats as stats
 
@@ -140,7 +142,7 @@ if TYPE_CHECKING:  # without __getattr__, type checkers report misspelt names
 else:
 
     def __getattr__(name):
-        if name in ("image", "ma", "special", "stats"):  # which few programs need
+        if name in ("image", "ma", "signal", "special", "stats"):  # which few programs need
             return importlib.import_module(f"{__name__}.{name}")
         if name == "bfloat16":
             return _dtypes.dtype_of(name)
