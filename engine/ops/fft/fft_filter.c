@@ -19,7 +19,8 @@ TSI_BUILD(hilbert, tess_array *x, int64_t length, int axis)
     }
     // NaN spreads to both parts of a whole line, as it does in a complex transform.
     tess_array *real = tsi_array_rechunk(tess_cast(x, imaginary->dtype), &imaginary->grid);
-    return tess_complex(tess_add(real, tess_subtract(imaginary, imaginary)), imaginary);
+    tess_array *sum = tess_real(tsi_array_range(spectrum, axis, 0, 1));
+    return tess_complex(tess_add(real, tess_subtract(sum, sum)), imaginary);
 }
 
 struct convolution {

@@ -26,13 +26,13 @@ struct column {
 };
 
 INLINE lanes
-advance_sections(const real *c, int64_t order, lanes *z, lanes x)
+advance_sections(const real *c, int64_t order, lanes *z, int64_t pitch, lanes x)
 {
     TSI_UNROLL
     for (int64_t k = 0; k < order; k += 2, c += 6) {
-        const lanes y = c[0] * x + z[k];
-        z[k] = c[1] * x - c[4] * y + z[k + 1];
-        z[k + 1] = c[2] * x - c[5] * y;
+        const lanes y = c[0] * x + z[k * pitch];
+        z[k * pitch] = c[1] * x - c[4] * y + z[(k + 1) * pitch];
+        z[(k + 1) * pitch] = c[2] * x - c[5] * y;
         x = y;
     }
     return x;
@@ -62,7 +62,7 @@ run_held(struct column column, const real *coefficients, bool has_sections, int 
     }
     for (int64_t i = 0; i < column.rows; i++) {
         lanes *x = &column.samples[i * column.step];
-        *x = has_sections ? advance_sections(coefficients, order, z, *x)
+        *x = has_sections ? advance_sections(coefficients, order, z, 1, *x)
                           : advance_direct(coefficients, order, z, 1, *x);
     }
     TSI_UNROLL
@@ -74,22 +74,23 @@ run_held(struct column column, const real *coefficients, bool has_sections, int 
 static void
 run_sections(struct column column, const real *coefficients, int64_t order)
 {
-    lanes *state = column.state;
-    for (int64_t k = 0; k < order; k += HELD_MAX) {
-        column.state = state + k * column.pitch;
-        switch (order - k) {
-        case 2:
-            run_held(column, coefficients + 3 * k, true, 2);
-            break;
-        case 4:
-            run_held(column, coefficients + 3 * k, true, 4);
-            break;
-        case 6:
-            run_held(column, coefficients + 3 * k, true, 6);
-            break;
-        default:
-            run_held(column, coefficients + 3 * k, true, HELD_MAX);
-            break;
+    switch (order) {
+    case 2:
+        run_held(column, coefficients, true, 2);
+        break;
+    case 4:
+        run_held(column, coefficients, true, 4);
+        break;
+    case 6:
+        run_held(column, coefficients, true, 6);
+        break;
+    case 8:
+        run_held(column, coefficients, true, 8);
+        break;
+    default:
+        for (int64_t i = 0; i < column.rows; i++) {
+            lanes *x = &column.samples[i * column.step];
+            *x = advance_sections(coefficients, order, column.state, column.pitch, *x);
         }
     }
 }

@@ -53,6 +53,9 @@ static bool
 prepare(struct filter *filter, tess_array *x, const double *coefficients, bool is_complex)
 {
     struct tsi_builder *builder = filter->builder;
+    if (filter->form == TESS_FILTER_SECTIONS) {
+        tsi_builder_rename(builder, filter->starts_steady ? "sosfiltfilt" : "sosfilt");
+    }
     if (filter->dtype == TESS_NONE) {
         filter->dtype = is_complex ? TESS_C128 : TESS_F64;
     }

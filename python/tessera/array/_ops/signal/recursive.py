@@ -79,6 +79,8 @@ def _split_state(both: Array, axis: int, length: int) -> tuple[Array, Array]:
 
 
 def _both_ways(design: Filter, x: Array, axis: int, pad: tuple[int, int]) -> Array:
+    if x.dtype.kind == "b" and pad[0] == PAD_MODES["odd"] and pad[1] != 0:
+        x = x.astype(int)  # the dtype of the extension, which decides that of the result
     dtype = design.result_dtype(x.dtype, np.result_type(design.dtype, 1.0))
     return make.filtfilt(x, design.form, design.coefficients, axis, *pad, (), dtype.name)
 
