@@ -20,7 +20,7 @@ NOTES = tomllib.loads((HERE / "notes.toml").read_text())
 COSTS = headers.costs()
 OPERANDS = {"b": "bool", "i": "int32", "h": "float16", "f": "float32", "c": "complex64"}
 SHORT = {"complex": "c", "float": "f", "uint": "u", "int": "i"}
-MODULES = ("", "random", "linalg", "fft", "stats", "ndimage", "special")
+MODULES = ("", "random", "linalg", "fft", "stats", "ndimage", "signal", "special")
 
 
 def python_functions():

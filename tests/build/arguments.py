@@ -28,6 +28,8 @@ NO_AXES = {
     "iterations",
     "order",
     "edge_order",
+    "flags",
+    "steady_count",
 }
 # What macros call, after they have made the check.
 INNER = re.compile(r"tess_(number_\w+|compute_typed)")

@@ -135,13 +135,19 @@ NOISE = np.random.default_rng(0).normal(size=(700, 21))
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_bits_do_not_depend_on_chunks(call):
-    expected = call(signal, da.from_array(NOISE)).compute()
-    for chunks in [(-1, 1), (99, 8), ((1, 0, 699), (20, 0, 1))]:
-        y = call(signal, da.from_array(NOISE, chunks=chunks))
+def test_bits_do_not_depend_on_the_chunks_of_other_axes(call):
+    expected = call(signal, da.from_array(NOISE, chunks=((99, 0, 601), -1))).compute()
+    for chunks in [1, 8, (20, 0, 1)]:
+        y = call(signal, da.from_array(NOISE, chunks=((99, 0, 601), chunks)))
         assert_array_equal(y.compute(), expected)
         check(y[1::2, 3::5], expected[1::2, 3::5])
         assert_array_equal(y[:, 9].compute(), expected[:, 9])
+
+
+@pytest.mark.parametrize("call", CALLS[2:4])
+def test_threads_share_a_large_chunk(call):
+    a = np.tile(NOISE, (2, 40))
+    check(call(signal, da.from_array(a, chunks=-1)), call(scipy.signal, a))
 
 
 def test_on_a_cluster():

@@ -53,6 +53,7 @@ def mapped(function, values=VALUES):
     return x.map_blocks(function, dtype=parts[0].dtype, chunks=parts[0].shape), np.vstack(parts)
 
 
+@pytest.mark.sample(40)
 @pytest.mark.parametrize("dtype", ["f8", "f4", "u1", "i4"])
 @pytest.mark.parametrize("function", [*OF_SERIES, *OF_MATRICES])
 def test_a_function_of_a_chunk(function, dtype):

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Welch's estimate of a power spectrum. The axis is moved to the end and cut into segments, whose
-// squared transforms are averaged. The chunks along the segments depend only on their length, so
-// the order of the sum does not depend on the chunks of the input.
+// squared transforms are averaged. The segments of a task span at most about two chunks. Their
+// number does not depend on the other axes, and so neither does the order of the sum.
 
+#include "engine/base/saturate.h"
 #include "engine/graph/complex.h"
 #include "engine/ops/fft/fft_axis.h"
 
@@ -24,16 +25,27 @@ struct segments {
 static tess_array *
 cut_segments(struct tsi_builder *builder, tess_array *x, const struct segments *segments)
 {
+    if (!tsi_builder_ok(builder, x)) {
+        return builder->failed;
+    }
     const int last = x->grid.ndim - 1;
-    const int64_t per_task = tsi_number_larger(TASK_SAMPLES / segments->length, 1);
+    const int64_t per_chunk =
+        tsi_axis_chunk_size_max(&x->grid.axis[last]) / ((segments->length + 1) / 2);
+    const int64_t per_task =
+        tsi_number_larger(tsi_number_smaller(TASK_SAMPLES / segments->length, per_chunk), 1);
     const struct tsi_grid added = {2,
                                    {tsi_axis_regular(segments->count, per_task),
                                     tsi_axis_regular(segments->length, TESS_WHOLE_AXIS)}};
     struct tsi_grid grid = x->grid;
-    if (!tsi_builder_ok(builder, x) || !tsi_array_splice(builder, x, &grid, last, 1, &added)) {
+    if (!tsi_array_splice(builder, x, &grid, last, 1, &added)) {
         return builder->failed;
     }
-    tsi_chunking_split(builder, &grid, tsi_chunking_axes(last, 2), TASK_SAMPLES);
+    // Small tasks stay in the cache. But if lines span many chunks, splitting the other axes would
+    // keep all those chunks in memory until their last lines are done.
+    const int64_t most = x->grid.axis[last].count == 1
+                             ? TASK_SAMPLES
+                             : tsi_saturate_multiply_i64(tsi_chunking_room(x), 2);
+    tsi_chunking_split(builder, &grid, tsi_chunking_axes(last, 2), most);
     struct tsi_call_input inputs[] = {tsi_call_elements(x), tsi_call_whole(segments->window)};
     inputs[0].axis[last].stride = segments->hop;
     inputs[0].axis[last].extent = tsi_array_size(segments->window, 0);

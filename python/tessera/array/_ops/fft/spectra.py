@@ -89,7 +89,7 @@ def _window(window: Any, nperseg: int | None, available: int) -> Array:
         size = available
     if window in ("hann", "hann_periodic"):
         return asarray(np.hanning(size + 1)[:-1] if size > 1 else [1.0])
-    from scipy.signal import get_window
+    from scipy.signal import get_window  # type: ignore[import-untyped]
 
     return asarray(get_window(window, size))
 
