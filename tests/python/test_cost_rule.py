@@ -96,16 +96,20 @@ def test_the_decision_does_not_depend_on_threads_or_earlier_attempts():
 
 
 def test_large_intermediate_arrays_are_computed_in_batches_or_declined():
+    def relative(block):
+        return block / np.apply_along_axis(upper_limit, 1, block).max()
+
     def limits(chunks):
         x = da.from_array(values, chunks=chunks)
         return da.apply_gufunc(upper_limit, "(t)->()", x, vectorize=True, output_dtypes=float)
 
     values = VALUES.reshape(-1, 60)[:501]
-    x = limits((300, -1))
-    assert is_translated(x)
-    assert_allclose(x.compute(), list(map(upper_limit, values)))
-    assert max(row.tasks for row in profile().rows) >= 501 * DRAWS.nbytes / 10e6
-    assert "far exceed its chunk" in remarks(limits(-1))[0]
+    for x in limits((300, -1)), limits(-1):
+        assert is_translated(x)
+        assert_allclose(x.compute(), list(map(upper_limit, values)))
+        assert max(row.tasks for row in profile().rows) >= 501 * DRAWS.nbytes / 10e6
+    y = da.ones((2000, 60), chunks=1000).map_blocks(relative, meta=META)
+    assert "far exceed its chunk" in remarks(y)[0]
 
 
 @pytest.mark.parametrize("count", [2, 7, 25])
@@ -138,3 +142,11 @@ def test_a_function_that_cannot_reach_the_workers_is_translated_at_any_cost(
                 y = x.map_blocks(function, meta=META)
                 assert is_translated(y) == (function is locked or not allows_pickle)
                 assert_allclose(y, by_chunks(guarded, x.chunks, VALUES))
+
+
+def test_a_slice_does_not_skip_an_error_in_another_batch_of_its_chunk(monkeypatch):
+    monkeypatch.setattr(budget.Budget, "batch_count", lambda *_: 4)
+    x = da.arange(16, chunks=8).map_blocks(lambda b: np.arange(7.0)[b], meta=np.empty(0))
+    assert is_translated(x)
+    with pytest.raises(IndexError):
+        x[:1].compute()

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import packed
-from tessera.array._ops.convert import from_array
+from tessera.array._ops.convert import asarray, from_array
 from tessera.array._ops.creation.filled import full
 from tessera.array._translate import nodes
 from tessera.array._translate.declined import require
@@ -68,6 +68,11 @@ class Value(NamedTuple):
 def broadcast(x: Any, chunks: Sequence[tuple[int, ...]]) -> Any:
     """Return `x` broadcast to an array with these chunks."""
     return make.broadcast_to(x, tuple(map(sum, chunks))).rechunk(tuple(chunks))
+
+
+def unsliceable(x: Any) -> Any:
+    """Return `x`, of which a later slice computes whole chunks, and so skips none of their errors."""
+    return make.require(x, asarray(True), "invalid index")
 
 
 def _alike(arrays: Sequence[Any], along: Sequence[int]) -> list[Any]:
@@ -270,6 +275,10 @@ class Program(NamedTuple):
 
     steps: list[Step]
     results: list[int]
+
+    @property
+    def may_raise(self) -> bool:
+        return any(step.function is _operate and step.parameters[0].is_check for step in self.steps)
 
     def run(self, loop: Loop) -> list[Any]:
         """Return the results as arrays of the engine, which may still have to be broadcast."""

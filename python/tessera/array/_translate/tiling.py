@@ -28,6 +28,7 @@ from tessera.array._translate.lowering import (
     broadcast,
     lower,
     regridded,
+    unsliceable,
 )
 from tessera.array._translate.nodes import Node, Shape
 
@@ -257,12 +258,15 @@ class Tiling:
     def _is_mergeable(self, axis: int, span: range) -> bool:
         offsets = {self._offsets(axis, index) for index in span}
         has_equal_results = len(set(self._spans(axis, span[0])[-len(self._results) :])) == 1
-        return len(span) > 1 and len(offsets) == 1 and has_equal_results
+        is_divided = len(span) > 1 or self._batch_count > 1
+        return is_divided and len(offsets) == 1 and has_equal_results
 
     def _overlaps(self, axis: int) -> bool:
         pairs = zip(self._inputs, self._input_axes, strict=True)
         spans = [x.spans[axes.index(axis)] for x, axes in pairs if axis in axes]
-        return any(first[1] > second[0] for first, second, *_ in spans)
+        return any(
+            first[1] > second[0] for one in spans for first, second in itertools.pairwise(one[:2])
+        )
 
     def _halos(self, axis: int, index: int) -> tuple[Any, ...]:
         """Return what changes at the ends of an axis that has halos but no padding."""
@@ -272,6 +276,8 @@ class Tiling:
         """Return the merged axes that would make a transposed copy necessary to split another."""
         split = [axis for axis, span in enumerate(box) if len(span) > 1 and axis not in merged]
         thick = [axis for axis in split if set(self._sizes(axis, box[axis][0])[:-1]) != {1}]
+        if self._batch_count > 1:
+            return set()
         return {axis for axis in merged if thick and axis < split[-1] and not self._overlaps(axis)}
 
     def _built(self, arrays: Sequence[Any], box: Box) -> list[Any]:
@@ -309,7 +315,10 @@ class Tiling:
             inputs = list(map(_in_batches, inputs, self._input_axes, itertools.repeat(batches)))
             chunks |= batches
         result = program.run(Loop(inputs, len(split), chunks))
-        return [self._result(number, x, box, split) for number, x in enumerate(result)]
+        whole = [self._result(number, x, box, split) for number, x in enumerate(result)]
+        return (
+            list(map(unsliceable, whole)) if self._batch_count > 1 and program.may_raise else whole
+        )
 
     def _most_merged(self, index: Sequence[int]) -> tuple[Program, set[int]]:
         """Return the steps for one chunk, and the axes along which they can be merged."""
@@ -319,6 +328,27 @@ class Tiling:
                 return self._programs([[i] for i in index], merged)[0], merged
             except NotMergeable as error:
                 merged.remove(error.axis)
+
+    def _add_batch_axis(self, index: Sequence[int]) -> None:
+        """Give the loop an axis that has one chunk, if the function treats all its rows alike."""
+        input_axes, result_axes, new = self._input_axes, self._result_axes, len(index)
+        from_ends = range(-max(map(len, input_axes)), 0)
+        for (place, sizes), from_end in itertools.product(enumerate(self._results[0]), from_ends):
+            if (
+                len(sizes) > 1
+                or sizes[0] < 2
+                or any(x[place : place + 1] != (sizes,) for x in self._results)
+            ):
+                continue
+            self._result_axes = [[*x[:place], new, *x[place + 1 :]] for x in result_axes]
+            self._input_axes = list(map(list, input_axes))
+            for x, axes in zip(self._inputs, self._input_axes, strict=True):
+                if len(axes) >= -from_end and x.spans[from_end] == spans_of(sizes):
+                    axes[from_end] = new
+            if self._input_axes != input_axes and new in self._most_merged([*index, 0])[1]:
+                self._counts.append(1)
+                return
+        self._input_axes, self._result_axes = input_axes, result_axes
 
     def review(self, budget: Budget) -> None:
         """Trace the largest chunk, and decline before any array is made if the rest would not pay."""
@@ -339,6 +369,8 @@ class Tiling:
             boxes=boxes,
         )
         self._batch_count = budget.batch_count(chunk)
+        if self._batch_count > math.prod(max(lengths[axis]) for axis in merged):
+            self._add_batch_axis(index)
 
     def results(self, arrays: Sequence[Any]) -> list[Any]:
         """Return the results for arrays with the chunks of the inputs."""

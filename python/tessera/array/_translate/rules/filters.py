@@ -47,6 +47,10 @@ def _samples(design: Filter, x: Value, axis: int) -> tuple[Node, int]:
     return node, normalize_axis_index(axis, node.ndim)
 
 
+def _pass_ns(design: Filter) -> float:
+    return 6 + design.order / 2
+
+
 def _run_forward(
     arrays: Sequence[Array], axes: tuple[int, ...], design: Filter, dtype: str
 ) -> Array:
@@ -58,7 +62,7 @@ def _forward(design: Filter, x: Node, axis: int, *state: Node) -> Node:
     """With an initial state, the final state follows the samples along the axis."""
     dtype = design.result_dtype(x.dtype, *(one.dtype for one in state))
     shape = nodes.with_length(x.shape, [axis], x.shape[axis] + design.order * len(state))
-    operation = Operation(_run_forward, (design, dtype.name), (axis,))
+    operation = Operation(_run_forward, (design, dtype.name), (axis,), cost_ns=_pass_ns(design))
     return nodes.operated(operation, [x, *state], shape, dtype)
 
 
@@ -110,7 +114,9 @@ def _both_ways(
     require(node.dtype.kind != "b", "filters booleans; convert them to floats")
     dtype = design.result_dtype(node.dtype, steady.dtype)
     state = () if design.form == FIR else tuple(steady.tolist())
-    operation = Operation(_run_both_ways, (design, *pad, state, dtype.name), (axis,))
+    operation = Operation(
+        _run_both_ways, (design, *pad, state, dtype.name), (axis,), cost_ns=2 * _pass_ns(design)
+    )
     return Tracer(nodes.operated(operation, [node], node.shape, dtype))
 
 

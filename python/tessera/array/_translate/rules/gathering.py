@@ -10,10 +10,10 @@ from typing import Any
 import numpy as np
 
 from tessera.array._base.calls import make
-from tessera.array._ops.convert import asarray
 from tessera.array._translate import nodes
 from tessera.array._translate.arithmetic import BOOL, INT64, cast, combined, where
 from tessera.array._translate.declined import require
+from tessera.array._translate.lowering import unsliceable
 from tessera.array._translate.nodes import Node, Operation
 
 
@@ -26,9 +26,8 @@ def _look_up(arrays: Sequence[Any], _: Any) -> Any:
 
 
 def _take_along(arrays: Sequence[Any], axes: tuple[int, ...], may_fail: bool) -> Any:
-    """A later slice does not cross a check, so it cannot skip an invalid index of its chunk."""
     result = make.take_along_axis(arrays[0].rechunk({axes[0]: -1}), arrays[1], axes[0])
-    return make.require(result, asarray(True), "invalid index") if may_fail else result
+    return unsliceable(result) if may_fail else result
 
 
 def _may_fail(indices: Node, length: int) -> bool:

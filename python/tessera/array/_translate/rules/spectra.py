@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 MODULE = "scipy.signal"
+TRANSFORMS_NS = 20  # for each element
 
 
 def _floating(x: Node) -> Node:
@@ -71,7 +72,7 @@ def _welch(
     method = estimator(size, rate, overlap, length, trend, is_one_sided, scaling, average)
     frequencies = nodes.constant(method.frequencies())
     shape = nodes.with_length(node.shape, [axis], frequencies.size)
-    operation = Operation(_estimate, (method,), (axis,), tables=1)
+    operation = Operation(_estimate, (method,), (axis,), tables=1, cost_ns=TRANSFORMS_NS)
     power = nodes.operated(operation, [node, nodes.constant(weights)], shape, float)
     if trend == "linear":  # SciPy's fit refuses the samples that make the power NaN
         power = checked(
@@ -112,7 +113,11 @@ def _hilbert(x: Value, N: int | None = None, axis: int = -1) -> Tracer:
     length = node.shape[axis] if N is None else operator.index(N)
     require(node.dtype.kind == "f" and length > 0, "needs real samples and a positive N")
     shape, dtype = nodes.with_length(node.shape, [axis], length), np.result_type(node.dtype, "F")
-    return Tracer(nodes.operated(Operation(_analytic, (length,), (axis,)), [node], shape, dtype))
+    return Tracer(
+        nodes.operated(
+            Operation(_analytic, (length,), (axis,), cost_ns=TRANSFORMS_NS), [node], shape, dtype
+        )
+    )
 
 
 def _convolve_fully(arrays: Sequence[Array], axes: tuple[int, ...]) -> Array:
@@ -139,7 +144,7 @@ def _fftconvolve(in1: Value, in2: Value, mode: str = "full", axes: Value = None)
     operands = [
         nodes.broadcast(z, _replaced(others, {a: z.shape[a] for a in along})) for z in (x, y)
     ]
-    operation = Operation(_convolve_fully, along=along, broadcasts=True)
+    operation = Operation(_convolve_fully, along=along, broadcasts=True, cost_ns=TRANSFORMS_NS)
     result = nodes.operated(operation, operands, full, np.result_type(x.dtype, y.dtype))
     centre = [(a, (full[a] - n) // 2, 1) for a, n in enumerate(kept)]
     return Tracer(nodes.view(result, centre, kept))
@@ -168,7 +173,9 @@ def _fourier_of_axes(
         lengths[last] = 2 * (lengths[last] - 1)
     require(min(lengths.values()) > 0, "transforms to a length of less than 1")
     dtype = getattr(sys.modules["scipy.fft"], kind)(np.zeros(2, node.dtype), norm=norm).dtype
-    operation = Operation(_transform, (f"{kind}n", tuple(lengths.values()), norm), along)
+    operation = Operation(
+        _transform, (f"{kind}n", tuple(lengths.values()), norm), along, cost_ns=TRANSFORMS_NS
+    )
     if kind == "rfft":
         lengths[last] = lengths[last] // 2 + 1
     return Tracer(nodes.operated(operation, [node], _replaced(node.shape, lengths), dtype))
