@@ -26,11 +26,11 @@ SYNTAX_NODE_NS = 8_000
 RULE_NS = 25_000  # for each node that a rule makes
 LOWERING_NS = 100_000  # for each node of a result
 BUILDING_NS = 150_000  # for each step of each box
-FREE_ONCE_NS = 40e6
+FREE_ATTEMPT_NS, FREE_ONCE_NS = 28e6, 36e6
 
 # These are spent for each use in each compute.
-PLANNING_NS = 20_000  # for each step of each box
-FREE_EACH_NS = 1e6
+PLANNING_NS = 30_000  # for each step of each box
+FREE_EACH_NS = 1.5e6
 
 XARRAY_CALL_NS, XARRAY_ELEMENT_NS = 500_000, 2
 
@@ -79,7 +79,7 @@ class Budget:
     def spend(self, ns: float) -> None:
         """Count work of the attempt."""
         self._spent_ns += ns
-        limit_ns = FREE_ONCE_NS + ATTEMPT_SHARE * self._python_ns
+        limit_ns = FREE_ATTEMPT_NS + ATTEMPT_SHARE * self._python_ns
         if self._spent_ns > limit_ns and not self._is_approved:
             raise TooCostly(SLOW_TO_TRANSLATE)
 

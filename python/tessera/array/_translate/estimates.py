@@ -18,7 +18,7 @@ COPY_NS = 0.7  # for each element
 NUMPY_CALL_NS = 1_000  # of an element-wise function
 ROUTINE_CALL_NS = 4_000  # of any other
 PYTHON_TASK_NS = 60_000
-ENGINE_TASK_NS = 4_000
+ENGINE_TASK_NS = 8_000
 # The engine's time for the elements of an operation, relative to NumPy's.
 FUSED_SHARE, UNFUSED_SHARE = 0.3, 0.7
 

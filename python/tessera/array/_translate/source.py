@@ -63,13 +63,29 @@ def _meaning(code: CodeType) -> Any:
     return parameters, code.co_flags & FLAGS, instructions
 
 
+def _bytecode(code: CodeType) -> Any:
+    """The same, but it is quicker to find, and may differ for code that does the same."""
+    constants = [_bytecode(x) if isinstance(x, CodeType) else _constant(x) for x in code.co_consts]
+    names = code.co_names, code.co_varnames, code.co_freevars, code.co_cellvars
+    counts = code.co_posonlyargcount, code.co_argcount, code.co_kwonlyargcount
+    return code.co_code, code.co_exceptiontable, code.co_flags & FLAGS, constants, names, counts
+
+
+@functools.lru_cache(256)
+def _imported_names(path: str) -> set[str]:
+    lines = (line for line in lines_of(path) if line.startswith(("import ", "from ")))
+    return {name for line in lines for name in re.findall(r"\w+", line.partition("import ")[2])}
+
+
 def _compiled(tree: Function, like: CodeType) -> CodeType:
     """Compile a function inside another one that has its free variables."""
     bare = copy.copy(tree)
     if isinstance(bare, ast.FunctionDef):
         bare.decorator_list, bare.name = [], "<translated>"
-    module = ast.parse(f"def outer({', '.join(like.co_freevars)}): pass")
-    outer: Any = module.body[0]
+    # Calls of an attribute have other instructions if the file imports its owner.
+    imports = "".join(f"import {x}\n" for x in _imported_names(like.co_filename) & {*like.co_names})
+    module = ast.parse(f"{imports}def outer({', '.join(like.co_freevars)}): pass")
+    outer: Any = module.body[-1]
     outer.body = [bare if isinstance(bare, ast.stmt) else ast.copy_location(ast.Expr(bare), bare)]
     flags = like.co_flags & __future__.annotations.compiler_flag
     code: CodeType = compile(module, like.co_filename, "exec", flags, dont_inherit=True)
@@ -100,15 +116,14 @@ def _texts(code: CodeType) -> Iterator[tuple[str, int]]:
 @functools.lru_cache(1024)
 def _find(code: CodeType, _path: str) -> Function | None:
     """Code objects of different files can be equal, so the path is a part of the key."""
-    meaning = None
     for text, prefixed in _texts(code):
         try:
             tree: Any = ast.parse(text).body[0]
             tree = tree.body[0] if prefixed else tree.value if type(tree) is ast.Expr else tree
             if not isinstance(tree, Function):
                 continue
-            meaning = meaning or _meaning(code)
-            if _meaning(_compiled(tree, code)) == meaning:
+            compiled = _compiled(tree, code)
+            if _bytecode(compiled) == _bytecode(code) or _meaning(compiled) == _meaning(code):
                 return ast.increment_lineno(tree, code.co_firstlineno - 1 - prefixed)
         except (SyntaxError, IndexError):
             continue
