@@ -116,6 +116,7 @@ extern const struct bench_suite bench_suite_graphs;
 extern const struct bench_suite bench_suite_programs;
 extern const struct bench_suite bench_suite_solvers;
 extern const struct bench_suite bench_suite_functions;
+extern const struct bench_suite bench_suite_translation;
 extern const struct bench_suite bench_suite_workflows;
 extern const struct bench_suite bench_suite_jobs;
 

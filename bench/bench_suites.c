@@ -33,6 +33,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_programs,
     &bench_suite_solvers,
     &bench_suite_functions,
+    &bench_suite_translation,
     &bench_suite_cluster,
     &bench_suite_xarray,
     &bench_suite_workflows,

@@ -62,6 +62,13 @@ static const struct bench benches[] = {
     ROW("peaks", "overlap(peaks, f, 'reflect').sum()"),
     ROW("saturation", "mapped(saturation, img, drop_axis=2)"),
     ROW("crossings", "rows(crossings, r)"),
+    {0},
+};
+
+const struct bench_suite bench_suite_functions = {
+    "functions", "NumPy functions that are applied to chunks", benches};
+
+static const struct bench costs[] = {
     {
         .name = "translation-cost",
         .work = "the largest share of the bounds on time and memory, among n random functions",
@@ -76,5 +83,5 @@ static const struct bench benches[] = {
     {0},
 };
 
-const struct bench_suite bench_suite_functions = {
-    "functions", "NumPy functions that are applied to chunks", benches};
+const struct bench_suite bench_suite_translation = {
+    "translation", "what translation costs where it does not pay", costs};

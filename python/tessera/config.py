@@ -10,8 +10,8 @@ Settings come from Dask's files, from `DASK_` environment variables, which overr
   `TESSERA_NUM_THREADS`. Set it before the first array is created, and not in a `with` statement.
 - "delayed_pure": the default of `pure` in `delayed`.
 - "optimization.disable": a list of optimizer passes to turn off.
-- "optimization.translate": whether functions on chunks become expressions. It is True, False or
-  "check", which also calls the functions and compares the results.
+- "optimization.translate": whether functions on chunks become expressions. It is True, False,
+  "always", which ignores the cost, or "check", which also calls the functions and compares the results.
 - "tokenize.ensure-deterministic": the default of that argument of `tokenize`.
 - "temporary-directory": where chunks are spilled.
 - "scheduler-address" and "distributed.comm.timeouts.connect": the defaults of `Client`.
