@@ -16,6 +16,15 @@
 
 #include "tessera/array.h"
 
+// The rank that equal elements get.
+typedef enum tess_rank_method {
+    TESS_RANK_AVERAGE, // the mean of their positions in sorted order
+    TESS_RANK_MIN,     // the first of those positions
+    TESS_RANK_MAX,     // the last of those positions
+    TESS_RANK_DENSE,   // one more than the rank of the next smaller value
+    TESS_RANK_ORDINAL, // distinct ranks, in the order in which they occur
+} tess_rank_method;
+
 TESS_BEGIN
 
 // Returns `x` sorted along `axis`, with the chunks of `x`. Equal elements keep their order, even if
@@ -47,6 +56,11 @@ TESS_API tess_array *tess_topk(tess_array *x, int64_t k, int axis);
 // Returns the indices of the elements that tess_topk() selects.
 TESS_API tess_array *tess_argtopk(tess_array *x, int64_t k, int axis);
 
+// Returns the rank of each element along `axis`, starting at 1, as float64 with the chunks of `x`.
+// The rank of NaN is NaN. Unless `skip_nan` is true, so are all other ranks of its series. Fails
+// with TESS_EDTYPE for complex numbers, and with TESS_EINVAL for an unknown method.
+TESS_API tess_array *tess_rankdata(tess_array *x, int axis, tess_rank_method method, bool skip_nan);
+
 // Returns the int64 insertion index of each of `values` in `sorted`: the number of elements that
 // are less than it, or less than or equal to it if `right` is true. Fails with TESS_ESHAPE unless
 // `sorted` has one axis.
@@ -65,6 +79,8 @@ TESS_END
     TESS_SITED_ARRAY((tess_argpartition)(TESS_ARGS_AXIS_LAST(4, __VA_ARGS__)))
 #define tess_topk(...) TESS_SITED_ARRAY((tess_topk)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
 #define tess_argtopk(...) TESS_SITED_ARRAY((tess_argtopk)(TESS_ARGS_3(_, _, AXIS, __VA_ARGS__)))
+#define tess_rankdata(...)                                                                         \
+    TESS_SITED_ARRAY((tess_rankdata)(TESS_ARGS_4(_, AXIS, _, _, __VA_ARGS__)))
 #define tess_searchsorted(...) TESS_SITED_ARRAY((tess_searchsorted)(__VA_ARGS__))
 #define tess_isin(...) TESS_SITED_ARRAY((tess_isin)(__VA_ARGS__))
 

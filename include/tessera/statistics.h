@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Masked, grouped, weighted and user-defined reductions.
+// Masked, grouped, weighted and user-defined reductions, and fits of many series.
 //
 // Axes, dtypes and errors are as in reduce.h.
+//
+// The fits, correlations and interpolation along an axis treat each *series* along it separately,
+// in float64. An operand is a scalar, a vector that all series share, or an array with all axes, of
+// which the others are broadcast. Only the points at which `where` is true are used. These
+// functions fail with TESS_EDTYPE for complex numbers. They fail with TESS_ESHAPE if the series are
+// empty, differ in length, or are larger than both a chunk and the default chunk size.
 
 #ifndef TESSERA_STATISTICS_H
 #define TESSERA_STATISTICS_H
@@ -42,6 +48,32 @@ typedef struct tess_reducer {
     int64_t state_size;   // 0 means 1
     int64_t result_size;  // 0 means 1; a larger size requires TESS_KEEPDIMS
 } tess_reducer;
+
+// The largest number of coefficients in a fit along an axis.
+#define TESS_FIT_TERMS_MAX 12
+
+// The alternative hypothesis of a test for correlation.
+typedef enum tess_alternative {
+    TESS_ALTERNATIVE_TWO_SIDED, // the correlation is not zero
+    TESS_ALTERNATIVE_LESS,      // it is negative
+    TESS_ALTERNATIVE_GREATER,   // it is positive
+} tess_alternative;
+
+// The indices of the results of tess_linregress() along its axis.
+typedef enum tess_linregress_field {
+    TESS_LINREGRESS_SLOPE,
+    TESS_LINREGRESS_INTERCEPT,
+    TESS_LINREGRESS_RVALUE, // Pearson's correlation coefficient
+    TESS_LINREGRESS_PVALUE, // of a t-test for a slope of zero
+    TESS_LINREGRESS_STDERR, // standard error of the slope
+    TESS_LINREGRESS_INTERCEPT_STDERR,
+    TESS_LINREGRESS_POINTS, // number of points that were used
+    TESS_LINREGRESS_X_MEAN,
+    TESS_LINREGRESS_Y_MEAN,
+    TESS_LINREGRESS_X_STD, // exactly 0 for a constant series
+    TESS_LINREGRESS_Y_STD,
+    TESS_LINREGRESS_FIELDS, // number of results
+} tess_linregress_field;
 
 TESS_BEGIN
 
@@ -128,6 +160,50 @@ TESS_API tess_array *tess_cov(tess_array *x, double ddof, tess_array *frequencie
 // tess_cov().
 TESS_API tess_array *tess_corrcoef(tess_array *x);
 
+// Interpolates like tess_interp() in a separate table for each series. Along `axis`, the result has
+// the length of `x`, and `left` and `right` have length 1. `where` selects entries of the tables,
+// and NULL selects all. A series without any gives NaN.
+TESS_API tess_array *tess_interp_along_axis(tess_array *x, tess_array *places, tess_array *values,
+                                            int axis, tess_array *where, tess_array *left,
+                                            tess_array *right);
+
+// Fits a linear combination of `count` columns to each series of `y` by least squares. `weights`
+// multiplies the errors before they are squared, and may be NULL. If `where` is NULL, the points at
+// which any operand is NaN are skipped. Singular values up to `rtol` times the largest are treated
+// as zero, and the solution has the least norm. A negative `rtol` selects NumPy's default.
+//
+// Along `axis`, the result has the coefficients, then the sum of squared errors, and then the rank.
+// All but the rank are NaN for a series without points, or with one that is not finite. The rank is
+// −1 if a weighted column is not finite. Fails with TESS_EINVAL unless `count` is from 1 to
+// TESS_FIT_TERMS_MAX and `rtol` is less than 1.
+TESS_API tess_array *tess_lstsq_along_axis(tess_array *const *columns, int count, tess_array *y,
+                                           int axis, tess_array *weights, tess_array *where,
+                                           double rtol);
+
+// Fits a polynomial in `x` like tess_lstsq_along_axis(). As in numpy.polyfit, the highest power
+// comes first, and the columns are scaled to length 1 before the rank is determined.
+TESS_API tess_array *tess_polyfit_along_axis(tess_array *x, tess_array *y, int degree, int axis,
+                                             tess_array *weights, tess_array *where, double rtol);
+
+// Fits a straight line to each series, like scipy.stats.linregress. Along `axis`, the result has
+// the numbers that tess_linregress_field lists. If `where` is NULL, all points are used. The line
+// is NaN if a point is not finite or `x` is constant. Fails with TESS_EINVAL for an unknown
+// alternative.
+TESS_API tess_array *tess_linregress(tess_array *x, tess_array *y, int axis, tess_array *where,
+                                     tess_alternative alternative);
+
+// Computes Pearson's correlation coefficient of each pair of series and its p-value, with arguments
+// as in tess_linregress(). The results lack `axis`, and are NaN if either series is constant.
+// Either output may be NULL.
+TESS_API tess_status tess_pearsonr(tess_array *x, tess_array *y, int axis, tess_array *where,
+                                   tess_alternative alternative, tess_array **statistic,
+                                   tess_array **pvalue);
+
+// Computes Spearman's rank correlation: tess_pearsonr() of the ranks among the selected points.
+TESS_API tess_status tess_spearmanrho(tess_array *x, tess_array *y, int axis, tess_array *where,
+                                      tess_alternative alternative, tess_array **statistic,
+                                      tess_array **pvalue);
+
 TESS_END
 
 #define tess_reduce_where(...)                                                                     \
@@ -151,5 +227,17 @@ TESS_END
     TESS_SITED_ARRAY((tess_kurtosis)(TESS_ARGS_4(_, AXES, _, _, __VA_ARGS__)))
 #define tess_cov(...) TESS_SITED_ARRAY((tess_cov)(TESS_ARGS_4(_, REAL, _, _, __VA_ARGS__)))
 #define tess_corrcoef(...) TESS_SITED_ARRAY((tess_corrcoef)(__VA_ARGS__))
+#define tess_interp_along_axis(...)                                                                \
+    TESS_SITED_ARRAY((tess_interp_along_axis)(TESS_ARGS_7(_, _, _, AXIS, _, _, _, __VA_ARGS__)))
+#define tess_lstsq_along_axis(...)                                                                 \
+    TESS_SITED_ARRAY((tess_lstsq_along_axis)(TESS_ARGS_7(_, _, _, AXIS, _, _, REAL, __VA_ARGS__)))
+#define tess_polyfit_along_axis(...)                                                               \
+    TESS_SITED_ARRAY((tess_polyfit_along_axis)(TESS_ARGS_7(_, _, _, AXIS, _, _, REAL, __VA_ARGS__)))
+#define tess_linregress(...)                                                                       \
+    TESS_SITED_ARRAY((tess_linregress)(TESS_ARGS_5(_, _, AXIS, _, _, __VA_ARGS__)))
+#define tess_pearsonr(...)                                                                         \
+    TESS_SITED_STATUS((tess_pearsonr)(TESS_ARGS_7(_, _, AXIS, _, _, _, _, __VA_ARGS__)))
+#define tess_spearmanrho(...)                                                                      \
+    TESS_SITED_STATUS((tess_spearmanrho)(TESS_ARGS_7(_, _, AXIS, _, _, _, _, __VA_ARGS__)))
 
 #endif

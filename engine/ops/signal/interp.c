@@ -6,7 +6,7 @@
 #include <math.h>
 
 #include "engine/graph/complex.h"
-#include "engine/ops/builder.h"
+#include "engine/ops/statistics/batch.h"
 
 enum { SMALL_TABLE_MAX = 1 << 18 };
 
@@ -131,4 +131,24 @@ TSI_BUILD(interp_periodic, tess_array *x, tess_array *places, tess_array *values
 {
     return with_period(tess_cast(x, TESS_F64), tess_cast(places, TESS_F64),
                        checked_values(places, values), period);
+}
+
+TSI_BUILD(interp_along_axis, tess_array *x, tess_array *places, tess_array *values, int axis,
+          tess_array *where, tess_array *left, tess_array *right)
+{
+    enum { TABLE = 1, ENDS = 4 };
+    struct tsi_batch batch = {axis, ENDS, {x, places, values, tsi_batch_mask(builder, where)}};
+    tsi_batch_add(&batch, left);
+    tsi_batch_add(&batch, right);
+    if (!tsi_batch_align(builder, &batch, TABLE, ENDS)) {
+        return builder->failed;
+    }
+    for (int i = ENDS; i < batch.count; i++) {
+        if (tsi_array_size(batch.operands[i], batch.axis) != 1) {
+            return tsi_array_fail_shapes(batch.operands[i], NULL,
+                                         "left and right must have one value for each series");
+        }
+    }
+    const struct tsi_step step = {TSI_RUN(interp_series, batch.axis, left != NULL, right != NULL)};
+    return tsi_batch_step(builder, &batch, step, tsi_array_size(batch.operands[0], batch.axis));
 }

@@ -105,6 +105,7 @@ from tessera.array._ops.sort.sorting import *
 from tessera.array._ops.statistics.descriptive import *
 from tessera.array._ops.statistics.histogram import *
 from tessera.array._ops.statistics.quantile import *
+from tessera.array._ops.statistics.series import *
 from tessera.array.overlap import *
 
 bool = np.dtype(np.bool_)

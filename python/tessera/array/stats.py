@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Moments and significance tests, with the names of `dask.array.stats` and `scipy.stats`.
+"""Moments, ranks and significance tests, with the names of `dask.array.stats` and `scipy.stats`.
 
 A test returns a delayed pair of its statistic and its p-value. You can unpack the pair before you
 compute it. The statistic is computed like any array, and the p-value is derived from it. The
 t-tests and the tests of skewness and kurtosis are two-sided. SciPy is not needed.
+
+The correlations and `linregress` return named tuples of lazy arrays instead.
 """
 
 from __future__ import annotations
@@ -21,6 +23,7 @@ from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import where
 from tessera.array._ops.reduction.table import Axis, of_some
 from tessera.array._ops.statistics import tails as _tails
+from tessera.array._ops.statistics.correlation import linregress, pearsonr, rankdata, spearmanrho
 from tessera.array._ops.statistics.moments import _folded, kurtosis, moment, skew
 
 if TYPE_CHECKING:
@@ -31,11 +34,15 @@ __all__ = [
     "f_oneway",
     "kurtosis",
     "kurtosistest",
+    "linregress",
     "moment",
     "normaltest",
+    "pearsonr",
     "power_divergence",
+    "rankdata",
     "skew",
     "skewtest",
+    "spearmanrho",
     "ttest_1samp",
     "ttest_ind",
     "ttest_rel",

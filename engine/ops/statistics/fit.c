@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Fits and correlations of many series. A primitive puts all numbers for a series along its axis.
+
+#include <math.h>
+
+#include "engine/ops/statistics/batch.h"
+#include "engine/ops/statistics/fit_kernel.h"
+
+_Static_assert(TSI_FIT_X + TESS_FIT_TERMS_MAX < TESS_INPUTS_MAX,
+               "a task reads all columns and the weights");
+
+static tess_array *
+find_complete_points(const struct tsi_batch *batch)
+{
+    tess_array *is_missing = tess_isnan(batch->operands[TSI_FIT_Y]);
+    for (int i = TSI_FIT_X; i < batch->count; i++) {
+        is_missing = tess_logical_or(is_missing, tess_isnan(batch->operands[i]));
+    }
+    return tess_logical_not(is_missing);
+}
+
+// `batch` has y and the columns.
+static tess_array *
+fit_batch(struct tsi_builder *builder, struct tsi_batch *batch, tess_array *weights,
+          tess_array *where, tsi_fit_parameters fit)
+{
+    if (isnan(fit.rtol) || fit.rtol >= 1) {
+        return tsi_builder_fail(builder, NULL, TESS_EINVAL,
+                                "the cutoff for singular values must be less than 1");
+    }
+    batch->operands[TSI_FIT_MASK] = tsi_batch_mask(builder, where);
+    tsi_batch_add(batch, weights);
+    if (!tsi_batch_align(builder, batch, 0, batch->count)) {
+        return builder->failed;
+    }
+    if (where == NULL) {
+        batch->operands[TSI_FIT_MASK] = find_complete_points(batch);
+    }
+    fit.axis = batch->axis;
+    fit.has_weights = weights != NULL;
+    const struct tsi_step step = {.descriptor = &tsi_fit_descriptor, .parameters = &fit};
+    return tsi_batch_step(builder, batch, step, fit.terms + TSI_FIT_DETAILS);
+}
+
+TSI_BUILD(lstsq_along_axis, tess_array *const *columns, int count, tess_array *y, int axis,
+          tess_array *weights, tess_array *where, double rtol)
+{
+    if (count > TESS_FIT_TERMS_MAX) {
+        return tsi_builder_fail(builder, NULL, TESS_EINVAL, "at most %d columns are supported",
+                                TESS_FIT_TERMS_MAX);
+    }
+    struct tsi_batch batch = {axis, TSI_FIT_X, {y}};
+    for (int i = 0; i < count; i++) {
+        tsi_batch_add(&batch, columns[i]);
+    }
+    return fit_batch(builder, &batch, weights, where,
+                     (tsi_fit_parameters){.terms = count, .rtol = rtol});
+}
+
+TSI_BUILD(polyfit_along_axis, tess_array *x, tess_array *y, int degree, int axis,
+          tess_array *weights, tess_array *where, double rtol)
+{
+    if (degree < 0 || degree >= TESS_FIT_TERMS_MAX) {
+        return tsi_builder_fail(builder, NULL, TESS_EINVAL, "the degree must be from 0 to %d",
+                                TESS_FIT_TERMS_MAX - 1);
+    }
+    struct tsi_batch batch = {axis, TSI_FIT_X + 1, {y, NULL, x}};
+    const tsi_fit_parameters fit = {.terms = degree + 1, .is_polynomial = true, .rtol = rtol};
+    return fit_batch(builder, &batch, weights, where, fit);
+}
+
+TSI_BUILD(linregress, tess_array *x, tess_array *y, int axis, tess_array *where,
+          tess_alternative alternative)
+{
+    if ((unsigned)alternative > TESS_ALTERNATIVE_GREATER) {
+        return tsi_builder_fail(builder, NULL, TESS_EINVAL, "%d is not an alternative",
+                                (int)alternative);
+    }
+    struct tsi_batch batch = {axis, TSI_FIT_X + 1, {y, tsi_batch_mask(builder, where), x}};
+    if (!tsi_batch_align(builder, &batch, 0, batch.count)) {
+        return builder->failed;
+    }
+    const struct tsi_step step = {TSI_RUN(linregress, batch.axis, (int)alternative)};
+    return tsi_batch_step(builder, &batch, step, TESS_LINREGRESS_FIELDS);
+}
+
+static tess_array *
+take_field(tess_array *fields, int axis, int index)
+{
+    return tess_squeeze(tsi_array_range(fields, axis, index, index + 1), TESS_AXIS(axis));
+}
+
+TSI_BUILD(pearsonr, tess_array *x, tess_array *y, int axis, tess_array *where,
+          tess_alternative alternative)
+{
+    tess_array *fields = tess_linregress(x, y, axis, where, alternative);
+    tess_array *r = take_field(fields, axis, TESS_LINREGRESS_RVALUE);
+    // Two points always have a correlation of ±1, whose p-value is 1.
+    tess_array *is_pair =
+        tess_equal(take_field(fields, axis, TESS_LINREGRESS_POINTS), tsi_array_number(x, 2));
+    builder->results[1] =
+        tess_where(is_pair, tess_abs(r), take_field(fields, axis, TESS_LINREGRESS_PVALUE));
+    return r;
+}
+
+TSI_BUILD(spearmanrho, tess_array *x, tess_array *y, int axis, tess_array *where,
+          tess_alternative alternative)
+{
+    struct tsi_batch batch = {axis, 3, {x, y, tsi_batch_mask(builder, where)}};
+    if (!tsi_batch_align(builder, &batch, 0, batch.count)) {
+        return builder->failed;
+    }
+    tess_array *ranks[2];
+    for (int i = 0; i < 2; i++) {
+        tess_array *sample = batch.operands[i];
+        if (where != NULL) {
+            // NaN needs floats, which can hold the ranks of 64-bit integers but not their values.
+            if (sample->dtype == TESS_I64 || sample->dtype == TESS_U64) {
+                sample = tess_rankdata(sample, axis, TESS_RANK_MIN, false);
+            }
+            sample = tess_where(batch.operands[2], sample, tsi_array_number(x, NAN));
+        }
+        ranks[i] = tess_rankdata(sample, axis, TESS_RANK_AVERAGE, true);
+    }
+    return tsi_build_pearsonr(builder, ranks[0], ranks[1], axis, where, alternative);
+}

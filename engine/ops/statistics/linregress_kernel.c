@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The statistics of a straight line through each series. Centring x and y is the first step of the
+// fit in fit_kernel.c, after which three sums of products give all results.
+
+#include <float.h>
+#include <math.h>
+
+#include "engine/kernel/one.h"
+#include "engine/ops/statistics/batch_kernel.h"
+#include "engine/ops/statistics/fit_kernel.h"
+#include "tessera/statistics.h"
+
+enum { INPUTS = 3, WORKSPACE_WORDS = 3, FRACTION_TERMS_MAX = 1000 };
+
+// Returns 1 / B(a, ½) by an asymptotic series, after a recurrence has made `a` large enough.
+static double
+inverse_beta(double a)
+{
+    double factor = 0.56418958354775628695; // 1/√π
+    while (a < 16) {
+        factor *= a / (a + 0.5);
+        a++;
+    }
+    const double z = 1 / (a * a);
+    const double series = -1.0 / 8 + z * (1.0 / 192 + z * (-1.0 / 640 + z * (17.0 / 14336)));
+    return factor * sqrt(a) * tsi_one_exp(series / a);
+}
+
+// Returns the incomplete beta integral up to `x`, divided by xᵃ·(1 − x)ᵇ. The continued fraction
+// converges quickly for x < (a + 1) / (a + b + 2).
+static double
+beta_fraction(double a, double b, double x)
+{
+    double value = 1;
+    double numerator = 0; // of the previous convergent, relative to the present denominator
+    double denominator = 1;
+    for (int k = 0; k < FRACTION_TERMS_MAX; k++) {
+        const double middle = a + 2 * k + 1;
+        const double odd = -x * (a + k) * (a + b + k) / ((middle - 1) * middle);
+        const double even = x * (k + 1) * (b - k - 1) / (middle * (middle + 1));
+        const double previous = value;
+        numerator = value + odd * numerator;
+        denominator = 1 + odd * denominator;
+        const double inverse = 1 / (denominator + even);
+        value = (numerator + even * value) * inverse;
+        numerator *= inverse;
+        denominator *= inverse;
+        if (fabs(value - previous) <= 4 * DBL_EPSILON * value) {
+            break;
+        }
+    }
+    return value / a;
+}
+
+// Returns the p-value of a correlation `r` between normal samples of more than two points.
+static double
+find_pvalue(double r, double count, int alternative)
+{
+    if (isnan(r)) {
+        return NAN;
+    }
+    const double a = count / 2 - 1;
+    const double rest = (1 - r) * (1 + r);
+    const double logarithm = rest < 0.5 ? tsi_one_log(rest) : tsi_one_log1p(-r * r);
+    const double density = tsi_one_exp(a * logarithm) * fabs(r) * inverse_beta(a);
+    const double both = r * r > 1.5 / (a + 2.5) ? density * beta_fraction(a, 0.5, rest)
+                                                : 1 - density * beta_fraction(0.5, a, r * r);
+    if (alternative == TESS_ALTERNATIVE_TWO_SIDED) {
+        return both;
+    }
+    return (r > 0) == (alternative == TESS_ALTERNATIVE_GREATER) ? both / 2 : 1 - both / 2;
+}
+
+struct sample {
+    double mean;
+    double scale;   // by which the deviations were divided
+    double squares; // their sum of squares after that
+};
+
+// Replaces `x` by its deviations, which are exactly 0 if it is constant.
+static struct sample
+centre(double *x, const double *ones, int64_t count)
+{
+    int64_t equal = 0;
+    while (equal < count && x[equal] == x[0]) {
+        equal++;
+    }
+    const bool is_constant = equal == count && count > 0;
+    const double mean = is_constant ? x[0] : tsi_fit_dot(x, ones, count) / (double)count;
+    for (int64_t i = 0; i < count; i++) {
+        x[i] -= mean;
+    }
+    double squares = 0;
+    const double scale = is_constant ? 1 : tsi_fit_rescale(x, count, &squares);
+    return (struct sample){mean, scale, squares};
+}
+
+static void
+describe_line(struct sample x, struct sample y, double product, double count, int alternative,
+              double *result)
+{
+    const double cosine = product / sqrt(x.squares * y.squares);
+    const double r = fabs(cosine) > 1 || count == 2 ? round(cosine) : cosine;
+    const double slope = product / x.squares * (y.scale / x.scale);
+    const double x_std = sqrt(x.squares / count) * x.scale;
+    const double y_std = sqrt(y.squares / count) * y.scale;
+    const bool is_exact = count == 2 && !isnan(slope);
+    const double error = is_exact ? 0 : sqrt((1 - r) * (1 + r) / (count - 2)) * y_std;
+    const double offset = x.mean / x_std;
+    result[TESS_LINREGRESS_SLOPE] = slope;
+    result[TESS_LINREGRESS_INTERCEPT] = y.mean - slope * x.mean;
+    result[TESS_LINREGRESS_RVALUE] = r;
+    result[TESS_LINREGRESS_PVALUE] = is_exact ? y_std == 0 : find_pvalue(r, count, alternative);
+    result[TESS_LINREGRESS_STDERR] = error / x_std;
+    result[TESS_LINREGRESS_INTERCEPT_STDERR] = error * sqrt(1 + offset * offset);
+    result[TESS_LINREGRESS_POINTS] = count;
+    result[TESS_LINREGRESS_X_MEAN] = x.mean;
+    result[TESS_LINREGRESS_Y_MEAN] = y.mean;
+    result[TESS_LINREGRESS_X_STD] = x_std;
+    result[TESS_LINREGRESS_Y_STD] = y_std;
+}
+
+static void
+regress_series(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
+               void *workspace)
+{
+    double *x = workspace;
+    const int64_t count = tsi_batch_read(&inputs[TSI_FIT_X], inputs[TSI_FIT_MASK].data, x);
+    double *y = x + count;
+    double *ones = y + tsi_batch_read(&inputs[TSI_FIT_Y], inputs[TSI_FIT_MASK].data, y);
+    for (int64_t i = 0; i < count; i++) {
+        ones[i] = 1;
+    }
+    const struct sample of_x = centre(x, ones, count);
+    const struct sample of_y = centre(y, ones, count);
+    describe_line(of_x, of_y, tsi_fit_dot(x, y, count), (double)count,
+                  TSI_PARAMETERS(linregress, task)->alternative, result);
+}
+
+struct tsi_resources
+tsi_resources_linregress(const tess_task *largest)
+{
+    return tsi_batch_resources(largest, INPUTS, WORKSPACE_WORDS);
+}
+
+tess_status
+tsi_function_linregress(tess_task *task)
+{
+    if ((unsigned)TSI_PARAMETERS(linregress, task)->alternative > TESS_ALTERNATIVE_GREATER ||
+        !tsi_batch_has_mask(task, TSI_FIT_MASK, 0, INPUTS) ||
+        tsi_batch_length(task, task->results) != TESS_LINREGRESS_FIELDS) {
+        return tsi_function_refuse(task);
+    }
+    return tsi_batch_run(task, regress_series, WORKSPACE_WORDS);
+}
