@@ -65,7 +65,7 @@ from test_translation import VALUES, loaded, remarks
         ("x = x + np.histogram(x)[0][0]", "bins depend on the elements"),
         ("x = x + np.einsum('ii', x[:2, :2])", "takes a diagonal in einsum"),
         ("x = x + np.convolve(x[0], x[1])[0]", "weights that may not be finite"),
-        ("x = x + np.polyfit(x[0], x[1], 2)[0]", "fits more than a line"),
+        ("x = x + np.polyfit(x[0], x[1], 6)[0]", "a degree outside 1 to 5"),
         ("x = x + np.polyfit(np.ones(13), x[1], 1)[0]", "poorly conditioned"),
         (
             "x = x if x.max() > 0 else x > 0; x = x + 0 * np.sum(2 ** x.astype(int))",

@@ -151,7 +151,6 @@ make_triangle(struct system *system)
         const double squares = tsi_fit_dot(x, x, points);
         const double inverse = squares >= DBL_MIN ? 1 / squares : 0;
         double *row = system->rows[i];
-        memset(row, 0, sizeof system->rows[i]);
         row[i] = sqrt(squares);
         for (int j = i + 1; j <= system->terms; j++) {
             const double factor = tsi_fit_dot(x, column(system, j), points) * inverse;

@@ -99,7 +99,7 @@ def _correlation(name: str, *given: Any) -> CorrelationResult:
     if name == "pearsonr" and x.shape[axis] < 2:
         raise ValueError("pearsonr: the series must have at least 2 points")
     dtype = np.result_type(x.dtype, y.dtype, 1.0)
-    results = getattr(_core, name)(x, y, axis, *options)
+    results = getattr(_core.routines, name)(x, y, axis, *options)
     return CorrelationResult(*(one.astype(dtype) for one in results))
 
 

@@ -27,6 +27,7 @@ from tessera.array._translate.rules.elementwise import (
 from tessera.array._translate.rules.gathering import taken, taken_along, taken_at_points
 from tessera.array._translate.values import (
     Form,
+    Symbolic,
     Tracer,
     Value,
     array_or_scalar,
@@ -67,6 +68,18 @@ def _width(entry: Any) -> int:
     if isinstance(entry, Node):
         return entry.ndim if entry.dtype == BOOL else 1
     return int(entry is not None and entry is not ...)
+
+
+class SelectedRows(Symbolic):
+    """The rows of a matrix at which a mask is true. Only the rules of `lstsq` accept them."""
+
+    __slots__ = ("matrix", "rows")
+
+    def __init__(self, matrix: Node, rows: Node) -> None:
+        self.matrix, self.rows = matrix, rows
+
+    def description(self) -> str:
+        return "whole rows that a mask has selected"
 
 
 class _Key:
@@ -194,6 +207,8 @@ def getitem(x: Tracer, key: Any) -> Any:
     elif indices is None:
         result = array_or_scalar(view.elements) if found.is_element else view
     elif indices.dtype == BOOL and indices.value is None:
+        if (view.ndim, indices.ndim, found.axis) == (2, 1, 0):
+            return SelectedRows(view.elements, indices)
         require(indices.ndim == view.ndim, "selects whole rows or columns by a mask")
         return Tracer(view.elements, mask=indices)
     else:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -26,16 +26,27 @@ from tessera.array._translate.nodes import Node, Operation
 from tessera.array._translate.registry import rule
 from tessera.array._translate.rules.gathering import taken
 from tessera.array._translate.rules.indexing import confined
+from tessera.array._translate.rules.series import (
+    anywhere,
+    flat,
+    for_each_series,
+    raise_if,
+    with_shared_mask,
+)
 from tessera.array._translate.rules.shapes import array_of, shape_of
 from tessera.array._translate.values import (
     Tracer,
     Value,
     array_or_scalar,
     concrete,
+    converted,
     each,
     is_concrete,
     node_of,
 )
+
+if TYPE_CHECKING:
+    from tessera.array._translate.interpreter import Interpreter
 
 
 def _search(arrays: Sequence[Any], _: Any, is_right: bool) -> Any:
@@ -100,31 +111,65 @@ def _resampled(points: Any, places: Any, values: Node) -> Node:
     return where(nodes.constant(points == places[below]), low, result)
 
 
-def _interpolated(x: Value, xp: Value, fp: Value, left: Value, right: Value) -> Tracer:
-    points, places, values = cast(node_of(x), float), np.asarray(concrete(xp), float), node_of(fp)
-    fits = places.shape == values.shape == (len(places),) and len(places) > 1
-    require(
-        fits and (places[:-1] < places[1:]).all(),
-        "interpolates between places that do not increase",
-    )
-    operands = [points, nodes.constant(places), cast(values, float)]
+def _in_known_table(
+    points: Node, places: Any, values: Node, ends: Sequence[Node | None]
+) -> Node | None:
+    """Interpolate without a search for each series, or return None if that is not possible."""
+    if len(places) < 2 or not (places[:-1] < places[1:]).all():
+        return None
     if points.value is not None and np.isfinite(points.value).all() and np.isfinite(places).all():
-        result = _resampled(points.value, places, operands[-1])
-    else:
+        result = _resampled(points.value, places, values)
+    elif values.value is not None:
+        operands = [points, nodes.constant(places), values]
         result = nodes.operated(Operation(_interpolate, tables=2), operands, points.shape, float)
-    for name, end, value in (("less", places[0], left), ("greater", places[-1], right)):
+    else:
+        return None
+    for name, place, value in zip(("less", "greater"), places[[0, -1]], ends, strict=True):
         if value is not None:
-            result = where(
-                combined(name, points, end, BOOL),
-                nodes.full((), float(concrete(value)), float),
-                result,
-            )
-    return array_or_scalar(result)
+            result = where(combined(name, points, place, BOOL), value, result)
+    return result
 
 
-@rule("numpy")
-def _interp(x: Value, xp: Value, fp: Value, left: Value = None, right: Value = None) -> Tracer:
-    return each(lambda points: _interpolated(points, xp, fp, left, right), x)
+def _interpolate_series(arrays: Sequence[Any], axis: int, has_left: bool, has_right: bool) -> Any:
+    x, places, values, mask, *ends = arrays
+    left, right = ends[0] if has_left else None, ends[-1] if has_right else None
+    return make.interp_along_axis(x, places, values, axis, mask, left, right)
+
+
+@rule("numpy", takes_interpreter=True)
+def _interp(
+    interpreter: Interpreter,
+    /,
+    x: Value,
+    xp: Value,
+    fp: Value,
+    left: Value = None,
+    right: Value = None,
+) -> Tracer:
+    x, fp = converted(x, float), converted(fp, float) if array_of(fp).dtype == BOOL else fp
+    (places, values), mask = with_shared_mask("interp", xp, fp)
+    ends = [None if end is None else cast(node_of(end), float) for end in (left, right)]
+    fits = places.shape == values.shape == (places.size,) and not any(
+        end and end.ndim for end in ends
+    )
+    require(fits, "calls interp on arrays whose shapes do not match")
+    if mask is not None:
+        is_empty = mapped("logical_not", [anywhere(mask)])
+        raise_if(interpreter, is_empty, ValueError, "array of sample points is empty")
+    # In an unsorted table, each search depends on the one before, but NaN is not searched for.
+    searched = flat(x.filled(np.nan))
+
+    def interpolated(points: Tracer) -> Tracer:
+        if places.value is not None and mask is None:
+            known = places.value.astype(float)
+            if result := _in_known_table(points.elements, known, cast(values, float), ends):
+                return array_or_scalar(result)
+        table = places, values, mask or nodes.full(places.shape, True, BOOL)
+        operands = [searched, *table, *(flat(end) for end in ends if end)]
+        result = for_each_series(_interpolate_series, operands, 0, searched.size, *map(bool, ends))
+        return array_or_scalar(nodes.reshaped(result, points.shape))
+
+    return each(interpolated, x)
 
 
 @rule("numpy")
