@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reduces a transposed array in the order in which its elements are stored, and transposes the
-// smaller result instead. x.T.sum(0) then has the speed and the bits of x.sum(1).
+// smaller result instead. x.T.sum(0) then has the speed and the bits of x.sum(1). A fit along an
+// axis is treated like a reduction.
 
 #include <string.h>
 
+#include "engine/graph/describe.h"
 #include "engine/graph/view.h"
 #include "engine/optimize/rewrite.h"
 
@@ -104,10 +106,57 @@ reduce_in_order(struct tsi_rewrite *rewrite, const struct tess_array *x, const i
     return tsi_rewrite_view(rewrite, x, tsi_rewrite_node(rewrite, x, &draft), &back, &x->grid);
 }
 
+static struct tsi_grid
+permute_grid(const struct tsi_grid *grid, const int *order)
+{
+    struct tsi_grid permuted = *grid;
+    for (int a = 0; a < grid->ndim; a++) {
+        permuted.axis[a] = grid->axis[order[a]];
+    }
+    return permuted;
+}
+
+// All inputs of a fit have the axes of its result (engine/ops/statistics/batch.h).
+static struct tess_array *
+fit_in_order(struct tsi_rewrite *rewrite, const struct tess_array *x, const int *order)
+{
+    struct tsi_call_words *words = tsi_rewrite_read_call(rewrite, x, tsi_fit_descriptor.name);
+    union tsi_parameters parameters;
+    if (words == NULL ||
+        !tsi_descriptor_decode(&tsi_fit_descriptor, &words->call.arguments, &parameters)) {
+        return NULL;
+    }
+    struct tsi_node_view turn = tsi_view_identity(x->grid.ndim);
+    struct tsi_node_view back = turn;
+    for (int a = 0; a < x->grid.ndim; a++) {
+        turn.axis[order[a]] = a;
+        back.axis[a] = order[a];
+    }
+    for (int i = 0; i < words->call.input_count; i++) {
+        struct tsi_call_input *input = &words->inputs[i];
+        const struct tsi_call_input old = *input;
+        const struct tsi_grid grid = permute_grid(&old.array->grid, order);
+        input->array =
+            tsi_rewrite_view(rewrite, x, tsi_rewrite_result(rewrite, x->operand[i]), &turn, &grid);
+        for (int a = 0; a < grid.ndim; a++) {
+            input->axis[a] = old.axis[order[a]];
+            input->axis[a].axis = input->axis[a].axis < 0 ? -1 : a;
+        }
+    }
+    words->call.loop = words->results[0].grid = permute_grid(&x->grid, order);
+    parameters.fit.axis = turn.axis[parameters.fit.axis];
+    rewrite->failed = rewrite->failed || !tsi_describe_call(&words->call, &tsi_fit_descriptor,
+                                                            &parameters, &rewrite->arena);
+    return tsi_rewrite_view(rewrite, x, tsi_rewrite_call(rewrite, x, &words->call, words->dtypes),
+                            &back, &x->grid);
+}
+
 static struct tess_array *
 reorder(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
-    if (!may_reorder(&x->reduce)) {
+    const bool is_call = x->kind == TSI_NODE_CALL;
+    if (is_call ? strcmp(tsi_call_words_function(x), tsi_fit_descriptor.name) != 0
+                : !may_reorder(&x->reduce)) {
         return NULL;
     }
     const struct tess_array *operand = tsi_rewrite_result(rewrite, x->operand[0]);
@@ -115,11 +164,11 @@ reorder(struct tsi_rewrite *rewrite, struct tess_array *x)
     struct search search = {.grid = &operand->grid};
     const bool applies = operand->grid.ndim > 1 && find_order(&search, operand, same.axis) &&
                          search.is_found && memcmp(search.order, same.axis, sizeof same.axis) != 0;
-    return applies ? reduce_in_order(rewrite, x, search.order) : NULL;
+    return applies ? (is_call ? fit_in_order : reduce_in_order)(rewrite, x, search.order) : NULL;
 }
 
 void
 tsi_pass_transposes(struct tsi_rewrite *rewrite)
 {
-    tsi_rewrite_apply_to(rewrite, TSI_HAS(REDUCE), reorder);
+    tsi_rewrite_apply_to(rewrite, TSI_HAS(REDUCE) | TSI_HAS(CALL), reorder);
 }
