@@ -52,6 +52,15 @@ typedef struct tess_reducer {
 // The largest number of coefficients in a fit along an axis.
 #define TESS_FIT_TERMS_MAX 12
 
+// The numbers that follow the coefficients in the result of a fit.
+typedef enum tess_fit_field {
+    TESS_FIT_RESIDUAL,     // sum of the squared weighted errors
+    TESS_FIT_RANK,         // of the weighted columns, or −1 if they are not finite
+    TESS_FIT_POINTS,       // number of points that were used
+    TESS_FIT_ZERO_COLUMNS, // number of weighted columns that are 0 at all those points
+    TESS_FIT_FIELDS,       // number of fields
+} tess_fit_field;
+
 // The alternative hypothesis of a test for correlation.
 typedef enum tess_alternative {
     TESS_ALTERNATIVE_TWO_SIDED, // the correlation is not zero
@@ -172,10 +181,9 @@ TESS_API tess_array *tess_interp_along_axis(tess_array *x, tess_array *places, t
 // which any operand is NaN are skipped. Singular values up to `rtol` times the largest are treated
 // as zero, and the solution has the least norm. A negative `rtol` selects NumPy's default.
 //
-// Along `axis`, the result has the coefficients, then the sum of squared errors, and then the rank.
-// All but the rank are NaN for a series without points, or with one that is not finite. The rank is
-// −1 if a weighted column is not finite. Fails with TESS_EINVAL unless `count` is from 1 to
-// TESS_FIT_TERMS_MAX and `rtol` is less than 1.
+// Along `axis`, the result has the coefficients and then the numbers that tess_fit_field lists. The
+// coefficients and the residual are NaN for a series without points, or with one that is not
+// finite. Fails with TESS_EINVAL unless 1 ≤ count ≤ TESS_FIT_TERMS_MAX and rtol < 1.
 TESS_API tess_array *tess_lstsq_along_axis(tess_array *const *columns, int count, tess_array *y,
                                            int axis, tess_array *weights, tess_array *where,
                                            double rtol);

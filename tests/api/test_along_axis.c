@@ -43,8 +43,9 @@ Test(along_axis, a_parabola_is_fitted_and_interpolated)
     tess_session *session = open_embedded(2);
     tess_array *x = make_times(session);
     tess_array *y = tess_square(x);
-    expect_numbers(tess_polyfit_along_axis(x, y, 1, 0, NULL, NULL, -1), 4, (double[]){3, -1, 4, 2});
-    expect_numbers(tess_lstsq_along_axis(&y, 1, y, 0, x, NULL, -1), 3, (double[]){1, 0, 1});
+    expect_numbers(tess_polyfit_along_axis(x, y, 1, 0, NULL, NULL, -1), 6,
+                   (double[]){3, -1, 4, 2, 4, 0});
+    expect_numbers(tess_lstsq_along_axis(&y, 1, y, 0, x, NULL, -1), 5, (double[]){1, 0, 1, 4, 0});
     expect_numbers(tess_interp_along_axis(x, y, x, 0, NULL, NULL, NULL), 4,
                    (double[]){0, 1, 4.0 / 3, 5.0 / 3});
     tess_session_close(session);

@@ -119,6 +119,22 @@ def test_dependent_columns_give_the_solution_of_least_norm(scale):
     assert_array_equal(result.rank, 10)
 
 
+@pytest.mark.parametrize("order", [(1, 2, 0), (2, 0, 1), (0, 2, 1)])
+def test_a_transposed_array_is_fitted_as_it_is_stored(order):
+    y = draw((70, 5, 37), special=[np.nan])
+    views = da.from_array(y, (30, 3, 35)).transpose(order), y.transpose(order).copy()
+    result, expected = (
+        da.polyfit_along_axis(np.arange(70), x, 1, order.index(0))[0] for x in views
+    )
+    assert "transposes" in result.explain()
+    assert_array_equal(result, expected)
+
+
+def test_a_power_that_overflows_is_dropped_as_in_numpy():
+    x, y = draw(40) * 1e100, draw(40, 1)
+    assert_allclose(da.polyfit_along_axis(x, y, 2).coefficients, np.polyfit(x, y, 2), atol=1e-200)
+
+
 def test_a_fit_does_not_square_the_condition_number():
     years, y = np.arange(1980, 2025), draw((45, 3))
     assert_allclose(da.polyfit_along_axis(years, y, 3).coefficients, np.polyfit(years, y, 3), 1e-6)

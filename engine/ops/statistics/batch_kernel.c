@@ -13,24 +13,24 @@
 #include "engine/function/parts.h"
 #include "engine/kernel/kernel.h"
 
-enum { GROUP_MAX = 16, GROUP_ELEMENTS_MAX = 1 << 16, WORD_NS = 2 };
+enum { GROUP_MAX = 16, GROUP_ELEMENTS_MAX = 1 << 16, ELEMENT_NS = 4 };
 
 struct loop {
     const tess_task *task;
-    tsi_batch_function *function;
+    tsi_batch_group_function *function;
+    const void *context;
     int axis;
-    int across;           // the axis along which a group extends, or −1 for a single series
-    int64_t width;        // the size of that axis
-    int64_t size;         // the series of a full group
-    int64_t groups;       // along that axis
-    int64_t buffer_words; // for one box
+    int across;     // the axis along which a group extends, or −1 for a single series
+    int64_t width;  // the size of that axis
+    int64_t size;   // the series of a full group
+    int64_t groups; // along that axis
 };
 
-// The series of a group in one box. Steps are in bytes.
-struct group {
-    char *data;
-    int64_t series_step;
-    int64_t element_step;
+// The context of run_series().
+struct series_loop {
+    const tess_task *task;
+    tsi_batch_function *function;
+    int64_t buffer_words; // for one box
 };
 
 int64_t
@@ -75,7 +75,7 @@ buffer_words(const tess_task *task, int64_t length)
 }
 
 static uint64_t
-workspace_bytes(const tess_task *task, int64_t length, int inputs, int words)
+measure_workspace(const tess_task *task, int64_t length, int inputs, int words)
 {
     return tsi_saturate_add(
         tsi_saturate_multiply((uint64_t)buffer_words(task, length),
@@ -87,37 +87,42 @@ struct tsi_resources
 tsi_batch_resources(const tess_task *largest, int inputs, int words)
 {
     const int64_t length = longest_series(largest, inputs > 1 ? 2 : 1);
-    const uint64_t bytes = workspace_bytes(largest, length, inputs, words);
+    const uint64_t bytes = measure_workspace(largest, length, inputs, words);
     return (struct tsi_resources){.workspace_bytes = tsi_parts_workspace_bytes(largest, bytes)};
 }
 
 // Returns the group whose first series is at `index`.
-static struct group
+static struct tsi_batch_group
 find_group(const struct loop *loop, const tess_box *box, const int64_t *index)
 {
-    struct group group = {box->data, 0, 0};
-    int64_t step = (int64_t)tess_dtype_bytes(box->dtype);
-    for (int a = box->ndim - 1; a >= 0; step *= box->size[a--]) {
-        if (a == loop->axis) {
-            group.element_step = step;
-        } else if (box->size[a] > 1) {
-            group.data += index[a] * step;
-            group.series_step = a == loop->across ? step : group.series_step;
+    const struct tsi_function_task *own = (const struct tsi_function_task *)loop->task;
+    const int64_t *given = box == own->task.inputs    ? own->input_strides
+                           : box == own->task.results ? own->result_strides
+                                                      : NULL;
+    int64_t strides[TESS_NDIM_MAX];
+    tsi_function_strides(box, given, strides);
+    struct tsi_batch_group group = {box->data, 0, strides[loop->axis]};
+    for (int a = 0; a < box->ndim; a++) {
+        if (box->size[a] > 1) {
+            group.data += index[a] * strides[a];
+            group.series_step = a == loop->across ? strides[a] : group.series_step;
         }
     }
     return group;
 }
 
 // Returns `group` if its series are contiguous, and otherwise room for them in `buffer`.
-static struct group
-make_contiguous(struct group group, tess_dtype dtype, int64_t length, void *buffer)
+static struct tsi_batch_group
+make_contiguous(struct tsi_batch_group group, tess_dtype dtype, int64_t length, void *buffer)
 {
     const int64_t bytes = (int64_t)tess_dtype_bytes(dtype);
-    return group.element_step == bytes ? group : (struct group){buffer, length * bytes, bytes};
+    return group.element_step == bytes ? group
+                                       : (struct tsi_batch_group){buffer, length * bytes, bytes};
 }
 
 static void
-copy_group(struct group to, struct group from, tess_dtype dtype, int64_t count, int64_t length)
+copy_group(struct tsi_batch_group to, struct tsi_batch_group from, tess_dtype dtype, int64_t count,
+           int64_t length)
 {
     if (to.data != from.data) {
         tsi_kernel_copy(count, length, tess_dtype_bytes(dtype), to.data, to.series_step,
@@ -126,22 +131,24 @@ copy_group(struct group to, struct group from, tess_dtype dtype, int64_t count, 
 }
 
 static void
-run_group(const struct loop *loop, const int64_t *index, int64_t count, double *buffer)
+run_series(const void *context, const struct tsi_batch_group *given, struct tsi_batch_group result,
+           int64_t count, void *workspace)
 {
+    const struct series_loop *loop = context;
     const tess_task *task = loop->task;
+    const int axis = tsi_function_axis(task);
+    double *buffer = workspace;
     struct tsi_batch_series series[TESS_INPUTS_MAX];
-    struct group inputs[TESS_INPUTS_MAX];
+    struct tsi_batch_group inputs[TESS_INPUTS_MAX];
     const int input_count = task->input_count;
     for (int i = 0; i < input_count; i++, buffer += loop->buffer_words) {
         const tess_box *box = &task->inputs[i];
-        const struct group given = find_group(loop, box, index);
-        series[i] = (struct tsi_batch_series){box->dtype, box->size[loop->axis], NULL};
-        inputs[i] = make_contiguous(given, box->dtype, series[i].length, buffer);
-        copy_group(inputs[i], given, box->dtype, count, series[i].length);
+        series[i] = (struct tsi_batch_series){box->dtype, box->size[axis], NULL};
+        inputs[i] = make_contiguous(given[i], box->dtype, series[i].length, buffer);
+        copy_group(inputs[i], given[i], box->dtype, count, series[i].length);
     }
-    const int64_t length = task->results->size[loop->axis];
-    const struct group result = find_group(loop, task->results, index);
-    const struct group out = make_contiguous(result, TESS_F64, length, buffer);
+    const int64_t length = task->results->size[axis];
+    const struct tsi_batch_group out = make_contiguous(result, TESS_F64, length, buffer);
     for (int64_t s = 0; s < count; s++) {
         for (int i = 0; i < input_count; i++) {
             series[i].data = inputs[i].data + s * inputs[i].series_step;
@@ -158,17 +165,23 @@ run_groups(const void *context, struct tsi_part *part)
     const struct loop *loop = context;
     const tess_box *result = loop->task->results;
     int64_t index[TESS_NDIM_MAX] = {0};
+    struct tsi_batch_group inputs[TESS_INPUTS_MAX];
     for (int64_t g = part->first; g < part->end; g++) {
         const int64_t first = g % loop->groups * loop->size;
-        int64_t rest = g / loop->groups * loop->width + first;
-        for (int a = loop->across; a >= 0; a--) {
-            if (a != loop->axis) {
+        int64_t rest = g / loop->groups;
+        for (int a = result->ndim - 1; a >= 0; a--) {
+            if (a == loop->across) {
+                index[a] = first;
+            } else if (a != loop->axis) {
                 index[a] = rest % result->size[a];
                 rest /= result->size[a];
             }
         }
-        run_group(loop, index, tsi_number_smaller(loop->size, loop->width - first),
-                  part->workspace);
+        for (int i = 0; i < loop->task->input_count; i++) {
+            inputs[i] = find_group(loop, &loop->task->inputs[i], index);
+        }
+        loop->function(loop->context, inputs, find_group(loop, result, index),
+                       tsi_number_smaller(loop->size, loop->width - first), part->workspace);
     }
 }
 
@@ -190,28 +203,38 @@ has_valid_boxes(const tess_task *task, int axis)
 }
 
 tess_status
-tsi_batch_run(tess_task *task, tsi_batch_function *function, int words)
+tsi_batch_run_groups(tess_task *task, tsi_batch_group_function *function, const void *context,
+                     int64_t size, uint64_t workspace_bytes)
 {
     const tess_box *result = task->results;
-    struct loop loop = {task, function, tsi_function_axis(task), .across = -1, .width = 1};
+    struct loop loop = {task,         function,   context,     tsi_function_axis(task),
+                        .across = -1, .width = 1, .size = size};
     if (!has_valid_boxes(task, loop.axis)) {
         return tsi_function_refuse(task);
     }
+    // Groups lie along the last axis that fills half of one, or else along the longest.
     for (int a = 0; a < result->ndim; a++) {
-        if (a != loop.axis && result->size[a] > 1) {
+        if (a != loop.axis && (2 * result->size[a] >= size || result->size[a] > loop.width)) {
             loop.across = a;
             loop.width = result->size[a];
         }
     }
-    const int64_t length = longest_series(task, task->input_count);
-    loop.buffer_words = buffer_words(task, length);
-    loop.size = tsi_number_larger(tsi_number_smaller(GROUP_ELEMENTS_MAX / length, GROUP_MAX), 1);
-    loop.groups = (loop.width - 1) / loop.size + 1;
-    const struct tsi_parts parts = {result->count / result->size[loop.axis] / loop.width *
-                                        loop.groups,
-                                    loop.size * length * words * WORD_NS,
-                                    workspace_bytes(task, length, task->input_count, words)};
-    return tsi_parts_run(task, parts, run_groups, &loop);
+    loop.groups = (loop.width - 1) / size + 1;
+    const int64_t count = result->count / result->size[loop.axis] / loop.width * loop.groups;
+    const int64_t group_ns = size * longest_series(task, task->input_count) * ELEMENT_NS;
+    return tsi_parts_run(task, (struct tsi_parts){count, group_ns, workspace_bytes}, run_groups,
+                         &loop);
+}
+
+tess_status
+tsi_batch_run(tess_task *task, tsi_batch_function *function, int words)
+{
+    const int64_t length = tsi_number_larger(longest_series(task, task->input_count), 1);
+    const struct series_loop loop = {task, function, buffer_words(task, length)};
+    const int64_t size =
+        tsi_number_larger(tsi_number_smaller(GROUP_ELEMENTS_MAX / length, GROUP_MAX), 1);
+    return tsi_batch_run_groups(task, run_series, &loop, size,
+                                measure_workspace(task, length, task->input_count, words));
 }
 
 int64_t

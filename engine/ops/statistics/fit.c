@@ -40,7 +40,7 @@ fit_batch(struct tsi_builder *builder, struct tsi_batch *batch, tess_array *weig
     fit.axis = batch->axis;
     fit.has_weights = weights != NULL;
     const struct tsi_step step = {.descriptor = &tsi_fit_descriptor, .parameters = &fit};
-    return tsi_batch_step(builder, batch, step, fit.terms + TSI_FIT_DETAILS);
+    return tsi_batch_step(builder, batch, step, fit.terms + TESS_FIT_FIELDS);
 }
 
 TSI_BUILD(lstsq_along_axis, tess_array *const *columns, int count, tess_array *y, int axis,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Least squares for one series at a time, in float64. Modified Gram-Schmidt on the columns and y
-// gives a small triangular system, without squaring the condition number. If that system may be
-// singular, Jacobi rotations find its singular values and the solution of least norm.
+// Least squares for many series, in float64. One pass over a group of series reduces each to a
+// small triangular system, without squaring the condition number. If that system may be singular,
+// Jacobi rotations find its singular values and the solution of least norm.
 
 #include "engine/ops/statistics/fit_kernel.h"
 
@@ -10,55 +10,28 @@
 #include <math.h>
 
 #include "engine/base/number.h"
-#include "engine/kernel/isa.h"
+#include "engine/kernel/chosen.h"
 #include "engine/ops/statistics/batch_kernel.h"
 #include "tessera/statistics.h"
 
-enum { SWEEPS_MAX = 30 };
+enum { SWEEPS_MAX = 30, THREADS_MAX = 16, THREAD_ELEMENTS_MIN = 1 << 18 };
 
+// The triangle of one series, with its right side.
 struct system {
     int terms;
-    int64_t points;
-    double *columns;                                         // one after the other, followed by y
-    double scales[TESS_FIT_TERMS_MAX];                       // by which the columns were divided
-    double rows[TESS_FIT_TERMS_MAX][TESS_FIT_TERMS_MAX + 1]; // the triangle and its right side
+    double points;
+    double rows[TESS_FIT_TERMS_MAX][TESS_FIT_TERMS_MAX + 1];
     double residual;
 };
 
-double
-tsi_fit_dot(const double *x, const double *y, int64_t count)
+static double
+sum_products(const double *x, const double *y, int count)
 {
-    enum { VECTORS = 4, STEP = VECTORS * TSI_VECTOR_F64 };
-    tsi_vector_f64 sums[VECTORS] = {{0}};
-    int64_t i = 0;
-    while (i + STEP <= count) {
-        TSI_UNROLL
-        for (int v = 0; v < VECTORS; v++, i += TSI_VECTOR_F64) {
-            sums[v] += tsi_isa_load_f64(x + i) * tsi_isa_load_f64(y + i);
-        }
-    }
-    const tsi_vector_f64 pair = (sums[0] + sums[1]) + (sums[2] + sums[3]);
-    double sum = pair[0] + pair[1];
-    for (; i < count; i++) {
+    double sum = 0;
+    for (int i = 0; i < count; i++) {
         sum += x[i] * y[i];
     }
     return sum;
-}
-
-static void
-scale(double *x, int64_t count, double factor)
-{
-    for (int64_t i = 0; i < count; i++) {
-        x[i] *= factor;
-    }
-}
-
-static void
-multiply(double *out, const double *x, const double *y, int64_t count)
-{
-    for (int64_t i = 0; i < count; i++) {
-        out[i] = x[i] * y[i];
-    }
 }
 
 static void
@@ -69,131 +42,13 @@ add_multiple(double *restrict out, const double *x, int64_t count, double factor
     }
 }
 
-double
-tsi_fit_rescale(double *x, int64_t count, double *squares)
-{
-    *squares = tsi_fit_dot(x, x, count);
-    if (isnan(*squares) || (*squares > 0x1p-200 && *squares < 0x1p200)) {
-        return 1;
-    }
-    double peak = DBL_MIN;
-    for (int64_t i = 0; i < count; i++) {
-        peak = fabs(x[i]) > peak ? fabs(x[i]) : peak;
-    }
-    const double divisor = isinf(peak) ? 1 : ldexp(1, ilogb(peak));
-    scale(x, count, 1 / divisor);
-    *squares = tsi_fit_dot(x, x, count);
-    return divisor;
-}
-
-static double *
-column(const struct system *system, int j)
-{
-    return system->columns + j * system->points;
-}
-
-// Reads the selected points and applies their weights. The highest power comes first.
-static void
-read_columns(struct system *system, const tsi_fit_parameters *fit,
-             const struct tsi_batch_series *inputs)
-{
-    const uint8_t *mask = inputs[TSI_FIT_MASK].data;
-    const int terms = system->terms;
-    const int given = fit->is_polynomial ? 1 : terms;
-    for (int j = 0; j < given; j++) {
-        system->points = tsi_batch_read(&inputs[TSI_FIT_X + j], mask, column(system, j));
-    }
-    const int64_t points = tsi_batch_read(&inputs[TSI_FIT_Y], mask, column(system, terms));
-    if (fit->is_polynomial) {
-        double *ones = column(system, terms - 1);
-        for (int64_t i = 0; i < points; i++) {
-            ones[i] = 1;
-        }
-        for (int j = terms - 2; j >= 0; j--) {
-            multiply(column(system, j), column(system, j + 1), column(system, 0), points);
-        }
-    }
-    if (fit->has_weights) {
-        double *weights = column(system, terms + 1);
-        tsi_batch_read(&inputs[TSI_FIT_X + given], mask, weights);
-        for (int j = 0; j <= terms; j++) {
-            multiply(column(system, j), column(system, j), weights, points);
-        }
-    }
-}
-
-// As in NumPy, powers get length 1, while other columns keep their proportions.
-static void
-scale_columns(struct system *system, bool is_polynomial)
-{
-    double squares;
-    const double shared =
-        is_polynomial ? 1
-                      : tsi_fit_rescale(system->columns, system->terms * system->points, &squares);
-    for (int j = 0; j < system->terms; j++) {
-        double *x = column(system, j);
-        squares = is_polynomial ? tsi_fit_dot(x, x, system->points) : 0;
-        system->scales[j] = squares > 0 ? sqrt(squares) : shared;
-        if (squares > 0) {
-            scale(x, system->points, 1 / system->scales[j]);
-        }
-    }
-}
-
-// Returns the Frobenius norm of the triangle, which is finite if all columns are.
-static double
-make_triangle(struct system *system)
-{
-    const int64_t points = system->points;
-    double total = 0;
-    for (int i = 0; i < system->terms; i++) {
-        const double *x = column(system, i);
-        const double squares = tsi_fit_dot(x, x, points);
-        const double inverse = squares >= DBL_MIN ? 1 / squares : 0;
-        double *row = system->rows[i];
-        row[i] = sqrt(squares);
-        for (int j = i + 1; j <= system->terms; j++) {
-            const double factor = tsi_fit_dot(x, column(system, j), points) * inverse;
-            add_multiple(column(system, j), x, points, -factor);
-            row[j] = factor * row[i];
-        }
-        total += tsi_fit_dot(row, row, system->terms);
-    }
-    const double *rest = column(system, system->terms);
-    system->residual = tsi_fit_dot(rest, rest, points);
-    return sqrt(total);
-}
-
-// The determinant gives a lower bound for the ratio of the extreme singular values.
-static bool
-is_surely_regular(const struct system *system, double norm, double rtol)
-{
-    double bound = 1;
-    for (int i = 0; i < system->terms; i++) {
-        bound *= system->rows[i][i] / norm;
-    }
-    return bound > rtol && system->points >= system->terms;
-}
-
-// This and solve_singular() return the rank.
-static int
-solve_regular(const struct system *system, double *x)
-{
-    const int terms = system->terms;
-    for (int i = terms - 1; i >= 0; i--) {
-        const double *row = system->rows[i];
-        x[i] = (row[terms] - tsi_fit_dot(row + i + 1, x + i + 1, terms - i - 1)) / row[i];
-    }
-    return terms;
-}
-
 // Makes two rows orthogonal. Returns false if they already are.
 static bool
 rotate_rows(double *x, double *y, int terms)
 {
-    const double xx = tsi_fit_dot(x, x, terms);
-    const double yy = tsi_fit_dot(y, y, terms);
-    const double xy = tsi_fit_dot(x, y, terms);
+    const double xx = sum_products(x, x, terms);
+    const double yy = sum_products(y, y, terms);
+    const double xy = sum_products(x, y, terms);
     if (xy * xy <= DBL_EPSILON * DBL_EPSILON * xx * yy) {
         return false;
     }
@@ -208,7 +63,7 @@ rotate_rows(double *x, double *y, int terms)
     return true;
 }
 
-// Once the rows are orthogonal, their lengths are the singular values.
+// Returns the rank. Once the rows are orthogonal, their lengths are the singular values.
 static int
 solve_singular(struct system *system, double rtol, double *x)
 {
@@ -224,7 +79,7 @@ solve_singular(struct system *system, double rtol, double *x)
     double squares[TESS_FIT_TERMS_MAX];
     double largest = 0;
     for (int i = 0; i < terms; i++) {
-        squares[i] = tsi_fit_dot(system->rows[i], system->rows[i], terms);
+        squares[i] = sum_products(system->rows[i], system->rows[i], terms);
         largest = fmax(largest, squares[i]);
         x[i] = 0;
     }
@@ -245,56 +100,209 @@ solve_singular(struct system *system, double rtol, double *x)
     return rank;
 }
 
-static double
-default_rtol(const struct system *system, bool is_polynomial, tess_dtype dtype)
+// Solves one series whose columns have the given sums of `squares`. As in NumPy, powers are scaled
+// to length 1, while other columns keep their proportions.
+static int
+solve_scaled(struct tsi_fit_group *group, int lane, const double *squares, double rtol, double *x)
 {
-    if (is_polynomial) {
-        return (double)system->points * (dtype == TESS_F32 ? FLT_EPSILON : DBL_EPSILON);
+    const int terms = group->terms;
+    struct system system = {terms, group->points[lane], .residual = group->residual[lane]};
+    double scales[TESS_FIT_TERMS_MAX + 1] = {0};
+    for (int j = 0; j <= terms; j++) {
+        scales[j] = j < terms && squares[j] > 0 ? 1 / sqrt(squares[j]) : 1;
+        for (int i = 0; i < terms; i++) {
+            system.rows[i][j] = group->triangle[i][j][lane] * scales[j];
+        }
     }
-    return (double)tsi_number_larger(system->points, system->terms) * DBL_EPSILON;
+    const int rank = solve_singular(&system, rtol, x);
+    for (int j = 0; j < terms; j++) {
+        x[j] *= scales[j];
+    }
+    group->residual[lane] = system.residual;
+    return rank;
+}
+
+// Finds the sum of squares of each column of a polynomial, and otherwise their mean for all.
+// Returns the number of columns that were given as 0.
+static inline int
+measure_columns(const struct tsi_fit_group *group, int lane, double *squares)
+{
+    double total = 0;
+    int zeros = 0;
+    for (int j = 0; j < group->terms; j++) {
+        double sum = 0;
+        for (int i = 0; i <= j; i++) {
+            sum += group->triangle[i][j][lane] * group->triangle[i][j][lane];
+        }
+        squares[j] = sum;
+        total += sum;
+        zeros += sum == 0 && group->factors[j][lane] != 0;
+    }
+    for (int j = 0; j < group->terms && !group->is_polynomial; j++) {
+        squares[j] = total / group->terms;
+    }
+    return zeros;
+}
+
+// Returns the rank. The determinant bounds the ratio of the extreme singular values, which usually
+// proves that back substitution is enough.
+static int
+solve_series(struct tsi_fit_group *group, int lane, const double *squares, double rtol, double *x)
+{
+    const int terms = group->terms;
+    double bound = 1;
+    for (int i = terms - 1; i >= 0; i--) {
+        if (!isfinite(squares[i])) {
+            return -1;
+        }
+        tsi_fit_lanes *row = group->triangle[i];
+        double side = row[terms][lane];
+        for (int j = i + 1; j < terms; j++) {
+            side -= row[j][lane] * x[j];
+        }
+        x[i] = side / row[i][lane];
+        bound *= row[i][lane] * row[i][lane] / (squares[i] * terms);
+    }
+    const bool is_regular = bound > rtol * rtol && group->points[lane] >= terms;
+    return is_regular ? terms : solve_scaled(group, lane, squares, rtol, x);
+}
+
+// Changes the factors if squares are out of range, and returns whether it did. Each changes at most
+// once. As in NumPy, a power whose length overflows is dropped.
+static bool
+adjust_factors(struct tsi_fit_group *group, int lane, const double *squares)
+{
+    bool is_changed = false;
+    for (int j = 0; j < group->terms && group->points[lane] > 0; j++) {
+        double *factor = &group->factors[j][lane];
+        if (group->is_polynomial && !isfinite(squares[j])) {
+            is_changed = *factor != 0;
+            *factor = 0;
+            break;
+        }
+        if (!group->is_polynomial && *factor == 1 &&
+            !(squares[j] > 0x1p-600 && squares[j] < 0x1p600)) {
+            *factor = squares[j] < 1 ? 0x1p600 : 0x1p-600;
+            is_changed = true;
+        }
+    }
+    return is_changed;
+}
+
+static double
+find_rtol(const tess_task *task, double points)
+{
+    const tsi_fit_parameters *fit = TSI_PARAMETERS(fit, task);
+    if (fit->rtol >= 0) {
+        return fit->rtol;
+    }
+    if (fit->is_polynomial) {
+        return points * (task->inputs[TSI_FIT_X].dtype == TESS_F32 ? FLT_EPSILON : DBL_EPSILON);
+    }
+    return (points > fit->terms ? points : fit->terms) * DBL_EPSILON;
+}
+
+// Writes the results. Returns false if the triangles must be made again with other factors.
+static bool
+solve_group(const tess_task *task, struct tsi_fit_group *group, struct tsi_batch_group result)
+{
+    const int terms = group->terms;
+    const int64_t step = result.element_step / (int64_t)sizeof(double);
+    double squares[TESS_FIT_TERMS_MAX] = {0};
+    double x[TESS_FIT_TERMS_MAX] = {0};
+    bool is_done = true;
+    for (int lane = 0; lane < group->count; lane++) {
+        const int zeros = measure_columns(group, lane, squares);
+        is_done = !adjust_factors(group, lane, squares) && is_done;
+        const double points = group->points[lane];
+        const int rank =
+            points > 0 ? solve_series(group, lane, squares, find_rtol(task, points), x) : 0;
+        const bool is_defined = rank >= 0 && points > 0 && !isnan(group->residual[lane]);
+        double *out = (void *)(result.data + lane * result.series_step);
+        for (int j = 0; j < terms; j++) {
+            out[j * step] = is_defined ? x[j] * group->factors[j][lane] : NAN;
+        }
+        out[(terms + TESS_FIT_RESIDUAL) * step] = is_defined ? group->residual[lane] : NAN;
+        out[(terms + TESS_FIT_RANK) * step] = rank;
+        out[(terms + TESS_FIT_POINTS) * step] = points;
+        out[(terms + TESS_FIT_ZERO_COLUMNS) * step] = zeros;
+    }
+    return is_done;
+}
+
+// Converts `rows` points from `first` on to float64. Unused lanes become 0.
+static void
+load_block(struct tsi_fit_group *group, struct tsi_batch_group input, tess_dtype dtype,
+           int64_t first, int64_t rows, void *block)
+{
+    const size_t bytes = tess_dtype_bytes(dtype);
+    const int64_t pitch = TSI_FIT_LANES * (int64_t)bytes;
+    const char *from = input.data + first * input.element_step;
+    void *to = dtype == TESS_F64 ? block : group->staging;
+    if (group->count == TSI_FIT_LANES || input.series_step == 0) {
+        tsi_kernel_load(rows, TSI_FIT_LANES, bytes, to, from, input.element_step, input.series_step,
+                        rows * input.element_step);
+    } else {
+        memset(to, 0, (size_t)(rows * pitch));
+        tsi_kernel_copy(rows, group->count, bytes, to, pitch, (int64_t)bytes, from,
+                        input.element_step, input.series_step);
+    }
+    if (to != block) {
+        tsi_kernel()->cast[dtype][TESS_F64](rows * TSI_FIT_LANES, block, to);
+    }
 }
 
 static void
-fit_series(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
-           void *workspace)
+make_triangles(const tess_task *task, struct tsi_fit_group *group,
+               const struct tsi_batch_group *inputs)
+{
+    tsi_fit_add *const add = TSI_CHOSEN(tsi_isa_fit);
+    const int64_t length = tsi_batch_length(task, task->inputs);
+    memset(group->triangle, 0, (size_t)group->terms * sizeof group->triangle[0]);
+    memset(group->residual, 0, sizeof group->residual);
+    memset(group->points, 0, sizeof group->points);
+    for (int64_t first = 0; first < length; first += TSI_FIT_ROWS) {
+        const int64_t rows = tsi_number_smaller(length - first, TSI_FIT_ROWS);
+        for (int i = 0; i < task->input_count; i++) {
+            const bool is_weights = group->has_weights && i == task->input_count - 1;
+            void *block = is_weights ? group->weights
+                          : i == TSI_FIT_MASK
+                              ? group->mask
+                              : group->columns[i == TSI_FIT_Y ? group->terms : i - TSI_FIT_X];
+            load_block(group, inputs[i], task->inputs[i].dtype, first, rows, block);
+        }
+        add(group, rows);
+    }
+}
+
+static void
+fit_group(const void *task, const struct tsi_batch_group *inputs, struct tsi_batch_group result,
+          int64_t count, void *workspace)
 {
     const tsi_fit_parameters *fit = TSI_PARAMETERS(fit, task);
-    struct system system = {fit->terms, .columns = workspace};
-    read_columns(&system, fit, inputs);
-    scale_columns(&system, fit->is_polynomial);
-    const double norm = make_triangle(&system);
-    const double rtol = fit->rtol >= 0
-                            ? fit->rtol
-                            : default_rtol(&system, fit->is_polynomial, inputs[TSI_FIT_X].dtype);
-    const int rank = !isfinite(norm) ? -1
-                     : is_surely_regular(&system, norm, rtol)
-                         ? solve_regular(&system, result)
-                         : solve_singular(&system, rtol, result);
-    const bool is_defined = rank >= 0 && system.points > 0 && !isnan(system.residual);
+    struct tsi_fit_group *group = workspace;
+    group->count = count;
+    group->terms = fit->terms;
+    group->is_polynomial = fit->is_polynomial;
+    group->has_weights = fit->has_weights;
     for (int j = 0; j < fit->terms; j++) {
-        result[j] = is_defined ? result[j] / system.scales[j] : NAN;
+        for (int lane = 0; lane < TSI_FIT_LANES; lane++) {
+            group->factors[j][lane] = 1;
+        }
     }
-    result[fit->terms + TSI_FIT_RESIDUAL] = is_defined ? system.residual : NAN;
-    result[fit->terms + TSI_FIT_RANK] = rank;
+    do {
+        make_triangles(task, group, inputs);
+    } while (!solve_group(task, group, result));
 }
 
-static int
-count_inputs(const tsi_fit_parameters *fit)
-{
-    return TSI_FIT_X + (fit->is_polynomial ? 1 : fit->terms) + fit->has_weights;
-}
-
-static int
-count_columns(const tsi_fit_parameters *fit)
-{
-    return fit->terms + 1 + fit->has_weights;
-}
-
+// The result is small, so the size of y decides how many threads may share a task.
 struct tsi_resources
 tsi_resources_fit(const tess_task *largest)
 {
-    const tsi_fit_parameters *fit = TSI_PARAMETERS(fit, largest);
-    return tsi_batch_resources(largest, count_inputs(fit), count_columns(fit));
+    const int64_t threads =
+        tsi_number_smaller(largest->inputs->count / THREAD_ELEMENTS_MIN + 1, THREADS_MAX);
+    return (struct tsi_resources){.workspace_bytes =
+                                      (uint64_t)threads * sizeof(struct tsi_fit_group)};
 }
 
 tess_status
@@ -302,10 +310,10 @@ tsi_function_fit(tess_task *task)
 {
     const tsi_fit_parameters *fit = TSI_PARAMETERS(fit, task);
     if (fit->terms < 1 || fit->terms > TESS_FIT_TERMS_MAX ||
-        task->input_count != count_inputs(fit) ||
+        task->input_count != TSI_FIT_X + (fit->is_polynomial ? 1 : fit->terms) + fit->has_weights ||
         !tsi_batch_has_mask(task, TSI_FIT_MASK, 0, task->input_count) ||
-        tsi_batch_length(task, task->results) != fit->terms + TSI_FIT_DETAILS) {
+        tsi_batch_length(task, task->results) != fit->terms + TESS_FIT_FIELDS) {
         return tsi_function_refuse(task);
     }
-    return tsi_batch_run(task, fit_series, count_columns(fit));
+    return tsi_batch_run_groups(task, fit_group, task, TSI_FIT_LANES, sizeof(struct tsi_fit_group));
 }

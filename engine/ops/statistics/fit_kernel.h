@@ -1,23 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the primitives fit and linregress share: their inputs, and loops over the selected points.
+// The inputs of the primitives fit and linregress, and the loop that a fit spends its time in.
 
 #ifndef TSI_OPS_STATISTICS_FIT_KERNEL_H
 #define TSI_OPS_STATISTICS_FIT_KERNEL_H
 
-#include <stdint.h>
+#include "tessera/statistics.h"
 
 // The inputs. A general fit has all its columns in place of x. Weights, if any, come last.
 enum { TSI_FIT_Y, TSI_FIT_MASK, TSI_FIT_X };
 
-// The numbers that follow the coefficients in the result of a fit.
-enum { TSI_FIT_RESIDUAL, TSI_FIT_RANK, TSI_FIT_DETAILS };
+// A block has this many series and points, so a few columns of it fit the first-level cache.
+enum { TSI_FIT_LANES = 32, TSI_FIT_ROWS = 32 };
 
-// Returns Σ x·y, in an order that depends only on `count`.
-double tsi_fit_dot(const double *x, const double *y, int64_t count);
+// One number for each series.
+typedef double tsi_fit_lanes[TSI_FIT_LANES];
 
-// Divides `x` by a power of two if products of its squares could overflow or underflow. Returns the
-// divisor, and stores the new sum of squares.
-double tsi_fit_rescale(double *x, int64_t count, double *squares);
+// The fits of a group of series. Column `terms` is y.
+struct tsi_fit_group {
+    _Alignas(64) tsi_fit_lanes columns[TESS_FIT_TERMS_MAX + 1][TSI_FIT_ROWS]; // of one block
+    tsi_fit_lanes weights[TSI_FIT_ROWS];
+    tsi_fit_lanes mask[TSI_FIT_ROWS];
+    tsi_fit_lanes staging[TSI_FIT_ROWS];       // for a block in its own dtype
+    tsi_fit_lanes factors[TESS_FIT_TERMS_MAX]; // that keep the squares of the columns in range
+    tsi_fit_lanes triangle[TESS_FIT_TERMS_MAX][TESS_FIT_TERMS_MAX + 1]; // R of all blocks so far
+    tsi_fit_lanes residual;
+    tsi_fit_lanes points;
+    int64_t count; // of series
+    int terms;
+    bool is_polynomial; // if so, only column 0 is given, and holds x
+    bool has_weights;
+};
+
+// Adds the first `rows` points of the block to the triangle, the residual and the points.
+typedef void tsi_fit_add(struct tsi_fit_group *group, int64_t rows);
+tsi_fit_add tsi_isa_fit_baseline, tsi_isa_fit_avx2, tsi_isa_fit_avx512;
 
 #endif

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The statistics of a straight line through each series. Centring x and y is the first step of the
-// fit in fit_kernel.c, after which three sums of products give all results.
+// The statistics of a straight line through each series. Once x and y are centred, three sums of
+// products give all results.
 
 #include <float.h>
 #include <math.h>
 
+#include "engine/kernel/isa.h"
 #include "engine/kernel/one.h"
 #include "engine/ops/statistics/batch_kernel.h"
 #include "engine/ops/statistics/fit_kernel.h"
@@ -72,6 +73,47 @@ find_pvalue(double r, double count, int alternative)
     return (r > 0) == (alternative == TESS_ALTERNATIVE_GREATER) ? both / 2 : 1 - both / 2;
 }
 
+static double
+sum_products(const double *x, const double *y, int64_t count)
+{
+    enum { VECTORS = 4, STEP = VECTORS * TSI_VECTOR_F64 };
+    tsi_vector_f64 sums[VECTORS] = {{0}};
+    int64_t i = 0;
+    while (i + STEP <= count) {
+        TSI_UNROLL
+        for (int v = 0; v < VECTORS; v++, i += TSI_VECTOR_F64) {
+            sums[v] += tsi_isa_load_f64(x + i) * tsi_isa_load_f64(y + i);
+        }
+    }
+    const tsi_vector_f64 pair = (sums[0] + sums[1]) + (sums[2] + sums[3]);
+    double sum = pair[0] + pair[1];
+    for (; i < count; i++) {
+        sum += x[i] * y[i];
+    }
+    return sum;
+}
+
+// Divides `x` by a power of two if products of its squares could overflow or underflow. Returns the
+// divisor, and stores the new sum of squares.
+static double
+rescale(double *x, int64_t count, double *squares)
+{
+    *squares = sum_products(x, x, count);
+    if (isnan(*squares) || (*squares > 0x1p-200 && *squares < 0x1p200)) {
+        return 1;
+    }
+    double peak = DBL_MIN;
+    for (int64_t i = 0; i < count; i++) {
+        peak = fabs(x[i]) > peak ? fabs(x[i]) : peak;
+    }
+    const double divisor = isinf(peak) ? 1 : ldexp(1, ilogb(peak));
+    for (int64_t i = 0; i < count; i++) {
+        x[i] /= divisor;
+    }
+    *squares = sum_products(x, x, count);
+    return divisor;
+}
+
 struct sample {
     double mean;
     double scale;   // by which the deviations were divided
@@ -87,12 +129,12 @@ centre(double *x, const double *ones, int64_t count)
         equal++;
     }
     const bool is_constant = equal == count && count > 0;
-    const double mean = is_constant ? x[0] : tsi_fit_dot(x, ones, count) / (double)count;
+    const double mean = is_constant ? x[0] : sum_products(x, ones, count) / (double)count;
     for (int64_t i = 0; i < count; i++) {
         x[i] -= mean;
     }
     double squares = 0;
-    const double scale = is_constant ? 1 : tsi_fit_rescale(x, count, &squares);
+    const double scale = is_constant ? 1 : rescale(x, count, &squares);
     return (struct sample){mean, scale, squares};
 }
 
@@ -134,7 +176,7 @@ regress_series(const tess_task *task, const struct tsi_batch_series *inputs, dou
     }
     const struct sample of_x = centre(x, ones, count);
     const struct sample of_y = centre(y, ones, count);
-    describe_line(of_x, of_y, tsi_fit_dot(x, y, count), (double)count,
+    describe_line(of_x, of_y, sum_products(x, y, count), (double)count,
                   TSI_PARAMETERS(linregress, task)->alternative, result);
 }
 

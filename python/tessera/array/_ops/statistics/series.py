@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
 __all__ = ["interp_along_axis", "lstsq_along_axis", "polyfit_along_axis"]
 
+FIT_FIELDS = 4  # TESS_FIT_FIELDS
+
 
 class FitResult(NamedTuple):
     """The result of `lstsq_along_axis` or `polyfit_along_axis`."""
@@ -34,8 +36,9 @@ def cutoff_of(rcond: float | None) -> float:
 
 
 def _fit_result(fields: Array, axis: int) -> FitResult:
-    residual, rank = take_field(fields, axis, -2), take_field(fields, axis, -1)
-    return FitResult(take_field(fields, axis, slice(-2)), residual, make.cast(rank, "int64"))
+    residual, rank = (take_field(fields, axis, i - FIT_FIELDS) for i in range(2))
+    coefficients = take_field(fields, axis, slice(-FIT_FIELDS))
+    return FitResult(coefficients, residual, make.cast(rank, "int64"))
 
 
 def lstsq_along_axis(

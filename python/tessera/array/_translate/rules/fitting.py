@@ -7,25 +7,23 @@ engine, which solves it for each series.
 
 from __future__ import annotations
 
-import functools
 import operator
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
 from tessera.array._base.calls import make
-from tessera.array._ops.statistics.series import cutoff_of
+from tessera.array._ops.statistics.series import FIT_FIELDS, cutoff_of
 from tessera.array._translate import nodes
 from tessera.array._translate.arithmetic import BOOL, cast, combined, mapped, reduced, where
-from tessera.array._translate.callables import Bound, Raised
+from tessera.array._translate.callables import Bound
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node
 from tessera.array._translate.registry import rule
 from tessera.array._translate.rules.indexing import SelectedRows
 from tessera.array._translate.rules.linear import matmul
 from tessera.array._translate.rules.series import (
-    anywhere,
     for_each_series,
     raise_if,
     warn_if,
@@ -48,6 +46,16 @@ CONDITION_MAX = 1e6  # beyond which LAPACK's rounding errors are a visible part 
 DEGREE_MAX = 5  # of a polynomial whose condition is not known
 COLUMNS_MAX = 12  # TESS_FIT_TERMS_MAX
 DETAILS = (Unknown("the residuals, the rank or the singular values of a fit"),) * 3
+
+
+class _Fit(NamedTuple):
+    """The coefficients, and the members of `tess_fit_field`."""
+
+    coefficients: Node
+    residual: Node
+    rank: Node
+    points: Node
+    zero_columns: Node
 
 
 def _peaks(y: Node) -> Node:
@@ -86,23 +94,17 @@ def _as_column(vector: Node, y: Node) -> Node:
 
 
 def _fitted(
-    interpreter: Interpreter,
-    vectors: Sequence[Node],
-    y: Node,
-    mask: Node | None,
-    degree: int | None,
-    rcond: float | None,
-) -> tuple[Node, Node]:
-    """Return the solution and the rank. `vectors` has the columns, or else x and any weights."""
+    vectors: Sequence[Node], y: Node, mask: Node | None, degree: int | None, rcond: float | None
+) -> _Fit:
+    """Fit each series. `vectors` has the columns, or else x and any weights."""
     require(
         rcond is None or (rcond != 0 and rcond < 1), "makes a fit with an rcond of 0 or at least 1"
     )
     terms = len(vectors) if degree is None else degree + 1
     operands = [y, mask or nodes.full(y.shape, True, BOOL), *(_as_column(x, y) for x in vectors)]
-    fields = for_each_series(_fit, operands, 0, terms + 2, degree, cutoff_of(rcond))
-    rank = nodes.part(fields, 0, terms + 1, 1)
-    _fail_if(interpreter, combined("less", rank, 0, BOOL))
-    return _unless_infinite(nodes.part(fields, 0, 0, terms), y), rank
+    fields = for_each_series(_fit, operands, 0, terms + FIT_FIELDS, degree, cutoff_of(rcond))
+    details = (nodes.part(fields, 0, terms + i, 1) for i in range(FIT_FIELDS))
+    return _Fit(_unless_infinite(nodes.part(fields, 0, 0, terms), y), *details)
 
 
 def _fail_if(interpreter: Interpreter, condition: Node) -> None:
@@ -134,8 +136,9 @@ def _lstsq(interpreter: Interpreter, /, a: Value, b: Value, rcond: Value = None)
             f"calls lstsq with more than {COLUMNS_MAX} columns that depend on the chunk",
         )
         columns = [nodes.part(matrix, 1, j, 1) for j in range(count)]
-        result = _fitted(interpreter, columns, y, mask, None, concrete(rcond))[0]
-        result = result if mask is None else where(anywhere(mask), result, 0)
+        fit = _fitted(columns, y, mask, None, concrete(rcond))
+        _fail_if(interpreter, combined("less", fit.rank, 0, BOOL))
+        result = where(cast(fit.points, BOOL), fit.coefficients, 0)
     return Tracer(cast(result, dtype)), *DETAILS
 
 
@@ -175,15 +178,16 @@ def _polynomial(
         1 <= degree <= DEGREE_MAX,
         f"calls polyfit with a degree outside 1 to {DEGREE_MAX} and weights or an unknown x",
     )
-    if mask is not None and not interpreter.truth(Tracer(anywhere(mask))):
-        raise Raised(TypeError(), "expected non-empty vector for x")
+    fit = _fitted(vectors, y, mask, degree, concrete(rcond))
+    if mask is not None:
+        is_empty = combined("equal", fit.points, 0, BOOL)
+        raise_if(interpreter, is_empty, TypeError, "expected non-empty vector for x")
+    fails = combined("less", fit.rank, 0, BOOL)
     if name == "polyfit":  # It divides each column by its length, even if that is 0.
-        factors = [cast(x, BOOL) for x in (*vectors, mask) if x is not None]
-        is_nonzero = functools.reduce(functools.partial(combined, "logical_and"), factors)
-        _fail_if(interpreter, mapped("logical_not", [anywhere(is_nonzero)]))
-    result, rank = _fitted(interpreter, vectors, y, mask, degree, concrete(rcond))
-    warn_if(interpreter, combined("less_equal", rank, degree, BOOL), name)
-    return result
+        fails = combined("logical_or", fails, cast(fit.zero_columns, BOOL))
+    _fail_if(interpreter, fails)
+    warn_if(interpreter, combined("less_equal", fit.rank, degree, BOOL), name)
+    return fit.coefficients
 
 
 @rule("numpy", takes_interpreter=True)
