@@ -39,6 +39,7 @@ def by_series(function, axis, *arrays):
 
 
 @pytest.mark.parametrize(("shape", "chunks", "axis"), [*LAYOUTS, ((3, 0), 2, 1), ((5, 4), 3, None)])
+@pytest.mark.sample(8)
 def test_ranks_are_those_of_scipy(shape, chunks, axis):
     x = draw(shape, special=[np.nan, np.inf, -np.inf]).round()
     for method in METHODS:
@@ -73,6 +74,7 @@ def test_a_series_larger_than_a_task_is_ranked(method):
 @pytest.mark.parametrize("policy", ["propagate", "omit"])
 @pytest.mark.parametrize("name", ["linregress", "spearmanrho"])
 @pytest.mark.parametrize(("shape", "chunks", "axis"), LAYOUTS)
+@pytest.mark.sample(8)
 def test_lines_and_rank_correlations_are_those_of_scipy(shape, chunks, axis, name, policy):
     x, y = draw(shape, 1, [np.nan]), draw(shape, 2, [np.nan, 1])
     result = getattr(da.stats, name)(x, da.from_array(y, chunks), axis=axis, nan_policy=policy)
@@ -97,6 +99,7 @@ def test_p_values_are_accurate_in_the_tails_and_at_any_scale(length, alternative
 
 @pytest.mark.parametrize("degree", [0, 1, 3])
 @pytest.mark.parametrize(("shape", "chunks", "axis"), LAYOUTS)
+@pytest.mark.sample(8)
 def test_a_weighted_polynomial_skips_nan(shape, chunks, axis, degree):
     def fitted(x, y, w):
         if not (ok := ~np.isnan(x + y + w)).any():
@@ -142,6 +145,7 @@ def test_a_fit_does_not_square_the_condition_number():
 
 @pytest.mark.parametrize("is_sorted", [True, False])
 @pytest.mark.parametrize(("shape", "chunks", "axis"), LAYOUTS)
+@pytest.mark.sample(8)
 def test_each_series_is_interpolated_like_numpy(shape, chunks, axis, is_sorted):
     special = [np.nan, np.inf, -np.inf, 1]
     x, xp, fp = draw(99, 0, special), draw(shape, 1, special), draw(shape, 2, special)

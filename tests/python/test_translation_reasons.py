@@ -48,7 +48,7 @@ from test_translation import VALUES, loaded, remarks
         ("x = x + x[x > 0][1]", "indexes an array that a mask has selected"),
         ("x = x + x[x > 0].shape[0]", "needs the length of an array"),
         ("x = x[x > 0] + x[x < 0]", "combines an array that a mask has selected"),
-        ("x = x + x[x[:, 0] > 0].sum()", "selects whole rows or columns"),
+        ("x = x + x[x[:, 0] > 0].sum()", "whole rows that a mask has selected"),
         ("x = x + x[x[:, 0] > 0, [2]].sum()", "by a mask and by another array"),
         ("x = x + np.median(x, overwrite_input=True)", "median with the keyword overwrite_input="),
         ("row = x[x[:, 0].argmax()]; row += 1", "another that may share its memory"),

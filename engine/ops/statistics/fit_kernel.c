@@ -230,7 +230,7 @@ solve_group(const tess_task *task, struct tsi_fit_group *group, struct tsi_batch
     return is_done;
 }
 
-// Converts `rows` points from `first` on to float64. Unused lanes become 0.
+// Loads `rows` points from `first` on, as float64 except for the mask. Unused lanes become 0.
 static void
 load_block(struct tsi_fit_group *group, struct tsi_batch_group input, tess_dtype dtype,
            int64_t first, int64_t rows, void *block)
@@ -238,7 +238,7 @@ load_block(struct tsi_fit_group *group, struct tsi_batch_group input, tess_dtype
     const size_t bytes = tess_dtype_bytes(dtype);
     const int64_t pitch = TSI_FIT_LANES * (int64_t)bytes;
     const char *from = input.data + first * input.element_step;
-    void *to = dtype == TESS_F64 ? block : group->staging;
+    void *to = dtype == TESS_F64 || block == group->mask ? block : group->staging;
     if (group->count == TSI_FIT_LANES || input.series_step == 0) {
         tsi_kernel_load(rows, TSI_FIT_LANES, bytes, to, from, input.element_step, input.series_step,
                         rows * input.element_step);
@@ -267,7 +267,7 @@ make_triangles(const tess_task *task, struct tsi_fit_group *group,
             const bool is_weights = group->has_weights && i == task->input_count - 1;
             void *block = is_weights ? group->weights
                           : i == TSI_FIT_MASK
-                              ? group->mask
+                              ? (void *)group->mask
                               : group->columns[i == TSI_FIT_Y ? group->terms : i - TSI_FIT_X];
             load_block(group, inputs[i], task->inputs[i].dtype, first, rows, block);
         }

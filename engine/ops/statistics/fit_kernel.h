@@ -18,11 +18,12 @@ typedef double tsi_fit_lanes[TSI_FIT_LANES];
 
 // The fits of a group of series. Column `terms` is y.
 struct tsi_fit_group {
-    _Alignas(64) tsi_fit_lanes columns[TESS_FIT_TERMS_MAX + 1][TSI_FIT_ROWS]; // of one block
+    // One block. The spare row keeps the columns in different sets of the cache.
+    _Alignas(64) tsi_fit_lanes columns[TESS_FIT_TERMS_MAX + 1][TSI_FIT_ROWS + 1];
     tsi_fit_lanes weights[TSI_FIT_ROWS];
-    tsi_fit_lanes mask[TSI_FIT_ROWS];
-    tsi_fit_lanes staging[TSI_FIT_ROWS];       // for a block in its own dtype
-    tsi_fit_lanes factors[TESS_FIT_TERMS_MAX]; // that keep the squares of the columns in range
+    uint64_t mask[TSI_FIT_ROWS][TSI_FIT_LANES / 8]; // a byte for each series
+    tsi_fit_lanes staging[TSI_FIT_ROWS];            // for a block in its own dtype
+    tsi_fit_lanes factors[TESS_FIT_TERMS_MAX];      // that keep the squares of the columns in range
     tsi_fit_lanes triangle[TESS_FIT_TERMS_MAX][TESS_FIT_TERMS_MAX + 1]; // R of all blocks so far
     tsi_fit_lanes residual;
     tsi_fit_lanes points;

@@ -25,6 +25,17 @@ keep_where(tsi_vector_i64 condition, lanes x)
     return (lanes)(condition & (tsi_vector_i64)x);
 }
 
+// Expands the bytes of a mask from `lane` on.
+static inline tsi_vector_i64
+read_mask(const uint64_t *words, unsigned lane)
+{
+    tsi_vector_u64 bytes = {0};
+    for (int i = 0; i < TSI_VECTOR_F64; i++) {
+        bytes[i] = UINT64_C(0xFF) << 8 * i;
+    }
+    return (words[lane / 8] & (bytes << 8 * (lane % 8))) != 0;
+}
+
 // Forms the powers, and applies the weights, the factors and the mask.
 TSI_LANES_INLINE void
 prepare_columns(struct tsi_fit_group *group, int64_t rows, int lane, int terms)
@@ -32,21 +43,23 @@ prepare_columns(struct tsi_fit_group *group, int64_t rows, int lane, int terms)
     const bool is_polynomial = group->is_polynomial;
     const bool has_weights = group->has_weights;
     const lanes one = (lanes){0} + 1;
-    for (int64_t r = 0; r < rows; r++) {
-        for (int v = 0; v < VECTORS; v++) {
-            const lanes mask = vectors_at(group->mask[r], lane)[v];
-            const lanes weight = has_weights ? vectors_at(group->weights[r], lane)[v] : one;
-            const lanes x = vectors_at(group->columns[0][r], lane)[v];
-            vectors_at(group->points, lane)[v] += mask;
-            lanes *y = &vectors_at(group->columns[terms][r], lane)[v];
-            *y = keep_where(mask != 0, *y * weight);
+    for (int end = lane + VECTORS * TSI_VECTOR_F64; lane < end; lane += TSI_VECTOR_F64) {
+        lanes points = {0};
+        for (int64_t r = 0; r < rows; r++) {
+            const tsi_vector_i64 mask = read_mask(group->mask[r], (unsigned)lane);
+            const lanes weight = has_weights ? *vectors_at(group->weights[r], lane) : one;
+            const lanes x = *vectors_at(group->columns[0][r], lane);
+            points += keep_where(mask, one);
+            lanes *y = vectors_at(group->columns[terms][r], lane);
+            *y = keep_where(mask, *y * weight);
             lanes power = weight;
             for (int j = terms - 1; j >= 0; j--, power *= x) {
-                lanes *entry = &vectors_at(group->columns[j][r], lane)[v];
+                lanes *entry = vectors_at(group->columns[j][r], lane);
                 const lanes weighted = is_polynomial ? power : *entry * weight;
-                *entry = keep_where(mask != 0, weighted * vectors_at(group->factors[j], lane)[v]);
+                *entry = keep_where(mask, weighted * *vectors_at(group->factors[j], lane));
             }
         }
+        *vectors_at(group->points, lane) += points;
     }
 }
 
@@ -60,23 +73,38 @@ add_products(lanes *restrict sums, const lanes *x, const lanes *y, int64_t rows)
     }
 }
 
-// Reflects column `i` of the block into row `i` of the triangle.
-static void
-eliminate_column(struct tsi_fit_group *group, int64_t rows, int lane, int i)
+// Subtracts a multiple of `x` from `y`, and stores the new sum of its squares.
+TSI_LANES_INLINE void
+subtract_multiple(lanes *restrict y, const lanes *x, const lanes *factor, int64_t rows,
+                  lanes *restrict squares)
+{
+    for (int v = 0; v < VECTORS; v++) {
+        squares[v] = (lanes){0};
+    }
+    for (int64_t r = 0; r < rows; r++) {
+        for (int v = 0; v < VECTORS; v++) {
+            y[r * PITCH + v] -= factor[v] * x[r * PITCH + v];
+            squares[v] += y[r * PITCH + v] * y[r * PITCH + v];
+        }
+    }
+}
+
+// Reflects column `i` of the block into row `i` of the triangle. Replaces its sum of `squares` by
+// that of the next column.
+TSI_LANES_INLINE void
+eliminate_column(struct tsi_fit_group *group, int64_t rows, int lane, int i, lanes *squares)
 {
     const lanes *x = vectors_at(group->columns[i][0], lane);
     lanes *diagonal = vectors_at(group->triangle[i][i], lane);
-    lanes squares[VECTORS] = {{0}};
     lanes head[VECTORS]; // the first element of the reflection's vector, whose others are x
     lanes inverse[VECTORS];
-    add_products(squares, x, x, rows);
     for (int v = 0; v < VECTORS; v++) {
         const lanes norm = tsi_lanes_sqrt(diagonal[v] * diagonal[v] + squares[v]);
         head[v] = diagonal[v] + norm;
         inverse[v] = keep_where(squares[v] >= DBL_MIN, 1 / (norm * head[v]));
         diagonal[v] = norm;
     }
-    for (int j = i + 1; j <= group->terms; j++) {
+    for (int j = group->terms; j > i; j--) {
         lanes *y = vectors_at(group->columns[j][0], lane);
         lanes *entry = vectors_at(group->triangle[i][j], lane);
         lanes factor[VECTORS] = {{0}};
@@ -87,11 +115,7 @@ eliminate_column(struct tsi_fit_group *group, int64_t rows, int lane, int i)
             entry[v] =
                 tsi_lanes_flip(entry[v] - factor[v] * head[v], (tsi_vector_u64)(inverse[v] != 0));
         }
-        for (int64_t r = 0; r < rows; r++) {
-            for (int v = 0; v < VECTORS; v++) {
-                y[r * PITCH + v] -= factor[v] * x[r * PITCH + v];
-            }
-        }
+        subtract_multiple(y, x, factor, rows, squares);
     }
 }
 
@@ -104,10 +128,14 @@ TSI_ISA_NAME(tsi_isa_fit)(struct tsi_fit_group *group, int64_t rows)
         } else {
             prepare_columns(group, rows, lane, group->terms);
         }
+        const lanes *first = vectors_at(group->columns[0][0], lane);
+        lanes squares[VECTORS] = {{0}};
+        add_products(squares, first, first, rows);
         for (int i = 0; i < group->terms; i++) {
-            eliminate_column(group, rows, lane, i);
+            eliminate_column(group, rows, lane, i, squares);
         }
-        const lanes *rest = vectors_at(group->columns[group->terms][0], lane);
-        add_products(vectors_at(group->residual, lane), rest, rest, rows);
+        for (int v = 0; v < VECTORS; v++) {
+            vectors_at(group->residual, lane)[v] += squares[v];
+        }
     }
 }
