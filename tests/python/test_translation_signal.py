@@ -104,3 +104,12 @@ def test_a_linear_trend_of_nan_is_an_error():
     assert is_translated(y), remarks(y)
     with pytest.raises(ValueError, match="infs or NaNs"):
         y.compute()
+
+
+def test_a_convolution_by_transforms_warns_of_nan():
+    values = np.where(VALUES.max() == VALUES, np.nan, VALUES)
+    with pytest.warns(RuntimeWarning, match="Use of fft"):
+        y, expected = mapped(lambda x: signal.convolve(x, np.ones((9, 9)), "same"), values)
+    assert is_translated(y), remarks(y)
+    with pytest.warns(RuntimeWarning, match="Use of fft"):
+        check(y, expected)

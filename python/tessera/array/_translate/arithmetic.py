@@ -37,7 +37,9 @@ def _apply(arrays: Sequence[Any], _: Any, name: str, *parameters: Any) -> Any:
 
 def _elementwise(name: str, *parameters: Any) -> Operation:
     cost_ns = TRANSCENDENTAL_NS if TRANSCENDENTAL.match(name) else CHEAP_NS
-    return Operation(_apply, (name, *parameters), broadcasts=True, cost_ns=cost_ns, is_fused=True)
+    return Operation(
+        _apply, (name, *parameters), broadcasts=True, cost_ns=cost_ns, call_ns=1_000, is_fused=True
+    )
 
 
 def _bounds(name: str, operands: Sequence[Node]) -> Bounds | None:

@@ -15,12 +15,12 @@ from tessera.array._translate import nodes
 from tessera.array._translate.nodes import Kind, Node
 
 COPY_NS = 0.7  # for each element
-NUMPY_CALL_NS = 1_000  # of an element-wise function
-ROUTINE_CALL_NS = 4_000  # of any other
+NUMPY_CALL_NS = 1_000
 PYTHON_TASK_NS = 60_000
 ENGINE_TASK_NS = 8_000
 # The engine's time for the elements of an operation, relative to NumPy's.
 FUSED_SHARE, UNFUSED_SHARE = 0.3, 0.7
+WORKING_SHARE = 0.05  # of the iterations of a loop that are assumed to take the expensive branches
 
 
 class Estimate(NamedTuple):
@@ -66,13 +66,11 @@ def _is_window(node: Node) -> bool:
 def numpy_ns(node: Node) -> float:
     """Return the time that NumPy takes for a node."""
     if node.kind is Kind.OPERATION and not _is_branch(node):
-        is_elementwise = _is_fused(node) and not node.detail.along
-        call_ns = NUMPY_CALL_NS if is_elementwise else ROUTINE_CALL_NS
-        return call_ns * _iterations(node) + _elements_ns(node)
+        return float(node.detail.call_ns * _iterations(node) + _elements_ns(node))
     if node.kind is Kind.PASTE:
         return NUMPY_CALL_NS + COPY_NS * node.operands[1].size
     if node.kind is Kind.CONCATENATE and not _is_window(node):
-        return ROUTINE_CALL_NS + COPY_NS * node.size
+        return NUMPY_CALL_NS + COPY_NS * node.size
     return 0
 
 
@@ -139,9 +137,11 @@ def estimate(roots: Sequence[Node], *, is_trimmed: bool) -> Estimate:
     ends_bytes = sum(node.size * node.dtype.itemsize for node in ends)
     ends_ns = COPY_NS * sum(node.size for node in ends)
     whole = (x for x in path if x.kind is Kind.OPERATION and _iterations(x) == 1 and x not in roots)
+    skipped_ns = sum(times[x] for x in order if x not in path and _iterations(x) > 1)
     return Estimate(
         python_ns=(3 if is_trimmed else 1) * (PYTHON_TASK_NS + ends_ns)
-        + math.fsum(times[node] for node in path),
+        + math.fsum(times[node] for node in path)
+        + WORKING_SHARE * skipped_ns,
         engine_ns=ENGINE_TASK_NS * (1 + len(stored)) + ends_ns / 2 + sum(map(_engine_ns, order)),
         python_bytes=ends_bytes + _peak_bytes(order, whole),
         engine_bytes=ends_bytes + _peak_bytes(order, stored),

@@ -16,6 +16,10 @@ from tessera.array._functions.apply import Task, apply
 
 # The category and the message of each warning. Filters match them, so they are the real ones.
 WARNINGS = {
+    "convolve": (
+        "builtins:RuntimeWarning",
+        "Use of fft convolution on input with NAN or inf results in NAN or inf output.",
+    ),
     "polyfit": ("numpy.exceptions:RankWarning", "Polyfit may be poorly conditioned"),
     "polynomial": ("numpy.exceptions:RankWarning", "The fit may be poorly conditioned"),
     "constant": (

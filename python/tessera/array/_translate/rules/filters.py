@@ -115,7 +115,11 @@ def _both_ways(
     dtype = design.result_dtype(node.dtype, steady.dtype)
     state = () if design.form == FIR else tuple(steady.tolist())
     operation = Operation(
-        _run_both_ways, (design, *pad, state, dtype.name), (axis,), cost_ns=2 * _pass_ns(design)
+        _run_both_ways,
+        (design, *pad, state, dtype.name),
+        (axis,),
+        cost_ns=2 * _pass_ns(design),
+        call_ns=100_000,
     )
     return Tracer(nodes.operated(operation, [node], node.shape, dtype))
 

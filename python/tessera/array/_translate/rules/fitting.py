@@ -102,7 +102,9 @@ def _fitted(
     )
     terms = len(vectors) if degree is None else degree + 1
     operands = [y, mask or nodes.full(y.shape, True, BOOL), *(_as_column(x, y) for x in vectors)]
-    fields = for_each_series(_fit, operands, 0, terms + FIT_FIELDS, degree, cutoff_of(rcond))
+    fields = for_each_series(
+        _fit, operands, 0, terms + FIT_FIELDS, degree, cutoff_of(rcond), call_ns=30_000
+    )
     details = (nodes.part(fields, 0, terms + i, 1) for i in range(FIT_FIELDS))
     return _Fit(_unless_infinite(nodes.part(fields, 0, 0, terms), y), *details)
 

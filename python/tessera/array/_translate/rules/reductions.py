@@ -451,6 +451,7 @@ def _quantiles(name: str, a: Any, q: Any, axis: Any, keepdims: Any, method: str)
         (name, None if q is None else tuple(np.ravel(q).tolist()), method),
         along,
         cost_ns=SORT_NS,
+        call_ns=15_000,
     )
     shape = (sample.size, *nodes.with_length(x.shape, axes, 1))
     node = nodes.operated(operation, [nodes.broadcast(x, (1, *x.shape))], shape, sample.dtype)

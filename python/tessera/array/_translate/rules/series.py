@@ -54,11 +54,14 @@ def for_each_series(
     axis: int,
     length: int,
     *parameters: Hashable,
+    call_ns: float = 4_000,
 ) -> Node:
     """Return `function(arrays, axis, *parameters)`, which has `length` floats for each series."""
     shape = np.broadcast_shapes(*(nodes.with_length(x.shape, [axis], length) for x in operands))
     whole = [nodes.broadcast(x, nodes.with_length(shape, [axis], x.shape[axis])) for x in operands]
-    operation = Operation(_apply, (function, *parameters), (axis,), broadcasts=True)
+    operation = Operation(
+        _apply, (function, *parameters), (axis,), broadcasts=True, call_ns=call_ns
+    )
     return nodes.operated(operation, whole, shape, float)
 
 
@@ -81,5 +84,7 @@ def raise_if(
 def warn_if(interpreter: Interpreter, condition: Node, name: str) -> None:
     """Give one of `warning.WARNINGS` if any element is true."""
     is_filtered = any(context.keeps_filters for context in interpreter.contexts)
-    require(not is_filtered, "computes a fit or a correlation inside warnings.catch_warnings")
+    require(
+        not is_filtered, "makes a call that may warn inside catch_warnings; set the filter outside"
+    )
     interpreter.warn(Operation(warn_of, (name,)), anywhere(condition))

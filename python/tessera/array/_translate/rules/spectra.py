@@ -16,14 +16,16 @@ from tessera.array._ops.fft import many_axes
 from tessera.array._ops.fft.spectra import SEGMENT_SIZE, Estimator, estimator, power_dtype
 from tessera.array._ops.signal.filters import MODES
 from tessera.array._translate import nodes
-from tessera.array._translate.arithmetic import BOOL, cast, checked, combined
+from tessera.array._translate.arithmetic import BOOL, cast, checked, combined, mapped
 from tessera.array._translate.declined import require
 from tessera.array._translate.nodes import Node, Operation, Shape
 from tessera.array._translate.registry import rule, rule_family
+from tessera.array._translate.rules.series import warn_if
 from tessera.array._translate.values import Tracer, Value, concrete, node_of
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
+    from tessera.array._translate.interpreter import Interpreter
 
 MODULE = "scipy.signal"
 TRANSFORMS_NS = 20  # for each element
@@ -72,7 +74,9 @@ def _welch(
     method = estimator(size, rate, overlap, length, trend, is_one_sided, scaling, average)
     frequencies = nodes.constant(method.frequencies())
     shape = nodes.with_length(node.shape, [axis], frequencies.size)
-    operation = Operation(_estimate, (method,), (axis,), tables=1, cost_ns=TRANSFORMS_NS)
+    operation = Operation(
+        _estimate, (method,), (axis,), tables=1, cost_ns=TRANSFORMS_NS, call_ns=50_000
+    )
     power = nodes.operated(operation, [node, nodes.constant(weights)], shape, float)
     if trend == "linear":  # SciPy's fit refuses the samples that make the power NaN
         power = checked(
@@ -115,7 +119,10 @@ def _hilbert(x: Value, N: int | None = None, axis: int = -1) -> Tracer:
     shape, dtype = nodes.with_length(node.shape, [axis], length), np.result_type(node.dtype, "F")
     return Tracer(
         nodes.operated(
-            Operation(_analytic, (length,), (axis,), cost_ns=TRANSFORMS_NS), [node], shape, dtype
+            Operation(_analytic, (length,), (axis,), cost_ns=TRANSFORMS_NS, call_ns=50_000),
+            [node],
+            shape,
+            dtype,
         )
     )
 
@@ -144,10 +151,35 @@ def _fftconvolve(in1: Value, in2: Value, mode: str = "full", axes: Value = None)
     operands = [
         nodes.broadcast(z, _replaced(others, {a: z.shape[a] for a in along})) for z in (x, y)
     ]
-    operation = Operation(_convolve_fully, along=along, broadcasts=True, cost_ns=TRANSFORMS_NS)
+    operation = Operation(
+        _convolve_fully, along=along, broadcasts=True, cost_ns=TRANSFORMS_NS, call_ns=50_000
+    )
     result = nodes.operated(operation, operands, full, np.result_type(x.dtype, y.dtype))
     centre = [(a, (full[a] - n) // 2, 1) for a, n in enumerate(kept)]
     return Tracer(nodes.view(result, centre, kept))
+
+
+@rule(MODULE, takes_interpreter=True)
+def _convolve(
+    interpreter: Interpreter, /, in1: Value, in2: Value, mode: str = "full", method: str = "auto"
+) -> Tracer:
+    operands = node_of(in1), node_of(in2)
+    require(
+        all(x.dtype.kind in "fc" for x in operands), "convolves integers; convert them to floats"
+    )
+    samples = [np.broadcast_to(x.dtype.type(), x.shape) for x in operands]
+    excess = np.subtract(*(x.shape for x in operands))
+    require(
+        mode != "valid" or excess.min() >= 0, "needs the larger array first in the mode 'valid'"
+    )
+    chosen = sys.modules[MODULE].choose_conv_method(*samples, mode)
+    require(
+        (chosen if method == "auto" else method) == "fft", "convolves directly; pass method='fft'"
+    )
+    result = node_of(_fftconvolve(in1, in2, mode))
+    is_finite = mapped("isfinite", [nodes.view(result, [(None, 0, 1)] * result.ndim, ())], BOOL)
+    warn_if(interpreter, mapped("logical_not", [is_finite]), "convolve")
+    return Tracer(result)
 
 
 def _transform(
@@ -174,7 +206,11 @@ def _fourier_of_axes(
     require(min(lengths.values()) > 0, "transforms to a length of less than 1")
     dtype = getattr(sys.modules["scipy.fft"], kind)(np.zeros(2, node.dtype), norm=norm).dtype
     operation = Operation(
-        _transform, (f"{kind}n", tuple(lengths.values()), norm), along, cost_ns=TRANSFORMS_NS
+        _transform,
+        (f"{kind}n", tuple(lengths.values()), norm),
+        along,
+        cost_ns=TRANSFORMS_NS,
+        call_ns=50_000,
     )
     if kind == "rfft":
         lengths[last] = lengths[last] // 2 + 1

@@ -72,7 +72,7 @@ def _rank(arrays: Sequence[Any], axes: tuple[int], method: str, skips_nan: bool)
 def _ranks(
     x: Node, axis: int, method: str = "average", skips_nan: bool = True, dtype: Any = float
 ) -> Node:
-    operation = Operation(_rank, (method, skips_nan), (axis,))
+    operation = Operation(_rank, (method, skips_nan), (axis,), cost_ns=20, call_ns=60_000)
     return nodes.operated(operation, [x], x.shape, dtype, (0, x.shape[axis]))
 
 
@@ -149,7 +149,9 @@ def _regress(arrays: Sequence[Any], axis: int, alternative: int) -> Any:
 def _line(samples: _Samples, alternative: Value) -> _Line:
     x, y, mask, axis = samples
     operands, count = [x, y, mask or nodes.full(x.shape, True, BOOL)], len(_Line._fields)
-    fields = for_each_series(_regress, operands, axis, count, ALTERNATIVES.index(alternative))
+    fields = for_each_series(
+        _regress, operands, axis, count, ALTERNATIVES.index(alternative), call_ns=250_000
+    )
     return _Line(*(nodes.squeezed(nodes.part(fields, axis, i, 1), [axis]) for i in range(count)))
 
 
