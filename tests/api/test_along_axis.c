@@ -62,7 +62,7 @@ Test(along_axis, memory_may_run_out_at_any_step_of_an_expression)
         tsi_memory_fail_after(successes);
         tess_array *z = tess_rankdata(y, 1, TESS_RANK_AVERAGE, false);
         z = tess_polyfit_along_axis(x, z, 1, 0, x, NULL, -1);
-        z = tess_interp_along_axis(x, x, z, 0, NULL, NULL, NULL);
+        z = tess_interp_along_axis(x, z, z, 0, NULL, NULL, NULL);
         status = tess_spearmanrho(x, z, 0, x, TESS_ALTERNATIVE_LESS, &z, NULL);
         tsi_memory_fail_after(-1);
         tess_scope_end(session);

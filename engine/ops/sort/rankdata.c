@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "engine/graph/complex.h"
+#include "engine/ops/sort/fields.h"
 #include "engine/ops/statistics/batch.h"
 
 // Returns the rank of the first element of each run of ties along the last axis.
@@ -44,15 +45,28 @@ rank_sorted(tess_array *sorted, tess_rank_method method)
                : tess_multiply(tess_add(low, high), tsi_array_number(sorted, 0.5));
 }
 
+// Moves each rank to its index in `order`. Unlike indexing, a sort is lazy for an axis of any size.
+static tess_array *
+restore_order(tess_array *ranks, tess_array *order)
+{
+    if (order->status != TESS_OK) {
+        return order;
+    }
+    struct tsi_fields table = {0};
+    tsi_fields_add_key(&table, order, false);
+    const int values = tsi_fields_add_values(&table, tsi_array_rechunk(ranks, &order->grid), false);
+    return tsi_fields_values(&table, tsi_fields_sort(&table, 0, INT64_MAX), values, TESS_F64);
+}
+
 static tess_array *
 rank_long_series(tess_array *x, int axis, tess_rank_method method, bool skip_nan)
 {
     tess_array *series = tess_moveaxis(x, TESS_ORDER(axis), TESS_ORDER(-1));
-    tess_array *places = tess_argsort(tess_argsort(series, -1, false), -1, false);
+    tess_array *order = tess_argsort(series, -1, false);
     tess_array *ranks =
         method == TESS_RANK_ORDINAL
-            ? tess_add(places, tsi_array_number(x, 1))
-            : tess_take_along_axis(rank_sorted(tess_sort(series, -1, false), method), places, -1);
+            ? tess_add(tess_argsort(order, -1, false), tsi_array_number(x, 1))
+            : restore_order(rank_sorted(tess_sort(series, -1, false), method), order);
     tess_array *missing = skip_nan ? x : tess_max(x, TESS_AXIS(axis) | TESS_KEEPDIMS);
     return tsi_array_replace_nan(tess_moveaxis(ranks, TESS_ORDER(-1), TESS_ORDER(axis)), missing,
                                  NAN);

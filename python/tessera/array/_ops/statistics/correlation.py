@@ -185,7 +185,7 @@ def linregress(
     -------
     slope, intercept, rvalue, pvalue, stderr : Array
         The line, the correlation coefficient, the p-value and the standard error of the slope, as
-        float64. The tuple also has the attribute `intercept_stderr`.
+        float64. The tuple also has the attribute `intercept_stderr`, which is computed separately.
 
     Notes
     -----
