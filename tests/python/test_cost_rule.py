@@ -12,7 +12,7 @@ import tessera.array as da
 from calling import LOCAL
 from daemons import PATIENCE, Daemons
 from numpy.testing import assert_allclose
-from scipy import ndimage
+from scipy import ndimage, signal, stats
 from tessera.array._translate import budget, expansion
 from tessera.diagnostics import profile
 from tessera.distributed import Client
@@ -65,6 +65,32 @@ def test_work_that_python_avoids_is_declined_at_any_size(function, reason):
     assert reason in remarks(x)[0]
     with tessera.config.set({"optimization.translate": "always"}):
         assert is_translated(x)
+
+
+@pytest.mark.parametrize(
+    "work",
+    [
+        lambda y: signal.welch(y)[1].max(),
+        lambda y: signal.sosfiltfilt(signal.butter(4, 0.1, output="sos"), y).std(),
+        lambda y: stats.spearmanr(np.arange(len(y)), y).statistic,
+    ],
+)
+def test_a_guard_in_each_series_does_not_forfeit_a_large_gain(work):
+    def guarded_series(y):
+        return np.nan if np.isnan(y).any() else work(y)
+
+    x = da.ones((10_000, 1460), chunks=(1000, -1))
+    assert is_translated(
+        da.apply_gufunc(guarded_series, "(t)->()", x, vectorize=True, output_dtypes=float)
+    )
+
+
+def test_a_table_that_far_exceeds_the_data_is_not_copied():
+    table = np.arange(2e6)
+    x = da.from_array(VALUES, chunks=100).map_blocks(
+        lambda b: np.interp(b, table, table), meta=META
+    )
+    assert "so little data" in remarks(x)[0] and __file__ in remarks(x)[0]
 
 
 def test_a_branch_between_equal_amounts_of_work_is_translated():

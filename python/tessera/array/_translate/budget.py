@@ -19,11 +19,12 @@ from tessera.array._translate.estimates import (
     Estimate,
     numpy_ns,
 )
-from tessera.array._translate.nodes import Node
+from tessera.array._translate.nodes import Kind, Node
 
 # These are spent once for a function and its chunks, because the decision is kept.
 SYNTAX_NODE_NS = 8_000
 RULE_NS = 25_000  # for each node that a rule makes
+CONSTANT_BYTE_NS = 2  # constants are checked, converted and copied into the plan
 LOWERING_NS = 100_000  # for each node of a result
 BUILDING_NS = 150_000  # for each step of each box
 FREE_ATTEMPT_NS, FREE_ONCE_NS = 28e6, 36e6
@@ -69,6 +70,8 @@ class Budget:
             self._python_ns += (
                 self._runs * numpy_ns(node) * (SKIPPED_SHARE if may_be_skipped else 1)
             )
+            if node.kind is Kind.CONSTANT:
+                self.spend(CONSTANT_BYTE_NS * node.value.nbytes)
         self.spend(RULE_NS)
 
     def count_xarray_call(self) -> None:

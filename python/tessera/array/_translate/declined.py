@@ -28,24 +28,24 @@ class Location:
     """The innermost line of the most interesting author that an exception has passed."""
 
     def __init__(self) -> None:
-        self._author, self._subject = Author.PLATFORM, "it"
-        self._callee = ""  # that this line calls
+        self.author, self._subject = Author.PLATFORM, "it"
+        self.callee = ""  # that this line calls
         self._last_callee = ""
         self.has_passed_line = False
 
     def leave_line(self, function: FunctionType, line: int) -> None:
         self.has_passed_line = True
-        if (author := _author_of(function)) > self._author:
-            self._author, self._callee = author, self._last_callee
+        if (author := _author_of(function)) > self.author:
+            self.author, self.callee = author, self._last_callee
             self._subject = f"{function.__code__.co_filename}:{line}"
 
     def leave_call(self, name: str) -> None:
         self._last_callee = name
-        if self._author is Author.PLATFORM:
-            self._callee = name
+        if self.author is Author.PLATFORM:
+            self.callee = name
 
     def __str__(self) -> str:
-        return f"{self._subject} calls {self._callee}, which" if self._callee else self._subject
+        return f"{self._subject} calls {self.callee}, which" if self.callee else self._subject
 
 
 class Declined(BaseException):
@@ -59,11 +59,17 @@ class Declined(BaseException):
         self.reason, self.location = reason, location or Location()
 
     def __str__(self) -> str:
-        return f"{self.location} {self.reason}"
+        if not self.location.callee or self.location.author is not Author.USER:
+            return f"{self.location} {self.reason}"
+        obstacle = self.reason.partition("; ")[0]  # the advice would be about the library's code
+        return f"{self.location} {obstacle}; move that call to a function of its own"
 
 
 class TooCostly(Declined):
     """The function may be translatable, but that would not pay (budget.py)."""
+
+    def __str__(self) -> str:
+        return f'{self.reason}; to translate it anyway, set optimization.translate to "always"'
 
 
 class Widened(Declined):

@@ -18,9 +18,8 @@ COPY_NS = 0.7  # for each element
 NUMPY_CALL_NS = 1_000
 PYTHON_TASK_NS = 60_000
 ENGINE_TASK_NS = 8_000
-# The engine's time for the elements of an operation, relative to NumPy's.
-FUSED_SHARE, UNFUSED_SHARE = 0.3, 0.7
-WORKING_SHARE = 0.05  # of the iterations of a loop that are assumed to take the expensive branches
+FUSED_SPEED_UP = 3.3
+WORKING_SHARE = 0.1  # of the iterations of a loop that are assumed to take the expensive branches
 
 
 class Estimate(NamedTuple):
@@ -76,7 +75,9 @@ def numpy_ns(node: Node) -> float:
 
 def _engine_ns(node: Node) -> float:
     if node.kind is Kind.OPERATION:
-        return _elements_ns(node) * (FUSED_SHARE if _is_fused(node) else UNFUSED_SHARE)
+        return _elements_ns(node) / (
+            FUSED_SPEED_UP if _is_fused(node) else float(node.detail.speed_up)
+        )
     if node.kind in (Kind.PASTE, Kind.CONCATENATE):
         return COPY_NS * node.size + ENGINE_TASK_NS * len(node.operands)
     return 0

@@ -193,8 +193,10 @@ class _Site:
         except Widened as widened:
             reason = f"{widened}; a compute that widens the dtype tries again"
             return Refusal(reason, (widened.number, widened.dtype))
+        except TooCostly as costly:
+            return Refusal(f"{origin.rpartition(' in ')[0] or 'it'} {costly}", is_too_costly=True)
         except Declined as declined:
-            return Refusal(str(declined), is_too_costly=isinstance(declined, TooCostly))
+            return Refusal(str(declined))
         except Exception as error:  # such as a limit of the engine
             return Refusal(f"it cannot be made into an expression ({error})")
 

@@ -59,6 +59,7 @@ class Operation(NamedTuple):
     # The other fields serve only the estimates of cost.
     cost_ns: float = 5.0  # that NumPy takes for each element of the largest operand or result
     call_ns: float = 4_000  # that each call takes besides
+    speed_up: float = 1.4  # of the engine over `cost_ns`, if the operation is not fused
     is_fused: bool = False  # its operands need not be stored
     is_branch: bool = False  # it chooses between two values, of which Python computes only one
     loop_axes: int = 0  # the number of leading axes that Python loops over

@@ -141,7 +141,7 @@ def _batches(chunks: dict[int, tuple[int, ...]], count: int) -> dict[int, tuple[
         batches[axis] = tuple(min(rows, n - start) for n in sizes for start in range(0, n, rows))
         count = math.ceil(count * rows / max(sizes))
     if count > 1:
-        raise TooCostly("has intermediate arrays that far exceed its chunk; use smaller chunks")
+        raise TooCostly("has intermediate arrays that far exceed its chunk")
     return batches
 
 

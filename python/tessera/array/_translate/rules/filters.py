@@ -62,7 +62,9 @@ def _forward(design: Filter, x: Node, axis: int, *state: Node) -> Node:
     """With an initial state, the final state follows the samples along the axis."""
     dtype = design.result_dtype(x.dtype, *(one.dtype for one in state))
     shape = nodes.with_length(x.shape, [axis], x.shape[axis] + design.order * len(state))
-    operation = Operation(_run_forward, (design, dtype.name), (axis,), cost_ns=_pass_ns(design))
+    operation = Operation(
+        _run_forward, (design, dtype.name), (axis,), cost_ns=_pass_ns(design), speed_up=3
+    )
     return nodes.operated(operation, [x, *state], shape, dtype)
 
 
@@ -119,7 +121,8 @@ def _both_ways(
         (design, *pad, state, dtype.name),
         (axis,),
         cost_ns=2 * _pass_ns(design),
-        call_ns=100_000,
+        call_ns=300_000,
+        speed_up=4,
     )
     return Tracer(nodes.operated(operation, [node], node.shape, dtype))
 

@@ -35,7 +35,8 @@ def with_shared_mask(name: str, *values: Value) -> tuple[list[Node], Node | None
         f"calls {name} on arrays that are not selected by the same mask",
     )
     require(
-        all(x.dtype.kind in "iuf" for x in arrays), f"calls {name} on booleans or complex numbers"
+        all(x.dtype.kind in "iuf" for x in arrays),
+        f"calls {name} with an argument that is boolean or complex",
     )
     if mask is None:
         return [x.elements for x in arrays], None

@@ -75,7 +75,13 @@ def _welch(
     frequencies = nodes.constant(method.frequencies())
     shape = nodes.with_length(node.shape, [axis], frequencies.size)
     operation = Operation(
-        _estimate, (method,), (axis,), tables=1, cost_ns=TRANSFORMS_NS, call_ns=50_000
+        _estimate,
+        (method,),
+        (axis,),
+        tables=1,
+        cost_ns=TRANSFORMS_NS,
+        call_ns=500_000,
+        speed_up=2.3,
     )
     power = nodes.operated(operation, [node, nodes.constant(weights)], shape, float)
     if trend == "linear":  # SciPy's fit refuses the samples that make the power NaN

@@ -72,7 +72,9 @@ def _rank(arrays: Sequence[Any], axes: tuple[int], method: str, skips_nan: bool)
 def _ranks(
     x: Node, axis: int, method: str = "average", skips_nan: bool = True, dtype: Any = float
 ) -> Node:
-    operation = Operation(_rank, (method, skips_nan), (axis,), cost_ns=20, call_ns=60_000)
+    operation = Operation(
+        _rank, (method, skips_nan), (axis,), cost_ns=60, speed_up=6, call_ns=60_000
+    )
     return nodes.operated(operation, [x], x.shape, dtype, (0, x.shape[axis]))
 
 
