@@ -6,6 +6,7 @@ import itertools
 import numpy as np
 import pytest
 import tessera
+import tessera.array as da
 import xarray as xr
 
 pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
@@ -265,3 +266,10 @@ def test_the_plan_does_not_grow_with_the_blocks():
         return len(tas.map_blocks(standardized, template=tas).data.explain().splitlines())
 
     assert lines(1) == lines(3)
+
+
+def test_a_template_may_come_from_a_large_broadcast():
+    x = xr.DataArray(da.ones((40, 2**18), chunks=(20, -1)), dims=("t", "x"))
+    template = xr.zeros_like(x).expand_dims(r=[2.0, 3.0])
+    y = xr.map_blocks(lambda block: block * template.r, x, template=template.transpose(..., "r"))
+    assert y[0, 0].values.tolist() == [2, 3] and y.chunksizes["r"] == (2,)

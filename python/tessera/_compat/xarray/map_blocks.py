@@ -281,7 +281,9 @@ def _output_chunks(template: Any, chunks: Chunks) -> Chunks:
         )
     if not template.chunksizes:
         raise ValueError("map_blocks: Provided template has no dask arrays or arrays of Tessera")
-    found = {dim: (size,) for dim, size in template.sizes.items()} | dict(template.chunksizes)
+    # Each block has the whole of a new dimension. Unlike Dask, a large broadcast divides that.
+    found = {dim: (size,) for dim, size in template.sizes.items()}
+    found |= {dim: sizes for dim, sizes in template.chunksizes.items() if dim in chunks}
     for dim, sizes in found.items():
         if len(sizes) != len(chunks.get(dim, (0,))):
             raise ValueError(

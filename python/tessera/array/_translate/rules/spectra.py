@@ -174,7 +174,7 @@ def _convolve(
         all(x.dtype.kind in "fc" for x in operands), "convolves integers; convert them to floats"
     )
     samples = [np.broadcast_to(x.dtype.type(), x.shape) for x in operands]
-    excess = np.subtract(*(x.shape for x in operands))
+    excess = np.subtract(operands[0].shape, operands[1].shape)
     require(
         mode != "valid" or excess.min() >= 0, "needs the larger array first in the mode 'valid'"
     )
