@@ -15,7 +15,7 @@ from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from peer import SIZE, find_built_package, need
+from peer import SIZE, find_built_package, need, serve
 
 np, programs = need("numpy", "cost_programs")
 RUNS = 3  # of which the best counts
@@ -52,19 +52,24 @@ def best(seed: int, translates: bool) -> Cost:
     return Cost(*map(min, zip(*runs, strict=True)))
 
 
-def main() -> None:
-    warnings.simplefilter("ignore")
-    find_built_package()
-    need("tessera.array")
+def summary() -> str:
     pairs = [(best(seed, True), best(seed, False)) for seed in range(SIZE)]
     times = [on.seconds / (1.2 * off.seconds + 0.05) for on, off in pairs]
     memories = [on.growth_bytes / (2 * off.growth_bytes + 32e6) for on, off in pairs]
     gains = [off.seconds / on.seconds for on, off in pairs if on.is_translated]
     beyond = sum(max(shares) > 1 for shares in zip(times, memories, strict=True))
-    print(
+    return (
         f"{max(*times, *memories)} time={max(times)} memory={max(memories)} beyond={beyond} "
-        f"translated={len(gains)} median-speed-up={statistics.median(gains or [1])}"
+        f"translated={len(gains)} median={statistics.median(gains or [1])} "
+        f"slowest={times.index(max(times))}"
     )
+
+
+def main() -> None:
+    warnings.simplefilter("ignore")
+    find_built_package()
+    need("tessera.array")
+    serve(summary)
 
 
 if __name__ == "__main__":
