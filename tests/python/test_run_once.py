@@ -459,17 +459,17 @@ def test_operations_on_a_masked_selection_compute_nothing(place, call, is_hard, 
     ],
 )
 def test_a_compute_leaves_no_array_to_the_garbage_collector(run):
-    def count():
-        return sum(isinstance(x, da.Array) for x in gc.get_objects())
+    def arrays():
+        return [x for x in gc.get_objects() if isinstance(x, da.Array)]
 
     expansion._decisions.clear()  # so that the function is followed, whichever tests ran before
     for _ in range(4):  # without the GIL, what another thread made waits for the next collection
         gc.collect()
     gc.disable()
     try:
-        before = count()
+        before = arrays()  # which keeps those of earlier tests from being freed meanwhile
         run(da.from_array(VALUES, 4).persist())
-        assert count() == before
+        assert len(arrays()) == len(before)
     finally:
         gc.enable()
 
