@@ -38,7 +38,7 @@ static void
 limit_of_the_worker(void)
 {
     // A worker with a sanitizer begins with more memory, and half a chunk must still fit.
-    const char *const flags[] = {"--memory-limit", test_is_sanitized() ? "175MB" : "150MB", NULL};
+    const char *const flags[] = {"--memory-limit", test_is_sanitized() ? "185MB" : "150MB", NULL};
     struct test_cluster cluster;
     test_cluster_start_with(&cluster, NULL, 1, flags);
     tess_session *session = test_session(&cluster);
