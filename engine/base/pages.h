@@ -110,6 +110,10 @@ int tsi_pages_open(uint64_t *bytes_max);
 // The memory that the file takes; 0 without one.
 uint64_t tsi_pages_file_bytes(void);
 
+// The same for the file of another copy of the library in this process. The interpreter of a worker
+// has such a copy. Only one thread may call this.
+uint64_t tsi_pages_other_file_bytes(void);
+
 // Words at the start of the file that are no block's, `*count` of them, all zero at first; NULL
 // without a file.
 _Atomic(uint64_t) *tsi_pages_words(size_t *count);

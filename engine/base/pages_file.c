@@ -6,9 +6,12 @@
 
 #include "engine/base/pages_file.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -206,6 +209,37 @@ tsi_pages_file_bytes(void)
     struct stat info;
     const bool is_there = atomic_load_explicit(&base, memory_order_acquire) != NULL;
     return is_there && fstat(file, &info) == 0 ? (uint64_t)info.st_blocks * 512 : 0;
+}
+
+// The files of other processes are open only for reading. Returns −1 if there is none yet.
+static int
+find_other_file(void)
+{
+    DIR *folder = opendir("/proc/self/fd");
+    int found = -1;
+    if (folder == NULL) {
+        return found;
+    }
+    for (const struct dirent *one; found < 0 && (one = readdir(folder)) != NULL;) {
+        char target[32] = "";
+        const int number = (int)strtol(one->d_name, NULL, 10);
+        if (readlinkat(dirfd(folder), one->d_name, target, sizeof target - 1) > 0 &&
+            strcmp(target, "/memfd:tessera (deleted)") == 0 && number != file &&
+            (fcntl(number, F_GETFL) & O_ACCMODE) == O_RDWR) {
+            found = number;
+        }
+    }
+    closedir(folder);
+    return found;
+}
+
+uint64_t
+tsi_pages_other_file_bytes(void)
+{
+    static int other = -1; // it stays open
+    struct stat info;
+    other = other >= 0 ? other : find_other_file();
+    return other >= 0 && fstat(other, &info) == 0 ? (uint64_t)info.st_blocks * 512 : 0;
 }
 
 _Atomic(uint64_t) *

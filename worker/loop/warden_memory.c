@@ -73,7 +73,9 @@ make_account(struct tsi_worker_loop *loop)
         tsi_pages_bytes(), stats.bytes_held + stats.bytes_reserved + stats.bytes_fetching);
     const uint64_t reserve = less(loop->room.limit_bytes, loop->room.pages_bytes_now);
     struct account account = {0};
-    account.unplanned_bytes = less(loop->usage.process_bytes, planned + reserve);
+    // Calls pass large values through a memory file. Chunks make way for it, but it fails no call.
+    const uint64_t passed = loop->options->interpreter != NULL ? tsi_pages_other_file_bytes() : 0;
+    account.unplanned_bytes = less(loop->usage.process_bytes + passed, planned + reserve);
     memory->outside_bytes = memory->has_functions ? account.unplanned_bytes : 0;
     memory->before_bytes = tsi_number_smaller_u64(memory->before_bytes, memory->outside_bytes);
     for (size_t i = 0; i < loop->options->children.count; i++) {
