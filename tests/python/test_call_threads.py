@@ -210,6 +210,8 @@ def test_replicate_broadcast_and_rebalance_move_results(client):
     assert [x[0] for x in client.gather(made[:2])] == [0, 1]
     with pytest.raises(ValueError, match="at least 1"):
         client.replicate(made, 0)
+    with pytest.raises(ValueError, match="branching_factor"):
+        client.replicate(made, branching_factor=0)
 
 
 class Counter:
@@ -242,6 +244,19 @@ def test_the_methods_of_an_actor_run_in_order_on_one_object(client):
     del counter, answers
     gc.collect()  # the tracebacks refer to it
     until(lambda: object_counts(client) == [0, 0])
+
+
+def test_a_method_can_run_on_the_thread_of_the_coroutines(client):
+    class Threads:
+        def plain(self):
+            return threading.get_ident()
+
+        async def awaited(self):
+            return threading.get_ident()
+
+    actor = client.submit(Threads, actor=True).result()
+    on_loop = actor.plain(separate_thread=False).result()
+    assert on_loop == actor.awaited().result() != actor.plain().result()
 
 
 def test_functions_on_chunks_can_use_an_actor(client):

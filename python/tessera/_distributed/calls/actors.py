@@ -11,7 +11,7 @@ import contextlib
 import contextvars
 import functools
 import threading
-from collections.abc import Iterator
+from collections.abc import Coroutine, Iterator
 from types import CoroutineType
 from typing import TYPE_CHECKING, Any
 
@@ -73,12 +73,24 @@ def attribute(token: PersistedArray, name: str) -> Any:
 def invoke(token: PersistedArray, name: str, /, *args: Any, **keywords: Any) -> Any:
     with _in_turn():
         result = getattr(_instance(token), name)(*args, **keywords)
-    if type(result) is not CoroutineType:
-        return result
+    return _awaited(result) if type(result) is CoroutineType else result
+
+
+def invoke_on_loop(token: PersistedArray, name: str, /, *args: Any, **keywords: Any) -> Any:
+    """Run a method on the thread of the coroutines, as `separate_thread=False` asks."""
+
+    async def run() -> Any:
+        result = getattr(_instance(token), name)(*args, **keywords)
+        return await result if type(result) is CoroutineType else result
+
+    return _awaited(run())
+
+
+def _awaited(coroutine: Coroutine[Any, Any, Any]) -> Any:
     import asyncio
 
     # In a new context, so that the coroutine does not pass for the holder of the turn.
-    running = contextvars.Context().run(asyncio.run_coroutine_threadsafe, result, _loop())
+    running = contextvars.Context().run(asyncio.run_coroutine_threadsafe, coroutine, _loop())
     worker = threads.get_worker()
     substitute = worker._add_thread({NAME: worker._services[NAME]})
     try:

@@ -76,7 +76,8 @@ class Actor:
         return get_client()._dispatcher
 
     def _submit(self, function: Callable[..., Any], /, *args: Any, **keywords: Any) -> Any:
-        keywords.pop("separate_thread", None)  # Dask's other choice is the worker's event loop
+        if not keywords.pop("separate_thread", True):
+            function = actors.invoke_on_loop
         if actors.is_called_here(self._token):  # it would wait for itself
             return _Finished(lambda: function(self._token, *args, **keywords))
         if _core.is_called_back():
