@@ -54,6 +54,7 @@
 #include "tessera/split.h"
 #include "tessera/join.h"
 #include "tessera/pad.h"
+#include "tessera/table.h"
 #include "tessera/take.h"
 #include "tessera/places.h"
 #include "tessera/scan.h"

@@ -3,6 +3,7 @@
 // Calls that can make any excerpt of a stored array. Their function's name begins with
 // TSI_EXCERPT_PREFIX, and their integers with the number of axes and one tsi_excerpt_axis for each.
 // The optimizer changes these to make a call that reads only a slice (engine/optimize/reads.c).
+// The only input that such a call may have is a table of chunks, of which every task gets all.
 
 #ifndef TSI_BASE_EXCERPT_H
 #define TSI_BASE_EXCERPT_H

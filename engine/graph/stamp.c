@@ -17,6 +17,7 @@
 #include "engine/graph/cut_functions.h"
 #include "engine/graph/owner.h"
 #include "engine/graph/session.h"
+#include "engine/storage/table/section.h"
 
 // Smaller memory is always checked as a whole.
 #define PARTIAL_BYTES_MIN ((size_t)256 << 10)
@@ -45,8 +46,18 @@ struct search {
 bool
 tsi_stamp_is_store(const struct tess_array *x)
 {
-    return x->kind == TSI_NODE_CALL && x->call.input_count == 0 &&
+    return x->kind == TSI_NODE_CALL &&
            strncmp(tsi_call_words_function(x), TSI_EXCERPT_PREFIX, strlen(TSI_EXCERPT_PREFIX)) == 0;
+}
+
+bool
+tsi_stamp_find_section(const struct tess_array *x, struct tsi_section *section)
+{
+    const struct tess_array *input = x->call.input_count > 0 ? x->operand[0] : NULL;
+    return input != NULL && input->kind == TSI_NODE_MEMORY && input->dtype == TESS_U64 &&
+           input->grid.ndim == 1 && input->memory.stride[0] == sizeof(uint64_t) &&
+           tsi_section_view((struct tsi_span){input->memory.data, tess_array_bytes(input)},
+                            section);
 }
 
 bool

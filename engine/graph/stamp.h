@@ -46,6 +46,10 @@ void tsi_stamp_release(struct tsi_stamp *stamp, struct tess_array **gone);
 // Whether `x` reads a store with the library's own readers.
 bool tsi_stamp_is_store(const struct tess_array *x);
 
+// Finds the table of chunks of such an array. Returns false if it has none in this process.
+struct tsi_section;
+bool tsi_stamp_find_section(const struct tess_array *x, struct tsi_section *section);
+
 // Whether the stamp covers all of its source.
 bool tsi_stamp_is_whole(const struct tsi_stamp *stamp);
 

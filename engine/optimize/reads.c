@@ -46,7 +46,7 @@ static const struct tsi_excerpt_axis *
 excerpt_of(struct reading *reading, const struct tess_array *x)
 {
     const char *function = tsi_call_words_function(x);
-    const bool reads = x->operand_count == 0 &&
+    const bool reads = x->operand_count == x->call.input_count &&
                        strncmp(function, TSI_EXCERPT_PREFIX, strlen(TSI_EXCERPT_PREFIX)) == 0;
     reading->words = reads ? tsi_rewrite_read_call(reading->rewrite, x, function) : NULL;
     if (reading->words == NULL) {
@@ -56,7 +56,10 @@ excerpt_of(struct reading *reading, const struct tess_array *x)
     bool is_excerpt = call->arguments.integer_count >= TSI_EXCERPT_INTEGERS(call->loop.ndim);
     const struct tsi_excerpt_axis *excerpt =
         is_excerpt ? (const struct tsi_excerpt_axis *)(call->arguments.integers + 1) : NULL;
-    // A user may name the function too, with any arguments.
+    // A user may name the function too, with any arguments and inputs.
+    for (int i = 0; i < call->input_count && is_excerpt; i++) {
+        is_excerpt = call->inputs[i].array->grid.ndim == 1 && call->inputs[i].axis[0].axis < 0;
+    }
     for (int a = 0; a < call->loop.ndim && is_excerpt; a++) {
         is_excerpt = a < x->grid.ndim && excerpt[a].grain > 0 && excerpt[a].start >= 0 &&
                      tsi_saturate_multiply_i64(excerpt[a].step, x->grid.axis[a].size) <

@@ -71,11 +71,11 @@ cannot_fail(const struct tess_array *call)
 static bool
 is_undetectable(const struct tess_array *x)
 {
-    if (x->kept || x->kind != TSI_NODE_CALL || x->call.input_count > 0) {
+    if (x->kept || x->kind != TSI_NODE_CALL) {
         return false;
     }
     if (!tsi_stamp_is_store(x)) {
-        return !is_own_function(x);
+        return x->call.input_count == 0 && !is_own_function(x);
     }
     struct tsi_call_words words;
     tsi_call_words_take(x, &words);

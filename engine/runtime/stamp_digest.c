@@ -146,7 +146,12 @@ examine_files(struct tsi_stamp *stamp)
     } else if (!stamp->is_unsearchable) {
         struct tsi_call_words words;
         tsi_call_words_take(stamp->source, &words);
-        tsi_files_digest_add_read(&digest, words.call.function, &words.call.arguments);
+        struct tsi_section section;
+        if (tsi_stamp_find_section(stamp->source, &section)) {
+            tsi_files_digest_add_section(&digest, &section);
+        } else {
+            tsi_files_digest_add_read(&digest, words.call.function, &words.call.arguments);
+        }
         stamp->is_unsearchable = digest.file_count >= TSI_FILES_DIGEST_COUNT_MAX;
     }
     stamp->digest = digest.value;

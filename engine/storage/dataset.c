@@ -14,6 +14,7 @@
 #include "engine/storage/netcdf/packing.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/recognize.h"
+#include "engine/storage/table/references.h"
 
 #define FILE_SCHEME "file://"
 
@@ -56,26 +57,35 @@ make_absolute(char path[TSI_PATH_MAX], const char *text, struct tsi_error *error
 }
 
 tess_status
-tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX], const char *text,
-                   const tess_server_options *server, const tess_s3_options *s3,
-                   const char *s3_profile, struct tsi_error *error)
+tsi_dataset_set_server(struct tsi_location *location, const tess_server_options *server,
+                       struct tsi_error *error)
 {
-    *location = (struct tsi_location){.path = path,
-                                      .is_anonymous = server->anonymous,
-                                      .forbidden_is_missing = server->forbidden_is_missing,
-                                      .attempts = server->attempts,
-                                      .timeout_ms = server->timeout_ms};
-    if (text == NULL || text[0] == '\0') {
-        return tsi_error_set(error, TESS_EINVAL, "the location is empty");
-    }
     if (server->attempts < 0 || server->attempts > TSI_OBJECTS_ATTEMPTS_MAX ||
         server->timeout_ms < 0) {
         return tsi_error_set(error, TESS_EINVAL,
                              "%d attempts with a timeout of %d ms are not valid", server->attempts,
                              server->timeout_ms);
     }
+    location->is_anonymous = server->anonymous;
+    location->forbidden_is_missing = server->forbidden_is_missing;
+    location->attempts = server->attempts;
+    location->timeout_ms = server->timeout_ms;
+    return TESS_OK;
+}
+
+tess_status
+tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX], const char *text,
+                   const tess_server_options *server, const tess_s3_options *s3,
+                   const char *s3_profile, struct tsi_error *error)
+{
+    *location = (struct tsi_location){.path = path};
+    if (text == NULL || text[0] == '\0') {
+        return tsi_error_set(error, TESS_EINVAL, "the location is empty");
+    }
     text += strstr(text, FILE_SCHEME "/") == text ? strlen(FILE_SCHEME) : 0;
-    tess_status status = tsi_bucket_choose(text, s3, s3_profile, &location->choice, error);
+    tess_status status = tsi_dataset_set_server(location, server, error);
+    status = status == TESS_OK ? tsi_bucket_choose(text, s3, s3_profile, &location->choice, error)
+                               : status;
     if (status != TESS_OK) {
         return status;
     }
@@ -100,10 +110,19 @@ tsi_dataset_open(struct tess_dataset *dataset, const char *location,
 {
     dataset->decodes_cf = options->decode_cf;
     dataset->missing_is_error = options->missing_is_error;
-    tess_status status =
-        tsi_dataset_locate(&dataset->location, dataset->path, location, &options->server,
-                           options->s3, options->s3_profile, error);
-    return status == TESS_OK ? tsi_recognize(dataset, location, error) : status;
+    struct tsi_location *found = &dataset->location;
+    // References that are not in a bucket may still name some.
+    const bool is_bucket = location != NULL && tsi_url_in_bucket(location) != NULL;
+    const bool is_for_rows = !is_bucket && location != NULL && strstr(location, ".json") != NULL;
+    tess_status status = tsi_dataset_locate(found, dataset->path, location, &options->server,
+                                            is_for_rows ? NULL : options->s3,
+                                            is_for_rows ? NULL : options->s3_profile, error);
+    status = status == TESS_OK ? tsi_recognize(dataset, location, error) : status;
+    if (status == TESS_OK && is_for_rows) {
+        status = tsi_bucket_choose(dataset->references != NULL ? "s3://" : location, options->s3,
+                                   options->s3_profile, &found->choice, error);
+    }
+    return status;
 }
 
 bool
@@ -119,6 +138,7 @@ tess_dataset_close(tess_dataset *dataset)
         tsi_zarr_node_fini(&dataset->root);
         tsi_netcdf3_free(dataset->netcdf3);
         tsi_hdf5_catalog_free(dataset->hdf5);
+        tsi_references_free(dataset->references);
         tsi_free(dataset);
     }
 }

@@ -17,7 +17,8 @@ struct tess_dataset {
     tsi_entry_describe *describe;
     struct tsi_netcdf3 *netcdf3;
     struct tsi_hdf5_catalog *hdf5;
-    struct tsi_zarr_node root; // of Zarr on a server
+    struct tsi_zarr_node root;         // of Zarr on a server
+    struct tsi_references *references; // of Zarr that kerchunk describes
     bool decodes_cf;
     bool missing_is_error;
     bool is_quiet; // its user reports unfinished writes, so opening an array does not log them
@@ -42,6 +43,10 @@ tess_status tsi_dataset_inspect(const struct tess_dataset *dataset, const char *
 // `name`, which may be NULL, without slashes at its ends or doubled. Fails with TESS_EINVAL for
 // "..".
 tess_status tsi_dataset_name(char out[TSI_PATH_MAX], const char *name, struct tsi_error *error);
+
+// Copies the options to `location`. Fails with TESS_EINVAL.
+tess_status tsi_dataset_set_server(struct tsi_location *location, const tess_server_options *server,
+                                   struct tsi_error *error);
 
 // The location of what the user calls `text`, with its path in `path`: of a server, or else of a
 // directory, by an absolute path, whether it is there or not.

@@ -46,6 +46,7 @@ tess_entry_free(tess_entry *told)
         tsi_text_fini(&entry->details.text);
         tsi_vec_fini(&entry->details.dimensions);
         tsi_vec_fini(&entry->members.list);
+        tsi_chunk_table_fini(&entry->table);
         tsi_arena_fini(&entry->arena);
         tsi_free(entry);
     }

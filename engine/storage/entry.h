@@ -9,6 +9,7 @@
 #include "engine/storage/flat.h"
 #include "engine/storage/json.h"
 #include "engine/storage/layout.h"
+#include "engine/storage/table/chunk_table.h"
 #include "tessera/store.h"
 
 // The bits of a stored integer that lie below and above its value.
@@ -69,6 +70,8 @@ struct tsi_entry {
     bool is_flat;
     struct tsi_flat_file file;
     struct tsi_layout layout;
+    bool has_table; // the chunks of the layout are where the table says
+    struct tsi_chunk_table table;
 };
 
 // NULL when memory is out. It is freed by tess_entry_free().

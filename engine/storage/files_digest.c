@@ -127,6 +127,19 @@ add_joined(struct tsi_files_digest *digest, struct tsi_recipe *recipe)
 }
 
 void
+tsi_files_digest_add_section(struct tsi_files_digest *digest, const struct tsi_section *section)
+{
+    for (size_t i = 0; i < section->table.files.count; i++) {
+        const char *name = tsi_section_name(section, i);
+        if (name[0] == '/') {
+            tsi_files_digest_add(digest, name);
+        } else {
+            digest->is_doubtful = true;
+        }
+    }
+}
+
+void
 tsi_files_digest_add_read(struct tsi_files_digest *digest, const char *function,
                           const tess_arguments *arguments)
 {
@@ -136,8 +149,10 @@ tsi_files_digest_add_read(struct tsi_files_digest *digest, const char *function,
         add_flat(digest, &recipe);
     } else if (strcmp(function, TSI_EXCERPT_PREFIX "joined") == 0) {
         add_joined(digest, &recipe);
-    } else {
+    } else if (strcmp(function, TSI_EXCERPT_PREFIX "chunks") == 0) {
         add_chunks(digest, &recipe);
+    } else {
+        digest->is_doubtful = true;
     }
     digest->is_doubtful = digest->is_doubtful || recipe.has_failed;
 }

@@ -6,7 +6,7 @@
 #ifndef TSI_STORAGE_FILES_DIGEST_H
 #define TSI_STORAGE_FILES_DIGEST_H
 
-#include "tessera/function.h"
+#include "engine/storage/table/section.h"
 
 // All zero is the digest of no files.
 struct tsi_files_digest {
@@ -24,5 +24,9 @@ void tsi_files_digest_add(struct tsi_files_digest *digest, const char *path);
 // Adds the files that a call of one of the library's readers (engine/base/excerpt.h) reads.
 void tsi_files_digest_add_read(struct tsi_files_digest *digest, const char *function,
                                const tess_arguments *arguments);
+
+// Adds the files of a table of chunks.
+void tsi_files_digest_add_section(struct tsi_files_digest *digest,
+                                  const struct tsi_section *section);
 
 #endif

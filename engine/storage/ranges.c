@@ -238,9 +238,9 @@ tsi_ranges_peek(struct tsi_ranges *ranges, uint64_t offset, size_t bytes, void *
     return TESS_OK;
 }
 
-static tess_status
-check_answer(const struct tsi_location *location, const struct tsi_get *get,
-             struct tsi_error *error)
+tess_status
+tsi_ranges_check_answer(const struct tsi_location *location, const struct tsi_get *get,
+                        struct tsi_error *error)
 {
     if (get->is_missing) {
         return tsi_error_set(error, TESS_EIO, "the file is gone from the server");
@@ -274,7 +274,7 @@ tsi_ranges_get(struct tsi_ranges *ranges, struct tsi_get *gets, int count, struc
         tsi_error_prefix(error, "the file has changed since it was opened");
     }
     for (int i = 0; i < count && status == TESS_OK; i++) {
-        status = check_answer(ranges->objects->location, &gets[i], error);
+        status = tsi_ranges_check_answer(ranges->objects->location, &gets[i], error);
     }
     return status;
 }

@@ -62,6 +62,10 @@ tess_status tsi_ranges_read(struct tsi_ranges *ranges, uint64_t offset, size_t b
 tess_status tsi_ranges_get(struct tsi_ranges *ranges, struct tsi_get *gets, int count,
                            struct tsi_error *error);
 
+// Fails likewise unless an answer is from the file that tsi_ranges_discover() noted in `location`.
+tess_status tsi_ranges_check_answer(const struct tsi_location *location, const struct tsi_get *get,
+                                    struct tsi_error *error);
+
 // Fails likewise for a file on a server, which is asked unless it has been already.
 tess_status tsi_ranges_confirm(struct tsi_ranges *ranges, struct tsi_error *error);
 

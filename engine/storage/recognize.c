@@ -16,6 +16,7 @@
 #include "engine/storage/hdf5/hdf5_catalog.h"
 #include "engine/storage/hdf5/hdf5_check.h"
 #include "engine/storage/netcdf/netcdf3.h"
+#include "engine/storage/table/references.h"
 
 static bool
 begins_with(struct tsi_ranges *ranges, const char *magic)
@@ -70,7 +71,7 @@ guess_other(struct tsi_ranges *ranges)
         {"GRIB", ": it is a GRIB file"},
         {"version ", ": it looks like a Git LFS pointer"},
         {"<", ": it looks like a web page, perhaps from a failed download"},
-        {"{", ": it looks like JSON; Zarr is opened by its directory"},
+        {"\x28\xb5\x2f\xfd", ": it is compressed by zstd, and has to be unpacked"},
     };
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         if (begins_with(ranges, others[i][0])) {
@@ -135,6 +136,28 @@ recognize_netcdf(struct tess_dataset *dataset, struct tsi_ranges *ranges, struct
 }
 
 static tess_status
+recognize_references(struct tess_dataset *dataset, struct tsi_ranges *ranges,
+                     struct tsi_error *error)
+{
+    struct tsi_references *references = NULL;
+    const tess_status status = tsi_references_new(ranges, &references, error);
+    if (status != TESS_OK) {
+        tsi_references_free(references);
+        return status;
+    }
+    dataset->location.backend = TSI_BACKEND_REFERENCES;
+    dataset->location.contents = dataset->references = references;
+    return TESS_OK;
+}
+
+// Whether a single file of a known format has been found.
+static bool
+is_recognized(const struct tess_dataset *dataset)
+{
+    return tsi_dataset_is_netcdf(dataset) || dataset->references != NULL;
+}
+
+static tess_status
 recognize_file(struct tess_dataset *dataset, const struct tsi_objects *objects,
                struct tsi_error *error)
 {
@@ -148,11 +171,14 @@ recognize_file(struct tess_dataset *dataset, const struct tsi_objects *objects,
         dataset->describe = tsi_entry_of_npy;
         return TESS_OK;
     }
-    const tess_status status = recognize_netcdf(dataset, &ranges, error);
+    tess_status status = recognize_netcdf(dataset, &ranges, error);
+    if (status == TESS_OK && !is_recognized(dataset) && tsi_references_may_be(&ranges)) {
+        status = recognize_references(dataset, &ranges, error);
+    }
     if (status != TESS_OK) {
         tsi_error_prefix(error, "%s", dataset->path);
     }
-    return status != TESS_OK || tsi_dataset_is_netcdf(dataset)
+    return status != TESS_OK || is_recognized(dataset)
                ? status
                : tsi_error_set(error, TESS_EFORMAT, "%s is not an HDF5, NetCDF, NPY or zip file%s",
                                ranges.file.name, guess_other(&ranges));
@@ -163,7 +189,7 @@ static bool
 is_other_file(struct tsi_ranges *ranges)
 {
     return begins_with(ranges, "PK\3\4") || begins_with(ranges, "\x93NUMPY") ||
-           (guess_other(ranges)[0] != '\0' && !begins_with(ranges, "{"));
+           guess_other(ranges)[0] != '\0';
 }
 
 // Leaves the dataset as it was if there is no file.
@@ -179,6 +205,9 @@ recognize_remote_file(struct tess_dataset *dataset, struct tsi_error *error)
         status = recognize_netcdf(dataset, &ranges, error);
         if (status == TESS_OK && tsi_dataset_is_netcdf(dataset)) {
             dataset->location = location;
+        } else if (status == TESS_OK && strstr(dataset->path, ".json") != NULL &&
+                   tsi_references_may_be(&ranges)) {
+            status = recognize_references(dataset, &ranges, error);
         } else if (status == TESS_OK && is_other_file(&ranges)) {
             status = tsi_error_unsupported(
                 error, TESS_EFORMAT,
@@ -196,7 +225,7 @@ static char *
 end_of_file_name(char *url)
 {
     static const char *const endings[] = {".nc",  ".nc3",  ".nc4", ".cdf", ".h5",
-                                          ".he5", ".hdf5", ".hdf", ".mat"};
+                                          ".he5", ".hdf5", ".hdf", ".mat", ".json"};
     char *path = strchr(strstr(url, "://") + strlen("://"), '/');
     char *found = NULL;
     for (char *dot = path; dot != NULL && (dot = strchr(dot + 1, '.')) != NULL;) {
@@ -217,7 +246,7 @@ recognize_named_file(struct tess_dataset *dataset, char *end, struct tsi_error *
     const char next = *end;
     *end = '\0';
     const tess_status status = recognize_remote_file(dataset, error);
-    if (!tsi_dataset_is_netcdf(dataset)) {
+    if (!is_recognized(dataset)) {
         *end = next;
     } else if (next != '\0') {
         memcpy(dataset->inner, end + 1, strlen(end + 1) + 1);
@@ -237,7 +266,7 @@ recognize_remote(struct tess_dataset *dataset, const struct tsi_objects *objects
     struct tsi_error second;
     char *end = end_of_file_name(dataset->path);
     tess_status status = end != NULL ? recognize_named_file(dataset, end, error) : TESS_OK;
-    if (tsi_dataset_is_netcdf(dataset) || status == TESS_ENOMEM) {
+    if (is_recognized(dataset) || status == TESS_ENOMEM) {
         return status;
     }
     const tess_status of_zarr =
@@ -248,7 +277,7 @@ recognize_remote(struct tess_dataset *dataset, const struct tsi_objects *objects
         return status;
     }
     const tess_status of_file = recognize_remote_file(dataset, &second);
-    if (!tsi_dataset_is_netcdf(dataset) && of_file != TESS_EFORMAT) {
+    if (!is_recognized(dataset) && of_file != TESS_EFORMAT) {
         return status;
     }
     return of_file == TESS_OK ? TESS_OK : tsi_error_copy(error, &second);

@@ -62,7 +62,7 @@ add_remote_file(uint64_t *digest, const struct tsi_location *location, struct ts
     return facts.version != 0
                ? TESS_OK
                : tsi_error_unsupported(error, TESS_EINVAL,
-                                       "the server reports no version of the source %.*s",
+                                       "no version of the source %.*s is known from its server",
                                        (int)strcspn(location->path, "?"), location->path);
 }
 
@@ -192,6 +192,34 @@ add_joined(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error)
         *digest = tsi_hash_add(*digest, (uint64_t)piece.count);
         status = form.layout.is_for_library ? refuse_virtual(joined.name, piece.path, error)
                                             : tsi_source_digest_file(digest, piece.path, error);
+    }
+    return status;
+}
+
+tess_status
+tsi_source_digest_section(uint64_t *digest, const struct tsi_section *section,
+                          const tess_arguments *arguments, struct tsi_error *error)
+{
+    const struct tsi_chunk_table *table = &section->table;
+    struct tsi_recipe recipe = {.source = arguments};
+    struct tsi_layout layout = {0};
+    const size_t excerpt_count = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
+    recipe.at = excerpt_count;
+    tsi_section_pass(&recipe, "", &layout);
+    if (recipe.has_failed) {
+        return tsi_error_unsupported(error, TESS_EINVAL, "the layout of a table is not known");
+    }
+    add_bytes(digest, arguments->integers, excerpt_count * sizeof(int64_t));
+    add_bytes(digest, layout.shape.size, (size_t)layout.shape.ndim * sizeof(int64_t));
+    add_bytes(digest, table->rows.items, table->rows.count * sizeof *table->rows.items);
+    add_bytes(digest, table->bytes.items, table->bytes.count);
+    tess_status status = tsi_source_digest_encoding(digest, &layout, error);
+    for (size_t i = 0; i < table->files.count && status == TESS_OK; i++) {
+        const struct tsi_location file = {.path = tsi_section_name(section, i),
+                                          .state = table->files.items[i].state,
+                                          .file_bytes = table->files.items[i].bytes};
+        status = file.path[0] == '/' ? tsi_source_digest_file(digest, file.path, error)
+                                     : add_remote_file(digest, &file, error);
     }
     return status;
 }

@@ -6,7 +6,7 @@
 #ifndef TSI_STORAGE_SOURCE_DIGEST_H
 #define TSI_STORAGE_SOURCE_DIGEST_H
 
-#include "engine/storage/layout.h"
+#include "engine/storage/table/section.h"
 
 // Adds the path, the size and the times of a file to `*digest`. Fails with TESS_EIO.
 tess_status tsi_source_digest_file(uint64_t *digest, const char *path, struct tsi_error *error);
@@ -19,5 +19,9 @@ tess_status tsi_source_digest_encoding(uint64_t *digest, const struct tsi_layout
 // state of its files or objects. If that state cannot be known, the error has `is_unsupported`.
 tess_status tsi_source_digest_read(uint64_t *digest, const char *function,
                                    const tess_arguments *arguments, struct tsi_error *error);
+
+// The same for the reader of a table of chunks.
+tess_status tsi_source_digest_section(uint64_t *digest, const struct tsi_section *section,
+                                      const tess_arguments *arguments, struct tsi_error *error);
 
 #endif

@@ -311,6 +311,43 @@ open_stack(PyObject *module, PyObject *args)
     return made;
 }
 
+static PyObject *
+open_table(PyObject *module, PyObject *args)
+{
+    struct tsi_py_session *home = NULL;
+    PyObject *tuple = NULL;
+    Py_buffer rows;
+    Py_ssize_t data_bytes = 0;
+    struct server server = {0};
+    tess_table table = {.struct_bytes = sizeof table};
+    tess_open_options options = {.struct_bytes = sizeof options, .s3 = &server.s3};
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O&syO!y#O&O&O&y*:open_table", tsi_py_home, &home, &table.name,
+                          &table.metadata, &PyTuple_Type, &tuple, &table.data, &data_bytes,
+                          convert_server, &server, convert_flag, &options.missing_is_error,
+                          tsi_py_chunks, &options.chunks, &rows)) {
+        return NULL;
+    }
+    const char **locations = tsi_py_store_texts(tuple);
+    table.locations = locations;
+    table.location_count = PyTuple_Size(tuple);
+    table.rows = rows.buf;
+    table.row_count = rows.len / (Py_ssize_t)sizeof *table.rows;
+    table.data_bytes = (size_t)data_bytes;
+    options.server = server.options;
+    options.s3_profile = server.profile;
+    PyObject *made = NULL;
+    if (locations != NULL && tsi_py_enter(home)) {
+        PyThreadState *state = PyEval_SaveThread();
+        tess_array *x = (tess_open_table)(home->session, &table, &options);
+        PyEval_RestoreThread(state);
+        made = leave_with(home, x);
+    }
+    PyMem_Free(locations);
+    PyBuffer_Release(&rows);
+    return made;
+}
+
 // The options of a write, from a tuple in the order of their fields, but for the dimensions.
 struct writing {
     tess_store_options options;
@@ -537,6 +574,9 @@ PyMethodDef tsi_py_store_methods[] = {
      "dataset_array(session, dataset, name, chunks, /)\n--\n\n"},
     {"open_stack", open_stack, METH_VARARGS,
      "open_stack(session, paths, axis, new_axis, chunks, /)\n--\n\n"},
+    {"open_table", open_table, METH_VARARGS,
+     "open_table(session, name, metadata, locations, data, server, missing_is_error, chunks, rows, "
+     "/)\n--\n\n"},
     {"store_group", store_group, METH_VARARGS,
      "store_group(session, location, name, options, /)\n--\n\n"},
     {"consolidate", consolidate, METH_VARARGS,

@@ -158,6 +158,18 @@ def dataset_array(session: Session, dataset: object, name: bytes, chunks: _Chunk
 def open_stack(
     session: Session, paths: tuple[bytes, ...], axis: int, new_axis: bool, chunks: _Chunks, /
 ) -> Any: ...
+def open_table(
+    session: Session,
+    name: str,
+    metadata: bytes,
+    locations: tuple[bytes, ...],
+    data: bytes,
+    server: tuple[Any, ...],
+    missing_is_error: bool,
+    chunks: _Chunks,
+    rows: Any,
+    /,
+) -> Any: ...
 def consolidate(session: Session, location: bytes, options: tuple[Any, ...], /) -> None: ...
 def store_group(
     session: Session, location: bytes, name: bytes, options: tuple[Any, ...], /

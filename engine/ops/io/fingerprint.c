@@ -68,6 +68,17 @@ digest_of_memory(struct tess_array *node)
 }
 
 static tess_status
+digest_store(const struct tess_array *node, uint64_t *digest, struct tsi_error *error)
+{
+    struct tsi_call_words words;
+    struct tsi_section section;
+    tsi_call_words_take(node, &words);
+    return tsi_stamp_find_section(node, &section)
+               ? tsi_source_digest_section(digest, &section, &words.call.arguments, error)
+               : tsi_source_digest_read(digest, words.call.function, &words.call.arguments, error);
+}
+
+static tess_status
 examine_source(struct search *search, struct tess_array *node)
 {
     struct tsi_error *error = search->error;
@@ -79,9 +90,7 @@ examine_source(struct search *search, struct tess_array *node)
     } else if (is_known && node->kind == TSI_NODE_FILE) {
         status = tsi_source_digest_file(&digest, node->file.path, error);
     } else if (is_known && tsi_stamp_is_store(node)) {
-        struct tsi_call_words words;
-        tsi_call_words_take(node, &words);
-        status = tsi_source_digest_read(&digest, words.call.function, &words.call.arguments, error);
+        status = digest_store(node, &digest, error);
         is_known =
             status == TESS_OK || !error->is_unsupported || tess_array_bytes(node) > READ_BYTES_MAX;
         status = is_known ? status : TESS_OK;
@@ -165,7 +174,8 @@ add_node(struct search *search, const struct tess_array *node)
     const tess_status status = node->kind == TSI_NODE_CALL && !tsi_node_is_leaf(node)
                                    ? add_call(search, node, &digest)
                                    : TESS_OK;
-    for (int i = 0; i < tsi_node_input_count(node); i++) {
+    // The input of a store is its table of chunks, which has the time of opening.
+    for (int i = 0; i < tsi_node_input_count(node) && !is_source(node); i++) {
         const uint64_t words[] = {digest, *tsi_map_get(&search->digests, node->operand[i]->id)};
         digest = tsi_checksum(words, sizeof words);
     }

@@ -7,6 +7,7 @@
 #include "engine/ops/io/source.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -14,8 +15,10 @@
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
 #include "engine/graph/call_words.h"
+#include "engine/graph/stamp.h"
 #include "engine/graph/walk.h"
 #include "engine/storage/dataset.h"
+#include "engine/storage/table/section.h"
 
 struct search {
     const char *path;
@@ -71,6 +74,26 @@ is_within(const struct search *search, const char *path)
     return path[0] == '/' && is_alias(search, path);
 }
 
+// The paths in a table of chunks may have links. A file that does not exist cannot be read.
+static bool
+is_in_table(const struct search *search, const tess_array *node)
+{
+    struct tsi_section section;
+    const bool may_be = search->path[0] != '/' || search->info.st_mode != 0;
+    if (!may_be || !tsi_stamp_is_store(node) || !tsi_stamp_find_section(node, &section)) {
+        return false;
+    }
+    for (size_t i = 0; i < section.table.files.count; i++) {
+        char resolved[TSI_PATH_MAX];
+        const char *name = tsi_section_name(&section, i);
+        if (is_within(search,
+                      name[0] == '/' && realpath(name, resolved) != NULL ? resolved : name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool
 is_read_by(const struct search *search, const tess_array *node)
 {
@@ -87,7 +110,7 @@ is_read_by(const struct search *search, const tess_array *node)
         }
         text += length + 1;
     }
-    return false;
+    return is_in_table(search, node);
 }
 
 bool

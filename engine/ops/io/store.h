@@ -19,6 +19,17 @@ tess_array *tsi_store_read_flat(tess_session *session, struct tsi_flat *flat,
 tess_array *tsi_store_read_chunks(tess_session *session, struct tsi_layout *layout,
                                   tess_chunks chunks);
 
+// The array whose chunks are where `table` says, which is sorted and completed for that. Of the
+// layout's location, only the name for messages and the options for servers count.
+struct tsi_chunk_table;
+tess_array *tsi_store_read_table(tess_session *session, const struct tsi_layout *layout,
+                                 struct tsi_chunk_table *table, tess_chunks chunks);
+
+// The array that `entry` describes, or a failed one with its refusal.
+struct tsi_entry;
+tess_array *tsi_store_read_entry(tess_session *session, const tess_dataset *dataset,
+                                 const char *name, struct tsi_entry *entry, tess_chunks chunks);
+
 // Applies the CF conventions to the stored elements.
 struct tsi_cf;
 tess_array *tsi_store_decode_cf(tess_session *session, tess_array *stored, const struct tsi_cf *cf);

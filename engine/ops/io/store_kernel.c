@@ -10,6 +10,7 @@
 #include "engine/storage/flat.h"
 #include "engine/storage/layout.h"
 #include "engine/storage/netcdf/joined_read.h"
+#include "engine/storage/table/section.h"
 #include "engine/storage/zarr/zarr.h"
 
 #define DISK_WAIT_NS 20000
@@ -108,6 +109,22 @@ tsi_resources_read_flat(const tess_task *task)
                                   .cost_ns = DISK_WAIT_NS + bytes_of(task->results) / 4};
 }
 
+static struct tsi_resources
+resources_of(const tess_task *task, const struct tsi_layout *layout, bool writes)
+{
+    const struct tsi_layout_memory memory =
+        (writes ? tsi_layout_write_memory : tsi_layout_read_memory)(layout);
+    const uint64_t coded = layout->codecs.bytes[0];
+    const uint64_t bytes = writes ? (uint64_t)layout->inner_count * coded : bytes_of(task->results);
+    const bool waits = tsi_backend_of(&layout->location)->is_remote;
+    const uint64_t cost_ns =
+        (bytes > coded ? bytes : coded) + (waits ? SERVER_WAIT_NS : DISK_WAIT_NS);
+    return (struct tsi_resources){.workspace_bytes = memory.own_bytes + memory.library_bytes +
+                                                     (waits ? WAITING_THREAD_BYTES : 0),
+                                  .cost_ns = (writes ? 3 : 1) * cost_ns,
+                                  .waits = waits};
+}
+
 // Of reading the result, or of writing the input if there is one.
 struct tsi_resources
 tsi_resources_read_chunks(const tess_task *task)
@@ -116,20 +133,23 @@ tsi_resources_read_chunks(const tess_task *task)
     struct tsi_recipe recipe = recipe_of(task, writes ? task->inputs : task->results);
     struct tsi_layout layout = {0};
     tsi_layout_pass(&recipe, &layout);
+    return recipe.has_failed ? (struct tsi_resources){0} : resources_of(task, &layout, writes);
+}
+
+struct tsi_resources
+tsi_resources_read_table(const tess_task *task)
+{
+    struct tsi_recipe recipe = recipe_of(task, task->results);
+    struct tsi_layout layout = {0};
+    tsi_section_pass(&recipe, "", &layout);
     if (recipe.has_failed) {
         return (struct tsi_resources){0};
     }
-    const struct tsi_layout_memory memory =
-        (writes ? tsi_layout_write_memory : tsi_layout_read_memory)(&layout);
-    const uint64_t coded = layout.codecs.bytes[0];
-    const uint64_t bytes = writes ? (uint64_t)layout.inner_count * coded : bytes_of(task->results);
-    const bool waits = tsi_backend_of(&layout.location)->is_remote;
-    const uint64_t cost_ns =
-        (bytes > coded ? bytes : coded) + (waits ? SERVER_WAIT_NS : DISK_WAIT_NS);
-    return (struct tsi_resources){.workspace_bytes = memory.own_bytes + memory.library_bytes +
-                                                     (waits ? WAITING_THREAD_BYTES : 0),
-                                  .cost_ns = (writes ? 3 : 1) * cost_ns,
-                                  .waits = waits};
+    struct tsi_resources resources = resources_of(task, &layout, false);
+    // Ranges that are requested together arrive in memory of their own.
+    const size_t count = resources.waits ? tsi_layout_batch_count(&layout) : 0;
+    resources.workspace_bytes += count > 1 ? count * layout.codecs.room_bytes : 0;
+    return resources;
 }
 
 tess_status
@@ -229,6 +249,41 @@ write_checked(const struct tsi_layout *layout, const struct tsi_objects *objects
                : status;
 }
 
+static tess_status
+in_array(const struct tsi_layout *layout, tess_status status, struct tsi_error *error)
+{
+    if (status != TESS_OK) {
+        tsi_error_prefix(error, "%s%s%s", layout->location.path,
+                         layout->name[0] != '\0' ? ", " : "", layout->name);
+    }
+    return status;
+}
+
+tess_status
+tsi_function_read_table(tess_task *task)
+{
+    const tess_box *box = &task->results[0];
+    struct tsi_recipe recipe = {.source = &task->arguments};
+    const struct tsi_part part = take_part(&recipe, box);
+    struct tsi_layout layout = {0};
+    struct tsi_section section = {.layout = &layout};
+    const struct tsi_span block = {task->inputs->data, bytes_of(task->inputs)};
+    tsi_section_pass(&recipe, "", &layout);
+    if (recipe.has_failed || layout.dtype != box->dtype || !is_inside(&part, &layout.shape) ||
+        task->inputs->dtype != TESS_U64 || !tsi_section_view(block, &section)) {
+        return tsi_function_refuse(task);
+    }
+    unsigned char *workspace = task->take(task, tsi_layout_read_memory(&layout).own_bytes);
+    if (workspace == NULL) {
+        return TESS_ENOMEM;
+    }
+    layout.location.contents = &section;
+    const struct tsi_objects objects = {
+        .location = &layout.location, .prefix = "", .access = access_of(task), .task = task};
+    const tess_status status = tsi_layout_read(&layout, &objects, &part, workspace, error_of(task));
+    return finish_reading(box, in_array(&layout, status, error_of(task)));
+}
+
 // Reads `box`, or writes it if there is `stored_bytes`.
 static tess_status
 move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
@@ -259,10 +314,7 @@ move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
                      ? write_checked(&layout, &objects, &part, workspace, stored_bytes, error)
                      : (tsi_backend_of(&layout.location)->is_remote ? read_remote : read_checked)(
                            &layout, &objects, &part, workspace, error);
-        if (status != TESS_OK) {
-            tsi_error_prefix(error, "%s%s%s", layout.location.path,
-                             layout.name[0] != '\0' ? ", " : "", layout.name);
-        }
+        in_array(&layout, status, error);
     }
     status = status == TESS_OK ? tsi_objects_check(&objects, error) : status;
     tsi_objects_close(&objects);

@@ -11,6 +11,7 @@
 #include "engine/ops/io/store.h"
 #include "engine/storage/dataset.h"
 #include "engine/storage/netcdf/cf.h"
+#include "engine/storage/table/references.h"
 
 // Of a group that was taken for an array, so many members are named.
 #define MEMBERS_SHOWN 12
@@ -86,8 +87,30 @@ refuse_group(struct tsi_entry *entry)
 }
 
 static tess_array *
-array_of(tess_session *session, const tess_dataset *dataset, const char *name,
-         struct tsi_entry *entry, tess_chunks chunks)
+read_stored(tess_session *session, const tess_dataset *dataset, struct tsi_entry *entry,
+            tess_chunks chunks)
+{
+    struct tsi_error error;
+    if (dataset->references != NULL &&
+        tsi_references_fill(dataset->references, entry, &error) != TESS_OK) {
+        return tsi_store_fail(session, error.status, &error);
+    }
+    if (entry->has_table) {
+        return tsi_store_read_table(session, &entry->layout, &entry->table, chunks);
+    }
+    struct tsi_flat flat = {.dtype = entry->told.dtype,
+                            .shape = entry->told.shape,
+                            .axis = -1,
+                            .file_count = 1,
+                            .is_remote = tsi_backend_of(&dataset->location)->is_remote,
+                            .server = dataset->location};
+    return entry->is_flat ? tsi_store_read_flat(session, &flat, &entry->file, chunks)
+                          : tsi_store_read_chunks(session, &entry->layout, chunks);
+}
+
+tess_array *
+tsi_store_read_entry(tess_session *session, const tess_dataset *dataset, const char *name,
+                     struct tsi_entry *entry, tess_chunks chunks)
 {
     struct tsi_cf cf = {.meant = entry->told.dtype, .decoded = entry->told.dtype};
     if (entry->told.is_group) {
@@ -105,14 +128,7 @@ array_of(tess_session *session, const tess_dataset *dataset, const char *name,
     if (entry->unfinished != NULL && !dataset->is_quiet) {
         tsi_log(TSI_LOG_WARNING, "unfinished write", "%s", entry->unfinished);
     }
-    struct tsi_flat flat = {.dtype = entry->told.dtype,
-                            .shape = entry->told.shape,
-                            .axis = -1,
-                            .file_count = 1,
-                            .is_remote = tsi_backend_of(&dataset->location)->is_remote,
-                            .server = dataset->location};
-    tess_array *stored = entry->is_flat ? tsi_store_read_flat(session, &flat, &entry->file, chunks)
-                                        : tsi_store_read_chunks(session, &entry->layout, chunks);
+    tess_array *stored = read_stored(session, dataset, entry, chunks);
     return tsi_store_decode_cf(session, unpad(session, stored, entry->padding), &cf);
 }
 
@@ -135,9 +151,10 @@ open_array(tess_session *session, const tess_dataset *dataset, const char *name,
         return tsi_node_fail(session, TESS_EINVAL, "open", "the dataset is NULL");
     }
     const tess_status status = describe(session, dataset, name, &entry, &error);
-    tess_array *x = status == TESS_OK
-                        ? array_of(session, dataset, name != NULL ? name : "", entry, chunks)
-                        : tsi_store_fail(session, status, &error);
+    tess_array *x =
+        status == TESS_OK
+            ? tsi_store_read_entry(session, dataset, name != NULL ? name : "", entry, chunks)
+            : tsi_store_fail(session, status, &error);
     tess_entry_free((tess_entry *)entry);
     return x;
 }

@@ -14,8 +14,13 @@
 #include "engine/storage/recipe.h"
 
 // Recipes contain the row numbers, so rows are appended and never moved. FILE is a single file
-// without keys, which its format reads directly.
-#define TSI_BACKENDS(ROW) ROW(DIRECTORY, directory) ROW(ZIP, zip) ROW(HTTP, http) ROW(FILE, file)
+// without keys, which its format reads directly. The objects of the last three are ranges of other
+// files (engine/storage/table).
+#define TSI_BACKENDS(ROW)                                                                          \
+    ROW(DIRECTORY, directory)                                                                      \
+    ROW(ZIP, zip)                                                                                  \
+    ROW(HTTP, http) ROW(FILE, file) ROW(TABLE, table) ROW(REMOTE_TABLE, remote_table)              \
+        ROW(REFERENCES, references)
 
 #define TSI_BACKEND_ID(ID, name) TSI_BACKEND_##ID,
 enum tsi_backend_id { TSI_BACKENDS(TSI_BACKEND_ID) TSI_BACKEND_COUNT };
@@ -26,6 +31,10 @@ enum tsi_backend_id { TSI_BACKENDS(TSI_BACKEND_ID) TSI_BACKEND_COUNT };
 // An object above this size may be written in parts, of which so many are under way at once.
 #define TSI_OBJECTS_PART_BYTES_MIN ((uint64_t)5 << 20)
 #define TSI_OBJECTS_PARTS_MAX 8
+
+#define TSI_BACKEND_REMOTE_BATCH_BYTES ((size_t)19 << 20) // a task of 16 MiB that does not compress
+#define TSI_BACKEND_REMOTE_GAP_BYTES ((size_t)16 << 10)
+#define TSI_BACKEND_REMOTE_REQUEST_BYTES ((size_t)128 << 10) // with the buffers of TLS
 
 // Where objects are, and how they are requested. It holds no secret.
 struct tsi_location {
@@ -38,7 +47,8 @@ struct tsi_location {
     bool forbidden_is_missing;
     int attempts;
     int timeout_ms;
-    int64_t file_bytes; // if it is a single file on a server; `state` has its version then
+    int64_t file_bytes;   // if it is a single file on a server; `state` has its version then
+    const void *contents; // of a backend that has its table in memory; recipes do not have it
 };
 
 // A request for an object, or for a range of one.
@@ -51,8 +61,9 @@ struct tsi_get {
     unsigned char *into;
     struct tsi_blocks_request blocks; // of a whole object; other blocks may be left unread
     bool is_missing;
-    uint64_t version; // changes with the object; 0: unknown
-    char *tag;        // NULL, or a buffer for the strong ETag, if the server gives one
+    const char *origin; // the file that has the object, if the key does not name it
+    uint64_t version;   // changes with the object; 0: unknown
+    char *tag;          // NULL, or a buffer for the strong ETag, if the server gives one
     // The rest is of servers. A range from 0 that may be short gets the `bytes` that there are.
     bool may_be_short;
     bool is_whole;         // the server did not heed the range

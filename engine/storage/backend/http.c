@@ -193,9 +193,9 @@ descend(const struct tsi_objects *objects, const char *name, struct tsi_location
 
 const struct tsi_backend tsi_backend_http = {
     .is_remote = true,
-    .batch_bytes = (size_t)19 << 20, // a task of 16 MiB that does not compress
-    .gap_bytes = (size_t)16 << 10,
-    .request_bytes = (size_t)128 << 10, // with the buffers of TLS
+    .batch_bytes = TSI_BACKEND_REMOTE_BATCH_BYTES,
+    .gap_bytes = TSI_BACKEND_REMOTE_GAP_BYTES,
+    .request_bytes = TSI_BACKEND_REMOTE_REQUEST_BYTES,
     .schemes = "http\0https\0s3\0gs\0gcs\0",
     .accept = accept_url,
     .open = open_url,

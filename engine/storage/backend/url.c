@@ -175,6 +175,12 @@ escape(char *end, const char *text, const char *kept)
     }
 }
 
+bool
+tsi_url_is_unescaped(const char *key)
+{
+    return key[strspn(key, LETTERS "-._~/")] == '\0';
+}
+
 const char *
 tsi_url_join(struct tsi_arena *arena, const char *base, const char *key)
 {

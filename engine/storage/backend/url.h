@@ -42,6 +42,9 @@ tess_status tsi_url_check(const char *url, const char *name, struct tsi_error *e
 // Fails with TESS_EACCESS unless a request for `from`, of http or https, may be sent on to `to`.
 tess_status tsi_url_check_redirect(const char *from, const char *to, struct tsi_error *error);
 
+// Whether tsi_url_join() leaves `key` as it is.
+bool tsi_url_is_unescaped(const char *key);
+
 // Undoes the escapes of a part of an address of http or https, in place.
 void tsi_url_unescape(char *text);
 

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decodes base64 (RFC 4648).
+
+#ifndef TSI_STORAGE_BASE64_H
+#define TSI_STORAGE_BASE64_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+// Decodes `length` characters, with their padding, into `out`. That has room for three quarters as
+// many bytes, and may be the memory of `text` or lie before it. Returns false for any other text.
+bool tsi_base64_decode(const char *text, size_t length, unsigned char *out, size_t *bytes);
+
+#endif
