@@ -118,6 +118,8 @@ def array_behind(data: Any, chunks: Any = None) -> Any:
         return data.chunked(chunks)
     if (inner := layers.inner_of(data)) is None:
         return stored_array(data, chunks)
+    if isinstance(inner, da.Array) and type(data).__name__ in layers.ADAPTERS:
+        return inner  # an engine has returned a chunked dataset
     if (x := array_behind(inner, chunks if data.shape == inner.shape else None)) is None:
         return None
     if (operation := layers.operation_of(data)) is not None:

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Variables that xarray's own engines have opened, read without Python.
 
-This is done for plain numbers in local Zarr stores and NetCDF files. Any other variable is read by
-calling its engine, with the checks of unchanged.py. xarray decodes by the attributes that it read on
-opening, so Tessera must not read a file that has changed since then.
+This is done for plain numbers in local Zarr stores, NetCDF files and tables of chunks. Any other
+variable is read by calling its engine, with the checks of unchanged.py. xarray decodes by the
+attributes that it read on opening, so Tessera must not read a file that has changed since then.
 """
 
 from __future__ import annotations
@@ -68,7 +68,12 @@ def _of_netcdf(data: Any, variable: engines.FileVariable, chunks: Any) -> Any:
 
 
 def _of_zarr(data: Any, array: Any, chunks: Any) -> Any:
-    if (path := plain_directory(array)) is None or (entry := _entry(path, "")) is None:
+    if (path := plain_directory(array)) is None:
+        from tessera.array._ops.io.tables import array_of_table
+
+        x = array_of_table(array, chunks)
+        return x if x is not None and engines.is_transparent_zarr(data) else None
+    if (entry := _entry(path, "")) is None:
         return None
     x = _array(entry, data, chunks) if engines.is_transparent_zarr(data) else None
     ZarrCheck(array, path)()  # from here on, the tasks of `x` notice a change

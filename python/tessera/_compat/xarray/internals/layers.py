@@ -21,6 +21,7 @@ from tessera._compat.xarray.internals import probes
 Operation = Callable[[Any], Any]
 
 TRANSPARENT = ("ImplicitToExplicitIndexingAdapter", "CopyOnWriteArray", "MemoryCachedArray")
+ADAPTERS = ("DaskIndexingAdapter", "NdArrayLikeIndexingAdapter", "ArrayApiIndexingAdapter")
 CONVERTING = ("BoolTypeArray", "BooleanTypeArray", "NativeEndiannessArray")
 
 

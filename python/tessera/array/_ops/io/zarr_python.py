@@ -66,8 +66,9 @@ def open_array(where: Any, name: str | None, mode: str) -> Any:
     given = {"store": _in_any_mode(where), "path": name or "", "mode": mode}
     try:
         return _zarr().open_array(**given)
-    except KeyError as error:  # the levels of tifffile raise this for the document of format 3
-        if error.args != ("zarr.json",):
+    except (KeyError, ValueError) as error:
+        # The levels of tifffile, and references in Parquet, take "zarr.json" for the key of a chunk.
+        if not str(error).endswith(("'zarr.json'", "base 10: 'zarr'")):
             raise
     return _zarr().open_array(zarr_format=2, **given)
 

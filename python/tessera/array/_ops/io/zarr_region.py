@@ -25,18 +25,18 @@ class Address(NamedTuple):
     server: tuple[Any, ...] = server_fields(None)
 
 
-def _class_of(value: Any) -> tuple[str, str]:
+def class_of(value: Any) -> tuple[str, str]:
     return type(value).__module__.partition(".")[0], type(value).__name__
 
 
 def is_writable_array(target: Any) -> bool:
     """Whether `target` is an array of zarr-python itself, whose writes only go to its store."""
-    return _class_of(target) == ("zarr", "Array") and not target.read_only
+    return class_of(target) == ("zarr", "Array") and not target.read_only
 
 
 def directory_of(target: Any) -> Address | None:
     """Return the address of a writable array of zarr-python whose store only accesses files."""
-    if not is_writable_array(target) or _class_of(target.store) != ("zarr", "LocalStore"):
+    if not is_writable_array(target) or class_of(target.store) != ("zarr", "LocalStore"):
         return None
     return Address(os.path.realpath(os.path.join(target.store.root, target.path)))
 
@@ -46,10 +46,10 @@ def bucket_of(target: Any) -> Address | None:
 
     The engine may still find another server or other keys than s3fs, so this is only a candidate.
     """
-    if not is_writable_array(target) or _class_of(target.store) not in PLAIN_FSSPEC_STORES:
+    if not is_writable_array(target) or class_of(target.store) not in PLAIN_FSSPEC_STORES:
         return None
     system = getattr(target.store.fs, "sync_fs", target.store.fs)
-    if _class_of(system) != ("s3fs", "S3FileSystem") or system.storage_args:
+    if class_of(system) != ("s3fs", "S3FileSystem") or system.storage_args:
         return None
     options = {name: x for name, x in system.storage_options.items() if name not in LOCAL_OPTIONS}
     url = f"s3://{target.store.path.strip('/')}/{target.path}".rstrip("/")

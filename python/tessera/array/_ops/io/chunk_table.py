@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Collects the rows of a table of chunks, in the form of `tess_table`."""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+
+from tessera._runtime.fsspec_config import S3_OPTIONS
+from tessera.array._ops.io.storage_options import is_native, reach_workers, server_fields
+
+INLINE = WHOLE_FILE = -1
+
+
+class ChunkTable:
+    """The places of the stored chunks of one array. Chunks are numbered in C order."""
+
+    def __init__(self) -> None:
+        self.locations: dict[str, int] = {}
+        self.data = bytearray()
+        self.server = server_fields(None)
+        self._servers: set[tuple[Any, ...]] = set()
+        self._words = array("q")
+
+    def _number(self, location: str) -> int:
+        return self.locations.setdefault(location, len(self.locations))
+
+    def add_range(self, chunk: int, location: str, offset: int, length: int) -> None:
+        self._words.extend((chunk, self._number(location), offset, length))
+
+    def add_inline(self, chunk: int, content: bytes) -> None:
+        self._words.extend((chunk, INLINE, len(self.data), len(content)))
+        self.data += content
+
+    def add_ranges(self, chunks: Any, locations: Any, offsets: Any, lengths: Any) -> None:
+        """Add rows from four NumPy arrays. Equal locations mostly follow each other."""
+        if len(chunks) > 0:
+            is_new = np.concatenate([[True], locations[1:] != locations[:-1]])
+            numbers = np.array([self._number(one) for one in locations[is_new].tolist()])
+            columns = chunks, numbers[np.cumsum(is_new) - 1], offsets, lengths
+            self._words.frombytes(np.stack(columns, 1, dtype=np.int64).data.cast("B"))
+
+    def rows(self) -> memoryview:
+        return memoryview(self._words)
+
+    def take_server(self, url: str, options: Mapping[str, Any]) -> bool:
+        """Note the options with which a URL is read. Returns whether all tasks can use them."""
+        if not is_native(url, options):
+            return False
+        self.server = server_fields(options, url)
+        self._servers.add(self.server)
+        has_settings = any(self.server[-len(S3_OPTIONS) :])
+        is_usable = not has_settings or (url.startswith("s3://") and reach_workers())
+        return is_usable and len(self._servers) == 1
+
+
+def grid_of(stored: Any) -> tuple[int, ...]:
+    """Return the number of chunks or shards along each axis of an array of zarr-python."""
+    steps = stored.shards or stored.chunks
+    return tuple(-(-size // step) for size, step in zip(stored.shape, steps, strict=True))

@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Lists the chunks in fsspec's file system of references, from a dict or from Parquet files."""
+
+from __future__ import annotations
+
+import base64
+import itertools
+import math
+from collections.abc import Iterator
+from typing import Any
+
+import numpy as np
+
+from tessera.array._ops.io.chunk_table import WHOLE_FILE, ChunkTable, grid_of
+from tessera.array._ops.io.zarr_region import LOCAL_OPTIONS, class_of
+
+ENCODED = b"base64:"
+# A dataset may be opened for one of its arrays, and fsspec reads Parquet files only on demand.
+PARQUET_CHUNKS_MAX = 30_000_000
+FILE_SYSTEMS = {
+    **dict.fromkeys((None, "file"), ("fsspec", "LocalFileSystem")),
+    **dict.fromkeys(("http", "https"), ("fsspec", "HTTPFileSystem")),
+    **dict.fromkeys(("gs", "gcs"), ("gcsfs", "GCSFileSystem")),
+    "s3": ("s3fs", "S3FileSystem"),
+}
+
+
+def _unwrapped(system: Any) -> Any:
+    return system.sync_fs if class_of(system) == ("fsspec", "AsyncFileSystemWrapper") else system
+
+
+def _content(value: str | bytes) -> bytes:
+    data = value.encode() if isinstance(value, str) else value
+    return base64.b64decode(data[len(ENCODED) :]) if data.startswith(ENCODED) else data
+
+
+def _keys(array: Any, prefix: str, references: dict[str, Any]) -> Iterator[tuple[int, str]]:
+    """Yield the numbers and keys of all chunks that may be there, from the shorter of two lists."""
+    grid, key_of = grid_of(array), array.metadata.encode_chunk_key
+    if math.prod(grid) <= len(references):
+        places = itertools.product(*map(range, grid))
+        yield from enumerate(prefix + key_of(place) for place in places)
+        return
+    for key in references:
+        if key.startswith(prefix) and key[-1].isdigit():
+            place = tuple(map(int, key.replace("/", ".").split(".")[-len(grid) :]))
+            if prefix + key_of(place) == key:
+                yield int(np.ravel_multi_index(place, grid)), key
+
+
+def _add_dict(table: ChunkTable, array: Any, path: str, system: Any) -> None:
+    references = system.references
+    for chunk, key in _keys(array, path and f"{path}/", references):
+        if isinstance(value := references.get(key), (str, bytes)):
+            table.add_inline(chunk, _content(value))
+        elif value is not None:
+            location, offset, length = value if len(value) > 1 else (*value, 0, WHOLE_FILE)
+            if len(value) > 1 and length < 0:
+                raise ValueError(f"the reference {key} has a negative length")
+            table.add_range(chunk, location or system.target, offset, length)
+
+
+def _is_present(column: Any) -> Any:
+    """pandas gives None or NaN for a missing value."""
+    return (column == column) & (column != np.array(None))
+
+
+def _add_record(table: ChunkTable, first: int, columns: dict[str, Any]) -> None:
+    is_inline = _is_present(columns["raw"])
+    for row in np.flatnonzero(is_inline).tolist():
+        table.add_inline(first + row, _content(columns["raw"][row]))
+    rows = np.flatnonzero(_is_present(columns["path"]) & ~is_inline)
+    offsets, sizes = columns["offset"][rows], columns["size"][rows]
+    lengths = np.where((offsets == 0) & (sizes == 0), WHOLE_FILE, sizes)
+    table.add_ranges(first + rows, columns["path"][rows], offsets, lengths)
+
+
+def _add_parquet(table: ChunkTable, array: Any, path: str, mapper: Any) -> None:
+    count = math.prod(grid_of(array))
+    for record, first in enumerate(range(0, count, mapper.record_size)):
+        try:
+            columns = mapper.open_refs(path, record)
+        except FileNotFoundError:  # none of its chunks was written
+            continue
+        _add_record(table, first, {name: x[: count - first] for name, x in columns.items()})
+
+
+def _is_listable(mapper: Any) -> bool:
+    """Whether a mapper of Parquet files is small enough, and has no changes that are not in them."""
+    if class_of(mapper) != ("fsspec", "LazyReferenceMapper"):
+        return False
+    arrays = [one for key, one in mapper.zmetadata.items() if key.endswith(".zarray")]
+    count = sum(np.prod(np.ceil(np.divide(one["shape"], one["chunks"]))) for one in arrays)
+    has_changes = any(rows for key, rows in mapper._items.items() if isinstance(key, tuple))
+    return bool(count <= PARQUET_CHUNKS_MAX) and not has_changes
+
+
+def _take_systems(table: ChunkTable, systems: dict[str | None, Any]) -> bool:
+    """Whether the engine finds the same files as the file systems of their protocols."""
+    if any("::" in location.partition("/")[0] for location in table.locations):
+        return False
+    for root in {"/".join(x.split("/", 3)[:3]) if "://" in x else "" for x in table.locations}:
+        protocol = root.partition("://")[0] or None
+        system = _unwrapped(systems.get(protocol))
+        if class_of(system) != FILE_SYSTEMS.get(protocol) or system.storage_args:
+            return False
+        options = {key: x for key, x in system.storage_options.items() if key not in LOCAL_OPTIONS}
+        if protocol not in (None, "file") and not table.take_server(root, options):
+            return False
+    return True
+
+
+def table_of(array: Any) -> ChunkTable | None:
+    """Return the table of an array in a store of fsspec, if that consists of references."""
+    system, table = _unwrapped(array.store.fs), ChunkTable()
+    if class_of(system) != ("fsspec", "ReferenceFileSystem"):
+        return None
+    path = f"{array.store.path.strip('/')}/{array.path}".strip("/")
+    if type(system.references) is dict:
+        _add_dict(table, array, path, system)
+    elif _is_listable(system.references):
+        _add_parquet(table, array, path, system.references)
+    else:
+        return None
+    return table if _take_systems(table, system.fss) else None
