@@ -119,6 +119,7 @@ extern const struct bench_suite bench_suite_functions;
 extern const struct bench_suite bench_suite_translation;
 extern const struct bench_suite bench_suite_workflows;
 extern const struct bench_suite bench_suite_jobs;
+extern const struct bench_suite bench_suite_formats;
 
 // bench_suites.c: all suites, in the order of the list; ends with NULL.
 extern const struct bench_suite *const bench_suites[];

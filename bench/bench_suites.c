@@ -38,6 +38,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_xarray,
     &bench_suite_workflows,
     &bench_suite_jobs,
+    &bench_suite_formats,
 #endif
     NULL,
 };

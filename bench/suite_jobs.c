@@ -44,3 +44,17 @@ static const struct bench benches[] = {
 
 const struct bench_suite bench_suite_jobs = {
     "jobs", "whole jobs, from files to files; not part of `all`", benches};
+
+#define FORMAT(name, speedup)                                                                      \
+    JOB(name, speedup), ROW(name "-server", name " on threads from a server", "dask-threads", 4),  \
+        ROW(name "-server-client", name " on workers from a server", "dask", 4)
+
+static const struct bench formats[] = {
+    FORMAT("references", 3),
+    FORMAT("manifests", 3),
+    FORMAT("geotiff", 2.5),
+    {0},
+};
+
+const struct bench_suite bench_suite_formats = {
+    "formats", "means over references and GeoTIFF files; not part of `all`", formats};

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the jobs that tessera-bench names (bench/suite_jobs.c).
 
-A row is `NAME on threads` or `NAME on workers`. The inputs of a job are written when its first row
-starts, and replace the files of the previous job, because all together take gigabytes.
+A row is `NAME on threads` or `NAME on workers`, perhaps followed by `from a server`. The inputs of a
+job are written when its first row starts, and replace the files of the previous job, because all
+together take gigabytes.
 """
 
+import contextlib
 import os
 import shutil
 from pathlib import Path
 
 from peer import SIZE, THREADS
+from slow_server import serving
 from two_sides import HERE, PREFIXES, python, serve_suite
 
 
@@ -26,7 +29,7 @@ def inputs(room: Path, name: str) -> tuple[Path, Path]:
 
 def outputs(room: Path, library: str, row: str) -> Path:
     name, place = row.split(" on ")
-    return room / name / f"{library}-{place}"
+    return room / name / f"{library}-{place}".replace(" ", "-")
 
 
 def run_job(room: Path, library: str, row: str) -> str:
@@ -34,9 +37,11 @@ def run_job(room: Path, library: str, row: str) -> str:
     folders, out = inputs(room, name), outputs(room, library, row)
     shutil.rmtree(out, ignore_errors=True)
     os.sync()  # so that the system does not write earlier files to disk during this run
-    workers = THREADS if place == "workers" else 0
+    workers = THREADS if place.startswith("workers") else 0
     try:
-        return python(*PREFIXES[library], HERE / "file_timing.py", name, workers, *folders, out)
+        with serving(room) if place.endswith("server") else contextlib.nullcontext("") as url:
+            os.environ["BENCH_SERVER"] = url
+            return python(*PREFIXES[library], HERE / "file_timing.py", name, workers, *folders, out)
     except RuntimeError:
         shutil.rmtree(out, ignore_errors=True)  # an unfinished result must not be compared
         raise

@@ -6,6 +6,7 @@ Libraries are imported where they are used, so that a job loads only those that 
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -16,6 +17,11 @@ if TYPE_CHECKING:
     import xarray as xr
 
 Size = Callable[[int, int], int]
+
+
+def server() -> str:
+    """Return what stands before the paths of the inputs: the URL of their server, or nothing."""
+    return os.environ.get("BENCH_SERVER", "")
 
 
 def field(rng: np.random.Generator, shape: Sequence[int], mean: float, spread: float) -> np.ndarray:
