@@ -39,7 +39,9 @@ tsi_layout_measure(struct tsi_layout *layout, struct tsi_error *error)
 {
     const int ndim = layout->shape.ndim;
     layout->inner_count = 1;
+    layout->is_rectilinear = false;
     for (int a = 0; a < ndim; a++) {
+        layout->is_rectilinear |= layout->edges[a].run_count > 0;
         layout->object[a] = layout->is_sharded ? layout->object[a] : layout->chunk[a];
         if (layout->chunk[a] < 1 || layout->object[a] < 1 ||
             layout->object[a] % layout->chunk[a] != 0) {
@@ -81,6 +83,18 @@ pass_codecs(struct tsi_recipe *recipe, struct tsi_codecs *codecs)
     }
 }
 
+// A size of 0 announces edges. Releases that do not know them refuse such a recipe.
+static void
+pass_objects(struct tsi_recipe *recipe, int64_t *size, struct tsi_edges *edges)
+{
+    const int64_t step =
+        tsi_recipe_number(recipe, edges->run_count > 0 ? 0 : *size, 0, TSI_RECIPE_SIZE_MAX);
+    *size = step > 0 ? step : tsi_recipe_number(recipe, *size, 1, TSI_RECIPE_SIZE_MAX);
+    if (step == 0) {
+        tsi_edges_pass(recipe, edges);
+    }
+}
+
 void
 tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout)
 {
@@ -90,7 +104,7 @@ tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout)
     layout->witness = tsi_recipe_text(recipe, layout->witness);
     for (int a = 0; a < layout->shape.ndim; a++) {
         layout->chunk[a] = tsi_recipe_number(recipe, layout->chunk[a], 1, TSI_RECIPE_SIZE_MAX);
-        layout->object[a] = tsi_recipe_number(recipe, layout->object[a], 1, TSI_RECIPE_SIZE_MAX);
+        pass_objects(recipe, &layout->object[a], &layout->edges[a]);
         layout->order[a] = tsi_recipe_int(recipe, layout->order[a], 0, TESS_NDIM_MAX);
     }
     tsi_recipe_word(recipe, &layout->fill[0]);
@@ -124,6 +138,48 @@ bool
 tsi_layout_is_hdf5(const struct tsi_layout *layout)
 {
     return layout->location.backend == TSI_BACKEND_FILE || layout->keys == TSI_KEYS_HDF5;
+}
+
+tess_status
+tsi_layout_fit(const struct tsi_layout *layout, const int64_t *size, struct tsi_layout *fitted,
+               struct tsi_error *error)
+{
+    *fitted = *layout;
+    memset(fitted->edges, 0, sizeof fitted->edges);
+    memcpy(layout->is_sharded ? fitted->object : fitted->chunk, size,
+           (size_t)layout->shape.ndim * sizeof *size);
+    return tsi_layout_measure(fitted, error);
+}
+
+void
+tsi_layout_forget_edges(struct tsi_layout *layout)
+{
+    for (int a = 0; a < layout->shape.ndim; a++) {
+        if (layout->edges[a].run_count > 0) {
+            layout->edges[a] = (struct tsi_edges){0};
+            layout->object[a] = TSI_RECIPE_SIZE_MAX; // which no regular grid has
+            layout->chunk[a] = layout->is_sharded ? layout->chunk[a] : layout->object[a];
+        }
+    }
+}
+
+struct tsi_cell
+tsi_layout_object_at(const struct tsi_layout *layout, int axis, int64_t at)
+{
+    return tsi_edges_find(&layout->edges[axis], layout->object[axis], at);
+}
+
+int64_t
+tsi_layout_object_count(const struct tsi_layout *layout, int axis)
+{
+    const int64_t size = layout->shape.size[axis];
+    return size > 0 ? tsi_layout_object_at(layout, axis, size - 1).place + 1 : 0;
+}
+
+struct tsi_part_walk
+tsi_layout_walk(const struct tsi_layout *layout, const struct tsi_part *part)
+{
+    return (struct tsi_part_walk){.whole = part, .cell = layout->object, .edges = layout->edges};
 }
 
 void
@@ -178,8 +234,9 @@ tsi_layout_request(const struct tsi_layout *layout, const struct tsi_part *part)
 bool
 tsi_layout_grain(const struct tsi_layout *layout, int64_t *grain)
 {
-    const bool has_files = tsi_backend_of(&layout->location)->has_files && !layout->is_sharded;
-    const int64_t block_bytes = has_files ? (int64_t)tsi_blocks_usual_bytes(&layout->codecs) : 0;
+    const bool has_bands = tsi_backend_of(&layout->location)->has_files && !layout->is_sharded &&
+                           !layout->is_rectilinear;
+    const int64_t block_bytes = has_bands ? (int64_t)tsi_blocks_usual_bytes(&layout->codecs) : 0;
     bool is_even = true;
     memcpy(grain, layout->chunk, sizeof layout->chunk);
     for (int i = 0; i < layout->shape.ndim && block_bytes > 0; i++) {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Arrays that are stored in encoded chunks of one size: all that a task has to know to read or
-// write any of them, in a few dozen numbers. An *object* is a chunk, or a shard of chunks with
-// their index.
+// Arrays that are stored in encoded chunks: all that a task has to know to read or write any of
+// them, in a few dozen numbers. An *object* is a chunk, or a shard of chunks with their index.
+//
+// In a rectilinear grid, the objects differ in size. The layout then describes the largest, by
+// which memory is planned, and tsi_layout_fit() gives the layout by which one object is coded.
 
 #ifndef TSI_STORAGE_LAYOUT_H
 #define TSI_STORAGE_LAYOUT_H
@@ -29,7 +31,8 @@ struct tsi_layout {
     tess_shape shape;
     int64_t chunk[TESS_NDIM_MAX];
     int64_t object[TESS_NDIM_MAX];
-    int order[TESS_NDIM_MAX]; // of axes in a chunk, the slowest first
+    struct tsi_edges edges[TESS_NDIM_MAX]; // of the objects
+    int order[TESS_NDIM_MAX];              // of axes in a chunk, the slowest first
     uint64_t fill[2];
     enum tsi_layout_keys keys;
     bool has_slashes; // in keys, instead of dots
@@ -46,6 +49,7 @@ struct tsi_layout {
     struct tsi_codecs index_codecs;
 
     // Set by tsi_layout_measure().
+    bool is_rectilinear;
     size_t item_bytes;
     int64_t stride[TESS_NDIM_MAX]; // in a decoded chunk
     int64_t inner_count;           // chunks of an object
@@ -65,6 +69,22 @@ tess_status tsi_layout_measure(struct tsi_layout *layout, struct tsi_error *erro
 void tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout);
 
 bool tsi_layout_is_hdf5(const struct tsi_layout *layout);
+
+// Makes `*fitted` the regular layout whose objects have `size`. Fails as tsi_layout_measure() does.
+tess_status tsi_layout_fit(const struct tsi_layout *layout, const int64_t *size,
+                           struct tsi_layout *fitted, struct tsi_error *error);
+
+// Removes what an append may change of a rectilinear grid, so that the rest can be compared.
+void tsi_layout_forget_edges(struct tsi_layout *layout);
+
+// The object that has index `at` of `axis`.
+struct tsi_cell tsi_layout_object_at(const struct tsi_layout *layout, int axis, int64_t at);
+
+// The number of objects along `axis` that have elements of the array.
+int64_t tsi_layout_object_count(const struct tsi_layout *layout, int axis);
+
+// A new walk through the objects that have some of `part`.
+struct tsi_part_walk tsi_layout_walk(const struct tsi_layout *layout, const struct tsi_part *part);
 
 // The key of the object at `place`.
 void tsi_layout_key(const struct tsi_layout *layout, const int64_t *place,

@@ -23,6 +23,7 @@
 #define AHEAD_BYTES_MAX ((size_t)64 << 20)
 
 struct wanted {
+    const struct tsi_layout *layout; // of its object
     struct tsi_part part;
     struct tsi_layout_extent extent; // in a shard
     const struct tsi_get *get;
@@ -44,6 +45,7 @@ struct reader {
     const struct tsi_objects *objects;
     const struct tsi_backend *backend;
     struct wanted *wanted;
+    struct tsi_layout *fitted; // in a rectilinear grid, one for each that is wanted
     int count;
     int count_max;
     size_t gap_bytes;
@@ -62,6 +64,7 @@ struct cells {
     const char *key;            // of the shard
     const unsigned char *index; // of the shard, decoded; NULL if the cells are objects
     uint64_t version;
+    const struct tsi_layout *shard;
 };
 
 static size_t
@@ -78,9 +81,11 @@ tsi_layout_batch_count(const struct tsi_layout *layout)
         layout->is_sharded && batch_bytes < SHARD_POOL_BYTES ? SHARD_POOL_BYTES : batch_bytes;
     size_t chunk_count = 1;
     for (int a = 0; a < layout->shape.ndim; a++) {
-        chunk_count = tsi_saturate_multiply(
-            chunk_count,
-            (uint64_t)((layout->shape.size[a] + layout->chunk[a] - 1) / layout->chunk[a]));
+        const int64_t along =
+            layout->is_rectilinear && !layout->is_sharded
+                ? tsi_layout_object_count(layout, a)
+                : (layout->shape.size[a] + layout->chunk[a] - 1) / layout->chunk[a];
+        chunk_count = tsi_saturate_multiply(chunk_count, (uint64_t)along);
     }
     size_t count = pool_bytes / layout->codecs.room_bytes;
     count = count < chunk_count ? count : chunk_count;
@@ -92,8 +97,10 @@ tsi_layout_read_memory(const struct tsi_layout *layout)
 {
     const struct tsi_codecs *codecs = &layout->codecs;
     const size_t count = tsi_layout_batch_count(layout);
+    const size_t wanted_bytes =
+        sizeof(struct wanted) + (layout->is_rectilinear ? sizeof *layout : 0);
     struct tsi_layout_memory memory = {
-        .own_bytes = count * (codecs->room_bytes + gap_bytes(layout) + sizeof(struct wanted)) +
+        .own_bytes = count * (codecs->room_bytes + gap_bytes(layout) + wanted_bytes) +
                      codecs->spare_bytes + layout->index_codecs.room_bytes +
                      layout->index_codecs.spare_bytes,
         .library_bytes = tsi_codecs_library_bytes(codecs, false) +
@@ -139,7 +146,7 @@ static tess_status
 decode_blocks(const struct reader *reader, const struct tsi_blocks *blocks,
               const struct wanted *wanted)
 {
-    const struct tsi_layout *layout = reader->layout;
+    const struct tsi_layout *layout = wanted->layout;
     const struct tsi_part *part = &wanted->part;
     const struct tsi_get *get = wanted->get;
     size_t part_bytes = layout->item_bytes;
@@ -161,16 +168,17 @@ decode_blocks(const struct reader *reader, const struct tsi_blocks *blocks,
 static int
 ask_for_objects(const struct reader *reader, struct tsi_get *gets)
 {
-    const struct tsi_codecs *codecs = &reader->layout->codecs;
+    const size_t room_bytes = reader->layout->codecs.room_bytes;
     for (int i = 0; i < reader->count; i++) {
         struct wanted *wanted = &reader->wanted[i];
+        const struct tsi_codecs *codecs = &wanted->layout->codecs;
         const bool is_plain =
-            codecs->count == 0 && tsi_layout_is_chunk(reader->layout, &wanted->part);
-        gets[i] = (struct tsi_get){
-            .key = wanted->key,
-            .bytes = codecs->bytes[codecs->count],
-            .blocks = tsi_layout_request(reader->layout, &wanted->part),
-            .into = is_plain ? wanted->part.data : reader->pool + (size_t)i * codecs->room_bytes};
+            codecs->count == 0 && tsi_layout_is_chunk(wanted->layout, &wanted->part);
+        gets[i] = (struct tsi_get){.key = wanted->key,
+                                   .bytes = codecs->bytes[codecs->count],
+                                   .blocks = tsi_layout_request(wanted->layout, &wanted->part),
+                                   .into = is_plain ? wanted->part.data
+                                                    : reader->pool + (size_t)i * room_bytes};
         wanted->get = &gets[i];
     }
     return reader->count;
@@ -225,7 +233,7 @@ deliver(struct reader *reader, const struct wanted *wanted)
                                   wanted->extent.bytes};
     }
     // A whole chunk that has its own buffer is decoded faster block by block.
-    const struct tsi_codecs *codecs = &reader->layout->codecs;
+    const struct tsi_codecs *codecs = &wanted->layout->codecs;
     struct tsi_blocks_request request = get->blocks;
     if (request.whole_bytes == 0 && !get->is_range && tsi_blocks_usual_bytes(codecs) > 0) {
         request = (struct tsi_blocks_request){{0, codecs->bytes[0]}, codecs->bytes[0]};
@@ -234,7 +242,7 @@ deliver(struct reader *reader, const struct wanted *wanted)
     return in_object(reader, wanted->key,
                      tsi_blocks_find(chunk, request, &blocks)
                          ? decode_blocks(reader, &blocks, wanted)
-                         : tsi_layout_decode(reader->layout, codecs, chunk, reader->spare,
+                         : tsi_layout_decode(wanted->layout, codecs, chunk, reader->spare,
                                              &wanted->part, reader->error));
 }
 
@@ -287,10 +295,11 @@ fetch_wanted(struct reader *reader)
 }
 
 static tess_status
-want(struct reader *reader, const char *key, const struct tsi_part *part,
-     struct tsi_layout_extent extent)
+want(struct reader *reader, const struct tsi_layout *layout, const char *key,
+     const struct tsi_part *part, struct tsi_layout_extent extent)
 {
     struct wanted *wanted = &reader->wanted[reader->count++];
+    wanted->layout = layout;
     wanted->part = *part;
     wanted->extent = extent;
     memcpy(wanted->key, key, strlen(key) + 1);
@@ -314,6 +323,7 @@ make_reader(struct task *task, unsigned char *workspace, struct tsi_error *error
     reader.index = reader.spare + layout->codecs.spare_bytes;
     reader.wanted =
         (void *)(reader.index + layout->index_codecs.room_bytes + layout->index_codecs.spare_bytes);
+    reader.fitted = (void *)(reader.wanted + reader.count_max);
     return reader;
 }
 
@@ -325,13 +335,14 @@ share_cells(struct cells *cells, tsi_parallel_io_step *step, unsigned char *work
     const struct tsi_layout *layout = cells->task->layout;
     const bool are_chunks = cells->index != NULL;
     const struct tsi_layout_memory memory = tsi_layout_read_memory(layout);
-    const struct tsi_parallel_io io = {
-        .count = tsi_part_cell_count(cells->part, are_chunks ? layout->chunk : layout->object),
-        .cost_ns =
-            (uint64_t)tsi_part_cell_count(cells->part, layout->chunk) * layout->codecs.bytes[0],
-        .workspace = workspace,
-        .workspace_bytes = memory.own_bytes,
-        .library_bytes = memory.library_bytes};
+    const struct tsi_part_walk objects = tsi_layout_walk(layout, cells->part);
+    const int64_t chunk_count = tsi_part_cell_count(cells->part, layout->chunk);
+    const struct tsi_parallel_io io = {.count =
+                                           are_chunks ? chunk_count : tsi_part_walk_count(&objects),
+                                       .cost_ns = (uint64_t)chunk_count * layout->codecs.bytes[0],
+                                       .workspace = workspace,
+                                       .workspace_bytes = memory.own_bytes,
+                                       .library_bytes = memory.library_bytes};
     return tsi_backend_of(&layout->location)->is_remote
                ? step(cells, 0, io.count, workspace, error)
                : tsi_parallel_io_run(&io, step, cells, error);
@@ -342,7 +353,7 @@ read_inner_chunks(void *context, int64_t first, int64_t end, unsigned char *work
                   struct tsi_error *error)
 {
     const struct cells *cells = context;
-    const struct tsi_layout *layout = cells->task->layout;
+    const struct tsi_layout *layout = cells->shard;
     struct reader reader = make_reader(cells->task, workspace, error);
     struct tsi_part_walk walk = tsi_part_walk_from(cells->part, layout->chunk, first);
     tess_status status = TESS_OK;
@@ -354,7 +365,7 @@ read_inner_chunks(void *context, int64_t first, int64_t end, unsigned char *work
                       tsi_layout_look_up(layout, cells->index, tsi_layout_inner(layout, walk.place),
                                          TSI_RECIPE_SIZE_MAX, &extent, error));
         if (status == TESS_OK) {
-            status = extent.bytes > 0 ? want(&reader, cells->key, &walk.part, extent)
+            status = extent.bytes > 0 ? want(&reader, layout, cells->key, &walk.part, extent)
                                       : miss(&reader, cells->key, &walk.part);
         }
     }
@@ -362,9 +373,9 @@ read_inner_chunks(void *context, int64_t first, int64_t end, unsigned char *work
 }
 
 static tess_status
-read_shard(struct reader *reader, const char *key, const struct tsi_part *part)
+read_shard(struct reader *reader, const struct tsi_layout *layout, const char *key,
+           const struct tsi_part *part)
 {
-    const struct tsi_layout *layout = reader->layout;
     struct tsi_get get = {.key = key,
                           .is_range = true,
                           .offset = layout->index_is_first ? 0 : -1,
@@ -379,9 +390,30 @@ read_shard(struct reader *reader, const char *key, const struct tsi_part *part)
                        tsi_codecs_decode(&layout->index_codecs, &index,
                                          reader->index + layout->index_codecs.room_bytes, NULL,
                                          reader->error));
-    struct cells cells = {reader->task, part, key, index.data, get.version};
+    struct cells cells = {reader->task, part, key, index.data, get.version, layout};
     return status == TESS_OK ? share_cells(&cells, read_inner_chunks, reader->pool, reader->error)
                              : status;
+}
+
+// Reads the object at which the reader's walk is, or adds it to those that are wanted.
+static tess_status
+read_object(struct reader *reader)
+{
+    const struct tsi_layout *layout = reader->layout;
+    const struct tsi_part_walk *walk = &reader->walk;
+    char key[TSI_LAYOUT_KEY_MAX];
+    tsi_layout_key(layout, walk->place, key);
+    if (layout->is_rectilinear) {
+        struct tsi_layout *fitted = &reader->fitted[reader->count];
+        const tess_status status = tsi_layout_fit(layout, walk->size, fitted, reader->error);
+        if (status != TESS_OK) {
+            return in_object(reader, key, status);
+        }
+        layout = fitted;
+    }
+    return layout->is_sharded
+               ? read_shard(reader, layout, key, &walk->part)
+               : want(reader, layout, key, &walk->part, (struct tsi_layout_extent){0});
 }
 
 static tess_status
@@ -389,17 +421,12 @@ read_objects(void *context, int64_t first, int64_t end, unsigned char *workspace
              struct tsi_error *error)
 {
     const struct cells *cells = context;
-    const struct tsi_layout *layout = cells->task->layout;
     struct reader reader = make_reader(cells->task, workspace, error);
-    struct tsi_part_walk *walk = &reader.walk;
-    *walk = tsi_part_walk_from(cells->part, layout->object, first);
+    reader.walk = tsi_layout_walk(reader.layout, cells->part);
+    tsi_part_walk_skip(&reader.walk, first);
     tess_status status = TESS_OK;
-    for (int64_t i = first; i < end && status == TESS_OK && tsi_part_next(walk); i++) {
-        char key[TSI_LAYOUT_KEY_MAX];
-        tsi_layout_key(layout, walk->place, key);
-        status = layout->is_sharded
-                     ? read_shard(&reader, key, &walk->part)
-                     : want(&reader, key, &walk->part, (struct tsi_layout_extent){0});
+    for (int64_t i = first; i < end && status == TESS_OK && tsi_part_next(&reader.walk); i++) {
+        status = read_object(&reader);
     }
     return status == TESS_OK ? fetch_wanted(&reader) : status;
 }

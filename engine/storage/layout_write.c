@@ -227,7 +227,7 @@ static bool
 covers_object(const struct tsi_layout *layout, const struct tsi_part_walk *walk)
 {
     for (int a = 0; a < layout->shape.ndim; a++) {
-        const int64_t left = layout->shape.size[a] - walk->place[a] * layout->object[a];
+        const int64_t left = layout->shape.size[a] - walk->start[a];
         if (walk->part.size[a] < left && walk->part.size[a] < layout->object[a]) {
             return false;
         }
@@ -314,10 +314,15 @@ tsi_layout_write(const struct tsi_layout *layout, const struct tsi_objects *obje
     writer.index_spare = writer.index + layout->index_codecs.room_bytes;
     writer.shard = writer.index_spare + layout->index_codecs.spare_bytes;
     writer.old_room = writer.shard + (layout->is_sharded ? object_bytes_max(layout) : 0);
-    struct tsi_part_walk walk = {.whole = part, .cell = layout->object};
+    struct tsi_part_walk walk = tsi_layout_walk(layout, part);
+    struct tsi_layout fitted;
     tess_status status = TESS_OK;
     while (status == TESS_OK && tsi_part_next(&walk)) {
-        status = write_object(&writer, objects, &walk, bytes);
+        if (layout->is_rectilinear) {
+            status = tsi_layout_fit(layout, walk.size, &fitted, error);
+            writer.layout = &fitted;
+        }
+        status = status == TESS_OK ? write_object(&writer, objects, &walk, bytes) : status;
     }
     return status;
 }

@@ -156,6 +156,13 @@ tsi_part_fill(const struct tsi_part *part, const void *item)
     tsi_part_load(part, item, repeat);
 }
 
+// NULL for a regular axis.
+static const struct tsi_edges *
+edges_of(const struct tsi_part_walk *walk, int axis)
+{
+    return walk->edges != NULL && walk->edges[axis].run_count > 0 ? &walk->edges[axis] : NULL;
+}
+
 bool
 tsi_part_next(struct tsi_part_walk *walk)
 {
@@ -166,9 +173,13 @@ tsi_part_next(struct tsi_part_walk *walk)
     *part = *walk->whole;
     for (int a = 0; a < part->ndim; a++) {
         tsi_part_cut(part, a, walk->done[a], part->size[a] - walk->done[a]);
-        walk->place[a] = part->start[a] / walk->cell[a];
-        part->start[a] %= walk->cell[a];
-        const int64_t fitting = (walk->cell[a] - 1 - part->start[a]) / part->step[a] + 1;
+        const struct tsi_cell cell =
+            tsi_edges_find(edges_of(walk, a), walk->cell[a], part->start[a]);
+        walk->place[a] = cell.place;
+        walk->start[a] = cell.start;
+        walk->size[a] = cell.size;
+        part->start[a] -= cell.start;
+        const int64_t fitting = (cell.size - 1 - part->start[a]) / part->step[a] + 1;
         part->size[a] = fitting < part->size[a] ? fitting : part->size[a];
     }
     walk->is_over = true;
@@ -179,37 +190,82 @@ tsi_part_next(struct tsi_part_walk *walk)
     return true;
 }
 
-// With a step of at least a cell, each element has a cell of its own. Otherwise none is skipped.
+// The first index of the whole part on `axis` that lies in a later cell than `index`.
 static int64_t
-count_cells_along(const struct tsi_part *part, int axis, int64_t cell)
+leave_cell(const struct tsi_part_walk *walk, int axis, int64_t index)
 {
+    const int64_t step = walk->whole->step[axis];
+    const int64_t at = walk->whole->start[axis] + index * step;
+    const struct tsi_cell cell = tsi_edges_find(edges_of(walk, axis), walk->cell[axis], at);
+    return index + (cell.start + cell.size - 1 - at) / step + 1;
+}
+
+static int64_t
+count_cells_along(const struct tsi_part_walk *walk, int axis)
+{
+    const struct tsi_part *part = walk->whole;
+    if (edges_of(walk, axis) != NULL) {
+        int64_t count = 1;
+        for (int64_t index = 0; (index = leave_cell(walk, axis, index)) < part->size[axis];) {
+            count++;
+        }
+        return count;
+    }
+    // With a step of at least a cell, each element has a cell of its own. Otherwise none is
+    // skipped.
+    const int64_t cell = walk->cell[axis];
     const int64_t last = part->start[axis] + (part->size[axis] - 1) * part->step[axis];
     return part->step[axis] >= cell ? part->size[axis] : last / cell - part->start[axis] / cell + 1;
+}
+
+// The number of indices on `axis` in the first `count` cells that the walk visits there.
+static int64_t
+count_indices_along(const struct tsi_part_walk *walk, int axis, int64_t count)
+{
+    if (edges_of(walk, axis) != NULL) {
+        int64_t index = 0;
+        for (int64_t i = 0; i < count; i++) {
+            index = leave_cell(walk, axis, index);
+        }
+        return index;
+    }
+    const int64_t cell = walk->cell[axis];
+    const int64_t step = walk->whole->step[axis];
+    const int64_t distance = count * cell - walk->whole->start[axis] % cell;
+    return count == 0 || step >= cell ? count : (distance - 1) / step + 1;
+}
+
+int64_t
+tsi_part_walk_count(const struct tsi_part_walk *walk)
+{
+    int64_t count = 1;
+    for (int a = 0; a < walk->whole->ndim; a++) {
+        count *= count_cells_along(walk, a);
+    }
+    return count;
+}
+
+void
+tsi_part_walk_skip(struct tsi_part_walk *walk, int64_t count)
+{
+    for (int a = walk->whole->ndim - 1; a >= 0 && count > 0; a--) {
+        const int64_t along = count_cells_along(walk, a);
+        walk->done[a] = count_indices_along(walk, a, count % along);
+        count /= along;
+    }
+    walk->is_over = count > 0;
 }
 
 int64_t
 tsi_part_cell_count(const struct tsi_part *whole, const int64_t *cell)
 {
-    int64_t count = 1;
-    for (int a = 0; a < whole->ndim; a++) {
-        count *= count_cells_along(whole, a, cell[a]);
-    }
-    return count;
+    return tsi_part_walk_count(&(struct tsi_part_walk){.whole = whole, .cell = cell});
 }
 
 struct tsi_part_walk
 tsi_part_walk_from(const struct tsi_part *whole, const int64_t *cell, int64_t count)
 {
     struct tsi_part_walk walk = {.whole = whole, .cell = cell};
-    for (int a = whole->ndim - 1; a >= 0; a--) {
-        const int64_t along = count_cells_along(whole, a, cell[a]);
-        const int64_t skipped = count % along;
-        const int64_t distance = skipped * cell[a] - whole->start[a] % cell[a];
-        walk.done[a] = skipped == 0 || whole->step[a] >= cell[a]
-                           ? skipped
-                           : (distance - 1) / whole->step[a] + 1;
-        count /= along;
-    }
-    walk.is_over = count > 0;
+    tsi_part_walk_skip(&walk, count);
     return walk;
 }

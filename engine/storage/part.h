@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "engine/storage/edges.h"
 #include "tessera/geometry.h"
 
 // Element i is at start + step·i in the array, and at data + Σ stride·i in memory. No size is 0.
@@ -41,21 +42,30 @@ void tsi_part_save(const struct tsi_part *part, unsigned char *first, const int6
 // Sets all its elements to `item`.
 void tsi_part_fill(const struct tsi_part *part, const void *item);
 
-// A walk, in C order, through the cells of a regular grid in which a part has elements. Begin with
-// the first two fields and zeros.
+// A walk, in C order, through the cells of a grid in which a part has elements. Begin with the
+// first two fields, `edges` if the grid may be rectilinear, and zeros.
 struct tsi_part_walk {
     const struct tsi_part *whole;
-    const int64_t *cell;          // sizes
+    const int64_t *cell;          // sizes; the largest on an axis with edges
     int64_t place[TESS_NDIM_MAX]; // of this cell in the grid
     struct tsi_part part;         // what is in it, with starts counted from its own
     int64_t done[TESS_NDIM_MAX];
     bool is_over;
+    const struct tsi_edges *edges; // of each axis, or NULL
+    int64_t start[TESS_NDIM_MAX];  // of this cell in the array
+    int64_t size[TESS_NDIM_MAX];   // of this cell
 };
 
 // Goes to the next cell, or to the first; false if there is none.
 bool tsi_part_next(struct tsi_part_walk *walk);
 
-// The number of cells that a walk visits.
+// The number of cells that a new walk visits.
+int64_t tsi_part_walk_count(const struct tsi_part_walk *walk);
+
+// Skips the first `count` cells of a new walk.
+void tsi_part_walk_skip(struct tsi_part_walk *walk, int64_t count);
+
+// The number of cells that a walk through a regular grid visits.
 int64_t tsi_part_cell_count(const struct tsi_part *whole, const int64_t *cell);
 
 // A walk that has skipped the first `count` of those cells.

@@ -107,7 +107,9 @@ typedef struct tess_entry {
     tess_dtype dtype;
     const char *time_type; // such as "datetime64[ns]" for times read as int64, or NULL
     tess_shape shape;
-    tess_shape chunks; // stored chunk shape; no axes if the array is not chunked
+    // The stored chunk shape; no axes if the array is not chunked. In a rectilinear grid, this and
+    // `shards` are the largest ones; see tess_entry_edges().
+    tess_shape chunks;
     tess_shape shards;
     const char *dimensions[TESS_NDIM_MAX]; // axis names; NULL for an unnamed axis
     uint32_t unlimited;                    // bit mask of the unlimited axes
@@ -151,6 +153,13 @@ TESS_API void tess_entry_free(tess_entry *entry);
 // running, and otherwise NULL. The entry owns the message. Opening such an array logs it as a
 // warning. Accepts NULL.
 TESS_API const char *tess_entry_unfinished(const tess_entry *entry);
+
+// Returns the number of sizes that a rectilinear Zarr grid lists for `axis`, and writes the first
+// `capacity` of them to `sizes`, which may be NULL. They are the sizes of the shards if there are
+// any, and otherwise of the chunks. They may add up to more than the size of the axis. Returns 0 if
+// the axis is regular, negative or out of range. Accepts NULL.
+TESS_API int64_t tess_entry_edges(const tess_entry *entry, int axis, int64_t *sizes,
+                                  int64_t capacity);
 
 // Returns the name of attribute `index` in the order of the store, or NULL if `index` is past the
 // last attribute.
@@ -225,6 +234,10 @@ typedef struct tess_store_options {
     int format; // Zarr version, 2 or 3; 0: that of the store, or else 3
     // The stored chunk shape. If it has no axes, the largest chunk of the array is used.
     // TESS_AUTO_CHUNK makes the same choice as zarr-python.
+    //
+    // A list of sizes (see tess_chunks_list()) makes the grid rectilinear, which requires format 3.
+    // The sizes must add up to at least the size of the axis, and an append beyond them adds one
+    // more. If there are shards, only they may have lists.
     tess_chunks chunks;
     tess_chunks shards; // multiples of the chunks; no axes: no sharding
     // "zstd" (the default), "blosc", "gzip", "zlib", "lz4", "bz2", "lzma" or "none". It may also be
@@ -359,6 +372,7 @@ TESS_END
     TESS_SITED_ARRAY((tess_open_stack)(TESS_ARGS_6(_, _, _, AXIS, _, _, __VA_ARGS__)))
 #define tess_dataset_open(...) TESS_SITED_STATUS((tess_dataset_open)(__VA_ARGS__))
 #define tess_dataset_describe(...) TESS_SITED_STATUS((tess_dataset_describe)(__VA_ARGS__))
+#define tess_entry_edges(...) tess_entry_edges(TESS_ARGS_AXIS_SECOND(4, __VA_ARGS__))
 #define tess_dataset_read(...) TESS_SITED_STATUS((tess_dataset_read)(__VA_ARGS__))
 #define tess_dataset_array(...) TESS_SITED_ARRAY((tess_dataset_array)(__VA_ARGS__))
 #define tess_store(...) TESS_SITED_STATUS((tess_store)(__VA_ARGS__))

@@ -463,3 +463,30 @@ Test(store, what_is_unsupported_is_told_from_damage)
     cr_assert(!tess_store_is_unsupported(session) && !tess_store_is_unsupported(NULL));
     end();
 }
+
+Test(store, lists_of_sizes_make_a_rectilinear_grid_that_an_append_extends)
+{
+    const int64_t edges[] = {1, 3, 3, 4, 7};
+    const tess_chunks chunks = tess_chunks_list(TESS_CHUNKS(0, 4), 0, edges, 4);
+    int64_t found[5] = {0};
+    tess_dataset *dataset = NULL;
+    tess_entry *entry = NULL;
+    begin(0);
+    tess_array *x = noise(9, 10, TESS_F32);
+    cr_assert_eq(tess_store(noise(12, 10, TESS_F32), at("a"), NULL, STORING(.chunks = chunks)),
+                 TESS_ECHUNKS);
+
+    succeeds(tess_store(x, at("a"), NULL, STORING(.chunks = chunks)));
+    succeeds(tess_store(x, at("a"), NULL, STORING(.mode = TESS_STORE_APPEND)));
+
+    tess_array *twice[] = {x, x};
+    is_same(tess_open(session, at("a"), NULL, NULL), tess_concatenate(twice, 2, 0));
+    succeeds(tess_dataset_open(session, at("a"), NULL, &dataset));
+    succeeds(tess_dataset_describe(session, dataset, NULL, &entry));
+    cr_assert(entry->chunks.size[0] == 7 && tess_entry_edges(entry, 1, NULL, 0) == 0);
+    cr_assert(tess_entry_edges(entry, 0, found, 2) == 5 && found[2] == 0);
+    cr_assert(tess_entry_edges(entry, 0, found, 5) == 5 && memcmp(found, edges, sizeof edges) == 0);
+    tess_entry_free(entry);
+    tess_dataset_close(dataset);
+    end();
+}

@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#include "engine/base/limits.h"
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/graph/chunks.h"
 #include "engine/graph/owner.h"
@@ -160,6 +162,9 @@ next_step(const struct tsi_layout *layout, int axis, int64_t step)
     if (step >= layout->shape.size[axis] || (layout->is_sharded && step == layout->object[axis])) {
         return step;
     }
+    if (layout->is_sharded && layout->edges[axis].run_count > 0) {
+        return tsi_number_smaller(2 * step, layout->object[axis]);
+    }
     int64_t next = layout->is_sharded ? step + layout->chunk[axis] : 2 * step;
     while (layout->is_sharded && layout->object[axis] % next != 0) {
         next += layout->chunk[axis];
@@ -220,9 +225,54 @@ take_bands(const struct tsi_layout *layout, uint32_t open_axes, tess_chunks *chu
     }
 }
 
+// Cuts a rectilinear axis into pieces of at most `step`, and returns their number, or one that is
+// too large for an axis. A piece lies in one object, or if it `joins`, has as many whole ones as
+// fit. `sizes` may be NULL.
+static int64_t
+cut_objects(const struct tsi_layout *layout, int axis, int64_t step, bool joins, int64_t *sizes)
+{
+    const int64_t size = layout->shape.size[axis];
+    int64_t count = 0;
+    for (int64_t at = 0, end = 0; at < size && count <= TSI_AXIS_BOUNDS_MAX; at = end, count++) {
+        end = tsi_number_smaller(at + step, size);
+        if (!joins) {
+            const struct tsi_cell object = tsi_layout_object_at(layout, axis, at);
+            end = tsi_number_smaller(end, object.start + object.size);
+        } else if (end < size) {
+            end = tsi_layout_object_at(layout, axis, end).start;
+        }
+        if (sizes != NULL) {
+            sizes[count] = end - at;
+        }
+    }
+    return count;
+}
+
+// Replaces the step of a rectilinear axis, which was chosen for its largest object, by a list. If
+// that would be too long, the step stays; it then consists of whole chunks of the shards.
+static void
+follow_edges(struct tsi_builder *builder, const struct tsi_layout *layout, int axis, bool is_auto,
+             tess_chunks *chunks)
+{
+    const bool joins = is_auto && !layout->is_sharded;
+    const int64_t count = cut_objects(layout, axis, chunks->step[axis], joins, NULL);
+    if (count > 0 && count < TSI_AXIS_BOUNDS_MAX) {
+        int64_t *sizes = tsi_builder_alloc(builder, count, sizeof *sizes);
+        chunks->list[axis] = sizes;
+        chunks->list_count[axis] = cut_objects(layout, axis, chunks->step[axis], joins, sizes);
+    }
+}
+
+static bool
+has_uneven_chunks(const struct tsi_layout *layout)
+{
+    return layout->is_rectilinear && !layout->is_sharded;
+}
+
 // Gives the axes that are left open whole stored chunks, or bands of them.
 static void
-follow_store(const struct tsi_layout *layout, bool is_auto, tess_chunks *chunks)
+follow_store(struct tsi_builder *builder, const struct tsi_layout *layout, bool is_auto,
+             tess_chunks *chunks)
 {
     uint32_t open_axes = 0;
     for (int a = 0; a < layout->shape.ndim; a++) {
@@ -234,23 +284,30 @@ follow_store(const struct tsi_layout *layout, bool is_auto, tess_chunks *chunks)
     if (is_auto) {
         take_bands(layout, open_axes, chunks);
     }
-    if (is_auto || tsi_backend_of(&layout->location)->is_remote) {
+    if (is_auto || (tsi_backend_of(&layout->location)->is_remote && !has_uneven_chunks(layout))) {
         grow(layout, open_axes, AUTO_TASK_BYTES, chunks);
     } else if (layout->location.backend == TSI_BACKEND_FILE || layout->is_sharded) {
         grow(layout, open_axes, DISK_TASK_BYTES, chunks);
+    }
+    for (int a = 0; a < layout->shape.ndim; a++) {
+        if ((open_axes >> a & 1) != 0 && layout->edges[a].run_count > 0) {
+            follow_edges(builder, layout, a, is_auto, chunks);
+        }
     }
 }
 
 // Chunks that are finer than the store's would each decode the same stored chunk. Gives them the
 // store's size instead, and returns whether there were any.
 static bool
-coarsen(const struct tsi_layout *layout, tess_chunks *chunks)
+coarsen(struct tsi_builder *builder, const struct tsi_layout *layout, tess_chunks *chunks)
 {
     bool were_finer = false;
     int64_t unit[TESS_NDIM_MAX];
     find_units(layout, unit);
     for (int a = 0; a < layout->shape.ndim; a++) {
-        const int64_t stored_count = (layout->shape.size[a] + unit[a] - 1) / unit[a];
+        const int64_t stored_count = has_uneven_chunks(layout)
+                                         ? tsi_layout_object_count(layout, a)
+                                         : (layout->shape.size[a] + unit[a] - 1) / unit[a];
         if (chunks->list[a] != NULL ? chunks->list_count[a] > stored_count
                                     : chunks->step[a] > 0 && chunks->step[a] < unit[a]) {
             were_finer = true;
@@ -258,7 +315,7 @@ coarsen(const struct tsi_layout *layout, tess_chunks *chunks)
     }
     if (were_finer) {
         *chunks = spell_out(TESS_CHUNKS_AUTO, layout->shape.ndim);
-        follow_store(layout, false, chunks);
+        follow_store(builder, layout, false, chunks);
     }
     return were_finer;
 }
@@ -275,9 +332,9 @@ tsi_store_read_chunks(tess_session *session, struct tsi_layout *layout, tess_chu
     tsi_layout_pass(&reading.recipe, layout);
     const bool is_auto = chunks.ndim != 0;
     chunks = spell_out(chunks, layout->shape.ndim);
-    follow_store(layout, is_auto, &chunks);
+    follow_store(session->builder, layout, is_auto, &chunks);
     tess_chunks read = chunks;
-    const bool is_cut_again = coarsen(layout, &read);
+    const bool is_cut_again = coarsen(session->builder, layout, &read);
     tess_array *x = make_call(session, &reading, &read);
     return is_cut_again ? tess_rechunk(x, chunks) : x;
 }

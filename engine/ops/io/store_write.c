@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/log.h"
+#include "engine/base/number.h"
 #include "engine/graph/session.h"
 #include "engine/ops/io/fingerprint.h"
 #include "engine/ops/io/source.h"
@@ -64,13 +65,37 @@ make_independent(tess_array *x, tess_storing *storing, const tess_store_options 
                : tsi_node_fail(x->session, status, "store", "%s", tess_session_error(x->session));
 }
 
+// Cuts the `size` elements from `start` on where the objects of a rectilinear axis end.
+static struct tsi_axis
+cut_at_edges(struct tsi_builder *builder, const struct tsi_layout *layout, int axis, int64_t start,
+             int64_t size)
+{
+    const int64_t end = start + size;
+    const int64_t count = tsi_layout_object_at(layout, axis, end - 1).place -
+                          tsi_layout_object_at(layout, axis, start).place + 1;
+    int64_t *sizes = tsi_builder_alloc(builder, count, sizeof *sizes);
+    if (sizes == NULL) {
+        return tsi_axis_regular(size, TESS_WHOLE_AXIS);
+    }
+    for (int64_t i = 0, at = start; i < count; at += sizes[i++]) {
+        const struct tsi_cell object = tsi_layout_object_at(layout, axis, at);
+        sizes[i] = tsi_number_smaller(object.start + object.size, end) - at;
+    }
+    return tsi_builder_chunks(builder, sizes, count);
+}
+
 static struct tsi_grid
 grid_of_objects(const tess_array *x, const tess_storing *storing)
 {
+    const struct tsi_layout *layout = &storing->entry->layout;
     struct tsi_grid grid = {.ndim = x->grid.ndim};
     for (int a = 0; a < grid.ndim; a++) {
         const int64_t size = x->grid.axis[a].size;
-        const int64_t step = storing->entry->layout.object[a];
+        if (layout->edges[a].run_count > 0 && size > 0) {
+            grid.axis[a] = cut_at_edges(x->session->builder, layout, a, storing->start[a], size);
+            continue;
+        }
+        const int64_t step = layout->object[a];
         const int64_t first = step - storing->start[a] % step;
         grid.axis[a] = first < size ? tsi_axis_shifted(size, first, step)
                                     : tsi_axis_regular(size, TESS_WHOLE_AXIS);
@@ -90,6 +115,9 @@ write_chunks(tess_array *x, tess_storing *storing, bool is_copy)
     layout->meaning = 0;
 
     const struct tsi_grid grid = grid_of_objects(x, storing);
+    if (!tsi_builder_ok(x->session->builder, x)) {
+        return x->session->builder->failed;
+    }
     const struct tsi_call_input input =
         tsi_call_elements(tsi_array_rechunk(tess_cast(x, layout->dtype), &grid));
     struct tsi_recipe recipe = {0};

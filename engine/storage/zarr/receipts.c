@@ -69,9 +69,10 @@ box_of(const struct tsi_layout *layout, const struct tsi_zarr_record *record)
     struct box box = {.layout = layout, .ndim = layout->shape.ndim, .total = 1};
     for (int a = 0; a < box.ndim; a++) {
         const int64_t size = record->shape.size[a];
-        box.first[a] = record->start[a] / layout->object[a];
+        const int64_t last = record->start[a] + size - 1;
+        box.first[a] = tsi_layout_object_at(layout, a, record->start[a]).place;
         box.count[a] =
-            size > 0 ? (record->start[a] + size - 1) / layout->object[a] - box.first[a] + 1 : 1;
+            size > 0 ? tsi_layout_object_at(layout, a, last).place - box.first[a] + 1 : 1;
         box.total *= box.count[a];
     }
     return box;

@@ -45,7 +45,9 @@ find_id(struct tess_storing *storing, const tess_store_options *options, struct 
     struct tsi_zarr_record *record = &storing->resume.record;
     const bool is_new = storing->mode <= TESS_STORE_REPLACE;
     uint64_t id = tsi_hash_add(storing->resume.expression, is_new ? 0 : (uint64_t)storing->mode);
-    tess_status status = tsi_source_digest_encoding(&id, &storing->entry->layout, error);
+    struct tsi_layout layout = storing->entry->layout;
+    tsi_layout_forget_edges(&layout);
+    tess_status status = tsi_source_digest_encoding(&id, &layout, error);
     if (is_new) {
         status = status == TESS_OK ? add_document(&id, storing->node.document, error) : status;
         status = status == TESS_OK ? add_document(&id, storing->node.attributes, error) : status;

@@ -15,6 +15,7 @@
 #include "engine/storage/backend/zip.h"
 #include "engine/storage/netcdf/cf.h"
 #include "engine/storage/npy/npy_file.h"
+#include "engine/storage/zarr/zarr_edges.h"
 #include "engine/storage/zarr/zarr_time.h"
 
 static uint64_t
@@ -293,6 +294,17 @@ prepare_new(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
                                                           : stage_on_disk)(storing, error);
 }
 
+// Whether a cut before index `at` divides an object.
+static bool
+splits_object(const struct tsi_layout *layout, int axis, int64_t at)
+{
+    if (at == 0) {
+        return false;
+    }
+    const struct tsi_cell before = tsi_layout_object_at(layout, axis, at - 1);
+    return before.start + before.size > at;
+}
+
 // Finds where an array of `shape` goes, and lets the layout grow along `axis` unless that is −1.
 static tess_status
 find_start(struct tess_storing *storing, const tess_shape *shape, const int64_t *start, int axis,
@@ -308,8 +320,8 @@ find_start(struct tess_storing *storing, const tess_shape *shape, const int64_t 
                (axis < 0 || a == axis || shape->size[a] == had.size[a]);
         const int64_t end = fits ? first + shape->size[a] : 0;
         layout->shape.size[a] = a == axis ? end : had.size[a];
-        layout->may_merge |=
-            first % layout->object[a] != 0 || (end % layout->object[a] != 0 && axis < 0);
+        layout->may_merge |= fits && (splits_object(layout, a, first) ||
+                                      (axis < 0 && splits_object(layout, a, end)));
     }
     if (!fits) {
         char texts[3][TSI_SHAPE_TEXT_MAX];
@@ -318,7 +330,11 @@ find_start(struct tess_storing *storing, const tess_shape *shape, const int64_t 
                              tsi_text_shape(texts[1], had.ndim, had.size),
                              axis < 0 ? tsi_text_shape(texts[2], had.ndim, start) : "its end");
     }
-    return TESS_OK;
+    const tess_status status = tsi_zarr_edges_cover(storing->entry, &layout->shape, error);
+    if (status == TESS_ELIMIT) {
+        tsi_error_prefix(error, "an append adds a single chunk or shard to a rectilinear axis");
+    }
+    return status;
 }
 
 // Makes `node` the array that is written into. If its documents change, they are held and read

@@ -22,6 +22,7 @@
 #include "engine/storage/backend/zip.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/zarr/storing.h"
+#include "engine/storage/zarr/zarr_edges.h"
 
 #define CLEANUP_ATTEMPTS 3
 
@@ -241,11 +242,14 @@ commit_change(struct tess_storing *storing, struct tsi_error *error)
                                  "both wrote may be those of either",
                                  storing->name);
         }
+        if (status == TESS_OK && json_integer_value(size) != layout->shape.size[a]) {
+            status = tsi_zarr_edges_update(node->document, layout, a, error);
+        }
         json_integer_set(size, layout->shape.size[a]);
     }
-    status = storing->attributes != NULL
+    status = status == TESS_OK && storing->attributes != NULL
                  ? tsi_zarr_add_attributes(node, storing->attributes, NULL, error)
-                 : TESS_OK;
+                 : status;
     return status == TESS_OK ? put_held(storing, error) : status;
 }
 

@@ -44,7 +44,8 @@ tess_status tsi_zarr_place(const struct tsi_objects *objects, const char *name,
 // Of zarr_array.c, as the next one.
 void tsi_zarr_parse(const struct tsi_zarr_node *node, struct tsi_entry *entry);
 
-// Reads the chunks and the keys into a layout that has its shape. A failure is the entry's refusal.
+// Reads the chunks and the keys into a layout that has its shape. The grid must be regular. A
+// failure is the entry's refusal.
 tess_status tsi_zarr_grid(const struct tsi_zarr_node *node, struct tsi_entry *entry);
 
 // Sets the text in the details of the array `name`, whose elements have no dtype. Of zarr_text.c.
@@ -84,7 +85,7 @@ tess_status tsi_zarr_add_attributes(struct tsi_zarr_node *node, const char *text
                                     struct tsi_error *error);
 
 // Fails with TESS_EINVAL if the directory `path` has anything but the documents and chunks of the
-// array `node`. Of zarr_chunks.c, as the next four.
+// array `node`. Of zarr_chunks.c, as the next two.
 tess_status tsi_zarr_check_files(const char *path, const struct tsi_zarr_node *node,
                                  struct tsi_error *error);
 
@@ -99,6 +100,7 @@ tess_status tsi_zarr_remove(const struct tsi_objects *objects, const char *name,
                             const struct tsi_layout *kept, struct tsi_error *error);
 
 // Fails with TESS_EFORMAT unless `node` is encoded as `layout` says, and is as large as `least`.
+// Of zarr_check.c, as the next one.
 tess_status tsi_zarr_compare(const struct tsi_zarr_node *node, const struct tsi_layout *layout,
                              const tess_shape *least, struct tsi_error *error);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/storage/zarr/zarr.h"
+#include "engine/storage/zarr/zarr_edges.h"
 #include "engine/storage/zarr/zarr_meaning.h"
 
 #define FIELDS_3                                                                                   \
@@ -173,7 +174,7 @@ read_grid_2(struct tsi_entry *entry, const json_t *document)
 }
 
 static tess_status
-read_grid_3(struct tsi_entry *entry, const json_t *document)
+read_grid_3(struct tsi_entry *entry, const json_t *document, bool accepts_edges)
 {
     struct tsi_layout *layout = &entry->layout;
     json_t *grid = NULL;
@@ -187,7 +188,8 @@ read_grid_3(struct tsi_entry *entry, const json_t *document)
     if (transformer != NULL) {
         return refuse(entry, "storage transformer", tsi_zarr_named(transformer, &grid));
     }
-    if (strcmp(grid_name, "regular") != 0) {
+    const bool has_edges = accepts_edges && strcmp(grid_name, "rectilinear") == 0;
+    if (!has_edges && strcmp(grid_name, "regular") != 0) {
         return refuse(entry, "chunk_grid", grid_name);
     }
     layout->keys = strcmp(keys_name, "default") == 0 ? TSI_KEYS_C : TSI_KEYS_PLAIN;
@@ -195,18 +197,28 @@ read_grid_3(struct tsi_entry *entry, const json_t *document)
         return refuse(entry, "chunk_key_encoding", keys_name);
     }
     tsi_flat_order(layout->shape.ndim, false, layout->order);
-    tess_status status = check_fields(entry, grid, "chunk_shape");
+    tess_status status = check_fields(entry, grid, has_edges ? "kind chunk_shapes" : "chunk_shape");
     status = status == TESS_OK ? check_fields(entry, keys, "separator") : status;
     status = status == TESS_OK ? read_separator(entry, keys, "separator") : status;
-    return status == TESS_OK ? tsi_zarr_sizes(grid, "chunk_shape", layout->shape.ndim,
-                                              layout->chunk, &entry->refusal)
-                             : status;
+    if (status != TESS_OK) {
+        return status;
+    }
+    return has_edges ? tsi_zarr_edges_read(grid, entry)
+                     : tsi_zarr_sizes(grid, "chunk_shape", layout->shape.ndim, layout->chunk,
+                                      &entry->refusal);
+}
+
+static tess_status
+read_grid(struct tsi_entry *entry, const struct tsi_zarr_node *node, bool accepts_edges)
+{
+    return node->format == 3 ? read_grid_3(entry, node->document, accepts_edges)
+                             : read_grid_2(entry, node->document);
 }
 
 tess_status
 tsi_zarr_grid(const struct tsi_zarr_node *node, struct tsi_entry *entry)
 {
-    return (node->format == 3 ? read_grid_3 : read_grid_2)(entry, node->document);
+    return read_grid(entry, node, false);
 }
 
 static void
@@ -222,7 +234,7 @@ read_array(struct tsi_entry *entry, const struct tsi_zarr_node *node)
     layout->witness = tsi_zarr_document_key(node);
     layout->packing = tsi_zarr_meaning_of_packing(entry);
     layout->meaning = tsi_zarr_meaning_of(entry);
-    if (read_fill(entry, node) != TESS_OK || tsi_zarr_grid(node, entry) != TESS_OK) {
+    if (read_fill(entry, node) != TESS_OK || read_grid(entry, node, true) != TESS_OK) {
         return;
     }
     for (int a = 0; a < layout->shape.ndim; a++) {
@@ -230,7 +242,8 @@ read_array(struct tsi_entry *entry, const struct tsi_zarr_node *node)
         layout->chunk[a] += layout->chunk[a] == 0 && layout->shape.size[a] == 0;
     }
     if (tsi_zarr_codecs(node, is_big_endian, layout, &entry->refusal) == TESS_OK &&
-        tsi_layout_measure(layout, &entry->refusal) == TESS_OK) {
+        tsi_layout_measure(layout, &entry->refusal) == TESS_OK &&
+        tsi_zarr_edges_check(layout, &entry->refusal) == TESS_OK) {
         entry->told.chunks.ndim = layout->shape.ndim;
         entry->told.shards.ndim = layout->is_sharded ? layout->shape.ndim : 0;
         memcpy(entry->told.chunks.size, layout->chunk, sizeof layout->chunk);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What belongs to an array of Zarr: which files may be deleted with it, which keys it has on a
-// server, and whether its document still describes the chunks as it did when it was opened.
+// What belongs to an array of Zarr: which files may be deleted with it, and which keys it has on a
+// server.
 
 #include <stdlib.h>
 #include <string.h>
@@ -142,7 +142,7 @@ is_key_of(const struct tsi_layout *other, const struct tsi_layout *layout, const
     bool is = other != NULL && other->keys == layout->keys &&
               other->has_slashes == layout->has_slashes && other->shape.ndim == layout->shape.ndim;
     for (int a = 0; a < layout->shape.ndim && is; a++) {
-        is = other->shape.size[a] > 0 && place[a] <= (other->shape.size[a] - 1) / other->object[a];
+        is = place[a] < tsi_layout_object_count(other, a);
     }
     return is;
 }
@@ -151,7 +151,7 @@ static bool
 next_place(const struct tsi_layout *layout, int64_t *place)
 {
     for (int a = layout->shape.ndim - 1; a >= 0; a--) {
-        if (++place[a] * layout->object[a] < layout->shape.size[a]) {
+        if (++place[a] < tsi_layout_object_count(layout, a)) {
             return true;
         }
         place[a] = 0;
@@ -271,101 +271,5 @@ tsi_zarr_remove(const struct tsi_objects *objects, const char *name, const struc
     }
     tsi_zarr_node_fini(&node);
     tess_entry_free((tess_entry *)entry);
-    return status;
-}
-
-// Compares the recipes, after making equal what does not decide the meaning of a chunk's bytes.
-static bool
-has_same_encoding(const struct tsi_layout *then, struct tsi_layout *now)
-{
-    struct tsi_layout copy = *then;
-    struct tsi_recipe recipes[2] = {{0}, {0}};
-    if (now->shape.ndim != then->shape.ndim) {
-        return false;
-    }
-    copy.shape = now->shape;
-    now->location = then->location;
-    now->name = then->name;
-    now->missing_is_error = then->missing_is_error;
-    now->keeps_fill = then->keeps_fill;
-    now->may_merge = then->may_merge;
-    now->write_id = then->write_id;
-    now->packing = then->packing != 0 ? now->packing : 0;
-    now->meaning = then->meaning != 0 ? now->meaning : 0;
-    tsi_layout_pass(&recipes[0], &copy);
-    tsi_layout_pass(&recipes[1], now);
-    const size_t count = recipes[0].integers.count;
-    const bool is_same =
-        !recipes[0].has_failed && !recipes[1].has_failed && count == recipes[1].integers.count &&
-        memcmp(recipes[0].integers.items, recipes[1].integers.items, count * sizeof(int64_t)) == 0;
-    tsi_recipe_fini(&recipes[0]);
-    tsi_recipe_fini(&recipes[1]);
-    return is_same;
-}
-
-tess_status
-tsi_zarr_compare(const struct tsi_zarr_node *node, const struct tsi_layout *layout,
-                 const tess_shape *least, struct tsi_error *error)
-{
-    struct tsi_entry *entry = tsi_entry_new();
-    if (entry == NULL) {
-        return tsi_entry_no_memory(error);
-    }
-    if (node->is_array) {
-        tsi_zarr_parse(node, entry);
-    }
-    bool is_same = node->is_array && entry->refusal.status == TESS_OK &&
-                   has_same_encoding(layout, &entry->layout);
-    for (int a = 0; a < least->ndim && is_same; a++) {
-        is_same = entry->layout.shape.size[a] >= least->size[a];
-    }
-    tess_entry_free((tess_entry *)entry);
-    return is_same
-               ? TESS_OK
-               : tsi_error_set(error, TESS_EFORMAT, "the array has changed since it was opened%s",
-                               tsi_backend_of(&layout->location)->is_remote
-                                   ? ", or its consolidated metadata is out of date"
-                                   : "");
-}
-
-static bool
-is_unchanged(const struct tsi_objects *objects, const struct tsi_get *gets, int count)
-{
-    const struct tsi_backend *backend = tsi_backend_of(objects->location);
-    bool is = backend->is_unchanged != NULL;
-    for (int i = 0; i < count && is; i++) {
-        is = backend->is_unchanged(objects, gets[i].key);
-    }
-    return is;
-}
-
-// A reader may decode by the attributes that the array had when it was opened, so it compares
-// them too. Format 2 keeps them in a second document.
-tess_status
-tsi_zarr_check_document(const struct tsi_objects *objects, const struct tsi_layout *layout,
-                        bool is_read, struct tsi_error *error)
-{
-    struct tsi_get gets[] = {{.key = layout->witness, .bytes = TSI_JSON_BYTES_MAX},
-                             {.key = ".zattrs", .bytes = TSI_JSON_BYTES_MAX}};
-    struct tsi_zarr_node node = {.format = layout->witness[0] == '.' ? 2 : 3, .is_array = true};
-    const int count = node.format == 2 && (layout->packing | layout->meaning) != 0 ? 2 : 1;
-    if (layout->witness[0] == '\0' || is_unchanged(objects, gets, count)) {
-        return TESS_OK;
-    }
-    json_t **const documents[] = {&node.document, &node.attributes};
-    tess_status status = tsi_objects_get(objects, gets, count, error);
-    for (int i = 0; i < count && status == TESS_OK && !gets[i].is_missing; i++) {
-        status = tsi_json_parse((struct tsi_span){gets[i].into, gets[i].bytes}, gets[i].key,
-                                documents[i], error);
-    }
-    if (status == TESS_OK && !gets[0].is_missing) {
-        status =
-            tsi_zarr_compare(&node, layout, is_read ? &layout->shape : &(tess_shape){0}, error);
-    } else if (status == TESS_OK && is_read) {
-        status = tsi_error_set(error, TESS_EIO, "the array is gone: there is no %s", gets[0].key);
-    }
-    tsi_free(gets[0].into);
-    tsi_free(gets[1].into);
-    tsi_zarr_node_fini(&node);
     return status;
 }

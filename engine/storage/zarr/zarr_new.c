@@ -3,11 +3,15 @@
 // The documents of a new node, with the defaults of zarr-python and xarray. They are parsed like
 // any others afterwards, so that nothing is written that could not be read.
 
+#include <inttypes.h>
 #include <math.h>
 #include <string.h>
 
 #include "engine/base/dtype.h"
+#include "engine/base/number.h"
+#include "engine/base/saturate.h"
 #include "engine/storage/netcdf/cf.h"
+#include "engine/storage/zarr/zarr_edges.h"
 #include "engine/storage/zarr/zarr_time.h"
 
 #define KIB 1024.0
@@ -89,6 +93,34 @@ halve_axes(const struct tsi_zarr_draft *draft, uint32_t axes, tess_shape *chunks
     }
 }
 
+static bool
+has_lists(const tess_chunks *wish, int ndim)
+{
+    bool has = false;
+    for (int a = 0; a < ndim; a++) {
+        has |= wish->list[a] != NULL;
+    }
+    return has;
+}
+
+// Returns the largest size in the list of `axis`, or 0 unless all are positive multiples of `unit`
+// and together cover `size`.
+static int64_t
+measure_list(const tess_chunks *wish, int axis, int64_t unit, int64_t size)
+{
+    uint64_t total = 0;
+    int64_t largest = 0;
+    for (int64_t i = 0; i < wish->list_count[axis]; i++) {
+        const int64_t edge = wish->list[axis][i];
+        if (edge < 1 || edge % unit != 0) {
+            return 0;
+        }
+        total = tsi_saturate_add(total, (uint64_t)edge);
+        largest = tsi_number_larger(largest, edge);
+    }
+    return total >= (uint64_t)size && total <= TSI_RECIPE_SIZE_MAX ? largest : 0;
+}
+
 // The sizes that `wish` asks for. Those of shards are multiples of `unit`; that is NULL for chunks.
 static tess_status
 choose_sizes(const struct tsi_zarr_draft *draft, const tess_chunks *wish, const tess_shape *unit,
@@ -100,11 +132,22 @@ choose_sizes(const struct tsi_zarr_draft *draft, const tess_chunks *wish, const 
     for (int a = 0; a < sizes->ndim && fits; a++) {
         const int64_t step = wish->ndim == 0 ? TESS_AUTO_CHUNK : wish->step[wish->ndim > 0 ? a : 0];
         const int64_t multiple = unit != NULL && unit->size[a] > 1 ? unit->size[a] : 1;
+        if (wish->list[a] != NULL) {
+            sizes->size[a] = measure_list(wish, a, multiple, draft->shape.size[a]);
+            if (sizes->size[a] == 0) {
+                return tsi_error_set(
+                    error, TESS_ECHUNKS,
+                    "the stored sizes on axis %d must be positive%s and cover its %" PRId64
+                    " elements",
+                    a, unit != NULL ? " multiples of the chunks'" : "", draft->shape.size[a]);
+            }
+            continue;
+        }
         const bool follows = step == TESS_AUTO_CHUNK && (wish->ndim == 0 || unit != NULL);
         const int64_t size = step > 0  ? step
                              : follows ? draft->chunks.size[a]
                                        : draft->shape.size[a];
-        fits = step >= TESS_WHOLE_AXIS && size <= TSI_RECIPE_SIZE_MAX && wish->list[a] == NULL &&
+        fits = step >= TESS_WHOLE_AXIS && size <= TSI_RECIPE_SIZE_MAX &&
                (step <= 0 || step % multiple == 0);
         sizes->size[a] = fits && size > 0 ? (size + multiple - 1) / multiple * multiple : multiple;
         open_axes |= step == TESS_AUTO_CHUNK && !follows ? UINT32_C(1) << a : 0;
@@ -249,10 +292,18 @@ array_of_format_2(const struct tsi_zarr_draft *draft, const tess_shape *chunks, 
                      "dimension_separator", separator);
 }
 
+static json_t *
+make_grid(const tess_chunks *wish, const tess_shape *sizes)
+{
+    return has_lists(wish, sizes->ndim) ? tsi_zarr_edges_new(wish, sizes)
+                                        : json_pack("{ss s{so}}", "name", "regular",
+                                                    "configuration", "chunk_shape", list_of(sizes));
+}
+
 // `shards` may be NULL.
 static json_t *
-array_of_format_3(const struct tsi_zarr_draft *draft, const tess_shape *chunks,
-                  const tess_shape *shards, json_t *codecs, json_t *fill)
+array_of_format_3(const struct tsi_zarr_draft *draft, const tess_store_options *options,
+                  const tess_shape *chunks, const tess_shape *shards, json_t *codecs, json_t *fill)
 {
     json_t *outer =
         shards == NULL
@@ -260,8 +311,8 @@ array_of_format_3(const struct tsi_zarr_draft *draft, const tess_shape *chunks,
             : json_pack("[{ss s{so sO s[o{ss}] ss}}]", "name", "sharding_indexed", "configuration",
                         "chunk_shape", list_of(chunks), "codecs", codecs, "index_codecs",
                         bytes_codec(), "name", "crc32c", "index_location", "end");
-    json_t *grid = json_pack("{ss s{so}}", "name", "regular", "configuration", "chunk_shape",
-                             list_of(shards != NULL ? shards : chunks));
+    json_t *grid =
+        shards != NULL ? make_grid(&options->shards, shards) : make_grid(&options->chunks, chunks);
     json_t *keys = json_pack("{ss s{ss}}", "name", "default", "configuration", "separator", "/");
     return json_pack("{si ss so ss so so so so}", "zarr_format", 3, "node_type", "array", "shape",
                      list_of(&draft->shape), "data_type", tess_dtype_name(draft->dtype),
@@ -280,6 +331,11 @@ make_array(struct tsi_zarr_node *node, const struct tsi_zarr_draft *draft,
     if (is_sharded && node->format == 2) {
         return tsi_error_set(error, TESS_EINVAL, "format 2 has no shards; choose Zarr format 3");
     }
+    if (has_lists(&options->chunks, draft->shape.ndim) && (is_sharded || node->format == 2)) {
+        return tsi_error_set(error, TESS_ECHUNKS, "stored chunks have one size for each axis in %s",
+                             is_sharded ? "shards; list the sizes of the shards instead"
+                                        : "format 2; a rectilinear grid needs Zarr format 3");
+    }
     tess_status status = choose_sizes(draft, &options->chunks, NULL, &chunks, error);
     status =
         status == TESS_OK ? choose_sizes(draft, &options->shards, &chunks, &shards, error) : status;
@@ -290,7 +346,8 @@ make_array(struct tsi_zarr_node *node, const struct tsi_zarr_draft *draft,
         node->document =
             node->format == 2
                 ? array_of_format_2(draft, &chunks, codecs, fill, options->nested_keys ? "/" : ".")
-                : array_of_format_3(draft, &chunks, is_sharded ? &shards : NULL, codecs, fill);
+                : array_of_format_3(draft, options, &chunks, is_sharded ? &shards : NULL, codecs,
+                                    fill);
     }
     json_decref(codecs);
     return status;
