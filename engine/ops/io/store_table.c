@@ -76,10 +76,15 @@ distribute(const struct tsi_chunk_table *table, struct division *division, struc
     const struct tsi_layout *layout = &division->layout;
     const int axis = division->axis;
     const int64_t along = tsi_chunk_table_count_along(layout, axis);
-    int64_t start[SECTIONS_MAX + 1] = {0};
+    int64_t first[SECTIONS_MAX] = {0}; // the objects of each section along the axis
+    int64_t last[SECTIONS_MAX] = {0};
     int64_t stride = 1;
-    for (int i = 0; i <= division->count; i++) {
-        start[i] = tsi_axis_start(&division->grid.axis[axis], division->first_task[i]);
+    for (int i = 0; i < division->count; i++) {
+        const struct tsi_axis *tasks = &division->grid.axis[axis];
+        const int64_t start = tsi_axis_start(tasks, division->first_task[i]);
+        const int64_t end = tsi_axis_start(tasks, division->first_task[i + 1]);
+        first[i] = tsi_layout_object_at(layout, axis, start).place;
+        last[i] = tsi_layout_object_at(layout, axis, end - 1).place;
     }
     for (int a = axis + 1; a < layout->shape.ndim; a++) {
         stride *= tsi_chunk_table_count_along(layout, a);
@@ -87,10 +92,9 @@ distribute(const struct tsi_chunk_table *table, struct division *division, struc
     tess_status status = TESS_OK;
     for (size_t r = 0; r < table->rows.count && status == TESS_OK; r++) {
         const struct tsi_chunk_table_row row = table->rows.items[r];
-        const int64_t low = row.chunk / stride % along * layout->object[axis];
-        const int64_t high = low + layout->object[axis];
-        for (int i = 0; i < division->count && start[i] < high && status == TESS_OK; i++) {
-            if (low < start[i + 1]) {
+        const int64_t place = row.chunk / stride % along;
+        for (int i = 0; i < division->count && first[i] <= place && status == TESS_OK; i++) {
+            if (place <= last[i]) {
                 status = tsi_chunk_table_add_copy(&division->tables[i], table, row, error);
             }
         }

@@ -151,7 +151,7 @@ tsi_chunk_table_add_copy(struct tsi_chunk_table *table, const struct tsi_chunk_t
 int64_t
 tsi_chunk_table_count_along(const struct tsi_layout *layout, int axis)
 {
-    return (layout->shape.size[axis] + layout->object[axis] - 1) / layout->object[axis];
+    return tsi_layout_object_count(layout, axis);
 }
 
 int64_t
