@@ -75,6 +75,35 @@ choose_cut(struct tsi_shell *shell, const tess_entry *entry, tess_store_options 
     }
 }
 
+// Keeps the edges of a rectilinear grid, except on the axes that the flags cut anew. Format 2 and
+// the chunks inside of new shards cannot have any, and get the largest size.
+static tess_status
+keep_edges(struct tsi_shell *shell, const tess_entry *entry, struct tsi_arena *arena,
+           tess_store_options *options)
+{
+    const bool is_sharded = options->shards.ndim > 0;
+    tess_chunks *grid = is_sharded ? &options->shards : &options->chunks;
+    tess_chunks given = {0};
+    if (options->format == 2 || is_sharded != (entry->shards.ndim > 0) ||
+        (shell->shards != NULL && tsi_shell_sizes(shell->shards, entry, &given) > 0)) {
+        return TESS_OK;
+    }
+    if (shell->chunks != NULL) {
+        tsi_shell_sizes(shell->chunks, entry, &given);
+    }
+    for (int a = 0; a < entry->shape.ndim; a++) {
+        const int64_t count = given.step[a] == 0 ? tess_entry_edges(entry, a, NULL, 0) : 0;
+        int64_t *sizes = count > 0 ? tsi_arena_alloc(arena, (size_t)count * sizeof *sizes) : NULL;
+        if (count > 0 && sizes == NULL) {
+            return tsi_entry_no_memory(&shell->error);
+        }
+        tess_entry_edges(entry, a, sizes, count);
+        grid->list[a] = sizes;
+        grid->list_count[a] = count;
+    }
+    return TESS_OK;
+}
+
 static tess_status
 copy_array(struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
 {
@@ -91,6 +120,9 @@ copy_array(struct tsi_shell *shell, const char *name, const struct tsi_entry *en
         options.dimensions = copy.has_dimensions ? entry->told.dimensions : NULL;
         options.nested_keys = entry->layout.keys == TSI_KEYS_PLAIN && entry->layout.has_slashes;
         choose_cut(shell, entry->told.refusal == NULL ? &entry->told : &(tess_entry){0}, &options);
+        status = keep_edges(shell, &entry->told, &copy.arena, &options);
+    }
+    if (status == TESS_OK) {
         tess_array *x = tsi_netcdf_elements(
             shell->session, needs_plain ? shell->plain_source : shell->source, name, &entry->told);
         status = (tess_store)(x, shell->target, name, &options);

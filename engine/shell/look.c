@@ -32,6 +32,9 @@ print_array(const tess_entry *entry)
     printf(")");
     print_sizes("chunks", &entry->chunks);
     print_sizes("shards", &entry->shards);
+    if (((const struct tsi_entry *)entry)->layout.is_rectilinear) {
+        printf(" at most (rectilinear)");
+    }
 }
 
 tess_status
