@@ -169,11 +169,28 @@ tuple_of(const int64_t *sizes, const char *const *texts, int64_t count)
     return tuple;
 }
 
+// For each axis, the sizes of tess_entry_edges() as bytes.
+static PyObject *
+edges_of(const tess_entry *entry)
+{
+    PyObject *tuple = PyTuple_New(entry->shape.ndim);
+    for (int a = 0; a < entry->shape.ndim && tuple != NULL; a++) {
+        const int64_t count = tess_entry_edges(entry, a, NULL, 0);
+        PyObject *item = PyBytes_FromStringAndSize(NULL, count * (Py_ssize_t)sizeof(int64_t));
+        if (item == NULL || PyTuple_SetItem(tuple, a, item) != 0) {
+            Py_CLEAR(tuple);
+        } else {
+            tess_entry_edges(entry, a, (int64_t *)(void *)PyBytes_AsString(item), count);
+        }
+    }
+    return tuple;
+}
+
 PyObject *
 tsi_py_store_entry(const tess_entry *entry)
 {
     // clang-format off
-    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN sN ss sN}",
+    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN sN ss sN sN}",
         "format", entry->format,
         "attributes", entry->attributes,
         "is_group", PyBool_FromLong(entry->is_group),
@@ -194,6 +211,7 @@ tsi_py_store_entry(const tess_entry *entry)
         "has_fletcher32", PyBool_FromLong(entry->has_fletcher32),
         "is_unsupported", PyBool_FromLong(entry->is_unsupported),
         "encoding", entry->encoding,
+        "edges", edges_of(entry),
         "unfinished", text_of(tess_entry_unfinished(entry)));
     // clang-format on
 }

@@ -198,7 +198,7 @@ def group_names(peer: Any) -> list[str]:
 
 
 def variable_of(peer: Any, name: str) -> Any:
-    """Return an undecoded variable, or None for a Zarr array without dimension names."""
+    """Return an undecoded variable, or None for a Zarr array that xarray cannot describe."""
     if not isinstance(peer, backends.ZarrStore):
         return peer.open_store_variable(name, peer.ds.variables[name])
     array = getattr(peer, "members", peer.zarr_group)[name]
@@ -206,4 +206,7 @@ def variable_of(peer: Any, name: str) -> Any:
     is_named = (names is not None or getattr(_metadata(array), "zarr_format", 2) == 3) and (
         len(names or ()) == array.ndim and all(names or ())
     )
-    return peer.open_store_variable(name) if is_named else None
+    try:
+        return peer.open_store_variable(name) if is_named else None
+    except NotImplementedError:  # older releases of xarray fail on a rectilinear grid
+        return None

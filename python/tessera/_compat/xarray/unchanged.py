@@ -57,11 +57,25 @@ def check_entry(entry: Entry, path: str) -> None:
         raise changed(path)
 
 
-def _of_zarr(array: Any) -> Description:
+def _runs_within(edges: Any, length: int) -> Any:
+    """Return the runs of a rectilinear axis as far as `length`, which an append does not change."""
+    if isinstance(edges, int):
+        return edges
+    runs = []
+    for size, count in ((one, 1) if isinstance(one, int) else one for one in edges):
+        if length > 0:
+            runs.append((size, min(count, -(-length // size))))
+        length -= size * count
+    return runs
+
+
+def _of_zarr(array: Any, opened_shape: tuple[int, ...]) -> Description:
     fields = array.metadata.to_dict() if hasattr(array, "metadata") else array._meta
     layout = {name: x for name, x in fields.items() if name not in ("shape", "attributes")}
     for name, default in ("dimension_separator", "."), ("filters", None):  # writers may omit them
         layout[name] = layout.get(name) or default
+    if axes := layout.get("chunk_grid", {}).get("configuration", {}).get("chunk_shapes"):
+        layout["chunk_grid"] = [len(axes), *map(_runs_within, axes, opened_shape)]
     return _described(array.shape, layout, dict(array.attrs))
 
 
@@ -69,7 +83,7 @@ class ZarrCheck:
     """Compares an array of zarr-python, which keeps its metadata, with its directory."""
 
     def __init__(self, array: Any, path: str) -> None:
-        self.path, self.then = path, _of_zarr(array)
+        self.path, self.then = path, _of_zarr(array, array.shape)
         self.format = getattr(getattr(array, "metadata", None), "zarr_format", 2)
         # zarr-python 2 can keep the metadata in another store than the chunks.
         self.has_documents = path in store_locations(array.store, array.path)
@@ -81,7 +95,7 @@ class ZarrCheck:
         zarr = import_module("zarr")
         options = {} if zarr.__version__.startswith("2.") else {"zarr_format": self.format}
         try:
-            now = _of_zarr(zarr.open_array(self.path, mode="r", **options))
+            now = _of_zarr(zarr.open_array(self.path, mode="r", **options), self.then[0])
         except (FileNotFoundError, KeyError, ValueError):  # it is no array of that format
             return False
         return _still_holds(self.then, now)

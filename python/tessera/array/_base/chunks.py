@@ -199,6 +199,11 @@ def normalize(chunks: Chunks, shape: tuple[int, ...], itemsize: int) -> AxisChun
     return tuple(map(_for_extension, parts, shape))
 
 
+def listed_sizes(chunks: Chunks, shape: tuple[int, ...]) -> dict[int, tuple[int, ...]]:
+    """Return the sizes on the axes for which `chunks` lists them, by axis."""
+    return {a: part for a, part in enumerate(_by_axes(chunks, shape)) if isinstance(part, tuple)}
+
+
 def _sizes(part: Any, size: int) -> tuple[int, ...]:
     if not isinstance(part, tuple):
         return regular_sizes(size, part, part)

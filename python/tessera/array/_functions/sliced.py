@@ -18,6 +18,7 @@ from tessera._util import hooks
 from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_foreign, is_scipy
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.encoded import can_be_stored
+from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task
 from tessera.array._functions.marshal import MaskedType, apply, type_of
 from tessera.utils import SerializableLock
@@ -107,7 +108,7 @@ def read_lazily(
     source: Any, chunks: Chunks, lock: Any = False, getitem: Any = None, meta: Any = None
 ) -> Any:
     """Return an array whose tasks slice `source`. Automatic chunks are multiples of its own."""
-    own = getattr(source, "shards", None) or getattr(source, "chunks", None)
+    own = units_of(source)
     previous = own if isinstance(own, tuple) else None
     sizes = normalize_chunks(chunks, source.shape, dtype=source.dtype, previous_chunks=previous)
     reader = source, getitem, lock_of(lock)
