@@ -8,6 +8,7 @@ import copy
 import math
 import os
 import threading
+from bisect import bisect_right
 from collections.abc import Sequence
 from functools import cached_property, partial
 from itertools import accumulate, pairwise
@@ -22,6 +23,7 @@ from tessera._runtime.chunk_sizes import closed_form
 from tessera._util.locations import is_zarr_array
 from tessera.array._base.adapt import MaskError
 from tessera.array._base.chunk_types import ChunkType
+from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task, chunk_index
 from tessera.array._functions.marshal import apply, type_of
 from tessera.array._ops.io.region import Region
@@ -33,6 +35,8 @@ if TYPE_CHECKING:
 
 FETCH_BYTES = 2**28  # of chunks that come from a cluster at once
 FETCH_CHUNKS = 256
+
+Unit = int | list[int]  # along one axis: the size of all units, or their boundaries from 0 on
 
 # zarr-python rewrites a whole chunk to change a part of it, so such writes must take turns.
 _partial_chunks = threading.RLock()
@@ -53,13 +57,23 @@ def _plain(masked: Any) -> Any:
     return masked._unmasked()
 
 
-def _aligned_sizes(sizes: tuple[int, ...], unit: int, start: int, step: int) -> tuple[int, ...]:
+def _unit_at(unit: Unit, index: int) -> range:
+    """Return the indices that share a unit with `index`."""
+    if isinstance(unit, int):
+        return range(index - index % unit, index - index % unit + unit)
+    after = bisect_right(unit, index, hi=len(unit) - 1)
+    return range(unit[after - 1], unit[after])
+
+
+def _aligned_sizes(sizes: tuple[int, ...], unit: Unit, start: int, step: int) -> tuple[int, ...]:
     """Move each boundary between chunks back to the first element of its unit in the target."""
 
     def excess(boundary: int) -> int:
-        return (start + boundary * step) % unit // step
+        index = start + boundary * step
+        return (index - _unit_at(unit, index).start) // step
 
-    if (form := closed_form(sizes)) and not excess(form.first) and form.step * step % unit == 0:
+    form = closed_form(sizes)
+    if form and isinstance(unit, int) and not excess(form.first) and form.step * step % unit == 0:
         return sizes
     ends = list(accumulate(sizes))
     moved = {at - excess(at) for at in ends if at < ends[-1]}
@@ -106,22 +120,24 @@ class Destination:
         return tuple(slice(*spans[i]) for spans, i in zip(self.spans, index, strict=True))
 
     @property
-    def _units(self) -> tuple[int, ...]:
-        if not is_zarr_array(unwrapped(self.target)) or not hasattr(self.target, "chunks"):
-            return ()
-        return tuple(getattr(self.target, "shards", None) or self.target.chunks)
+    def _units(self) -> list[Unit]:
+        grid = units_of(self.target) if is_zarr_array(unwrapped(self.target)) else None
+        return [[0, *accumulate(one)] if isinstance(one, tuple) else int(one) for one in grid or ()]
 
     def _whole_units(self) -> tuple[slice, ...] | None:
         """Return the part of the array that covers whole units, or None if there is none."""
         box, lengths = [], iter(self.x.shape)
         for axis, unit in enumerate(self._units):
             size, (start, step) = self.target.shape[axis], self.region.spans.get(axis, (0, 0))
-            if step != 1 and min(unit, size) > 1:
+            is_thick = min(unit, size) > 1 if isinstance(unit, int) else len(unit) <= size
+            if step != 1 and is_thick:
                 return None
             if step:
                 length = next(lengths)
-                stop = length if start + length == size else length - (start + length) % unit
-                box.append(slice(-start % unit, stop) if step == 1 else slice(0, length))
+                end = start + length
+                first = _unit_at(unit, start - 1).stop - start if start else 0
+                stop = length if end == size else _unit_at(unit, end).start - start
+                box.append(slice(first, stop) if step == 1 else slice(0, length))
         return tuple(box) if all(one.start < one.stop for one in box) else None
 
     @property

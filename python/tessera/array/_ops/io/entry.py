@@ -17,6 +17,7 @@ from tessera._runtime import sessions
 from tessera._serialize.secrets import StorageOptions
 from tessera.array._base.chunks import Chunks, normalize
 from tessera.array._base.encoded import encoded
+from tessera.array._base.stored_grids import Grid, clipped
 from tessera.array._ops.io import unfinished
 from tessera.array._ops.io.files import File, is_url, library, split_at_file
 from tessera.array._ops.io.packing import without_packing
@@ -44,6 +45,18 @@ def is_lacking(reason: object) -> bool:
     return getattr(reason, "is_unsupported", False) is True
 
 
+def _rectilinear(told: dict[str, Any]) -> dict[str, Grid]:
+    """Return the field that a rectilinear grid replaces."""
+    if not any(told["edges"]):
+        return {}
+    name = "shards" if told["shards"] else "chunks"
+    grid = tuple(
+        clipped(memoryview(edges).cast("q"), length) if edges else step
+        for edges, step, length in zip(told["edges"], told[name], told["shape"], strict=True)
+    )
+    return {name: grid}
+
+
 def parsed(told: dict[str, Any]) -> dict[str, Any]:
     """Convert the fields of an entry of the library to Python's types."""
     import json
@@ -58,6 +71,7 @@ def parsed(told: dict[str, Any]) -> dict[str, Any]:
         "attr_dtypes": json.loads(told["attribute_dtypes"]),
         "fill": np.frombuffer(fill, told["dtype"])[0] if fill else None,
         "source": None,
+        **_rectilinear(told),
     }
 
 
@@ -213,8 +227,9 @@ class Entry:
         Shape of an array.
     dtype : numpy.dtype or None
         Dtype of an array as it is stored, before any decoding.
-    chunks, shards : tuple of int or None
-        The shapes of the stored chunks and shards.
+    chunks, shards : tuple or None
+        The shapes of the stored chunks and shards. An axis for which a rectilinear Zarr grid lists
+        sizes has a tuple of them, which add up to its length.
     dimensions : tuple
         The name of each axis, or None for an axis without one.
     unlimited : tuple of int
@@ -258,8 +273,8 @@ class Entry:
         self.dtype = None if told["dtype"] is None else np.dtype(told["dtype"])  # as it is stored
         self.fill_value: Any = told["fill"]
         self.shape: tuple[int, ...] = told["shape"]
-        self.chunks: tuple[int, ...] | None = told["chunks"] or None
-        self.shards: tuple[int, ...] | None = told["shards"] or None
+        self.chunks: Grid | None = told["chunks"] or None
+        self.shards: Grid | None = told["shards"] or None
         self.dimensions: tuple[str | None, ...] = told["dimensions"]
         self.unlimited = tuple(a for a in range(len(self.shape)) if told["unlimited"] >> a & 1)
 

@@ -357,7 +357,8 @@ def to_zarr(
         Replace an existing array. The old array stays if the computation fails, and it may be the
         source of the new one.
     append_axis : int, optional
-        Append to an existing array along this axis.
+        Append to an existing array along this axis. If a rectilinear grid lists sizes for it, the
+        elements beyond them become one more chunk or shard, as in zarr-python.
     resume : bool, optional
         Keep the finished chunks if the write is interrupted, and compute only the missing ones when
         the same call is made again. A write that has finished is not repeated. The call raises
@@ -367,7 +368,8 @@ def to_zarr(
         For a new array: `zarr_format` (3, or 2 beside zarr-python 2),
         `chunks` (those of the array by default),
         `shards`, `codecs` ("zstd" by default) or else `filters` and `compressors`, `level`,
-        `fill_value`, `chunk_key_encoding` and `dimension_names`.
+        `fill_value`, `chunk_key_encoding` and `dimension_names`. As in zarr-python, a list of sizes
+        for an axis of `chunks` or `shards`, such as `chunks=arr.chunks`, makes the grid rectilinear.
 
         For any write: `attributes`, which are added to the existing ones; `write_empty_chunks`,
         which also stores chunks that hold only the fill value; and `durable`, which waits until the

@@ -11,7 +11,8 @@ from tessera._graph.sources import Sources
 from tessera._graph.writes import Write
 from tessera._util.locations import plain_directory
 from tessera._util.warnings import warn
-from tessera.array._base.chunks import normalize_chunks
+from tessera.array._base.chunks import listed_sizes, normalize_chunks
+from tessera.array._base.stored_grids import Grid, grid_of, units_of
 from tessera.array._ops.io import zarr2
 from tessera.array._ops.io.files import File, Stream, is_url, library, options_for_fsspec, text_of
 from tessera.array._ops.io.store import store
@@ -108,8 +109,8 @@ def described(
     return told | {
         "source": node,
         "dimensions": tuple(names),
-        "chunks": node.chunks,
-        "shards": getattr(node, "shards", None),
+        "chunks": grid_of(node, "chunks"),
+        "shards": grid_of(node, "shards"),
         "fill": node.fill_value,
     }
 
@@ -143,6 +144,21 @@ def _codecs(settings: dict[str, Any]) -> dict[str, Any]:
     }
 
 
+def _grid(x: Any, wish: Any) -> Grid:
+    """Return the setting `chunks` or `shards` as zarr-python takes it."""
+    lists = listed_sizes(wish, x.shape)
+    shape = [length or sum(lists.get(axis, ())) for axis, length in enumerate(x.shape)]
+    sizes = normalize_chunks(wish, shape, dtype=x.dtype)
+    if zarr2.is_installed() or not _zarr().config.get("array.rectilinear_chunks", False):
+        if any(min(one[:-1], default=one[0]) < max(one) for one in lists.values()):
+            warn(
+                "to_zarr: the grid will be regular, because zarr-python writes this array and its "
+                "setting 'array.rectilinear_chunks' is off or missing"
+            )
+        lists = {}
+    return tuple(lists.get(axis, max(1, *along)) for axis, along in enumerate(sizes))
+
+
 def _arguments(x: Any, settings: dict[str, Any]) -> dict[str, Any]:
     """Return the arguments of `zarr.create_array` for the settings of `to_zarr`."""
     given = {"chunks": x.chunksize, "dtype": x.dtype} | settings
@@ -158,8 +174,7 @@ def _arguments(x: Any, settings: dict[str, Any]) -> dict[str, Any]:
         given |= _codecs(given)
     for name in ("chunks", "shards"):
         if given.get(name) not in (None, "auto"):
-            sizes = normalize_chunks(given[name], x.shape, dtype=x.dtype)
-            given[name] = tuple(max(1, *axis) for axis in sizes)
+            given[name] = _grid(x, given[name])
     return given | {"shape": x.shape}
 
 
@@ -263,8 +278,10 @@ class Target:
 
 def aligned(x: Any, array: Any) -> Any:
     """Return `x` in chunks that each cover whole stored objects of the new `array`."""
-    units = getattr(array, "shards", None) or array.chunks
-    sizes = [max(1, size // unit) * unit for size, unit in zip(x.chunksize, units, strict=True)]
+    sizes = [
+        unit if isinstance(unit, tuple) else max(1, size // unit) * unit
+        for size, unit in zip(x.chunksize, units_of(array), strict=True)
+    ]
     return x.rechunk(tuple(sizes))
 
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
-from tessera.array._base.chunks import AxisChunks, Chunks, normalize
+from tessera.array._base.chunks import AxisChunks, Chunks, listed_sizes, normalize
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -88,6 +88,19 @@ def with_codecs(**settings: Any) -> dict[str, Any]:
     return settings | {"codecs": filters + ([usual] if compressors == ["auto"] else compressors)}
 
 
+def _grid(x: Array, wish: Chunks, options: Options) -> AxisChunks:
+    """As in zarr-python, only an empty axis may list sizes that it has yet to grow into."""
+    if wish is None:
+        return ()
+    for axis, sizes in listed_sizes(wish, x.shape).items():
+        if options.mode in (CREATE, REPLACE) and x.shape[axis] not in (0, sum(sizes)):
+            raise ValueError(
+                f"to_zarr: the stored sizes on axis {axis} add up to {sum(sizes)}, not to its "
+                f"length {x.shape[axis]}"
+            )
+    return normalize(wish, x.shape, x.itemsize)
+
+
 def with_settings(
     x: Array,
     options: Options,
@@ -123,8 +136,8 @@ def with_settings(
         durable=durable,
         keep_fill=write_empty_chunks,
         format=zarr_format or 0,
-        chunks=() if chunks is None else normalize(chunks, x.shape, x.itemsize),
-        shards=() if shards is None else normalize(shards, x.shape, x.itemsize),
+        chunks=_grid(x, chunks, options),
+        shards=_grid(x, shards, options),
         codecs=codecs if isinstance(codecs, str) else as_json(codecs) or "none",
         level=level,
         fill_value=b"" if fill_value is None else np.full((), fill_value, x.dtype).tobytes(),
