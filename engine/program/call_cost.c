@@ -137,8 +137,9 @@ tsi_chunk_op_waits(const struct tsi_program *program, const struct tsi_chunk_op 
         return 0;
     }
     // A task that writes moves its input, and one that reads its result.
-    const struct tsi_chunk_op *moved = op->input_count > 0 ? &program->ops[op->inputs[0].op] : op;
-    const uint64_t bytes = tsi_chunk_op_bytes_max(moved);
+    const uint64_t input_bytes =
+        op->input_count > 0 ? tsi_chunk_op_bytes_max(&program->ops[op->inputs[0].op]) : 0;
+    const uint64_t bytes = tsi_number_larger_u64(input_bytes, tsi_chunk_op_bytes_max(op));
     const uint64_t count = bytes > 0 ? TSI_WAITS_BYTES / bytes : TSI_WAITS_MAX;
     return count < 2 ? 2 : count < TSI_WAITS_MAX ? (uint32_t)count : TSI_WAITS_MAX;
 }

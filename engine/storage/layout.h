@@ -45,6 +45,7 @@ struct tsi_layout {
     uint64_t packing;  // a checksum of a Zarr array's scale and offset, or 0 if it has neither
     uint64_t meaning;  // one of all that xarray decodes it by, or 0 if its dimensions have no names
     uint64_t write_id; // of a resumable write, whose tasks leave receipts; otherwise 0
+    int batch_max;     // chunks that a task needs at most, or 0; tsi_layout_pass() leaves it out
     struct tsi_codecs codecs;
     struct tsi_codecs index_codecs;
 

@@ -65,6 +65,7 @@ struct cells {
     const unsigned char *index; // of the shard, decoded; NULL if the cells are objects
     uint64_t version;
     const struct tsi_layout *shard;
+    const char *origin;
 };
 
 static size_t
@@ -87,6 +88,7 @@ tsi_layout_batch_count(const struct tsi_layout *layout)
                 : (layout->shape.size[a] + layout->chunk[a] - 1) / layout->chunk[a];
         chunk_count = tsi_saturate_multiply(chunk_count, (uint64_t)along);
     }
+    chunk_count = layout->batch_max > 0 ? (size_t)layout->batch_max : chunk_count;
     size_t count = pool_bytes / layout->codecs.room_bytes;
     count = count < chunk_count ? count : chunk_count;
     return count < 1 ? 1 : count < TSI_OBJECTS_GETS_MAX ? count : TSI_OBJECTS_GETS_MAX;
@@ -110,9 +112,11 @@ tsi_layout_read_memory(const struct tsi_layout *layout)
 }
 
 static tess_status
-in_object(const struct reader *reader, const char *key, tess_status status)
+in_object(const struct reader *reader, const char *key, const char *origin, tess_status status)
 {
-    if (status != TESS_OK) {
+    if (status != TESS_OK && origin != NULL) {
+        tsi_error_prefix(reader->error, "%s (in %s)", key, origin);
+    } else if (status != TESS_OK) {
         tsi_error_prefix(reader->error, "%s", key);
     }
     return status;
@@ -239,7 +243,7 @@ deliver(struct reader *reader, const struct wanted *wanted)
         request = (struct tsi_blocks_request){{0, codecs->bytes[0]}, codecs->bytes[0]};
     }
     struct tsi_blocks blocks;
-    return in_object(reader, wanted->key,
+    return in_object(reader, wanted->key, get->origin,
                      tsi_blocks_find(chunk, request, &blocks)
                          ? decode_blocks(reader, &blocks, wanted)
                          : tsi_layout_decode(wanted->layout, codecs, chunk, reader->spare,
@@ -361,7 +365,7 @@ read_inner_chunks(void *context, int64_t first, int64_t end, unsigned char *work
     for (int64_t i = first; i < end && status == TESS_OK && tsi_part_next(&walk); i++) {
         struct tsi_layout_extent extent;
         status =
-            in_object(&reader, cells->key,
+            in_object(&reader, cells->key, cells->origin,
                       tsi_layout_look_up(layout, cells->index, tsi_layout_inner(layout, walk.place),
                                          TSI_RECIPE_SIZE_MAX, &extent, error));
         if (status == TESS_OK) {
@@ -386,11 +390,11 @@ read_shard(struct reader *reader, const struct tsi_layout *layout, const char *k
         return status != TESS_OK ? status : miss(reader, key, part);
     }
     struct tsi_span index = {get.into, get.bytes};
-    status = in_object(reader, key,
+    status = in_object(reader, key, get.origin,
                        tsi_codecs_decode(&layout->index_codecs, &index,
                                          reader->index + layout->index_codecs.room_bytes, NULL,
                                          reader->error));
-    struct cells cells = {reader->task, part, key, index.data, get.version, layout};
+    struct cells cells = {reader->task, part, key, index.data, get.version, layout, get.origin};
     return status == TESS_OK ? share_cells(&cells, read_inner_chunks, reader->pool, reader->error)
                              : status;
 }
@@ -407,7 +411,7 @@ read_object(struct reader *reader)
         struct tsi_layout *fitted = &reader->fitted[reader->count];
         const tess_status status = tsi_layout_fit(layout, walk->size, fitted, reader->error);
         if (status != TESS_OK) {
-            return in_object(reader, key, status);
+            return in_object(reader, key, NULL, status);
         }
         layout = fitted;
     }

@@ -25,6 +25,7 @@ NO_AXES = {
     "index",
     "ndim",
     "decimals",
+    "degree",
     "iterations",
     "order",
     "edge_order",

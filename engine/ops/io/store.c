@@ -269,6 +269,14 @@ has_uneven_chunks(const struct tsi_layout *layout)
     return layout->is_rectilinear && !layout->is_sharded;
 }
 
+static bool
+shares_files(const struct tsi_layout *layout)
+{
+    const enum tsi_backend_id backend = layout->location.backend;
+    return backend == TSI_BACKEND_FILE || layout->is_sharded ||
+           (backend == TSI_BACKEND_TABLE && !layout->is_rectilinear);
+}
+
 // Gives the axes that are left open whole stored chunks, or bands of them.
 static void
 follow_store(struct tsi_builder *builder, const struct tsi_layout *layout, bool is_auto,
@@ -286,7 +294,7 @@ follow_store(struct tsi_builder *builder, const struct tsi_layout *layout, bool 
     }
     if (is_auto || (tsi_backend_of(&layout->location)->is_remote && !has_uneven_chunks(layout))) {
         grow(layout, open_axes, AUTO_TASK_BYTES, chunks);
-    } else if (layout->location.backend == TSI_BACKEND_FILE || layout->is_sharded) {
+    } else if (shares_files(layout)) {
         grow(layout, open_axes, DISK_TASK_BYTES, chunks);
     }
     for (int a = 0; a < layout->shape.ndim; a++) {

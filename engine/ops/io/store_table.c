@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "engine/base/number.h"
+#include "engine/base/saturate.h"
 #include "engine/graph/lent.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/table/section.h"
@@ -48,6 +49,18 @@ look_at_files(struct tsi_chunk_table *table, struct division *division, struct t
     return TESS_OK;
 }
 
+// An estimate is enough, since a task with more chunks fetches them in several batches.
+static int
+count_chunks_of_task(const struct tsi_layout *layout, const struct tsi_grid *grid)
+{
+    int64_t count = 1;
+    for (int a = 0; a < grid->ndim; a++) {
+        const int64_t along = (tsi_axis_chunk_size_max(&grid->axis[a]) - 1) / layout->chunk[a] + 1;
+        count = tsi_number_smaller(tsi_saturate_multiply_i64(count, along), TSI_OBJECTS_GETS_MAX);
+    }
+    return (int)count;
+}
+
 // The first axis that has enough tasks is preferred, since files mostly follow each other along it.
 static void
 choose_sections(struct division *division, size_t row_count)
@@ -75,7 +88,7 @@ distribute(const struct tsi_chunk_table *table, struct division *division, struc
 {
     const struct tsi_layout *layout = &division->layout;
     const int axis = division->axis;
-    const int64_t along = tsi_chunk_table_count_along(layout, axis);
+    const int64_t along = tsi_layout_object_count(layout, axis);
     int64_t first[SECTIONS_MAX] = {0}; // the objects of each section along the axis
     int64_t last[SECTIONS_MAX] = {0};
     int64_t stride = 1;
@@ -87,7 +100,7 @@ distribute(const struct tsi_chunk_table *table, struct division *division, struc
         last[i] = tsi_layout_object_at(layout, axis, end - 1).place;
     }
     for (int a = axis + 1; a < layout->shape.ndim; a++) {
-        stride *= tsi_chunk_table_count_along(layout, a);
+        stride *= tsi_layout_object_count(layout, a);
     }
     tess_status status = TESS_OK;
     for (size_t r = 0; r < table->rows.count && status == TESS_OK; r++) {
@@ -194,6 +207,7 @@ tsi_store_read_table(tess_session *session, const struct tsi_layout *layout,
     }
     division.grid = call->grid;
     division.grid.ndim = layout->shape.ndim; // without the axis of the parts of complex numbers
+    division.layout.batch_max = count_chunks_of_task(layout, &division.grid);
     choose_sections(&division, table->rows.count);
     tess_array *x = division.count == 1 ? read_section(session, &division, 0, table)
                                         : read_sections(session, &division, table);

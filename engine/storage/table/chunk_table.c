@@ -149,17 +149,11 @@ tsi_chunk_table_add_copy(struct tsi_chunk_table *table, const struct tsi_chunk_t
 }
 
 int64_t
-tsi_chunk_table_count_along(const struct tsi_layout *layout, int axis)
-{
-    return tsi_layout_object_count(layout, axis);
-}
-
-int64_t
 tsi_chunk_table_count(const struct tsi_layout *layout)
 {
     int64_t count = 1;
     for (int a = 0; a < layout->shape.ndim; a++) {
-        count = tsi_saturate_multiply_i64(count, tsi_chunk_table_count_along(layout, a));
+        count = tsi_saturate_multiply_i64(count, tsi_layout_object_count(layout, a));
     }
     return count;
 }
@@ -181,7 +175,7 @@ tsi_chunk_table_number_of(const struct tsi_layout *layout, const char *key)
         }
         char *end = NULL;
         const int64_t place = strtoll(key, &end, 10);
-        const int64_t count = tsi_chunk_table_count_along(layout, a);
+        const int64_t count = tsi_layout_object_count(layout, a);
         const bool is_number = key[0] == '0' ? end == key + 1 : key[0] >= '1' && key[0] <= '9';
         if (!is_number || place >= count || chunk > (INT64_MAX - place) / count) {
             return -1;

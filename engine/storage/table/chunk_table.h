@@ -64,8 +64,7 @@ tess_status tsi_chunk_table_add_copy(struct tsi_chunk_table *table,
 
 const char *tsi_chunk_table_name(const struct tsi_chunk_table *table, size_t file);
 
-// The number of stored chunks or shards along an axis, and in all. The latter saturates.
-int64_t tsi_chunk_table_count_along(const struct tsi_layout *layout, int axis);
+// The number of stored chunks or shards. It saturates.
 int64_t tsi_chunk_table_count(const struct tsi_layout *layout);
 
 // The inverse of tsi_layout_key(), as a number. Returns −1 if the array has no such chunk.

@@ -111,6 +111,7 @@ void
 tsi_section_pass(struct tsi_recipe *recipe, const char *source, struct tsi_layout *layout)
 {
     tsi_recipe_text(recipe, source);
+    layout->batch_max = tsi_recipe_int(recipe, layout->batch_max, 1, TSI_OBJECTS_GETS_MAX);
     tsi_layout_pass(recipe, layout);
     const enum tsi_backend_id backend = layout->location.backend;
     recipe->has_failed |= (backend != TSI_BACKEND_TABLE && backend != TSI_BACKEND_REMOTE_TABLE) ||

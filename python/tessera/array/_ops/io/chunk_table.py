@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from tessera._runtime.fsspec_config import S3_OPTIONS
+from tessera.array._base.stored_grids import units_of
 from tessera.array._ops.io.storage_options import is_native, reach_workers, server_fields
 
 INLINE = WHOLE_FILE = -1
@@ -57,7 +58,7 @@ class ChunkTable:
         return is_usable and len(self._servers) == 1
 
 
-def grid_of(stored: Any) -> tuple[int, ...]:
+def chunk_counts(stored: Any) -> tuple[int, ...]:
     """Return the number of chunks or shards along each axis of an array of zarr-python."""
-    steps = stored.shards or stored.chunks
-    return tuple(-(-size // step) for size, step in zip(stored.shape, steps, strict=True))
+    axes = zip(stored.shape, units_of(stored), strict=True)
+    return tuple(len(unit) if isinstance(unit, tuple) else -(-size // unit) for size, unit in axes)

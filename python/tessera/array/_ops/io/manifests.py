@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tessera.array._ops.io.chunk_table import ChunkTable, grid_of
+from tessera.array._ops.io.chunk_table import ChunkTable, chunk_counts
 from tessera.array._ops.io.zarr_region import class_of
 
 ROWS_AT_ONCE = 2**18
@@ -60,7 +60,7 @@ def _take_stores(table: ChunkTable, registry: Any) -> bool:
 
 def table_of(array: Any) -> ChunkTable | None:
     """Return the table of an array in such a store."""
-    node, table, grid = array.store._group, ChunkTable(), grid_of(array)
+    node, table, grid = array.store._group, ChunkTable(), chunk_counts(array)
     for name in array.path.split("/"):
         node = node[name]
     manifest = node.manifest

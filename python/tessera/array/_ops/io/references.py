@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tessera.array._ops.io.chunk_table import WHOLE_FILE, ChunkTable, grid_of
+from tessera.array._ops.io.chunk_table import WHOLE_FILE, ChunkTable, chunk_counts
 from tessera.array._ops.io.zarr_region import LOCAL_OPTIONS, class_of
 
 ENCODED = b"base64:"
@@ -36,7 +36,7 @@ def _content(value: str | bytes) -> bytes:
 
 def _keys(array: Any, prefix: str, references: dict[str, Any]) -> Iterator[tuple[int, str]]:
     """Yield the numbers and keys of all chunks that may be there, from the shorter of two lists."""
-    grid, key_of = grid_of(array), array.metadata.encode_chunk_key
+    grid, key_of = chunk_counts(array), array.metadata.encode_chunk_key
     if math.prod(grid) <= len(references):
         places = itertools.product(*map(range, grid))
         yield from enumerate(prefix + key_of(place) for place in places)
@@ -76,7 +76,7 @@ def _add_record(table: ChunkTable, first: int, columns: dict[str, Any]) -> None:
 
 
 def _add_parquet(table: ChunkTable, array: Any, path: str, mapper: Any) -> None:
-    count = math.prod(grid_of(array))
+    count = math.prod(chunk_counts(array))
     for record, first in enumerate(range(0, count, mapper.record_size)):
         try:
             columns = mapper.open_refs(path, record)
