@@ -18,6 +18,7 @@
 
 #include "engine/base/extents.h"
 #include "engine/base/file_limit.h"
+#include "engine/base/huge.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
 
@@ -125,8 +126,13 @@ make_file(void)
     if (file < 0) {
         return NULL;
     }
-    unsigned char *start = mmap(NULL, bytes_max, PROT_NONE, MAP_SHARED | MAP_NORESERVE, file, 0);
-    if (start == MAP_FAILED) {
+    unsigned char *start = tsi_huge_map(bytes_max, PROT_NONE);
+    if (start == NULL) {
+        return NULL;
+    }
+    if (mmap(start, bytes_max, PROT_NONE, MAP_SHARED | MAP_NORESERVE | MAP_FIXED, file, 0) ==
+        MAP_FAILED) {
+        munmap(start, bytes_max);
         return NULL;
     }
     // A child of this process is no part of it.

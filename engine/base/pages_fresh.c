@@ -12,11 +12,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "engine/base/huge.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages_file.h"
 #include "engine/base/segments.h"
-
-#define HUGE_BYTES ((size_t)2 << 20)
 
 static size_t
 round_up(size_t bytes, size_t step)
@@ -72,22 +71,12 @@ tsi_pages_fresh_shorten(void *pages, size_t block_bytes, size_t smaller_bytes)
 static void *
 map_private(size_t bytes, size_t filled_bytes)
 {
-    const size_t spare = bytes >= HUGE_BYTES && bytes <= SIZE_MAX - HUGE_BYTES ? HUGE_BYTES : 0;
-    unsigned char *range =
-        mmap(NULL, bytes + spare, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (range == MAP_FAILED) {
+    unsigned char *pages = tsi_huge_map(bytes, PROT_READ | PROT_WRITE);
+    if (pages == NULL) {
         return NULL;
     }
-    const size_t before = spare > 0 ? -(uintptr_t)range % HUGE_BYTES : 0;
-    unsigned char *pages = range + before;
-    if (before > 0) {
-        munmap(range, before);
-    }
-    if (spare > 0) {
-        munmap(pages + bytes, spare - before);
-    }
     (void)madvise(pages, bytes, MADV_HUGEPAGE);
-    const size_t huge = bytes / HUGE_BYTES * HUGE_BYTES;
+    const size_t huge = bytes / TSI_HUGE_BYTES * TSI_HUGE_BYTES;
     if (filled_bytes > huge) {
         (void)tsi_fill_pages(pages + huge, filled_bytes - huge);
     }
@@ -104,6 +93,7 @@ tsi_pages_fresh_take(size_t block_bytes, size_t filled_bytes)
     if (pages == NULL) {
         return map_private(block_bytes, filled_bytes);
     }
+    tsi_huge_fill_shared(pages, filled_bytes);
     if (!tsi_fill_pages(pages, filled_bytes)) {
         tsi_pages_file_give(pages, block_bytes);
         return NULL;
