@@ -57,12 +57,7 @@ main(int argc, const char **argv)
                                 .deflate_level = variable->deflate_level,
                                 .no_shuffle = !variable->has_shuffle));
     tess_netcdf_add(out, "time", times, TESS_NETCDF(.like = time, .attributes = outdated));
-    const char *bounds = tess_entry_attribute_text(time, "bounds", 0);
-    if (bounds != NULL) {
-        tess_netcdf_add(out, bounds, tess_series_array(session, in, bounds, as_stored),
-                        TESS_NETCDF(.dimensions = "time,bnds"));
-    }
-    tess_netcdf_copy_coordinates(out, tess_series_first(in));
+    tess_netcdf_join_coordinates(out, in); // such as the bounds of time and the names of stations
     check(session, tess_netcdf_save(out, argv[2]));
 
     tess_netcdf_free(out);

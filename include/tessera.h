@@ -80,6 +80,7 @@
 #include "tessera/store.h"
 #include "tessera/series.h"
 #include "tessera/files.h"
+#include "tessera/text.h"
 #include "tessera/profile.h"
 #include "tessera/expression.h"
 #include "tessera/value.h"

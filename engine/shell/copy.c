@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/ops/io/netcdf.h"
+#include "engine/ops/io/text.h"
 #include "engine/shell/shell.h"
 #include "engine/storage/netcdf/cf.h"
 
@@ -119,16 +119,39 @@ copy_array(struct tsi_shell *shell, const char *name, const struct tsi_entry *en
         options.fill_value = copy.has_fill ? copy.fill : NULL;
         options.dimensions = copy.has_dimensions ? entry->told.dimensions : NULL;
         options.nested_keys = entry->layout.keys == TSI_KEYS_PLAIN && entry->layout.has_slashes;
-        choose_cut(shell, entry->told.refusal == NULL ? &entry->told : &(tess_entry){0}, &options);
+        choose_cut(shell, &entry->told, &options);
         status = keep_edges(shell, &entry->told, &copy.arena, &options);
     }
     if (status == TESS_OK) {
-        tess_array *x = tsi_netcdf_elements(
-            shell->session, needs_plain ? shell->plain_source : shell->source, name, &entry->told);
+        tess_array *x =
+            (tess_dataset_array)(shell->session, needs_plain ? shell->plain_source : shell->source,
+                                 name, (tess_chunks){0});
         status = (tess_store)(x, shell->target, name, &options);
     }
     tsi_arena_fini(&copy.arena);
     return status;
+}
+
+// Text is written in one step, so a resumed copy has either all of it or none.
+static tess_status
+store_strings(struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
+{
+    tess_strings strings = *entry->details.strings;
+    tess_store_options options = shell->writing;
+    options.like = &entry->told;
+    options.resume = false;
+    options.nested_keys = entry->layout.keys == TSI_KEYS_PLAIN && entry->layout.has_slashes;
+    choose_cut(shell, &entry->told, &options);
+    if (shell->writing.resume && options.mode == TESS_STORE_CREATE &&
+        tsi_shell_has_same_strings(shell, name)) {
+        return TESS_OK;
+    }
+    if (strings.kind == TESS_STRINGS_UNICODE && !tsi_strings_are_utf8(&strings)) {
+        fprintf(stderr, "tessera-store: /%s: note: the strings are not UTF-8, and become bytes\n",
+                name);
+        strings.kind = TESS_STRINGS_BYTES;
+    }
+    return (tess_store_strings)(shell->session, &strings, shell->target, name, &options);
 }
 
 static void
@@ -172,10 +195,6 @@ copy_group(struct tsi_shell *shell, const char *name, const struct tsi_entry *en
 static void
 tell_omissions(struct tsi_shell *shell, const char *name, const struct tsi_entry *entry)
 {
-    if (tsi_cf_is_text_mapping(&entry->told)) {
-        fprintf(stderr, "tessera-store: /%s: note: this grid mapping becomes a scalar of int32\n",
-                name);
-    }
     for (void *at = json_object_iter(entry->attribute_dtypes); at != NULL;
          at = json_object_iter_next(entry->attribute_dtypes, at)) {
         if (json_is_null(json_object_iter_value(at))) {
@@ -237,6 +256,24 @@ tell_loss_in_npy(const struct tsi_shell *shell, const char *name, const struct t
     }
 }
 
+static tess_status
+copy_strings(struct tsi_shell *shell, const char *name)
+{
+    struct tsi_error error;
+    struct tsi_entry *entry = tsi_text_read_variable(shell->session, shell->source, name, &error);
+    if (entry == NULL) {
+        return tsi_error_set(&shell->error, error.status, "left out: %s", error.text);
+    }
+    if (shell->netcdf == NULL) {
+        tell_cut_texts(name, entry);
+    }
+    const tess_status status = shell->netcdf != NULL
+                                   ? tsi_shell_add_to_netcdf(shell, name, &entry->told)
+                                   : store_strings(shell, name, entry);
+    tess_entry_free(&entry->told);
+    return status;
+}
+
 tess_status
 tsi_shell_copy(struct tsi_shell *shell, const char *name, const tess_entry *entry)
 {
@@ -251,6 +288,9 @@ tsi_shell_copy(struct tsi_shell *shell, const char *name, const tess_entry *entr
                                shell->target);
     }
     tell_omissions(shell, name, whole);
+    if (tess_entry_has_strings(entry)) {
+        return copy_strings(shell, name);
+    }
     const tess_status status = tsi_shell_copy_definitions(shell, name, entry);
     if (status != TESS_OK) {
         return status;

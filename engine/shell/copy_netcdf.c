@@ -42,17 +42,20 @@ add_array(struct tsi_shell *shell, const tess_dataset *source, const char *name,
           const tess_entry *entry)
 {
     char root[TSI_PATH_MAX];
+    const char *path = name[0] != '\0' ? name : name_of_root(source, root);
+    const struct tsi_entry *whole = (const struct tsi_entry *)entry;
     tess_netcdf_options options = tsi_netcdf4_options_like(entry);
-    options.deflate_level = choose_level(shell, (const struct tsi_entry *)entry);
-    if (shell->chunks != NULL && entry->refusal == NULL &&
-        tsi_shell_sizes(shell->chunks, entry, &options.chunks) > 0) {
+    options.deflate_level = tsi_netcdf4_takes_filters(entry) ? choose_level(shell, whole) : 0;
+    if (shell->chunks != NULL && tsi_shell_sizes(shell->chunks, entry, &options.chunks) > 0) {
         options.chunks.ndim = entry->shape.ndim;
         shell->has_used_chunks = true;
     }
-    tess_array *x = tsi_netcdf_elements(shell->session, source, name, entry);
+    if (whole->details.strings != NULL) {
+        return (tess_netcdf_add_strings)(shell->netcdf, path, whole->details.strings, &options);
+    }
+    tess_array *x = (tess_dataset_array)(shell->session, source, name, (tess_chunks){0});
     options.dtype = tsi_dtype_is_half(tess_array_dtype(x)) ? TESS_F32 : TESS_NONE;
-    return tsi_netcdf_add_copy(shell->netcdf, name[0] != '\0' ? name : name_of_root(source, root),
-                               x, &options);
+    return tsi_netcdf_add_copy(shell->netcdf, path, x, &options);
 }
 
 tess_status

@@ -7,7 +7,6 @@
 
 #include "engine/shell/shell.h"
 #include "engine/storage/dataset.h"
-#include "engine/storage/netcdf/cf.h"
 
 #define OVERWRITE_HINT "; to replace it, pass --overwrite"
 
@@ -55,6 +54,21 @@ tsi_shell_describe_target(struct tsi_shell *shell, const char *name)
     return entry;
 }
 
+bool
+tsi_shell_has_same_strings(struct tsi_shell *shell, const char *name)
+{
+    tess_dataset *target = open_target(shell);
+    tess_strings *old = NULL;
+    tess_strings *now = NULL;
+    const bool has = (tess_dataset_strings)(shell->session, target, name, &old) == TESS_OK &&
+                     (tess_dataset_strings)(shell->session, shell->source, name, &now) == TESS_OK &&
+                     tess_strings_equal(old, now);
+    tess_strings_free(now);
+    tess_strings_free(old);
+    tess_dataset_close(target);
+    return has;
+}
+
 // Zarr under the name of another format would mislead.
 static tess_status
 check_name(struct tsi_shell *shell, const tess_entry *entry)
@@ -95,6 +109,10 @@ check_name(struct tsi_shell *shell, const tess_entry *entry)
         return tsi_error_set(&shell->error, TESS_EINVAL,
                              "an NPY file takes one array: name it as STORE/NAME");
     }
+    if (tess_entry_has_strings(entry) && shell->netcdf == NULL) {
+        return tsi_error_set(&shell->error, TESS_EDTYPE,
+                             "text is written to Zarr and NetCDF, not to NPY");
+    }
     return shell->writing.mode == TESS_STORE_CREATE && lstat(shell->target, &info) == 0
                ? tsi_error_set(&shell->error, TESS_EINVAL, "%s already exists" OVERWRITE_HINT,
                                shell->target)
@@ -122,7 +140,7 @@ static bool
 is_copied(const struct tsi_entry *entry)
 {
     return entry != NULL && entry->told.time_type == NULL &&
-           (entry->told.refusal == NULL || tsi_cf_is_text_mapping(&entry->told));
+           (entry->told.refusal == NULL || tess_entry_has_strings(&entry->told));
 }
 
 // Whether the copy gives the array `name` of the target other values or units.
@@ -130,6 +148,9 @@ static bool
 is_changed(struct tsi_shell *shell, const tess_dataset *target, const char *name,
            const struct tsi_entry *now, const struct tsi_entry *old)
 {
+    if (now->string_type.is_text) {
+        return !tsi_shell_has_same_strings(shell, name);
+    }
     const tess_shape *shape = &now->told.shape;
     if (shape->ndim != old->told.shape.ndim ||
         memcmp(shape->size, old->told.shape.size, (size_t)shape->ndim * sizeof(int64_t)) != 0 ||

@@ -21,9 +21,24 @@ print_sizes(const char *title, const tess_shape *shape)
 }
 
 static void
+print_type(const tess_entry *entry)
+{
+    static const char *const kinds[] = {"string", "bytes", "char"};
+    const tess_strings *form = &((const struct tsi_entry *)entry)->string_type.form;
+    if (!tess_entry_has_strings(entry)) {
+        printf("%s", entry->time_type != NULL ? entry->time_type : tess_dtype_name(entry->dtype));
+    } else if (form->width > 0 && form->kind != TESS_STRINGS_CHARACTERS) {
+        printf("%s[%" PRId64 "]", kinds[form->kind], form->width);
+    } else {
+        printf("%s", kinds[form->kind]);
+    }
+}
+
+static void
 print_array(const tess_entry *entry)
 {
-    printf("%s (", entry->time_type != NULL ? entry->time_type : tess_dtype_name(entry->dtype));
+    print_type(entry);
+    printf(" (");
     for (int a = 0; a < entry->shape.ndim; a++) {
         const char *dimension = entry->dimensions[a];
         printf("%s%s%s%" PRId64, a > 0 ? ", " : "", dimension != NULL ? dimension : "",
@@ -41,7 +56,8 @@ tess_status
 tsi_shell_list(struct tsi_shell *shell, const char *name, const tess_entry *entry)
 {
     printf("/%s  ", name);
-    if (entry->refusal != NULL) {
+    const bool is_text = tess_entry_has_strings(entry) && entry->is_unsupported;
+    if (entry->refusal != NULL && !is_text) {
         printf("cannot be read: %s", entry->refusal);
     } else if (entry->is_group) {
         printf("group of %s", entry->format);
@@ -55,11 +71,32 @@ tsi_shell_list(struct tsi_shell *shell, const char *name, const tess_entry *entr
     return TESS_OK;
 }
 
+static tess_status
+check_strings(struct tsi_shell *shell, const char *name)
+{
+    tess_strings *strings = NULL;
+    const tess_status status =
+        (tess_dataset_strings)(shell->session, shell->source, name, &strings);
+    int64_t count = 0;
+    for (int64_t i = 0; i < tess_strings_count(strings); i++) {
+        count += strings->lengths[i] > 0;
+    }
+    if (status == TESS_OK) {
+        printf("/%s  %" PRId64 " strings read, %" PRId64 " not empty\n", name,
+               tess_strings_count(strings), count);
+    }
+    tess_strings_free(strings);
+    return status;
+}
+
 tess_status
 tsi_shell_check(struct tsi_shell *shell, const char *name, const tess_entry *entry)
 {
     if (entry->is_group) {
         return TESS_OK;
+    }
+    if (tess_entry_has_strings(entry)) {
+        return check_strings(shell, name);
     }
     int64_t count = 0;
     tess_array *x = (tess_dataset_array)(shell->session, shell->source, name, (tess_chunks){0});

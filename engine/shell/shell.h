@@ -43,12 +43,15 @@ const char *tsi_shell_unfinished_member(const struct tsi_shell *shell, const cha
 // Copies the dimensions and types of a group, or says which are lost. Of copy_definitions.c.
 tsi_shell_command tsi_shell_copy_definitions;
 
-// Whether the copy of an entry may go where it would. Of copy_target.c, as the next two.
+// Whether the copy of an entry may go where it would. Of copy_target.c, as the next three.
 tsi_shell_command tsi_shell_validate;
 bool tsi_shell_writes_npy(const struct tsi_shell *shell);
 
 // What the target has under `name` by now, or NULL.
 struct tsi_entry *tsi_shell_describe_target(struct tsi_shell *shell, const char *name);
+
+// Whether the target has the same strings under `name` as the source.
+bool tsi_shell_has_same_strings(struct tsi_shell *shell, const char *name);
 
 // Changes `*chunks`, which has a step for each axis of `entry`, by sizes such as "-1,32,32" or
 // "time=-1,x=32". Returns the number of sizes that were for it, or −1 if the text is malformed.

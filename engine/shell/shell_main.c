@@ -17,7 +17,6 @@
 #include "engine/storage/backend/disk.h"
 #include "engine/storage/backend/url.h"
 #include "engine/storage/dataset.h"
-#include "engine/storage/netcdf/cf.h"
 #include "engine/storage/netcdf/netcdf4.h"
 
 #define EXIT_USAGE 2
@@ -178,15 +177,13 @@ static tess_status
 run_command(struct program *program, const char *name, const tess_entry *entry)
 {
     const bool needs_elements =
-        program->command == tsi_shell_copy
-            ? !tsi_cf_is_text_mapping(entry) || tsi_shell_writes_npy(&program->shell)
-            : program->command == tsi_shell_check;
+        program->command == tsi_shell_copy || program->command == tsi_shell_check;
     const char *unfinished = tess_entry_unfinished(entry);
     if (unfinished != NULL && program->command != tsi_shell_validate) {
         is_good(program, name,
                 tsi_error_set(&program->shell.error, TESS_EFORMAT, "%s", unfinished));
     }
-    if (entry->refusal != NULL && needs_elements) {
+    if (entry->refusal != NULL && needs_elements && !tess_entry_has_strings(entry)) {
         return tsi_error_set(&program->shell.error, TESS_EFORMAT, "left out: %s", entry->refusal);
     }
     return program->command(&program->shell, name, entry);

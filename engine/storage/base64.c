@@ -20,7 +20,7 @@ tsi_base64_decode(const char *text, size_t length, unsigned char *out, size_t *b
     unsigned bits = 0;
     *bytes = 0;
     for (size_t i = 0; i < length; i++) {
-        const char *digit = memchr(digits, text[i], strlen(digits));
+        const char *digit = memchr(digits, text[i], sizeof digits - 1);
         if (digit == NULL) {
             return false;
         }
@@ -30,4 +30,20 @@ tsi_base64_decode(const char *text, size_t length, unsigned char *out, size_t *b
         }
     }
     return true;
+}
+
+char *
+tsi_base64_encode(const unsigned char *data, size_t bytes, char *text)
+{
+    char *end = text;
+    for (size_t at = 0; at < bytes; at += 3) {
+        unsigned char three[3] = {0};
+        memcpy(three, data + at, bytes - at < 3 ? bytes - at : 3);
+        const int group = three[0] << 16 | three[1] << 8 | three[2];
+        for (size_t i = 0; i < 4; i++) {
+            *end++ = (char)(at + i <= bytes ? digits[group >> (18 - 6 * i) & 63] : '=');
+        }
+    }
+    *end = '\0';
+    return text;
 }

@@ -203,6 +203,7 @@ describe(const struct tess_dataset *dataset, const char *name, bool wants_detail
         return tsi_entry_no_memory(error);
     }
     (*entry)->wants_details = wants_details;
+    (*entry)->layout.missing_is_error = dataset->missing_is_error; // for the details
     char whole[TSI_PATH_MAX];
     tess_status status = tsi_disk_join(whole, dataset->inner, name != NULL ? name : "", error);
     status = status == TESS_OK ? tsi_dataset_name(plain, whole, error) : status;

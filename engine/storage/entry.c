@@ -43,6 +43,7 @@ tess_entry_free(tess_entry *told)
         json_decref(entry->enum_attributes);
         json_decref(entry->stored_texts);
         json_decref(entry->details.types);
+        tess_strings_free(entry->details.strings);
         tsi_text_fini(&entry->details.text);
         tsi_vec_fini(&entry->details.dimensions);
         tsi_vec_fini(&entry->members.list);
@@ -108,19 +109,6 @@ tsi_entry_add_dimension(struct tsi_entry *entry, struct tsi_entry_dimension dime
         all[i - 1] = dimension;
     }
     return TESS_OK;
-}
-
-void
-tsi_entry_add_strings(struct tsi_entry *entry, const char *chars, size_t count, size_t width)
-{
-    for (size_t i = 0; i < count; i++, chars += width) {
-        size_t length = width;
-        while (length > 0 && (chars[length - 1] == '\0' || chars[length - 1] == ' ')) {
-            length--;
-        }
-        tsi_text_append(&entry->details.text, chars, length);
-        tsi_text_append(&entry->details.text, "", 1);
-    }
 }
 
 void

@@ -9,6 +9,7 @@
 #include "engine/storage/flat.h"
 #include "engine/storage/json.h"
 #include "engine/storage/layout.h"
+#include "engine/storage/string_array.h"
 #include "engine/storage/table/chunk_table.h"
 #include "tessera/store.h"
 
@@ -31,15 +32,11 @@ struct tsi_entry_details {
     // The named types of a group, or NULL. An enumeration has "dtype" and "labels"; others are
     // null.
     json_t *types;
-    // Bytes that are equal only for arrays of text with equal elements. In NetCDF and HDF5, they
-    // are the strings, each followed by a zero. In Zarr, they also depend on the chunks and codecs.
+    tess_strings *strings; // NULL if it is not text, or if the refusal says why it was not read
+    // For a Zarr array that cannot be decoded, bytes that are equal only if the elements are.
     struct tsi_text text;
     bool has_text;
-    bool has_character_axis; // the last axis counts the characters of each string
 };
-
-// Larger arrays of text are not read.
-#define TSI_ENTRY_TEXT_BYTES_MAX ((size_t)256 << 20)
 
 struct tsi_entry {
     tess_entry told; // the first member
@@ -65,6 +62,7 @@ struct tsi_entry {
     uint64_t fill[2];       // that of the layout without padding
     bool is_decoded;        // its dataset applies the CF conventions
     bool is_bare_dimension; // it stands for a dimension of NetCDF-4, and is not a variable
+    struct tsi_strings_type string_type;
     bool wants_details;
     struct tsi_entry_details details;
     bool is_flat;
@@ -89,9 +87,6 @@ tess_status tsi_entry_set_stored_text(struct tsi_entry *entry, const char *name,
 // Adds a copy of `dimension` to the details, in the order of the ids.
 tess_status tsi_entry_add_dimension(struct tsi_entry *entry, struct tsi_entry_dimension dimension,
                                     struct tsi_error *error);
-
-// Adds `count` strings of `width` bytes to the details, without the zeros and blanks that pad them.
-void tsi_entry_add_strings(struct tsi_entry *entry, const char *chars, size_t count, size_t width);
 
 // Makes the array, whose dtype and shape are told, one that lies in `file` from `offset` on.
 void tsi_entry_set_flat(struct tsi_entry *entry, const struct tsi_disk_file *file, int64_t offset,

@@ -16,6 +16,7 @@
 #ifndef TESSERA_NETCDF_H
 #define TESSERA_NETCDF_H
 
+#include "tessera/series.h"
 #include "tessera/store.h"
 
 TESS_BEGIN
@@ -97,8 +98,8 @@ TESS_API tess_status tess_netcdf_group(tess_netcdf *file, const char *name,
 
 // Adds the array `name` of a dataset as it is stored there, with its attributes, packing, chunks
 // and zlib compression. Of a group, only the attributes are copied, so a NULL name copies the
-// global attributes. A grid mapping of type `char` becomes a scalar of int32 with the same
-// attributes. The dataset may be closed afterwards.
+// global attributes. Text is read immediately, as by tess_dataset_strings(). The dataset may be
+// closed afterwards.
 TESS_API tess_status tess_netcdf_copy(tess_netcdf *file, const tess_dataset *dataset,
                                       const char *name);
 
@@ -107,6 +108,12 @@ TESS_API tess_status tess_netcdf_copy(tess_netcdf *file, const tess_dataset *dat
 // the variable's group and the enclosing ones. Names that the file already has, or that the dataset
 // lacks, are skipped.
 TESS_API tess_status tess_netcdf_copy_coordinates(tess_netcdf *file, const tess_dataset *dataset);
+
+// Copies coordinates like tess_netcdf_copy_coordinates(), from the earliest file of a series. Those
+// that have the time dimension, such as the bounds of time, are concatenated from all files, and
+// lose their `actual_range` and valid range. Fails as tess_series_array() and
+// tess_series_strings() do.
+TESS_API tess_status tess_netcdf_join_coordinates(tess_netcdf *file, const tess_series *series);
 
 // Computes all variables and writes them to the local file `path`. Tasks compress the chunks, and
 // this process writes them, so workers need no access to the file. The bytes of the file do not
@@ -127,6 +134,8 @@ TESS_END
 #define tess_netcdf_copy(...) TESS_SITED_STATUS((tess_netcdf_copy)(__VA_ARGS__))
 #define tess_netcdf_copy_coordinates(...)                                                          \
     TESS_SITED_STATUS((tess_netcdf_copy_coordinates)(__VA_ARGS__))
+#define tess_netcdf_join_coordinates(...)                                                          \
+    TESS_SITED_STATUS((tess_netcdf_join_coordinates)(__VA_ARGS__))
 #define tess_netcdf_save(...) TESS_SITED_STATUS((tess_netcdf_save)(__VA_ARGS__))
 
 #endif

@@ -8,9 +8,7 @@
 
 #include "engine/graph/owner.h"
 #include "engine/storage/dataset.h"
-#include "engine/storage/netcdf/cf.h"
 #include "engine/storage/netcdf/netcdf4_options.h"
-#include "engine/storage/netcdf/reference.h"
 
 tess_netcdf *
 tess_netcdf_new(tess_session *session)
@@ -30,7 +28,7 @@ tess_netcdf_free(tess_netcdf *file)
         return;
     }
     for (size_t i = 0; i < file->arrays.count; i++) {
-        tsi_owner_unhold(file->arrays.items[i]);
+        tsi_owner_unhold(file->arrays.items[i].x);
     }
     tsi_vec_fini(&file->arrays);
     tsi_netcdf4_fini(&file->schema);
@@ -46,9 +44,8 @@ tsi_netcdf_status(const tess_netcdf *file)
                : status;
 }
 
-// Keeps a failure that the session has been told of.
-static tess_status
-remember(tess_netcdf *file, tess_status status)
+tess_status
+tsi_netcdf_remember(tess_netcdf *file, tess_status status)
 {
     return status != TESS_OK
                ? tsi_error_set(&file->failure, status, "%s", tess_session_error(file->session))
@@ -139,7 +136,9 @@ add(struct tsi_builder *builder, tess_netcdf *file, const char *name, tess_array
     if (!tsi_builder_ok(builder, stored)) {
         return builder->failed;
     }
-    if (!tsi_vec_push(&file->arrays, stored)) {
+    const struct tsi_netcdf_array array = {stored,
+                                           tsi_vec_last(&file->schema.variables).object.path};
+    if (!tsi_vec_push(&file->arrays, array)) {
         return tsi_builder_fail(builder, NULL, TESS_ENOMEM, "out of memory");
     }
     tsi_owner_hold(stored);
@@ -193,113 +192,32 @@ tess_status(tess_netcdf_group)(tess_netcdf *file, const char *name,
     status = status == TESS_OK ? tsi_dataset_name(path, name, &error) : status;
     status =
         status == TESS_OK ? tsi_netcdf4_define_group(&file->schema, path, &own, &error) : status;
-    return remember(file, tsi_store_report(file->session, "netcdf_group", status, &error));
+    return tsi_netcdf_remember(file,
+                               tsi_store_report(file->session, "netcdf_group", status, &error));
 }
 
-tess_array *
-tsi_netcdf_elements(tess_session *session, const tess_dataset *source, const char *name,
-                    const tess_entry *entry)
-{
-    return tsi_cf_is_text_mapping(entry)
-               ? tess_zeros(session, (tess_shape){0}, TESS_CHUNKS_AUTO, TESS_I32)
-               : tess_dataset_array(session, source, name, (tess_chunks){0});
-}
-
-tess_status(tess_netcdf_copy)(tess_netcdf *file, const tess_dataset *dataset, const char *name)
+tess_status(tess_netcdf_add_strings)(tess_netcdf *file, const char *name,
+                                     const tess_strings *strings,
+                                     const tess_netcdf_options *options)
 {
     tess_status status = tsi_netcdf_status(file);
     if (status != TESS_OK) {
         return status;
     }
-    tess_dataset undecoded;
-    if (dataset != NULL) {
-        undecoded = *dataset;
-        undecoded.decodes_cf = false;
-        dataset = &undecoded;
-    }
-    tess_entry *entry = NULL;
-    status = tess_dataset_describe(file->session, dataset, name, &entry);
-    if (status != TESS_OK) {
-        return remember(file, status);
-    }
-    const tess_netcdf_options options = tsi_netcdf4_options_like(entry);
-    if (entry->is_group) {
-        status = tess_netcdf_group(file, name, &options);
-    } else {
-        tess_array *x = tsi_netcdf_elements(file->session, dataset, name, entry);
-        status = tsi_netcdf_add_copy(file, name, x, &options);
-        tess_array_free(x);
-    }
-    tess_entry_free(entry);
-    return status;
-}
-
-// Whether each dimension that `entry` shares with the group of `object` has the same size there.
-static bool
-fits(const struct tsi_netcdf4 *schema, const struct tsi_netcdf4_object *object,
-     const tess_entry *entry)
-{
-    bool is_fitting = true;
-    for (int a = 0; a < entry->shape.ndim; a++) {
-        const int index =
-            entry->dimensions[a] != NULL
-                ? tsi_netcdf4_find_dimension(schema, object->parent, entry->dimensions[a])
-                : -1;
-        is_fitting &= index < 0 || schema->dimensions.items[index].size == entry->shape.size[a];
-    }
-    return is_fitting;
-}
-
-// Copies the array that `object` refers to as `word`. An array of another group with other sizes
-// belongs to other dimensions of the same names.
-static void
-copy_referenced(tess_netcdf *file, const tess_dataset *dataset,
-                const struct tsi_netcdf4_object *object, const char *word)
-{
-    char sibling[TSI_PATH_MAX];
     char path[TSI_PATH_MAX];
-    tsi_disk_join(sibling, file->schema.groups.items[object->parent].path, word, NULL);
-    if (file->failure.status != TESS_OK || tsi_netcdf4_has_variable(&file->schema, sibling)) {
-        return;
-    }
-    struct tsi_entry *entry = NULL;
+    tess_netcdf_options own = {0};
     struct tsi_error error;
-    const tess_status status =
-        tsi_reference_find(dataset, object->path, word, path, &entry, &error);
-    remember(file, tsi_store_report(file->session, "netcdf_copy", status, &error));
-    if (entry != NULL && !tsi_netcdf4_has_variable(&file->schema, path) &&
-        (strcmp(path, sibling) == 0 || fits(&file->schema, object, &entry->told))) {
-        tess_netcdf_copy(file, dataset, path);
-    }
-    tess_entry_free((tess_entry *)entry);
-    if (file->failure.status != TESS_OK) {
-        tsi_error_prefix(&file->failure, "netcdf_copy_coordinates: '%s' refers to '%s'",
-                         object->path, path);
-    }
-}
-
-tess_status(tess_netcdf_copy_coordinates)(tess_netcdf *file, const tess_dataset *dataset)
-{
-    static const char *const links[] = {"coordinates", "bounds", "climatology", "grid_mapping"};
-    const tess_status status =
-        dataset != NULL ? tsi_netcdf_status(file) : tess_netcdf_copy(file, NULL, NULL);
+    status = tsi_store_options(&own, sizeof own, options, &error);
+    status = status == TESS_OK ? tsi_dataset_name(path, name, &error) : status;
+    status = status == TESS_OK
+                 ? tsi_strings_check(strings, own.like, own.dimensions != NULL, &error)
+                 : status;
+    status = status == TESS_OK
+                 ? tsi_netcdf4_define_strings(&file->schema, path, *strings, &own, &error)
+                 : status;
     if (status != TESS_OK) {
-        return status;
+        tsi_error_prefix(&error, "the variable '%s'", name != NULL ? name : "");
     }
-    // The list grows, so the bounds of copied coordinates are copied too.
-    for (size_t i = 0; i < file->arrays.count; i++) {
-        const struct tsi_netcdf4_variable variable = file->schema.variables.items[i];
-        for (int a = 0; a < variable.chunk.ndim; a++) {
-            const char *name = file->schema.dimensions.items[variable.dimensions[a]].name;
-            copy_referenced(file, dataset, &variable.object, name);
-        }
-        for (size_t k = 0; k < sizeof links / sizeof *links; k++) {
-            char word[TSI_PATH_MAX];
-            const char *list = tsi_json_text(variable.object.attributes, links[k]);
-            while (tsi_reference_next(&list, word)) {
-                copy_referenced(file, dataset, &variable.object, word);
-            }
-        }
-    }
-    return tsi_netcdf_status(file);
+    return tsi_netcdf_remember(
+        file, tsi_store_report(file->session, "netcdf_add_strings", status, &error));
 }

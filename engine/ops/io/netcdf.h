@@ -8,20 +8,23 @@
 #include "engine/ops/io/store.h"
 #include "engine/storage/netcdf/netcdf4.h"
 
+struct tsi_netcdf_array {
+    tess_array *x;
+    const char *path; // of its variable
+};
+
 struct tess_netcdf {
     tess_session *session;
     struct tsi_netcdf4 schema;
-    TSI_VEC(tess_array *) arrays; // one for each variable, unless there is a failure
+    TSI_VEC(struct tsi_netcdf_array) arrays; // of the variables of numbers
     struct tsi_error failure;
 };
 
 // Returns the first failure of `file`, which may be NULL, and makes it the session's last.
 tess_status tsi_netcdf_status(const tess_netcdf *file);
 
-// Returns the elements of a copy of `entry`, which describes `name` in `source`. A grid mapping of
-// type `char` only carries attributes, and becomes a scalar zero.
-tess_array *tsi_netcdf_elements(tess_session *session, const tess_dataset *source, const char *name,
-                                const tess_entry *entry);
+// Keeps a failure that the session has been told of.
+tess_status tsi_netcdf_remember(tess_netcdf *file, tess_status status);
 
 // Adds a variable like tess_netcdf_add(). `x` has the elements of `options->like`, which are kept
 // as they are.

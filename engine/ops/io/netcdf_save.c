@@ -30,8 +30,8 @@ compute(const tess_netcdf *file, tess_filling *filling)
         status = tsi_store_report(file->session, CALL, tsi_entry_no_memory(&error), &error);
     } else {
         for (size_t i = 0; i < count; i++) {
-            const char *name = file->schema.variables.items[i].object.path;
-            arrays[i] = tess_filling_add(filling, name, file->arrays.items[i], &sinks[i]);
+            const struct tsi_netcdf_array *array = &file->arrays.items[i];
+            arrays[i] = tess_filling_add(filling, array->path, array->x, &sinks[i]);
         }
         tess_future *future = tess_submit_into(arrays, outs, bytes, sinks, (int)count);
         status = tess_future_wait(future, -1);
@@ -72,10 +72,10 @@ resolve_target(const tess_netcdf *file, char path[TSI_PATH_MAX], struct tsi_erro
         return tsi_npy_file_failed(error, "replace", path);
     }
     for (size_t i = 0; i < file->arrays.count; i++) {
-        if (tess_store_is_source(&file->arrays.items[i], 1, path)) {
+        if (tess_store_is_source(&file->arrays.items[i].x, 1, path)) {
             return tsi_error_set(error, TESS_EINVAL,
                                  "the variable '%s' is computed from %s; write to another path",
-                                 file->schema.variables.items[i].object.path, path);
+                                 file->arrays.items[i].path, path);
         }
     }
     return TESS_OK;

@@ -48,7 +48,8 @@ details_of(const tess_entry *entry)
 static int
 count_axes(const tess_entry *entry)
 {
-    return entry->shape.ndim - details_of(entry)->has_character_axis;
+    const struct tsi_strings_type *type = &((const struct tsi_entry *)entry)->string_type;
+    return type->is_text ? type->form.shape.ndim : entry->shape.ndim;
 }
 
 static void
@@ -76,11 +77,26 @@ has_same_axes(const tess_entry *a, const tess_entry *b)
     return is_same;
 }
 
+// The shapes are equal. Fortran pads strings with blanks, so these do not count.
+static bool
+has_same_strings(const tess_strings *a, const tess_strings *b)
+{
+    bool is_same = true;
+    for (int64_t i = 0; i < tess_strings_count(a) && is_same; i++) {
+        is_same = tsi_strings_match(tsi_strings_trim(tsi_strings_item(a, i), true),
+                                    tsi_strings_trim(tsi_strings_item(b, i), true));
+    }
+    return is_same;
+}
+
 static const char *
 compare_text(const tess_entry *first, const tess_entry *other)
 {
     const struct tsi_entry_details *a = details_of(first);
     const struct tsi_entry_details *b = details_of(other);
+    if (a->strings != NULL && b->strings != NULL) {
+        return has_same_strings(a->strings, b->strings) ? NULL : "differs between";
+    }
     if (!a->has_text || !b->has_text) {
         return "has elements that cannot be compared between";
     }
@@ -88,9 +104,7 @@ compare_text(const tess_entry *first, const tess_entry *other)
         memcmp(tsi_text_chars(&a->text), tsi_text_chars(&b->text), a->text.count) == 0) {
         return NULL;
     }
-    return strstr(first->format, "zarr") != NULL || strstr(other->format, "zarr") != NULL
-               ? "differs in its strings, or in how they are stored, between"
-               : "differs between";
+    return "differs in its elements, or in how they are stored, between";
 }
 
 // Reads the units of times or of durations, which count from an arbitrary date in `text`.

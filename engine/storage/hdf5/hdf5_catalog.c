@@ -116,6 +116,22 @@ start_again(struct tsi_entry **entry, struct tsi_error *error)
     return TESS_OK;
 }
 
+// Each fetch starts the description again, so it reads further ahead while text is read in order.
+static tess_status
+fetch(struct tsi_ranges *ranges, const struct tsi_entry *entry, struct tsi_error *error)
+{
+    enum { AHEAD_COUNT_MAX = 128 };
+    const bool continues = entry->string_type.is_text && ranges->wanted.count > 0 &&
+                           ranges->wanted.items[0] > 0 &&
+                           tsi_map_get(&ranges->blocks, ranges->wanted.items[0] - 1) != NULL;
+    if (!continues) {
+        ranges->ahead_count = 1;
+    } else if (ranges->ahead_count < AHEAD_COUNT_MAX) {
+        ranges->ahead_count *= 2;
+    }
+    return tsi_ranges_fetch(ranges, error);
+}
+
 tess_status
 tsi_hdf5_catalog_describe(struct tsi_hdf5_catalog *catalog, struct tsi_ranges *ranges,
                           const char *name, struct tsi_entry **entry, struct tsi_error *error)
@@ -130,7 +146,7 @@ tsi_hdf5_catalog_describe(struct tsi_hdf5_catalog *catalog, struct tsi_ranges *r
     }
     ranges->ahead_count = 1;
     status = status == TESS_OK ? ask_library(catalog, ranges, name, *entry, error) : status;
-    while (status == TESS_RUNNING && (status = tsi_ranges_fetch(ranges, error)) == TESS_OK) {
+    while (status == TESS_RUNNING && (status = fetch(ranges, *entry, error)) == TESS_OK) {
         status = start_again(entry, error);
         status = status == TESS_OK ? ask_library(catalog, ranges, name, *entry, error) : status;
     }

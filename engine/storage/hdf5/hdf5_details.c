@@ -5,11 +5,9 @@
 
 #include "engine/storage/hdf5/hdf5_details.h"
 
-#include <string.h>
-
-#include "engine/base/saturate.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
 #include "engine/storage/hdf5/hdf5_names.h"
+#include "engine/storage/hdf5/hdf5_strings.h"
 
 static tess_status
 add_dimension(struct tsi_hdf5_scales *scales, hid_t scale, const char *name,
@@ -75,44 +73,6 @@ list_definitions(struct tsi_hdf5_scales *scales, hid_t group, struct tsi_entry *
     return status;
 }
 
-static tess_status
-read_text(hid_t dataset, hid_t type, hid_t space, struct tsi_entry *entry, struct tsi_error *error)
-{
-    hsize_t size[H5S_MAX_RANK] = {0};
-    const int ndim = tsi_hdf5.H5Sget_simple_extent_dims(space, size, NULL);
-    const size_t count = (size_t)tsi_hdf5.H5Sget_simple_extent_npoints(space);
-    const size_t item_bytes = tsi_hdf5.H5Tget_size(type);
-    const size_t bytes = tsi_saturate_multiply(count, item_bytes);
-    const bool is_variable = tsi_hdf5.H5Tis_variable_str(type) > 0;
-    entry->details.has_character_axis = item_bytes == 1 && ndim > 0;
-    entry->details.has_text = bytes <= TSI_ENTRY_TEXT_BYTES_MAX;
-    if (bytes == 0 || !entry->details.has_text ||
-        (is_variable && tsi_hdf5.H5Dget_storage_size(dataset) == 0)) {
-        return TESS_OK;
-    }
-    void *data = tsi_calloc(1, bytes);
-    if (data == NULL) {
-        return tsi_entry_no_memory(error);
-    }
-    entry->details.has_text =
-        (!is_variable || tsi_hdf5_driver_check_values(dataset, count, 1)) &&
-        tsi_hdf5_input->failure.status == TESS_OK &&
-        tsi_hdf5.H5Dread(dataset, type, H5S_ALL, H5S_ALL, H5P_DEFAULT, data) >= 0;
-    if (entry->details.has_text && is_variable) {
-        char **strings = data;
-        for (size_t i = 0; i < count; i++) {
-            const char *text = strings[i] != NULL ? strings[i] : "";
-            tsi_entry_add_strings(entry, text, 1, strlen(text));
-        }
-        tsi_hdf5.H5Dvlen_reclaim(type, space, H5P_DEFAULT, data);
-    } else if (entry->details.has_text) {
-        const size_t width = entry->details.has_character_axis ? size[ndim - 1] : item_bytes;
-        tsi_entry_add_strings(entry, data, bytes / width, width);
-    }
-    tsi_free(data);
-    return TESS_OK;
-}
-
 tess_status
 tsi_hdf5_details_fill(struct tsi_hdf5_scales *scales, hid_t object, struct tsi_entry *entry,
                       struct tsi_error *error)
@@ -120,16 +80,8 @@ tsi_hdf5_details_fill(struct tsi_hdf5_scales *scales, hid_t object, struct tsi_e
     if (entry->told.is_group) {
         return list_definitions(scales, object, entry, error);
     }
-    const hid_t type = tsi_hdf5.H5Dget_type(object);
-    const hid_t space = tsi_hdf5.H5Dget_space(object);
-    const hid_t creation = tsi_hdf5.H5Dget_create_plist(object);
-    const bool is_here = tsi_hdf5.H5Pget_layout(creation) != H5D_VIRTUAL &&
-                         tsi_hdf5.H5Pget_external_count(creation) == 0;
-    const tess_status status = is_here && tsi_hdf5.H5Tget_class(type) == H5T_STRING
-                                   ? read_text(object, type, space, entry, error)
-                                   : TESS_OK;
-    tsi_hdf5_drop(creation);
-    tsi_hdf5_drop(space);
-    tsi_hdf5_drop(type);
-    return status;
+    if (entry->string_type.is_text) {
+        tsi_hdf5_strings_read(object, entry);
+    }
+    return TESS_OK;
 }

@@ -13,6 +13,7 @@
 #include "engine/storage/hdf5/hdf5_dense.h"
 #include "engine/storage/hdf5/hdf5_fields.h"
 #include "engine/storage/hdf5/hdf5_layout.h"
+#include "engine/storage/hdf5/hdf5_strings.h"
 
 struct member {
     char *name;
@@ -323,7 +324,8 @@ longest_use(struct reader *reader, uint64_t address)
 {
     enum { USE_BYTES = TSI_HDF5_WORD + 4, PADDED_USE_BYTES = 2 * TSI_HDF5_WORD };
     struct object scale = read_object(reader, address);
-    const bool is_of_netcdf = find_attribute(&scale, "_Netcdf4Dimid") != NULL;
+    const bool is_of_netcdf =
+        find_attribute(&scale, "_Netcdf4Dimid") != NULL || is_bare_dimension(reader, &scale);
     const struct tsi_hdf5_attribute *uses = find_attribute(&scale, "REFERENCE_LIST");
     int64_t longest = is_of_netcdf ? size_of(reader, address, 0) : 0;
     if (is_of_netcdf && uses != NULL) {
@@ -474,6 +476,7 @@ describe_dataset(struct reader *reader, const struct object *object, const struc
     require(reader, entry->layout.name != NULL && (space.shape.ndim > 0 || space.count == 1));
     set_dimensions(reader, object, member->address);
     if (type.kind == TSI_HDF5_TYPE_CHARS) {
+        tsi_hdf5_strings_describe(entry, type.bytes);
         tsi_error_unsupported(&entry->refusal, TESS_EDTYPE,
                               "elements of a string type have no dtype");
         return;

@@ -300,8 +300,8 @@ file_of(hid_t object)
     return is_found ? (void *)((char *)handle - offsetof(struct file, descriptor)) : NULL;
 }
 
-bool
-tsi_hdf5_driver_check_values(hid_t object, size_t count, size_t item_bytes)
+static bool
+check_selection(hid_t object, hid_t memory, hid_t space, size_t count, size_t item_bytes)
 {
     struct tsi_error error;
     struct file *file = file_of(object);
@@ -313,10 +313,10 @@ tsi_hdf5_driver_check_values(hid_t object, size_t count, size_t item_bytes)
     if (stored == NULL) {
         status = tsi_error_set(&error, TESS_ENOMEM, "no memory for values of variable length");
     } else if (file == NULL || tsi_hdf5.H5Tset_tag(type, NAME) < 0 ||
-               (is_dataset ? tsi_hdf5.H5Dread(object, type, H5S_ALL, H5S_ALL, H5P_DEFAULT, stored)
+               (is_dataset ? tsi_hdf5.H5Dread(object, type, memory, space, H5P_DEFAULT, stored)
                            : tsi_hdf5.H5Aread(object, type, stored)) < 0) {
-        // A dataset may have a filter that only another reader knows.
-        status = is_dataset ? TESS_OK : tsi_hdf5_fail(&error);
+        // A whole dataset is checked for another reader, which may know further filters.
+        status = is_dataset && space == H5S_ALL ? TESS_OK : tsi_hdf5_fail(&error);
     } else if ((status = begin_check(file, &error)) == TESS_OK) {
         status = tsi_hdf5_check_values(&file->check,
                                        (struct tsi_span){stored, count * stored_bytes}, item_bytes);
@@ -327,4 +327,19 @@ tsi_hdf5_driver_check_values(hid_t object, size_t count, size_t item_bytes)
     tsi_free(stored);
     tsi_hdf5_drop(type);
     return status == TESS_OK;
+}
+
+bool
+tsi_hdf5_driver_check_values(hid_t object, size_t count, size_t item_bytes)
+{
+    return check_selection(object, H5S_ALL, H5S_ALL, count, item_bytes);
+}
+
+bool
+tsi_hdf5_driver_check_strings(hid_t dataset, hid_t space, size_t count)
+{
+    const hid_t memory = tsi_hdf5.H5Screate_simple(1, &(hsize_t){count}, NULL);
+    const bool is_safe = check_selection(dataset, memory, space, count, 1);
+    tsi_hdf5_drop(memory);
+    return is_safe;
 }

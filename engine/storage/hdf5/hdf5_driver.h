@@ -22,4 +22,7 @@ unsigned tsi_hdf5_driver_generation(void);
 // `item_bytes`, can be read safely. Otherwise the current input has the failure.
 bool tsi_hdf5_driver_check_values(hid_t object, size_t count, size_t item_bytes);
 
+// The same for the `count` strings that `space` selects in a dataset.
+bool tsi_hdf5_driver_check_strings(hid_t dataset, hid_t space, size_t count);
+
 #endif

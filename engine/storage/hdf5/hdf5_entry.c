@@ -12,6 +12,7 @@
 #include "engine/storage/hdf5/hdf5_driver.h"
 #include "engine/storage/hdf5/hdf5_layout.h"
 #include "engine/storage/hdf5/hdf5_names.h"
+#include "engine/storage/hdf5/hdf5_strings.h"
 
 // A member that cannot be read is listed, and refused when it is described.
 static bool
@@ -103,7 +104,7 @@ has_own_fill(hid_t creation)
     return kind == H5D_FILL_VALUE_USER_DEFINED;
 }
 
-// Strings are left to other readers, which loop for ever on a damaged heap.
+// Python leaves strings to other readers, which loop for ever on a damaged heap.
 static void
 check_strings(hid_t dataset, hid_t type)
 {
@@ -117,6 +118,24 @@ check_strings(hid_t dataset, hid_t type)
     }
 }
 
+// Only a copy needs the chunks and filters of text.
+static void
+describe_strings(struct tsi_entry *entry, hid_t dataset, hid_t type)
+{
+    tsi_hdf5_strings_describe(entry, tsi_hdf5.H5Tget_size(type));
+    if (!entry->wants_details) {
+        check_strings(dataset, type);
+        return;
+    }
+    const hid_t creation = tsi_hdf5.H5Dget_create_plist(dataset);
+    if (tsi_hdf5.H5Pget_layout(creation) == H5D_CHUNKED) {
+        entry->layout.shape = entry->told.shape;
+        set_chunks(entry, creation, false);
+        (void)tsi_codecs_measure(&entry->layout.codecs, 1, NULL); // finds the compressors
+    }
+    tsi_hdf5_drop(creation);
+}
+
 // A dataset `is_short` if other variables have more records.
 static void
 set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi_disk_file *file,
@@ -126,11 +145,13 @@ set_storage(struct tsi_entry *entry, hid_t dataset, hid_t type, const struct tsi
     entry->told.dtype = tsi_hdf5_dtype(type, &is_big_endian);
     if (entry->told.dtype == TESS_NONE) {
         const H5T_class_t kind = tsi_hdf5.H5Tget_class(type);
+        if (kind == H5T_STRING) {
+            describe_strings(entry, dataset, type);
+        }
         tsi_error_unsupported(&entry->refusal, TESS_EDTYPE, "elements of %s type have no dtype",
                               kind == H5T_STRING     ? "a string"
                               : kind == H5T_COMPOUND ? "a compound"
                                                      : "its");
-        check_strings(dataset, type);
         return;
     }
     const hid_t creation = tsi_hdf5.H5Dget_create_plist(dataset);

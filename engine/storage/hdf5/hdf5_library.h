@@ -50,7 +50,7 @@
     ROW(H5Tequal) ROW(H5Tget_class) ROW(H5Tget_size) ROW(H5Tget_order) ROW(H5Tget_sign) \
     ROW(H5Tget_precision) ROW(H5Tget_ebias) ROW(H5Tget_super) ROW(H5Tget_nmembers) \
     ROW(H5Tget_member_type) ROW(H5Tget_member_name) ROW(H5Tget_member_offset) \
-    ROW(H5Tget_strpad) \
+    ROW(H5Tget_strpad) ROW(H5Pset_vlen_mem_manager) ROW(H5P_CLS_DATASET_XFER_ID_g) \
     ROW(H5Tis_variable_str) ROW(H5Aiterate2) ROW(H5Aexists) ROW(H5Aopen) ROW(H5Aget_type) \
     ROW(H5Aget_space) ROW(H5Aread) ROW(H5P_CLS_FILE_ACCESS_ID_g) ROW(H5P_CLS_DATASET_ACCESS_ID_g) \
     ROW(H5T_STD_REF_OBJ_g) ROW(H5T_NATIVE_INT_g) ROW(H5Rcreate) ROW(H5Rget_name) \

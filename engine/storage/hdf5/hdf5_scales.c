@@ -211,7 +211,8 @@ set_length(struct search *search, int axis, hobj_ref_t address)
     }
     if (tsi_map_get(lengths, address) == NULL) {
         const hid_t scale = open_intact(search, address);
-        const bool is_of_netcdf = tsi_hdf5.H5Aexists(scale, "_Netcdf4Dimid") > 0;
+        const bool is_of_netcdf =
+            tsi_hdf5.H5Aexists(scale, "_Netcdf4Dimid") > 0 || tsi_hdf5_is_bare_dimension(scale);
         remember(search, lengths, address, is_of_netcdf ? (uint64_t)longest_use(search, scale) : 0);
         tsi_hdf5_drop(scale);
     }

@@ -235,11 +235,7 @@ tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy, struct tsi_
 {
     const bool is_real = tsi_dtype_part(entry->told.dtype) == entry->told.dtype;
     json_t *attributes = json_copy(copy->is_decoded ? tsi_entry_shown(entry) : entry->attributes);
-    const bool is_mapping = tsi_cf_is_text_mapping(&entry->told);
-    if (is_mapping) {
-        json_object_del(attributes, "_FillValue");
-    }
-    copy->has_dimensions = entry->told.shape.ndim == 0 || is_mapping;
+    copy->has_dimensions = entry->told.shape.ndim == 0;
     for (int a = 0; a < entry->told.shape.ndim; a++) {
         copy->has_dimensions |= entry->told.dimensions[a] != NULL;
     }
@@ -248,7 +244,7 @@ tsi_cf_copy(const struct tsi_entry *entry, struct tsi_cf_copy *copy, struct tsi_
         memcpy(copy->fill, entry->told.fill_value, tess_dtype_bytes(entry->told.dtype));
     }
     if (attributes != NULL && (!copy->has_labels || add_labels(entry->labels, attributes)) &&
-        (copy->is_decoded || is_mapping || !is_real || move_mask(entry, copy, attributes))) {
+        (copy->is_decoded || !is_real || move_mask(entry, copy, attributes))) {
         copy->attributes = tsi_json_print(&copy->arena, attributes);
     }
     json_decref(attributes);
@@ -371,14 +367,6 @@ tsi_cf_is_exact_time(const struct tsi_entry *entry)
     return (entry->told.dtype == TESS_I64 || entry->told.dtype == TESS_U64) &&
            (strstr(tsi_json_text(attributes, "units"), " since ") != NULL ||
             strstr(tsi_json_text(attributes, "dtype"), "timedelta") != NULL);
-}
-
-bool
-tsi_cf_is_text_mapping(const tess_entry *entry)
-{
-    const struct tsi_entry *whole = (const struct tsi_entry *)entry;
-    return whole->refusal.status == TESS_EDTYPE &&
-           json_object_get(whole->attributes, "grid_mapping_name") != NULL;
 }
 
 tess_status

@@ -57,10 +57,6 @@ bool tsi_cf_mask_element(const json_t *value, tess_dtype dtype, uint64_t mask[2]
 // Whether the array has times in integers of 64 bits, which lose digits as the floats of a mask.
 bool tsi_cf_is_exact_time(const struct tsi_entry *entry);
 
-// Whether the entry is a grid mapping of a type that Tessera cannot read, usually `char`. Only the
-// attributes of a grid mapping have a meaning, so its copy is a scalar zero of int32.
-bool tsi_cf_is_text_mapping(const tess_entry *entry);
-
 // Puts the attribute _FillValue of an array with dimension names where and as xarray reads it. If
 // it `sets_fill`, that becomes the fill value too. Fails with TESS_ENOMEM.
 tess_status tsi_cf_encode_mask(struct tsi_zarr_node *node, bool sets_fill, struct tsi_error *error);

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/base/saturate.h"
 #include "engine/storage/netcdf/netcdf3_header.h"
 
 struct tsi_netcdf3 {
@@ -136,6 +135,7 @@ describe_array(const struct tsi_netcdf3_header *parsed, const struct tsi_netcdf3
     }
     tsi_entry_check_flat(entry, (uint64_t)file->info.st_size);
     if (told->dtype == TESS_NONE) {
+        entry->string_type = tsi_strings_type_of(told->shape, TESS_STRINGS_BYTES, 1);
         tsi_error_unsupported(&entry->refusal, TESS_EDTYPE,
                               "elements of the type 'char' have no dtype");
     }
@@ -146,27 +146,21 @@ static tess_status
 read_text(const struct tsi_netcdf3_variable *variable, struct tsi_ranges *ranges,
           struct tsi_entry *entry, struct tsi_error *error)
 {
-    const tess_shape *shape = &entry->told.shape;
-    size_t bytes = 1;
-    for (int a = 0; a < shape->ndim; a++) {
-        bytes = tsi_saturate_multiply(bytes, (size_t)shape->size[a]);
-    }
-    entry->details.has_character_axis = shape->ndim > 0;
-    entry->details.has_text = bytes <= TSI_ENTRY_TEXT_BYTES_MAX;
-    const size_t width = shape->ndim > 0 ? (size_t)shape->size[shape->ndim - 1] : 1;
-    if (width == 0 || bytes == 0 || !entry->details.has_text) {
+    const tess_strings *form = &entry->string_type.form;
+    char *chars = tsi_strings_new_cells(form, &entry->refusal);
+    if (chars == NULL) {
         return TESS_OK;
     }
-    const size_t records = variable->has_records ? (size_t)shape->size[0] : 1;
-    char *chars = tsi_alloc(bytes);
-    tess_status status = chars != NULL ? TESS_OK : tsi_entry_no_memory(error);
-    for (size_t i = 0; i < records && status == TESS_OK; i++) {
+    const size_t bytes = (size_t)(tess_strings_count(form) * form->width);
+    const size_t records = variable->has_records ? (size_t)entry->told.shape.size[0] : 1;
+    tess_status status = TESS_OK;
+    for (size_t i = 0; i < records && bytes > 0 && status == TESS_OK; i++) {
         const uint64_t offset = (uint64_t)variable->offset + i * (uint64_t)entry->file.stride[0];
         status =
             tsi_ranges_read(ranges, offset, bytes / records, chars + i * (bytes / records), error);
     }
     if (status == TESS_OK) {
-        tsi_entry_add_strings(entry, chars, bytes / width, width);
+        tsi_strings_unpack(form, chars, &entry->details.strings, &entry->refusal);
     }
     tsi_free(chars);
     return status;

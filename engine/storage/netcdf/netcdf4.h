@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The schema of a new NetCDF-4 file: its groups, dimensions and variables, without any elements.
+// The schema of a new NetCDF-4 file: its groups, dimensions and variables, without any numbers.
 
 #ifndef TSI_STORAGE_NETCDF_NETCDF4_H
 #define TSI_STORAGE_NETCDF_NETCDF4_H
@@ -45,6 +45,8 @@ struct tsi_netcdf4_variable {
     bool has_fletcher32;
     int enumeration;          // its index, or −1
     bool has_inherited_range; // a limit of valid values comes from another array
+    const void *text;         // the elements of a text variable, or NULL
+    bool has_strings;         // they are pointers to strings, and not characters
 };
 
 // All zero is empty. A group comes after its parent.

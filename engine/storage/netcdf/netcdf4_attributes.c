@@ -39,13 +39,20 @@ tsi_netcdf4_put_chars(hid_t holder, const char *name, const char *text, size_t b
     tsi_hdf5_drop(type);
 }
 
-static void
-put_strings(hid_t holder, const char *name, const char *const *texts, size_t count,
-            struct tsi_error *error)
+hid_t
+tsi_netcdf4_string_type(void)
 {
     const hid_t type = tsi_hdf5.H5Tcopy(*tsi_hdf5.H5T_C_S1_g);
     tsi_hdf5.H5Tset_size(type, H5T_VARIABLE);
     tsi_hdf5.H5Tset_cset(type, H5T_CSET_UTF8);
+    return type;
+}
+
+static void
+put_strings(hid_t holder, const char *name, const char *const *texts, size_t count,
+            struct tsi_error *error)
+{
+    const hid_t type = tsi_netcdf4_string_type();
     tsi_netcdf4_put(holder, name, type, count, texts, error);
     tsi_hdf5_drop(type);
 }

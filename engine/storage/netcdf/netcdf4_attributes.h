@@ -13,6 +13,9 @@
 // The count of an attribute without axes.
 #define TSI_NETCDF4_SCALAR SIZE_MAX
 
+// Returns a new handle of the type `string`.
+hid_t tsi_netcdf4_string_type(void);
+
 void tsi_netcdf4_put(hid_t holder, const char *name, hid_t type, size_t count, const void *values,
                      struct tsi_error *error);
 

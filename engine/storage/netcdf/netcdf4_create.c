@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/number.h"
+#include "engine/base/saturate.h"
 #include "engine/storage/hdf5/hdf5_attributes.h"
 #include "engine/storage/hdf5/hdf5_output.h"
 #include "engine/storage/netcdf/netcdf4_attributes.h"
@@ -127,6 +128,32 @@ set_filters(struct creation *creation, hid_t properties,
     }
 }
 
+static void
+set_fill(struct creation *creation, hid_t properties, hid_t type,
+         const struct tsi_netcdf4_variable *variable)
+{
+    uint64_t fill[2];
+    const json_t *mask = json_object_get(variable->object.attributes, "_FillValue");
+    if (json_is_null(mask) || !tsi_json_element(mask, variable->dtype, fill)) {
+        fill[0] = tsi_netcdf4_default_fill(variable->dtype);
+    }
+    checked(creation, tsi_hdf5.H5Pset_fill_value(properties, type, fill));
+}
+
+static void
+set_text_fill(struct creation *creation, hid_t properties, hid_t type,
+              const struct tsi_netcdf4_variable *variable)
+{
+    const json_t *mask = json_object_get(variable->object.attribute_dtypes, "_FillValue");
+    const void *fill = tsi_strings_of_json(json_object_get(mask, "text")).data;
+    if (fill == NULL && variable->has_strings) {
+        return; // the default is empty too, and takes no object in the heap for each element
+    }
+    fill = fill != NULL ? fill : "";
+    checked(creation, tsi_hdf5.H5Pset_fill_value(
+                          properties, type, variable->has_strings ? (const void *)&fill : fill));
+}
+
 static hid_t
 create_dataset(struct creation *creation, const char *name, hid_t type,
                const struct tsi_netcdf4_variable *variable)
@@ -147,16 +174,11 @@ create_dataset(struct creation *creation, const char *name, hid_t type,
     }
     const hid_t space = tsi_hdf5.H5Screate_simple(ndim, size, limit);
     const hid_t properties = new_properties(*tsi_hdf5.H5P_CLS_DATASET_CREATE_ID_g);
-    uint64_t fill[2];
-    const json_t *mask = json_object_get(variable->object.attributes, "_FillValue");
-    if (json_is_null(mask) || !tsi_json_element(mask, variable->dtype, fill)) {
-        fill[0] = tsi_netcdf4_default_fill(variable->dtype);
-    }
-    checked(creation, tsi_hdf5.H5Pset_fill_value(properties, type, fill));
+    (variable->text != NULL ? set_text_fill : set_fill)(creation, properties, type, variable);
     if (is_chunked) {
         checked(creation, tsi_hdf5.H5Pset_chunk(properties, ndim, chunk));
         set_filters(creation, properties, variable);
-    } else {
+    } else if (!variable->has_strings) {
         tsi_hdf5.H5Pset_fill_time(properties, H5D_FILL_TIME_NEVER); // every element is written
     }
     const hid_t dataset =
@@ -164,6 +186,41 @@ create_dataset(struct creation *creation, const char *name, hid_t type,
                                               space, H5P_DEFAULT, properties, H5P_DEFAULT));
     tsi_hdf5_drop(properties);
     tsi_hdf5_drop(space);
+    return dataset;
+}
+
+// The library takes kilobytes for each chunk of one call, so it gets a few rows of them at a time.
+static void
+write_text(struct creation *creation, hid_t dataset, hid_t type,
+           const struct tsi_netcdf4_variable *variable)
+{
+    hsize_t start[H5S_MAX_RANK] = {0};
+    hsize_t size[H5S_MAX_RANK] = {1};
+    const hid_t space = tsi_hdf5.H5Dget_space(dataset);
+    const bool has_axes = tsi_hdf5.H5Sget_simple_extent_dims(space, size, NULL) > 0;
+    const hsize_t end = tsi_hdf5.H5Sget_simple_extent_npoints(space) > 0 ? size[0] : 0;
+    for (; start[0] < end && creation->error.status == TESS_OK; start[0] += size[0]) {
+        if (has_axes) {
+            size[0] = tsi_number_smaller_u64(
+                end - start[0], tsi_saturate_multiply(64, (uint64_t)variable->chunk.size[0]));
+            checked(creation,
+                    tsi_hdf5.H5Sselect_hyperslab(space, H5S_SELECT_SET, start, NULL, size, NULL));
+        }
+        checked(creation,
+                tsi_hdf5.H5Dwrite(dataset, type, space, space, H5P_DEFAULT, variable->text));
+    }
+    tsi_hdf5_drop(space);
+}
+
+static hid_t
+create_text(struct creation *creation, const char *name,
+            const struct tsi_netcdf4_variable *variable)
+{
+    const hid_t type =
+        variable->has_strings ? tsi_netcdf4_string_type() : tsi_hdf5.H5Tcopy(*tsi_hdf5.H5T_C_S1_g);
+    const hid_t dataset = create_dataset(creation, name, type, variable);
+    write_text(creation, dataset, type, variable);
+    tsi_hdf5_drop(type);
     return dataset;
 }
 
@@ -180,7 +237,9 @@ create_variable(struct creation *creation, int index)
     const hid_t enumeration =
         variable->enumeration >= 0 ? new_enumeration(creation, variable->enumeration) : 0;
     const hid_t type = enumeration != 0 ? enumeration : tsi_hdf5_write_type(variable->dtype);
-    creation->variables[index] = create_dataset(creation, name, type, variable);
+    creation->variables[index] = variable->text != NULL
+                                     ? create_text(creation, name, variable)
+                                     : create_dataset(creation, name, type, variable);
     tsi_netcdf4_put_all(creation->variables[index], &variable->object, enumeration,
                         &creation->error);
     tsi_hdf5_drop(enumeration);

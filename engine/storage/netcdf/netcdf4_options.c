@@ -43,12 +43,6 @@ inherit_from_array(const struct tsi_netcdf4_variable *variable, const struct tsi
                    const tess_netcdf_options *options, bool is_packed, struct tsi_error *error)
 {
     const struct tsi_netcdf4_object *object = &variable->object;
-    if (tsi_cf_is_text_mapping(options->like)) {
-        const tess_status status =
-            tsi_netcdf4_inherit(object, options->like->attributes, options->like, error);
-        json_object_del(object->attributes, "_FillValue");
-        return status;
-    }
     struct tsi_cf_copy copy = {.format = 3, .has_labels = variable->enumeration < 0};
     tess_store_options own = {.like = options->like,
                               .dimensions =
@@ -283,16 +277,33 @@ tsi_netcdf4_define_variable(struct tsi_netcdf4 *schema, const char *path,
     return status == TESS_OK ? tsi_netcdf4_check_attribute_dtypes(object, options, error) : status;
 }
 
+tess_status
+tsi_netcdf4_define_axes(struct tsi_netcdf4 *schema, tess_shape shape,
+                        const tess_netcdf_options *options, struct tsi_error *error)
+{
+    const struct tsi_zarr_draft draft = {.shape = shape, .chunks = shape};
+    const tess_status status =
+        set_storage(&tsi_vec_last(&schema->variables), &draft, options, error);
+    return status == TESS_OK ? set_dimensions(schema, &shape, options, error) : status;
+}
+
+bool
+tsi_netcdf4_takes_filters(const tess_entry *entry)
+{
+    const struct tsi_strings_type *type = &((const struct tsi_entry *)entry)->string_type;
+    return !type->is_text || type->form.kind != TESS_STRINGS_UNICODE;
+}
+
 tess_netcdf_options
 tsi_netcdf4_options_like(const tess_entry *entry)
 {
     tess_netcdf_options options = {
         .struct_bytes = sizeof options,
         .like = entry,
-        .chunks = {.ndim = entry->refusal == NULL ? entry->chunks.ndim : 0},
-        .deflate_level = entry->deflate_level,
+        .chunks = {.ndim = entry->chunks.ndim},
+        .deflate_level = tsi_netcdf4_takes_filters(entry) ? entry->deflate_level : 0,
         .no_shuffle = entry->deflate_level > 0 && !entry->has_shuffle,
-        .fletcher32 = entry->has_fletcher32};
+        .fletcher32 = tsi_netcdf4_takes_filters(entry) && entry->has_fletcher32};
     memcpy(options.chunks.step, entry->chunks.size, sizeof options.chunks.step);
     return options;
 }

@@ -29,6 +29,18 @@ tess_status tsi_netcdf4_define_variable(struct tsi_netcdf4 *schema, const char *
                                         struct tsi_netcdf4_conversion *conversion,
                                         struct tsi_error *error);
 
+// Gives the last variable, which has its dtype, its dimensions, chunks and filters.
+tess_status tsi_netcdf4_define_axes(struct tsi_netcdf4 *schema, tess_shape shape,
+                                    const tess_netcdf_options *options, struct tsi_error *error);
+
+// Adds a variable with a copy of checked strings. Of netcdf4_strings.c.
+tess_status tsi_netcdf4_define_strings(struct tsi_netcdf4 *schema, const char *path,
+                                       tess_strings strings, const tess_netcdf_options *options,
+                                       struct tsi_error *error);
+
+// Whether NetCDF can filter the copy of an entry. It cannot for the type `string`.
+bool tsi_netcdf4_takes_filters(const tess_entry *entry);
+
 // The options that keep the metadata, the chunks and the filters of an entry.
 tess_netcdf_options tsi_netcdf4_options_like(const tess_entry *entry);
 

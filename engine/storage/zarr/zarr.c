@@ -279,8 +279,8 @@ tsi_zarr_place(const struct tsi_objects *objects, const char *name, struct tsi_e
 
 // Before version 2.8 zarr-python wrote nested directories without saying so. All chunks of such an
 // array would seem to be missing.
-static void
-check_separator(struct tsi_entry *entry)
+void
+tsi_zarr_check_separator(struct tsi_entry *entry)
 {
     const struct tsi_layout *layout = &entry->layout;
     char path[TSI_PATH_MAX];
@@ -328,9 +328,9 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
                                : list_members(objects, root, &node, name, entry, error);
     }
     if (status == TESS_OK && node.is_array) {
-        check_separator(entry);
+        tsi_zarr_check_separator(entry);
     }
-    if (status == TESS_OK && entry->wants_details && entry->refusal.status == TESS_EDTYPE) {
+    if (status == TESS_OK && entry->refusal.status == TESS_EDTYPE) {
         status = tsi_zarr_text(objects, name, &node, entry, error);
     }
     tsi_zarr_node_fini(&node);

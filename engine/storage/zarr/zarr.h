@@ -40,6 +40,9 @@ tess_status tsi_zarr_describe(const struct tsi_objects *objects, const struct ts
 tess_status tsi_zarr_place(const struct tsi_objects *objects, const char *name,
                            struct tsi_entry *entry, struct tsi_error *error);
 
+// Refuses a placed array whose chunks are in directories although its keys have dots.
+void tsi_zarr_check_separator(struct tsi_entry *entry);
+
 // Fills a new entry from documents, which may be any JSON; what is wrong with them is its refusal.
 // Of zarr_array.c, as the next one.
 void tsi_zarr_parse(const struct tsi_zarr_node *node, struct tsi_entry *entry);
@@ -48,7 +51,8 @@ void tsi_zarr_parse(const struct tsi_zarr_node *node, struct tsi_entry *entry);
 // failure is the entry's refusal.
 tess_status tsi_zarr_grid(const struct tsi_zarr_node *node, struct tsi_entry *entry);
 
-// Sets the text in the details of the array `name`, whose elements have no dtype. Of zarr_text.c.
+// Sets the string type and any details of the array `name`, whose elements have no dtype. Of
+// zarr_text.c.
 tess_status tsi_zarr_text(const struct tsi_objects *objects, const char *name,
                           const struct tsi_zarr_node *node, struct tsi_entry *entry,
                           struct tsi_error *error);

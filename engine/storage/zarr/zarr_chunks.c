@@ -9,6 +9,7 @@
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/zarr/zarr.h"
 #include "engine/storage/zarr/zarr_record.h"
+#include "engine/storage/zarr/zarr_strings.h"
 
 #define DIGITS "0123456789"
 
@@ -258,7 +259,7 @@ tsi_zarr_remove(const struct tsi_objects *objects, const char *name, const struc
         entry != NULL ? tsi_zarr_fetch(objects, name, &node, error) : tsi_entry_no_memory(error);
     if (entry != NULL && node.is_array) {
         const char *const documents[] = {tsi_zarr_document_key(&node), ".zattrs"};
-        tsi_zarr_parse(&node, entry);
+        tsi_zarr_strings_parse_keys(&node, entry);
         status = tsi_backend_of(objects->location)
                      ->remove(&inside, documents, node.format == 2 ? 2 : 1, error);
         if (status == TESS_OK && !remove_by_listing(&inside, naming_of(&node), kept) &&
