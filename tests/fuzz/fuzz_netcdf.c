@@ -16,6 +16,7 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
     struct tsi_netcdf3 *header = NULL;
     struct tsi_entry *entry = tsi_entry_new();
     require(entry != NULL, "no memory");
+    entry->wants_details = byte_count % 4 < 2;
     if (tsi_netcdf3_new(&file, &header, NULL) == TESS_OK &&
         tsi_netcdf3_describe(header, &file, byte_count % 2 == 0 ? "v" : "", entry, NULL) ==
             TESS_OK &&

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "engine/storage/netcdf/cf.h"
-#include "engine/storage/zarr/zarr.h"
+#include "engine/storage/zarr/zarr_strings.h"
 #include "tests/fuzz/fuzz.h"
 
 unsigned long fuzz_taken;
@@ -39,9 +39,45 @@ check_prints(struct tsi_entry *entry)
     json_decref(again);
 }
 
+static void
+check_text_layout(const struct tsi_zarr_node *node, struct tsi_entry *entry)
+{
+    struct tsi_entry *stand_in = tsi_entry_new();
+    tess_strings chunk;
+    require(stand_in != NULL && tsi_zarr_strings_describe(node, entry, NULL) == TESS_OK,
+            "no memory");
+    tsi_zarr_strings_parse(node, &entry->string_type.form, stand_in);
+    if (stand_in->refusal.status == TESS_OK &&
+        tsi_zarr_strings_measure(&entry->string_type.form, &stand_in->layout, &chunk, NULL) ==
+            TESS_OK) {
+        require(stand_in->layout.codecs.bytes[0] <= TSI_STRINGS_BYTES_MAX, "a chunk is too large");
+    }
+    tess_entry_free(&stand_in->told);
+}
+
+// Takes the input for a chunk of "vlen-utf8", and for a string in UTF-32.
+static void
+check_text_chunk(struct tsi_span chunk)
+{
+    struct tsi_span cells[UINT8_MAX];
+    struct tsi_error error;
+    tess_strings *strings = NULL;
+    if (tsi_zarr_strings_split(chunk, chunk.data[0], cells)) {
+        tsi_strings_unpack(TESS_STRINGS(.shape = {1, {chunk.data[0]}}), cells, &strings, &error);
+        (void)tsi_strings_are_utf8(strings);
+    } else if (tsi_strings_unpack(TESS_STRINGS(.width = (int64_t)chunk.bytes / 4), chunk.data,
+                                  &strings, &error) == TESS_OK) {
+        require(tsi_strings_are_utf8(strings), "UTF-32 becomes invalid UTF-8");
+    }
+    tess_strings_free(strings);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
 {
+    if (byte_count >= sizeof(uint32_t)) {
+        check_text_chunk((struct tsi_span){bytes, byte_count});
+    }
     struct tsi_zarr_node node = {.is_array = true};
     if (tsi_json_parse((struct tsi_span){bytes, byte_count}, "", &node.document, NULL) != TESS_OK) {
         return 0;
@@ -56,6 +92,8 @@ LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t byte_count)
         check_travels(&entry->layout);
         check_prints(entry);
         tsi_cf_read(entry, &cf, NULL);
+    } else if (entry->refusal.status == TESS_EDTYPE) {
+        check_text_layout(&node, entry);
     }
     tess_entry_free(&entry->told);
     tsi_zarr_node_fini(&node);

@@ -106,6 +106,25 @@ def test_climatology_is_that_of_xarray(run, tmp_path, calendar):
     assert got.t.encoding["zlib"]
 
 
+@pytest.mark.parametrize("kind", ["NETCDF4", "NETCDF3_CLASSIC"])
+def test_climatology_carries_text_and_ignores_absent_bounds(run, tmp_path, kind):
+    parts = []
+    for i, labels in enumerate([["a", ""], ["één", "bc"]]):
+        coordinates = {
+            "time": ("time", [0.0, 40], {"units": f"days since 200{i}-01-01", "bounds": "absent"}),
+            "site": ["hill", "Zürich"],
+            "version": ("time", labels),
+            "observer": (("site", "time"), [labels, labels[::-1]]),
+            "lead": ("time", [i, 5]),
+        }
+        path = tmp_path / f"in{i}.nc"
+        xr.Dataset({"t": (("time", "site"), np.eye(2))}, coordinates).to_netcdf(path, format=kind)
+        parts.append(xr.load_dataset(path))
+    run("climatology", "t", tmp_path / "out.nc", tmp_path / "in*.nc")
+    got = xr.load_dataset(tmp_path / "out.nc", engine="netcdf4")
+    xr.testing.assert_identical(got, xr.concat(parts, "time") * 0)
+
+
 def test_climatology_writes_nothing_after_a_mistake(run, tmp_path):
     first, *_ = write_years(tmp_path, "noleap")
     assert "overlap" in run("climatology", "t", tmp_path / "out.nc", first, first, code=1)

@@ -89,9 +89,9 @@ def test_a_copy_says_what_it_cannot_keep():
         x in printed for x in ("dimension 'spare'", "'time' is unlimited", "'zero' has null bytes")
     )
     assert "'x'" not in printed
-    generate("types: int(*) ragged; variables: string s; char c;")
+    generate("types: int(*) ragged; variables: ragged r;")
     printed = run("copy in.nc made.nc", 1)
-    assert all(x in printed for x in ("'ragged'", "s: left out", "c: left out"))
+    assert all(x in printed for x in ("'ragged'", "r: left out"))
 
 
 def test_attributes_from_zarr_get_the_type_of_the_elements_that_they_describe():

@@ -265,13 +265,16 @@ def test_a_grid_mapping_of_characters_keeps_its_attributes(file, kind, axes):
     call("dataset_close", dataset)
     assert not file.save()
     for target in "a.nc", "a.zarr", "b.zarr --format 2":
-        assert "scalar of int32" in run(f"copy in.nc {target} --chunks -1")
+        run(f"copy in.nc {target} --chunks -1")
     for path in "made.nc", "a.nc", "a.zarr", "b.zarr":
-        xr.testing.assert_identical(xr.load_dataset(path).crs.variable, xr.Variable((), 0, notes))
+        crs = xr.load_dataset(path).crs.fillna(b"-")
+        assert (crs.item(), crs.attrs) == (b"-", notes)
 
 
 def test_a_coordinate_that_cannot_be_copied_is_named(file):
-    xr.Dataset({"v": ("x", [1, 2])}, {"label": ("x", ["a", "b"])}).to_netcdf("in.nc")
+    xr.Dataset({"v": ("x", [1, 2], {"coordinates": "label"})}).to_netcdf("in.nc")
+    with netCDF4.Dataset("in.nc", "a") as source:
+        source.createVariable("label", source.createVLType("i4", "ragged"), "x")
     dataset, x, entry = stored(file, "v")
     file.add("v", x, "x", like=entry)
     call("netcdf_copy_coordinates", file.handle, dataset)

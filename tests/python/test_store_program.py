@@ -108,12 +108,23 @@ def test_a_check_names_all_that_is_wrong(tmp_path):
     assert c == "/c  120 elements read, 60 not zero"
 
 
+def test_an_unlimited_dimension_without_an_id_has_the_size_of_its_variables():
+    data = xarray.Dataset({"v": ("t", [1, 2, 3])})
+    data.to_netcdf("a.nc", unlimited_dims=["t"], engine="netcdf4")
+    with h5py.File("a.nc", "a") as file:
+        del file["t"].attrs["_Netcdf4Dimid"]
+        file["t"].resize((0,))
+    run("copy a.nc b.nc")
+    xarray.testing.assert_identical(xarray.load_dataset("b.nc"), data)
+
+
 def test_nothing_is_left_out_in_silence():
     with h5py.File("a.h5", "w") as file:
-        file["lost"], file["text"], file["z"] = h5py.ExternalLink("none.h5", "a"), "word", A
+        file["lost"], file["z"] = h5py.ExternalLink("none.h5", "a"), A
+        file["records"] = np.zeros(2, "i4,f8")
     told = run("copy a.h5 b", 1)
     assert "lost: left out" in told
-    assert "text: left out" in told
+    assert "records: left out" in told
     equal(zarr.open("b/z")[...], A)
     with h5py.File("a.h5", "w") as file:
         file["a"] = file["b"] = file["/"]
