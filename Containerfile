@@ -12,7 +12,7 @@ RUN apt-get update -q \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
         ca-certificates python3 tzdata libblosc1 libbz2-1.0 libcurl4 libczmq4 libdeflate0 \
         libhdf5-103-1 libjansson4 liblz4-1 liblzf1 liblzma5 libmicrohttpd12 libopenblas0-pthread \
-        libsleef3 libssl3 libutf8proc2 libxxhash0 libzip4 libzmq5 libzstd1 zlib1g \
+        libsleef3 libssl3 libtiff6 libutf8proc2 libxxhash0 libzip4 libzmq5 libzstd1 zlib1g \
     && apt-get clean && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 1000 --create-home tessera
 

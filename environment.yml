@@ -27,6 +27,7 @@ dependencies:
   - liblzf
   - liblzma-devel
   - libmicrohttpd
+  - libtiff >=4.5
   - libutf8proc
   - libzip
   - lz4-c

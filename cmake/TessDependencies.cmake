@@ -42,6 +42,8 @@ pkg_check_modules(stores REQUIRED libzstd blosc liblz4 libdeflate liblzma liblzf
                   libzip>=1.7)
 pkg_search_module(hdf5 QUIET hdf5-serial hdf5)
 find_path(HDF5_INCLUDE_DIR hdf5.h HINTS ${stores_INCLUDE_DIRS} ${hdf5_INCLUDE_DIRS} REQUIRED)
+# pkg-config would also ask for the development files of all of libtiff's codecs.
+find_path(TIFF_INCLUDE_DIR tiffio.h HINTS ${stores_INCLUDE_DIRS} REQUIRED)
 add_library(tess_store_headers INTERFACE)
 target_include_directories(tess_store_headers SYSTEM INTERFACE ${HDF5_INCLUDE_DIR}
-                           ${stores_INCLUDE_DIRS})
+                           ${TIFF_INCLUDE_DIR} ${stores_INCLUDE_DIRS})

@@ -20,7 +20,7 @@ endif()
 list(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS libmicrohttpd12) # loaded for the first visitor of the page
 list(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS libssl3) # loaded for encrypted data connections
 list(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS libzstd1 libblosc1 liblz4-1 libdeflate0 libbz2-1.0 liblzma5
-     zlib1g liblzf1 libcurl4 libhdf5-103-1 libutf8proc2 libzip4) # loaded by the stores that need them
+     zlib1g liblzf1 libcurl4 libhdf5-103-1 libtiff6 libutf8proc2 libzip4) # loaded by the stores that need them
 list(JOIN CPACK_DEBIAN_PACKAGE_DEPENDS ", " CPACK_DEBIAN_PACKAGE_DEPENDS)
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "gcc, pkg-config")
 set(CPACK_DEBIAN_PACKAGE_DESCRIPTION

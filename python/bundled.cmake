@@ -19,10 +19,16 @@ function(tess_bundle name file)
     install(TARGETS bundled_${name} LIBRARY DESTINATION tessera/bundled ${in_package})
 endfunction()
 
+# Debian's libtiff links JBIG-KIT, which is under the GPL. The wheel that is cross-compiled from
+# Debian's packages therefore uses the libtiff of the system.
+if(NOT CMAKE_CROSSCOMPILING)
+    set(tiff libtiff.so.6)
+endif()
+
 # Where conda-forge and Debian have different names, both are listed.
 foreach(names IN ITEMS libblosc.so.1 libbz2.so.1.0 libcurl.so.4 libdeflate.so.0
         "libhdf5.so.310;libhdf5_serial.so.103" liblz4.so.1 liblzf.so.1 liblzma.so.5
-        libmicrohttpd.so.12 libssl.so.3 "libutf8proc.so.3;libutf8proc.so.2" libz.so.1
+        libmicrohttpd.so.12 libssl.so.3 ${tiff} "libutf8proc.so.3;libutf8proc.so.2" libz.so.1
         "libzip.so.5;libzip.so.4" libzstd.so.1)
     string(MAKE_C_IDENTIFIER "${names}" name)
     find_library(${name}_path NAMES ${names} REQUIRED)

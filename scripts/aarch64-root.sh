@@ -48,7 +48,7 @@ lay_out()
 lay_out build/aarch64 libc6-dev libzmq3-dev libczmq-dev libopenblas-pthread-dev libsleef-dev \
     libjansson-dev libzstd-dev libblosc-dev liblz4-dev libdeflate-dev libbz2-dev liblzma-dev \
     zlib1g-dev liblzf-dev libcurl4-openssl-dev libhdf5-dev libzip-dev libxxhash-dev liblapacke-dev \
-    libmicrohttpd-dev libssl-dev libutf8proc-dev libdlpack-dev libpython3.11-dev
+    libmicrohttpd-dev libssl-dev libtiff-dev libutf8proc-dev libdlpack-dev libpython3.11-dev
 # Installing the package would choose this OpenBLAS among the alternatives.
 for file in libopenblas.so.0 libopenblas.a; do
     ln -sfn "openblas-pthread/$file" "$root/usr/lib/aarch64-linux-gnu/$file"

@@ -21,7 +21,8 @@ packages_of()
         echo gcc libc6-dev cmake ninja-build pkg-config libzmq3-dev libczmq-dev \
             libopenblas-dev liblapacke-dev libsleef-dev libjansson-dev libxxhash-dev libmicrohttpd-dev
         echo libzstd-dev libblosc-dev liblz4-dev libdeflate-dev libbz2-dev liblzma-dev zlib1g-dev \
-            liblzf-dev libcurl4-openssl-dev libhdf5-dev libzip-dev libssl-dev libutf8proc-dev
+            liblzf-dev libcurl4-openssl-dev libhdf5-dev libzip-dev libssl-dev libutf8proc-dev \
+            libtiff-dev
         [ "$(uname -m)" != x86_64 ] || echo g++ libxbyak-dev
         ;;
     python)

@@ -54,13 +54,13 @@ install_tools()
 install_x86_64()
 {
     install_tools gcc_linux-64=14 gxx_linux-64=14 sysroot_linux-64=2.28 cmake ninja pkg-config
-    # Later builds of ZeroMQ need a newer libstdc++ than manylinux_2_28 has, and later builds of
-    # libcurl need ICU, which would double the size of the wheel.
+    # Later builds of ZeroMQ and LERC need a newer libstdc++ than manylinux_2_28 has, and later
+    # builds of libcurl need ICU, which would double the size of the wheel.
     create --prefix "$libraries" --relocate-prefix "$prefix" \
         'zeromq=4.3.4=h9c3ff4c_1' 'libcurl=8.21.0=hcf29cc6_*' 'hdf5=1.14.6=nompi*' \
         'openblas=0.3.34=pthreads*' blosc=1.21 bzip2=1.0 jansson=2 libdeflate=1 liblapacke liblzf \
         liblzma-devel=5 libmicrohttpd=1 libzip=1 lz4-c=1 openssl=3 sleef=3 xbyak=7 xxhash=0.8 \
-        libutf8proc=2 zlib=1 zstd=1.5
+        libtiff=4.7 'lerc=4.0.0=h27087fc_0' libutf8proc=2 zlib=1 zstd=1.5
 }
 
 install_aarch64()
