@@ -40,6 +40,11 @@ static const struct {
     [TSI_CODEC_BZ2] = {"bz2", tsi_codec_compress},
     [TSI_CODEC_LZMA] = {"lzma", tsi_codec_compress},
     [TSI_CODEC_LZF] = {"lzf", tsi_codec_compress},
+    [TSI_CODEC_ROW_DELTA] = {"predictor", tsi_codec_row_delta},
+    [TSI_CODEC_ROW_PLANES] = {"float predictor", tsi_codec_row_planes},
+    [TSI_CODEC_ROW_BITS] = {"packed integers", tsi_codec_row_bits},
+    [TSI_CODEC_SHORT] = {"strip", tsi_codec_short},
+    [TSI_CODEC_LIBTIFF] = {"libtiff", tsi_codec_compress},
 };
 
 tess_status
@@ -60,6 +65,22 @@ tsi_codecs_add_swap(struct tsi_codecs *codecs, tess_dtype dtype, struct tsi_erro
     return swap.width > 1 ? tsi_codecs_add(codecs, swap, error) : TESS_OK;
 }
 
+bool
+tsi_codecs_are_equal(const struct tsi_codecs *first, const struct tsi_codecs *second)
+{
+    bool are_equal = first->count == second->count;
+    for (int i = 0; i < first->count && are_equal; i++) {
+        const struct tsi_codec *a = &first->codec[i];
+        const struct tsi_codec *b = &second->codec[i];
+        are_equal = a->kind == b->kind && a->level == b->level && a->variant == b->variant &&
+                    a->shuffle == b->shuffle && a->width == b->width &&
+                    a->block_bytes == b->block_bytes && a->plain == b->plain &&
+                    a->coded == b->coded && a->scale == b->scale && a->offset == b->offset &&
+                    (a->kind != TSI_CODEC_LIBTIFF || strcmp(a->header, b->header) == 0);
+    }
+    return are_equal;
+}
+
 // Bytes that a filter of numbers makes of `bytes`; 0 if it cannot take them.
 static uint64_t
 converted_bytes(const struct tsi_codec *codec, uint64_t bytes)
@@ -77,13 +98,32 @@ converted_bytes(const struct tsi_codec *codec, uint64_t bytes)
     return bytes / tess_dtype_bytes(codec->plain) * tess_dtype_bytes(codec->coded);
 }
 
+// The same for a filter of rows.
+static uint64_t
+filtered_row_bytes(const struct tsi_codec *codec, uint64_t bytes)
+{
+    const uint64_t width = (uint64_t)codec->width;
+    const uint64_t row_bytes = (uint64_t)codec->block_bytes;
+    if (width == 0 || sizeof(uint64_t) % width != 0 || row_bytes == 0 || row_bytes % width != 0 ||
+        bytes % row_bytes != 0 || codec->level < 1) {
+        return 0;
+    }
+    if (codec->kind != TSI_CODEC_ROW_BITS) {
+        return bytes;
+    }
+    const uint64_t bits = (uint64_t)codec->level;
+    return bits < 32 ? bytes / row_bytes * ((row_bytes / width * bits + 7) / 8) : 0;
+}
+
 // The same, at most, of any codec. A filter may lose bits, so it takes nothing but numbers.
 static uint64_t
 coded_bytes(const struct tsi_codec *codec, uint64_t bytes, bool are_numbers)
 {
     if (kinds[codec->kind].run == tsi_codec_compress) {
         // The worst of them is deflate with its fixed codes, of up to nine bits for a byte.
-        const uint64_t most = bytes + bytes / 8 + 1024;
+        const uint64_t most =
+            1024 +
+            (codec->kind == TSI_CODEC_LIBTIFF ? bytes * (uint32_t)codec->level : bytes + bytes / 8);
         return most < TSI_CODEC_BYTES_MAX ? most : TSI_CODEC_BYTES_MAX;
     }
     if (kinds[codec->kind].run == tsi_codec_checksum) {
@@ -97,6 +137,12 @@ coded_bytes(const struct tsi_codec *codec, uint64_t bytes, bool are_numbers)
         return are_numbers && codec->width > 0 ? bytes + (uint64_t)codec->width : 0;
     case TSI_CODEC_PACKBITS:
         return are_numbers ? 1 + (bytes + 7) / 8 : 0;
+    case TSI_CODEC_ROW_DELTA:
+    case TSI_CODEC_ROW_PLANES:
+    case TSI_CODEC_ROW_BITS:
+        return are_numbers ? filtered_row_bytes(codec, bytes) : 0;
+    case TSI_CODEC_SHORT:
+        return are_numbers ? bytes : 0;
     default:
         return are_numbers ? converted_bytes(codec, bytes) : 0;
     }
@@ -128,10 +174,10 @@ tsi_codecs_measure(struct tsi_codecs *codecs, uint64_t bytes, struct tsi_error *
                                  "the codec '%s' cannot follow the codec before it",
                                  kinds[codec->kind].name);
         }
-        codecs->exact_count +=
-            codecs->exact_count == i && kinds[codec->kind].run != tsi_codec_compress;
-        are_numbers &= kinds[codec->kind].run != tsi_codec_compress &&
-                       kinds[codec->kind].run != tsi_codec_checksum &&
+        const bool is_exact =
+            kinds[codec->kind].run != tsi_codec_compress && codec->kind != TSI_CODEC_SHORT;
+        codecs->exact_count += codecs->exact_count == i && is_exact;
+        are_numbers &= is_exact && kinds[codec->kind].run != tsi_codec_checksum &&
                        codec->kind != TSI_CODEC_PACKBITS;
     }
 }
@@ -156,6 +202,8 @@ library_bytes(const struct tsi_codec *codec, uint64_t bytes, bool encodes)
     case TSI_CODEC_BLOSC:
         return MIB / 4 + (encodes && codec->variant > 1 ? 24 : 2) *
                              least(bytes, MIB + (uint64_t)codec->block_bytes);
+    case TSI_CODEC_LIBTIFF:
+        return MIB + 3 * bytes;
     case TSI_CODEC_BZ2:
         return (encodes ? 8 : 4) * MIB;
     case TSI_CODEC_LZMA:
@@ -189,11 +237,11 @@ free_half(const struct tsi_codecs *codecs, struct tsi_span chunk, unsigned char 
 
 static tess_status
 run_step(const struct tsi_codecs *codecs, int index, bool encodes, struct tsi_span *chunk,
-         unsigned char *out, struct tsi_error *error)
+         size_t needed_bytes, unsigned char *out, struct tsi_error *error)
 {
     const size_t room_bytes = codecs->bytes[encodes ? index + 1 : index];
-    struct tsi_codec_step step = {&codecs->codec[index], encodes, *chunk, out, room_bytes,
-                                  {out, room_bytes},     error};
+    struct tsi_codec_step step = {&codecs->codec[index], encodes, *chunk,      out, room_bytes,
+                                  {out, room_bytes},     error,   needed_bytes};
     const char *name = kinds[step.codec->kind].name;
     const tess_status status = kinds[step.codec->kind].run(&step);
     *chunk = step.result;
@@ -221,12 +269,13 @@ check_size(const struct tsi_codecs *codecs, int index, size_t bytes, struct tsi_
 }
 
 tess_status
-tsi_codecs_decode(const struct tsi_codecs *codecs, struct tsi_span *chunk, unsigned char *spare,
-                  unsigned char *out, struct tsi_error *error)
+tsi_codecs_decode_start(const struct tsi_codecs *codecs, struct tsi_span *chunk,
+                        size_t needed_bytes, unsigned char *spare, unsigned char *out,
+                        struct tsi_error *error)
 {
     tess_status status = check_size(codecs, codecs->count, chunk->bytes, error);
     for (int i = codecs->count - 1; i >= 0 && status == TESS_OK; i--) {
-        status = run_step(codecs, i, false, chunk,
+        status = run_step(codecs, i, false, chunk, needed_bytes,
                           i == 0 && out != NULL ? out : free_half(codecs, *chunk, spare), error);
         status = status == TESS_OK ? check_size(codecs, i, chunk->bytes, error) : status;
     }
@@ -237,13 +286,20 @@ tsi_codecs_decode(const struct tsi_codecs *codecs, struct tsi_span *chunk, unsig
 }
 
 tess_status
+tsi_codecs_decode(const struct tsi_codecs *codecs, struct tsi_span *chunk, unsigned char *spare,
+                  unsigned char *out, struct tsi_error *error)
+{
+    return tsi_codecs_decode_start(codecs, chunk, codecs->bytes[0], spare, out, error);
+}
+
+tess_status
 tsi_codecs_encode(const struct tsi_codecs *codecs, struct tsi_span *chunk, unsigned char *spare,
                   unsigned char *out, struct tsi_error *error)
 {
     tess_status status = TESS_OK;
     for (int i = 0; i < codecs->count && status == TESS_OK; i++) {
         const bool is_direct = i == codecs->count - 1 && out != NULL;
-        status = run_step(codecs, i, true, chunk,
+        status = run_step(codecs, i, true, chunk, codecs->bytes[0],
                           is_direct ? out : free_half(codecs, *chunk, spare), error);
     }
     if (status == TESS_OK && out != NULL && chunk->data != out) {

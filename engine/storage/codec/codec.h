@@ -47,6 +47,13 @@ enum tsi_codec_kind {
     TSI_CODEC_BZ2,
     TSI_CODEC_LZMA,
     TSI_CODEC_LZF, // of h5py; is only decoded
+    // The next five are only decoded. In the first three, a row has `block_bytes`.
+    TSI_CODEC_ROW_DELTA,  // each integer of `width` bytes minus the one `level` places before it
+    TSI_CODEC_ROW_PLANES, // a shuffle of each row, with the most significant bytes first
+    TSI_CODEC_ROW_BITS,   // integers of `width` bytes in `level` bits; rows start at whole bytes
+    // A chunk that leaves the array needs only `width` bytes, which decode to `block_bytes`.
+    TSI_CODEC_SHORT,
+    TSI_CODEC_LIBTIFF, // `header`; a chunk grows by a factor of at most `level`
     TSI_CODEC_COUNT,
 };
 
@@ -64,6 +71,9 @@ struct tsi_codec {
     tess_dtype coded;
     double scale;
     double offset;
+    // A TIFF file without pixels, in hexadecimal. Its first strip describes a chunk, and its second
+    // one, if any, a short chunk. The codec does not own it.
+    const char *header;
 };
 
 // In the order of encoding.
@@ -89,6 +99,8 @@ tess_status tsi_codecs_add_swap(struct tsi_codecs *codecs, tess_dtype dtype,
 // TESS_ELIMIT.
 tess_status tsi_codecs_measure(struct tsi_codecs *codecs, uint64_t bytes, struct tsi_error *error);
 
+bool tsi_codecs_are_equal(const struct tsi_codecs *first, const struct tsi_codecs *second);
+
 // What the libraries take for themselves while they work on a chunk.
 uint64_t tsi_codecs_library_bytes(const struct tsi_codecs *codecs, bool encodes);
 
@@ -102,6 +114,12 @@ struct tsi_span {
 // TESS_ENOMEM and as tsi_library_load().
 tess_status tsi_codecs_decode(const struct tsi_codecs *codecs, struct tsi_span *chunk,
                               unsigned char *spare, unsigned char *out, struct tsi_error *error);
+
+// The same if only the first `needed_bytes` of the result are used. Only this accepts a short
+// chunk.
+tess_status tsi_codecs_decode_start(const struct tsi_codecs *codecs, struct tsi_span *chunk,
+                                    size_t needed_bytes, unsigned char *spare, unsigned char *out,
+                                    struct tsi_error *error);
 
 // Encodes `*chunk` into `out`, which must have room for the largest encoded chunk. If `out` is
 // NULL, the result lies in `spare` or where the chunk was. Each codec that does not write to `out`

@@ -308,6 +308,9 @@ tsi_codec_compress(struct tsi_codec_step *step)
     if (kind == TSI_CODEC_ZSTD) {
         return tsi_codec_zstd(step);
     }
+    if (kind == TSI_CODEC_LIBTIFF) {
+        return tsi_codec_libtiff(step);
+    }
     tsi_codec_run *run = step->encodes ? compressors[kind].encode : compressors[kind].decode;
     TSI_CHECK(run != NULL);
     const tess_status status = tsi_library_load(compressors[kind].library, step->error);

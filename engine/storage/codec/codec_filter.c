@@ -34,16 +34,16 @@ tsi_codec_swap(struct tsi_codec_step *step)
 
 typedef unsigned char lanes __attribute__((vector_size(16)));
 
-// Puts 16 elements of `width` bytes together from planes that are `count` apart. Interleaving the
+// Puts 16 elements of `width` bytes together from planes that are `stride` apart. Interleaving the
 // first half of the planes with the second, once for each bit of the width, does that.
 static inline __attribute__((always_inline)) void
-join_planes(unsigned char *out, const unsigned char *in, size_t count, size_t width)
+join_planes(unsigned char *out, const unsigned char *in, ptrdiff_t stride, size_t width)
 {
     lanes now[8];
     lanes next[8];
 #pragma GCC unroll 8
     for (size_t k = 0; k < width; k++) {
-        memcpy(&now[k], in + k * count, sizeof now[k]);
+        memcpy(&now[k], in + (ptrdiff_t)k * stride, sizeof now[k]);
     }
 #pragma GCC unroll 3
     for (size_t joined = 1; joined < width; joined *= 2) {
@@ -66,17 +66,31 @@ join_planes(unsigned char *out, const unsigned char *in, size_t count, size_t wi
 }
 
 static inline __attribute__((always_inline)) void
-join_all(unsigned char *out, const unsigned char *in, size_t count, size_t width)
+join_all(unsigned char *out, const unsigned char *in, size_t count, ptrdiff_t stride, size_t width)
 {
     size_t i = 0;
     for (; i + sizeof(lanes) <= count; i += sizeof(lanes)) {
         __builtin_prefetch((const void *)((uintptr_t)out + width * i + AHEAD_BYTES), 1);
-        join_planes(out + width * i, in + i, count, width);
+        join_planes(out + width * i, in + i, stride, width);
     }
     for (size_t k = 0; k < width; k++) {
         for (size_t last = i; last < count; last++) {
-            out[width * last + k] = in[k * count + last];
+            out[width * last + k] = in[(ptrdiff_t)k * stride + (ptrdiff_t)last];
         }
+    }
+}
+
+static void
+join(unsigned char *out, const unsigned char *in, int64_t count, int64_t stride, int64_t width)
+{
+    if (width == 2) {
+        join_all(out, in, (size_t)count, stride, 2);
+    } else if (width == 4) {
+        join_all(out, in, (size_t)count, stride, 4);
+    } else if (width == 8) {
+        join_all(out, in, (size_t)count, stride, 8);
+    } else {
+        tsi_kernel_copy(count, width, 1, out, width, 1, in, 1, stride);
     }
 }
 
@@ -107,17 +121,26 @@ tsi_codec_shuffle(struct tsi_codec_step *step)
     const int64_t count = (int64_t)step->in.bytes / width;
     if (step->encodes) {
         tsi_team_for((count + SPLIT_ELEMENTS - 1) / SPLIT_ELEMENTS, split_some, step, NULL);
-    } else if (width == 2) {
-        join_all(step->out, in, (size_t)count, 2);
-    } else if (width == 4) {
-        join_all(step->out, in, (size_t)count, 4);
-    } else if (width == 8) {
-        join_all(step->out, in, (size_t)count, 8);
     } else {
-        tsi_kernel_copy(count, width, 1, step->out, width, 1, in, 1, count);
+        join(step->out, in, count, count, width);
     }
     memcpy(step->out + count * width, in + count * width, step->in.bytes % (size_t)width);
     step->result.bytes = step->in.bytes;
+    return TESS_OK;
+}
+
+tess_status
+tsi_codec_row_planes(struct tsi_codec_step *step)
+{
+    if (step->encodes) {
+        return TESS_EFORMAT;
+    }
+    const size_t row_bytes = (size_t)step->codec->block_bytes;
+    const int64_t count = step->codec->block_bytes / step->codec->width;
+    for (size_t at = 0; at < step->in.bytes; at += row_bytes) {
+        join(step->out + at, step->in.data + at + row_bytes - count, count, -count,
+             step->codec->width);
+    }
     return TESS_OK;
 }
 

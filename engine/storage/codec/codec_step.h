@@ -16,6 +16,7 @@ struct tsi_codec_step {
     // Begins as all of `out`. A step may make it less, or a part of `in`.
     struct tsi_span result;
     struct tsi_error *error;
+    size_t needed_bytes; // of the decoded chunk
 };
 
 // Each returns TESS_EFORMAT for bytes that it cannot take, and TESS_ENOMEM, without a message.
@@ -23,10 +24,16 @@ typedef tess_status tsi_codec_run(struct tsi_codec_step *step);
 
 // Of codec_filter.c. Those after the first two get exactly the bytes that were measured.
 tsi_codec_run tsi_codec_swap, tsi_codec_shuffle, tsi_codec_skip, tsi_codec_packbits,
-    tsi_codec_convert, tsi_codec_bitround;
+    tsi_codec_convert, tsi_codec_bitround, tsi_codec_row_planes;
 
 // Whether tsi_codec_shuffle() decodes elements of `width` bytes with vector instructions.
 bool tsi_codec_shuffle_is_fast(size_t width);
+
+// Of codec_rows.c. The first two get exactly the bytes that were measured.
+tsi_codec_run tsi_codec_row_delta, tsi_codec_row_bits, tsi_codec_short;
+
+// Of codec_libtiff.c, for tsi_codec_compress().
+tsi_codec_run tsi_codec_libtiff;
 
 // Of codec_checksum.c.
 tsi_codec_run tsi_codec_checksum;
