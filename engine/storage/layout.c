@@ -80,6 +80,9 @@ pass_codecs(struct tsi_recipe *recipe, struct tsi_codecs *codecs)
         codec->coded = (tess_dtype)tsi_recipe_int(recipe, (int)codec->coded, 0, UINT8_MAX);
         tsi_recipe_word(recipe, &codec->scale);
         tsi_recipe_word(recipe, &codec->offset);
+        if (codec->kind == TSI_CODEC_LIBTIFF) {
+            codec->header = tsi_recipe_text(recipe, codec->header);
+        }
     }
 }
 

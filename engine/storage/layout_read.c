@@ -139,7 +139,11 @@ tsi_layout_decode(const struct tsi_layout *layout, const struct tsi_codecs *code
                   struct tsi_error *error)
 {
     unsigned char *out = tsi_layout_is_chunk(layout, part) ? part->data : NULL;
-    const tess_status status = tsi_codecs_decode(codecs, &chunk, spare, out, error);
+    size_t end = layout->item_bytes;
+    for (int a = 0; a < part->ndim; a++) {
+        end += (size_t)((part->start[a] + (part->size[a] - 1) * part->step[a]) * layout->stride[a]);
+    }
+    const tess_status status = tsi_codecs_decode_start(codecs, &chunk, end, spare, out, error);
     if (status == TESS_OK && out == NULL) {
         tsi_part_load(part, chunk.data + tsi_part_offset(part, layout->stride), layout->stride);
     }

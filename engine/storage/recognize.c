@@ -17,6 +17,7 @@
 #include "engine/storage/hdf5/hdf5_check.h"
 #include "engine/storage/netcdf/netcdf3.h"
 #include "engine/storage/table/references.h"
+#include "engine/storage/tiff/tiff.h"
 
 static bool
 begins_with(struct tsi_ranges *ranges, const char *magic)
@@ -120,10 +121,14 @@ keep_given_name(struct tess_dataset *dataset, const char *text)
     }
 }
 
-// Sets neither of the two formats if the file has another.
+// Finds the formats that can be read by ranges. It sets none if the file has another.
 static tess_status
-recognize_netcdf(struct tess_dataset *dataset, struct tsi_ranges *ranges, struct tsi_error *error)
+recognize_ranged(struct tess_dataset *dataset, struct tsi_ranges *ranges, struct tsi_error *error)
 {
+    if (tsi_tiff_has_signature(ranges)) {
+        dataset->describe = tsi_tiff_describe;
+        return TESS_OK;
+    }
     bool is_hdf5 = false;
     tess_status status = begins_with(ranges, "CDF")
                              ? tsi_netcdf3_new(ranges, &dataset->netcdf3, error)
@@ -154,7 +159,8 @@ recognize_references(struct tess_dataset *dataset, struct tsi_ranges *ranges,
 static bool
 is_recognized(const struct tess_dataset *dataset)
 {
-    return tsi_dataset_is_netcdf(dataset) || dataset->references != NULL;
+    return tsi_dataset_is_netcdf(dataset) || dataset->references != NULL ||
+           dataset->describe != NULL;
 }
 
 static tess_status
@@ -171,7 +177,7 @@ recognize_file(struct tess_dataset *dataset, const struct tsi_objects *objects,
         dataset->describe = tsi_entry_of_npy;
         return TESS_OK;
     }
-    tess_status status = recognize_netcdf(dataset, &ranges, error);
+    tess_status status = recognize_ranged(dataset, &ranges, error);
     if (status == TESS_OK && !is_recognized(dataset) && tsi_references_may_be(&ranges)) {
         status = recognize_references(dataset, &ranges, error);
     }
@@ -180,7 +186,8 @@ recognize_file(struct tess_dataset *dataset, const struct tsi_objects *objects,
     }
     return status != TESS_OK || is_recognized(dataset)
                ? status
-               : tsi_error_set(error, TESS_EFORMAT, "%s is not an HDF5, NetCDF, NPY or zip file%s",
+               : tsi_error_set(error, TESS_EFORMAT,
+                               "%s is not an HDF5, NetCDF, TIFF, NPY or zip file%s",
                                ranges.file.name, guess_other(&ranges));
 }
 
@@ -202,8 +209,8 @@ recognize_remote_file(struct tess_dataset *dataset, struct tsi_error *error)
     status = status == TESS_OK ? tsi_ranges_discover(&objects, &location, error) : status;
     if (status == TESS_OK && location.file_bytes > 0) {
         struct tsi_ranges ranges = tsi_ranges_of(&objects);
-        status = recognize_netcdf(dataset, &ranges, error);
-        if (status == TESS_OK && tsi_dataset_is_netcdf(dataset)) {
+        status = recognize_ranged(dataset, &ranges, error);
+        if (status == TESS_OK && is_recognized(dataset)) {
             dataset->location = location;
         } else if (status == TESS_OK && strstr(dataset->path, ".json") != NULL &&
                    tsi_references_may_be(&ranges)) {
@@ -211,7 +218,7 @@ recognize_remote_file(struct tess_dataset *dataset, struct tsi_error *error)
         } else if (status == TESS_OK && is_other_file(&ranges)) {
             status = tsi_error_unsupported(
                 error, TESS_EFORMAT,
-                "files other than HDF5 and NetCDF are not supported on a server%s",
+                "files other than HDF5, NetCDF and TIFF are not supported on a server%s",
                 guess_other(&ranges));
         }
         tsi_ranges_fini(&ranges);
@@ -224,8 +231,8 @@ recognize_remote_file(struct tess_dataset *dataset, struct tsi_error *error)
 static char *
 end_of_file_name(char *url)
 {
-    static const char *const endings[] = {".nc",  ".nc3",  ".nc4", ".cdf", ".h5",
-                                          ".he5", ".hdf5", ".hdf", ".mat", ".json"};
+    static const char *const endings[] = {".nc",   ".nc3", ".nc4", ".cdf",  ".h5",  ".he5",
+                                          ".hdf5", ".hdf", ".mat", ".json", ".tif", ".tiff"};
     char *path = strchr(strstr(url, "://") + strlen("://"), '/');
     char *found = NULL;
     for (char *dot = path; dot != NULL && (dot = strchr(dot + 1, '.')) != NULL;) {

@@ -2,8 +2,8 @@
 //
 // Reading and writing arrays in Zarr, HDF5, NetCDF, NPY, NPZ and raw files.
 //
-// Zarr 2 and 3 stores may be in directories, in zip files or on servers. HDF5 and NetCDF files may
-// also be on servers. See docs/guide/stores.md for a guide.
+// Zarr 2 and 3 stores may be in directories, in zip files or on servers. TIFF files can only be
+// read. HDF5, NetCDF and TIFF files may also be on servers. See docs/guide/stores.md for a guide.
 //
 //     tess_array *t = tess_open(session, "climate.nc", "temperature", NULL);
 //     tess_store(tess_mean(t, TESS_AXIS(0)), "means.zarr", "temperature", NULL);
@@ -88,6 +88,9 @@ TESS_API tess_array *tess_open_raw(tess_session *session, const char *path, tess
 // along a new axis at that position if `new_axis` is true. Any number of files forms a single
 // operation in the plan. Fails with TESS_ESHAPE or TESS_EDTYPE if the files do not match each
 // other, and with TESS_EAXIS for an axis out of range.
+//
+// The paths may instead be locations of TIFF images, such as "https://host/a.tif/overview_1".
+// Consecutive ones with the same tiles and compression form one operation.
 TESS_API tess_array *tess_open_stack(tess_session *session, const char *const *paths, int64_t count,
                                      int axis, bool new_axis, tess_chunks chunks);
 
@@ -98,7 +101,7 @@ typedef struct tess_dataset tess_dataset;
 
 // The metadata of an array or a group. Later releases may append fields.
 typedef struct tess_entry {
-    const char *format;     // "zarr2", "zarr3", "hdf5", "netcdf3", "npy", "npz"
+    const char *format;     // "zarr2", "zarr3", "hdf5", "netcdf3", "npy", "npz", "tiff"
     const char *attributes; // a JSON object, with NaN and Infinity written as in Python
     bool is_group;
     const char *const *members; // sorted names of a group's members

@@ -286,7 +286,7 @@ class Entry:
     @property
     def _can_fall_back(self) -> bool:
         is_native = isinstance(self._dataset, NativeDataset)
-        return is_native and is_lacking(self.refusal) and self.format not in ("npy", "npz")
+        return is_native and is_lacking(self.refusal) and self.format not in ("npy", "npz", "tiff")
 
     def _native_array(self, chunks: Chunks) -> Array:
         is_cut = chunks is not None and self.dtype is not None and not self.refusal

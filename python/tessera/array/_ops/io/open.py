@@ -40,7 +40,7 @@ def open_store(
     storage_options: Mapping[str, Any] | None = None,
     consolidated: bool = True,
 ) -> Entry:
-    """Open a Zarr, HDF5, NetCDF, NPZ or NPY store to inspect its groups and arrays.
+    """Open a Zarr, HDF5, NetCDF, TIFF, NPZ or NPY store to inspect its groups and arrays.
 
     The call reads only metadata.
 
