@@ -78,15 +78,14 @@ take_files_and_watch(struct work *work, const tess_session *session)
     }
 }
 
-tess_status
-tsi_each_file(const tess_session *session, int64_t count, tsi_each_file_step *step, void *context,
-              struct tsi_error *error)
+static tess_status
+run_threads(int64_t thread_count, const tess_session *session, int64_t count,
+            tsi_each_file_step *step, void *context, struct tsi_error *error)
 {
     struct work work = {step, context, .end = count, .lock = PTHREAD_MUTEX_INITIALIZER};
     pthread_t helpers[THREADS_MAX];
     int helper_count = 0;
-    const int processors = count >= 2 * (int64_t)FILES_PER_THREAD ? tsi_machine_processors() : 1;
-    for (int64_t i = 2; i <= processors && i <= THREADS_MAX && i * FILES_PER_THREAD <= count; i++) {
+    for (int64_t i = 2; i <= thread_count && i <= THREADS_MAX; i++) {
         const bool has_started = tsi_thread_start(&helpers[helper_count], take_files, &work) == 0;
         helper_count += has_started;
     }
@@ -96,4 +95,21 @@ tsi_each_file(const tess_session *session, int64_t count, tsi_each_file_step *st
     }
     pthread_mutex_destroy(&work.lock);
     return work.end < count ? tsi_error_copy(error, &work.error) : TESS_OK;
+}
+
+tess_status
+tsi_each_file(const tess_session *session, int64_t count, tsi_each_file_step *step, void *context,
+              struct tsi_error *error)
+{
+    const int64_t useful = count / FILES_PER_THREAD;
+    const int processors = useful > 1 ? tsi_machine_processors() : 1;
+    return run_threads(useful < processors ? useful : processors, session, count, step, context,
+                       error);
+}
+
+tess_status
+tsi_each_file_on_server(const tess_session *session, int64_t count, tsi_each_file_step *step,
+                        void *context, struct tsi_error *error)
+{
+    return run_threads(count, session, count, step, context, error);
 }

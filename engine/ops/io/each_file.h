@@ -16,4 +16,9 @@ typedef tess_status tsi_each_file_step(void *context, int64_t index, struct tsi_
 tess_status tsi_each_file(const tess_session *session, int64_t count, tsi_each_file_step *step,
                           void *context, struct tsi_error *error);
 
+// The same with a thread for each of up to 32 files, since they mostly wait.
+tess_status tsi_each_file_on_server(const tess_session *session, int64_t count,
+                                    tsi_each_file_step *step, void *context,
+                                    struct tsi_error *error);
+
 #endif

@@ -2,6 +2,7 @@
 //
 // Raw files and stacks of NPY files: flat arrays that the caller describes.
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,8 +10,10 @@
 #include "engine/base/file_name.h"
 #include "engine/base/text.h"
 #include "engine/ops/io/store.h"
+#include "engine/ops/io/table_stack.h"
 #include "engine/storage/npy/npy.h"
 #include "engine/storage/npy/npy_file.h"
+#include "engine/storage/tiff/tiff.h"
 
 // Workers run in other directories.
 static tess_status
@@ -167,12 +170,32 @@ add_file(struct stack *stack, const char *path, struct tsi_error *error)
     return file->path != NULL ? TESS_OK : tsi_error_set(error, TESS_ENOMEM, "out of memory");
 }
 
+// A URL, or a path that continues inside a file, cannot be an NPY file.
+static bool
+may_be_tiff(const char *path)
+{
+    char resolved[TSI_PATH_MAX];
+    struct tsi_objects objects = {0};
+    if (resolve(path, resolved, NULL) != TESS_OK) {
+        return path != NULL && (errno == ENOTDIR || strstr(path, "://") != NULL);
+    }
+    const tess_status status = tsi_disk_open((struct tsi_access){0}, resolved, &objects.root, NULL);
+    struct tsi_ranges ranges = tsi_ranges_of(&objects);
+    const bool is_tiff = status == TESS_OK && tsi_tiff_has_signature(&ranges);
+    tsi_disk_close(&objects.root);
+    return is_tiff;
+}
+
 static tess_array *
 open_stack(tess_session *session, struct stack *stack, const char *const *paths, int64_t count,
            tess_chunks chunks)
 {
     if (paths == NULL || count < 1 || count > INT32_MAX) {
         return tsi_node_fail(session, TESS_EINVAL, "open_stack", "there are no files");
+    }
+    if (may_be_tiff(paths[0])) {
+        return tsi_table_stack_open(session, paths, count, stack->axis, stack->has_new_axis,
+                                    chunks);
     }
     stack->files = tsi_arena_alloc(stack->arena, (size_t)count * sizeof *stack->files);
     if (stack->files == NULL) {
