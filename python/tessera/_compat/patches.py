@@ -23,6 +23,7 @@ Function = Callable[..., Any]
 
 MODULES = {
     "xarray": ("xarray.patches", "xarray.patches_objects", "xarray.resuming"),
+    "rioxarray": ("xarray.patches_rasters",),
     "flox": ("flox.patches",),
     "flox.xarray": ("flox.patches_xarray",),
 }

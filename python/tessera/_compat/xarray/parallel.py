@@ -36,7 +36,7 @@ class Dask:
         if (opened := self._known(path)) is None:
             if (engine or guess_engine(path)) in THREAD_SAFE_ENGINES:
                 return _in_this_process(lambda: xarray.open_dataset(path, engine=engine, **options))
-            opened = xarray.open_dataset(path, engine=engine, **options)
+            opened = self._opener(path, engine=engine, **options)
         return _in_this_process(lambda: opened)
 
     def delayed(self, function: Callable[..., Any]) -> Any:

@@ -6,6 +6,7 @@ from __future__ import annotations
 import os
 import weakref
 from collections import Counter
+from pathlib import Path
 from typing import Any
 
 from tessera._compat import releases
@@ -31,8 +32,8 @@ def note_manager(manager: Any, is_copy: bool) -> None:
     """Record which file a new `CachingFileManager` is about to open."""
     with releases.Reporting("xarray"):
         key, path = manager._manager_id, next(iter(manager._args), None)
-        if not is_copy and isinstance(path, str):
-            _opened[key] = manager._tessera_opened = Opened(path)
+        if not is_copy and isinstance(path, (str, Path)):
+            _opened[key] = manager._tessera_opened = Opened(str(path))
         else:
             manager._tessera_opened = _opened.get(key)
         if manager._tessera_opened is not None:
@@ -44,7 +45,9 @@ def note_open_files() -> None:
     with releases.Reporting("xarray"):
         cache: Any = releases.internal("xarray.backends.file_manager:FILE_CACHE")
         keys = list(cache)  # each has the opener, its arguments, and finally the manager's id
-        paths = {key[-1]: key[1][0] for key in keys if key[1] and isinstance(key[1][0], str)}
+        paths = {
+            key[-1]: str(key[1][0]) for key in keys if key[1] and isinstance(key[1][0], (str, Path))
+        }
         if not paths:
             return
         held = {state_of(f"/proc/self/fd/{name}") for name in os.listdir("/proc/self/fd")}

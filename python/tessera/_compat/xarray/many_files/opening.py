@@ -24,6 +24,7 @@ from tessera._compat.xarray.many_files.held import Holder
 from tessera._compat.xarray.many_files.kinds import Kinds, require
 from tessera._compat.xarray.many_files.request import Request
 from tessera._compat.xarray.many_files.series import open_series
+from tessera._compat.xarray.rasters_ahead import RastersAhead
 
 FILES_MIN = 6  # of one kind; a model costs about as much as opening four
 ENGINES = (None, "netcdf4", "h5netcdf")
@@ -62,6 +63,7 @@ class _Opening:
         self._holder, self._paths = Holder(), _attempt(_local_paths, call.arguments) or []
         self._models: list[DatasetModel] = []
         self._files: dict[str, tuple[DatasetModel, int]] = {}
+        self._rasters = RastersAhead(self._given["paths"], self._given.get("engine"))
 
     def find_models(self) -> None:
         if len(self._paths) < FILES_MIN:
@@ -85,7 +87,10 @@ class _Opening:
 
     def _open_now(self, path: Any, **options: Any) -> Any:
         made = self._open_dataset(path)
-        return xarray.open_dataset(path, **options) if made is None else made
+        if made is not None:
+            return made
+        with self._rasters.opening(path):
+            return xarray.open_dataset(path, **options)
 
     def combine(self, **changed: Any) -> Any:
         """Call xarray's function, with our datasets where we have them."""

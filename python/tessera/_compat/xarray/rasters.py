@@ -1,0 +1,197 @@
+# SPDX-License-Identifier: Apache-2.0
+"""GeoTIFF files that rioxarray has opened, read by the engine.
+
+GDAL supplies all metadata, including that of sidecar files, and the engine supplies the stored
+pixels. Masks and scales become operations, which are first compared with rioxarray's on a sample.
+"""
+
+from __future__ import annotations
+
+import os
+import threading
+from functools import partial
+from importlib import import_module
+from types import SimpleNamespace
+from typing import Any, NamedTuple
+
+import numpy as np
+from xarray.core import indexing
+
+from tessera._compat.xarray.internals import probes
+from tessera._compat.xarray.internals.managers import opened_by
+from tessera._compat.xarray.many_files.held import Holder
+from tessera._compat.xarray.rasters_ahead import dataset_at, is_plain_url
+from tessera._util.locations import state_of
+from tessera.array._ops.io.entry import Entry
+from tessera.array._ops.io.tiff import EXACT_COMPRESSIONS, read_entry
+
+PLAIN_COLORS = ("miniswhite", "minisblack", "rgb", "palette")  # GDAL converts others to RGB
+PLAIN_OPTIONS = {"sharing", "driver", "overview_level", "bidx", "num_threads"}
+SETTINGS = ("GTIFF_IGNORE_READ_ERRORS", "GTIFF_FORCE_RGBA")  # that change the pixels
+EPSILON = float(np.finfo("f4").eps)
+
+
+class _Decoding(NamedTuple):
+    """What rioxarray does to the pixels of one band."""
+
+    stored: np.dtype[Any]
+    decoded: np.dtype[Any]
+    nodata: float | None
+    packing: tuple[float, float] | None
+
+    def apply(self, x: Any) -> Any:
+        result = x.astype(self.decoded)
+        if self.nodata is not None:
+            nodata = self.stored.type(self.nodata)
+            is_missing = x == nodata
+            if self.stored.kind == "f" and nodata != 0:  # GDAL allows for rounding errors
+                is_missing = is_missing | (abs(x - nodata) < EPSILON * abs(x + nodata) * 2)
+            result = np.where(is_missing, self.decoded.type(np.nan), result)
+        return result if self.packing is None else result * self.packing[0] + self.packing[1]
+
+    def _sample(self) -> Any:
+        if self.nodata is None:
+            return probes.values_of(self.stored)
+        errors = np.r_[np.arange(-24, 25) * EPSILON / 4, -(0.5 ** np.arange(1, 53)), 2.0**-30 - 1]
+        near = (self.nodata * (1 + errors)).astype(self.stored)
+        return np.concatenate([probes.values_of(self.stored, [self.nodata]), near])
+
+    def agrees_with(self, wrapper: type) -> bool:
+        rasterio, values = import_module("rasterio"), self._sample()[None, None]
+        form = {"width": values.size, "height": 1, "count": 1, "dtype": self.stored.name}
+        with rasterio.MemoryFile() as memory:
+            transform = rasterio.Affine.scale(2)
+            with memory.open(
+                driver="GTiff", nodata=self.nodata, transform=transform, **form
+            ) as file:
+                file.write(values)
+                if self.packing is not None:
+                    file.scales, file.offsets = self.packing[:1], self.packing[1:]
+            with memory.open() as file:
+                data = wrapper(
+                    manager=SimpleNamespace(acquire=lambda **_: file),
+                    lock=threading.Lock(),
+                    name="",
+                    masked=self.nodata is not None or self.decoded != self.stored,
+                    mask_and_scale=self.packing is not None,
+                    unsigned=None,
+                )
+                read = data[indexing.BasicIndexer((slice(None),) * 3)]
+        return probes.are_identical(self.apply(values), np.asarray(read))
+
+
+def _decodings(data: Any, file: Any, bands: range) -> list[_Decoding] | None:
+    name = file.dtypes[0]
+    stored = np.dtype("c8" if name == "complex_int16" else name)
+    flags = file.mask_flag_enums if data.masked else [()] * file.count
+    scales, offsets, found = file.scales, file.offsets, []
+    for band in bands:
+        masks = {flag.name for flag in flags[band]}
+        if data.masked and masks not in ({"nodata"}, {"all_valid"}):
+            return None
+        nodata = file.nodata if masks == {"nodata"} and not np.isnan(file.nodata) else None
+        if nodata is not None and stored.kind in "iu" and abs(nodata) >= 2**53:
+            return None  # rasterio has rounded it
+        packing = (scales[band], offsets[band]) if data.mask_and_scale else None
+        found.append(_Decoding(stored, np.dtype(data.dtype), nodata, packing))
+    return found
+
+
+def _location(manager: Any, name: str) -> str | None:
+    """Return the file of a manager, unless it has changed since GDAL read its metadata."""
+    if not isinstance(manager._args[0], (str, os.PathLike)):
+        return None
+    if is_plain_url(url := name.removeprefix("/vsicurl/")):
+        return url
+    if type(manager).__name__ == "URIManager":  # each thread opens what is at the path then
+        return os.path.abspath(name) if os.path.isfile(name) else None
+    opened = opened_by(manager)
+    return (
+        opened.path if opened and opened.state and state_of(opened.path) == opened.state else None
+    )
+
+
+def _is_plain(options: dict[str, Any], file: Any) -> bool:
+    return (
+        file.driver == "GTiff"
+        and options.keys() <= PLAIN_OPTIONS
+        and not any(map(import_module("rasterio.env").get_gdal_config, SETTINGS))
+        and "SOURCE_COLOR_SPACE" not in file.tags(ns="IMAGE_STRUCTURE")
+        and (options.get("overview_level") is None or len(file.files) == 1)  # no sidecar has it
+    )
+
+
+class _Raster(NamedTuple):
+    """The image that GDAL reads."""
+
+    name: str
+    directory: str
+    shape: tuple[int, ...]
+    fills: list[float]  # of sparse tiles; a sidecar file may have changed them
+    bands: range
+    decodings: list[_Decoding]
+
+    def matches(self, entry: Entry) -> bool:
+        fill = 0 if entry.fill_value is None else entry.fill_value.item()
+        return (
+            not entry.refusal
+            and entry.attrs["photometric"] in PLAIN_COLORS
+            and entry.attrs["tiff_compression"] in EXACT_COMPRESSIONS.values()
+            and np.array_equal(self.fills, [fill] * len(self.fills), equal_nan=True)
+        )
+
+
+def _raster_of(data: Any) -> _Raster | None:
+    if data.vrt_params is not None or data._unsigned_dtype is not None:
+        return None
+    with data.lock:  # tasks take it too, so the session must not be used meanwhile
+        file, band = data.manager.acquire(needs_lock=False), data.manager._kwargs.get("bidx")
+        file = file if band is None else file._riods
+        bands = range(file.count) if band is None else range(band, band + 1)
+        if not _is_plain(data.manager._kwargs, file) or not (
+            steps := _decodings(data, file, bands)
+        ):
+            return None
+        directory = "@" + file.get_tag_item("IFD_OFFSET", "TIFF", 1)
+        fills = [x or 0 for x in file.nodatavals]
+        return _Raster(file.name, directory, (file.count, *file.shape), fills, bands, steps)
+
+
+def _by_bands(entry: Entry, chunks: Any) -> Any:
+    """Return the pixels with the axes (band, y, x). A task decodes interleaved bands together."""
+    is_cut = isinstance(chunks, tuple) and len(chunks) == 3
+    if entry.dimensions[-1] == "band":
+        return read_entry(entry, (*chunks[1:], -1) if is_cut else None).transpose(2, 0, 1)
+    if entry.dimensions[0] == "band":
+        return read_entry(entry, (1, *chunks[1:]) if is_cut else None)
+    return read_entry(entry, chunks[1:] if is_cut else None)[None]
+
+
+def _array_of(data: Any, chunks: Any) -> Any:
+    if not (raster := _raster_of(data)) or not (location := _location(data.manager, raster.name)):
+        return None
+    entry = Entry(dataset_at(location), raster.directory)
+    # The file is compared again, which leaves no time for a change before the engine opened it.
+    if not raster.matches(entry) or not _location(data.manager, raster.name):
+        return None
+    kind, decodings = type(data), raster.decodings
+    if not all(probes.passes((kind, one), partial(one.agrees_with, kind)) for one in decodings):
+        return None
+    x, stored = _by_bands(entry, chunks), decodings[0].stored
+    if x.shape != raster.shape or not np.can_cast(x.dtype, stored):
+        return None
+    if os.path.isabs(location):  # to_raster removes its target before it reads, even the source
+        Holder().hold([location])
+    x = x[raster.bands.start : raster.bands.stop].astype(stored)
+    if len({*decodings}) == 1:
+        return decodings[0].apply(x)
+    return np.stack([one.apply(x[index]) for index, one in enumerate(decodings)])
+
+
+def raster_array(data: Any, chunks: Any) -> Any:
+    """Return the elements of a `RasterioArrayWrapper`, or None if GDAL has to read them."""
+    try:
+        x = _array_of(data, chunks)
+    except Exception:  # the engine refuses the file, or rioxarray's internals have changed
+        return None
+    return x if x is not None and (x.shape, x.dtype) == (data.shape, data.dtype) else None
