@@ -87,6 +87,10 @@ def stored_array(data: Any, chunks: Any) -> Any:
     """
     if (array := engines.zarr_array(data)) is not None:
         return _of_zarr(data, array, chunks)
+    if (type(data).__module__, type(data).__name__) == ("rioxarray._io", "RasterioArrayWrapper"):
+        from tessera._compat.xarray.rasters import raster_array
+
+        return raster_array(data, chunks)
     variable = engines.file_variable(data)
     return None if variable is None else _of_netcdf(data, variable, chunks)
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 from tessera._runtime.sessions import current
 from tessera.array._base.chunks import Chunks, normalize
-from tessera.array._ops.io import manifests, references
+from tessera.array._ops.io import manifests, references, tiff
 from tessera.array._ops.io.chunk_table import ChunkTable
 from tessera.array._ops.io.zarr_region import PLAIN_FSSPEC_STORES, class_of
 
@@ -49,6 +49,8 @@ def array_of_table(array: Any, chunks: Chunks) -> Array | None:
     """Return an array of zarr-python as the engine reads it, or None if it cannot."""
     if class_of(array) != ("zarr", "Array") or array.dtype.kind not in "biufc":
         return None
+    if class_of(array.store) == ("tifffile", "ZarrTiffStore"):
+        return tiff.array_of_store(array, chunks)
     if (lister := LISTERS.get(class_of(array.store))) is None:
         return None
     try:
