@@ -365,6 +365,7 @@ def test_a_level_of_a_tiff_pyramid(tmp_path):
 def test_a_slice_of_a_geotiff_reads_only_its_tiles(tmp_path, monkeypatch, way):
     rioxarray, rasterio = pytest.importorskip("rioxarray"), pytest.importorskip("rasterio")
     form = {"width": 1024, "height": 1024, "count": 1, "dtype": "uint16", "blocksize": 128}
+    form["compress"] = "lerc"  # which stays with GDAL
     form["transform"] = rasterio.Affine(2, 0, 0, 0, -2, 0)
     with rasterio.open(path := tmp_path / "a.tif", "w", "COG", **form) as file:
         file.write(IMAGE, 1)
