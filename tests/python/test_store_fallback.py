@@ -257,7 +257,7 @@ def test_references_as_kerchunk_makes_them(tmp_path):
     references |= {f"a/{i}.0": [str(path), x.byte_offset, x.size] for i, x in enumerate(parts)}
     options = {"fo": references}
     equal(x := da.from_zarr("reference://", "a", options), A)
-    assert "zarr-python with fsspec" in x.explain()
+    assert "native reader" in x.explain()
     ds = xr.open_dataset("reference://", engine="tessera", storage_options=options, **LAZY)
     equal(ds.a.sum("y"), A.sum(0))
     equal(da.from_zarr(fsspec.get_mapper("reference://", **options), "a"), A)

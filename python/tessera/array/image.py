@@ -13,7 +13,7 @@ import numpy as np
 
 from tessera._graph.delayed import Delayed
 from tessera.array import from_delayed, moveaxis, stack
-from tessera.array._ops.io.tiff import stack_of_files
+from tessera.array._ops.io.tables.tiff import stack_of_files
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array

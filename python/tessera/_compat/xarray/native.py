@@ -69,7 +69,7 @@ def _of_netcdf(data: Any, variable: engines.FileVariable, chunks: Any) -> Any:
 
 def _of_zarr(data: Any, array: Any, chunks: Any) -> Any:
     if (path := plain_directory(array)) is None:
-        from tessera.array._ops.io.tables import array_of_table
+        from tessera.array._ops.io.tables.stores import array_of_table
 
         x = array_of_table(array, chunks)
         return x if x is not None and engines.is_transparent_zarr(data) else None

@@ -23,7 +23,7 @@ from tessera._compat.xarray.many_files.held import Holder
 from tessera._compat.xarray.rasters_ahead import dataset_at, is_plain_url
 from tessera._util.locations import state_of
 from tessera.array._ops.io.entry import Entry
-from tessera.array._ops.io.tiff import EXACT_COMPRESSIONS, read_entry
+from tessera.array._ops.io.tables.tiff import EXACT_COMPRESSIONS, read_entry
 
 PLAIN_COLORS = ("miniswhite", "minisblack", "rgb", "palette")  # GDAL converts others to RGB
 PLAIN_OPTIONS = {"sharing", "driver", "overview_level", "bidx", "num_threads"}

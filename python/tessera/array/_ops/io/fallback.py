@@ -15,7 +15,7 @@ from tessera.array._ops.convert import from_array
 from tessera.array._ops.io import hdf5_read, netcdf3, zarr_python
 from tessera.array._ops.io.entry import Entry, ForeignDataset
 from tessera.array._ops.io.files import File, library, text_of
-from tessera.array._ops.io.tables import array_of_table
+from tessera.array._ops.io.tables.stores import array_of_table
 
 if TYPE_CHECKING:
     from tessera.array._base.chunks import Chunks

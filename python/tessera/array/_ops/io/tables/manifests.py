@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tessera.array._ops.io.chunk_table import ChunkTable, chunk_counts
+from tessera.array._ops.io.tables.chunk_table import ChunkTable, chunk_counts
 from tessera.array._ops.io.zarr_region import class_of
 
 ROWS_AT_ONCE = 2**18

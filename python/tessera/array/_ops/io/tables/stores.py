@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 from tessera._runtime.sessions import current
 from tessera.array._base.chunks import Chunks, normalize
-from tessera.array._ops.io import manifests, references, tiff
-from tessera.array._ops.io.chunk_table import ChunkTable
+from tessera.array._ops.io.tables import manifests, references, tiff
+from tessera.array._ops.io.tables.chunk_table import ChunkTable
 from tessera.array._ops.io.zarr_region import PLAIN_FSSPEC_STORES, class_of
 
 if TYPE_CHECKING:
