@@ -15,7 +15,7 @@ TOP = Path(__file__).resolve().parent.parent
 RESULTS = TOP / "bench/results/run.json"
 # Each of these suites is published as a run of its own, so that it can be measured alone.
 SEPARATE = {suite: RESULTS.with_stem(suite)
-            for suite in ("solvers", "functions", "workloads", "workflows", "jobs", "graphs")}
+            for suite in ("solvers", "functions", "workloads", "workflows", "jobs", "formats", "graphs")}
 SOURCE_SUITES = ("expressions", "cluster", "xarray", "programs", "solvers", "functions", "workloads")
 HEADLINES = ("python-main-rng", "python-cluster-rng", "program-heat", "program-runge-kutta",
              "python-chunks", "python-map", "python-tasks")
@@ -31,6 +31,7 @@ SWEEPS = {
     "Jobs from files to files": lambda row: (row["suite"] == "jobs" and row["work"].endswith("threads")
                                              and row["name"] != "job-open-files"),
     "The same jobs with a client": lambda row: row["suite"] == "jobs" and row["work"].endswith("workers"),
+    "References and GeoTIFF": lambda row: row["suite"] == "formats",
     "Jobs larger than memory": lambda row: row["suite"] == "workloads",
     "Graphs of Python tasks": lambda row: row["suite"] == "graphs",
 }
@@ -224,7 +225,8 @@ def time_and_memory(side):
 
 def beside_dask(run, suite):
     """Return a table of the times and the memory of a suite whose only peer is Dask."""
-    lines = [{"Row": f"`{row['name']}`", "Work": "" if suite in ("workflows", "jobs") else work(row),
+    lines = [{"Row": f"`{row['name']}`",
+              "Work": "" if suite in ("workflows", "jobs", "formats") else work(row),
               "Dask": "".join(map(time_and_memory, peers(row))), "Tessera": time_and_memory(row),
               "Speed-up": "".join(ratio(peer) for peer in peers(row) if "ratio" in peer)}
              for row in run["benches"] if row["suite"] == suite]
@@ -291,7 +293,8 @@ def command_and_versions(run):
 
 
 def details(suite, run):
-    rows = beside_dask(run, suite) if suite in ("workflows", "jobs", "graphs") else table(run["benches"])
+    has_one_peer = suite in ("workflows", "jobs", "formats", "graphs")
+    rows = beside_dask(run, suite) if has_one_peer else table(run["benches"])
     return [origin(run), summary(run["benches"]), rows, *command_and_versions(run)]
 
 

@@ -28,7 +28,7 @@
 static const char help[] =
     "Usage: tessera-store list|check [OPTION]... STORE\n"
     "       tessera-store copy [OPTION]... STORE TARGET\n"
-    "Inspect or copy arrays in Zarr, HDF5, NetCDF, NPZ and NPY.\n"
+    "Inspect or copy arrays in Zarr, HDF5, NetCDF, TIFF, NPZ and NPY.\n"
     "\n"
     "  list    list groups and arrays, with their dtypes, dimensions and chunks\n"
     "  check   read and decode every chunk\n"
