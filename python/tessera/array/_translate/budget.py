@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import math
 from collections.abc import Iterator
+from types import CodeType
 
 from tessera.array._translate.declined import TooCostly
 from tessera.array._translate.estimates import (
@@ -22,6 +23,7 @@ from tessera.array._translate.estimates import (
 from tessera.array._translate.nodes import Kind, Node
 
 # These are spent once for a function and its chunks, because the decision is kept.
+CODE_BYTE_NS = 2_000  # for parsing the source of a function, and comparing it with its bytecode
 SYNTAX_NODE_NS = 8_000
 RULE_NS = 25_000  # for each node that a rule makes
 CONSTANT_BYTE_NS = 2  # constants are checked, converted and copied into the plan
@@ -49,9 +51,10 @@ class Budget:
     def __init__(self, chunks: int, size: int) -> None:
         self._size = size
         self._runs = chunks  # of the code that is being traced
-        self._counted = set[Node]()
+        self._counted = set[Node | CodeType]()
         self._python_ns = chunks * PYTHON_TASK_NS + 3 * COPY_NS * size  # of what has been traced
         self._spent_ns = 0.0
+        self._parsing_ns = 0  # is not repeated for other shapes
         self._is_approved = False
 
     @contextlib.contextmanager
@@ -74,6 +77,13 @@ class Budget:
                 self.spend(CONSTANT_BYTE_NS * node.value.nbytes)
         self.spend(RULE_NS)
 
+    def count_source(self, code: CodeType) -> None:
+        """Count the parsing of a function, even if an earlier attempt has cached its tree."""
+        if code not in self._counted:
+            self._counted.add(code)
+            self._parsing_ns += CODE_BYTE_NS * len(code.co_code)
+            self.spend(0)
+
     def count_xarray_call(self) -> None:
         """Count a call that the attempt really makes, and that Python would make for each block."""
         self._python_ns += self._runs * XARRAY_CALL_NS + self._size * XARRAY_ELEMENT_NS
@@ -83,7 +93,7 @@ class Budget:
         """Count work of the attempt."""
         self._spent_ns += ns
         limit_ns = FREE_ATTEMPT_NS + ATTEMPT_SHARE * self._python_ns
-        if self._spent_ns > limit_ns and not self._is_approved:
+        if self._parsing_ns + self._spent_ns > limit_ns and not self._is_approved:
             raise TooCostly(SLOW_TO_TRANSLATE)
 
     def approve(self, chunk: Estimate, count: float, steps: int, shapes: int, boxes: int) -> None:
@@ -98,7 +108,7 @@ class Budget:
         saving_ns -= boxes * steps * PLANNING_NS
         if saving_ns < -FREE_EACH_NS:
             raise TooCostly("would take longer to plan than to run on so little data")
-        once_ns = shapes * self._spent_ns + boxes * steps * BUILDING_NS
+        once_ns = self._parsing_ns + shapes * self._spent_ns + boxes * steps * BUILDING_NS
         if once_ns > FREE_ONCE_NS + saving_ns:
             raise TooCostly(SLOW_TO_TRANSLATE)
         self._is_approved = True

@@ -109,6 +109,7 @@ class Bound(Symbolic):
 def closure_of(function: FunctionType, environment: Environment) -> Closure:
     """Return a function that was made outside the interpreter as a value."""
     code = function.__code__
+    environment.budget.count_source(code)
     scope = Scope(function, None, code.co_freevars)
     for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
         if (value := contents(cell)) is not MISSING:
