@@ -2,8 +2,9 @@
 //
 // Reading and writing arrays in Zarr, HDF5, NetCDF, NPY, NPZ and raw files.
 //
-// Zarr 2 and 3 stores may be in directories, in zip files or on servers. TIFF files can only be
-// read. HDF5, NetCDF and TIFF files may also be on servers. See docs/guide/stores.md for a guide.
+// Zarr 2 and 3 stores may be in directories, in zip files or on servers. TIFF files and
+// kerchunk's JSON references can only be read. These, and HDF5 and NetCDF files, may also be on
+// servers. See docs/guide/stores.md for a guide.
 //
 //     tess_array *t = tess_open(session, "climate.nc", "temperature", NULL);
 //     tess_store(tess_mean(t, TESS_AXIS(0)), "means.zarr", "temperature", NULL);

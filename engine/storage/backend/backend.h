@@ -16,11 +16,16 @@
 // Recipes contain the row numbers, so rows are appended and never moved. FILE is a single file
 // without keys, which its format reads directly. The objects of the last three are ranges of other
 // files (engine/storage/table).
-#define TSI_BACKENDS(ROW)                                                                          \
-    ROW(DIRECTORY, directory)                                                                      \
-    ROW(ZIP, zip)                                                                                  \
-    ROW(HTTP, http) ROW(FILE, file) ROW(TABLE, table) ROW(REMOTE_TABLE, remote_table)              \
-        ROW(REFERENCES, references)
+// clang-format off
+#define TSI_BACKENDS(ROW) \
+    ROW(DIRECTORY, directory) \
+    ROW(ZIP, zip) \
+    ROW(HTTP, http) \
+    ROW(FILE, file) \
+    ROW(TABLE, table) \
+    ROW(REMOTE_TABLE, remote_table) \
+    ROW(REFERENCES, references)
+// clang-format on
 
 #define TSI_BACKEND_ID(ID, name) TSI_BACKEND_##ID,
 enum tsi_backend_id { TSI_BACKENDS(TSI_BACKEND_ID) TSI_BACKEND_COUNT };

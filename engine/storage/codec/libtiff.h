@@ -15,20 +15,35 @@
 #error "libtiff 4.5 or later is needed"
 #endif
 
-#define TSI_LIBTIFF_SYMBOLS(ROW)                                                                   \
-    ROW(TIFFOpenOptionsAlloc)                                                                      \
-    ROW(TIFFOpenOptionsFree)                                                                       \
-    ROW(TIFFOpenOptionsSetMaxSingleMemAlloc)                                                       \
-    ROW(TIFFOpenOptionsSetErrorHandlerExtR)                                                        \
-    ROW(TIFFOpenOptionsSetWarningHandlerExtR)                                                      \
-    ROW(TIFFClientOpenExt)                                                                         \
-    ROW(TIFFClose) ROW(TIFFReadDirectory) ROW(TIFFLastDirectory) ROW(TIFFSetSubDirectory)          \
-        ROW(TIFFCurrentDirOffset) ROW(TIFFGetField) ROW(TIFFGetFieldDefaulted) ROW(TIFFSetField)   \
-            ROW(TIFFFindField) ROW(TIFFFieldDataType) ROW(TIFFFieldPassCount)                      \
-                ROW(TIFFFieldReadCount) ROW(TIFFIsTiled) ROW(TIFFIsBigEndian) ROW(TIFFIsBigTIFF)   \
-                    ROW(TIFFIsCODECConfigured) ROW(TIFFGetStrileOffsetWithErr)                     \
-                        ROW(TIFFGetStrileByteCountWithErr) ROW(TIFFVStripSize64)                   \
-                            ROW(TIFFReadFromUserBuffer)
+// clang-format off
+#define TSI_LIBTIFF_SYMBOLS(ROW) \
+    ROW(TIFFOpenOptionsAlloc) \
+    ROW(TIFFOpenOptionsFree) \
+    ROW(TIFFOpenOptionsSetMaxSingleMemAlloc) \
+    ROW(TIFFOpenOptionsSetErrorHandlerExtR) \
+    ROW(TIFFOpenOptionsSetWarningHandlerExtR) \
+    ROW(TIFFClientOpenExt) \
+    ROW(TIFFClose) \
+    ROW(TIFFReadDirectory) \
+    ROW(TIFFLastDirectory) \
+    ROW(TIFFSetSubDirectory) \
+    ROW(TIFFCurrentDirOffset) \
+    ROW(TIFFGetField) \
+    ROW(TIFFGetFieldDefaulted) \
+    ROW(TIFFSetField) \
+    ROW(TIFFFindField) \
+    ROW(TIFFFieldDataType) \
+    ROW(TIFFFieldPassCount) \
+    ROW(TIFFFieldReadCount) \
+    ROW(TIFFIsTiled) \
+    ROW(TIFFIsBigEndian) \
+    ROW(TIFFIsBigTIFF) \
+    ROW(TIFFIsCODECConfigured) \
+    ROW(TIFFGetStrileOffsetWithErr) \
+    ROW(TIFFGetStrileByteCountWithErr) \
+    ROW(TIFFVStripSize64) \
+    ROW(TIFFReadFromUserBuffer)
+// clang-format on
 
 // It is filled once tsi_libtiff_open() has succeeded.
 extern struct tsi_libtiff {

@@ -37,7 +37,7 @@ def _server_of(store: Any) -> tuple[str, dict[str, Any]] | None:
         return store.url.rstrip("/"), {}
     if kind not in BUCKET_SCHEMES or store.credential_provider is not None:
         return None
-    config = dict(store.config)
+    config: dict[str, Any] = dict(store.config)
     url = f"{BUCKET_SCHEMES[kind]}://{config.pop('bucket')}/{store.prefix or ''}".rstrip("/")
     options = {"anon": str(config.pop("skip_signature", False)).lower() == "true"}
     return url, options | {BUCKET_OPTIONS.get(name, name): x for name, x in config.items()}

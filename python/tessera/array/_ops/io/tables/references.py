@@ -18,7 +18,7 @@ ENCODED = b"base64:"
 # A dataset may be opened for one of its arrays, and fsspec reads Parquet files only on demand.
 PARQUET_CHUNKS_MAX = 30_000_000
 FILE_SYSTEMS = {
-    **dict.fromkeys((None, "file"), ("fsspec", "LocalFileSystem")),
+    "file": ("fsspec", "LocalFileSystem"),
     **dict.fromkeys(("http", "https"), ("fsspec", "HTTPFileSystem")),
     **dict.fromkeys(("gs", "gcs"), ("gcsfs", "GCSFileSystem")),
     "s3": ("s3fs", "S3FileSystem"),
@@ -102,7 +102,7 @@ def _take_systems(table: ChunkTable, systems: dict[str | None, Any]) -> bool:
     for root in {"/".join(x.split("/", 3)[:3]) if "://" in x else "" for x in table.locations}:
         protocol = root.partition("://")[0] or None
         system = _unwrapped(systems.get(protocol))
-        if class_of(system) != FILE_SYSTEMS.get(protocol) or system.storage_args:
+        if class_of(system) != FILE_SYSTEMS.get(protocol or "file") or system.storage_args:
             return False
         options = {key: x for key, x in system.storage_options.items() if key not in LOCAL_OPTIONS}
         if protocol not in (None, "file") and not table.take_server(root, options):
