@@ -183,6 +183,7 @@ def test_the_bits_do_not_depend_on_the_axis_the_chunks_or_a_slice(anywhere):  # 
         (lambda x: da.stats.rankdata(x * 1j), "rankdata.*complex"),
         (lambda x: da.stats.pearsonr(x[:1], x[:1]), "at least 2"),
         (lambda x: da.stats.linregress(x, x[1:]), "same length"),
+        (lambda x: da.stats.linregress(x * 0, x).slope.compute(), "identical"),
         (lambda x: da.stats.linregress(x, x[:, 1:]), "broadcast"),
         (lambda x: da.stats.linregress(*[da.ones(10**9)] * 2), "larger than a chunk"),
         (lambda x: da.polyfit_along_axis(x, x, 12), "degree"),

@@ -205,3 +205,10 @@ def test_empty_and_short_arrays():
 def test_an_error_names_the_function(name, arguments, error):
     with pytest.raises(error, match=name):
         getattr(signal, name)(*arguments)
+
+
+@pytest.mark.parametrize("library", [scipy.signal, signal])
+@pytest.mark.parametrize("value", [np.nan, np.inf])
+def test_a_linear_trend_needs_finite_samples(library, value):
+    with pytest.raises(ValueError, match="infs or NaNs"):
+        np.asarray(library.welch(np.r_[value, 1:32], nperseg=8, detrend="linear")[1])

@@ -145,7 +145,7 @@ def welch(
 
     Notes
     -----
-    With `detrend="linear"`, a sample that is not finite gives NaN, whereas SciPy raises an error.
+    With `detrend="linear"`, the compute raises ValueError if a sample is not finite, as in SciPy.
 
     Examples
     --------
@@ -162,6 +162,8 @@ def welch(
     is_one_sided = return_onesided and x.dtype.kind != "c"
     method = estimator(weights.size, fs, noverlap, nfft, detrend, is_one_sided, scaling, average)
     power = method.power(x, weights, axis)
+    if detrend == "linear":
+        power = make.require(power, ~np.isnan(power), "welch: x must not contain infs or NaNs")
     return method.frequencies(), power.astype(power_dtype(x.dtype))
 
 

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
 RANK_METHODS = ("average", "min", "max", "dense", "ordinal")
 ALTERNATIVES = ("two-sided", "less", "greater")
+POINTS, Y_MEAN, X_STD = 6, 8, 9  # of tess_linregress_field
 
 
 class CorrelationResult(NamedTuple):
@@ -189,11 +190,16 @@ def linregress(
 
     Notes
     -----
-    A series whose `x` is constant gives NaN, where SciPy raises an error. Dask does not have this
-    function.
+    As in SciPy, the compute raises ValueError if the `x` of a series is constant. Dask does not have
+    this function.
     """
     fields = make.linregress(*_arguments("linregress", x, y, alternative, axis, nan_policy))
-    *items, last = (take_field(fields, axis or 0, i) for i in range(len(_Line._fields) + 1))
+    points, y_mean, x_std = (take_field(fields, axis or 0, i) for i in (POINTS, Y_MEAN, X_STD))
+    is_valid = (x_std != 0) | (points < 2) | np.isnan(y_mean)
+    message = "linregress: all x values of a series are identical"
+    *items, last = (
+        make.require(take_field(fields, axis or 0, i), is_valid, message) for i in range(POINTS)
+    )
     result = LinregressResult(*items)
     result.intercept_stderr = last
     return result
