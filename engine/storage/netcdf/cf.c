@@ -11,22 +11,19 @@
 #include "engine/base/dtype.h"
 #include "engine/base/log.h"
 #include "engine/base/text.h"
-
-static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+#include "engine/storage/base64.h"
 
 static bool
 read_base64(const char *text, double *real)
 {
-    if (text == NULL || strspn(text, digits) != 11 || strcmp(text + 11, "=") != 0) {
+    enum { LENGTH = TSI_BASE64_BYTES(sizeof *real) - 1 };
+    unsigned char decoded[LENGTH];
+    size_t bytes = 0;
+    if (text == NULL || strlen(text) != LENGTH ||
+        !tsi_base64_decode(text, LENGTH, decoded, &bytes) || bytes != sizeof *real) {
         return false;
     }
-    uint64_t bits = 0;
-    for (int i = 0; i < 11; i++) {
-        const uint64_t digit = (uint64_t)(strchr(digits, text[i]) - digits);
-        bits = i < 10 ? bits << 6 | digit : bits << 4 | digit >> 2;
-    }
-    bits = __builtin_bswap64(bits);
-    memcpy(real, &bits, sizeof bits);
+    memcpy(real, decoded, sizeof *real);
     return true;
 }
 
@@ -163,12 +160,8 @@ mask_of_format_3(const uint64_t mask[2], tess_dtype dtype)
         return tsi_json_of_element(mask, dtype, true);
     }
     const double real = tsi_scalar_to_f64(dtype, (struct tsi_scalar){mask[0]});
-    uint64_t bits = __builtin_bswap64(tsi_scalar_from_f64(TESS_F64, real).bits);
-    char text[] = "...........=";
-    for (int i = 0; text[i] != '='; i++, bits <<= 6) {
-        text[i] = digits[bits >> 58];
-    }
-    return json_string(text);
+    char text[TSI_BASE64_BYTES(sizeof real)];
+    return json_string(tsi_base64_encode((const unsigned char *)&real, sizeof real, text));
 }
 
 // False when memory is out.
