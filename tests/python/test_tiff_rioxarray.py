@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """GeoTIFF files that rioxarray opens and the engine reads, compared with rioxarray alone."""
 
+import contextlib
+import itertools
+
 import numpy as np
 import pytest
 import rasterio
@@ -93,11 +96,37 @@ def test_a_file_that_was_replaced_after_opening_is_not_read(tmp_path):
         same(data.chunk().data, A)
 
 
-def test_a_file_can_be_saved_over_itself(tmp_path):
-    with rioxarray.open_rasterio(path := geotiff(tmp_path / "a.tif", A), chunks=16) as data:
+@pytest.fixture(params=["threads", "client"])
+def _anywhere(request):
+    with Client(n_workers=2) if request.param == "client" else contextlib.nullcontext():
+        yield
+
+
+@pytest.mark.usefixtures("_anywhere")
+def test_a_file_can_be_saved_over_itself_and_updated(tmp_path):
+    for lock, compress in itertools.product([None, False], ["none", "lerc"]):
+        path = geotiff(tmp_path / f"{lock}-{compress}.tif", A, compress=compress)
+        with rioxarray.open_rasterio(path, chunks=16, lock=lock) as data:
+            (data + 1).rio.to_raster(path)
+        same(bands(path), A + 1)
+
+    with rioxarray.open_rasterio(path := geotiff(tmp_path / "a.tif", A), chunks=20) as data:
         more = data + 1
-    more.rio.to_raster(path)
+        for rows in (0, 20), (20, 37):
+            assert is_native(more.data) == (rows[0] == 0)
+            values = more[:, slice(*rows)].values
+            with rasterio.open(path, "r+") as file:
+                file.write(values, window=(rows, (0, 41)))
+                file.build_overviews([2])
     same(bands(path), A + 1)
+
+
+def test_a_write_from_a_file_can_be_resumed(tmp_path):
+    path = geotiff(tmp_path / "a.tif", A)
+    for _ in range(2):
+        with rioxarray.open_rasterio(path, chunks=16) as data:
+            data.data.to_zarr(tmp_path / "a.zarr", resume=True)
+    same(da.from_zarr(tmp_path / "a.zarr"), A)
 
 
 def test_files_on_a_server_are_opened_with_one_request_each(server):

@@ -187,6 +187,8 @@ def _of_message(status: str, message: str) -> BaseException:
         error: BaseException = ValueError(NOT_ON_WORKERS)
         error.add_note(message)
         return error
+    if 'there is no function "python"' in message:
+        message += ". For Python functions and readers, start them with --allow-pickle"
     raised = RAISED.search(message)
     if raised is None and ": the matrix is " in message:
         return np.linalg.LinAlgError(message)

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The wrapper of rioxarray, which only saves time."""
+"""The wrappers of rioxarray."""
 
 from __future__ import annotations
 
+import os
 from typing import Any
 
-from tessera import _core
+from tessera import _core, config
 from tessera._compat.patches import Function, wraps
+from tessera._graph.sources import Sources
 
 
 @wraps("rioxarray:open_rasterio", everywhere=True, optional=True)
@@ -21,3 +23,15 @@ def _open_raster(usual: Function, /, filename: Any, *args: Any, **keywords: Any)
 
     with opening_beside_gdal(filename):
         return usual(filename, *args, **keywords)
+
+
+@wraps("rioxarray.raster_writer:RasterioWriter.to_raster", reads=["xarray_dataarray"])
+def _to_raster(usual: Function, /, writer: Any, **keywords: Any) -> Any:
+    """GDAL removes the target before the compute, so an array that reads it is persisted first."""
+    image, path = keywords["xarray_dataarray"], writer.raster_path
+    exists = isinstance(path, (str, os.PathLike)) and os.path.exists(path)
+    is_ours = image.chunks is not None and isinstance(image.data, _core.Array)
+    if exists and is_ours and Sources([image.data]).include_path(path):
+        with config.set({"persist.wait": True}):
+            keywords["xarray_dataarray"] = image.persist()
+    return usual(writer, **keywords)

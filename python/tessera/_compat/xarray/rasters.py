@@ -19,9 +19,10 @@ from xarray.core import indexing
 
 from tessera._compat.xarray.internals import probes
 from tessera._compat.xarray.internals.managers import opened_by
-from tessera._compat.xarray.many_files.held import Holder
 from tessera._compat.xarray.rasters_ahead import dataset_at, is_plain_url
 from tessera._util.locations import state_of
+from tessera.array import from_array
+from tessera.array._functions.rereading import Rereading, with_rereading
 from tessera.array._ops.io.entry import Entry
 from tessera.array._ops.io.tables.tiff import EXACT_COMPRESSIONS, read_entry
 
@@ -144,6 +145,8 @@ class _Raster(NamedTuple):
 def _raster_of(data: Any) -> _Raster | None:
     if data.vrt_params is not None or data._unsigned_dtype is not None:
         return None
+    if np.dtype(data.dtype).kind == "c" or data.dtype == "f2":  # no plan replaces their functions
+        return None
     with data.lock:  # tasks take it too, so the session must not be used meanwhile
         file, band = data.manager.acquire(needs_lock=False), data.manager._kwargs.get("bidx")
         file = file if band is None else file._riods
@@ -167,9 +170,7 @@ def _by_bands(entry: Entry, chunks: Any) -> Any:
     return read_entry(entry, chunks[1:] if is_cut else None)[None]
 
 
-def _array_of(data: Any, chunks: Any) -> Any:
-    if not (raster := _raster_of(data)) or not (location := _location(data.manager, raster.name)):
-        return None
+def _pixels(data: Any, raster: _Raster, location: str, chunks: Any) -> Any:
     entry = Entry(dataset_at(location), raster.directory)
     # The file is compared again, which leaves no time for a change before the engine opened it.
     if not raster.matches(entry) or not _location(data.manager, raster.name):
@@ -180,12 +181,23 @@ def _array_of(data: Any, chunks: Any) -> Any:
     x, stored = _by_bands(entry, chunks), decodings[0].stored
     if x.shape != raster.shape or not np.can_cast(x.dtype, stored):
         return None
-    if os.path.isabs(location):  # to_raster removes its target before it reads, even the source
-        Holder().hold([location])
     x = x[raster.bands.start : raster.bands.stop].astype(stored)
     if len({*decodings}) == 1:
         return decodings[0].apply(x)
     return np.stack([one.apply(x[index]) for index, one in enumerate(decodings)])
+
+
+def _array_of(data: Any, chunks: Any) -> Any:
+    if not (raster := _raster_of(data)) or not (location := _location(data.manager, raster.name)):
+        return None
+    state = state_of(location)
+    if (x := _pixels(data, raster, location, chunks)) is None or state is None:
+        return x
+    # Programs add overviews to a file that they have open, or update it window by window.
+    by_gdal = indexing.ImplicitToExplicitIndexingAdapter(
+        indexing.LazilyIndexedArray(data), indexing.OuterIndexer
+    )
+    return with_rereading(x, Rereading(location, state, partial(from_array, by_gdal)))
 
 
 def raster_array(data: Any, chunks: Any) -> Any:
