@@ -4,6 +4,7 @@
 import io
 import subprocess
 import sys
+import threading
 import warnings
 from concurrent.futures import ThreadPoolExecutor
 
@@ -114,3 +115,10 @@ def test_a_client_that_only_listens_does_not_keep_an_idle_scheduler(tmp_path):
         scheduler = started.scheduler("--idle-timeout=2s")
         with Client(scheduler_file=started.file, timeout=PATIENCE):
             assert scheduler.wait(PATIENCE) == 0
+
+
+def test_a_closed_client_leaves_no_thread_that_could_block_the_exit(daemons):
+    before = set(threading.enumerate())
+    for _ in range(5):
+        Client(scheduler_file=daemons.file, timeout=PATIENCE).close()
+        assert "tessera-output" not in {one.name for one in set(threading.enumerate()) - before}

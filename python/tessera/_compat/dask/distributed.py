@@ -76,9 +76,12 @@ class Client(distributed.Client):
         return identity_of(super().scheduler_info(), n_workers)
 
     def _close(self) -> None:
-        if self._listener is not None:
-            self._listener.close()
+        listener, self._listener = self._listener, None
+        if listener is not None:
+            listener.close()
         super()._close()
+        if listener is not None:
+            listener.wait()
         _open.discard(self)
 
 

@@ -70,7 +70,8 @@ class Listener:
         self._ticket = _ticket(self._home, "receive", self._name)
         _core.post(self._home, f"{self._name}:files", [_file_of(1), _file_of(2)], True)
         self._join()
-        threading.Thread(target=self._run, name="tessera-output", daemon=True).start()
+        self._thread = threading.Thread(target=self._run, name="tessera-output", daemon=True)
+        self._thread.start()
 
     def _join(self) -> None:
         """Add this client to the table. It is repeated, since another may write at the same time."""
@@ -115,6 +116,11 @@ class Listener:
         with contextlib.suppress(*GONE):
             if tickets.wait_for_any([ticket], FAREWELL_SECONDS):  # or else the scheduler is gone
                 _core.post(self._home, f"{self._name}:files", None, True)
+
+    def wait(self) -> None:
+        """Wait for the thread, which Python's exit could otherwise end while it locks the session."""
+        if self._thread is not threading.current_thread():
+            self._thread.join(PATIENCE_SECONDS)
 
 
 class _Receiver:
