@@ -4,6 +4,7 @@
 import os
 import pathlib
 import signal
+import threading
 
 import netCDF4
 import numpy as np
@@ -257,3 +258,19 @@ def test_names_are_normalized_as_by_the_engine(engine, compute):
     dataset.to_netcdf("wanted.nc", group=group, engine=engine)
     made, wanted = (xr.load_datatree(path, engine=engine) for path in ("made.nc", "wanted.nc"))
     xr.testing.assert_identical(made, wanted)
+
+
+def test_no_task_writes_after_the_compute_has_failed():
+    began, ended = threading.Event(), threading.Event()
+
+    class Target:
+        def __setitem__(self, key, block):
+            if began.is_set():
+                raise ZeroDivisionError
+            began.set()
+            ended.wait(0.5)
+            ended.set()
+
+    with pytest.raises(ZeroDivisionError):
+        da.store(da.ones(2, chunks=1), Target(), lock=False, num_workers=2)
+    assert ended.is_set()

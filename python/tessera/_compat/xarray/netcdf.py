@@ -137,8 +137,11 @@ class _FileWrite(objects.ObjectWrite):
 
     def close(self) -> None:
         self._take_back()
-        if self._transactions is not None:
-            self._transactions.__exit__(*sys.exc_info())
+        try:
+            super().close()
+        finally:
+            if self._transactions is not None:
+                self._transactions.__exit__(*sys.exc_info())
 
 
 def _suits_engine(x: Any, variable: FileVariable) -> bool:

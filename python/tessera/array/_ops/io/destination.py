@@ -20,6 +20,7 @@ from tessera._graph.collections import ARRAYS, Masked, has_grid
 from tessera._graph.compute import compute
 from tessera._graph.sources import unwrapped
 from tessera._runtime.chunk_sizes import closed_form
+from tessera._util.gate import Gate
 from tessera._util.locations import is_zarr_array
 from tessera.array._base.adapt import MaskError
 from tessera.array._base.chunk_types import ChunkType
@@ -88,6 +89,8 @@ class Destination:
     """
 
     marker: Marker | None = None  # that a worker must find before it writes through Python
+
+    gate: Gate | None = None  # while tasks assign the chunks
 
     def __init__(self, source: Any, target: Any, region: Any, lock: Any, given_lock: Any) -> None:
         if not hasattr(target, "__setitem__") or isinstance(target, ARRAYS):
@@ -185,7 +188,7 @@ class Destination:
             self.marker = None
         block = task.blocks[0] if len(task.blocks) == 1 else np.ma.masked_array(*task.blocks)
         if all(np.shape(block)):
-            with self.lock, self.turn:
+            with self.lock, self.turn, self.gate or contextlib.nullcontext():
                 self.target[self.region.key(self.part(task.number))] = block
         return [True]
 
@@ -242,10 +245,17 @@ class Destination:
 
     def begin_in_python(self, marker: Marker | None = None) -> None:
         """Let tasks assign the chunks to the target."""
+        self.gate = Gate()
         writer = self.for_tasks()
         writer.marker = marker
         counts = tuple((1,) * count for count in self.x.numblocks)
         self.writer = apply(writer.write, self.parts, [(bool, counts)])[0]
+
+    def close(self) -> None:
+        """End the write. After a failure, this waits for the assignments that have begun."""
+        if self.gate is not None:
+            self.gate.close()
+        self.storing = self.writer = self.gate = None
 
     def begin_on_threads(self) -> None:
         """zarr-python may be writing another part of a unit, and takes no file locks."""

@@ -124,7 +124,7 @@ class ObjectWrite(Write):
 
     def close(self) -> None:
         for destination in self.destinations:
-            destination.storing = destination.writer = None
+            destination.close()
         if self._router is not None:
             self._router.close()
 
