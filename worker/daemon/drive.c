@@ -32,9 +32,7 @@ take_signal(void *context, int number)
     }
     drive->draining_since_ns = tsi_clock_ns();
     tsi_worker_loop_drain(&drive->loop);
-    if (drive->loop.draining) {
-        tsi_log(TSI_LOG_INFO, "draining", "signal=%d", number);
-    }
+    tsi_log(TSI_LOG_INFO, drive->loop.draining ? "draining" : "stopping", "signal=%d", number);
 }
 
 static bool
