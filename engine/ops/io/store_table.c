@@ -43,6 +43,7 @@ look_at_files(struct tsi_chunk_table *table, struct division *division, struct t
             division->layout.location.backend = TSI_BACKEND_REMOTE_TABLE;
         } else {
             error->is_unsupported = true; // the message leaves out the URL, which may have a secret
+            tsi_error_prefix(error, "location %zu of its chunks", i);
             return error->status;
         }
     }
