@@ -209,6 +209,7 @@ request(const struct tsi_fetch *fetch, const char *root, struct piece *pieces, i
     }
     for (int i = 0; i < count; i++) {
         tsi_free(merged[i]);
+        pieces[i].run = NULL;
     }
     return status;
 }
