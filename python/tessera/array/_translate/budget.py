@@ -29,7 +29,7 @@ RULE_NS = 25_000  # for each node that a rule makes
 CONSTANT_BYTE_NS = 2  # constants are checked, converted and copied into the plan
 LOWERING_NS = 100_000  # for each node of a result
 BUILDING_NS = 150_000  # for each step of each box
-FREE_ATTEMPT_NS, FREE_ONCE_NS = 28e6, 36e6
+FREE_ATTEMPT_NS, FREE_ONCE_NS = 25e6, 32e6
 
 # These are spent for each use in each compute.
 PLANNING_NS = 30_000  # for each step of each box
