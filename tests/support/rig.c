@@ -92,7 +92,7 @@ start_worker(struct test_rig *rig, int worker)
                                  "--nthreads",
                                  "1",
                                  "--memory-limit",
-                                 test_is_sanitized() ? "96MB" : "64MB", // it takes more than 32
+                                 test_is_sanitized() ? "128MB" : "64MB", // for the sanitizer
                                  "--name",
                                  name,
                                  NULL};
