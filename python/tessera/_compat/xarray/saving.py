@@ -41,7 +41,8 @@ class SavedFile:
         with self.draft.writing(keeps_contents=keeps_contents, changes=self.changes) as name:
             try:
                 yield name
-            except BaseException:
+            except BaseException as error:
+                managers.abandon_unclosed(error)
                 with contextlib.suppress(Exception):  # closing fails too if the disk is full
                     managers.close_writers(name)
                 raise

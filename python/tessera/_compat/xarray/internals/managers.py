@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import os
+import traceback
 import weakref
 from collections import Counter
 from pathlib import Path
@@ -90,9 +91,27 @@ def close_readers(path: str) -> None:
                     manager.close()
 
 
+def abandon_unclosed(error: BaseException) -> None:
+    """Keep a dataset alive for ever if `error` comes from closing it.
+
+    netCDF4 would close it again when it is collected, which crashes with a NetCDF-3 file.
+    """
+    import ctypes
+
+    for frame, _ in traceback.walk_tb(error.__traceback__):
+        if frame.f_code.co_qualname == "CachingFileManager.close":
+            for value in frame.f_locals.values():
+                if type(value).__module__.startswith("netCDF4"):
+                    ctypes.pythonapi.Py_IncRef(ctypes.py_object(value))
+
+
 def close_writers(path: str) -> None:
     """Close the handles of a file that has no other name."""
     for opened in list(_opened.values()):
         if opened.path == path:
             for manager in list(opened.managers):
-                manager.close()
+                try:
+                    manager.close()
+                except Exception as error:
+                    abandon_unclosed(error)
+                    raise
