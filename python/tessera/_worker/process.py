@@ -24,6 +24,7 @@ WITH_FUNCTIONS = (
     "tessera.array._encodings.dispatch",
     "tessera.array._functions.execution",
     "tessera.array._functions.released",
+    "tessera.array._functions.rereading",
     "tessera.array._translate.checking",
     "tessera.array._translate.warning",
 )
