@@ -6,8 +6,9 @@ from __future__ import annotations
 import os
 from typing import Any
 
-from tessera import _core, config
+from tessera import _core
 from tessera._compat.patches import Function, wraps
+from tessera._graph.compute import persist_now
 from tessera._graph.sources import Sources
 
 
@@ -32,6 +33,5 @@ def _to_raster(usual: Function, /, writer: Any, **keywords: Any) -> Any:
     exists = isinstance(path, (str, os.PathLike)) and os.path.exists(path)
     is_ours = image.chunks is not None and isinstance(image.data, _core.Array)
     if exists and is_ours and Sources([image.data]).include_path(path):
-        with config.set({"persist.wait": True}):
-            keywords["xarray_dataarray"] = image.persist()
+        keywords["xarray_dataarray"] = image.copy(deep=False, data=persist_now(image.data)[0])
     return usual(writer, **keywords)
