@@ -36,7 +36,7 @@ STAGES = [
     ("take in and queue", r"worker/core/worker_(assign|queue)"),
     ("start", r"worker/core/worker_(task|job|spill|next|stuck|cheap)"),
     ("hold chunks, report", r"worker/core/|engine/base/table"),
-    ("carry between the cores, threads", r"engine/runtime/|exec/attempt|base/ring|worker/loop/pool"),
+    ("carry between the cores, threads", r"engine/runtime/|exec/threads/attempt|base/ring|worker/loop/pool"),
     ("execute", r"engine/(exec|kernel)/"),
     ("memory of outputs", r"engine/base/(buf|blocks|pages|segments|kept|extents)"),
     ("encode and decode", r"scheduler/wire/|engine/program/(packer|.*codec|.*(encode|decode))"),

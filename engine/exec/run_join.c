@@ -7,8 +7,8 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "engine/exec/files.h"
-#include "engine/exec/pipeline.h"
+#include "engine/exec/inputs/files.h"
+#include "engine/exec/pipeline/pipeline.h"
 #include "engine/exec/run.h"
 #include "engine/storage/npy/npy.h"
 

@@ -5,7 +5,7 @@
 #ifndef TSI_EXEC_RUN_MATMUL_H
 #define TSI_EXEC_RUN_MATMUL_H
 
-#include "engine/exec/operand.h"
+#include "engine/exec/inputs/operand.h"
 
 // A product that is added up part by part along the inner axis.
 struct tsi_product_sum {

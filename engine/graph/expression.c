@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
-#include "engine/graph/call_words.h"
-#include "engine/graph/intern.h"
+#include "engine/graph/calls/call_words.h"
+#include "engine/graph/lifetime/intern.h"
 #include "engine/graph/walk.h"
 
 struct visitor {

@@ -17,14 +17,14 @@
 #include "engine/base/memory.h"
 #include "engine/base/site.h"
 #include "engine/base/text.h"
-#include "engine/graph/complex.h"
-#include "engine/graph/half.h"
-#include "engine/graph/intern.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/constructors/selection.h"
+#include "engine/graph/constructors/view.h"
+#include "engine/graph/dtypes/complex.h"
+#include "engine/graph/dtypes/half.h"
+#include "engine/graph/lifetime/intern.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/graph/premise.h"
-#include "engine/graph/selection.h"
 #include "engine/graph/session.h"
-#include "engine/graph/view.h"
 
 _Static_assert(sizeof(struct tess_array) + 3 * sizeof(struct tess_array *) <= TSI_CELL_BYTES,
                "a cell holds an element-wise node");

@@ -5,7 +5,7 @@
 
 #include "engine/graph/premise.h"
 
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
 
 // Longer lists are not merged, so that a loop with a new source in each iteration stays linear.
 enum { MERGED_MAX = 64 };

@@ -9,7 +9,7 @@
 #ifndef TSI_GRAPH_PREMISE_H
 #define TSI_GRAPH_PREMISE_H
 
-#include "engine/graph/stamp.h"
+#include "engine/graph/loops/stamp.h"
 
 struct tsi_premise {
     struct tsi_stamp *stamp; // the list holds it and its source

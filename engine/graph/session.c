@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
 
 // Spans of a file are long enough with less than this together, whatever memory there is.
 #define GATHER_BYTES_MAX ((uint64_t)64 << 20)

@@ -6,7 +6,7 @@
 
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
-#include "engine/graph/half.h"
+#include "engine/graph/dtypes/half.h"
 #include "tessera/create.h"
 #include "tessera/expression.h"
 

@@ -4,14 +4,14 @@
 // after a failure, which each further step hands on.
 
 #include "engine/ops/array.h"
-#include "engine/graph/create.h"
+#include "engine/graph/constructors/create.h"
 
 #include "engine/base/text.h"
-#include "engine/graph/broadcast.h"
-#include "engine/graph/complex.h"
-#include "engine/graph/owner.h"
-#include "engine/graph/slice.h"
-#include "engine/graph/view.h"
+#include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/constructors/slice.h"
+#include "engine/graph/constructors/view.h"
+#include "engine/graph/dtypes/complex.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
 
 const char *

@@ -10,9 +10,9 @@
 #include <stdio.h>
 
 #include "engine/base/memory.h"
-#include "engine/graph/axes.h"
-#include "engine/graph/broadcast.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/arguments/axes.h"
+#include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/lifetime/owner.h"
 
 static tess_array *
 bad_list(tess_session *session, tess_array *const *operands, int64_t count, const char *name)

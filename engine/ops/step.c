@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A step becomes a call (engine/graph/call.h) in the name of the operation that is being built.
+// A step becomes a call (engine/graph/calls/call.h) in the name of the operation that is being
+// built.
 
-#include "engine/graph/describe.h"
+#include "engine/graph/calls/describe.h"
 #include "engine/ops/builder.h"
 
 const struct tsi_descriptor tsi_step_pass = {

@@ -9,7 +9,7 @@
 #define TSI_OPS_STEP_H
 
 #include "engine/function/descriptor.h"
-#include "engine/graph/call.h"
+#include "engine/graph/calls/call.h"
 #include "tessera/apply.h"
 
 // Chunks that one task of a tree merges. They are copied side by side for it.

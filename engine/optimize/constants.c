@@ -7,7 +7,7 @@
 #include <fenv.h>
 #include <math.h>
 
-#include "engine/graph/power.h"
+#include "engine/graph/constructors/power.h"
 #include "engine/kernel/kernel.h"
 #include "engine/optimize/rewrite.h"
 #include "tessera/session.h"

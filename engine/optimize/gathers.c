@@ -13,7 +13,7 @@
 
 #include "engine/base/compare.h"
 #include "engine/base/number.h"
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/optimize/slices.h"
 #include "engine/optimize/takes.h"
 

@@ -8,7 +8,7 @@
 // where it stays inside its operand. That is exact for a slice that reaches the end of its operand
 // wherever it has a neighbour, as the slices of `roll` do. Any other part is stored first.
 
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/optimize/join_calls.h"
 
 // Every task looks at all parts, and each of them takes an input of a tile program.

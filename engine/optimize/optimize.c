@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/graph/session.h"
 #include "engine/optimize/slices.h"
 

@@ -3,13 +3,14 @@
 // Computes the real and imaginary parts of a long complex expression as two real arrays.
 //
 // Complex numbers are stored as pairs along a last axis, and an operation such as a product
-// interleaves its two parts with a `where` (engine/graph/complex.c). In a loop, each step would
-// separate and interleave them again. Here they are interleaved only where something needs pairs.
-// Joins and assignments between two interleavings, as in a stencil, are applied to each part too.
+// interleaves its two parts with a `where` (engine/graph/dtypes/complex.c). In a loop, each step
+// would separate and interleave them again. Here they are interleaved only where something needs
+// pairs. Joins and assignments between two interleavings, as in a stencil, are applied to each part
+// too.
 
 #include <string.h>
 
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/optimize/join_calls.h"
 
 enum {

@@ -10,8 +10,8 @@
 #include "engine/base/machine.h"
 #include "engine/base/number.h"
 #include "engine/base/product_block.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/graph/session.h"
-#include "engine/graph/view.h"
 #include "engine/optimize/rewrite.h"
 
 // The sizes from which a product is divided.

@@ -12,8 +12,8 @@
 
 #include "engine/base/compare.h"
 #include "engine/base/number.h"
-#include "engine/graph/iteration.h"
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
+#include "engine/graph/loops/iteration.h"
 #include "engine/optimize/join_calls.h"
 #include "engine/optimize/pastes.h"
 

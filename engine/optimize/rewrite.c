@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-#include "engine/graph/slice.h"
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/slice.h"
+#include "engine/graph/constructors/view.h"
 
 void
 tsi_rewrite_fini(struct tsi_rewrite *rewrite)

@@ -12,7 +12,7 @@
 #ifndef TSI_OPTIMIZE_REWRITE_H
 #define TSI_OPTIMIZE_REWRITE_H
 
-#include "engine/graph/call_words.h"
+#include "engine/graph/calls/call_words.h"
 #include "engine/graph/order.h"
 
 // While a part of a loop is planned, a constant that changes between iterations is a *placeholder*:

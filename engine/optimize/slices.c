@@ -9,7 +9,7 @@
 
 #include "engine/optimize/slices.h"
 
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 
 // In an expression of more nodes, the regions of a node are merged into one.
 enum { NODES_WITH_SEVERAL_REGIONS_MAX = 2048 };

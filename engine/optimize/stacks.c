@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "engine/function/descriptor.h"
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/optimize/join_calls.h"
 #include "engine/optimize/slices.h"
 

@@ -5,7 +5,7 @@
 
 #include "engine/optimize/takes.h"
 
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/optimize/join_calls.h"
 #include "engine/optimize/region.h"
 

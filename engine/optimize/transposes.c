@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-#include "engine/graph/describe.h"
-#include "engine/graph/view.h"
+#include "engine/graph/calls/describe.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/optimize/rewrite.h"
 
 enum { VISITS_MAX = 64 };

@@ -5,8 +5,8 @@
 // whose cost does not depend on the window, then replaces both the windows and the reduction.
 // Windows along several axes are replaced one axis after the other.
 
-#include "engine/graph/describe.h"
-#include "engine/graph/view.h"
+#include "engine/graph/calls/describe.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/ops/scan/running_kernel.h"
 #include "engine/optimize/rewrite.h"
 

@@ -10,7 +10,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/number.h"
-#include "engine/graph/call_words.h"
+#include "engine/graph/calls/call_words.h"
 
 enum {
     LENGTH_MIN = 1024,           // nodes of a segment

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Joins plans to one program. A plan reads a cut (engine/graph/cut.h) through a placeholder, which
-// linking replaces by the chunks of the cut or by the operation of an earlier plan that makes it.
+// Joins plans to one program. A plan reads a cut (engine/graph/loops/cut.h) through a placeholder,
+// which linking replaces by the chunks of the cut or by the operation of an earlier plan that makes
+// it.
 
 #ifndef TSI_PLAN_LINKER_H
 #define TSI_PLAN_LINKER_H

@@ -5,8 +5,8 @@
 
 #include "engine/plan/plan.h"
 
-#include "engine/graph/half.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/dtypes/half.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/graph/session.h"
 #include "engine/optimize/optimize.h"
 #include "engine/plan/plan_build.h"

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "engine/graph/call_words.h"
+#include "engine/graph/calls/call_words.h"
 #include "engine/plan/plan_build.h"
 #include "engine/program/builtin.h"
 

@@ -6,7 +6,7 @@
 //
 // After `bands`, it also merges what is left of an array and its reductions, such as the state of a
 // loop and its norm. That saves only one read of the array, so it pays only if picking the array
-// copies nothing (engine/exec/bundle.h), and if a chunk would not stay in the cache anyway.
+// copies nothing (engine/exec/fused/bundle.h), and if a chunk would not stay in the cache anyway.
 
 #include "engine/plan/plan_flow.h"
 #include "engine/plan/plan_merger.h"

@@ -163,7 +163,7 @@ hand_down(const struct tsi_plan_builder *builder, const struct tsi_plan_node *no
 }
 
 // The elements that are computed for a view. A tile program computes only once what is repeated
-// along a short last axis (engine/exec/pipeline_thin.c).
+// along a short last axis (engine/exec/pipeline/pipeline_thin.c).
 static double
 count_computed(const struct tess_array *view)
 {

@@ -141,7 +141,8 @@ find_joined_axes(const struct tsi_chunk_op *op)
 }
 
 // The work that a stage has only if it is fused, in elements: its halo, which makes it `repeats`
-// times as large, and the boxes into which its JOINs divide each band (engine/exec/banding.c).
+// times as large, and the boxes into which its JOINs divide each band
+// (engine/exec/fused/banding.c).
 static double
 count_extra_elements(const struct tsi_stages *stages, const struct tsi_chunk_op *op, double repeats)
 {

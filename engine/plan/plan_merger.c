@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "engine/graph/call.h"
+#include "engine/graph/calls/call.h"
 #include "engine/program/builtin.h"
 #include "engine/program/sweep.h"
 

@@ -8,7 +8,7 @@
 // iteration to the next are placeholders in the pattern, and are filled in for each segment.
 // Indices that change are relative to windows (segment.h), which are copied for each segment.
 
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/optimize/optimize.h"
 #include "engine/plan/plan_build.h"
 #include "engine/plan/segment.h"

@@ -5,7 +5,7 @@
 
 #include "engine/plan/segment.h"
 
-#include "engine/graph/intern.h"
+#include "engine/graph/lifetime/intern.h"
 #include "engine/optimize/rewrite.h"
 #include "engine/program/bands.h"
 

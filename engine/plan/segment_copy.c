@@ -7,7 +7,7 @@
 // and the inputs of operations that depend on chunks, get their own chunks back. This changes the
 // order of sums, so it depends on nothing but the expression.
 
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/optimize/join_calls.h"
 #include "engine/optimize/pastes.h"
 #include "engine/plan/segment.h"

@@ -6,7 +6,7 @@
 // and not on whether it turns out to equal another one.
 
 #include "engine/base/number.h"
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/plan/segment.h"
 
 enum {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The rules of each builtin, and their table. How they run is the table of engine/exec/run_call.c.
+// The rules of each builtin, and their table. How they run is the table of
+// engine/exec/calls/run_call.c.
 
 #include "engine/program/builtin.h"
 

@@ -41,7 +41,7 @@ tsi_fused_accumulates(const struct tsi_chunk_op *stage)
 }
 
 // Rows that are shorter than this are folded by another kernel if a tile has several of them
-// (engine/exec/tile_fold.c). The two kernels agree for these reductions.
+// (engine/exec/reductions/tile_fold.c). The two kernels agree for these reductions.
 static bool
 is_same_in_any_tiles(const struct tsi_tile_reduce *reduce, int64_t row)
 {

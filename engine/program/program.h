@@ -116,8 +116,8 @@ enum tsi_builtin {
     TSI_BUILTIN_COUNT
 };
 
-// A function of boxes (engine/graph/call.h). Its array is any grid with as many chunks as the loop.
-// It reads no FILE.
+// A function of boxes (engine/graph/calls/call.h). Its array is any grid with as many chunks as the
+// loop. It reads no FILE.
 struct tsi_work_call {
     const char *function;
     enum tsi_builtin builtin; // of that name

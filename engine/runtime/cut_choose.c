@@ -11,10 +11,10 @@
 
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
-#include "engine/graph/call_words.h"
-#include "engine/graph/half.h"
+#include "engine/graph/calls/call_words.h"
+#include "engine/graph/dtypes/half.h"
+#include "engine/graph/loops/stamp.h"
 #include "engine/graph/session.h"
-#include "engine/graph/stamp.h"
 
 enum {
     NEEDED_FACTOR = 4,

@@ -5,8 +5,8 @@
 
 #include "engine/runtime/cut_job.h"
 
-#include "engine/graph/history.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
+#include "engine/graph/loops/history.h"
 #include "engine/runtime/checkpoint.h"
 #include "engine/runtime/compute.h"
 

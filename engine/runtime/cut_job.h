@@ -9,7 +9,7 @@
 #ifndef TSI_RUNTIME_CUT_JOB_H
 #define TSI_RUNTIME_CUT_JOB_H
 
-#include "engine/graph/stamp.h"
+#include "engine/graph/loops/stamp.h"
 #include "engine/runtime/future.h"
 
 // A target of the program whose chunks a cut gets.

@@ -13,10 +13,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/graph/complex.h"
-#include "engine/graph/half.h"
+#include "engine/graph/dtypes/complex.h"
+#include "engine/graph/dtypes/half.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/graph/node.h"
-#include "engine/graph/owner.h"
 #include "engine/runtime/compute.h"
 
 enum alphabet { PLAIN, COMPLEX_OR_FLOAT16, BFLOAT16 };

@@ -5,8 +5,8 @@
 #ifndef TSI_RUNTIME_EXPANDED_H
 #define TSI_RUNTIME_EXPANDED_H
 
-#include "engine/graph/expand.h"
-#include "engine/graph/ship.h"
+#include "engine/graph/copies/expand.h"
+#include "engine/graph/copies/ship.h"
 #include "engine/plan/plan.h"
 
 // Start with all zero.

@@ -22,7 +22,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/base/thread.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/runtime/backend.h"
 #include "engine/runtime/cut_job.h"
 #include "engine/runtime/outputs.h"

@@ -12,7 +12,7 @@
 #include "engine/base/map.h"
 #include "engine/base/team.h"
 #include "engine/base/vec.h"
-#include "engine/exec/waiters.h"
+#include "engine/exec/threads/waiters.h"
 #include "engine/program/readers.h"
 #include "engine/program/tally.h"
 #include "engine/runtime/backend.h"

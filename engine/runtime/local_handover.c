@@ -8,7 +8,7 @@
 // assigned, so a recomputation makes it anew. That does not hold on a cluster, where a task may be
 // assigned again while it runs.
 
-#include "engine/exec/handover.h"
+#include "engine/exec/calls/handover.h"
 #include "engine/runtime/local.h"
 
 static bool

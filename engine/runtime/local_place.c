@@ -19,7 +19,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
-#include "engine/exec/bundle.h"
+#include "engine/exec/fused/bundle.h"
 #include "engine/runtime/scatter.h"
 
 // Smaller chunks are copied sooner than their places are found.

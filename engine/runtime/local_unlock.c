@@ -7,7 +7,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/pages.h"
-#include "engine/exec/files.h"
+#include "engine/exec/inputs/files.h"
 #include "engine/runtime/local.h"
 
 // With less work than this, another thread would take longer to come and to report than it saves.

@@ -6,8 +6,8 @@
 
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
-#include "engine/graph/history.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
+#include "engine/graph/loops/history.h"
 #include "engine/graph/session.h"
 #include "engine/runtime/backend.h"
 #include "tessera/expression.h"

@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
-#include "engine/graph/cast.h"
-#include "engine/graph/half.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/dtypes/cast.h"
+#include "engine/graph/dtypes/half.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/runtime/checkpoint.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/detached.h"

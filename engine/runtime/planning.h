@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Makes the plan of a compute, with all that surrounds the planner: it chooses the cuts
-// (engine/graph/cut.h), replaces functions, decides what is kept, and computes the cuts that have
-// no valid chunks from their histories.
+// (engine/graph/loops/cut.h), replaces functions, decides what is kept, and computes the cuts that
+// have no valid chunks from their histories.
 
 #ifndef TSI_RUNTIME_PLANNING_H
 #define TSI_RUNTIME_PLANNING_H

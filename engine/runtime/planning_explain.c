@@ -2,7 +2,7 @@
 //
 // The lines of explain() on cuts.
 
-#include "engine/graph/history.h"
+#include "engine/graph/loops/history.h"
 #include "engine/runtime/planning.h"
 
 static void

@@ -6,8 +6,8 @@
 // and copied for the case that they fail. A *mirror* is a cut without a history that has the chunks
 // of such memory. It is put in place of the memory after planning, so it changes no bits.
 
-#include "engine/graph/history.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
+#include "engine/graph/loops/history.h"
 #include "engine/plan/linker.h"
 #include "engine/runtime/backend.h"
 #include "engine/runtime/planning.h"

@@ -5,8 +5,8 @@
 // their history is not complete.
 
 #include "engine/base/saturate.h"
-#include "engine/graph/history.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
+#include "engine/graph/loops/history.h"
 #include "engine/runtime/backend.h"
 #include "engine/runtime/planning.h"
 #include "engine/runtime/stamp_digest.h"

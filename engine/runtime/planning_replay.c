@@ -7,8 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "engine/graph/history.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
+#include "engine/graph/loops/history.h"
 #include "engine/runtime/backend.h"
 #include "engine/runtime/planning.h"
 #include "engine/runtime/stamp_digest.h"

@@ -6,8 +6,8 @@
 #include "engine/runtime/premise_check.h"
 
 #include "engine/base/log.h"
-#include "engine/graph/half.h"
-#include "engine/graph/intern.h"
+#include "engine/graph/dtypes/half.h"
+#include "engine/graph/lifetime/intern.h"
 #include "engine/graph/premise.h"
 #include "engine/graph/session.h"
 #include "engine/graph/walk.h"

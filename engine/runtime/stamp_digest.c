@@ -10,7 +10,7 @@
 #include "engine/base/checksum.h"
 #include "engine/base/hash.h"
 #include "engine/base/page_watch.h"
-#include "engine/graph/call_words.h"
+#include "engine/graph/calls/call_words.h"
 #include "engine/graph/session.h"
 #include "engine/storage/files_digest.h"
 

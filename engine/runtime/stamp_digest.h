@@ -5,7 +5,7 @@
 #ifndef TSI_RUNTIME_STAMP_DIGEST_H
 #define TSI_RUNTIME_STAMP_DIGEST_H
 
-#include "engine/graph/stamp.h"
+#include "engine/graph/loops/stamp.h"
 
 // Returns a digest of the present state of the stamps' sources. Each is examined once for each
 // plan. Sets `*is_doubtful` if one of them may change without a change of the digest.

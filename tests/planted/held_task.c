@@ -9,7 +9,7 @@
 #include <time.h>
 
 #include "engine/base/team.h"
-#include "engine/exec/pipeline.h"
+#include "engine/exec/pipeline/pipeline.h"
 #include "engine/exec/run.h"
 
 enum { PATIENCE_MS = 30000 };

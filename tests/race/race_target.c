@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "engine/base/check.h"
-#include "engine/exec/files.h"
+#include "engine/exec/inputs/files.h"
 #include "tests/support/exec_case.h"
 #include "tests/support/program_build.h"
 

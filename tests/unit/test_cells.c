@@ -2,7 +2,7 @@
 //
 // Cells are apart from each other, and their slabs go back to the system.
 
-#include "engine/graph/cells.h"
+#include "engine/graph/lifetime/cells.h"
 
 #include <criterion/criterion.h>
 

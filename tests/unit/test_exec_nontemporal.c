@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
-#include "engine/exec/nontemporal.h"
+#include "engine/exec/tiles/nontemporal.h"
 
 enum { BYTES = 1 << 20 };
 

@@ -6,7 +6,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "engine/exec/file_box.h"
+#include "engine/exec/inputs/file_box.h"
 
 enum { ROWS = 400, COLUMNS = 8000, PAGE = 4096, AROUND = 16 };
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "engine/base/machine.h"
-#include "engine/exec/files.h"
+#include "engine/exec/inputs/files.h"
 #include "engine/storage/npy/npy.h"
 
 // Looks at every page of an NPY file of `bytes` bytes of elements, all 0, as a task does.

@@ -3,7 +3,7 @@
 // Slices, transposes, repeats and new cuts against an oracle that carries a dense copy along, and
 // the cuts of the results against the chunks that their elements came from.
 
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 #include "tests/support/graph.h"
 
 enum { ELEMENTS_MAX = 4096, STEPS = 4 };

@@ -3,7 +3,7 @@
 // Nodes go when nobody needs them, not earlier, and with all that only they needed. The sessions
 // here have no backend: chunks are said to be kept, and what is given back is counted.
 
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
 
 #include "tests/support/graph.h"
 

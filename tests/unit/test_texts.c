@@ -2,7 +2,7 @@
 //
 // Messages stay for as long as they promise, and take no more memory than that.
 
-#include "engine/graph/texts.h"
+#include "engine/graph/lifetime/texts.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

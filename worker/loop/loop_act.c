@@ -5,7 +5,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
-#include "engine/exec/files.h"
+#include "engine/exec/inputs/files.h"
 #include "engine/program/user.h"
 #include "worker/core/worker_view.h"
 #include "worker/loop/loop.h"

@@ -5,7 +5,7 @@
 // asks again.
 
 #include "engine/base/log_ring.h"
-#include "engine/exec/files.h"
+#include "engine/exec/inputs/files.h"
 #include "engine/storage/backend/disk.h"
 #include "scheduler/wire/cursor.h"
 #include "worker/loop/loop.h"

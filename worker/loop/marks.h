@@ -6,7 +6,7 @@
 #ifndef TSI_WORKER_LOOP_MARKS_H
 #define TSI_WORKER_LOOP_MARKS_H
 
-#include "engine/exec/attempt.h"
+#include "engine/exec/threads/attempt.h"
 #include "engine/program/exchange.h"
 #include "tessera/function.h"
 

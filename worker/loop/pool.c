@@ -22,7 +22,7 @@
 #include "engine/base/number.h"
 #include "engine/base/pages.h"
 #include "engine/base/team.h"
-#include "engine/exec/waiters.h"
+#include "engine/exec/threads/waiters.h"
 
 // What the loop executes itself may take so long, as expected; and when it took longer than the
 // second, it leaves that to the threads for a while.

@@ -6,7 +6,7 @@
 #ifndef TSI_WORKER_LOOP_POOL_H
 #define TSI_WORKER_LOOP_POOL_H
 
-#include "engine/exec/attempt.h"
+#include "engine/exec/threads/attempt.h"
 #include "worker/loop/interpreter.h"
 
 struct tsi_pool;

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
-#include "engine/graph/broadcast.h"
-#include "engine/graph/chunks.h"
+#include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/arguments/chunks.h"
 
 // The time that a user's function is thought to take until it has run: so long that its tasks are
 // spread over all workers.

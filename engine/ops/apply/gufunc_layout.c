@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "engine/base/limits.h"
-#include "engine/graph/axes.h"
-#include "engine/graph/chunks.h"
+#include "engine/graph/arguments/axes.h"
+#include "engine/graph/arguments/chunks.h"
 #include "engine/ops/builder.h"
 
 #define NAME "apply_gufunc"

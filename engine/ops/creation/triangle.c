@@ -3,8 +3,8 @@
 // Arrays whose elements follow from a weighted sum of their indices, and take no memory. A triangle
 // of a matrix is where column − row is small enough.
 
-#include "engine/graph/create.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/constructors/create.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
 
 // Fills in the grid of a source.

@@ -3,8 +3,8 @@
 // Choices as chains of `where`. A chain begins with a constant of the dtype in which all choices
 // meet, so that scalars among them take that dtype.
 
-#include "engine/graph/cast.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/dtypes/cast.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/elementwise/require.h"
 
 // 0 in the dtype in which sound choices meet, and `other` with them.

@@ -6,9 +6,9 @@
 #include <float.h>
 #include <math.h>
 
-#include "engine/graph/broadcast.h"
-#include "engine/graph/complex.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/dtypes/complex.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
 
 static bool

@@ -5,8 +5,8 @@
 
 #include <math.h>
 
-#include "engine/graph/complex.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/dtypes/complex.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
 
 static tess_array *

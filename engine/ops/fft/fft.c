@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <math.h>
 
-#include "engine/graph/axes.h"
-#include "engine/graph/complex.h"
+#include "engine/graph/arguments/axes.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/fft/fft_axis.h"
 #include "engine/ops/fft/fft_mirror.h"
 

@@ -2,7 +2,7 @@
 //
 // Filters that multiply a spectrum: convolutions and the Hilbert transform.
 
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/fft/fft_axis.h"
 
 TSI_BUILD(hilbert, tess_array *x, int64_t length, int axis)

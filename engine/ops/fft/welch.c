@@ -5,7 +5,7 @@
 // number does not depend on the other axes, and so neither does the order of the sum.
 
 #include "engine/base/saturate.h"
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/fft/fft_axis.h"
 
 enum {

@@ -3,8 +3,8 @@
 // Assignment to a slice. The values are cut so that each chunk of the array gets one, which is
 // empty where the slice misses it.
 
-#include "engine/graph/owner.h"
-#include "engine/graph/slice.h"
+#include "engine/graph/constructors/slice.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
 
 // How many of the elements start, start + step, …, `count` in all, each chunk of `line` has.

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "engine/graph/call_words.h"
+#include "engine/graph/calls/call_words.h"
 #include "engine/graph/session.h"
 #include "engine/runtime/backend.h"
 

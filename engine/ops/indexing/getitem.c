@@ -4,8 +4,8 @@
 // key's arrays whole; a transpose, which brings those axes together where the result has the
 // points; and tess_take_points() or, for a single mask, tess_compress(). Assignment reverses them.
 
-#include "engine/graph/broadcast.h"
-#include "engine/graph/selection.h"
+#include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/constructors/selection.h"
 #include "engine/ops/builder.h"
 #include "engine/ops/indexing/compress.h"
 #include "engine/ops/indexing/points.h"

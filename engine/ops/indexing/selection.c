@@ -3,15 +3,15 @@
 // Selections. The axes of the mask are merged to one, a small compute counts what each chunk along
 // it keeps, and then every chunk is thinned out where it is. Reductions need none of that.
 
-#include "engine/graph/selection.h"
+#include "engine/graph/constructors/selection.h"
 
 #include <math.h>
 #include <string.h>
 
-#include "engine/graph/axes.h"
-#include "engine/graph/broadcast.h"
-#include "engine/graph/call_words.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/arguments/axes.h"
+#include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/calls/call_words.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/graph/session.h"
 #include "engine/graph/walk.h"
 #include "engine/ops/builder.h"

@@ -7,7 +7,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/tensor.h"
-#include "engine/graph/lent.h"
+#include "engine/graph/lifetime/lent.h"
 #include "engine/ops/builder.h"
 #include "engine/runtime/compute.h"
 

@@ -13,9 +13,9 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/hash.h"
-#include "engine/graph/call_words.h"
-#include "engine/graph/half.h"
-#include "engine/graph/intern.h"
+#include "engine/graph/calls/call_words.h"
+#include "engine/graph/dtypes/half.h"
+#include "engine/graph/lifetime/intern.h"
 #include "engine/graph/order.h"
 #include "engine/ops/io/store.h"
 #include "engine/runtime/stamp_digest.h"

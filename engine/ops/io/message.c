@@ -4,10 +4,10 @@
 // token of its job, which the scheduler then shares among all who have it: no chunk moves.
 
 #include "engine/base/memory.h"
-#include "engine/graph/complex.h"
-#include "engine/graph/half.h"
-#include "engine/graph/lent.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/dtypes/complex.h"
+#include "engine/graph/dtypes/half.h"
+#include "engine/graph/lifetime/lent.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/detached.h"

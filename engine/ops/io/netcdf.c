@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "engine/graph/owner.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/storage/dataset.h"
 #include "engine/storage/netcdf/netcdf4_options.h"
 

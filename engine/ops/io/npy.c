@@ -8,7 +8,7 @@
 
 #include "engine/base/file_name.h"
 #include "engine/base/limits.h"
-#include "engine/graph/cast.h"
+#include "engine/graph/dtypes/cast.h"
 #include "engine/ops/builder.h"
 
 TSI_BUILD(load_npy, const char *path, tess_chunks chunks)

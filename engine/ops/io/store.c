@@ -10,8 +10,8 @@
 #include "engine/base/limits.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
-#include "engine/graph/chunks.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/arguments/chunks.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/graph/session.h"
 #include "engine/storage/backend/transfer.h"
 

@@ -9,7 +9,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
-#include "engine/graph/lent.h"
+#include "engine/graph/lifetime/lent.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/table/section.h"
 

@@ -4,13 +4,13 @@
 // The user thus sets the memory of a task by the size of a chunk, whatever its shape.
 
 #include "engine/ops/linalg/matrix.h"
-#include "engine/graph/describe.h"
+#include "engine/graph/calls/describe.h"
 
 #include <inttypes.h>
 #include <math.h>
 
 #include "engine/base/saturate.h"
-#include "engine/graph/broadcast.h"
+#include "engine/graph/arguments/broadcast.h"
 #include "engine/ops/linalg/small_kernel.h"
 
 // Small chunks are put together while there would be more steps, up to tiles of this side.

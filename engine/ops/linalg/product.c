@@ -4,7 +4,7 @@
 // the axes.
 
 #include "engine/base/saturate.h"
-#include "engine/graph/axes.h"
+#include "engine/graph/arguments/axes.h"
 #include "engine/ops/linalg/term.h"
 
 static tess_array *

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "engine/base/saturate.h"
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/kernel/matmul.h"
 
 enum kind { STACK, ROWS, SUMMED, COLUMNS, KIND_COUNT };

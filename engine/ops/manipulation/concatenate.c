@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "engine/base/saturate.h"
-#include "engine/graph/broadcast.h"
+#include "engine/graph/arguments/broadcast.h"
 #include "engine/ops/builder.h"
 
 // The chunks of all arrays along `axis`.

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "engine/base/memory.h"
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/ops/manipulation/reshape.h"
 
 TSI_BUILD(roll, tess_array *x, int64_t shift, int axis)

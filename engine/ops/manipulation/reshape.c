@@ -13,8 +13,8 @@
 
 #include "engine/base/saturate.h"
 #include "engine/base/text.h"
-#include "engine/graph/owner.h"
-#include "engine/graph/view.h"
+#include "engine/graph/constructors/view.h"
+#include "engine/graph/lifetime/owner.h"
 
 static struct tsi_grid
 group_of(const struct tsi_grid *grid, int axis, int count)

@@ -3,8 +3,8 @@
 // Views that keep the order of the axes: broadcasts and rechunks.
 
 #include "engine/base/text.h"
-#include "engine/graph/chunks.h"
-#include "engine/graph/view.h"
+#include "engine/graph/arguments/chunks.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/ops/builder.h"
 
 // Axes that are not repeated keep their chunks, and the others get automatic ones.

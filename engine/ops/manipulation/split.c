@@ -4,10 +4,10 @@
 
 #include <inttypes.h>
 
-#include "engine/graph/broadcast.h"
-#include "engine/graph/chunks.h"
-#include "engine/graph/owner.h"
-#include "engine/graph/view.h"
+#include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/arguments/chunks.h"
+#include "engine/graph/constructors/view.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
 
 static tess_status

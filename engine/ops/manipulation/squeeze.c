@@ -4,8 +4,8 @@
 
 #include <inttypes.h>
 
-#include "engine/graph/axes.h"
-#include "engine/graph/view.h"
+#include "engine/graph/arguments/axes.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/ops/builder.h"
 
 TSI_BUILD(squeeze, tess_array *x, tess_axes axes)

@@ -2,9 +2,9 @@
 //
 // Views with the same axes in another order or in reverse.
 
-#include "engine/graph/axes.h"
-#include "engine/graph/slice.h"
-#include "engine/graph/view.h"
+#include "engine/graph/arguments/axes.h"
+#include "engine/graph/constructors/slice.h"
+#include "engine/graph/constructors/view.h"
 #include "engine/ops/builder.h"
 
 // Axis i of the result is axis from[i] of `x`, in reverse if `reversed` has bit i.

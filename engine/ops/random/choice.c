@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "engine/graph/broadcast.h"
+#include "engine/graph/arguments/broadcast.h"
 #include "engine/ops/elementwise/require.h"
 #include "engine/ops/random/drawing.h"
 

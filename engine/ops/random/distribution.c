@@ -7,9 +7,9 @@
 #include <math.h>
 #include <string.h>
 
-#include "engine/graph/broadcast.h"
-#include "engine/graph/complex.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/dtypes/complex.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/random/drawing.h"
 
 static tess_array *

@@ -2,8 +2,8 @@
 //
 // Random vectors: one for each element of a shape, whole in its chunk along a further axis.
 
-#include "engine/graph/broadcast.h"
-#include "engine/graph/chunks.h"
+#include "engine/graph/arguments/broadcast.h"
+#include "engine/graph/arguments/chunks.h"
 #include "engine/ops/elementwise/require.h"
 #include "engine/ops/random/drawing.h"
 

@@ -5,8 +5,8 @@
 
 #include "engine/ops/random/drawing.h"
 
-#include "engine/graph/create.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/constructors/create.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/graph/session.h"
 
 bool

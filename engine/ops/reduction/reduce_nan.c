@@ -5,9 +5,9 @@
 
 #include <math.h>
 
-#include "engine/graph/complex.h"
-#include "engine/graph/owner.h"
-#include "engine/graph/reduce.h"
+#include "engine/graph/constructors/reduce.h"
+#include "engine/graph/dtypes/complex.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/builder.h"
 
 // A reduction that plans show under the name of the operation.

@@ -5,7 +5,7 @@
 
 #include <math.h>
 
-#include "engine/graph/axes.h"
+#include "engine/graph/arguments/axes.h"
 #include "engine/ops/builder.h"
 
 struct selection {

@@ -7,7 +7,7 @@
 #include <math.h>
 
 #include "engine/base/saturate.h"
-#include "engine/graph/axes.h"
+#include "engine/graph/arguments/axes.h"
 #include "engine/ops/builder.h"
 
 typedef tess_array *moving_function(tess_array *x, int64_t window, int axis);

@@ -5,7 +5,7 @@
 
 #include <math.h>
 
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/statistics/batch.h"
 
 enum { SMALL_TABLE_MAX = 1 << 18 };

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <math.h>
 
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/scan/running_kernel.h"
 #include "engine/ops/signal/sliding.h"
 

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/builder.h"
 
 enum { PIECES_MAX = 1024 }; // of a line, because each is a step of the plan

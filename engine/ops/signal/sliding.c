@@ -6,7 +6,7 @@
 
 #include <inttypes.h>
 
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/scan/running_kernel.h"
 
 bool

@@ -15,7 +15,7 @@
 #include "engine/ops/sort/fields.h"
 
 #include "engine/base/saturate.h"
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 
 static void
 add_field(struct tsi_fields *table, tess_array *x, int64_t flags)

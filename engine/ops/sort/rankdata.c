@@ -5,7 +5,7 @@
 
 #include <math.h>
 
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/sort/fields.h"
 #include "engine/ops/statistics/batch.h"
 

@@ -6,7 +6,7 @@
 
 #include "engine/ops/sort/search_kernel.h"
 
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/sort/fields.h"
 
 // Records of the sorted array that one task looks through.

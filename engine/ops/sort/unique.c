@@ -4,8 +4,8 @@
 // (ops/sort/distinct_kernel.c). It gives up early where they are many; then the array is sorted and
 // kept, and the *heads* are selected: the elements that differ from the one before.
 
-#include "engine/graph/complex.h"
-#include "engine/graph/owner.h"
+#include "engine/graph/dtypes/complex.h"
+#include "engine/graph/lifetime/owner.h"
 #include "engine/ops/sort/fields.h"
 
 // Elements of a task for each different one that it has a place for.

@@ -5,7 +5,7 @@
 
 #include "engine/ops/statistics/batch.h"
 
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 
 void
 tsi_batch_add(struct tsi_batch *batch, tess_array *x)

@@ -10,8 +10,8 @@
 #include <math.h>
 
 #include "engine/base/saturate.h"
-#include "engine/graph/axes.h"
-#include "engine/graph/complex.h"
+#include "engine/graph/arguments/axes.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/indexing/points.h"
 #include "engine/ops/statistics/group.h"
 #include "engine/ops/statistics/ranks.h"

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "engine/base/memory.h"
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/builder.h"
 #include "engine/ops/sort/search_kernel.h"
 #include "engine/runtime/backend.h"

@@ -3,7 +3,7 @@
 // Weighted means and moments, in float64. Moments are those of the distances from the mean, which
 // is found first: sums of powers would lose all digits of numbers that are far from 0.
 
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/builder.h"
 
 TSI_BUILD(average, tess_array *x, tess_axes axes, tess_array *weights)

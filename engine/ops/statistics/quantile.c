@@ -5,7 +5,7 @@
 
 #include <math.h>
 
-#include "engine/graph/axes.h"
+#include "engine/graph/arguments/axes.h"
 #include "engine/ops/statistics/ranks.h"
 
 struct options {

@@ -10,7 +10,7 @@
 #include <math.h>
 
 #include "engine/base/saturate.h"
-#include "engine/graph/complex.h"
+#include "engine/graph/dtypes/complex.h"
 #include "engine/ops/sort/fields.h"
 #include "engine/ops/statistics/quantile_rule_kernel.h"
 

@@ -11,7 +11,7 @@
 
 #include "engine/base/log.h"
 #include "engine/base/memory.h"
-#include "engine/graph/lent.h"
+#include "engine/graph/lifetime/lent.h"
 
 union number {
     double real;
