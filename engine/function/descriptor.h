@@ -61,9 +61,10 @@ struct tsi_descriptor {
     const char *form;             // of a primitive on matrices (engine/ops/linalg/dense_kernel.h)
     tsi_resource_rule *resources; // NULL: no workspace
     enum tsi_crossing crossing;
-    bool moves;    // it does not compute with elements, so 16-bit floats are not widened for it
-    bool strided;  // it takes boxes with strides (function.h)
-    bool by_chunk; // its loop has one element for each task, so tasks of empty chunks run too
+    bool moves;      // it does not compute with elements, so 16-bit floats are not widened for it
+    bool strided;    // it takes boxes with strides (function.h)
+    bool by_chunk;   // its loop has one element for each task, so tasks of empty chunks run too
+    bool infallible; // no value makes it fail, so it may run before the program asks for it
 };
 
 #define TSI_MEMBER(context, index, kind, name, extra, ...) TSI_TYPE_##kind(extra) name;

@@ -11,6 +11,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/function/descriptor.h"
 #include "engine/graph/calls/call_words.h"
 #include "engine/graph/dtypes/half.h"
 #include "engine/graph/loops/stamp.h"
@@ -58,13 +59,8 @@ is_user_call(const struct tess_array *x)
 static bool
 cannot_fail(const struct tess_array *call)
 {
-    static const char *const names[] = {"pass", "pick", "paste", "spread", "listed", "scan"};
-    const char *name = tsi_call_words_function(call) + strlen(TSI_FUNCTION_OWN);
-    bool cannot = false;
-    for (size_t i = 0; i < sizeof names / sizeof *names && is_own_function(call); i++) {
-        cannot = cannot || strcmp(name, names[i]) == 0;
-    }
-    return cannot;
+    const struct tsi_descriptor *descriptor = tsi_descriptor_find(tsi_call_words_function(call));
+    return descriptor != NULL && descriptor->infallible;
 }
 
 // The first text of a reader's recipe is its location, which is an absolute path or a URL.
