@@ -26,11 +26,13 @@ option(TESSERA_PYTHON "Build the extension of the Python package" OFF)
 option(TESSERA_BUNDLE "Give the Python package private libraries (scripts/wheel.sh)" OFF)
 option(TESSERA_CODEGEN "Generate machine code at run time, if Xbyak is installed" ON)
 option(TESSERA_FUZZ "Build the fuzz targets with libFuzzer (clang only)" OFF)
+set(TESSERA_KERNELS all CACHE STRING "Instruction sets: all, native, baseline, avx2 or avx512")
 set(TESSERA_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize= takes them")
 
 include(GNUInstallDirs)
 include(cmake/TessSettings.cmake)
 include(cmake/TessDependencies.cmake)
+include(cmake/TessKernels.cmake)
 include(cmake/TessLayers.cmake)
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)

@@ -3,30 +3,6 @@
 # tess_layer() makes the library of one layer, tess_shared_library() libtessera.so from all layers
 # so far, tess_program() a program that stands on layers.
 
-# The instruction sets that a layer's isa_*.c files are compiled for. The flag -ffp-contract=off
-# holds for all of them, so the compiler fuses no multiply-add by itself. Nobody reads errno or the
-# exception flags of their floats, which would keep sqrt and comparisons from being vectorized; the
-# values are the same with and without these two flags.
-set(TESS_ISA_LIST baseline)
-if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|amd64|AMD64)$")
-    list(APPEND TESS_ISA_LIST avx2 avx512)
-endif()
-set(TESS_ISA_FLAGS_baseline "")
-set(TESS_ISA_FLAGS_avx2 -mavx2 -mfma)
-if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 12)
-    # Without it gcc copies the 32 bytes of a register in two halves, by way of the stack.
-    list(APPEND TESS_ISA_FLAGS_avx2 -mmove-max=256)
-    if(CMAKE_C_COMPILER_VERSION VERSION_LESS 16)
-        list(APPEND TESS_ISA_FLAGS_avx2 -mstore-max=256)
-    endif()
-endif()
-if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
-    # Files that are scheduled before registers are chosen are so with a look at how many there are.
-    list(APPEND TESS_ISA_FLAGS_avx2 -fsched-pressure)
-endif()
-set(TESS_ISA_FLAGS_avx512 -mavx512f -mavx512dq -mavx512bw -mavx512vl -mavx2 -mfma
-                          -mprefer-vector-width=512)
-
 set_property(GLOBAL PROPERTY TESS_LAYERS "")
 set_property(GLOBAL PROPERTY TESS_LIBRARIES "")
 
@@ -34,31 +10,6 @@ set_property(GLOBAL PROPERTY TESS_LIBRARIES "")
 function(tess_sources folder result)
     file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.c)
     set(${result} ${sources} PARENT_SCOPE)
-endfunction()
-
-# Compiles `sources` once for each instruction set; the objects' names come back in `result`. Such
-# a file sees TSI_ISA, the bare name of its instruction set, and TSI_ISA_<name>, which is 1.
-function(tess_isa_objects layer sources libraries result)
-    set(objects "")
-    foreach(isa IN LISTS TESS_ISA_LIST)
-        set(target tess_${layer}_${isa})
-        add_library(${target} OBJECT ${sources})
-        target_link_libraries(${target} PRIVATE tess_settings tess_warnings ${libraries})
-        target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O3>
-                                                 -fno-math-errno -fno-trapping-math
-                                                 ${TESS_ISA_FLAGS_${isa}})
-        if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
-            # These report prefetches beyond an array, and unused lanes of unrolled loops.
-            target_compile_options(${target} PRIVATE -Wno-array-bounds -Wno-maybe-uninitialized)
-        endif()
-        if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND TESSERA_SANITIZE MATCHES "address")
-            # gcc aligns the frames that it keeps for this check to less than a vector needs.
-            target_compile_options(${target} PRIVATE --param=asan-use-after-return=0)
-        endif()
-        target_compile_definitions(${target} PRIVATE TSI_ISA=${isa} TSI_ISA_${isa}=1)
-        list(APPEND objects $<TARGET_OBJECTS:${target}>)
-    endforeach()
-    set(${result} ${objects} PARENT_SCOPE)
 endfunction()
 
 # A layer: the static library tess_NAME of the .c files in `folder` and its subfolders, which

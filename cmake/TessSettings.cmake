@@ -10,11 +10,12 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
-# Builds with tests go through ccache where it is installed.
+# Builds with tests go through ccache where it is installed. Its "depend mode" saves a run of the
+# preprocessor for each file that is not in the cache.
 find_program(TESSERA_CCACHE ccache)
 foreach(language IN ITEMS C CXX)
     if(TESSERA_TESTS AND TESSERA_CCACHE AND NOT DEFINED CMAKE_${language}_COMPILER_LAUNCHER)
-        set(CMAKE_${language}_COMPILER_LAUNCHER ${TESSERA_CCACHE})
+        set(CMAKE_${language}_COMPILER_LAUNCHER env CCACHE_DEPEND=1 ${TESSERA_CCACHE})
     endif()
 endforeach()
 

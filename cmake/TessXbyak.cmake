@@ -3,7 +3,7 @@
 # Gives the layer codegen its assembler, if the target is x86-64 and both Xbyak and a C++ compiler
 # are installed. Otherwise tile programs are always interpreted.
 
-if(TESSERA_CODEGEN AND avx2 IN_LIST TESS_ISA_LIST)
+if(TESSERA_CODEGEN AND TESS_IS_X86)
     include(CheckLanguage)
     check_language(CXX)
     find_path(XBYAK_INCLUDE_DIR xbyak/xbyak.h HINTS ${sleef_INCLUDEDIR})

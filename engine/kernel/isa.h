@@ -20,8 +20,6 @@
 #define TSI_ISA_baseline 1
 #endif
 
-#define TSI_ISA_PASTE_TOKENS(name, isa) name##_##isa
-#define TSI_ISA_PASTE(name, isa) TSI_ISA_PASTE_TOKENS(name, isa)
 #define TSI_ISA_NAME(name) TSI_ISA_PASTE(name, TSI_ISA)
 #define TSI_ISA_TEXT_OF(isa) #isa
 #define TSI_ISA_TEXT(isa) TSI_ISA_TEXT_OF(isa)

@@ -10,55 +10,41 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/check.h"
 #include "engine/kernel/isa.h"
 
-#define TABLES_MAX 3
+static const char *const names[] = {"baseline", "avx2", "avx512"};
 
-static const struct {
-    const char *isa;
-    void (*fill)(struct tsi_kernel_table *table);
-} sets[] = {
-    {"baseline", tsi_isa_fill_baseline},
-#if defined(__x86_64__)
-    {"avx2", tsi_isa_fill_avx2},
-    {"avx512", tsi_isa_fill_avx512},
-#endif
-};
-
-static struct tsi_kernel_table tables[TABLES_MAX];
-static int table_count;
+static struct tsi_kernel_table tables[TSI_LEVEL_MAX + 1];
+static int best_level;
 static const struct tsi_kernel_table *chosen;
 static bool prefers_one_stream;
 static bool prefers_plain_stores;
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static pthread_mutex_t filling = PTHREAD_MUTEX_INITIALIZER;
 
-// How many of the sets the processor has.
-static int
-count_sets(void)
+tess_status
+tsi_kernel_check_processor(struct tsi_error *error)
 {
-    int count = 1;
-#if defined(__x86_64__)
-    if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) {
-        count = 2;
+    if (tsi_processor_level() < TSI_LEVEL_MIN) {
+        return tsi_error_unsupported(error, TESS_EVERSION,
+                                     "this build of Tessera has only kernels for %s, which this "
+                                     "processor lacks; build it with TESSERA_KERNELS=all",
+                                     names[TSI_LEVEL_MIN]);
     }
-    if (count == 2 && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512dq") &&
-        __builtin_cpu_supports("avx512bw") && __builtin_cpu_supports("avx512vl")) {
-        count = 3;
-    }
-#endif
-    return count;
+    return TESS_OK;
 }
 
 static const struct tsi_kernel_table *
-fill_table(int index)
+fill_table(int level)
 {
     (void)pthread_mutex_lock(&filling);
-    if (tables[index].isa == NULL) {
-        sets[index].fill(&tables[index]);
+    if (tables[level].isa == NULL) {
+        TSI_AT_LEVEL(tsi_isa_fill, level)(&tables[level]);
+        tables[level].level = level;
     }
     (void)pthread_mutex_unlock(&filling);
-    return &tables[index];
+    return &tables[level];
 }
 
 static void
@@ -80,12 +66,14 @@ choose_table(void)
 {
     choose_streams();
     const char *wanted = getenv("TESSERA_ISA");
-    table_count = count_sets();
-    int index = table_count - 1;
-    for (int i = 0; wanted != NULL && i < table_count; i++) {
-        index = strcmp(sets[i].isa, wanted) == 0 ? i : index;
+    const int supported = tsi_processor_level();
+    TSI_CHECK(supported >= TSI_LEVEL_MIN);
+    best_level = supported < TSI_LEVEL_MAX ? supported : TSI_LEVEL_MAX;
+    int level = best_level;
+    for (int i = TSI_LEVEL_MIN; wanted != NULL && i < best_level; i++) {
+        level = strcmp(names[i], wanted) == 0 ? i : level;
     }
-    chosen = fill_table(index);
+    chosen = fill_table(level);
 }
 
 const struct tsi_kernel_table *
@@ -99,7 +87,8 @@ const struct tsi_kernel_table *
 tsi_kernel_of(int index)
 {
     (void)pthread_once(&once, choose_table);
-    return index >= 0 && index < table_count ? fill_table(index) : NULL;
+    const int level = TSI_LEVEL_MIN + index;
+    return index >= 0 && level <= best_level ? fill_table(level) : NULL;
 }
 
 bool

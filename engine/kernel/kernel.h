@@ -19,8 +19,10 @@
 
 #include "engine/base/acc.h"
 #include "engine/base/dtype.h"
+#include "engine/base/error.h"
 #include "engine/base/op.h"
 #include "engine/base/source.h"
+#include "engine/kernel/processor.h"
 
 // out[i] = op(a[i], b[i], c[i]); an operand beyond the arity of the operation is NULL. All operands
 // have the type that the kernel was asked for, but the condition of `where`, which is bool.
@@ -131,6 +133,7 @@ typedef bool tsi_kernel_narrow(int64_t rows, int64_t columns, void *out, const v
 
 struct tsi_kernel_table {
     const char *isa; // "baseline", "avx2", "avx512"
+    int level;       // TSI_LEVEL_*
     // By the type that tsi_op_compute_dtype() gives; NULL where the operation is not defined.
     tsi_kernel_map *map[TSI_OP_COUNT][TESS_DTYPE_COUNT];
     tsi_kernel_cast *cast[TESS_DTYPE_COUNT][TESS_DTYPE_COUNT]; // [from][to]
@@ -143,12 +146,17 @@ struct tsi_kernel_table {
     tsi_kernel_narrow *narrow[4];       // likewise
 };
 
+// Fails if the library was built only for an instruction set that this processor lacks. No other
+// function of this layer may then be called.
+tess_status tsi_kernel_check_processor(struct tsi_error *error);
+
 // The best table that the processor supports, or the one that the environment variable TESSERA_ISA
-// names, if the processor supports it. Thread-safe; the same for the whole life of the process.
+// names, if the build and the processor have it. Thread-safe; the same for the whole life of the
+// process.
 const struct tsi_kernel_table *tsi_kernel(void);
 
-// All tables that the processor supports, baseline first; NULL beyond the last. For tests and
-// benches.
+// All tables that the build and the processor have, lowest first; NULL beyond the last. For tests
+// and benches.
 const struct tsi_kernel_table *tsi_kernel_of(int index);
 
 // Fills `count` elements of `bytes` (1, 2, 4, 8) each with the value in the first bytes of

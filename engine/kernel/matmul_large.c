@@ -47,13 +47,11 @@ prepare(void)
 static tsi_matmul_part_loop *
 find_loop(void)
 {
-#if defined(__x86_64__)
-    if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) {
-        return strcmp(tsi_kernel()->isa, "avx512") == 0 ? tsi_isa_matmul_large_avx512
-                                                        : tsi_isa_matmul_large_avx2;
+    if (tsi_processor_level() < TSI_LEVEL_avx2 || TSI_LEVEL_MAX < TSI_LEVEL_avx2) {
+        return NULL;
     }
-#endif
-    return NULL;
+    const int level = tsi_kernel()->level == TSI_LEVEL_avx512 ? TSI_LEVEL_avx512 : TSI_LEVEL_avx2;
+    return TSI_AT_LEVEL(tsi_isa_matmul_large, level);
 }
 
 static double

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/kernel/kernel.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/forked.h"
 #include "engine/runtime/outputs.h"
@@ -56,9 +57,11 @@ open_backend(struct tess_session *session, const char *where)
     if (!is_set(where)) {
         where = getenv("TESSERA_SCHEDULER");
     }
-    session->backend = !is_set(where) || strcmp(where, "embedded") == 0
-                           ? tsi_local_open(&session->options, &error)
-                           : tsi_remote_open(where, &session->options, &error);
+    if (tsi_kernel_check_processor(&error) == TESS_OK) {
+        session->backend = !is_set(where) || strcmp(where, "embedded") == 0
+                               ? tsi_local_open(&session->options, &error)
+                               : tsi_remote_open(where, &session->options, &error);
+    }
     if (session->backend != NULL && !tsi_forked_watch(session)) {
         session->backend->close(session->backend);
         session->backend = NULL;

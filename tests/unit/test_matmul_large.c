@@ -60,18 +60,6 @@ check(tsi_matmul_part_loop *loop, const struct tsi_kernel_stack *one)
     cr_assert(memcmp((char *)c + bytes, (char *)before + bytes, sizeof c - bytes) == 0);
 }
 
-static tsi_matmul_part_loop *
-find_loop(const char *isa)
-{
-#if defined(__x86_64__)
-    if (strcmp(isa, "baseline") != 0) {
-        return strcmp(isa, "avx2") == 0 ? tsi_isa_matmul_large_avx2 : tsi_isa_matmul_large_avx512;
-    }
-#endif
-    (void)isa;
-    return tsi_isa_matmul_large_baseline;
-}
-
 Test(matmul_large, every_instruction_set_has_the_bits_of_the_naive_loop)
 {
     for (int way = 0; way < 16; way++) {
@@ -87,7 +75,7 @@ Test(matmul_large, every_instruction_set_has_the_bits_of_the_naive_loop)
         kernel_case_fill(KERNEL_VALUES_FINITE, one.dtype, ELEMENTS, b, 2);
         kernel_case_fill(KERNEL_VALUES_FINITE, one.dtype, ELEMENTS, before, 3);
         for (int isa = 0; tsi_kernel_of(isa) != NULL; isa++) {
-            check(find_loop(tsi_kernel_of(isa)->isa), &one);
+            check(TSI_AT_LEVEL(tsi_isa_matmul_large, tsi_kernel_of(isa)->level), &one);
         }
     }
 }

@@ -10,18 +10,16 @@
 #include "engine/ops/statistics/ranking_kernel.h"
 #include "tests/support/random.h"
 
-static const struct tsi_ranking *const sets[] = {
-    &tsi_ranking_baseline,
-#if defined(__x86_64__)
-    &tsi_ranking_avx2,
-    &tsi_ranking_avx512,
-#endif
-};
+static const struct tsi_ranking *
+loops_of(size_t set)
+{
+    return TSI_AT_LEVEL(&tsi_ranking, tsi_kernel_of((int)set)->level);
+}
 
 static bool
 runs_here(size_t set)
 {
-    return set < sizeof sets / sizeof(void *) && tsi_kernel_of((int)set) != NULL;
+    return tsi_kernel_of((int)set) != NULL;
 }
 
 static int
@@ -61,7 +59,7 @@ Test(ranking, a_selection_finds_a_rank_and_the_next)
         for (size_t set = 0; runs_here(set); set++) {
             for (int64_t rank = 0; rank < count; rank++) {
                 uint64_t pair[2];
-                sets[set]->select(keys, count, scratch, rank, pair);
+                loops_of(set)->select(keys, count, scratch, rank, pair);
                 wrong +=
                     pair[0] != sorted[rank] || (rank + 1 < count && pair[1] != sorted[rank + 1]);
             }
@@ -96,8 +94,8 @@ Test(ranking, lanes_of_every_length_are_sorted)
 {
     for (size_t set = 0; runs_here(set); set++) {
         for (int length = 1; length <= TSI_RANKING_SHORT_MAX; length++) {
-            cr_assert(sorts_lanes(sets[set], length, 4), "length %d", length);
-            cr_assert(sorts_lanes(sets[set], length, 8), "length %d", length);
+            cr_assert(sorts_lanes(loops_of(set), length, 4), "length %d", length);
+            cr_assert(sorts_lanes(loops_of(set), length, 8), "length %d", length);
         }
     }
 }

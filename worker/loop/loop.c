@@ -14,6 +14,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/number.h"
+#include "engine/kernel/kernel.h"
 #include "engine/net/diagnose.h"
 #include "tessera/version.h"
 
@@ -113,7 +114,7 @@ tsi_worker_loop_init(struct tsi_worker_loop *loop, const struct tsi_worker_optio
     struct tsi_error error = {.status = TESS_OK};
     *loop = (struct tsi_worker_loop){.options = options, .spill_fd = -1};
     loop->room.crowd.file = loop->room.crowd.watch = -1;
-    if (start(loop, &error) != TESS_OK) {
+    if (tsi_kernel_check_processor(&error) != TESS_OK || start(loop, &error) != TESS_OK) {
         tsi_worker_loop_fail(loop, TSI_WORKER_END_FAILED, error.status, "cannot start", error.text);
         return;
     }

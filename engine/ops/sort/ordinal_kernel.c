@@ -27,7 +27,7 @@ tsi_quicksort(void)
 static const struct tsi_keys *
 loops_for(int64_t count, int64_t step)
 {
-    return step == 1 && count >= 16 ? tsi_keys() : &tsi_keys_baseline;
+    return step == 1 && count >= 16 ? tsi_keys() : TSI_AT_LEVEL(&tsi_keys, TSI_LEVEL_MIN);
 }
 
 static uint64_t
