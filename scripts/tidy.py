@@ -8,11 +8,13 @@
 #
 # The rules: sizes of files and functions, the licence line, no allocation around engine/base, the
 # direction of includes (the table of layers is the one in CMakeLists.txt) and of Python's imports
-# (scripts/layers.py), where ZeroMQ and BLAS may be seen, no file in docs/ARCHITECTURE.md that is
-# not there, every public name documented, no dead links in the documentation, no mention of a page
-# that is not there, every page listed in docs/README.md, no paths of somebody's machine, no part of
-# Criterion that tests/plain does not have, no known mistake that cannot be planted any more.
+# (scripts/layers.py), where ZeroMQ and BLAS may be seen, the length of docs/ARCHITECTURE.md, no file
+# named there or in docs/internals that does not exist, every public name documented, no dead links
+# or anchors in the documentation, no mention of a page that is not there, every page listed in
+# docs/README.md, no paths of somebody's machine, no part of Criterion that tests/plain does not
+# have, no known mistake that cannot be planted any more.
 
+import os
 import pathlib
 import re
 import sys
@@ -23,7 +25,8 @@ from mutants_known import KNOWN
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 60
-ARCHITECTURE_LINES_MAX = 300
+ARCHITECTURE = "docs/ARCHITECTURE.md"
+ARCHITECTURE_WORDS_MAX = 2000
 PRODUCT = ("engine/", "scheduler/", "worker/")
 LICENCE_LINE = "SPDX-License-Identifier: Apache-2.0"
 ALLOCATION = re.compile(
@@ -33,6 +36,8 @@ INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.M)
 UNFINISHED = re.compile(r"\b(TOD[O]|FIXM[E]|XX[X]|HAC[K])\b")
 HOST_PATH = re.compile(r"(?<![\w./*}$-])/(?:home|root|work|Users)/\w")
 URL_OR_PAGE = re.compile(r"://\S+|\b(docs/[\w/-]+\.(?:md|1))\b")
+SOURCE_NAME = re.compile(r"`([\w/{},-]+\.(?:\[\w+\]|c|h|cpp|def|py|sh|cmake))`")
+EXAMPLE_SOURCES = {"bits.c", "bits_kernel.c", "_kernel.c"}  # in docs/internals/anatomy-of-an-op.md
 
 breaches = []
 
@@ -215,23 +220,18 @@ def expand(pattern):
 
 
 def check_architecture(files):
-    name = "docs/ARCHITECTURE.md"
-    if name not in files:
-        breach(name, 0, "missing")
-        return
-    text = files[name]
-    if len(text.splitlines()) > ARCHITECTURE_LINES_MAX:
-        breach(name, 0, f"more than {ARCHITECTURE_LINES_MAX} lines")
+    words = len(files[ARCHITECTURE].split())
+    if words > ARCHITECTURE_WORDS_MAX:
+        breach(ARCHITECTURE, 0, f"{words} words, at most {ARCHITECTURE_WORDS_MAX}")
 
-    sources = {path for path in files if is_code(path)}
-    basenames = {path.rsplit("/", 1)[-1] for path in sources}
-    for match in re.finditer(r"[\w/{},-]+\.(?:\[\w+\]|c\b|h\b|def\b)", text):
-        for word in expand(match.group()):
-            if word not in sources and "include/" + word not in sources and word not in basenames:
-                breach(name, line_of(text, match.start()), f"there is no {word}")
-    for match in re.finditer(r"`([\w/]+\.py)`", text):
-        if not any(path.endswith("/" + match[1]) or path == match[1] for path in files):
-            breach(name, line_of(text, match.start()), f"there is no {match[1]}")
+
+def check_named_sources(name, text, files):
+    """A source file that a page names in backticks exists. The page may omit leading folders."""
+    for match in SOURCE_NAME.finditer(text):
+        for source in expand(match[1]):
+            exists = source in files or any(path.endswith("/" + source) for path in files)
+            if not exists and source not in EXAMPLE_SOURCES:
+                breach(name, line_of(text, match.start()), f"there is no {source}")
 
 
 def check_public_names(files):
@@ -252,14 +252,24 @@ def check_public_names(files):
                            f"{match.group(1)} is documented nowhere")
 
 
+def anchors_of(page):
+    """The anchors that GitHub and the site derive from the headings of a Markdown page."""
+    prose = re.sub(r"^```.*?^```$", "", page, flags=re.M | re.S)
+    headings = re.findall(r"^#+ (.*)", prose, re.M)
+    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
+
+
 def check_links(name, text, files):
-    folder = pathlib.PurePosixPath(name).parent
-    for match in re.finditer(r"\]\(([^)#\s]+)(?:#[^)]*)?\)", text):
-        target = match.group(1)
+    for match in re.finditer(r"\]\(([^)\s]+)\)", text):
+        target, _, anchor = match[1].partition("#")
         if "://" in target or target.startswith("mailto:"):
             continue
-        if not (ROOT / folder / target).exists():
-            breach(name, line_of(text, match.start()), f"there is no {target}")
+        path = os.path.normpath(os.path.join(os.path.dirname(name), target)) if target else name
+        line = line_of(text, match.start())
+        if not (ROOT / path).exists():
+            breach(name, line, f"there is no {target}")
+        elif anchor and anchor not in anchors_of(files.get(path, "")):
+            breach(name, line, f"{path} has no heading for #{anchor}")
 
 
 def check_mentioned_pages(name, text, files):
@@ -298,6 +308,8 @@ def main():
             check_includes(name, text, layers, files)
         if name.endswith(".md"):
             check_links(name, text, files)
+        if name == ARCHITECTURE or name.startswith("docs/internals/"):
+            check_named_sources(name, text, files)
     for found in python_layers.breaches(files):
         breach(*found)
     check_blas(files)
