@@ -34,7 +34,8 @@ def _run_as_main(source: str | bytes, path: str) -> None:
 
 def main(words: list[str]) -> None:
     has_report = words[:1] == ["--report"]
-    words = words[has_report:]
+    if has_report:
+        words = words[1:]
     first = words[0] if words else "-"
     if first in ("-h", "--help"):
         print(__doc__, end="")

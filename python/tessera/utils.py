@@ -137,7 +137,12 @@ def format_time(n: float) -> str:
     ):
         if n > least:
             return form.format(int(n // large), int(n % large // small))
-    factor, unit = (1, "s") if n >= 1 else (1e3, "ms") if n >= 1e-3 else (1e6, "us")
+    if n >= 1:
+        factor, unit = 1.0, "s"
+    elif n >= 1e-3:
+        factor, unit = 1e3, "ms"
+    else:
+        factor, unit = 1e6, "us"
     return f"{n * factor:.2f} {unit}"
 
 

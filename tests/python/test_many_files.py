@@ -96,11 +96,14 @@ FILES = {
     "other height": ({"make": but_one(lambda ds: ds.assign_coords(height=10.0))}, False),
     "lacking": ({"make": but_one(lambda ds: ds.drop_vars("n"))}, False),
     "empty": ({"make": but_one(lambda ds: ds.isel(time=[]))}, False),
-    "overlap": ({"make": but_one(lambda ds: ds.assign_coords(time=ds.time.copy(data=[0, 30, 60])))}, False),
+    "overlap": (
+        {"make": but_one(lambda ds: ds.assign_coords(time=ds.time.copy(data=[0, 30, 60])))},
+        False,
+    ),
     "repeated": ({"make": but_one(lambda ds: part(3))}, False),
     "decreasing": ({"make": lambda i: part(i).isel(time=slice(None, None, -1))}, False),
     "other calendar": ({"make": but_one(lambda ds: part(4, "360_day"))}, False),
-}  # fmt: skip
+}
 CALLS = {
     "default": {},
     "minimal": MINIMAL,

@@ -100,7 +100,9 @@ def variables_of(value: Any) -> Iterable[Any]:
         return (value.variable, *value.coords.variables.values())
     if is_a("DataTree"):
         return [x for node in value.subtree for x in variables_of(node.to_dataset(inherit=False))]
-    return value.variables.values() if is_a("Dataset") else [value] if is_a("Variable") else ()
+    if is_a("Dataset"):
+        return list(value.variables.values())
+    return [value] if is_a("Variable") else ()
 
 
 def lazy_variables(value: Any) -> list[Any]:
@@ -155,8 +157,10 @@ def as_argument(value: Any) -> Any:
 
 def as_deferred(value: Any) -> Any:
     """Return a deferred call that computes one of the lazy objects above, or else `value`."""
-    if backing := tasks_of(value) or (isinstance(value, Masked) and value._backing):
-        return backing.whole()
+    if (tasks := tasks_of(value)) is not None:
+        return tasks.whole()
+    if isinstance(value, Masked):
+        return value._backing.whole()
     variables = lazy_variables(value)
     if not variables:
         return value

@@ -112,7 +112,9 @@ class Run:
             self._listener(min(int(share * scale), scale - 1), scale, now - self._start)
 
     def _run_tasks(self, tasks: list[Node]) -> None:
-        for some in _phases(tasks) if self._queue else [tasks] if tasks else []:
+        if not tasks:
+            return
+        for some in _phases(tasks) if self._queue else [tasks]:
             if self._queue and some[0].is_remote:
                 self._queue.submit(some)
                 continue

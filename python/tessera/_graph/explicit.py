@@ -156,13 +156,10 @@ def _add_dependencies(parts: Any, graph: Mapping[Hashable, Any], found: list[Has
         elif type(part) in (list, tuple):
             _add_dependencies(part, graph, found)
         elif type(part) not in SCALARS:
-            found += (
-                _ordered(part.dependencies)
-                if _is_node(part)
-                else [part.key]
-                if _is_reference(part)
-                else []
-            )
+            if _is_node(part):
+                found += _ordered(part.dependencies)
+            elif _is_reference(part):
+                found.append(part.key)
 
 
 def _ordered(keys: Any) -> list[Hashable]:
@@ -346,9 +343,8 @@ def delayed_of(graph: Any, keys: Any, *, what: str = "get") -> Any:
             continue
         path[key] = needs
         for one in filter(path.__contains__, missing):
-            raise RuntimeError(
-                f"{what}: the graph has the cycle {[*path, one][[*path].index(one) :]}"
-            )
+            trail = [*path, one]
+            raise RuntimeError(f"{what}: the graph has the cycle {trail[trail.index(one) :]}")
         stack += [key, *reversed(missing)]
     _warn_of_replaced_inputs(graph, converter, what)
 

@@ -260,13 +260,11 @@ def filled(value: Any, blocks: Any, results: Any, loans: contextlib.ExitStack | 
         kind = type(leaf)
         if kind is Captured and loans is not None:
             return loans.enter_context(leaf.lent())
-        return (
-            blocks[leaf.number]
-            if kind is ArrayReference
-            else results[leaf.number]
-            if kind is ResultReference
-            else leaf
-        )
+        if kind is ArrayReference:
+            return blocks[leaf.number]
+        if kind is ResultReference:
+            return results[leaf.number]
+        return leaf
 
     return mapped(fill, value)
 

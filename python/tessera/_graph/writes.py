@@ -62,7 +62,8 @@ class Write(abc.ABC):
     def routes(self, read: Sources) -> list[str]:
         """Say who would write the arrays in a plan that reads `read`. `close` must follow."""
         who = "this process" if sessions.is_embedded() else "the workers"
-        return [f"written by {who}" + ", after it was persisted" * self.needs_staging(read)]
+        route = f"written by {who}"
+        return [f"{route}, after it was persisted" if self.needs_staging(read) else route]
 
     @abc.abstractmethod
     def needs_staging(self, read: Sources) -> bool:

@@ -128,7 +128,8 @@ def print_with_the_client() -> None:
 
 def header() -> bytes:
     """The line that precedes a pickle."""
-    return f"{VERSION}{',dask' * mode.is_dask}\n".encode()
+    suffix = ",dask" if mode.is_dask else ""
+    return f"{VERSION}{suffix}\n".encode()
 
 
 def after_header(data: bytes | memoryview) -> memoryview:

@@ -69,7 +69,8 @@ def _table(title: str, unsorted: Iterable[Row], rows_max: int = ROWS_MAX) -> Ite
 
 
 def _times(what: str, count: int) -> str:
-    return f"{what} ({count:,} run{'s' * (count > 1)})" if count else what
+    noun = "runs" if count > 1 else "run"
+    return f"{what} ({count:,} {noun})" if count else what
 
 
 def routes(found: Sequence[tuple[Site, str]]) -> Iterator[str]:

@@ -26,8 +26,20 @@ OBJECTS_MAX = 1024  # that are examined for one array
 # The attributes in which readers keep their files, without leading underscores or a final "s".
 # `args` is that of xarray's file managers and of functools.partial.
 FILE_FIELDS = (
-    *("arg", "directory", "file", "file_name", "file_path", "filename", "filepath", "fname"),
-    *("location", "path", "root", "source", "uri", "url"),
+    "arg",
+    "directory",
+    "file",
+    "file_name",
+    "file_path",
+    "filename",
+    "filepath",
+    "fname",
+    "location",
+    "path",
+    "root",
+    "source",
+    "uri",
+    "url",
 )
 # The properties that are read too, because h5py and obstore keep these outside of Python.
 PROPERTIES = ("file", "filename", "prefix")

@@ -27,7 +27,28 @@ from tessera.array._ops.reduction.extremes import max as amax
 from tessera.array._ops.reduction.extremes import min as amin
 
 __all__ = [
-    "absolute", "amax", "amin", "arccos", "arccosh", "arcsin", "arcsinh", "arctan", "arctan2",
-    "arctanh", "asanyarray", "atop", "bitwise_not", "conjugate", "degrees", "fix", "invert",
-    "left_shift", "mod", "pow", "radians", "right_shift", "round", "true_divide",
-]  # fmt: skip
+    "absolute",
+    "amax",
+    "amin",
+    "arccos",
+    "arccosh",
+    "arcsin",
+    "arcsinh",
+    "arctan",
+    "arctan2",
+    "arctanh",
+    "asanyarray",
+    "atop",
+    "bitwise_not",
+    "conjugate",
+    "degrees",
+    "fix",
+    "invert",
+    "left_shift",
+    "mod",
+    "pow",
+    "radians",
+    "right_shift",
+    "round",
+    "true_divide",
+]

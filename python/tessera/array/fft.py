@@ -226,7 +226,12 @@ def fft_wrap(
         given.apply_defaults()
         a, lengths, chosen, norm = given.args
         x, shape = asarray(a), own(*given.args).shape
-        count = 1 if name.endswith("t") else x.ndim if lengths is None else len(lengths)
+        if name.endswith("t"):
+            count = 1
+        elif lengths is None:
+            count = x.ndim
+        else:
+            count = len(lengths)
         axes = axes_in(range(-count, 0) if chosen is None else chosen, x.ndim, name)
         x = made_whole(x, axes)
         return map_blocks(

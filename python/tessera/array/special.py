@@ -26,10 +26,31 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = [
-    "beta", "betaln", "digamma", "erf", "erfc", "erfcinv", "erfcx", "erfinv", "expit", "gamma",
-    "gammaln", "log_expit", "log_ndtr", "log_softmax", "logit", "logsumexp", "ndtr", "ndtri", "psi",
-    "rgamma", "softmax", "softplus", "xlog1py", "xlogy",
-]  # fmt: skip
+    "beta",
+    "betaln",
+    "digamma",
+    "erf",
+    "erfc",
+    "erfcinv",
+    "erfcx",
+    "erfinv",
+    "expit",
+    "gamma",
+    "gammaln",
+    "log_expit",
+    "log_ndtr",
+    "log_softmax",
+    "logit",
+    "logsumexp",
+    "ndtr",
+    "ndtri",
+    "psi",
+    "rgamma",
+    "softmax",
+    "softplus",
+    "xlog1py",
+    "xlogy",
+]
 
 _DOCSTRING = """{}
 

@@ -161,7 +161,8 @@ def _inspect(app: Any, given: Any) -> int:
     for name, answer in answers.items():
         details = f"\n{json.dumps(answer, indent=4)}" if given.command == "inspect" else ""
         print(f"->  {name}: OK{details}")
-    print(f"\n{len(answers)} node{'s' * (len(answers) > 1)} online.")
+    noun = "nodes" if len(answers) > 1 else "node"
+    print(f"\n{len(answers)} {noun} online.")
     return 0
 
 
@@ -196,8 +197,14 @@ def _result(app: Any, given: Any) -> int:
 
 
 COMMANDS = {
-    **{"worker": _worker, "beat": _beat, "status": _inspect, "inspect": _inspect},
-    **{"purge": _purge, "control": _control, "call": _call, "result": _result},
+    "worker": _worker,
+    "beat": _beat,
+    "status": _inspect,
+    "inspect": _inspect,
+    "purge": _purge,
+    "control": _control,
+    "call": _call,
+    "result": _result,
 }
 
 

@@ -298,7 +298,9 @@ class Registration:
             verdict, pause = IS_RETRIED, min(max(1, int(1000 * seconds + 1)), UINT32_MAX)
             error = error.exc or error
         report = threads.detailed_report_of(threads.without_own_frames(error))
-        return verdict, pause, b"\f" * (verdict == IS_RETRIED) + report  # which is not logged
+        if verdict == IS_RETRIED:
+            report = b"\f" + report  # a report with this prefix is not logged
+        return verdict, pause, report
 
 
 class ErrbackRegistration:

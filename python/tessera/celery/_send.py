@@ -41,7 +41,8 @@ def declared(conf: Any) -> dict[str, Any]:
 
 
 def _routers(routes: Any) -> list[Any]:
-    listed = routes if isinstance(routes, (list, tuple)) else [routes] if routes else []
+    routes = routes or []
+    listed = routes if isinstance(routes, (list, tuple)) else [routes]
     return [dict(one) if isinstance(one, (list, tuple)) else imported(one) for one in listed]
 
 
@@ -97,14 +98,32 @@ FLAGS = tickets.FINAL_LIMIT | tickets.HARD_LIMIT | tickets.CONFIRM_IF_AWAY
 
 # Attributes of a task that are the defaults of its calls.
 OF_TASKS = (
-    *("queue", "routing_key", "exchange", "priority", "expires", "serializer"),
-    *("time_limit", "soft_time_limit"),
+    "queue",
+    "routing_key",
+    "exchange",
+    "priority",
+    "expires",
+    "serializer",
+    "time_limit",
+    "soft_time_limit",
 )
 # Options that the header carries as they are.
 CARRIED = (
-    *("time_limit", "soft_time_limit", "priority", "shadow", "retries", "parent_id", "root_id"),
-    *("group_id", "group_index", "is_fed", "is_input", "headers", "ignore_result"),
-    *("next", "body"),
+    "time_limit",
+    "soft_time_limit",
+    "priority",
+    "shadow",
+    "retries",
+    "parent_id",
+    "root_id",
+    "group_id",
+    "group_index",
+    "is_fed",
+    "is_input",
+    "headers",
+    "ignore_result",
+    "next",
+    "body",
 )
 
 
@@ -117,7 +136,9 @@ def timestamp(moment: Any) -> float:
 
 
 def listed(links: Any) -> list[Any]:
-    return list(links) if isinstance(links, (list, tuple)) else [links] if links else []
+    if isinstance(links, (list, tuple)):
+        return list(links)
+    return [links] if links else []
 
 
 def _tickets_of(feed: Any) -> Any:

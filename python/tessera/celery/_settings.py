@@ -61,9 +61,24 @@ VALUES = {
 }
 # Other keys that begin so are Celery's, and the rest are the application's own.
 PREFIXES = (
-    *("beat_", "broker_", "cache_", "cassandra_", "control_", "database_", "event_", "mongodb_"),
-    *("redis_", "result_", "s3_", "security_", "task_", "worker_"),
-    *("BROKER_", "CELERY_", "CELERYBEAT_", "CELERYD_"),
+    "beat_",
+    "broker_",
+    "cache_",
+    "cassandra_",
+    "control_",
+    "database_",
+    "event_",
+    "mongodb_",
+    "redis_",
+    "result_",
+    "s3_",
+    "security_",
+    "task_",
+    "worker_",
+    "BROKER_",
+    "CELERY_",
+    "CELERYBEAT_",
+    "CELERYD_",
 )
 VARIABLES = {"broker_url": "CELERY_BROKER_URL", "result_backend": "CELERY_RESULT_BACKEND"}
 

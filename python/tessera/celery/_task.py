@@ -295,7 +295,8 @@ class Task(Handlers, Signatures):
         """
         args, kwargs = args or (), kwargs or {}
         if self.typing:
-            self._check_arguments(*(None,) * ("is_fed" in options), *args, **kwargs)
+            parent_result = (None,) if "is_fed" in options else ()
+            self._check_arguments(*parent_result, *args, **kwargs)
         if not options and task_id is None and local.served is None and type(args) is tuple:
             plan = plans[self] if self in plans else plans.setdefault(self, _send.plan_of(self))
             if plan is not None and plan[0].send_task == plan[3]:  # a test may have replaced it

@@ -159,8 +159,16 @@ beat_init = Signal("beat_init")
 # How the names of Celery's signals begin. Other names must raise AttributeError, because pickle
 # searches all modules for a function that does not name its own.
 _PREFIXES = (
-    *("after_setup_", "beat_", "celeryd_", "eventlet_", "heartbeat_", "import_modules"),
-    *("setup_logging", "task_", "user_preload_", "worker_"),
+    "after_setup_",
+    "beat_",
+    "celeryd_",
+    "eventlet_",
+    "heartbeat_",
+    "import_modules",
+    "setup_logging",
+    "task_",
+    "user_preload_",
+    "worker_",
 )
 
 if not TYPE_CHECKING:

@@ -114,47 +114,65 @@ def _dtype_or_none(code: str) -> Any:
         return None
 
 
-# The first name of a line is the datatype of buffers with that code; names joined by = are one.
+# The first name of each list is the datatype of buffers with that code.
 _TABLE = {
-    "?": "C_BOOL=BOOL CXX_BOOL",
-    "b": "SIGNED_CHAR CHAR CHARACTER INT8_T=SINT8_T INTEGER1 LOGICAL1",
-    "B": "UNSIGNED_CHAR BYTE PACKED UINT8_T",
-    "h": "SHORT=SIGNED_SHORT INT16_T=SINT16_T INTEGER2 LOGICAL2",
-    "H": "UNSIGNED_SHORT UINT16_T",
-    "i": "INT=SIGNED_INT INT32_T=SINT32_T INTEGER=F_INT INTEGER4 LOGICAL=F_BOOL LOGICAL4 WCHAR",
-    "I": "UNSIGNED=UNSIGNED_INT UINT32_T",
-    "l": "LONG=SIGNED_LONG AINT",
-    "L": "UNSIGNED_LONG",
-    "q": "LONG_LONG=SIGNED_LONG_LONG INT64_T=SINT64_T INTEGER8 LOGICAL8 OFFSET COUNT",
-    "Q": "UNSIGNED_LONG_LONG UINT64_T",
-    "e": "FLOAT16_T",
-    "f": "FLOAT FLOAT32_T REAL=F_FLOAT REAL4",
-    "d": "DOUBLE FLOAT64_T DOUBLE_PRECISION=F_DOUBLE REAL8",
-    "g": "LONG_DOUBLE",
-    "F": "C_COMPLEX=C_FLOAT_COMPLEX CXX_FLOAT_COMPLEX COMPLEX=F_COMPLEX=F_FLOAT_COMPLEX COMPLEX8",
-    "D": "C_DOUBLE_COMPLEX CXX_DOUBLE_COMPLEX DOUBLE_COMPLEX=F_DOUBLE_COMPLEX COMPLEX16",
-    "G": "C_LONG_DOUBLE_COMPLEX CXX_LONG_DOUBLE_COMPLEX",
-    "h,i": "SHORT_INT",
-    "i,i": "TWOINT=INT_INT",
-    "l,i": "LONG_INT",
-    "f,i": "FLOAT_INT",
-    "d,i": "DOUBLE_INT",
-    "g,i": "LONG_DOUBLE_INT",
+    "?": ["C_BOOL", "CXX_BOOL"],
+    "b": ["SIGNED_CHAR", "CHAR", "CHARACTER", "INT8_T", "INTEGER1", "LOGICAL1"],
+    "B": ["UNSIGNED_CHAR", "BYTE", "PACKED", "UINT8_T"],
+    "h": ["SHORT", "INT16_T", "INTEGER2", "LOGICAL2"],
+    "H": ["UNSIGNED_SHORT", "UINT16_T"],
+    "i": ["INT", "INT32_T", "INTEGER", "INTEGER4", "LOGICAL", "LOGICAL4", "WCHAR"],
+    "I": ["UNSIGNED", "UINT32_T"],
+    "l": ["LONG", "AINT"],
+    "L": ["UNSIGNED_LONG"],
+    "q": ["LONG_LONG", "INT64_T", "INTEGER8", "LOGICAL8", "OFFSET", "COUNT"],
+    "Q": ["UNSIGNED_LONG_LONG", "UINT64_T"],
+    "e": ["FLOAT16_T"],
+    "f": ["FLOAT", "FLOAT32_T", "REAL", "REAL4"],
+    "d": ["DOUBLE", "FLOAT64_T", "DOUBLE_PRECISION", "REAL8"],
+    "g": ["LONG_DOUBLE"],
+    "F": ["C_COMPLEX", "CXX_FLOAT_COMPLEX", "COMPLEX", "COMPLEX8"],
+    "D": ["C_DOUBLE_COMPLEX", "CXX_DOUBLE_COMPLEX", "DOUBLE_COMPLEX", "COMPLEX16"],
+    "G": ["C_LONG_DOUBLE_COMPLEX", "CXX_LONG_DOUBLE_COMPLEX"],
+    "h,i": ["SHORT_INT"],
+    "i,i": ["TWOINT"],
+    "l,i": ["LONG_INT"],
+    "f,i": ["FLOAT_INT"],
+    "d,i": ["DOUBLE_INT"],
+    "g,i": ["LONG_DOUBLE_INT"],
+}
+_ALIASES = {
+    "BOOL": "C_BOOL",
+    "SINT8_T": "INT8_T",
+    "SIGNED_SHORT": "SHORT",
+    "SINT16_T": "INT16_T",
+    "SIGNED_INT": "INT",
+    "SINT32_T": "INT32_T",
+    "F_INT": "INTEGER",
+    "F_BOOL": "LOGICAL",
+    "UNSIGNED_INT": "UNSIGNED",
+    "SIGNED_LONG": "LONG",
+    "SIGNED_LONG_LONG": "LONG_LONG",
+    "SINT64_T": "INT64_T",
+    "F_FLOAT": "REAL",
+    "F_DOUBLE": "DOUBLE_PRECISION",
+    "C_FLOAT_COMPLEX": "C_COMPLEX",
+    "F_COMPLEX": "COMPLEX",
+    "F_FLOAT_COMPLEX": "COMPLEX",
+    "F_DOUBLE_COMPLEX": "DOUBLE_COMPLEX",
+    "INT_INT": "TWOINT",
 }
 
 
-def _by_name() -> dict[str, Datatype]:
-    found: dict[str, Datatype] = {}
-    for code, line in _TABLE.items():
-        for names in (word.split("=") for word in line.split()):
-            found |= dict.fromkeys(names, Datatype(names[0], code))
-    return found
-
-
-BY_NAME = _by_name()
+BY_NAME = {name: Datatype(name, code) for code, names in _TABLE.items() for name in names}
+BY_NAME |= {alias: BY_NAME[name] for alias, name in _ALIASES.items()}
 BYTE = BY_NAME["BYTE"]
-BY_CODE = {
-    code: BY_NAME[line.split()[0].split("=")[0]] for code, line in _TABLE.items() if len(code) == 1
-} | {"c": BY_NAME["CHAR"], "S": BY_NAME["CHAR"], "U": BY_NAME["WCHAR"], "w": BY_NAME["WCHAR"]}
+BY_CODE = {code: BY_NAME[names[0]] for code, names in _TABLE.items() if len(code) == 1}
+BY_CODE |= {
+    "c": BY_NAME["CHAR"],
+    "S": BY_NAME["CHAR"],
+    "U": BY_NAME["WCHAR"],
+    "w": BY_NAME["WCHAR"],
+}
 BY_DTYPE: dict[Any, Datatype] = {np.dtype(code): BY_CODE[code] for code in "?bBhHiIqQlLefdgFDG"}
 BY_DTYPE |= {np.dtype("S1"): BY_CODE["S"], np.dtype("U1"): BY_CODE["U"]}

@@ -107,7 +107,7 @@ def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
     It builds a task graph, so it works for chunks that Tessera's function of that name cannot take.
     """
     package, _, name = name.rpartition(".")
-    for file in [package] if package else ARRAY_FILES.split():
+    for file in [package] if package else ARRAY_FILES:
         if installed.has(module := f"dask.array.{file}", name):
             found = installed.own(module, name)
             if str(getattr(found, "__module__", "")).startswith("dask."):

@@ -138,4 +138,5 @@ class Observer:
 def observer_for(given: Any = None) -> Observer | None:
     """Return an observer for the keyword `callbacks`, or else for the active ones, if any."""
     active = getattr(getattr(sys.modules.get("dask.callbacks"), "Callback", None), "active", ())
-    return Observer(given) if (active if given is None else given) else None
+    callbacks = active if given is None else given
+    return Observer(given) if callbacks else None

@@ -31,27 +31,61 @@ CLIENT = ("distributed", "_compat.dask.distributed")
 BASE = ("_compat.dask.graphs",)
 STAND_INS = ("_compat.dask.stand_ins", "_compat.dask.testing")
 ARRAY_PARTS = (
-    *("fft", "image", "lib", "linalg", "ma", "overlap", "random", "stats"),
+    "fft",
+    "image",
+    "lib",
+    "linalg",
+    "ma",
+    "overlap",
+    "random",
+    "stats",
     "lib.stride_tricks",
 )
-ARRAY_FILES = """blockwise core creation einsumfuncs gufunc percentile rechunk reductions reshape
-    routines ufunc wrap"""
+ARRAY_FILES = (
+    "blockwise",
+    "core",
+    "creation",
+    "einsumfuncs",
+    "gufunc",
+    "percentile",
+    "rechunk",
+    "reductions",
+    "reshape",
+    "routines",
+    "ufunc",
+    "wrap",
+)
 # Tessera implements these functions of its modules, although `dask.array` does not export them.
 ARRAY_HELPERS = (
-    *("conjugate", "cumreduction", "normalize_chunks", "slices_from_chunks"),
+    "conjugate",
+    "cumreduction",
+    "normalize_chunks",
+    "slices_from_chunks",
     "sliding_window_view",
 )
 # These define classes and functions that only work with Dask's own scheduler and workers.
-CLIENT_FILES = """actor diagnostics.progressbar event lock multi_lock nanny queues scheduler semaphore
-    threadpoolexecutor variable worker_client"""
-JOBQUEUE_PARTS = ",.core,.htcondor,.local,.lsf,.moab,.oar,.pbs,.sge,.slurm"
+CLIENT_FILES = (
+    "actor",
+    "diagnostics.progressbar",
+    "event",
+    "lock",
+    "multi_lock",
+    "nanny",
+    "queues",
+    "scheduler",
+    "semaphore",
+    "threadpoolexecutor",
+    "variable",
+    "worker_client",
+)
+JOBQUEUE_PARTS = ("core", "htcondor", "local", "lsf", "moab", "oar", "pbs", "sge", "slurm")
 
 # The modules of Tessera whose names each module of Dask has.
 SOURCES: dict[str, tuple[str, ...]] = {
     "dask": (*BASE, "_compat.dask.package", "delayed"),
     "dask.array": ARRAY,
     **{f"dask.array.{name}": (f"array.{name}",) for name in ARRAY_PARTS},
-    **{f"dask.array.{name}": ("array.core", *ARRAY) for name in ARRAY_FILES.split()},
+    **{f"dask.array.{name}": ("array.core", *ARRAY) for name in ARRAY_FILES},
     "dask.array.utils": ("_compat.dask.chunk_checks",),
     **{f"dask.{name}": BASE for name in ("base", "local", "threaded")},
     "dask.multiprocessing": ("_compat.dask.multiprocessing",),
@@ -61,7 +95,7 @@ SOURCES: dict[str, tuple[str, ...]] = {
     "dask.distributed": CLIENT,
     "distributed": CLIENT,
     **{f"distributed.{name}": CLIENT for name in imports.DISTRIBUTED_PARTS},
-    **{f"distributed.{name}": CLIENT for name in CLIENT_FILES.split()},
+    **{f"distributed.{name}": CLIENT for name in CLIENT_FILES},
     "distributed.cfexecutor": ("_distributed.client.executors",),
     "distributed.shuffle": ("_compat.dask.shuffle",),
 }
@@ -72,7 +106,10 @@ WITH_DISTRIBUTED: dict[str, tuple[str, ...]] = {
     "distributed.deploy": (),
     "distributed.deploy.cluster": ("_compat.dask.launchers.cluster",),
 }
-WITHOUT_JOBQUEUE = {f"dask_jobqueue{name}": ("jobqueue",) for name in JOBQUEUE_PARTS.split(",")}
+WITHOUT_JOBQUEUE = {
+    "dask_jobqueue": ("jobqueue",),
+    **{f"dask_jobqueue.{name}": ("jobqueue",) for name in JOBQUEUE_PARTS},
+}
 WITHOUT_DISTRIBUTED = {"distributed.utils": ("_compat.dask.distributed_utils",)}
 
 # These take the place of the installed Dask if there is none.
@@ -147,7 +184,7 @@ def _serves(module: str, source: ModuleType, name: str) -> bool:
     example, `reductions.divide` works on chunks, and `core.concat` chains iterators.
     """
     part, value = module.removeprefix("dask.array."), getattr(source, name)
-    if name in ARRAY_HELPERS or part not in (*ARRAY_PARTS, *ARRAY_FILES.split()):
+    if name in ARRAY_HELPERS or part not in (*ARRAY_PARTS, *ARRAY_FILES):
         return True
     if part in ARRAY_PARTS:
         is_defined_there = getattr(value, "__module__", None) == source.__name__

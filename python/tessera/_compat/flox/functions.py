@@ -135,7 +135,10 @@ def _by_lines(x: Any, codes: Any, size: int, axes: Any, **options: Any) -> Any:
     return da.blockwise(
         reduce,
         (*kept, x.ndim),
-        *(x, inner, by.rechunk(x.chunks[-by.ndim :]), inner[-by.ndim :]),
+        x,
+        inner,
+        by.rechunk(x.chunks[-by.ndim :]),
+        inner[-by.ndim :],
         new_axes={x.ndim: size},
         concatenate=True,
         dtype=dtype,

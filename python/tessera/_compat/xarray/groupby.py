@@ -42,7 +42,12 @@ def _func(name: str, dtype: Any, skipna: bool | None) -> str:
 def _dims(groups: Any, dim: Any) -> tuple[Hashable, ...]:
     """Return the dimensions that the argument `dim` of a grouped reduction names."""
     known, own = groups._original_obj.dims, groups.encoded.codes.dims
-    dims = own if dim is None else known if dim is ... else [dim] if isinstance(dim, str) else dim
+    if dim is None:
+        dims = own
+    elif dim is ...:
+        dims = known
+    else:
+        dims = [dim] if isinstance(dim, str) else dim
     if any(one not in own and one not in known for one in dims):
         raise ValueError(f"groupby: cannot reduce over dimensions {dim}")
     return tuple(dims)

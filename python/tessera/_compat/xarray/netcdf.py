@@ -110,9 +110,8 @@ class _FileWrite(objects.ObjectWrite):
         if self._suits_engine and not is_read:
             return ["compressed by the tasks, and appended to the file by this process"]
         is_staged = is_read or not sessions.is_embedded()
-        return [
-            "written by xarray's engine in this process" + ", after it was persisted" * is_staged
-        ]
+        route = "written by xarray's engine in this process"
+        return [f"{route}, after it was persisted" if is_staged else route]
 
     def needs_staging(self, read: Sources) -> bool:
         self._transactions = contextlib.ExitStack()

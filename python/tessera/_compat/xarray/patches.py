@@ -287,7 +287,12 @@ def _count_windows(usual: Function, /, windows: Any, keep_attrs: Any) -> Any:
 def _quantile(usual: Function, /, x: Any, q: Any, dim: Any = None, *args: Any, **more: Any) -> Any:
     """Unless Dask is installed, xarray wants the dimensions in one chunk."""
     if _is_ours(x._data) and not module_available("dask", "2024.11.0"):
-        dims = x.dims if dim is None else [dim] if dim in x.dims else dim
+        if dim is None:
+            dims = x.dims
+        elif dim in x.dims:
+            dims = [dim]
+        else:
+            dims = dim
         x = x.chunk({name: -1 if name in dims else "auto" for name in x.dims})
     return usual(x, q, dim, *args, **more)
 

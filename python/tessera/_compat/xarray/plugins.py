@@ -15,8 +15,13 @@ from typing import Any
 from xarray.backends import BackendEntrypoint
 
 DECODING = (
-    *("mask_and_scale", "decode_times", "decode_timedelta", "decode_coords"),
-    *("concat_characters", "use_cftime", "drop_variables"),
+    "mask_and_scale",
+    "decode_times",
+    "decode_timedelta",
+    "decode_coords",
+    "concat_characters",
+    "use_cftime",
+    "drop_variables",
 )
 
 

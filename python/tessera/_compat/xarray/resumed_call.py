@@ -71,7 +71,12 @@ class Call:
         self._objects = objects_at(self._group, self._options)
         self._appends = given.get("append_dim") is not None
         self._is_region = given.get("region") is not None
-        default = "a" if self._appends else "r+" if self._is_region else "w-"
+        if self._appends:
+            default = "a"
+        elif self._is_region:
+            default = "r+"
+        else:
+            default = "w-"
         self._mode, self._is_deferred = given["mode"] or default, not given["compute"]
         if self._is_deferred and self._mode in ("a", "a-") and not self._is_region:
             raise UnidentifiedError(f"it has compute=False and the mode {self._mode!r}")

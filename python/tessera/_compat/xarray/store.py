@@ -236,7 +236,9 @@ class _Opening:
     def __init__(self, top: Entry, source: str | None, decoding: Any, options: Any) -> None:
         self._dataset, self._entries = top._dataset, {top.name: top}
         dropped = decoding.get("drop_variables")
-        names = [dropped] if isinstance(dropped, str) else () if dropped is None else dropped
+        if dropped is None:
+            dropped = ()
+        names = [dropped] if isinstance(dropped, str) else dropped
         self.dropped = set(names)
         self.decoding = decoding | {"drop_variables": self.dropped}
         self.source, self.options = source, options

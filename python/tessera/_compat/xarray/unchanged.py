@@ -22,8 +22,15 @@ from tessera.array._ops.io.entry import Entry
 
 # The attributes that decide what the stored numbers mean, besides units of time.
 CODING = (
-    *("scale_factor", "add_offset", "_FillValue", "missing_value", "_Unsigned", "_Encoding"),
-    *("calendar", "dtype", "_ARRAY_DIMENSIONS"),
+    "scale_factor",
+    "add_offset",
+    "_FillValue",
+    "missing_value",
+    "_Unsigned",
+    "_Encoding",
+    "calendar",
+    "dtype",
+    "_ARRAY_DIMENSIONS",
 )
 DURATIONS = ("days", "hours", "minutes", "seconds", "milliseconds", "microseconds", "nanoseconds")
 ARRAY_DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")

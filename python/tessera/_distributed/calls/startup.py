@@ -23,7 +23,11 @@ VARIABLE = "_TESSERA_STARTUP"
 
 # These say where the computes of one process run, so they do not apply to its workers.
 NOT_INHERITED = (
-    *("scheduler", "scheduler set under", "scheduler-address", "pool", "num-workers"),
+    "scheduler",
+    "scheduler set under",
+    "scheduler-address",
+    "pool",
+    "num-workers",
     settings.THREADS,
 )
 

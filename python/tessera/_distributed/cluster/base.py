@@ -96,7 +96,9 @@ def call_flags(owner: str, run_calls: str | None, allows_pickle: bool) -> list[s
     if run_calls == "threads" and not allows_pickle:
         raise ValueError(f'{owner}: run_calls="threads" needs workers that allow pickle')
     place = run_calls or ("threads" if policy.shares_interpreters else "runners")
-    return ["--allow-pickle", *["--run-calls=threads"] * (place == "threads")] * allows_pickle
+    if not allows_pickle:
+        return []
+    return ["--allow-pickle", "--run-calls=threads"] if place == "threads" else ["--allow-pickle"]
 
 
 def setting_seconds(key: str, value: Any) -> Any:

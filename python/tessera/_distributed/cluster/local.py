@@ -42,26 +42,33 @@ from tessera._util.warnings import warn, warn_unknown
 
 SETTLE_SECONDS = 5.0  # for which a new cluster waits for its workers
 LOG_CHARACTERS_MAX = 4000  # in the error about a worker that has failed
-TYPES: tuple[tuple[str, Any, str], ...] = (
-    ("n_workers", Integral | None, "an integer"),
-    ("scheduler_port dashboard_address", Real | str | None, "an integer or text"),
-    ("silence_logs", Integral | str, "a bool or a logging level"),
-    ("memory_limit", Real | str | None, 'a number or text such as "4GB"'),
-    ("timeout", Real | str | timedelta | None, 'a number of seconds or text such as "30s"'),
-    ("host interface", str | None, "text"),
-    ("local_directory scheduler_file", str | bytes | os.PathLike | None, "a path"),
-    ("address", str | os.PathLike | Cluster | None, "text, a path or a cluster of Tessera"),
-    ("modules python_modules allow_paths allow_urls", Iterable, "a list"),
-    ("allow_pickle", Integral | np.bool_ | None, "a bool"),
-    ("env", Mapping | None, "a dict"),
-    ("insecure numa", Integral, "a bool"),
-)
+TYPES: dict[str, tuple[Any, str]] = {
+    "n_workers": (Integral | None, "an integer"),
+    "scheduler_port": (Real | str | None, "an integer or text"),
+    "dashboard_address": (Real | str | None, "an integer or text"),
+    "silence_logs": (Integral | str, "a bool or a logging level"),
+    "memory_limit": (Real | str | None, 'a number or text such as "4GB"'),
+    "timeout": (Real | str | timedelta | None, 'a number of seconds or text such as "30s"'),
+    "host": (str | None, "text"),
+    "interface": (str | None, "text"),
+    "local_directory": (str | bytes | os.PathLike | None, "a path"),
+    "scheduler_file": (str | bytes | os.PathLike | None, "a path"),
+    "address": (str | os.PathLike | Cluster | None, "text, a path or a cluster of Tessera"),
+    "modules": (Iterable, "a list"),
+    "python_modules": (Iterable, "a list"),
+    "allow_paths": (Iterable, "a list"),
+    "allow_urls": (Iterable, "a list"),
+    "allow_pickle": (Integral | np.bool_ | None, "a bool"),
+    "env": (Mapping | None, "a dict"),
+    "insecure": (Integral, "a bool"),
+    "numa": (Integral, "a bool"),
+}
 
 
 def check_types(what: str, arguments: Mapping[str, Any]) -> None:
     """Raise a TypeError for an argument of a client or a cluster that does not fit `TYPES`."""
-    for names, kinds, wanted in TYPES:
-        for name in filter(arguments.__contains__, names.split()):
+    for name, (kinds, wanted) in TYPES.items():
+        if name in arguments:
             value = arguments[name]
             if not isinstance(value, kinds) or (kinds is Iterable and isinstance(value, str)):
                 raise TypeError(f"{what}: {name} must be {wanted}, not {value!r}")
@@ -92,7 +99,10 @@ def _places(
     for index, (node, processors) in enumerate(nodes):
         workers = max(1, len(range(index, count, len(nodes))))
         each = threads or min(max(1, processors // workers), machine.THREADS_MAX)
-        places.append((each, ["--nthreads", str(each), *[f"--numa-node={node}"] * numa]))
+        flags = ["--nthreads", str(each)]
+        if numa:
+            flags.append(f"--numa-node={node}")
+        places.append((each, flags))
     return count, places
 
 
@@ -220,7 +230,9 @@ class LocalCluster(Cluster):
         if is_threaded:
             warn("LocalCluster: processes=False has no effect on arrays; workers are processes")
         limits = [f"--allow-path={absolute(path)}" for path in allow_paths]
-        limits += [f"--allow-url={url}" for url in allow_urls] + ["--insecure"] * insecure
+        limits += [f"--allow-url={url}" for url in allow_urls]
+        if insecure:
+            limits.append("--insecure")
         if allow_pickle and limits:
             raise ValueError(
                 "LocalCluster: allow_pickle=True cannot be combined with allow_paths, allow_urls or "
@@ -236,7 +248,8 @@ class LocalCluster(Cluster):
         self._is_silent, self._has_started = silence_logs is True, False
         logs = log_flags(silence_logs)
         flags = listen_flags(host, scheduler_port, interface) + dashboard_flags(dashboard_address)
-        flags += ["--insecure"] * insecure
+        if insecure:
+            flags.append("--insecure")
         local_directory = local_directory or settings.temporary_directory()
         if local_directory is not None:
             os.makedirs(absolute(local_directory), exist_ok=True)
@@ -260,9 +273,11 @@ class LocalCluster(Cluster):
         self._has_modules = bool(modules or self.python_modules)
         command = [
             "tessera-worker",
-            *("--scheduler-file", self.scheduler_file),
-            *("--memory-limit", str(memory_limit or 0)),
-            *["--soft-memory-limit"] * is_soft,
+            "--scheduler-file",
+            self.scheduler_file,
+            "--memory-limit",
+            str(memory_limit or 0),
+            *(["--soft-memory-limit"] if is_soft else []),
             *(f"--module={os.fspath(module)}" for module in modules),
             *(f"--python-module={module}" for module in self.python_modules),
             *([f"--spill-dir={absolute(local_directory)}"] if local_directory else []),

@@ -129,7 +129,9 @@ class Scheduler(Server):
             port = USUAL_PORT if port is None and (host or interface) and ":" not in host else port
             host = host if host.partition(":")[0] else f"0.0.0.0{host}"
         page = (dashboard_address or "") if dashboard else dashboard_address
-        flags = base.listen_flags(host, port, interface) + ["--insecure"] * insecure
+        flags = base.listen_flags(host, port, interface)
+        if insecure:
+            flags.append("--insecure")
         flags += base.dashboard_flags(None if dashboard is False else page)
         flags += flags_of(idle_timeout=seconds_of(idle_timeout), worker_ttl=seconds_of(worker_ttl))
         self._cluster = cluster = base.Cluster(WorkDirectory())
@@ -300,7 +302,8 @@ class Worker(Server):
         self._flags += (
             base.call_flags("Worker", run_calls, allow_pickle) + base.configured_worker_flags()
         )
-        self._flags += ["--soft-memory-limit"] * (memory_limit == "auto")
+        if memory_limit == "auto":
+            self._flags.append("--soft-memory-limit")
         self._flags += base.log_flags(silence_logs or False) or ["--log-level=warning"]
         warn_unknown("Worker", [key for key in unknown if unknown[key] and key not in ABSENT_PARTS])
         self._workdir = workdir = WorkDirectory()

@@ -78,9 +78,9 @@ def _command(job: Settings, file: str, name: str) -> str:
         [f"{flag} {_word(value)}" for flag, value in flags.items() if value not in (None, math.inf)]
         for flags in (own, of_workers)
     )
-    last += ["--no-nanny"] * (not job.nanny) + call_flags(
-        "SLURMCluster", None, bool(job.allow_pickle)
-    )
+    if not job.nanny:
+        last.append("--no-nanny")
+    last += call_flags("SLURMCluster", None, bool(job.allow_pickle))
     start = f"exec {job.python or shlex.quote(sys.executable)} -m tessera._distributed.slurm.job"
     place = shlex.join([f"--scheduler-file={file}", f"--name={name}"])
     return " ".join([start, place, *first, "--", *last, *map(_word, job.worker_extra_args)])

@@ -58,9 +58,11 @@ class ProcessTasks:
 
     def _send(self, node: Node) -> Any:
         goes_on = bool(node.inputs) and node.inputs[0] in self.chained
-        chain = node.inputs[0].value if goes_on else Chain()
-        args = [
-            x if not isinstance(x, Node) else _Previous if goes_on else x.value for x in node.args
-        ]
+        if goes_on:
+            chain = node.inputs[0].value
+            args = [_Previous if isinstance(x, Node) else x for x in node.args]
+        else:
+            chain = Chain()
+            args = [x.value if isinstance(x, Node) else x for x in node.args]
         chain.append((node.function, tuple(args), {}))
         return chain if node in self.chained else self._processes.call(_run_chain, chain)

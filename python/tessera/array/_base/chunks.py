@@ -50,7 +50,9 @@ def sizes_of(size: Any) -> tuple[int, ...]:
     """The shape of a new array, whose sizes may be written as 1e6."""
     if isinstance(size, np.ndarray):
         size = size.tolist()
-    given = () if size is None else size if isinstance(size, Sequence) else (size,)
+    if size is None:
+        size = ()
+    given = size if isinstance(size, Sequence) else (size,)
     return tuple(_whole(n, "shape") for n in given)
 
 
@@ -145,14 +147,15 @@ def _by_axes(chunks: Any, shape: tuple[int, ...]) -> list[Any]:
 
 def _steps(parts: list[Any]) -> tuple[int, ...]:
     """The size of the largest chunk on each axis, or AUTO."""
-    return tuple(
-        AUTO
-        if isinstance(part, str)
-        else max(1, largest(part))
-        if isinstance(part, tuple)
-        else part
-        for part in parts
-    )
+    steps = []
+    for part in parts:
+        if isinstance(part, str):
+            steps.append(AUTO)
+        elif isinstance(part, tuple):
+            steps.append(max(1, largest(part)))
+        else:
+            steps.append(part)
+    return tuple(steps)
 
 
 def _chosen(
@@ -177,7 +180,9 @@ def _limit(parts: list[Any], given: int | str | None = None) -> int:
         raise ValueError(
             f"chunks: got conflicting size limits of {sorted(limits)} bytes; give only one"
         )
-    return limits.pop() if limits else auto_bytes() if config.get("array.chunk-size") else 0
+    if limits:
+        return limits.pop()
+    return auto_bytes() if config.get("array.chunk-size") else 0
 
 
 def _for_extension(part: str | int | tuple[int, ...], size: int) -> int | bytes:

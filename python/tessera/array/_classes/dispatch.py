@@ -35,13 +35,32 @@ JOINING = ("column_stack", "concat", "concatenate", "dstack", "hstack", "stack",
 
 # The sizes of their results depend on the elements.
 SELECTING = {
-    *("argwhere", "bincount", "intersect1d", "setdiff1d", "setxor1d", "union1d"),
-    *("unique", "unique_all", "unique_counts", "unique_inverse", "unique_values"),
+    "argwhere",
+    "bincount",
+    "intersect1d",
+    "setdiff1d",
+    "setxor1d",
+    "union1d",
+    "unique",
+    "unique_all",
+    "unique_counts",
+    "unique_inverse",
+    "unique_values",
 }
 # These build no array, and take all kinds.
 NOT_DISPATCHED = (
-    *("compute", "compute_chunk_sizes", "copy", "explain", "item", "persist", "store"),
-    *("to_dask_dataframe", "to_delayed", "to_device", "to_svg", "visualize"),
+    "compute",
+    "compute_chunk_sizes",
+    "copy",
+    "explain",
+    "item",
+    "persist",
+    "store",
+    "to_dask_dataframe",
+    "to_delayed",
+    "to_device",
+    "to_svg",
+    "visualize",
 )
 
 _adapted: dict[Callable[..., Any], Callable[..., Any]] = {}
@@ -94,13 +113,18 @@ def _on_parts(name: str, function: Callable[..., Any], parts: Any, args: Any, op
     return (arrays_of(made), _details(made)) if isinstance(made, Masked) else (made, None)
 
 
-def _apply_to_masked(call: partial[Any]) -> Any:
+def _apply_to_masked(
+    name: str,
+    function: Callable[..., Any],
+    args: Any,
+    options: dict[str, Any],
+    call: Callable[[], Any],
+) -> Any:
     """The same for `call`, which has masked arguments. It is recorded as one call on their parts.
 
     Otherwise it would count the elements and the mask in separate computes, which may see different
     results of a function.
     """
-    name, function, args, options = call.args
     is_in_place = name in ("__setitem__", "put", "put_along_axis") or "out" in options
     if is_in_place or not recorded.may_record(name, args, options):
         return call()
@@ -127,7 +151,7 @@ def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[s
     if need >= MASKS:
         call = partial(hooks.apply_rules, name, function, args, options)
         if need == MASKS and not all(x._is_counted for x in leaves((args, options), _core.Array)):
-            return _apply_to_masked(call)
+            return _apply_to_masked(name, function, args, options, call)
         return call()
     if need == UNSIZED or name in SELECTING:
         return _apply_unsized(name, function, args, options)

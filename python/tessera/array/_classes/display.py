@@ -54,7 +54,8 @@ def text(x: Array) -> str:
     shape, chunk = _sizes(_axes(x))
     chunks = f"chunksize={chunk}"
     if has_grid(x):
-        chunks += f", chunktype={_chunk_type(x)}" * (type(x._meta) is not np.ndarray)
+        if type(x._meta) is not np.ndarray:
+            chunks += f", chunktype={_chunk_type(x)}"
     elif math.isnan(sum(chunk)):
         chunks = f"numblocks={x.numblocks}" if x._is_counted else "chunks not known yet"
     return f"{start}shape={shape}, dtype={x.dtype}, {chunks}>"
@@ -98,7 +99,8 @@ def _box(axes: tuple[Axis, ...], left: float, side: float) -> tuple[str, complex
     places = end + back / 2 + 8 + 6j, front + down / 2 - 5 + 4j, end - right / 2 + 16j
     for label, at, anchor in zip(labels, places, ("start", "end", "middle"), strict=True):
         where = f'x="{at.real:.0f}" y="{at.imag:.0f}" text-anchor="{anchor}"'
-        drawing += f'<text {where} stroke="none">{label}</text>' * bool(label)
+        if label:
+            drawing += f'<text {where} stroke="none">{label}</text>'
     return drawing, end + max(back.real + LETTER * len(labels[0]), overhang) + 10 + 20j
 
 
@@ -123,7 +125,7 @@ def html(x: Array) -> str:
     sizes = [math.prod(one) * x.itemsize for one in (shape, chunk)]
     bytes_ = ["unknown" if math.isnan(size) else format_bytes(int(size)) for size in sizes]
     counts = x.numblocks if x._is_counted else [len(axis.chunks or ()) for axis in axes]
-    factors = f" ({' &times; '.join(map(str, counts))})" * (x.ndim > 1)
+    factors = f" ({' &times; '.join(map(str, counts))})" if x.ndim > 1 else ""
     rows = {
         "Bytes if dense" if is_foreign(x._meta) else "Bytes": bytes_,
         "Shape": [str(shape), str(chunk)],

@@ -388,7 +388,9 @@ def masked(x: Any) -> MaskedArray:
 
 def data_of(x: Any) -> Any:
     """An operand without its mask."""
-    return False if x is np.ma.masked else masked(x).data if has_mask(x) else x
+    if x is np.ma.masked:
+        return False
+    return masked(x).data if has_mask(x) else x
 
 
 def as_index(x: Any) -> Any:
@@ -480,9 +482,8 @@ def _reduced(name: str, function: Any, x: MaskedArray, args: Any, options: dict[
     options["where"] = there = ~x.mask & options.get("where", True)
     plain = name.removeprefix("nan")
     if plain in ("min", "max"):
-        options.setdefault(
-            "initial", np.inf if plain == "min" else 0 if x.dtype == bool else -np.inf
-        )
+        lowest = 0 if x.dtype == bool else -np.inf
+        options.setdefault("initial", np.inf if plain == "min" else lowest)
         there = there if plain == name else there & ~da.isnan(x.data)
     made = function(x.data, **options)
     if plain in ("argmin", "argmax", "count_nonzero"):

@@ -112,10 +112,13 @@ def astype(
     if policy.drops_imaginary_parts and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
         np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
         return self.real.astype(dtype, order=order)
-    is_same = not copy and self.dtype == dtype
     kind = dtype_of(dtype)
-    is_swapped = not kind.isnative and not has_mask(self)
-    made = self if is_same else self._as_tasks().cast(kind) if is_swapped else cast(self, kind)
+    if not copy and self.dtype == dtype:
+        made = self
+    elif not kind.isnative and not has_mask(self):
+        made = self._as_tasks().cast(kind)
+    else:
+        made = cast(self, kind)
     return ordered("astype", made, order, self)
 
 

@@ -156,14 +156,10 @@ def routine(name: str, *args: Any) -> Any:
         function = _assign_after_reading if may_hide_mask else usual
         if _is_repeatable(name) and all(x._is_counted for x in arrays_in(args)):
             return derived_by_shape(name, function, args, moves=name in moves.SIGNATURES)
+        if name in REPLAYED:
+            return derived(name, function, args, _public(name), moves=True)
         is_deferred = name not in IMMEDIATE and any(x._is_pending for x in arrays_in(args))
-        return derived(
-            name,
-            function,
-            args,
-            _public(name) if name in REPLAYED else function if is_deferred else None,
-            moves=name in REPLAYED,
-        )
+        return derived(name, function, args, function if is_deferred else None, moves=False)
     rule = ROUTINES.get(name) or _family(args).ROUTINES.get(name)
     return _checked(name, NotImplemented if rule is None else rule(*args), args)
 

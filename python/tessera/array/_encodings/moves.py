@@ -93,7 +93,8 @@ def _pad_values(x: Any, axis: int, before: int, after: int, mode: int, *ends: An
 
     def side(end: Any, size: int) -> list[Any]:
         chunks = (*x.chunks[:axis], (size,), *x.chunks[axis + 1 :])
-        return [broadcast_to(asarray(end, x.dtype), tuple(map(sum, chunks)), chunks)] * (size > 0)
+        margin = broadcast_to(asarray(end, x.dtype), tuple(map(sum, chunks)), chunks)
+        return [margin] if size > 0 else []
 
     return make.concatenate([*side(ends[0], before), x, *side(ends[1], after)], axis)
 
@@ -121,7 +122,8 @@ def _select(conditions: Any, choices: Any, default: Any) -> Any:
 
 
 def _atleast_3d(x: Any) -> Any:
-    return x[((None,) * 3, (None, ..., None), (..., None), ...)[min(x.ndim, 3)]]
+    keys = {0: (None, None, None), 1: (None, ..., None), 2: (..., None)}
+    return x[keys.get(x.ndim, ...)]
 
 
 ROUTINES: dict[str, Callable[..., Any]] = {

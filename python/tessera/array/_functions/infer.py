@@ -171,14 +171,16 @@ class Trial:
 
     def for_dtypes(self, may_be_empty: bool) -> list[Callable[[], Any]]:
         """Return the calls that may tell the dtypes, in the order in which they are tried."""
-        has_arrays = any(_is_in_memory(_value_of(x)) for x in self._calls[-1][1])
-        return [
-            *[self.without_delayed_calls] * self.has_delayed,
-            self.on_ones,
-            *[self.on_empty] * may_be_empty,
-            self.on_zeros,
-            *[self.with_whole_arguments] * has_arrays,
-        ]
+        calls: list[Callable[[], Any]] = []
+        if self.has_delayed:
+            calls.append(self.without_delayed_calls)
+        calls.append(self.on_ones)
+        if may_be_empty:
+            calls.append(self.on_empty)
+        calls.append(self.on_zeros)
+        if any(_is_in_memory(_value_of(x)) for x in self._calls[-1][1]):
+            calls.append(self.with_whole_arguments)
+        return calls
 
 
 def _first_results(attempts: Sequence[Callable[[], Any]]) -> list[Any]:
@@ -209,7 +211,8 @@ def result_types(
     is_wanted = not are_plain or (policy.probes_chunk_types and any(meta.ndim for meta in metas))
     if is_wanted and is_cheap and not trial.has_delayed:
         with contextlib.suppress(Exception), quietly():  # as in Dask, it may fail on samples
-            made = _first_results([*[trial.on_ones] * (not are_plain), trial.on_empty])
+            attempts = [trial.on_empty] if are_plain else [trial.on_ones, trial.on_empty]
+            made = _first_results(attempts)
     if len(made) == len(dtypes):
         return list(map(_type_of_sample, dtypes, made))
     return [declared_type(dtype, None if are_plain else leading(metas)) for dtype in dtypes]

@@ -33,7 +33,9 @@ _kernels = weakref.WeakValueDictionary[Hashable, Any]()
 def _key(value: Any, of_object: Callable[[Any], Hashable]) -> Hashable:
     kind = type(value)
     if kind in SCALARS or value is ... or isinstance(value, np.dtype):
-        return kind, value if kind in (str, bytes) else hex(value) if kind is int else repr(value)
+        if kind in (str, bytes):
+            return kind, value
+        return kind, hex(value) if kind is int else repr(value)
     if isinstance(value, (np.number, np.bool_)):
         return value.dtype.str, value.tobytes()
     if kind in (tuple, slice):

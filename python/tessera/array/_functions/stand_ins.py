@@ -128,7 +128,12 @@ def inferred(
     except (ValueError, IndexError):
         return _of_matching_length(trial, arrays)
     unknown = sum(axis.size is None for axis in axes)
-    for lengths in ([0], [1], [1, long], [long, 1])[: 2 * unknown]:
+    edge_cases = []
+    if unknown > 0:
+        edge_cases += [[0], [1]]
+    if unknown > 1:
+        edge_cases += [[1, long], [long, 1]]
+    for lengths in edge_cases:
         with contextlib.suppress(Exception, ComputeNeeded):  # many calls refuse such lengths
             found.append(trial(lengths))
     # An assignment to an empty part changes nothing.

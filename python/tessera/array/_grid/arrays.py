@@ -280,7 +280,8 @@ def rechunk(x: Any, parts: Sequence[Any], of_expression: Callable[..., Any]) -> 
             sizes = np.ravel(np.array(part, object))
             is_one = len(sizes) == 1 and (sizes[0] == -1 or is_unknown(sizes))
             if is_one or part is None or (is_unknown(sizes) and len(sizes) == grid.numblocks[axis]):
-                grid, parts[axis] = indexing.merged(grid, [axis] * is_one), None
+                grid = indexing.merged(grid, [axis] if is_one else [])
+                parts[axis] = None
             else:
                 grid = grid.sized("rechunk")
     axes = zip(parts, of_expression(layout(grid), parts).chunks, strict=True)

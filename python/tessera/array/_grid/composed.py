@@ -63,8 +63,12 @@ def _pad(x: Any, axis: int, before: int, after: int, mode: int) -> Any:
         return moves.ROUTINES["pad"](x, axis, before, after, mode)
     name: Any = next(name for name, (number, _) in MODES.items() if number == mode)
     found = np.pad(np.arange(x.shape[axis]), (before, after), name)
-    first, last = (x[along(axis, part)] for part in (found[:before], found[len(found) - after :]))
-    return make.concatenate([first] * (before > 0) + [x] + [last] * (after > 0), axis)
+    parts = [x]
+    if before > 0:
+        parts.insert(0, x[along(axis, found[:before])])
+    if after > 0:
+        parts.append(x[along(axis, found[-after:])])
+    return make.concatenate(parts, axis)
 
 
 def _triangle(is_lower: bool, x: Any, k: int) -> Any:

@@ -148,6 +148,13 @@ def _out_of_bounds(index: Any, axis: int, size: int) -> IndexError:
     return IndexError(f"x[…]: index {index} is out of bounds for axis {axis} with size {size}")
 
 
+def _remaining_index(entry: Any) -> slice | int | None:
+    """Return the index that adds, keeps or drops an axis after its elements have been selected."""
+    if entry is None:
+        return None
+    return WHOLE if type(entry) is slice else 0
+
+
 def basic(grid: Grid, key: Sequence[Any]) -> Grid:
     """Index by integers, slices and None."""
     key = (*key, *[WHOLE] * (grid.ndim - sum(entry is not None for entry in key)))
@@ -161,7 +168,7 @@ def basic(grid: Grid, key: Sequence[Any]) -> Grid:
         span = range(size)[entry] if type(entry) is slice else range(size)[entry:][:1]
         plans[axis] = [[piece] for piece in pieces_of(grid.borders[axis], span)]
     made = regrouped(grid, plans, repr(changed))
-    rest = tuple(None if x is None else WHOLE if type(x) is slice else 0 for x in key)
+    rest = tuple(map(_remaining_index, key))
     return made if all(entry is WHOLE for entry in rest) else _with_axes_changed(made, rest)
 
 

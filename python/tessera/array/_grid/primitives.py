@@ -46,7 +46,8 @@ def _operand(x: Any) -> Any:
     if isinstance(x, _core.Array):
         return grid_of(x) if x.ndim or constant_of(x) is None else constant_of(x)
     is_array = isinstance(x, np.ndarray) or is_foreign(x)
-    return grid_of(x) if (x.ndim if is_array else isinstance(x, (list, tuple))) else x
+    has_axes = x.ndim > 0 if is_array else isinstance(x, (list, tuple))
+    return grid_of(x) if has_axes else x
 
 
 def elementwise(name: str, *args: Any, **options: Any) -> Any:

@@ -34,9 +34,21 @@ Function = Callable[..., Any]
 
 # These have the arguments of NumPy's functions, and treat each element on its own.
 LIKE_NUMPY = (
-    *("isclose", "isnull", "nan_to_num", "ma.filled", "ma.fix_invalid", "ma.getdata"),
-    *("ma.getmaskarray", "ma.masked_array", "ma.masked_equal", "ma.masked_inside"),
-    *("ma.masked_invalid", "ma.masked_outside", "ma.masked_values", "ma.masked_where", "ma.where"),
+    "isclose",
+    "isnull",
+    "nan_to_num",
+    "ma.filled",
+    "ma.fix_invalid",
+    "ma.getdata",
+    "ma.getmaskarray",
+    "ma.masked_array",
+    "ma.masked_equal",
+    "ma.masked_inside",
+    "ma.masked_invalid",
+    "ma.masked_outside",
+    "ma.masked_values",
+    "ma.masked_where",
+    "ma.where",
 )
 CONVERTING = ("array", "asarray", "astype")
 ARITIES = {name: getattr(function, "nin") for name, function in FUNCTIONS.items()}  # noqa: B009

@@ -63,7 +63,8 @@ def _of_stored_values(name: str, matrix: Any, operands: Any, options: Any) -> An
 def _of_scipy(name: str, matrix: Any, operands: Any, options: Any) -> Any:
     operands = [x[()] if type(x) is np.ndarray else x for x in operands]
     if name in SCIPY_METHODS:
-        made = getattr(matrix, name)(operands[operands[0] is matrix])
+        other = operands[1] if operands[0] is matrix else operands[0]
+        made = getattr(matrix, name)(other)
     elif name in ("add", "subtract", "divide", *COMPARISONS.values()):
         made = FUNCTIONS[name](*operands)
     else:

@@ -60,7 +60,7 @@ def mapped(name: str, operands: Sequence[Node], dtype: Any = None, *parameters: 
     """Apply an element-wise operation of the engine. By default it keeps the last operand's dtype."""
     dtype = operands[-1].dtype if dtype is None else np.dtype(dtype)
     shapes = {x.shape for x in operands if x.shape}
-    shape = np.broadcast_shapes(*shapes) if len(shapes) > 1 else shapes.pop() if shapes else ()
+    shape = shapes.pop() if len(shapes) == 1 else np.broadcast_shapes(*shapes)
     operation = _elementwise(name, *parameters)
     bounds = _bounds(name, operands) if dtype.kind in "iu" else None
     return nodes.operated(

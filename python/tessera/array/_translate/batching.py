@@ -238,7 +238,11 @@ def _item(interpreter: Interpreter, function: Any, args: Sequence[Any], at: list
         else interpreter.operate(operator.getitem, x, at[0])
         for x in args
     )
-    return items if function is zip else (at[0], *items) if function is enumerate else items[0]
+    if function is zip:
+        return items
+    if function is enumerate:
+        return (at[0], *items)
+    return items[0]
 
 
 def batched(

@@ -217,8 +217,10 @@ class _Lowering:
         rows = zip(node.detail, operands[0].axes, node.operands[0].shape, strict=True)
         for (axis, start, step), own, length in rows:
             _check_ordinary([own] if axis is None or step != 1 else [])
-            if axis is None or own is None:
-                key.append((None,) if axis is not None else 0 if own is None else start)
+            if axis is None:
+                key.append(0 if own is None else start)
+            elif own is None:
+                key.append((None,))
             elif isinstance(own, Merged):
                 key.append((start, start + node.shape[axis] - length or None))
                 axes[axis] = own

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from tessera.array._translate.values import Symbolic, Tracer, Value
 
+Names = str | Iterable[str]  # one name or several
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 
@@ -56,32 +57,36 @@ _pending: dict[str, dict[str, Rule]] = {}  # by the names of their modules, unti
 _intrinsics: dict[int, Intrinsic] = {}  # which keeps the functions alive
 
 
-def add(module: str, names: str, rule: Rule) -> None:
+def _as_tuple(names: Names) -> tuple[str, ...]:
+    return (names,) if isinstance(names, str) else tuple(names)
+
+
+def add(module: str, names: Names, rule: Rule) -> None:
     """Give some functions of a module a rule. "ndarray" stands for the methods of arrays.
 
     A rule without a function does not replace another one.
     """
     table = METHODS if module == "ndarray" else _pending.setdefault(module, {})
-    table.update({name: rule for name in names.split() if rule.function or name not in table})
+    table.update({name: rule for name in _as_tuple(names) if rule.function or name not in table})
 
 
-def rule(modules: str, names: str = "", **options: bool) -> Callable[[Function], Function]:
+def rule(modules: Names, names: Names = "", **options: bool) -> Callable[[Function], Function]:
     """Declare the rule of the functions with these names, by default the rule's own."""
 
     def declare(function: Function) -> Function:
-        for module in modules.split():
+        for module in _as_tuple(modules):
             add(module, names or function.__name__.strip("_"), Rule(function, **options))
         return function
 
     return declare
 
 
-def rule_family(modules: str, names: str, **options: bool) -> Callable[[Function], Function]:
+def rule_family(modules: Names, names: Names, **options: bool) -> Callable[[Function], Function]:
     """The same for a rule whose first argument is the name of the function."""
 
     def declare(function: Function) -> Function:
-        for module in modules.split():
-            for name in names.split():
+        for module in _as_tuple(modules):
+            for name in _as_tuple(names):
                 add(module, name, Rule(functools.partial(function, name), **options))
         return function
 

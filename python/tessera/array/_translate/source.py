@@ -105,7 +105,8 @@ def _texts(code: CodeType) -> Iterator[tuple[str, int]]:
         inside = re.compile(rf"\s*(#|$|[)\]}}])|\s{{{indent + 1}}}")
         while last < len(lines) and inside.match(lines[last]):
             last += 1
-        yield "if 1:\n" * (indent > 0) + "".join(lines[first:last]), indent > 0
+        prefix = "if 1:\n" if indent > 0 else ""
+        yield prefix + "".join(lines[first:last]), indent > 0
         return
     text = "".join([*lines[first : last - 1], lines[last - 1].encode()[:column].decode()])
     for match in re.finditer(r"\blambda\b", lines[first]):
@@ -119,7 +120,10 @@ def _find(code: CodeType, _path: str) -> Function | None:
     for text, prefixed in _texts(code):
         try:
             tree: Any = ast.parse(text).body[0]
-            tree = tree.body[0] if prefixed else tree.value if type(tree) is ast.Expr else tree
+            if prefixed:
+                tree = tree.body[0]
+            elif type(tree) is ast.Expr:
+                tree = tree.value
             if not isinstance(tree, Function):
                 continue
             compiled = _compiled(tree, code)

@@ -15,9 +15,20 @@ from tessera.array._ops.io.headers import Header
 # The attributes that xarray interprets on opening.
 INTERPRETED = frozenset(
     (
-        *(*CODING, "units", "coordinates", "least_significant_digit"),
-        *("bounds", "grid_mapping", "climatology", "cell_measures", "formula_terms"),
-        *("geometry", "node_coordinates", "node_count", "part_node_count", "interior_ring"),
+        *CODING,
+        "units",
+        "coordinates",
+        "least_significant_digit",
+        "bounds",
+        "grid_mapping",
+        "climatology",
+        "cell_measures",
+        "formula_terms",
+        "geometry",
+        "node_coordinates",
+        "node_count",
+        "part_node_count",
+        "interior_ring",
     )
 )
 

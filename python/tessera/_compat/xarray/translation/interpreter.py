@@ -278,7 +278,8 @@ class Labelled(Interpreter):
         if type(key) is not dict:
             dims, parts = list(owner.target.dims), list(key) if type(key) is tuple else [key]
             require(type(owner.target) is xarray.DataArray, "indexes a Dataset by position")
-            for at in [i for i, part in enumerate(parts) if part is ...][:1]:
+            at = next((i for i, part in enumerate(parts) if part is ...), None)
+            if at is not None:
                 parts[at : at + 1] = [slice(None)] * (len(dims) + 1 - len(parts))
             pairs = zip(dims[: len(parts)], parts, strict=True)
             key = {d: x for d, x in pairs if type(x) is not slice or concrete(x) != slice(None)}

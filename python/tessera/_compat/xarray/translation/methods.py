@@ -31,27 +31,103 @@ class Kind(enum.Enum):
     REDUCING = enum.auto()  # those in its argument `dim`, which are all by default
 
 
-def _table(**names: str) -> dict[str, Kind]:
-    return {name: Kind[kind] for kind, text in names.items() for name in text.split()}
-
-
-METHODS = _table(
-    SELECTING="drop_vars reset_coords",
-    ELEMENTWISE="""assign assign_attrs astype broadcast_like clip copy drop_attrs fillna isnull map
-        notnull rename rename_vars round transpose weighted where""",
-    NAMED="""assign_coords coarsen construct cumulative cumulative_integrate differentiate drop_isel
-        drop_sel expand_dims groupby groupby_bins integrate isel isin pad reindex resample roll
-        rolling sel shift sortby swap_dims to_array to_dataarray to_dataset""",
-    REDUCING="""all any count cumprod cumsum diff dot first last max mean median min quantile
-        squeeze std sum sum_of_weights var""",
-)
-FUNCTIONS = _table(
-    ELEMENTWISE="DataArray Dataset full_like merge ones_like where zeros_like",
-    REDUCING="concat corr cov dot",
-)
+METHODS = {
+    "drop_vars": Kind.SELECTING,
+    "reset_coords": Kind.SELECTING,
+    "assign": Kind.ELEMENTWISE,
+    "assign_attrs": Kind.ELEMENTWISE,
+    "astype": Kind.ELEMENTWISE,
+    "broadcast_like": Kind.ELEMENTWISE,
+    "clip": Kind.ELEMENTWISE,
+    "copy": Kind.ELEMENTWISE,
+    "drop_attrs": Kind.ELEMENTWISE,
+    "fillna": Kind.ELEMENTWISE,
+    "isnull": Kind.ELEMENTWISE,
+    "map": Kind.ELEMENTWISE,
+    "notnull": Kind.ELEMENTWISE,
+    "rename": Kind.ELEMENTWISE,
+    "rename_vars": Kind.ELEMENTWISE,
+    "round": Kind.ELEMENTWISE,
+    "transpose": Kind.ELEMENTWISE,
+    "weighted": Kind.ELEMENTWISE,
+    "where": Kind.ELEMENTWISE,
+    "assign_coords": Kind.NAMED,
+    "coarsen": Kind.NAMED,
+    "construct": Kind.NAMED,
+    "cumulative": Kind.NAMED,
+    "cumulative_integrate": Kind.NAMED,
+    "differentiate": Kind.NAMED,
+    "drop_isel": Kind.NAMED,
+    "drop_sel": Kind.NAMED,
+    "expand_dims": Kind.NAMED,
+    "groupby": Kind.NAMED,
+    "groupby_bins": Kind.NAMED,
+    "integrate": Kind.NAMED,
+    "isel": Kind.NAMED,
+    "isin": Kind.NAMED,
+    "pad": Kind.NAMED,
+    "reindex": Kind.NAMED,
+    "resample": Kind.NAMED,
+    "roll": Kind.NAMED,
+    "rolling": Kind.NAMED,
+    "sel": Kind.NAMED,
+    "shift": Kind.NAMED,
+    "sortby": Kind.NAMED,
+    "swap_dims": Kind.NAMED,
+    "to_array": Kind.NAMED,
+    "to_dataarray": Kind.NAMED,
+    "to_dataset": Kind.NAMED,
+    "all": Kind.REDUCING,
+    "any": Kind.REDUCING,
+    "count": Kind.REDUCING,
+    "cumprod": Kind.REDUCING,
+    "cumsum": Kind.REDUCING,
+    "diff": Kind.REDUCING,
+    "dot": Kind.REDUCING,
+    "first": Kind.REDUCING,
+    "last": Kind.REDUCING,
+    "max": Kind.REDUCING,
+    "mean": Kind.REDUCING,
+    "median": Kind.REDUCING,
+    "min": Kind.REDUCING,
+    "quantile": Kind.REDUCING,
+    "squeeze": Kind.REDUCING,
+    "std": Kind.REDUCING,
+    "sum": Kind.REDUCING,
+    "sum_of_weights": Kind.REDUCING,
+    "var": Kind.REDUCING,
+}
+FUNCTIONS = {
+    "DataArray": Kind.ELEMENTWISE,
+    "Dataset": Kind.ELEMENTWISE,
+    "full_like": Kind.ELEMENTWISE,
+    "merge": Kind.ELEMENTWISE,
+    "ones_like": Kind.ELEMENTWISE,
+    "where": Kind.ELEMENTWISE,
+    "zeros_like": Kind.ELEMENTWISE,
+    "concat": Kind.REDUCING,
+    "corr": Kind.REDUCING,
+    "cov": Kind.REDUCING,
+    "dot": Kind.REDUCING,
+}
 CALLING = ("assign", "map", "where")  # which take a function
-TIME_FIELDS = """year month day hour minute second dayofyear dayofweek weekday quarter season
-    days_in_month is_leap_year days seconds""".split()  # noqa: SIM905
+TIME_FIELDS = (
+    "year",
+    "month",
+    "day",
+    "hour",
+    "minute",
+    "second",
+    "dayofyear",
+    "dayofweek",
+    "weekday",
+    "quarter",
+    "season",
+    "days_in_month",
+    "is_leap_year",
+    "days",
+    "seconds",
+)
 
 
 def is_genuine(function: Any) -> bool:
@@ -107,7 +183,10 @@ def dims_worked_along(
     `objects` has the DataArrays and Datasets that take part.
     """
     given = inspect.signature(function).bind(*args, **keywords).arguments
-    for option in ("axis", "out", "shortcut", *["drop"] * (name == "where")):
+    unsupported = ["axis", "out", "shortcut"]
+    if name == "where":
+        unsupported.append("drop")
+    for option in unsupported:
         is_absent = any((given | dict(keywords)).get(option) is x for x in (None, False))
         require(is_absent, f"calls {name} with {option}")
     if kind is Kind.NAMED:

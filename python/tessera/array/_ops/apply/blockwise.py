@@ -67,7 +67,9 @@ def aligned(inputs: Sequence[Labelled]) -> tuple[Chunking, list[Labelled]]:
     chunking = common_chunking(inputs)
 
     def wanted(label: Hashable, size: int) -> Any:
-        return chunking[label] if size == sum(chunking[label]) else -1 if size == 1 else None
+        if size == sum(chunking[label]):
+            return chunking[label]
+        return -1 if size == 1 else None
 
     def fitted(x: Array, labels: Sequence[Hashable]) -> Array:
         made = x.rechunk(list(map(wanted, labels, x.shape)))

@@ -299,7 +299,11 @@ def apply_along_axis(
     x = made_whole(x, [axis])
     return map_blocks(
         _along_axis,
-        *(x, func1d, axis, args, kwargs),
+        x,
+        func1d,
+        axis,
+        args,
+        kwargs,
         dtype=dtype,
         chunks=(*x.chunks[:axis], *shape, *x.chunks[axis + 1 :]),
         drop_axis=axis,

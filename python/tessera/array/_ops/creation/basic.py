@@ -32,9 +32,26 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = [
-    "arange", "empty", "empty_like", "eye", "full", "full_like", "identity", "indices", "linspace",
-    "meshgrid", "mgrid", "ogrid", "ones", "ones_like", "tri", "tril", "triu", "zeros", "zeros_like",
-]  # fmt: skip
+    "arange",
+    "empty",
+    "empty_like",
+    "eye",
+    "full",
+    "full_like",
+    "identity",
+    "indices",
+    "linspace",
+    "meshgrid",
+    "mgrid",
+    "ogrid",
+    "ones",
+    "ones_like",
+    "tri",
+    "tril",
+    "triu",
+    "zeros",
+    "zeros_like",
+]
 
 
 def eye(

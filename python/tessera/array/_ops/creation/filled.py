@@ -321,10 +321,9 @@ def full_like(
         value = full((), fill_value, x.dtype if dtype is None else dtype)
         return ordered("full_like", FUNCTIONS["where"](x.astype(bool), value, value), order, x)
     sizes = x.shape if shape is None else sizes_of(shape)
-    chunking = (
-        x.chunks if chunks is None and sizes == x.shape else "auto" if chunks is None else chunks
-    )
-    made = full(sizes, fill_value, x.dtype if dtype is None else dtype, chunking)
+    if chunks is None:
+        chunks = x.chunks if sizes == x.shape else "auto"
+    made = full(sizes, fill_value, x.dtype if dtype is None else dtype, chunks)
     return ordered("full_like", made, order, x)
 
 

@@ -30,7 +30,9 @@ class _Range:
         )
         self.start = 0 if start is None else start
         self.is_counted = isinstance(step, (complex, np.complexfloating))
-        self.step: Any = 1 if step is None else abs(step) if self.is_counted else step
+        if step is None:
+            step = 1
+        self.step: Any = abs(step) if self.is_counted else step
 
     def count(self) -> int:
         return (
@@ -79,7 +81,9 @@ class _SliceGrid:
         if is_single:
             return lines[0]
         grids = meshgrid(*lines, indexing="ij", sparse=self.sparse)
-        return grids if self.sparse else asarray(list(grids), dtype) if grids else empty(0, dtype)
+        if self.sparse:
+            return grids
+        return asarray(list(grids), dtype) if grids else empty(0, dtype)
 
 
 mgrid = _SliceGrid(sparse=False)

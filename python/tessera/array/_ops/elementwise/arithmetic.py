@@ -14,11 +14,43 @@ from tessera.array._ops.elementwise.ufunc_types import (
 )
 
 __all__ = [
-    "abs", "add", "ceil", "conj", "copysign", "divide", "divmod", "fabs", "float_power", "floor",
-    "floor_divide", "fmax", "fmin", "fmod", "frexp", "gcd", "heaviside", "imag", "lcm", "ldexp",
-    "maximum", "minimum", "modf", "multiply", "negative", "nextafter", "positive", "power", "real",
-    "reciprocal", "remainder", "rint", "sign", "spacing", "subtract", "trunc",
-]  # fmt: skip
+    "abs",
+    "add",
+    "ceil",
+    "conj",
+    "copysign",
+    "divide",
+    "divmod",
+    "fabs",
+    "float_power",
+    "floor",
+    "floor_divide",
+    "fmax",
+    "fmin",
+    "fmod",
+    "frexp",
+    "gcd",
+    "heaviside",
+    "imag",
+    "lcm",
+    "ldexp",
+    "maximum",
+    "minimum",
+    "modf",
+    "multiply",
+    "negative",
+    "nextafter",
+    "positive",
+    "power",
+    "real",
+    "reciprocal",
+    "remainder",
+    "rint",
+    "sign",
+    "spacing",
+    "subtract",
+    "trunc",
+]
 
 
 @accumulating

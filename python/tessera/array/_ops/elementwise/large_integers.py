@@ -19,8 +19,16 @@ UINT64 = range(2**64)
 COMPARISONS = {"equal", "not_equal", "less", "less_equal", "greater", "greater_equal"}
 # These compute in floating point, whatever their operands are.
 OF_FLOATS = {
-    *("atan2", "copysign", "divide", "float_power", "heaviside", "hypot", "isclose"),
-    *("logaddexp", "logaddexp2", "nextafter"),
+    "atan2",
+    "copysign",
+    "divide",
+    "float_power",
+    "heaviside",
+    "hypot",
+    "isclose",
+    "logaddexp",
+    "logaddexp2",
+    "nextafter",
 }
 # These choose among their operands. NumPy casts an integer to the dtype of the result, and so wraps
 # it around.

@@ -14,15 +14,27 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 # The routine for the `__name__` of each ufunc.
-ROUTINES = {
-    name: name
-    for names in (
-        "erf erfc erfcx erfinv erfcinv ndtr ndtri log_ndtr",
-        "gamma gammaln rgamma beta betaln",
-        "expit logit log_expit xlogy xlog1py",
-    )
-    for name in names.split()
-} | {"psi": "digamma"}
+_SAME_NAMES = (
+    "erf",
+    "erfc",
+    "erfcx",
+    "erfinv",
+    "erfcinv",
+    "ndtr",
+    "ndtri",
+    "log_ndtr",
+    "gamma",
+    "gammaln",
+    "rgamma",
+    "beta",
+    "betaln",
+    "expit",
+    "logit",
+    "log_expit",
+    "xlogy",
+    "xlog1py",
+)
+ROUTINES = {name: name for name in _SAME_NAMES} | {"psi": "digamma"}
 
 # For these, SciPy computes all that float32 holds in float32.
 PREFER_FLOAT32 = ("erfinv", "erfcinv", "ndtri")

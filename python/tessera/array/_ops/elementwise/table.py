@@ -100,6 +100,13 @@ def assigned_to_out(name: str, made: Array, out: Any, mask: Any = True) -> Array
     return found  # type: ignore[return-value]
 
 
+def _operand_type(x: Any) -> Any:
+    """Return what `resolve_dtypes` takes for an operand: a dtype, or the class of a Python number."""
+    if type(x) is bool:
+        return np.dtype(bool)
+    return type(x) if type(x) in WEAK else x.dtype
+
+
 def _cast_for(name: str, operands: tuple[Any, ...], dtype: DTypeLike) -> list[Any]:
     """Cast operands to the dtypes of the loop that NumPy chooses for a result of `dtype`."""
     given = [x if type(x) in WEAK else asarray(x) for x in chunked_alike(operands)]
@@ -107,10 +114,7 @@ def _cast_for(name: str, operands: tuple[Any, ...], dtype: DTypeLike) -> list[An
     found = [getattr(np, one) for one in names if isinstance(getattr(np, one, None), np.ufunc)]
     kinds = [dtype_of(dtype)] * len(given)
     if found:
-        have = [
-            x.dtype if type(x) not in WEAK else np.dtype(bool) if type(x) is bool else type(x)
-            for x in given
-        ]
+        have = map(_operand_type, given)
         signature = (*[None] * found[0].nin, *[dtype_of(dtype)] * found[0].nout)
         kinds = found[0].resolve_dtypes((*have, *[None] * found[0].nout), signature=signature)
     is_weak = [type(x) in WEAK and any(type(y) not in WEAK for y in given) for x in given]

@@ -27,9 +27,18 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = [
-    "compress", "delete", "extract", "flatnonzero", "nonzero", "ravel_multi_index", "tril_indices",
-    "tril_indices_from", "triu_indices", "triu_indices_from", "unravel_index",
-]  # fmt: skip
+    "compress",
+    "delete",
+    "extract",
+    "flatnonzero",
+    "nonzero",
+    "ravel_multi_index",
+    "tril_indices",
+    "tril_indices_from",
+    "triu_indices",
+    "triu_indices_from",
+    "unravel_index",
+]
 
 
 def _count(x: Array) -> None:

@@ -187,7 +187,9 @@ class File:
         head = self.read(0, HDF5_OFFSETS[-1] + len(HDF5_SIGNATURE))
         if any(head.startswith(HDF5_SIGNATURE, offset) for offset in HDF5_OFFSETS):
             return "hdf5"
-        return "netcdf3" if head[:3] == b"CDF" else "zip" if head[:2] == b"PK" else None
+        if head[:3] == b"CDF":
+            return "netcdf3"
+        return "zip" if head[:2] == b"PK" else None
 
 
 class Stream(io.RawIOBase):
@@ -206,7 +208,12 @@ class Stream(io.RawIOBase):
         return True
 
     def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
-        start = self.file.size() if whence == os.SEEK_END else self._position if whence else 0
+        if whence == os.SEEK_SET:
+            start = 0
+        elif whence == os.SEEK_END:
+            start = self.file.size()
+        else:
+            start = self._position
         self._position = start + offset
         return self._position
 

@@ -40,10 +40,42 @@ from tessera._util.locations import file_locations, is_zarr_array, location_of
 from tessera._util.warnings import PACKAGE
 
 # A text with one of these endings is taken for the name of a file that a function reads.
-DATA_SUFFIXES = tuple(
-    f".{suffix}"
-    for suffix in """bin csv czi dat dcm fits grb grib grib2 gz h5 hdf hdf5 jp2 jpeg jpg mat mrc nc
-    nc4 nd2 nii npy npz parquet pickle pkl png raw tif tiff toml yaml yml zarr""".split()  # noqa: SIM905
+DATA_SUFFIXES = (
+    ".bin",
+    ".csv",
+    ".czi",
+    ".dat",
+    ".dcm",
+    ".fits",
+    ".grb",
+    ".grib",
+    ".grib2",
+    ".gz",
+    ".h5",
+    ".hdf",
+    ".hdf5",
+    ".jp2",
+    ".jpeg",
+    ".jpg",
+    ".mat",
+    ".mrc",
+    ".nc",
+    ".nc4",
+    ".nd2",
+    ".nii",
+    ".npy",
+    ".npz",
+    ".parquet",
+    ".pickle",
+    ".pkl",
+    ".png",
+    ".raw",
+    ".tif",
+    ".tiff",
+    ".toml",
+    ".yaml",
+    ".yml",
+    ".zarr",
 )
 # The tokens that these packages define are incomplete, or last only as long as the process.
 PARTIAL_TOKENS = (*tokens.PARTIAL_TOKENS, "dask", "tessera")

@@ -18,8 +18,13 @@ from tessera.array._ops.io.files import File, Stream, library
 BARE_DIMENSION = b"This is a netCDF dimension but not a netCDF variable"
 RENAMED = "_nc4_non_coord_"  # precedes a variable that has the name of another dimension
 HIDDEN = (
-    *("DIMENSION_LIST", "DIMENSION_LABELS", "REFERENCE_LIST"),
-    *("_Netcdf4Dimid", "_Netcdf4Coordinates", "_nc3_strict", "_NCProperties"),
+    "DIMENSION_LIST",
+    "DIMENSION_LABELS",
+    "REFERENCE_LIST",
+    "_Netcdf4Dimid",
+    "_Netcdf4Coordinates",
+    "_nc3_strict",
+    "_NCProperties",
 )
 
 HEAP_HEAD_BYTES, HEAP_BYTES_MIN = 16, 4096

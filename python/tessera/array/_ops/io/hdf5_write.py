@@ -47,7 +47,9 @@ def _stored_dtype(path: str, x: Array) -> Any:
 
 
 def _chunking(x: Array, chunks: Any) -> Any:
-    return chunks if chunks is not True else x.chunksize if x.ndim and x.size else None
+    if chunks is not True:
+        return chunks
+    return x.chunksize if x.ndim and x.size else None
 
 
 def _require(file: Any, arrays: Mapping[str, Array], chunks: Any, **options: Any) -> list[Any]:

@@ -22,7 +22,9 @@ def _growing_axes(target: Any, ndim: int) -> list[bool]:
 
 def _entries(region: Any, ndim: int, target_ndim: int | None) -> list[Any]:
     """Return a slice or an integer for each axis of the target."""
-    given = [] if region is None else list(region) if isinstance(region, tuple) else [region]
+    if region is None:
+        region = ()
+    given = list(region) if isinstance(region, tuple) else [region]
     entries = []
     for entry in given:
         if not isinstance(entry, slice) and entry is not Ellipsis and np.ndim(entry) > 0:

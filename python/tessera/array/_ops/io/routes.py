@@ -26,8 +26,13 @@ UNSEEN = "the client does not see what the workers write"
 SMALL_BYTES = 2**20  # a single chunk below this size does not repay loading zarr-python on workers
 # Stores with one file or object for each key, whose writers need not exclude each other.
 LOCK_FREE_STORES = (
-    *("LocalStore", "FsspecStore", "ObjectStore", "UrlStore"),
-    *("DirectoryStore", "NestedDirectoryStore", "FSStore"),  # of zarr-python 2
+    "LocalStore",
+    "FsspecStore",
+    "ObjectStore",
+    "UrlStore",
+    "DirectoryStore",
+    "NestedDirectoryStore",
+    "FSStore",  # of zarr-python 2
 )
 
 

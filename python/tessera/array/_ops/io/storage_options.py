@@ -36,9 +36,18 @@ DEFAULTS = {
 }
 # These tune the caches of fsspec, which the native backend does not have.
 CACHE_OPTIONS = (
-    *("default_block_size", "default_cache_type", "default_fill_cache", "cache_regions"),
-    *("block_size", "cache_type", "cache_options", "cache_timeout", "skip_instance_cache"),
-    *("use_listings_cache", "listings_expiry_time", "max_paths"),
+    "default_block_size",
+    "default_cache_type",
+    "default_fill_cache",
+    "cache_regions",
+    "block_size",
+    "cache_type",
+    "cache_options",
+    "cache_timeout",
+    "skip_instance_cache",
+    "use_listings_cache",
+    "listings_expiry_time",
+    "max_paths",
 )
 FLAGS = ("anon", "forbidden_is_missing", "requester_pays", "verify", "use_ssl", "version_aware")
 TRUTHS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}

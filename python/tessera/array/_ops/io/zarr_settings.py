@@ -56,7 +56,9 @@ def as_json(value: Any) -> str | None:
 
 
 def _listed(codecs: Any) -> list[Any]:
-    return [] if codecs is None else list(codecs) if isinstance(codecs, (list, tuple)) else [codecs]
+    if codecs is None:
+        return []
+    return list(codecs) if isinstance(codecs, (list, tuple)) else [codecs]
 
 
 def _fitted(codec: Any, dtype: Any) -> Any:

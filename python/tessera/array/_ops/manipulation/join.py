@@ -31,10 +31,27 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = [
-    "append", "array_split", "block", "column_stack", "concat", "concatenate", "diagflat",
-    "diagonal", "dsplit", "dstack", "hsplit", "hstack", "repeat", "resize", "roll", "split",
-    "stack", "tile", "vsplit", "vstack",
-]  # fmt: skip
+    "append",
+    "array_split",
+    "block",
+    "column_stack",
+    "concat",
+    "concatenate",
+    "diagflat",
+    "diagonal",
+    "dsplit",
+    "dstack",
+    "hsplit",
+    "hstack",
+    "repeat",
+    "resize",
+    "roll",
+    "split",
+    "stack",
+    "tile",
+    "vsplit",
+    "vstack",
+]
 
 
 def _arrays(what: str, seq: Iterable[Any], dtype: DTypeLike | None = None) -> list[Array]:

@@ -33,9 +33,18 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = [
-    "apply_over_axes", "array", "asarray", "clip", "iscomplexobj", "may_share_memory", "ndim",
-    "shape", "shares_memory", "size", "unstack",
-]  # fmt: skip
+    "apply_over_axes",
+    "array",
+    "asarray",
+    "clip",
+    "iscomplexobj",
+    "may_share_memory",
+    "ndim",
+    "shape",
+    "shares_memory",
+    "size",
+    "unstack",
+]
 
 
 def clip(x: Any, /, min: Any = None, max: Any = None, out: Any = None, **names: Any) -> Array:

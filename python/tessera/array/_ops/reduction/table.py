@@ -190,7 +190,13 @@ def _make(name: str, number: int, has_ddof: int) -> Function:
         )
 
     takes_dtype = name in ("sum", "prod", "mean", "nansum", "nanprod", "nanmean")
-    function: Function = with_ddof if has_ddof else plain if takes_dtype else without_dtype
+    function: Function
+    if has_ddof:
+        function = with_ddof
+    elif takes_dtype:
+        function = plain
+    else:
+        function = without_dtype
     function.__name__ = function.__qualname__ = name
     function.__module__ = "tessera.array"
     return function

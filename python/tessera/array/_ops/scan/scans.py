@@ -35,9 +35,19 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = [
-    "cummax", "cummin", "cumprod", "cumreduction", "cumsum", "cumulative_prod", "cumulative_sum",
-    "diff", "ediff1d", "nancumprod", "nancumsum", "push",
-]  # fmt: skip
+    "cummax",
+    "cummin",
+    "cumprod",
+    "cumreduction",
+    "cumsum",
+    "cumulative_prod",
+    "cumulative_sum",
+    "diff",
+    "ediff1d",
+    "nancumprod",
+    "nancumsum",
+    "push",
+]
 
 
 def cumreduction(

@@ -27,8 +27,9 @@ MODES = ("full", "same", "valid")
 def _slid(name: str, a: Any, v: Any, mode: str) -> Array:
     """The engine pads the larger operand with zeros, which gives NaN for weights that are not finite."""
     arrays = [atleast_1d(a), atleast_1d(v)]
-    at = int(arrays[0].size >= arrays[1].size)
-    given, weights = (a, v)[at], arrays[at]
+    at = 1 if arrays[0].size >= arrays[1].size else 0
+    given = v if at == 1 else a
+    weights = arrays[at]
     if mode != "valid" and weights.dtype.kind in "fc" and weights.size > 1:
         message = (
             f"{name}: the smaller operand has NaN or infinities, which spread further at the edges "

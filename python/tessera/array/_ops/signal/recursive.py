@@ -64,7 +64,12 @@ def sections(name: str, sos: ArrayLike) -> Filter:
 def padding(name: str, padtype: str | None, padlen: int | None) -> tuple[int, int]:
     """Return the engine's mode and length of the padding."""
     number_of(f"{name}: padtype", padtype, list(PAD_MODES))
-    length = 0 if padtype is None else -1 if padlen is None else max(operator.index(padlen), 0)
+    if padtype is None:
+        length = 0
+    elif padlen is None:
+        length = -1
+    else:
+        length = max(operator.index(padlen), 0)
     return PAD_MODES[padtype], length
 
 

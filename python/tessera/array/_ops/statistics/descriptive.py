@@ -249,7 +249,8 @@ def cov(
     """
     if ddof is not None and ddof != int(ddof):
         raise ValueError("cov: ddof must be integer")
-    less = (0 if bias else 1) if ddof is None else ddof
+    default_ddof = 0 if bias else 1
+    less = default_ddof if ddof is None else ddof
     made = make.cov(
         _variables("cov", (m, y), rowvar),
         less,

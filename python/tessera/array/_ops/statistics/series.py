@@ -32,7 +32,9 @@ def take_field(fields: Array, axis: int, index: int | slice) -> Array:
 
 def cutoff_of(rcond: float | None) -> float:
     """Return the engine's `rtol`. As in LAPACK, a negative `rcond` means the machine precision."""
-    return -1.0 if rcond is None else 2.0**-53 if rcond < 0 else float(rcond)
+    if rcond is None:
+        return -1.0
+    return 2.0**-53 if rcond < 0 else float(rcond)
 
 
 def _fit_result(fields: Array, axis: int) -> FitResult:

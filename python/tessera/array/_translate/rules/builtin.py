@@ -142,7 +142,7 @@ def _bool(interpreter: Interpreter, value: Value = False, /) -> bool:
     return interpreter.truth(value)
 
 
-@rule_family("builtins", "int float")
+@rule_family("builtins", ("int", "float"))
 def _number(name: str, value: Tracer, /) -> Tracer:
     node = node_of(value)
     fits = node.dtype.kind in "biuf" if name == "float" else np.can_cast(node.dtype, INT64)
@@ -166,11 +166,11 @@ def _of_iterables(
 
 
 for _module, _names, _count in (
-    (builtins, "tuple list set frozenset enumerate iter", 1),
-    (builtins, "zip", None),
-    (itertools, "chain product", None),
+    (builtins, ["tuple", "list", "set", "frozenset", "enumerate", "iter"], 1),
+    (builtins, ["zip"], None),
+    (itertools, ["chain", "product"], None),
 ):
-    for _name in _names.split():
+    for _name in _names:
         _function = functools.partial(_of_iterables, getattr(_module, _name), _count)
         add(_module.__name__, _name, Rule(_function, folds=False, takes_interpreter=True))
 
@@ -224,12 +224,12 @@ def _sum(interpreter: Interpreter, values: Value, /, start: Value = 0) -> Any:
     return functools.reduce(functools.partial(interpreter.operate, operator.add), terms, start)
 
 
-@rule_family("builtins", "any all", folds=False, takes_interpreter=True)
+@rule_family("builtins", ("any", "all"), folds=False, takes_interpreter=True)
 def _truths(name: str, interpreter: Interpreter, values: Value, /) -> bool:
     return (any if name == "any" else all)(map(interpreter.truth, interpreter.items(values)))
 
 
-@rule_family("builtins", "min max", takes_interpreter=True)
+@rule_family("builtins", ("min", "max"), takes_interpreter=True)
 def _extreme(name: str, interpreter: Interpreter, /, *args: Value) -> Value:
     best, *rest = args if len(args) > 1 else interpreter.items(args[0])
     for value in rest:
@@ -240,7 +240,7 @@ def _extreme(name: str, interpreter: Interpreter, /, *args: Value) -> Value:
     return best
 
 
-@rule_family("math", "isnan isinf isfinite")
+@rule_family("math", ("isnan", "isinf", "isfinite"))
 def _classified(name: str, value: Tracer, /) -> Tracer:
     return Tracer(mapped(name, [_number("float", value).elements], BOOL), Form.NUMBER)
 
@@ -252,9 +252,25 @@ def newly(test: str, result: Node, given: Node) -> Tracer:
 
 
 @rule_family(
-    "math", "sqrt exp expm1 log log2 log10 log1p sin cos tan asin acos atan", takes_interpreter=True
+    "math",
+    (
+        "sqrt",
+        "exp",
+        "expm1",
+        "log",
+        "log2",
+        "log10",
+        "log1p",
+        "sin",
+        "cos",
+        "tan",
+        "asin",
+        "acos",
+        "atan",
+    ),
+    takes_interpreter=True,
 )
-@rule_family("math", "sinh cosh tanh fabs", takes_interpreter=True)
+@rule_family("math", ("sinh", "cosh", "tanh", "fabs"), takes_interpreter=True)
 def _mathematical(name: str, interpreter: Interpreter, value: Tracer, /) -> Tracer:
     given = _number("float", value).elements
     result = mapped("abs" if name == "fabs" else name, [given])
@@ -317,7 +333,7 @@ def _filter(interpreter: Interpreter, /, action: str, *_: Value, **__: Value) ->
 
 
 @rule_family("warnings", "warn", folds=False)
-@rule_family("builtins", "print open input", folds=False)
+@rule_family("builtins", ("print", "open", "input"), folds=False)
 def _effect(name: str, /, *_: Value, **__: Value) -> None:
     raise Declined(f"has a side effect: it calls {name}")
 
@@ -333,10 +349,10 @@ def sample_of(value: Any) -> Any:
 
 @rule_family(
     "numpy",
-    "result_type can_cast iscomplexobj isrealobj isscalar iterable ndim",
+    ("result_type", "can_cast", "iscomplexobj", "isrealobj", "isscalar", "iterable", "ndim"),
     takes_interpreter=True,
 )
-@rule_family("numpy.ma", "isMaskedArray isMA isarray is_masked", takes_interpreter=True)
+@rule_family("numpy.ma", ("isMaskedArray", "isMA", "isarray", "is_masked"), takes_interpreter=True)
 def _about_types(name: str, interpreter: Interpreter, /, *args: Value, **options: Value) -> Any:
     function = getattr(np, name, None) or getattr(np.ma, name)
     return interpreter.environment.value(function(*map(sample_of, args), **concrete(options)))

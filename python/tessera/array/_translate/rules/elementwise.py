@@ -199,7 +199,7 @@ for _name, _ufunc in vars(np).items():
         add("numpy", _name, Rule(functools.partial(call, _ufunc)))
 
 
-@rule("ndarray", "conj conjugate", folds=False)
+@rule("ndarray", ("conj", "conjugate"), folds=False)
 def _conjugate(a: Tracer, /) -> Tracer:
     """The method returns a real array itself, unlike the ufunc."""
     return call(np.conjugate, a) if a.dtype.kind == "c" else a
@@ -223,7 +223,7 @@ def positions(shape: Shape, axis: int) -> Node:
     return nodes.view(nodes.constant(np.arange(shape[axis])), [(axis, 0, 1)], shape)
 
 
-@rule("numpy ndarray")
+@rule(("numpy", "ndarray"))
 def nonzero(a: Value, /) -> tuple[Tracer, ...]:
     """Return the positions of the nonzero elements, as a selection of all positions."""
     mask = cast(node_of(a), BOOL)
@@ -241,7 +241,7 @@ def _where(condition: Value, /, *choices: Value) -> Value:
     return each(_chosen, condition, *choices) if choices else nonzero(condition)
 
 
-@rule("numpy ndarray")
+@rule(("numpy", "ndarray"))
 @keeps_masks
 def _clip(
     a: Value, /, a_min: Value = None, a_max: Value = None, out: Value = None, **named: Value
@@ -265,7 +265,7 @@ def like(a: Value, node: Node) -> Tracer:
     return Tracer(node, a.form) if type(a) is Tracer and a.form is not Form.NUMBER else Tracer(node)
 
 
-@rule("numpy ndarray", folds=False)
+@rule(("numpy", "ndarray"), folds=False)
 @keeps_masks
 def _astype(
     a: Tracer,
@@ -283,7 +283,7 @@ def _astype(
     return like(a, cast(a.elements, dtype))
 
 
-@rule("numpy ndarray", "round around")
+@rule(("numpy", "ndarray"), ("round", "around"))
 @keeps_masks
 def _round(a: Any, /, decimals: int = 0, out: Value = None) -> Tracer:
     node, digits = node_of(a), concrete(decimals)
@@ -318,7 +318,7 @@ def _nan_to_num(
     return value if copy or node.ndim == 0 else written(value, x)
 
 
-@rule_family("numpy", "real imag")
+@rule_family("numpy", ("real", "imag"))
 def _part(name: str, val: Value, /) -> Tracer:
     x = val if type(val) is Tracer else Tracer(node_of(val))
     if x.dtype.kind == "c":

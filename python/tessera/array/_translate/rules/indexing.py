@@ -338,7 +338,7 @@ def confined(places: Node, length: int, mode: str) -> Node:
     return combined("remainder", cast(places, INT64), length) if mode == "wrap" else places
 
 
-@rule("numpy ndarray")
+@rule(("numpy", "ndarray"))
 def _choose(a: Any, /, choices: Any, *, mode: str = "raise") -> Tracer:
     fits = type(choices) in (list, tuple) and 0 < len(choices) <= 32
     fits = fits and np.can_cast(node_of(a).dtype, INT64) and mode in ("raise", "wrap", "clip")
@@ -359,7 +359,7 @@ def _delete(arr: Value, obj: Value, axis: int) -> Tracer:
     return Tracer(taken(x, nodes.constant(np.delete(np.arange(x.shape[at]), concrete(obj))), at))
 
 
-@rule("numpy ndarray", "take")
+@rule(("numpy", "ndarray"), "take")
 def _numpy_take(
     a: Value, /, indices: Value, axis: Any = None, out: Value = None, mode: str = "raise"
 ) -> Tracer:

@@ -68,11 +68,15 @@ def matmul(x1: Value, x2: Value, /) -> Tracer:
         x if x.ndim > 1 else nodes.reshaped(x, (1, x.size)),
         y if y.ndim > 1 else nodes.reshaped(y, (y.size, 1)),
     )
-    added = [result.ndim - 2] * (x.ndim == 1) + [result.ndim - 1] * (y.ndim == 1)
+    added = []
+    if x.ndim == 1:
+        added.append(result.ndim - 2)
+    if y.ndim == 1:
+        added.append(result.ndim - 1)
     return array_or_scalar(nodes.squeezed(result, added))
 
 
-@rule("numpy ndarray")
+@rule(("numpy", "ndarray"))
 def _dot(a: Value, b: Value, /) -> Tracer:
     x, y = node_of(a), node_of(b)
     require(y.ndim <= 2, "applies dot to a stack of matrices")
@@ -171,7 +175,7 @@ def _cross(a: Value, b: Value, *, axis: int = -1) -> Tracer:
     return moveaxis(Tracer(nodes.concatenated(parts, parts[0].ndim - 1)), -1, axis)
 
 
-@rule("numpy ndarray", folds=False)
+@rule(("numpy", "ndarray"), folds=False)
 def _diagonal(a: Value, /, offset: int = 0, axis1: int = 0, axis2: int = 1) -> Tracer:
     x = moveaxis(a, (axis1, axis2), (-2, -1))
     *stack, rows, columns = x.shape
@@ -183,7 +187,7 @@ def _diagonal(a: Value, /, offset: int = 0, axis1: int = 0, axis2: int = 1) -> T
     return result
 
 
-@rule("numpy ndarray")
+@rule(("numpy", "ndarray"))
 def _trace(a: Value, /, offset: int = 0, axis1: int = 0, axis2: int = 1) -> Tracer:
     return METHODS["sum"].function(_diagonal(a, offset, axis1, axis2), -1)  # type: ignore[misc, no-any-return]
 
@@ -214,7 +218,7 @@ def _transform(arrays: Sequence[Any], axes: tuple[int, ...], name: str, n: Any, 
     return getattr(fft, name)(arrays[0].rechunk({axes[0]: -1}), n, axes[0], norm)
 
 
-@rule_family("numpy.fft", "fft ifft rfft irfft")
+@rule_family("numpy.fft", ("fft", "ifft", "rfft", "irfft"))
 def _fourier(
     name: str, a: Value, n: Value = None, axis: int = -1, norm: Any = None, out: None = None
 ) -> Tracer:
@@ -238,7 +242,7 @@ def _transform_axes(
     return getattr(fft, name)(arrays[0].rechunk(dict.fromkeys(axes, -1)), lengths, axes, norm)
 
 
-@rule_family("numpy.fft", "fft2 ifft2 fftn ifftn")
+@rule_family("numpy.fft", ("fft2", "ifft2", "fftn", "ifftn"))
 def _fourier_of_axes(
     name: str, a: Value, s: Value = None, axes: Value = ..., norm: str | None = None
 ) -> Any:
@@ -260,7 +264,7 @@ def _fourier_of_axes(
     return Tracer(nodes.operated(operation, [x], tuple(shape), dtype))
 
 
-@rule_family("scipy.fft", "fft ifft rfft irfft", folds=False)
+@rule_family("scipy.fft", ("fft", "ifft", "rfft", "irfft"), folds=False)
 def _fourier_of_scipy(
     name: str, x: Value, n: Value = None, axis: int = -1, norm: Value = None
 ) -> Tracer:

@@ -37,19 +37,52 @@ PURE_METHODS = {
     "any",
 }
 
-add("builtins", "complex divmod pow range repr str format ord chr", PURE)
-add("math", " ".join(name for name in dir(math) if callable(getattr(math, name))), PURE)
+add("builtins", ("complex", "divmod", "pow", "range", "repr", "str", "format", "ord", "chr"), PURE)
+add("math", [name for name in dir(math) if callable(getattr(math, name))], PURE)
 add("operator", "index", PURE)
 add(
     "numpy",
-    """dtype finfo iinfo issubdtype isdtype promote_types broadcast_shapes min_scalar_type
-    diag vander argwhere flatnonzero unique
-    allclose array_equal setdiff1d union1d intersect1d tril triu kron
-    histogram_bin_edges polyder polyint polyval digitize diff gradient
-    tile isclose average corrcoef sinc select tensordot trapezoid""",
+    (
+        "dtype",
+        "finfo",
+        "iinfo",
+        "issubdtype",
+        "isdtype",
+        "promote_types",
+        "broadcast_shapes",
+        "min_scalar_type",
+        "diag",
+        "vander",
+        "argwhere",
+        "flatnonzero",
+        "unique",
+        "allclose",
+        "array_equal",
+        "setdiff1d",
+        "union1d",
+        "intersect1d",
+        "tril",
+        "triu",
+        "kron",
+        "histogram_bin_edges",
+        "polyder",
+        "polyint",
+        "polyval",
+        "digitize",
+        "diff",
+        "gradient",
+        "tile",
+        "isclose",
+        "average",
+        "corrcoef",
+        "sinc",
+        "select",
+        "tensordot",
+        "trapezoid",
+    ),
     PURE,
 )
-add("numpy.lib.array_utils", "normalize_axis_index normalize_axis_tuple", PURE)
+add("numpy.lib.array_utils", ("normalize_axis_index", "normalize_axis_tuple"), PURE)
 add("numpy._core.multiarray", "_monotonicity", PURE)
 
 
@@ -66,14 +99,14 @@ def _range_size(start: Any = 0, stop: Any = None, step: Any = None, *_: Any, **_
 
 # These make large arrays of small arguments, so the size is found before they run.
 for _names, _size in {
-    "arange": _range_size,
-    "linspace logspace geomspace": lambda start, stop, num=50, *_, **__: num,
-    "eye tri": lambda N, M=None, *_, **__: N * (M or N),
-    "identity": lambda n, *_, **__: n * n,
-    "indices": lambda dimensions, *_, **__: math.prod(dimensions),
-    "bartlett blackman hamming hanning kaiser": lambda M, *_, **__: M,
+    ("arange",): _range_size,
+    ("linspace", "logspace", "geomspace"): lambda start, stop, num=50, *_, **__: num,
+    ("eye", "tri"): lambda N, M=None, *_, **__: N * (M or N),
+    ("identity",): lambda n, *_, **__: n * n,
+    ("indices",): lambda dimensions, *_, **__: math.prod(dimensions),
+    ("bartlett", "blackman", "hamming", "hanning", "kaiser"): lambda M, *_, **__: M,
 }.items():
-    for _name in _names.split():
+    for _name in _names:
         _function = functools.partial(_created, getattr(np, _name), _size)
         add("numpy", _name, Rule(_function, folds=False, takes_interpreter=True))
 

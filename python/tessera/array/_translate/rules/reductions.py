@@ -114,8 +114,8 @@ def _of_selected(
         result = reduced(name, x.filled(np.nan), axes, dtype)
         return _if_any(result, mask, ValueError, f"zero-size array in {name}")
     if name in ("min", "max"):
-        ends = (np.inf, -np.inf) if x.dtype.kind == "f" else nodes.bounds_of(x.dtype)[::-1]
-        result = reduced(name, x.filled(ends[name == "max"]), axes, dtype)
+        lowest, highest = (-np.inf, np.inf) if x.dtype.kind == "f" else nodes.bounds_of(x.dtype)
+        result = reduced(name, x.filled(lowest if name == "max" else highest), axes, dtype)
         message = f"zero-size array to reduction operation {name}imum which has no identity"
         return _if_any(result, mask, ValueError, message)
     if name != plain:
@@ -186,8 +186,8 @@ def _reduction(
     return _finished(reduced(name, node, axes, result, ddof), axes, keepdims, out)
 
 
-@rule_family("numpy ndarray", "sum prod mean")
-@rule_family("numpy", "nansum nanprod nanmean")
+@rule_family(("numpy", "ndarray"), ("sum", "prod", "mean"))
+@rule_family("numpy", ("nansum", "nanprod", "nanmean"))
 def _sum(
     name: str,
     a: Value,
@@ -202,8 +202,8 @@ def _sum(
     return _reduction(name, a, axis, dtype, out, keepdims, where)
 
 
-@rule_family("numpy ndarray", "var std")
-@rule_family("numpy", "nanvar nanstd")
+@rule_family(("numpy", "ndarray"), ("var", "std"))
+@rule_family("numpy", ("nanvar", "nanstd"))
 def _spread(
     name: str,
     a: Value,
@@ -219,8 +219,8 @@ def _spread(
     return _reduction(name, a, axis, dtype, out, keepdims, where, ddof)
 
 
-@rule_family("numpy ndarray", "min max any all")
-@rule_family("numpy", "amin amax nanmin nanmax")
+@rule_family(("numpy", "ndarray"), ("min", "max", "any", "all"))
+@rule_family("numpy", ("amin", "amax", "nanmin", "nanmax"))
 def _extreme(
     name: str,
     a: Value,
@@ -264,7 +264,7 @@ def _along(a: Value, axis: Value) -> tuple[Node, int]:
     return x, normalize_axis_index(concrete(axis) or 0, x.ndim)
 
 
-@rule_family("numpy ndarray", "argmin argmax")
+@rule_family(("numpy", "ndarray"), ("argmin", "argmax"))
 def _position(
     name: str, a: Value, /, axis: Value = None, out: Value = None, *, keepdims: Value = False
 ) -> Tracer:
@@ -285,8 +285,8 @@ def _scanned(name: str, x: Node, axis: int) -> Node:
     return nodes.operated(Operation(_scan, (name,), (axis,), cost_ns=2), [x], x.shape, x.dtype)
 
 
-@rule_family("numpy ndarray", "cumsum cumprod")
-@rule_family("numpy", "nancumsum nancumprod")
+@rule_family(("numpy", "ndarray"), ("cumsum", "cumprod"))
+@rule_family("numpy", ("nancumsum", "nancumprod"))
 def _cumulative(
     name: str, a: Value, /, axis: Value = None, dtype: DTypeLike | None = None, out: Value = None
 ) -> Tracer:
@@ -370,7 +370,7 @@ def _sort_in_place(
     a.write(_sort(a, int(axis), kind, stable=stable).elements)
 
 
-@rule("numpy ndarray")
+@rule(("numpy", "ndarray"))
 def _argsort(a: Value, /, axis: Value = -1, kind: Value = None, *, stable: Value = None) -> Tracer:
     x, at = _along(a, axis)
     is_stable = (kind in ("stable", "mergesort")) != bool(stable) and x.dtype.kind != "c"
@@ -466,12 +466,12 @@ def _quantiles(name: str, a: Any, q: Any, axis: Any, keepdims: Any, method: str)
     return array_or_scalar(nodes.squeezed(node, along[sample.ndim : 1 if keepdims else None]))
 
 
-@rule_family("numpy", "median nanmedian")
+@rule_family("numpy", ("median", "nanmedian"))
 def _median(name: str, a: Value, axis: Value = None, *, keepdims: Value = False) -> Tracer:
     return _quantiles(name, a, None, axis, keepdims, "")
 
 
-@rule_family("numpy", "quantile nanquantile percentile nanpercentile")
+@rule_family("numpy", ("quantile", "nanquantile", "percentile", "nanpercentile"))
 def _quantile(
     name: str,
     a: Value,

@@ -64,7 +64,7 @@ def _special_node(name: str, operands: Sequence[Node], dtype: np.dtype[Any], _: 
     return mapped(ROUTINES[name], operands, dtype)
 
 
-@rule_family("scipy.special", " ".join(ROUTINES), takes_interpreter=True)
+@rule_family("scipy.special", ROUTINES, takes_interpreter=True)
 def _special(name: str, interpreter: Interpreter, /, *args: Any, **options: Any) -> Tracer:
     special = sys.modules["scipy.special"]
     modes = {
@@ -83,7 +83,7 @@ def _normalize(arrays: Sequence[Any], axes: tuple[int, ...], name: str) -> Any:
     return getattr(special, name)(arrays[0], axes, **options)
 
 
-@rule_family("scipy.special", "softmax log_softmax logsumexp")
+@rule_family("scipy.special", ("softmax", "log_softmax", "logsumexp"))
 def _normalized(name: str, x: Value, /, axis: Value = None, *, keepdims: Value = None) -> Tracer:
     node, is_reduced = node_of(x), name == "logsumexp"
     axes = range(node.ndim) if axis is None else normalize_axis_tuple(concrete(axis), node.ndim)

@@ -62,7 +62,7 @@ def _searched(table: Any, x: Node, is_right: bool) -> Node:
     return nodes.operated(operation, operands, x.shape, INT64, (0, len(table)))
 
 
-@rule("numpy ndarray")
+@rule(("numpy", "ndarray"))
 def _searchsorted(a: Value, /, v: Value, side: str = "left", sorter: None = None) -> Tracer:
     require(is_concrete(a) and sorter is None, "searches a table that depends on the elements")
     table, is_right = node_of(a).value, {"left": False, "right": True}[side]

@@ -124,7 +124,7 @@ def _full(
     return Tracer(nodes.broadcast(node, sizes))
 
 
-@rule_family("numpy", "zeros ones empty", folds=False)
+@rule_family("numpy", ("zeros", "ones", "empty"), folds=False)
 def _filled(
     name: str, shape: Value, dtype: DTypeLike | None = None, order: str = "C", **more: Value
 ) -> Tracer:
@@ -150,7 +150,7 @@ def _full_like(
     return each(lambda x, fill: _full(x.shape, fill, dtype), model, fill_value)
 
 
-@rule_family("numpy", "zeros_like ones_like empty_like", folds=False)
+@rule_family("numpy", ("zeros_like", "ones_like", "empty_like"), folds=False)
 def _filled_like(name: str, a: Any, /, *args: Any, **options: Any) -> Tracer:
     return _full_like(a, name == "ones_like", *args, **options)
 
@@ -313,7 +313,7 @@ def _joined(parts: Sequence[Node], axis: Any, out: Any, dtype: Any, casting: Any
     return Tracer(nodes.concatenated([cast(x, dtype) for x in parts], axis))
 
 
-@rule("numpy", "concatenate concat")
+@rule("numpy", ("concatenate", "concat"))
 @rule("numpy._core._multiarray_umath")
 def _concatenate(
     arrays: Any,
@@ -380,7 +380,7 @@ def _roll(a: Value, shift: Value, axis: Value = None) -> Tracer:
     return Tracer(nodes.reshaped(node, x.shape))
 
 
-@rule("numpy ndarray")
+@rule(("numpy", "ndarray"))
 def _repeat(a: Value, /, repeats: Any, axis: Any = None) -> Tracer:
     x = node_of(a)
     x = nodes.reshaped(x, (x.size,)) if axis is None else x
@@ -406,14 +406,15 @@ def padded(
 ) -> Node:
     """Return `x` extended along one axis, by one of the modes of `numpy.pad` that copy elements."""
     require(min(widths) >= 0, "pads by a negative width")
-    margins = [
-        nodes.part(x, axis, 0, 0)
-        if width == 0
-        else nodes.broadcast(values[side], nodes.with_length(x.shape, [axis], width))
-        if mode == "constant"
-        else _margin(x, axis, width, mode, side == 0)
-        for side, width in enumerate(widths)
-    ]
+    margins = []
+    for side, width in enumerate(widths):
+        if width == 0:
+            margin = nodes.part(x, axis, 0, 0)
+        elif mode == "constant":
+            margin = nodes.broadcast(values[side], nodes.with_length(x.shape, [axis], width))
+        else:
+            margin = _margin(x, axis, width, mode, side == 0)
+        margins.append(margin)
     return nodes.concatenated([margins[0], x, margins[1]], axis)
 
 

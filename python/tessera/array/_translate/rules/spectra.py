@@ -63,7 +63,9 @@ def _welch(
 ) -> tuple[Tracer, Tracer]:
     node, weights, size = node_of(x), concrete(window), concrete(nperseg)
     axis, is_named = normalize_axis_index(axis, node.ndim), isinstance(weights, (str, tuple))
-    size = int(size) if size is not None else SEGMENT_SIZE if is_named else len(weights)
+    if size is None:
+        size = SEGMENT_SIZE if is_named else len(weights)
+    size = int(size)
     require(size <= node.shape[axis], f"needs an nperseg of at most {node.shape[axis]}")
     weights = np.array(sys.modules[MODULE].get_window(weights, size) if is_named else weights)
     is_real = weights.dtype.kind in "iuf" and np.isfinite(weights).all() and weights.sum() != 0
@@ -195,7 +197,11 @@ def _transform(
     return result
 
 
-@rule_family("scipy.fft", "fft2 ifft2 rfft2 irfft2 fftn ifftn rfftn irfftn", folds=False)
+@rule_family(
+    "scipy.fft",
+    ("fft2", "ifft2", "rfft2", "irfft2", "fftn", "ifftn", "rfftn", "irfftn"),
+    folds=False,
+)
 def _fourier_of_axes(
     name: str, x: Value, s: Value = None, axes: Value = ..., norm: str | None = None
 ) -> Tracer:

@@ -45,7 +45,7 @@ def _sliding_window_view(x: Value, window_shape: Value, axis: Value = None) -> T
     return result
 
 
-@rule_family("numpy", "convolve correlate")
+@rule_family("numpy", ("convolve", "correlate"))
 def _convolve(name: str, a: Value, v: Value, mode: Any = None) -> Tracer:
     x, weights = node_of(a), node_of(v)
     dtype, size = np.result_type(x.dtype, weights.dtype), weights.size
