@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The libraries that Tessera depends on. scripts/install-deps.sh installs them on Debian 12, and
+# The libraries that Tessera depends on. scripts/install-deps.sh installs them on Debian, and
 # environment.yml lists them for conda.
 
 set(THREADS_PREFER_PTHREAD_FLAG ON)

@@ -3,17 +3,18 @@
 #
 # Builds Tessera and shows it: the means of a 10,000 x 10,000 random array, first computed by the
 # threads of the program itself, then by a scheduler and two workers that this script starts and
-# stops. Both results have the same bits. Installs on Debian 12 what the build needs and is missing.
+# stops. Both results have the same bits. The script first installs what the build needs.
 
 set -eu
 
 cd "$(dirname "$0")/.."
-sh scripts/install-deps.sh build
-cmake --preset release
-cmake --build --preset release -j "$(nproc)" --target \
+. scripts/dependencies.sh
+need_dependencies build sh scripts/demo.sh
+cmake --preset native
+cmake --build --preset native -j "$(nproc)" --target \
     tessera-scheduler tessera-worker example_demo
 
-bin=$PWD/build/release/bin
+bin=$PWD/build/native/bin
 room=$(mktemp -d)
 daemons=
 

@@ -1,47 +1,51 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Installs the Debian 12 packages that the groups named on the command line need:
+# Makes sure that the system has what the named groups need. The default group is `build`.
 #
-#   sh scripts/install-deps.sh [build] [python] [test] [check] [aarch64] [docs] [bench] (build, when none is named)
+#   sh scripts/install-deps.sh [build] [python] [test] [check] [aarch64] [package] [docs] [bench]
 #
-# Only packages that are missing are installed; when none is, nothing runs and no rights are
-# needed. Otherwise apt-get runs directly as root, and through sudo as anybody else.
-#
-# It installs nothing on other systems, in a conda environment that has the libraries, or without
-# the right to. It then only names the packages and succeeds, and CMake reports what is missing.
+# On Debian and the systems that derive from it, the script installs the missing packages, through
+# sudo unless you are root. If nothing is missing, it needs no rights. Where it cannot install them,
+# it asks CMake whether the libraries are there anyway. If they are not, it says what to install and
+# exits with status 3.
 
 set -eu
 
-# Generated code needs g++ and Xbyak. The tests of headers and bindings need g++ and gfortran.
+# Debian's packages. Generated code needs g++ and Xbyak. The tests of headers and bindings need g++
+# and gfortran.
 packages_of()
 {
     case $1 in
     build)
-        echo gcc libc6-dev cmake ninja-build pkg-config libzmq3-dev libczmq-dev \
+        echo gcc libc6-dev 'cmake>=3.25' ninja-build pkg-config libzmq3-dev libczmq-dev \
             libopenblas-dev liblapacke-dev libsleef-dev libjansson-dev libxxhash-dev libmicrohttpd-dev
         echo libzstd-dev libblosc-dev liblz4-dev libdeflate-dev libbz2-dev liblzma-dev zlib1g-dev \
-            liblzf-dev libcurl4-openssl-dev libhdf5-dev libzip-dev libssl-dev libutf8proc-dev \
-            libtiff-dev
+            liblzf-dev 'libcurl4-openssl-dev>=7.85' libhdf5-dev libzip-dev 'libssl-dev>=3' \
+            libutf8proc-dev 'libtiff-dev>=4.5'
         [ "$(uname -m)" != x86_64 ] || echo g++ libxbyak-dev
         ;;
     python)
         packages_of build
-        echo python3-dev python3-venv
+        echo 'python3-dev>=3.11' python3-venv
         ;;
     test)
         packages_of python
         echo ccache g++ gfortran make dpkg-dev file libcriterion-dev python3-numpy python3-cloudpickle
         echo python3-yaml hdf5-filter-plugin openssl iproute2 graphviz openmpi-bin redis-server tzdata
-        echo libdlpack-dev netcdf-bin cdo
+        echo libdlpack-dev netcdf-bin cdo git
         ;;
     check)
         packages_of test
-        echo clang clang-tidy clang-format libclang-rt-14-dev valgrind chromium doxygen
+        echo clang libclang-rt-dev clang-tidy-19 clang-format-19 valgrind chromium doxygen
         ;;
     aarch64)
         packages_of test
         echo gcc-aarch64-linux-gnu qemu-user
+        ;;
+    package)
+        packages_of build
+        echo dpkg-dev file
         ;;
     docs)
         packages_of python
@@ -52,15 +56,21 @@ packages_of()
         echo cdo openmpi-bin redis-server
         ;;
     *)
-        echo "install-deps.sh: no group is called $1; there are build, python, test, check, aarch64, docs, bench" >&2
+        echo "install-deps.sh: no group is called $1; there are build, python, test, check, aarch64, package, docs, bench" >&2
         exit 2
         ;;
     esac
 }
 
+# The argument is NAME or NAME>=VERSION.
 is_installed()
 {
-    dpkg -s "$1" 2>/dev/null | grep -q '^Status: install ok installed'
+    found=$(dpkg-query -W -f '${db:Status-Status} ${Version}\n' "${1%>=*}" 2>/dev/null |
+        sed -n '/^installed /{s///p;q}')
+    case $1 in
+    *'>='*) dpkg --compare-versions "$found" ge "${1#*>=}" ;;
+    *) [ -n "$found" ] ;;
+    esac
 }
 
 as_root()
@@ -72,44 +82,60 @@ as_root()
     fi
 }
 
-go_on()
+# If this fails, `reason` says why. apt installs nothing unless it has every package in a version
+# that is new enough.
+install_with_apt()
 {
-    echo "install-deps.sh: $1, so nothing is installed. On Debian 12 it would install:" >&2
-    # shellcheck disable=SC2086
-    echo $2 | fold -s -w 96 | sed 's/^/    /' >&2
-    exit 0
+    reason="this system does not use apt"
+    command -v apt-get >/dev/null || return 1
+    missing=$(for package in $wanted; do is_installed "$package" || echo "$package"; done |
+        sort -u | sed 's/>=\(.*\)/ (>= \1)/' | paste -s -d , -)
+    [ -n "$missing" ] || return 0
+
+    reason="you are not root, and sudo is not available"
+    as_root true 2>/dev/null || return 1
+    reason="apt does not offer all of them, or only versions that are too old"
+    as_root apt-get update -q || true
+    apt-get satisfy -qq --simulate --no-install-recommends "$missing" >/dev/null || return 1
+    echo "installing: $missing"
+    as_root apt-get satisfy -y -q --no-install-recommends "$missing" || exit 1
+}
+
+# Prints CMake's complaint if it cannot configure the project.
+cmake_finds_libraries()
+(
+    room=$(mktemp -d)
+    trap 'rm -rf "$room"' EXIT
+    case $wanted in
+    *python3-dev*) python=ON ;;
+    *) python=OFF ;;
+    esac
+    cmake -S "$(dirname "$0")/.." -B "$room" -G Ninja -DTESSERA_PYTHON=$python -DTESSERA_TESTS=OFF \
+        -DTESSERA_BENCH=OFF -DTESSERA_EXAMPLES=OFF >"$room/log" 2>&1 && return
+    sed -n '/not found\|CMake Error/,$p' "$room/log" | head -n 12 | sed 's/^/    /'
+    return 1
+)
+
+list_wanted()
+{
+    echo "$wanted" | tr '\n' ' ' | fold -s -w 92 | sed 's/^/    /'
+    echo
 }
 
 wanted=$(for group in "${@:-build}"; do packages_of "$group" || exit; done)
-if [ -e "${CONDA_PREFIX:-/nonexistent}/lib/pkgconfig/sleef.pc" ]; then
-    exit 0
-fi
-if ! command -v dpkg >/dev/null || ! command -v apt-get >/dev/null; then
-    go_on "this is not a Debian system" "$wanted"
-fi
-missing=
-for package in $wanted; do
-    case " $missing " in
-    *" $package "*) ;;
-    *) is_installed "$package" || missing="$missing $package" ;;
-    esac
-done
-if [ -z "$missing" ]; then
+if [ -e "${CONDA_PREFIX:-/nonexistent}/lib/pkgconfig/sleef.pc" ] || install_with_apt; then
     exit 0
 fi
 
-if [ "$(id -u)" -ne 0 ] && ! command -v sudo >/dev/null; then
-    go_on "you are not root and there is no sudo" "$missing"
-fi
-
-echo "installing:$missing"
-# The list is split into words on purpose.
-# shellcheck disable=SC2086
-if as_root apt-get update -q && as_root apt-get install -y -q --no-install-recommends $missing; then
+exec >&2
+echo "Tessera's dependencies cannot be installed, because $reason."
+if complaint=$(cmake_finds_libraries); then
+    echo "The libraries are already present, so the build can continue."
     exit 0
 fi
-# A system that derives from Debian may have the same libraries under other names.
-if [ "$(id -u)" -eq 0 ] && grep -q '^VERSION_CODENAME=bookworm' /etc/os-release; then
-    exit 1
-fi
-go_on "apt-get has failed" "$missing"
+echo "The build would fail:"
+echo "$complaint"
+echo "Install micromamba, mamba or conda, which needs no root. Alternatively, install these Debian"
+echo "packages or their counterparts (see docs/start/install.md):"
+list_wanted
+exit 3

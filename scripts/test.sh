@@ -9,7 +9,8 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-sh scripts/install-deps.sh test
+. scripts/dependencies.sh
+need_dependencies test sh scripts/test.sh "$@"
 cores=$(nproc)
 
 # The build does not need the Python packages, so they are installed meanwhile.
