@@ -4,7 +4,9 @@
 # Makes the Debian package of a build, and looks whether it asks for what its programs load and has
 # what users need. The library of the package runs a program:
 #
-#   package.sh BUILD-DIRECTORY C-COMPILER
+#   package.sh BUILD-DIRECTORY C-COMPILER [DIRECTORY]
+#
+# If DIRECTORY is given, a package that passes is copied there.
 
 set -eu
 
@@ -20,7 +22,7 @@ cpack --config "$build/CPackConfig.cmake" -B "$room/made" >"$room/log" || {
 }
 package=$(find "$room/made" -maxdepth 1 -name 'tessera_*.deb')
 depends=$(dpkg-deb --field "$package" Depends)
-for wanted in libc6 libzmq5 libopenblas0 libjansson4 libsleef3 libxxhash0; do
+for wanted in libc6 libzmq5 libopenblas0 libjansson4 libsleef3 libxxhash0 libhdf5- libzip zlib1g; do
     case $depends in
     *$wanted*) ;;
     *)
@@ -40,3 +42,4 @@ done
 "$cc" "$source/examples/normal_mean.c" -I "$room/root/usr/include" -L "$room/root/usr/lib" -ltessera \
     -o "$room/normal_mean"
 LD_LIBRARY_PATH=$room/root/usr/lib "$room/normal_mean"
+[ $# -lt 3 ] || cp "$package" "$3"
