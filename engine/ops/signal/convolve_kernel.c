@@ -3,6 +3,8 @@
 // A box of weights slides over a box of elements, wherever it lies inside. Each weight is one
 // offset in memory, so any number of axes is one loop along the rows of the result.
 
+#include <string.h>
+
 #include "engine/base/saturate.h"
 #include "engine/kernel/chosen.h"
 #include "engine/kernel/stencil.h"

@@ -4,6 +4,7 @@
 // by a running sum, and extremes by a queue of candidates.
 
 #include <math.h>
+#include <string.h>
 
 #include "engine/base/saturate.h"
 #include "engine/kernel/chosen.h"

@@ -9,6 +9,8 @@
 
 #include "engine/ops/signal/recursive_kernel.h"
 
+#include <string.h>
+
 #include "engine/base/dtype.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"

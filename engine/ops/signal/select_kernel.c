@@ -5,6 +5,7 @@
 // on which that rank depends.
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "engine/base/saturate.h"
 #include "engine/kernel/chosen.h"

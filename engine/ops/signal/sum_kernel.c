@@ -9,6 +9,7 @@
 
 #include <float.h>
 #include <math.h>
+#include <string.h>
 
 #include "engine/base/saturate.h"
 #include "engine/kernel/chosen.h"

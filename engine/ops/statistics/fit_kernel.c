@@ -8,6 +8,7 @@
 
 #include <float.h>
 #include <math.h>
+#include <string.h>
 
 #include "engine/base/number.h"
 #include "engine/kernel/chosen.h"
