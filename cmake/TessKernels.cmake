@@ -18,10 +18,9 @@ if(only STREQUAL "native")
     if(CMAKE_CROSSCOMPILING)
         message(FATAL_ERROR "TESSERA_KERNELS cannot be native in a cross build")
     endif()
-    try_run(native_index has_compiled NO_CACHE
-        SOURCE_FROM_CONTENT native.c "#include \"engine/kernel/processor.h\"
-            int main(void) { return tsi_processor_level(); }"
-        CMAKE_FLAGS -DINCLUDE_DIRECTORIES=${PROJECT_SOURCE_DIR})
+    try_run(native_index has_compiled
+        SOURCES ${CMAKE_CURRENT_LIST_DIR}/processor_level.c
+        NO_CACHE CMAKE_FLAGS -DINCLUDE_DIRECTORIES=${PROJECT_SOURCE_DIR})
     list(GET TESS_ISA_LIST ${native_index} only)
 endif()
 if(only IN_LIST TESS_ISA_LIST)
