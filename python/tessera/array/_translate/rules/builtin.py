@@ -326,7 +326,7 @@ def _catch_warnings(*, action: Value = None, category: Value = None) -> Context:
     return Context(keeps_filters=True)
 
 
-@interpreting("warnings", "simplefilter filterwarnings")
+@interpreting("warnings", ("simplefilter", "filterwarnings"))
 def _filter(interpreter: Interpreter, /, action: str, *_: Value, **__: Value) -> None:
     is_local = any(context.keeps_filters for context in interpreter.contexts)
     require(action == "ignore" and is_local, "changes the filters of warnings")

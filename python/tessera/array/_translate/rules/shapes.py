@@ -80,7 +80,7 @@ def _array(
     return x if x.ndim >= ndmin else _expand_dims(x, tuple(range(ndmin - x.ndim)))
 
 
-@viewing("numpy", "asarray asanyarray")
+@viewing("numpy", ("asarray", "asanyarray"))
 def _asarray(
     a: Value,
     dtype: DTypeLike | None = None,
@@ -93,7 +93,7 @@ def _asarray(
     return _array(a, dtype, copy=copy, order=order or "K")
 
 
-@viewing("numpy", "ascontiguousarray asfortranarray")
+@viewing("numpy", ("ascontiguousarray", "asfortranarray"))
 def _contiguous(a: Value, dtype: DTypeLike | None = None) -> Tracer:
     return _array(a, dtype, copy=None, order="C", ndmin=1)
 
@@ -104,7 +104,7 @@ def _copy(a: Value, order: str = "K", subok: bool = False) -> Tracer:
 
 
 @viewing("ndarray", "copy")
-@viewing("copy", "copy deepcopy")
+@viewing("copy", ("copy", "deepcopy"))
 @keeps_masks
 def _copy_method(a: Tracer, /, order: str = "C") -> Tracer:
     check_options(order)
@@ -172,7 +172,7 @@ def _moved(x: Tracer, order: Sequence[int]) -> Tracer:
     return x.view([(order.index(a), 0, 1) for a in range(x.ndim)], tuple(x.shape[a] for a in order))
 
 
-@viewing("numpy", "transpose permute_dims")
+@viewing("numpy", ("transpose", "permute_dims"))
 def _transpose(a: Value, axes: Value = None) -> Tracer:
     x = array_of(a)
     order = range(x.ndim)[::-1] if axes is None else normalize_axis_tuple(shape_of(axes), x.ndim)
@@ -184,7 +184,7 @@ def _transpose_method(a: Tracer, /, *axes: Value) -> Tracer:
     return _transpose(a, axes[0] if len(axes) == 1 else axes or None)
 
 
-@viewing("numpy ndarray")
+@viewing(("numpy", "ndarray"))
 def _swapaxes(a: Value, /, axis1: int, axis2: int) -> Tracer:
     order = list(range(array_of(a).ndim))
     order[axis1], order[axis2] = order[axis2], order[axis1]
@@ -222,7 +222,7 @@ def _expand_dims(a: Value, axis: Value) -> Tracer:
     return getitem(x, (*(None if i in new else slice(None) for i in range(x.ndim + len(new))), ...))  # type: ignore[no-any-return]
 
 
-@viewing("numpy ndarray")
+@viewing(("numpy", "ndarray"))
 def _squeeze(a: Any, /, axis: Value = None) -> Tracer:
     x = array_of(a)
     units = [i for i, n in enumerate(x.shape) if n == 1]
@@ -253,7 +253,7 @@ def _reshape_method(a: Tracer, /, *shape: Value, order: str = "C") -> Tracer:
     return _reshape(a, shape[0] if len(shape) == 1 else shape, order)
 
 
-@viewing("numpy ndarray")
+@viewing(("numpy", "ndarray"))
 def _ravel(a: Value, /, order: str = "C") -> Tracer:
     x = array_of(a)
     return x.relative(_reshape(x, -1, order).elements)
@@ -264,7 +264,7 @@ def _flatten(a: Tracer, /, order: str = "C") -> Tracer:
     return Tracer(_reshape(a, -1, order).elements)
 
 
-@viewing("numpy", "may_share_memory shares_memory")
+@viewing("numpy", ("may_share_memory", "shares_memory"))
 def _shares_memory(a: Tracer, b: Tracer, /) -> bool:
     is_apart = a.storage.relatives is not b.storage.relatives and (
         a.storage.is_own or b.storage.is_own
