@@ -3,14 +3,15 @@
 #
 # Every gate that a change has to pass, one line each, what each took, and a verdict:
 #
-#   scripts/check.sh [--long] [GATE...]          (all gates, when none is named)
+#   scripts/check.sh [--long] [--resume] [GATE...]          (all gates, when none is named)
 #
-#   format   clang-format 14 would change nothing
+#   format   clang-format 19 would change nothing
 #   tidy     the project's own rules, scripts/tidy.py
-#   lint     clang-tidy 14 has no complaint; it looks again only at what has changed
+#   lint     clang-tidy 19 has no complaint; it looks again only at what has changed
 #   skim     only when named: as lint, but only for what has changed since the commit in .ci/linted,
 #            and the static analyzer follows fewer paths
 #   python   ruff and mypy have no complaint (scripts/python-lint.sh)
+#   workflows  actionlint has no complaint about .github/workflows; it needs micromamba
 #   gcc      gcc builds everything, warnings are errors; the tests of scripts/test.sh pass, optimized
 #   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
 #   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
@@ -31,16 +32,18 @@
 #            with the bits of x86-64 (scripts/aarch64.sh, and aarch64-wheel.sh, which needs micromamba)
 #
 # What a gate printed is in build/check/GATE.log; the end of it is shown when the gate fails. What a
-# run has built serves the next one.
+# run has built serves the next one. --resume skips the gates that have already passed on exactly the
+# same sources, so an interrupted run can continue.
 
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python gcc thorough newest nogil clang asan tsan sim fuzz instructions"
+all_gates="format tidy lint python workflows gcc thorough newest nogil clang asan tsan sim fuzz instructions"
 logs=build/check
 jobs=$(nproc)
 seeds=1000
 fuzz_seconds=0
+resumes=
 tsan_labels='race|sim|examples'
 
 gate_format()
@@ -48,7 +51,7 @@ gate_format()
     # normal_mean.c stands in the README and in the header as it is.
     find bench engine examples include python scheduler tests worker -name '*.[ch]' \
         ! -name normal_mean.c -print0 |
-        xargs -0 -r clang-format-14 --dry-run -Werror
+        xargs -0 -r clang-format-19 --dry-run -Werror
 }
 
 gate_tidy()
@@ -71,6 +74,13 @@ gate_skim()
 gate_python()
 {
     sh scripts/python-lint.sh
+}
+
+gate_workflows()
+{
+    [ -x build/actionlint/bin/actionlint ] ||
+        micromamba create -q -y -p "$PWD/build/actionlint" --override-channels -c conda-forge actionlint
+    build/actionlint/bin/actionlint .github/workflows/*.yml
 }
 
 # Configures and builds a preset.
@@ -182,6 +192,16 @@ gate_aarch64()
     sh scripts/aarch64.sh && sh scripts/aarch64-wheel.sh
 }
 
+# Identifies the sources, including changes that are not committed, and the depth of the checks.
+# It fails outside a Git repository.
+print_state()
+{
+    git rev-parse 'HEAD^{tree}' 2>/dev/null || return
+    git diff --binary HEAD | sha256sum
+    git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum --
+    echo "$seeds seeds"
+}
+
 gates=
 for word in "$@"; do
     case $word in
@@ -191,6 +211,7 @@ for word in "$@"; do
         tsan_labels='race|sim|examples|api|cluster|unit'
         all_gates="$all_gates aarch64"
         ;;
+    --resume) resumes=yes ;;
     aarch64 | cloud | sanitize | skim) gates="$gates $word" ;;
     *)
         case " $all_gates " in
@@ -212,11 +233,19 @@ times=
 count=0
 begin=$(date +%s)
 for gate in ${gates:-$all_gates}; do
+    count=$((count + 1))
+    state=$(print_state) || state=unknown
+    if [ -n "$resumes" ] && [ "$state" = "$(cat "$logs/$gate.passed" 2>/dev/null)" ]; then
+        echo "$gate ok, in an earlier run"
+        continue
+    fi
+    rm -f "$logs/$gate.passed"
     start=$(date +%s)
     # A process of its own: set -e has no effect inside the condition of an if.
     ( set -e; "gate_$gate" ) >"$logs/$gate.log" 2>&1 &
     if wait "$!"; then
         verdict=ok
+        [ "$state" != "$(print_state)" ] || echo "$state" >"$logs/$gate.passed"
     else
         verdict=FAILED
         failed="$failed $gate"
@@ -225,7 +254,6 @@ for gate in ${gates:-$all_gates}; do
     seconds=$(($(date +%s) - start))
     echo "$gate $verdict, $seconds s"
     times="$times $gate $seconds,"
-    count=$((count + 1))
 done
 
 echo "check: seconds:${times%,}"
