@@ -25,24 +25,15 @@
 // The numbers 0, 1, 2, … in the order of TSI_LANES_ORDER come out of LOW and then HIGH in their own
 // order.
 #if TSI_VECTOR_F64 == 8
-#define TSI_LANES_ORDER                                                                            \
-    {                                                                                              \
-        0, 4, 1, 5, 2, 6, 3, 7                                                                     \
-    }
+#define TSI_LANES_ORDER {0, 4, 1, 5, 2, 6, 3, 7}
 #define TSI_LANES_LOW(x, y) __builtin_shufflevector(x, y, 0, 8, 2, 10, 4, 12, 6, 14)
 #define TSI_LANES_HIGH(x, y) __builtin_shufflevector(x, y, 1, 9, 3, 11, 5, 13, 7, 15)
 #elif TSI_VECTOR_F64 == 4
-#define TSI_LANES_ORDER                                                                            \
-    {                                                                                              \
-        0, 2, 1, 3                                                                                 \
-    }
+#define TSI_LANES_ORDER {0, 2, 1, 3}
 #define TSI_LANES_LOW(x, y) __builtin_shufflevector(x, y, 0, 4, 2, 6)
 #define TSI_LANES_HIGH(x, y) __builtin_shufflevector(x, y, 1, 5, 3, 7)
 #else
-#define TSI_LANES_ORDER                                                                            \
-    {                                                                                              \
-        0, 1                                                                                       \
-    }
+#define TSI_LANES_ORDER {0, 1}
 #define TSI_LANES_LOW(x, y) __builtin_shufflevector(x, y, 0, 2)
 #define TSI_LANES_HIGH(x, y) __builtin_shufflevector(x, y, 1, 3)
 #endif

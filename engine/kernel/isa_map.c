@@ -123,7 +123,7 @@ TSI_LOOP(greater_equal, truth, uint8_t, uint8_t, (x != 0) | (y == 0))
         uint64_t left = (uint64_t)exponent;                                                        \
         if (exponent < (T)1 && exponent != 0) {                                                    \
             const bool odd = (left & 1) != 0;                                                      \
-            return (T)(base == (T)1 ? 1 : base != (T)-1 ? 0 : odd ? -1 : 1);                       \
+            return (T)(base == (T)1 ? 1 : base != (T) - 1 ? 0 : odd ? -1 : 1);                     \
         }                                                                                          \
         while (left != 0) {                                                                        \
             product *= (left & 1) != 0 ? square : 1;                                               \

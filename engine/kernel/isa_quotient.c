@@ -170,7 +170,7 @@ divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
     }                                                                                              \
     TSI_LANES_INLINE F nudge_##suffix(T x, T y)                                                    \
     {                                                                                              \
-        return to_##F((I)x) + (is_negative_##suffix(y) ? (F)-0.5 : (F)0.5);                        \
+        return to_##F((I)x) + (is_negative_##suffix(y) ? (F) - 0.5 : (F)0.5);                      \
     }                                                                                              \
     TSI_LANES_INLINE T of_ratio_##suffix(T x, T y, F ratio, enum result result)                    \
     {                                                                                              \
@@ -189,7 +189,7 @@ divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
         const uint64_t offset = (uint64_t)(is_signed) << 49;                                       \
         for (int64_t i = 0; i < count; i++) {                                                      \
             differ |= y[i] ^ y[0];                                                                 \
-            is_odd |= (y[i] == 0) | ((is_signed) && y[i] == (T)-1);                                \
+            is_odd |= (y[i] == 0) | ((is_signed) && y[i] == (T) - 1);                              \
             large |= sizeof(T) == 8 ? ((uint64_t)x[i] + offset) | ((uint64_t)y[i] + offset) : 0;   \
         }                                                                                          \
         return (struct survey){differ == 0 && is_odd == 0, large >> 50 == 0 && is_odd == 0};       \
@@ -223,7 +223,7 @@ divide_by_inverse(uint64_t x, uint64_t y, uint64_t inverse)
             }                                                                                      \
         } else {                                                                                   \
             for (int64_t i = 0; i < count; i++) {                                                  \
-                const bool is_negation = (is_signed) && y[i] == (T)-1;                             \
+                const bool is_negation = (is_signed) && y[i] == (T) - 1;                           \
                 const T q = (T)(y[i] == 0     ? 0                                                  \
                                 : is_negation ? (T)((U)0 - (U)x[i])                                \
                                               : (T)(x[i] / y[i]));                                 \

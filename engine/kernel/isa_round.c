@@ -31,7 +31,7 @@
     static inline T next_##suffix(T x, T y)                                                        \
     {                                                                                              \
         const U bits = bits_##suffix(x);                                                           \
-        const U step = (x < y) == (x > 0) ? 1 : (U)-1;                                             \
+        const U step = (x < y) == (x > 0) ? 1 : (U) - 1;                                           \
         const U next = x == 0 ? (bits_##suffix(y) & top) | 1 : bits + step;                        \
         return x != x || y != y ? x + y : x == y ? y : of_bits_##suffix(next);                     \
     }

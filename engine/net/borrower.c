@@ -293,7 +293,7 @@ compare_places(const void *a, const void *b)
 {
     const struct lease *const *first = a;
     const struct lease *const *second = b;
-    return (*first)->offset < (*second)->offset ? -1 : (*first)->offset > (*second)->offset;
+    return (*first)->offset<(*second)->offset ? -1 : (*first)->offset>(*second)->offset;
 }
 
 // Copies all that is borrowed, and lets the file go but for its words: the memory of a lender that

@@ -174,10 +174,7 @@ static PyMethodDef methods[] = {
     {NULL, NULL, 0, NULL},
 };
 
-#define CONSTANT(name)                                                                             \
-    {                                                                                              \
-        (#name), TSI_WORLD_##name                                                                  \
-    }
+#define CONSTANT(name) {(#name), TSI_WORLD_##name}
 
 static const struct constant {
     const char *name;

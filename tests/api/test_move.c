@@ -43,8 +43,8 @@ static void
 check_moveaxis(const char *what, const struct moved *x)
 {
     const int ndim = x->shape.ndim;
-    for (int from = 0; from<ndim; from += ndim> 5 ? 5 : 1) {
-        for (int to = 0; to<ndim; to += ndim> 5 ? 3 : 1) {
+    for (int from = 0; from < ndim; from += ndim > 5 ? 5 : 1) {
+        for (int to = 0; to < ndim; to += ndim > 5 ? 3 : 1) {
             int order[TESS_NDIM_MAX];
             order_of_one(ndim, from, to, order);
             tess_array *moved = tess_moveaxis(x->x, TESS_ORDER(from - ndim), TESS_ORDER(to));

@@ -202,10 +202,7 @@ CALL(call_transpose, tess_transpose(x, TESS_REVERSED))
 CALL(call_broadcast_to, tess_broadcast_to(x, TESS_SHAPE(2, 2, 2)))
 CALL(call_rechunk, tess_rechunk(x, TESS_CHUNKS(1, 1)))
 
-#define ONE(name)                                                                                  \
-    {                                                                                              \
-        "tess_" #name, call_##name, false                                                          \
-    }
+#define ONE(name) {"tess_" #name, call_##name, false}
 #define TWO(name)                                                                                  \
     {"tess_" #name, call_##name, true},                                                            \
     {                                                                                              \

@@ -265,6 +265,7 @@ Test(kernel_isa, an_unknown_name_chooses_the_best_table)
         last++;
     }
     cr_assert(tsi_kernel() == tsi_kernel_of(last));
-    cr_assert(strcmp(tsi_kernel_of(0)->isa, "baseline") == 0);
+    const char *const names[] = {"baseline", "avx2", "avx512"};
+    cr_assert(strcmp(tsi_kernel_of(0)->isa, names[TSI_LEVEL_MIN]) == 0);
     cr_assert(tsi_kernel_of(-1) == NULL);
 }

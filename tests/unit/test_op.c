@@ -173,26 +173,11 @@ Test(op, results_are_of_the_compute_type_or_of_their_own)
 enum { SAMPLES = 7 };
 static const tess_dtype samples[SAMPLES] = {TESS_BOOL, TESS_I8,  TESS_I64, TESS_U8,
                                             TESS_U64,  TESS_F32, TESS_F64};
-#define SUMS                                                                                       \
-    {                                                                                              \
-        TESS_I64, TESS_I64, TESS_I64, TESS_U64, TESS_U64, TESS_F32, TESS_F64                       \
-    }
-#define MEANS                                                                                      \
-    {                                                                                              \
-        TESS_F64, TESS_F64, TESS_F64, TESS_F64, TESS_F64, TESS_F32, TESS_F64                       \
-    }
-#define SAME                                                                                       \
-    {                                                                                              \
-        TESS_BOOL, TESS_I8, TESS_I64, TESS_U8, TESS_U64, TESS_F32, TESS_F64                        \
-    }
-#define BOOLS                                                                                      \
-    {                                                                                              \
-        TESS_BOOL, TESS_BOOL, TESS_BOOL, TESS_BOOL, TESS_BOOL, TESS_BOOL, TESS_BOOL                \
-    }
-#define INDICES                                                                                    \
-    {                                                                                              \
-        TESS_I64, TESS_I64, TESS_I64, TESS_I64, TESS_I64, TESS_I64, TESS_I64                       \
-    }
+#define SUMS {TESS_I64, TESS_I64, TESS_I64, TESS_U64, TESS_U64, TESS_F32, TESS_F64}
+#define MEANS {TESS_F64, TESS_F64, TESS_F64, TESS_F64, TESS_F64, TESS_F32, TESS_F64}
+#define SAME {TESS_BOOL, TESS_I8, TESS_I64, TESS_U8, TESS_U64, TESS_F32, TESS_F64}
+#define BOOLS {TESS_BOOL, TESS_BOOL, TESS_BOOL, TESS_BOOL, TESS_BOOL, TESS_BOOL, TESS_BOOL}
+#define INDICES {TESS_I64, TESS_I64, TESS_I64, TESS_I64, TESS_I64, TESS_I64, TESS_I64}
 static const struct {
     enum tsi_reduction reduction;
     const char *name;

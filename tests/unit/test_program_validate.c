@@ -65,10 +65,7 @@ struct patch {
             __VA_ARGS__                                                                            \
         }                                                                                          \
     }
-#define PATCH_BY(field, other)                                                                     \
-    {                                                                                              \
-        &(field), sizeof(field), &(other)                                                          \
-    }
+#define PATCH_BY(field, other) {&(field), sizeof(field), &(other)}
 
 static void
 swap_bytes(const struct patch *patch, void *saved)

@@ -159,7 +159,8 @@ call_into(struct tsi_run *run, tess_box *boxes, const int64_t *strides,
 // Whether TESSERA_CHECK_CALLS is set. It is read once, before a program can have threads.
 static bool checks_calls;
 
-static void __attribute__((constructor)) read_environment(void)
+static void __attribute__((constructor))
+read_environment(void)
 {
     const char *const value = getenv("TESSERA_CHECK_CALLS");
     checks_calls = value != NULL && strcmp(value, "1") == 0;

@@ -26,7 +26,7 @@ read_block(const unsigned char *mask)
     for (int i = 0; i < BLOCK; i += 32) {
         const __m256i flags = _mm256_loadu_si256((const __m256i_u *)(mask + i));
         const __m256i zeros = _mm256_cmpeq_epi8(flags, _mm256_setzero_si256());
-        bits |= (uint64_t) ~(uint32_t)_mm256_movemask_epi8(zeros) << i;
+        bits |= (uint64_t)~(uint32_t)_mm256_movemask_epi8(zeros) << i;
     }
 #else
     const uint64_t lows = UINT64_C(0x7F7F7F7F7F7F7F7F);

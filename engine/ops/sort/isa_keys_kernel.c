@@ -27,7 +27,7 @@
     {                                                                                              \
         for (int64_t i = 0; i < count; i++) {                                                      \
             const uint64_t word = keys[i * step] ^ invert;                                         \
-            out[i] = (uint##bits##_t)(word ^ (-(word >> ((bits)-1) & 1) & magnitude));             \
+            out[i] = (uint##bits##_t)(word ^ (-(word >> ((bits) - 1) & 1) & magnitude));           \
         }                                                                                          \
     }
 INTEGER_KEYS(8)
@@ -45,7 +45,7 @@ INTEGER_KEYS(64)
             const type value = sum == sum ? sum : (type)__builtin_nan("");                         \
             uint##bits##_t word;                                                                   \
             memcpy(&word, &value, sizeof word);                                                    \
-            keys[i * step] = (word ^ (-(word >> ((bits)-1)) >> 1)) ^ invert;                       \
+            keys[i * step] = (word ^ (-(word >> ((bits) - 1)) >> 1)) ^ invert;                     \
         }                                                                                          \
     }
 FLOAT_KEYS(32, float)

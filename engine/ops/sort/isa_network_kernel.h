@@ -28,8 +28,8 @@ typedef tsi_vector_i64 vector;
 // A set of lanes has one bit for each lane. This is the place of lane `i` if the lanes of the set
 // are moved to the front.
 #define PLACE(set, i)                                                                              \
-    (((set) >> (i)&1) != 0 ? __builtin_popcount((set) & ((1U << (i)) - 1))                         \
-                           : (i) + __builtin_popcount((set) >> (i)))
+    (((set) >> (i) & 1) != 0 ? __builtin_popcount((set) & ((1U << (i)) - 1))                       \
+                             : (i) + __builtin_popcount((set) >> (i)))
 #define ORDERS_4(s) ORDER(s), ORDER((s) + 1), ORDER((s) + 2), ORDER((s) + 3)
 #define ORDERS_16(s) ORDERS_4(s), ORDERS_4((s) + 4), ORDERS_4((s) + 8), ORDERS_4((s) + 12)
 
@@ -143,10 +143,7 @@ interleave(vector a, vector b, vector *out)
 
 // The halves of the lanes in their new order for each set.
 #define PUT(set, i) [PLACE(set, i)] = (UINT64_C(0x200000002) * (i) + UINT64_C(0x100000000))
-#define ORDER(s)                                                                                   \
-    {                                                                                              \
-        PUT(s, 0), PUT(s, 1), PUT(s, 2), PUT(s, 3)                                                 \
-    }
+#define ORDER(s) {PUT(s, 0), PUT(s, 1), PUT(s, 2), PUT(s, 3)}
 static _Alignas(vector) const uint64_t orders[16][WIDTH] = {ORDERS_16(0U)};
 
 // AVX2 compares signed integers only.

@@ -33,7 +33,7 @@
             uint##bits##_t word;                                                                   \
             memcpy(&word, &in[i], sizeof word);                                                    \
             nans |= -(uint##bits##_t)(in[i] != in[i]);                                             \
-            keys[i] = word ^ (-(word >> ((bits)-1)) | (uint##bits##_t)1 << ((bits)-1));            \
+            keys[i] = word ^ (-(word >> ((bits) - 1)) | (uint##bits##_t)1 << ((bits) - 1));        \
         }                                                                                          \
         return nans != 0;                                                                          \
     }
@@ -82,7 +82,7 @@ read_keys(const tess_box *box, int64_t first, int64_t count, int64_t rows, int64
     }                                                                                              \
     static void sort_rows_##bits(uint64_t *keys, int##bits##_t *rows, int64_t length)              \
     {                                                                                              \
-        const uint64_t sign = UINT64_C(1) << ((bits)-1);                                           \
+        const uint64_t sign = UINT64_C(1) << ((bits) - 1);                                         \
         const int64_t half = INT64_C(1) << (63 - __builtin_clzll((uint64_t)(length - 1) | 1));     \
         for (int64_t i = 0; i < length * LANES; i++) {                                             \
             rows[i] = (int##bits##_t)(keys[i] ^ sign);                                             \
