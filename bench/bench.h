@@ -45,6 +45,15 @@ struct bench_target {
     double slack;
 };
 
+// The paths through Tessera that a row can require. They depend on the size of the data, so they
+// are checked only at the row's default size.
+enum bench_path {
+    BENCH_TRANSLATED = 1,    // it has functions on chunks, and all are translated
+    BENCH_CALLED = 2,        // it has functions on chunks, and all are called in Python
+    BENCH_NATIVE_READER = 4, // no array is read by Python
+    BENCH_PYTHON_READER = 8, // some array is read by Python
+};
+
 // What a bench is run with.
 struct bench_setup {
     int64_t size;
@@ -79,6 +88,7 @@ struct bench {
     const char *python_program; // the script that has `python_job`, if not python_jobs.py
     // The contestants are sent `work` for each run, and stay for the next row of this kind.
     bool work_is_source;
+    unsigned paths; // of enum bench_path; the row fails if a run takes another path
     struct bench_rival rivals[BENCH_RIVALS_MAX];
     struct bench_target targets[BENCH_TARGETS_MAX];
 };
@@ -112,6 +122,7 @@ extern const struct bench_suite bench_suite_scaling;
 extern const struct bench_suite bench_suite_exchange;
 extern const struct bench_suite bench_suite_stores;
 extern const struct bench_suite bench_suite_workloads;
+extern const struct bench_suite bench_suite_culling;
 extern const struct bench_suite bench_suite_graphs;
 extern const struct bench_suite bench_suite_programs;
 extern const struct bench_suite bench_suite_solvers;

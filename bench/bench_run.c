@@ -222,6 +222,16 @@ run_once(const struct bench *bench, struct contestant *contestant)
     return value;
 }
 
+static void
+check_paths(const struct contest *contest, struct contestant *own)
+{
+    const char *missed = bench_target_missed_path(contest->bench->paths, own->notes);
+    if (missed != NULL && contest->size == contest->bench->size) {
+        own->answer = BENCH_FAILED;
+        snprintf(own->why, WHY_BYTES, "wrong path: the row requires that %s", missed);
+    }
+}
+
 // Each has its turn; false if the own side failed.
 static bool
 run_round(struct contest *contest, bool counts)
@@ -237,6 +247,9 @@ run_round(struct contest *contest, bool counts)
         }
         if (contestant->answer == BENCH_ANSWERED) {
             value = run_once(contest->bench, contestant);
+        }
+        if (contestant->answer == BENCH_ANSWERED && i == 0) {
+            check_paths(contest, contestant);
         }
         if (contestant->answer != BENCH_ANSWERED && i == 0) {
             return false;

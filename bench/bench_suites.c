@@ -27,6 +27,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_stores,
 #ifdef BENCH_HAS_PYTHON
     &bench_suite_workloads,
+    &bench_suite_culling,
     &bench_suite_graphs,
     &bench_suite_python,
     &bench_suite_expressions,

@@ -116,3 +116,32 @@ bench_target_judge(const struct bench *bench, const struct bench_target *target,
     return json_pack("{s:s, s:s, s:o}", "text", text, "found", found, "met",
                      is_known && facts->judged ? json_boolean(met) : json_null());
 }
+
+// Returns −1 if there is no such note.
+static long
+find_count(const struct bench_note *notes, const char *name)
+{
+    const struct bench_note *note = find_note(notes, name);
+    return note != NULL ? (long)note->value : -1;
+}
+
+const char *
+bench_target_missed_path(unsigned paths, const struct bench_note *notes)
+{
+    const long translated = find_count(notes, "translated");
+    const long called = find_count(notes, "called");
+    const long python_sources = find_count(notes, "python-sources");
+    if ((paths & BENCH_TRANSLATED) != 0 && (translated <= 0 || called != 0)) {
+        return "its functions are translated";
+    }
+    if ((paths & BENCH_CALLED) != 0 && (called <= 0 || translated != 0)) {
+        return "its functions are called in Python";
+    }
+    if ((paths & BENCH_NATIVE_READER) != 0 && python_sources != 0) {
+        return "the engine reads its data";
+    }
+    if ((paths & BENCH_PYTHON_READER) != 0 && python_sources <= 0) {
+        return "Python reads its data";
+    }
+    return NULL;
+}

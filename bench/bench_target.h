@@ -26,4 +26,8 @@ struct bench_target_facts {
 json_t *bench_target_judge(const struct bench *bench, const struct bench_target *target,
                            const struct bench_target_facts *facts);
 
+// Describes the first of `paths` (enum bench_path) that the notes of a run do not confirm, or
+// returns NULL. The notes come from peer/code_paths.py, and a missing note confirms nothing.
+const char *bench_target_missed_path(unsigned paths, const struct bench_note *notes);
+
 #endif

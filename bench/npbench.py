@@ -24,11 +24,37 @@ import numpy as np
 # In these programs, each iteration of a Python loop works on whole arrays. In all others, a loop
 # steps through the elements, rows, planes or windows of an array.
 PROGRAMS = (
-    "arc_distance", "atax", "azimint_hist", "azimint_naive", "bicg", "cavity_flow", "channel_flow",
-    "cholesky2", "compute", "contour_integral", "covariance2", "doitgen", "fdtd_2d",
-    "floyd_warshall", "gemm", "gemver", "gesummv", "hdiff", "heat_3d", "jacobi_1d", "jacobi_2d",
-    "k2mm", "k3mm", "mandelbrot1", "mandelbrot2", "mlp", "mvt", "nbody", "softmax", "stockham_fft",
-)  # fmt: skip
+    "arc_distance",
+    "atax",
+    "azimint_hist",
+    "azimint_naive",
+    "bicg",
+    "cavity_flow",
+    "channel_flow",
+    "cholesky2",
+    "compute",
+    "contour_integral",
+    "covariance2",
+    "doitgen",
+    "fdtd_2d",
+    "floyd_warshall",
+    "gemm",
+    "gemver",
+    "gesummv",
+    "hdiff",
+    "heat_3d",
+    "jacobi_1d",
+    "jacobi_2d",
+    "k2mm",
+    "k3mm",
+    "mandelbrot1",
+    "mandelbrot2",
+    "mlp",
+    "mvt",
+    "nbody",
+    "softmax",
+    "stockham_fft",
+)
 # Arguments that a program changes, although NPBench does not list them as outputs.
 UNLISTED_OUTPUTS = {
     "correlation": ["data"],
@@ -211,8 +237,10 @@ def speedups(seconds):
 def print_summary(rows):
     for peer in sorted({peer for row in rows for peer in row}):
         ratios = [row[peer] for row in rows if peer in row]
-        print(f"Against {peer}: {sum(ratio < 1 for ratio in ratios)} of {len(ratios)} behind, "
-              f"geometric mean {statistics.geometric_mean(ratios):.2f} ×")  # fmt: skip
+        print(
+            f"Against {peer}: {sum(ratio < 1 for ratio in ratios)} of {len(ratios)} behind, "
+            f"geometric mean {statistics.geometric_mean(ratios):.2f} ×"
+        )
 
 
 def parse_options():

@@ -20,9 +20,10 @@
                    {BENCH_PEER, "numpy", PROGRAM, "numpy", 0}}
 
 static const struct bench in_process[] = {
-#define CORE(name, source)                                                                         \
-    {IN_PROCESS(name, source), .is_core = true,                                                    \
+#define FUNCTION(name, paths_, source)                                                             \
+    {IN_PROCESS(name, source), .is_core = true, .paths = (paths_),                                 \
      .targets = {AHEAD_OF("dask-threads"), AHEAD_OF("numpy")}},
+#define CORE(name, source) FUNCTION(name, 0, source)
 #define GRAPH(name, source)                                                                        \
     {IN_PROCESS(name, source), .is_core = true, .targets = {AHEAD_OF("dask-threads")}},
 #define MORE(name, source)                                                                         \
@@ -32,11 +33,12 @@ static const struct bench in_process[] = {
 };
 
 static const struct bench on_cluster[] = {
-#define CORE(name, source)                                                                         \
-    {ROW("cluster-" name, source, "tessera-cluster"), .is_core = true,                             \
+#define FUNCTION(name, paths_, source)                                                             \
+    {ROW("cluster-" name, source, "tessera-cluster"), .is_core = true, .paths = (paths_),          \
      .rivals = {{BENCH_PEER, "dask-distributed", PROGRAM, "dask-cluster", 0},                      \
                 {BENCH_PEER, "frisky", PROGRAM, "frisky-cluster", 0}},                             \
      .targets = {AHEAD_OF("dask-distributed"), AHEAD_OF("frisky")}},
+#define CORE(name, source) FUNCTION(name, 0, source)
 #define GRAPH CORE
 #define MORE(name, source)
 #include "bench/expressions.def"

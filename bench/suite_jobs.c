@@ -10,35 +10,38 @@
 #include "bench/bench.h"
 
 #define PROGRAM "file_jobs.py"
-#define ROW(name_, source, rival, speedup)                                                         \
+#define ROW(name_, source, rival, speedup, paths_)                                                 \
     {                                                                                              \
         .name = "job-" name_, .work = (source), .unit = "s", .size = 1, .quick_size = 0,           \
         .python_program = PROGRAM, .python_job = "tessera-jobs", .work_is_source = true,           \
-        .starts_cold = true, .runs_only_by_name = true,                                            \
+        .starts_cold = true, .runs_only_by_name = true, .paths = (paths_),                         \
         .rivals = {{BENCH_PEER, (rival), PROGRAM, "dask-jobs", 0}},                                \
         .targets = {{BENCH_RATIO, (rival), (speedup), 0}},                                         \
     }
-#define ON_THREADS(name, speedup) ROW(name, name " on threads", "dask-threads", speedup)
-#define ON_WORKERS(name, speedup) ROW(name "-client", name " on workers", "dask", speedup)
-#define JOB(name, speedup) ON_THREADS(name, speedup), ON_WORKERS(name, speedup)
+#define ON_THREADS(name, speedup, paths)                                                           \
+    ROW(name, name " on threads", "dask-threads", speedup, paths)
+#define ON_WORKERS(name, speedup, paths)                                                           \
+    ROW(name "-client", name " on workers", "dask", speedup, paths)
+#define JOB(name, speedup, paths) ON_THREADS(name, speedup, paths), ON_WORKERS(name, speedup, paths)
 
 static const struct bench benches[] = {
-    JOB("climatology", 1),
-    JOB("zonal-average", 3),
-    JOB("rechunk", 1),
-    JOB("satellite-filter", 1),
-    JOB("annual-means", 5),
-    JOB("rank-correlation", 1),
-    JOB("stations", 4),
-    JOB("deconvolve", 1),
-    JOB("cube-moments", 1),
-    JOB("fibre-filter", 1),
-    JOB("regrid", 1),
-    JOB("append", 1),
-    JOB("detrend", 1),
-    JOB("pyramid", 1),
-    JOB("ensemble", 1),
-    ON_THREADS("open-files", 10),
+    JOB("climatology", 1, BENCH_NATIVE_READER | BENCH_CALLED),
+    JOB("zonal-average", 3, BENCH_NATIVE_READER),
+    JOB("rechunk", 1, BENCH_NATIVE_READER),
+    JOB("satellite-filter", 1, BENCH_PYTHON_READER),
+    JOB("annual-means", 5, BENCH_NATIVE_READER),
+    JOB("rank-correlation", 1, BENCH_NATIVE_READER | BENCH_TRANSLATED),
+    JOB("stations", 4, BENCH_NATIVE_READER),
+    ON_THREADS("deconvolve", 1, BENCH_PYTHON_READER | BENCH_TRANSLATED),
+    ON_WORKERS("deconvolve", 1, BENCH_PYTHON_READER | BENCH_CALLED),
+    JOB("cube-moments", 1, BENCH_NATIVE_READER),
+    JOB("fibre-filter", 1, BENCH_PYTHON_READER | BENCH_TRANSLATED),
+    JOB("regrid", 1, BENCH_NATIVE_READER),
+    JOB("append", 1, BENCH_NATIVE_READER),
+    JOB("detrend", 1, BENCH_NATIVE_READER),
+    JOB("pyramid", 1, BENCH_PYTHON_READER),
+    JOB("ensemble", 1, BENCH_NATIVE_READER),
+    ON_THREADS("open-files", 10, BENCH_NATIVE_READER),
     {0},
 };
 
@@ -46,8 +49,11 @@ const struct bench_suite bench_suite_jobs = {
     "jobs", "whole jobs, from files to files; not part of `all`", benches};
 
 #define FORMAT(name, speedup)                                                                      \
-    JOB(name, speedup), ROW(name "-server", name " on threads from a server", "dask-threads", 4),  \
-        ROW(name "-server-client", name " on workers from a server", "dask", 4)
+    JOB(name, speedup, BENCH_NATIVE_READER),                                                       \
+        ROW(name "-server", name " on threads from a server", "dask-threads", 4,                   \
+            BENCH_NATIVE_READER),                                                                  \
+        ROW(name "-server-client", name " on workers from a server", "dask", 4,                    \
+            BENCH_NATIVE_READER)
 
 static const struct bench formats[] = {
     FORMAT("references", 3),

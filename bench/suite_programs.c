@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whole numerical programs. Every contestant runs the same functions of peer/numerical_programs.py,
-// and peer/program_jobs.py compares their results with NumPy's.
+// Whole numerical programs. Tessera and NumPy run the functions of peer/numerical_programs.py, and
+// the compilers their own forms of them. peer/program_jobs.py compares the results with NumPy's.
 
 #include "bench/bench.h"
 

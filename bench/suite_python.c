@@ -54,34 +54,49 @@ static const struct bench benches[] = {
     },
     {
         TIME("python-latency", "tessera-cluster.tiny", "python-tiny on 2 workers", 30, 10),
-        .rivals = {DISTRIBUTED("tiny")},
+        .rivals = {DISTRIBUTED("tiny"), FRISKY("tiny")},
     },
     {
         RATE("python-chunks", "tessera-cluster.chunks",
              "(arange(n, chunks=1) + i).persist() on 2 workers", 1000, 20),
-        .rivals = {DISTRIBUTED("chunks")},
+        .rivals = {DISTRIBUTED("chunks"), FRISKY("chunks")},
     },
     {
         RATE("python-map", "tessera-cluster.map",
              "client.gather(client.map(add, ...)) of n calls on 2 workers", 1000, 20),
-        .rivals = {DISTRIBUTED("map")},
+        .rivals = {DISTRIBUTED("map"), FRISKY("map")},
     },
     {
         TIME("python-chain", "tessera.chain",
              "five map_blocks(lambda b: b + 1) and a sum of n x n in memory, 10 x 10 chunks", 4000,
              100),
+        .paths = BENCH_TRANSLATED,
         .rivals = {THREADS("chain")},
     },
     {
         TIME("python-chain-large", "tessera.chain-large", "python-chain with 4 x 4 chunks", 4000,
              100),
+        .paths = BENCH_TRANSLATED,
         .rivals = {THREADS("chain-large")},
+    },
+    {
+        TIME("python-chain-called", "tessera.chain-called",
+             "python-chain with a function that cannot be translated", 4000, 100),
+        .paths = BENCH_CALLED,
+        .rivals = {THREADS("chain-called")},
+    },
+    {
+        TIME("python-chain-large-called", "tessera.chain-large-called",
+             "python-chain-called with 4 x 4 chunks", 4000, 100),
+        .paths = BENCH_CALLED,
+        .rivals = {THREADS("chain-large-called")},
     },
     {
         TIME("python-lambda", "tessera-cluster.blocks",
              "map_blocks(lambda b: sqrt(b) + sin(b)) and a sum of n x n on 2 workers, 10 x 10 "
              "chunks",
              3000, 100),
+        .paths = BENCH_TRANSLATED,
         .rivals = {DISTRIBUTED("blocks"), FRISKY("blocks")},
         .targets = {{BENCH_RATIO, "dask-distributed", 1, 0}, {BENCH_RATIO, "frisky", 1, 0}},
     },

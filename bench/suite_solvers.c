@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Loops that look at their values or take many small steps, without persist. Both contestants run
-// the functions of peer/solver_programs.py, and peer/program_jobs.py compares their results.
+// Loops that look at their values or take many small steps, without persist. Tessera and NumPy run
+// the functions of peer/solver_programs.py, and Numba those of peer/numba_solvers.py.
 
 #include "bench/bench.h"
 
@@ -10,7 +10,10 @@
     {                                                                                              \
         .name = "solver-" name_, .work = (source), .unit = "s", .size = 4000000,                   \
         .quick_size = 10000, .python_program = PROGRAM, .python_job = "tessera-solvers",           \
-        .work_is_source = true, .rivals = {{BENCH_PEER, "numpy", PROGRAM, "numpy-solvers", 0}},    \
+        .work_is_source = true,                                                                    \
+        .rivals = {{BENCH_PEER, "numpy", PROGRAM, "numpy-solvers", 0},                             \
+                   {BENCH_PEER, "numba", PROGRAM, "numba-solvers", 0},                             \
+                   {BENCH_PEER, "numba-parallel", PROGRAM, "numba-parallel-solvers", 0}},          \
         .targets = {{BENCH_RATIO, "numpy", (ratio), 0}},                                           \
     }
 

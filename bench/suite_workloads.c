@@ -12,7 +12,7 @@
 #define ROW(title, source, ahead)                                                                  \
     .name = (title), .work = (source), .unit = "s", .size = SIDE, .quick_size = 64, .once = true,  \
     .threads = 2, .python_program = PROGRAM, .python_job = "tessera-workload",                     \
-    .work_is_source = true,                                                                        \
+    .work_is_source = true, .paths = BENCH_CALLED,                                                 \
     .targets = {{BENCH_RATIO, "dask-distributed", (ahead), 0},                                     \
                 {BENCH_NOTED, "memory", WORKER_BYTES, 0}}
 #define DASK                                                                                       \
@@ -30,8 +30,6 @@ static const struct bench benches[] = {
                    "abs(x - monthly_means(x).rechunk(-1)[months(x)]).mean(0)"),
     JOB("vorticity", "periodic_slope(2) - periodic_slope(1)"),
     JOB("shifted-difference", "tiles(k, k // 2)[1:, 1:] - tiles(k, k // 2)[:-1, :-1]"),
-    JOB("overlap-window", "x = uniform((300 * k, 300 * k), 50); "
-                          "x.map_overlap(same, depth=1, boundary='reflect')[510:610, 510:610]"),
     JOB("permuted", "x = stored((k, 256 * k, n * n // 256), (4, 256, n * n // 1024)); "
                     "x[:, np.arange(256 * k) * 1531 % (256 * k)]"),
     JOB("filtered-means", "x = uniform(k * k * n * n, n * n); "
@@ -59,3 +57,12 @@ static const struct bench benches[] = {
 
 const struct bench_suite bench_suite_workloads = {
     "workloads", "jobs on five times the data that the workers' memory holds", benches};
+
+static const struct bench culling[] = {
+    JOB("overlap-window", "x = uniform((300 * k, 300 * k), 50); "
+                          "x.map_overlap(same, depth=1, boundary='reflect')[510:610, 510:610]"),
+    {0},
+};
+
+const struct bench_suite bench_suite_culling = {
+    "culling", "a small part of an array that has many chunks and fits in memory", culling};

@@ -10,7 +10,7 @@
     {                                                                                              \
         .name = "xarray-" name_, .work = (source), .unit = "s", .size = 3652, .quick_size = 32,    \
         .python_program = PROGRAM, .python_job = "tessera-xarray", .work_is_source = true,         \
-        .starts_cold = true, .repeat = (repeat_),                                                  \
+        .paths = BENCH_NATIVE_READER, .starts_cold = true, .repeat = (repeat_),                    \
         .rivals = {{BENCH_PEER, "dask-flox", PROGRAM, "dask-xarray", 0}},                          \
     }
 #define JOB(name, source) ROW(name, source, 0)

@@ -36,7 +36,10 @@ STAGES = [
     ("take in and queue", r"worker/core/worker_(assign|queue)"),
     ("start", r"worker/core/worker_(task|job|spill|next|stuck|cheap)"),
     ("hold chunks, report", r"worker/core/|engine/base/table"),
-    ("carry between the cores, threads", r"engine/runtime/|exec/threads/attempt|base/ring|worker/loop/pool"),
+    (
+        "carry between the cores, threads",
+        r"engine/runtime/|exec/threads/attempt|base/ring|worker/loop/pool",
+    ),
     ("execute", r"engine/(exec|kernel)/"),
     ("memory of outputs", r"engine/base/(buf|blocks|pages|segments|kept|extents)"),
     ("encode and decode", r"scheduler/wire/|engine/program/(packer|.*codec|.*(encode|decode))"),
@@ -86,11 +89,25 @@ def count(bench, tasks):
     """Instructions of each stage of one run of a bench, all its processes together."""
     costs = collections.Counter()
     with tempfile.TemporaryDirectory() as folder:
-        command = ["valgrind", "--tool=callgrind", "--trace-children=yes",
-                   f"--callgrind-out-file={folder}/out.%p",
-                   os.path.join(BUILD, "bin", "tessera-bench"), "serve", bench, str(tasks), "1"]
-        done = subprocess.run(command, input="go\n", capture_output=True, text=True, check=False,
-                              env=dict(os.environ, TESSERA_ISA="baseline"))
+        command = [
+            "valgrind",
+            "--tool=callgrind",
+            "--trace-children=yes",
+            f"--callgrind-out-file={folder}/out.%p",
+            os.path.join(BUILD, "bin", "tessera-bench"),
+            "serve",
+            bench,
+            str(tasks),
+            "1",
+        ]
+        done = subprocess.run(
+            command,
+            input="go\n",
+            capture_output=True,
+            text=True,
+            check=False,
+            env=dict(os.environ, TESSERA_ISA="baseline"),
+        )
         if done.returncode != 0 or not re.search(r"^[\d.]+(e\+\d+)?$", done.stdout, re.M):
             sys.exit(f"bench-stages.py: {bench} failed: {done.stdout}{done.stderr[-2000:]}")
         for name in os.listdir(folder):
@@ -100,8 +117,13 @@ def count(bench, tasks):
 
 def files_of(program, addresses):
     """The file of the innermost function, inlined or not, at each address of a program."""
-    done = subprocess.run(["addr2line", "-e", os.path.join(BUILD, "bin", program)],
-                          input="\n".join(addresses), capture_output=True, text=True, check=True)
+    done = subprocess.run(
+        ["addr2line", "-e", os.path.join(BUILD, "bin", program)],
+        input="\n".join(addresses),
+        capture_output=True,
+        text=True,
+        check=True,
+    )
     return dict(zip(addresses, done.stdout.splitlines(), strict=False))
 
 
@@ -109,16 +131,28 @@ def sample(bench):
     """Nanoseconds a task of each stage of a bench, by program: of all its processes together."""
     with tempfile.TemporaryDirectory() as folder:
         data = os.path.join(folder, "perf")
-        record = ["perf", "record", "-q", "-F", str(FREQUENCY), "-o", data,
-                  os.path.join(BUILD, "bin", "tessera-bench"), "serve", bench,
-                  str(TASKS_TIMED), "1"]
+        record = [
+            "perf",
+            "record",
+            "-q",
+            "-F",
+            str(FREQUENCY),
+            "-o",
+            data,
+            os.path.join(BUILD, "bin", "tessera-bench"),
+            "serve",
+            bench,
+            str(TASKS_TIMED),
+            "1",
+        ]
         script = ["perf", "script", "-i", data, "-F", "pid,ip,dso"]
         for command, text in ((record, "go\n" * RUNS), (script, "")):
             done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
             if done.returncode != 0:
                 sys.exit(f"bench-stages.py: perf failed: {done.stderr[-2000:]}")
-    samples = collections.Counter(re.findall(r"^\s*(\d+)\s+([0-9a-f]+)\s+\((.*)\)\s*$",
-                                             done.stdout, re.M))
+    samples = collections.Counter(
+        re.findall(r"^\s*(\d+)\s+([0-9a-f]+)\s+\((.*)\)\s*$", done.stdout, re.M)
+    )
     programs = {}
     addresses = collections.defaultdict(set)
     for pid, address, path in samples:
@@ -126,8 +160,9 @@ def sample(bench):
             if programs.get(pid, "tessera-bench") == "tessera-bench":  # before it starts another
                 programs[pid] = os.path.basename(path)
             addresses[path].add(address)
-    files = {path: files_of(os.path.basename(path), sorted(found))
-             for path, found in addresses.items()}
+    files = {
+        path: files_of(os.path.basename(path), sorted(found)) for path, found in addresses.items()
+    }
     times = collections.defaultdict(collections.Counter)
     for (pid, address, path), count in samples.items():
         if path.startswith("[") and not path.startswith("[vdso"):
@@ -140,9 +175,19 @@ def sample(bench):
 
 def build():
     # An address that was sampled is one of the file.
-    for command in (["cmake", "--preset", "test", "-B", BUILD, "-DCMAKE_C_FLAGS=-g1",
-                     "-DCMAKE_EXE_LINKER_FLAGS=-no-pie", "-DTESSERA_TESTS=OFF"],
-                    ["cmake", "--build", BUILD, "-j", "2"]):
+    for command in (
+        [
+            "cmake",
+            "--preset",
+            "test",
+            "-B",
+            BUILD,
+            "-DCMAKE_C_FLAGS=-g1",
+            "-DCMAKE_EXE_LINKER_FLAGS=-no-pie",
+            "-DTESSERA_TESTS=OFF",
+        ],
+        ["cmake", "--build", BUILD, "-j", "2"],
+    ):
         done = subprocess.run(command, cwd=TOP, capture_output=True, text=True, check=False)
         if done.returncode != 0:
             sys.exit(f"bench-stages.py: the build failed:\n{done.stdout[-2000:]}{done.stderr}")
@@ -161,7 +206,7 @@ def main():
         few = count(bench, options.tasks)
         many = count(bench, 2 * options.tasks)
         columns.append({name: (many[name] - few[name]) / options.tasks for name in many})
-    heads = ["embedded, one thread", "scheduler and two workers"][:len(columns)]
+    heads = ["embedded, one thread", "scheduler and two workers"][: len(columns)]
     names = [name for name, _ in STAGES] + [LIBRARIES]
     if options.time:
         names.append(KERNEL)
@@ -169,8 +214,11 @@ def main():
         heads.append("embedded, ns")
     if options.time and options.cluster:
         times = sample("tasks-cluster")
-        for program, head in (("tessera-bench", "client, ns"), ("tessera-scheduler", "scheduler, ns"),
-                              ("tessera-worker", "both workers, ns")):
+        for program, head in (
+            ("tessera-bench", "client, ns"),
+            ("tessera-scheduler", "scheduler, ns"),
+            ("tessera-worker", "both workers, ns"),
+        ):
             columns.append(times[program])
             heads.append(head)
     print("| instructions or ns a task | " + " | ".join(heads) + " |")

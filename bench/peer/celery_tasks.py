@@ -39,8 +39,22 @@ def start_redis():
         tell("absent", "redis-server is not installed")
         sys.exit(0)
     socket = os.path.join(room, "redis.sock")
-    server = subprocess.Popen([program, "--port", "0", "--unixsocket", socket, "--save", "",
-                               "--appendonly", "no", "--dir", room], stdout=subprocess.DEVNULL)
+    server = subprocess.Popen(
+        [
+            program,
+            "--port",
+            "0",
+            "--unixsocket",
+            socket,
+            "--save",
+            "",
+            "--appendonly",
+            "no",
+            "--dir",
+            room,
+        ],
+        stdout=subprocess.DEVNULL,
+    )
     deadline = time.monotonic() + START_TIMEOUT_S
     while not os.path.exists(socket) and time.monotonic() < deadline:
         time.sleep(0.01)
@@ -49,9 +63,22 @@ def start_redis():
 
 def start_worker():
     # As root, as in a container, Celery warns and works.
-    command = [sys.executable, "-m", PACKAGE, "-A", "celery_tasks", "worker", "--pool", "prefork",
-               "--concurrency", str(PROCESSES), "--loglevel", "ERROR", "--without-gossip",
-               "--without-mingle"]
+    command = [
+        sys.executable,
+        "-m",
+        PACKAGE,
+        "-A",
+        "celery_tasks",
+        "worker",
+        "--pool",
+        "prefork",
+        "--concurrency",
+        str(PROCESSES),
+        "--loglevel",
+        "ERROR",
+        "--without-gossip",
+        "--without-mingle",
+    ]
     paths = [os.path.dirname(os.path.abspath(__file__)), os.environ.get("PYTHONPATH", "")]
     environment = dict(os.environ, PYTHONPATH=os.pathsep.join(paths), PYTHONDONTWRITEBYTECODE="1")
     return subprocess.Popen(command, cwd=room, env=environment, stdout=subprocess.DEVNULL)
@@ -66,7 +93,8 @@ def tasks():
 
 def latency():
     return lambda: percentile(
-        [checked(lambda: add.delay(2, 3).get(timeout=60), 5) for _ in range(SIZE)], 0.5)
+        [checked(lambda: add.delay(2, 3).get(timeout=60), 5) for _ in range(SIZE)], 0.5
+    )
 
 
 def main():

@@ -17,7 +17,12 @@ YEAR_DAYS = 365
 
 def storage(level):
     """CDO writes one map in each chunk, and cannot shuffle bytes."""
-    return {"chunksizes": (1, *MAP), "zlib": level != "0", "complevel": int(level), "shuffle": False}
+    return {
+        "chunksizes": (1, *MAP),
+        "zlib": level != "0",
+        "complevel": int(level),
+        "shuffle": False,
+    }
 
 
 def write(room, days, level):

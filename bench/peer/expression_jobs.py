@@ -15,6 +15,7 @@ import re
 import time
 import warnings
 
+import code_paths
 from peer import (
     JOB,
     SIZE,
@@ -30,7 +31,12 @@ from peer import (
 )
 
 LIBRARY, _, PLACE = JOB.partition("-")
-MODULES = {"numpy": "numpy", "dask": "dask.array", "tessera": "tessera.array", "frisky": "dask_array"}
+MODULES = {
+    "numpy": "numpy",
+    "dask": "dask.array",
+    "tessera": "tessera.array",
+    "frisky": "dask_array",
+}
 SCALE = SIZE / 16_000_000
 PEER_SECONDS_MAX = 20
 
@@ -78,6 +84,11 @@ def repeat(count, step, x):
     return x
 
 
+def opaque_negative(block):
+    os.getpid()  # a system call prevents translation
+    return -block
+
+
 class Evaluator:
     def __init__(self, np, xp):
         self.np, self.xp = np, xp
@@ -89,6 +100,7 @@ class Evaluator:
         self.names = {"np": np, "ndi": need("scipy.ndimage"), "repeat": repeat, "n": SIZE}
         self.names |= {"perm": rng.permutation(SIDE), "idx": rng.integers(0, SIZE, SIZE // 8)}
         self.names |= {"centres": rng.random((16, 32)), "month": np.arange(730) % 365 // 31}
+        self.names["opaque_negative"] = opaque_negative
 
     def make_values(self, name):
         return ARRAYS[name][0](self.np.random.default_rng(1 + list(ARRAYS).index(name)))
@@ -104,7 +116,9 @@ class Evaluator:
         """Return the seconds that `xp` takes, and its result."""
         is_lazy = xp is not self.np
         used = ARRAYS.keys() & re.findall(r"\w+", source)
-        scope = self.names | {name: (self.arrays if is_lazy else self.values)(name) for name in used}
+        scope = self.names | {
+            name: (self.arrays if is_lazy else self.values)(name) for name in used
+        }
         scope |= {"xp": xp, "lazy": is_lazy, "keep": lambda x: x.persist() if is_lazy else x}
         *statements, last = source.split("; ")
         with time_limit(PEER_SECONDS_MAX) if xp is self.xp else contextlib.nullcontext():
@@ -114,7 +128,11 @@ class Evaluator:
                 result = eval(last, scope)
             except (TypeError, ValueError) as error:  # it has the function, but not for this case
                 raise NotImplementedError(error) from error
-            result = result.compute() if hasattr(result, "compute") else self.np.asarray(result, order="C")
+            result = (
+                result.compute()
+                if hasattr(result, "compute")
+                else self.np.asarray(result, order="C")
+            )
             return time.perf_counter() - start, result
 
     def __call__(self, source):
@@ -135,6 +153,7 @@ def main():
     if LIBRARY == "tessera":
         find_built_package()
     np, xp = need("numpy", MODULES[LIBRARY])
+    code_paths.watch_functions()
     with contextlib.ExitStack() as stack:
         if PLACE:
             stack.enter_context(local_cluster(LIBRARY))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Times one job of file_programs. This program does not mention Tessera.
+"""Times one job of file_programs.
 
 usage: python [-m tessera] file_timing.py NAME WORKERS WARM_UP_FOLDER FOLDER OUT
 
@@ -17,6 +17,7 @@ import time
 import warnings
 from pathlib import Path
 
+import code_paths
 import file_programs
 import psutil
 from peer import total_peak_bytes
@@ -50,10 +51,11 @@ def main(name: str, workers: int, warm_up_folder: Path, folder: Path, out: Path)
     out.mkdir(parents=True)
     with tempfile.TemporaryDirectory(dir=out.parent) as scratch, cluster(workers):
         job.run(warm_up_folder, Path(scratch))
+        code_paths.watch_functions_and_sources()
         cpu, wall = cpu_seconds(), time.perf_counter()
         opened = job.run(folder, out)
         wall, cpu = time.perf_counter() - wall, cpu_seconds() - cpu
-        notes = f"peak={total_peak_bytes(os.getpid())}B cpu={cpu}s"
+        notes = f"peak={total_peak_bytes(os.getpid())}B cpu={cpu}s{code_paths.notes()}"
         if opened is None:
             notes += f" written={size_bytes(out)}B"
         else:

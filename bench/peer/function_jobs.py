@@ -12,6 +12,7 @@ import re
 import time
 import warnings
 
+import code_paths
 from peer import (
     IS_TESSERA,
     JOB,
@@ -141,7 +142,9 @@ def main():
     if IS_TESSERA:
         find_built_package()
     library = JOB.partition("-")[0]
-    serve_sources(Runner(Eager() if library == "numpy" else Lazy(need(f"{library}.array"))))
+    runner = Runner(Eager() if library == "numpy" else Lazy(need(f"{library}.array")))
+    code_paths.watch_functions()
+    serve_sources(runner)
 
 
 if __name__ == "__main__":

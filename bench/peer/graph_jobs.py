@@ -29,14 +29,13 @@ def measure():
 
 if __name__ == "__main__":
     os.environ.pop("TESSERA_SCHEDULER", None)
-    packages = [
-        "dask",
-        "numpy",
-        "scipy",
-        *(["pandas", "pyarrow"] * JOB.endswith(("groups", "shuffle"))),
-    ]
-    packages += ["psutil"] * ("spill" in JOB)
-    packages += ["distributed"] * JOB.startswith("dask-workers")
+    packages = ["dask", "numpy", "scipy"]
+    if JOB.endswith(("groups", "shuffle")):
+        packages += ["pandas", "pyarrow"]
+    if "spill" in JOB:
+        packages.append("psutil")
+    if JOB.startswith("dask-workers"):
+        packages.append("distributed")
     # Importing them here would add to the peak of memory.
     need(*(name for name in packages if importlib.util.find_spec(name) is None))
     if IS_TESSERA:

@@ -23,8 +23,13 @@ def start_mpi():
     os.environ["OMPI_ALLOW_RUN_AS_ROOT"] = "1"
     os.environ["OMPI_ALLOW_RUN_AS_ROOT_CONFIRM"] = "1"
     way = ["--mca", "pml", "ob1", "--mca", "btl", "tcp,self", "--mca", "btl_tcp_if_include", "lo"]
-    os.execvp("mpirun", ["mpirun", "-n", "2", "--oversubscribe", "--bind-to", "none"] +
-              (way if JOB == "add_tcp" else []) + [sys.executable] + sys.argv)
+    os.execvp(
+        "mpirun",
+        ["mpirun", "-n", "2", "--oversubscribe", "--bind-to", "none"]
+        + (way if JOB == "add_tcp" else [])
+        + [sys.executable]
+        + sys.argv,
+    )
 
 
 def answer(comm, a, b):
@@ -48,6 +53,7 @@ def main():
     if "OMPI_COMM_WORLD_RANK" not in os.environ:
         start_mpi()
     from mpi4py import MPI
+
     comm = MPI.COMM_WORLD
     a = np.arange(SIZE, dtype=float)
     b = 2 * a

@@ -16,6 +16,7 @@ def main():
     if "OMPI_COMM_WORLD_RANK" not in os.environ:
         start_mpi()
     from mpi4py import MPI
+
     comm = MPI.COMM_WORLD
     # Ranks spin while they wait: two on one processor lose a time slice at each step.
     processors = sorted(os.sched_getaffinity(0))

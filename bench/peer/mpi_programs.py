@@ -78,7 +78,13 @@ elif "OMPI_COMM_WORLD_RANK" in os.environ:
     run_rank(need("mpi4py.MPI"))
 elif IS_TESSERA:
     find_built_package()
-    launcher = [need("tessera._runtime.programs").path_of("tessera"), "launch", "-n", "2", "--all-ranks"]
+    launcher = [
+        need("tessera._runtime.programs").path_of("tessera"),
+        "launch",
+        "-n",
+        "2",
+        "--all-ranks",
+    ]
     sys.exit(subprocess.call([*launcher, "--", sys.executable, *sys.argv]))
 else:
     start_mpi()

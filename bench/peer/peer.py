@@ -15,6 +15,11 @@ import threading
 import time
 from pathlib import Path
 
+import code_paths
+import environment
+
+environment.set_defaults(environment.OF_CONTESTANTS)  # before a contestant imports NumPy
+
 # A peer may be imported by processes that it starts, which have arguments of their own.
 ARGUMENTS = sys.argv[1:] if len(sys.argv) == 4 and sys.argv[2].isdigit() else ["", "1", "1"]
 JOB = ARGUMENTS[0]
@@ -116,6 +121,7 @@ def find_built_package():
 def local_cluster(library, **options):
     """Yield the client of a cluster on this machine, by default of two workers of one thread."""
     module = need("frisky" if library == "frisky" else f"{library}.distributed")
+    environment.set_defaults(environment.OF_WORKERS)
     options = {"n_workers": 2, "threads_per_worker": 1, "processes": True} | options
     with (
         module.LocalCluster(dashboard_address="127.0.0.1:0", **options) as cluster,
@@ -179,7 +185,8 @@ def serve(measure):
     print("ready", flush=True)
     for _ in sys.stdin:
         try:
-            print(measure(), flush=True)
+            code_paths.reset()
+            print(f"{measure()}{code_paths.notes()}", flush=True)
         except Exception as error:  # whatever it is, the bench goes on without this peer
             tell("failed", f"{type(error).__name__}: {error}")
             sys.exit(1)
@@ -204,7 +211,8 @@ def serve_sources(measure):
     print("ready", flush=True)
     for line in sys.stdin:
         try:
-            print(measure(line.strip()), flush=True)
+            code_paths.reset()
+            print(f"{measure(line.strip())}{code_paths.notes()}", flush=True)
         except Exception as error:  # whatever it is, the row goes on without this contestant
             tell_error(error)
 

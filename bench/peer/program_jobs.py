@@ -3,8 +3,8 @@
 
 A job names the library and the suite. SIZE is the length of `u`, and the other arrays grow with it.
 A number in a call is the length of a loop, which is cut short at the quick size. Tessera's time
-includes building and planning the expression. The times of JAX and Numba exclude compilation, and
-they are absent from a row whose source they cannot compile.
+includes building and planning the expression. The times of JAX and Numba exclude compilation.
+They run the function of the same name in jax_programs.py, numba_programs.py or numba_solvers.py.
 """
 
 import math
@@ -22,11 +22,13 @@ from peer import (
     find_built_package,
     need,
     serve_sources,
+    shared_room,
     timed,
     wait_until_idle,
 )
 
 PROGRAMS = "solver_programs" if JOB.endswith("solvers") else "numerical_programs"
+NUMBA_PROGRAMS = "numba_solvers" if JOB.endswith("solvers") else "numba_programs"
 STEPS_MAX = 8 if SIZE <= 10_000 else math.inf
 SIDE = math.isqrt(SIZE)
 # The shape of each array, and its number of chunks along the first axis.
@@ -64,30 +66,21 @@ def prepare_jax(jax, program, arrays, numbers):
     jax.config.update("jax_platforms", "cpu")
     jax.config.update("jax_enable_x64", True)
     inputs = [jax.numpy.asarray(x) for x in arrays.values()]
-    try:
-        traced = jax.jit(lambda *xs: with_module(program, jax.numpy)(*xs, *numbers)).lower(*inputs)
-    except TypeError as error:  # its arrays cannot be assigned to
-        raise NotImplementedError("JAX cannot trace this source") from error
-    compiled = traced.compile()
+    function = getattr(need("jax_programs"), program.__name__, with_module(program, jax.numpy))
+    compiled = jax.jit(lambda *xs: function(*xs, *numbers)).lower(*inputs).compile()
     return lambda: compiled(*inputs).block_until_ready()
 
 
-def prepare_numba(numba, program, arrays, numbers):
-    inputs = *arrays.values(), *numbers
-    try:
-        compiled = numba.njit(tuple(map(numba.typeof, inputs)), parallel=JOB.endswith("parallel"))(
-            program
-        )
-    except numba.NumbaError as error:
-        raise NotImplementedError("Numba cannot compile this source") from error
-    return lambda: compiled(*inputs)
+def prepare_numba(loops, program, arrays, numbers):
+    function = getattr(loops, program.__name__)
+    return lambda: function(*arrays.values(), *numbers)
 
 
 LIBRARIES = {
     "tessera": ("tessera.array", prepare_tessera),
     "numpy": ("numpy", prepare_numpy),
     "jax": ("jax", prepare_jax),
-    "numba": ("numba", prepare_numba),
+    "numba": (NUMBA_PROGRAMS, prepare_numba),
 }
 
 
@@ -96,6 +89,15 @@ class Runner:
         self.np, self.programs, self.library = need("numpy", PROGRAMS, module)
         self.prepare = prepare
         self.source, self.run, self.first = None, None, 0
+
+    def expected(self, source, compute):
+        """Return NumPy's result, which the first contestant computes and saves for the others."""
+        path = shared_room("programs", lambda room: None) / f"{source}.npy"
+        if not path.exists():
+            for previous in path.parent.iterdir():
+                previous.unlink()
+            self.np.save(path, compute())
+        return self.np.load(path)
 
     def begin(self, source):
         """Compile and run a new program, and check its result."""
@@ -108,7 +110,7 @@ class Runner:
         result = run()
         self.first = time.perf_counter() - start
         if self.library is not self.np:
-            assert_same(result, program(*arrays.values(), *numbers))
+            assert_same(result, self.expected(source, lambda: program(*arrays.values(), *numbers)))
         self.source, self.run = source, run
         wait_until_idle()
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The jobs of bench/suite_python.c: the same functions with another import.
 
-A job is LIBRARY.WORK, or LIBRARY-cluster.WORK on two worker processes. Frisky runs Dask's arrays.
+A job is LIBRARY.WORK, or LIBRARY-cluster.WORK on two worker processes. Frisky runs dask-array.
 LIBRARY-encrypted.WORK uses TLS and no shared memory, as between hosts. LIBRARY-threads.WORK has
 one worker of two threads, and tessera-runners.WORK runs that worker's calls in two processes.
 Each function prepares a job and returns what measures it.
@@ -14,6 +14,7 @@ import subprocess
 import sys
 import time
 
+import code_paths
 from peer import (
     IS_TESSERA,
     JOB,
@@ -32,7 +33,7 @@ from peer import (
 
 PREFIX = JOB.partition(".")[0]
 LIBRARY, _, PLACE = PREFIX.partition("-")
-MODULE = "tessera.array" if IS_TESSERA else "dask.array"
+MODULE = "dask_array" if LIBRARY == "frisky" else f"{LIBRARY}.array"
 CALLS = 100
 FRESH = itertools.count(1)  # arguments differ between runs, so that no result can be reused
 
@@ -65,8 +66,17 @@ def tiny(da):
     return lambda: percentile([once(next(FRESH)) for _ in range(SIZE)], 0.5)
 
 
+def wait_for_frisky(x):
+    """Frisky's `wait` takes futures, and not an array."""
+    frisky = need("frisky")
+    futures = [one for one in x.__dask_graph__().values() if isinstance(one, frisky.Future)]
+    if len(futures) != x.npartitions:
+        raise ValueError("the persisted array does not have a future for each chunk")
+    frisky.wait(futures)
+
+
 def chunks(np, da):
-    wait = need(f"{LIBRARY}.distributed").wait
+    wait = wait_for_frisky if LIBRARY == "frisky" else need(f"{LIBRARY}.distributed").wait
 
     def measure():
         i = next(FRESH)
@@ -78,6 +88,11 @@ def chunks(np, da):
         return SIZE / seconds
 
     return measure
+
+
+def opaque_increment(block):
+    os.getpid()  # a system call prevents translation
+    return block + 1
 
 
 def mapped_blocks(np, da, function, repeats, parts):
@@ -103,10 +118,12 @@ def add(x, y):
 
 
 def mapped_calls(client):
+    options = {} if LIBRARY == "frisky" else {"pure": False}  # Frisky has no such option
+
     def measure():
         i = next(FRESH)
         return SIZE / checked(
-            lambda: client.gather(client.map(add, range(SIZE), [i] * SIZE, pure=False)),
+            lambda: client.gather(client.map(add, range(SIZE), [i] * SIZE, **options)),
             range(i, i + SIZE),
         )
 
@@ -175,6 +192,7 @@ def main():
     os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:THREADS])
     os.environ.pop("TESSERA_SCHEDULER", None)
     np, da = need("numpy", MODULE)
+    code_paths.watch_functions()
     if PLACE:
         need("cloudpickle")
     options = {"run_calls": "threads"} if IS_TESSERA else {}
@@ -197,6 +215,8 @@ def main():
             "chunks": lambda: chunks(np, da),
             "chain": lambda: mapped_blocks(np, da, lambda b: b + 1, 5, 10),
             "chain-large": lambda: mapped_blocks(np, da, lambda b: b + 1, 5, 4),
+            "chain-called": lambda: mapped_blocks(np, da, opaque_increment, 5, 10),
+            "chain-large-called": lambda: mapped_blocks(np, da, opaque_increment, 5, 4),
             "blocks": lambda: mapped_blocks(np, da, lambda b: np.sqrt(b) + np.sin(b), 1, 10),
             "map": lambda: mapped_calls(client),
             "calls": lambda: busy_calls(client),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Workflows of libraries that are built on Dask. This program does not mention Tessera.
+"""Workflows of libraries that are built on Dask. None of them mentions Tessera.
 
 usage: python [-m tessera] workflow_programs.py NAME WARM_UP_FOLDER FOLDER RESULTS.npz
 
@@ -14,6 +14,7 @@ import warnings
 from datetime import datetime
 from pathlib import Path
 
+import code_paths
 import numpy as np
 from peer import peak_bytes
 
@@ -311,10 +312,11 @@ def main(name, warm_up_folder, folder, output):
     warnings.simplefilter("ignore")
     workflow = globals()[name]
     workflow(Path(warm_up_folder))
+    code_paths.watch_functions_and_sources()
     wall, cpu = time.perf_counter(), time.process_time()
     results = [np.asarray(x, float) for x in workflow(Path(folder))]
     wall, cpu = time.perf_counter() - wall, time.process_time() - cpu
-    print(f"{wall} peak={peak_bytes()}B cpu={cpu}s")
+    print(f"{wall} peak={peak_bytes()}B cpu={cpu}s{code_paths.notes()}")
     np.savez(output, *results)
 
 

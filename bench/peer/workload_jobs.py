@@ -13,6 +13,7 @@ import time
 import warnings
 from pathlib import Path
 
+import code_paths
 from peer import (
     IS_TESSERA,
     JOB,
@@ -129,6 +130,7 @@ def main():
     else:  # chunks that Dask chooses are as large as the given ones; its default is for larger workers
         need("dask").config.set({"array.chunk-size": 8 * N * N})
     np, xp, _ = need("numpy", f"{LIBRARY}.array", "cloudpickle")
+    code_paths.watch_functions()
     serve_sources(lambda source: measure(source, np, xp))
 
 

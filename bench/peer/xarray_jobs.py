@@ -17,6 +17,7 @@ import time
 import warnings
 from concurrent.futures import ProcessPoolExecutor
 
+import code_paths
 from peer import (
     JOB,
     SIZE,
@@ -42,6 +43,7 @@ if LIBRARY == "tessera":
 np, xr = need("numpy", "xarray")
 need("bottleneck", "dask.array", "flox.xarray", "netCDF4", "scipy.interpolate", "zarr")
 need(f"{LIBRARY}.array")
+code_paths.watch_functions_and_sources()
 
 
 def in_new_process(function, *args):
@@ -69,7 +71,7 @@ def write_maps(room):
 
 
 def evaluate(library, source, room):
-    """Return the seconds and the peak memory of a job. Its result is left in `room / library`."""
+    """Return the seconds, peak memory and paths of a job. Its result is left in `room / library`."""
     out = room / library
     shutil.rmtree(out, True)
     out.mkdir()
@@ -86,7 +88,7 @@ def evaluate(library, source, room):
     if values is not None:
         np.save(out / "result.npy", values)
     (out / "source").write_text(source)
-    return seconds, peak
+    return seconds, peak, dict(code_paths.taken)
 
 
 def compare_files(found, expected):
@@ -118,7 +120,8 @@ class Runner:
         room = shared_room("xarray", lambda room: in_new_process(write_maps, room))
         self.count = self.count + 1 if source == self.source else 1
         self.source = source
-        seconds, peak = in_new_process(evaluate, LIBRARY, source, room)
+        seconds, peak, paths = in_new_process(evaluate, LIBRARY, source, room)
+        code_paths.taken.update(paths)
         if LIBRARY == "tessera" and self.count == 2:
             done = room / "dask" / "source"
             if not done.exists() or done.read_text() != source:  # Dask is not a contestant

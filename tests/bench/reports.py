@@ -24,23 +24,45 @@ def series(values):
     ordered = sorted(values)
     middle = len(ordered) // 2
     median = ordered[middle] if len(ordered) % 2 else (ordered[middle - 1] + ordered[middle]) / 2
-    return {"status": "measured", "values": values, "min": min(values), "median": median,
-            "max": max(values), "noise": 0.05, "peak_resident_bytes": 10000000}
+    return {
+        "status": "measured",
+        "values": values,
+        "min": min(values),
+        "median": median,
+        "max": max(values),
+        "noise": 0.05,
+        "peak_resident_bytes": 10000000,
+    }
 
 
 def bench(name, values, better="less", **more):
-    row = {"name": name, "suite": "main", "work": EVIL, "unit": "s", "better": better,
-           "size": 100, "threads": 2, "rivals": [], "targets": []}
+    row = {
+        "name": name,
+        "suite": "main",
+        "work": EVIL,
+        "unit": "s",
+        "better": better,
+        "size": 100,
+        "threads": 2,
+        "rivals": [],
+        "targets": [],
+    }
     row.update(series(values))
     row.update(more)
     return row
 
 
 def document(*benches):
-    return {"format": 1, "command": "tessera-bench run " + EVIL, "started": "2026-01-01T00:00:00Z",
-            "quick": False, "repeat": 5,
-            "machine": {"processor": EVIL, "processors": 2, "system": "Debian"},
-            "versions": {"Tessera": "0.1.0", "Dask": EVIL}, "benches": list(benches)}
+    return {
+        "format": 1,
+        "command": "tessera-bench run " + EVIL,
+        "started": "2026-01-01T00:00:00Z",
+        "quick": False,
+        "repeat": 5,
+        "machine": {"processor": EVIL, "processors": 2, "system": "Debian"},
+        "versions": {"Tessera": "0.1.0", "Dask": EVIL},
+        "benches": list(benches),
+    }
 
 
 def full_document():
@@ -49,21 +71,35 @@ def full_document():
     peer["notes"] = [{"name": "written", "value": 25e6, "unit": "B"}]
     absent = {"name": "celery", "kind": "peer", "status": "absent", "why": "no " + EVIL}
     broken = {"name": "mpi", "kind": "peer", "status": "failed", "why": "it broke"}
-    targets = [{"text": "≥ 120 × dask", "found": "110", "met": False},
-               {"text": "≤ 1 s", "found": "100 ms", "met": True},
-               {"text": "≥ 1 × mpi", "found": "", "met": None}]
+    targets = [
+        {"text": "≥ 120 × dask", "found": "110", "met": False},
+        {"text": "≤ 1 s", "found": "100 ms", "met": True},
+        {"text": "≥ 1 × mpi", "found": "", "met": None},
+    ]
     return document(
         bench("first", [0.1, 0.11, 0.09], rivals=[limit, peer, absent, broken], targets=targets),
         bench("second", [5e5, 6e5], "more", unit="tasks/s", suite="scheduler"),
         bench("zero", [0.0, 0.0]),
-        {"name": "third", "suite": "scheduler", "work": EVIL, "unit": "s", "better": "less",
-         "size": 1, "threads": 1, "status": "failed", "why": "killed " + EVIL, "rivals": [],
-         "targets": []})
+        {
+            "name": "third",
+            "suite": "scheduler",
+            "work": EVIL,
+            "unit": "s",
+            "better": "less",
+            "size": 1,
+            "threads": 1,
+            "status": "failed",
+            "why": "killed " + EVIL,
+            "rivals": [],
+            "targets": [],
+        },
+    )
 
 
 def run(*arguments, code=0):
-    answer = subprocess.run([BENCH, *arguments], capture_output=True, text=True, timeout=60,
-                            check=False)
+    answer = subprocess.run(
+        [BENCH, *arguments], capture_output=True, text=True, timeout=60, check=False
+    )
     assert answer.returncode == code, (arguments, answer.returncode, answer.stdout, answer.stderr)
     return answer.stdout, answer.stderr
 
@@ -83,8 +119,11 @@ class Page(html.parser.HTMLParser):
 
     def handle_starttag(self, tag, attributes):
         self.tags.append(tag)
-        self.fetches += [(tag, key, value) for key, value in attributes
-                         if key in ("src", "href", "srcset", "data", "action") or "url(" in (value or "")]
+        self.fetches += [
+            (tag, key, value)
+            for key, value in attributes
+            if key in ("src", "href", "srcset", "data", "action") or "url(" in (value or "")
+        ]
         if tag not in VOID:
             self.open.append(tag)
 
@@ -114,9 +153,20 @@ def check_html(room, path):
     assert "http://" not in source and "https://" not in source
     assert source.startswith("<!DOCTYPE html>") and "@media print" in source
     assert page.tags.count("svg") == 3, "each measured bench has a chart"
-    assert "<b>\"quoted\"" not in source and "<b>&quot;quoted&quot;" not in source
-    for word in (EVIL, "first", "second", "third", "by-hand", "Targets missed", "it broke",
-                 "logarithmic", "100 ms", "550 ktasks/s", "85 %"):
+    assert '<b>"quoted"' not in source and "<b>&quot;quoted&quot;" not in source
+    for word in (
+        EVIL,
+        "first",
+        "second",
+        "third",
+        "by-hand",
+        "Targets missed",
+        "it broke",
+        "logarithmic",
+        "100 ms",
+        "550 ktasks/s",
+        "85 %",
+    ):
         assert word in text, word
     assert "nan" not in source and "inf" not in source
 
@@ -125,9 +175,15 @@ def check_csv(path):
     out, _ = run("report", path, "--csv", "-")
     rows = list(csv.DictReader(io.StringIO(out), strict=True))
     assert [(r["bench"], r["kind"], r["status"]) for r in rows] == [
-        ("first", "own", "measured"), ("first", "limit", "measured"),
-        ("first", "peer", "measured"), ("first", "peer", "absent"), ("first", "peer", "failed"),
-        ("second", "own", "measured"), ("zero", "own", "measured"), ("third", "own", "failed")]
+        ("first", "own", "measured"),
+        ("first", "limit", "measured"),
+        ("first", "peer", "measured"),
+        ("first", "peer", "absent"),
+        ("first", "peer", "failed"),
+        ("second", "own", "measured"),
+        ("zero", "own", "measured"),
+        ("third", "own", "failed"),
+    ]
     assert rows[2]["name"] == EVIL and float(rows[2]["median"]) == 11
     assert float(rows[2]["ratio"]) == 110.0 and rows[2]["runs"] == "3"
     assert rows[3]["median"] == "" and all(None not in r for r in rows)
@@ -169,8 +225,9 @@ def check_baseline(room):
     assert "REGRESSION" in compare(room, [bench("x", quiet)], [bench("x", slower)], 1)
     assert "better" in compare(room, [bench("x", slower)], [bench("x", quiet)], 0)
     # For rates less is worse.
-    assert "REGRESSION" in compare(room, [bench("x", slower, "more")], [bench("x", quiet, "more")],
-                                   1)
+    assert "REGRESSION" in compare(
+        room, [bench("x", slower, "more")], [bench("x", quiet, "more")], 1
+    )
     compare(room, [bench("x", quiet, "more")], [bench("x", slower, "more")], 0)
     # 4 % is less than what is taken for noise; so is 20 % where the runs themselves differ by more.
     compare(room, [bench("x", quiet)], [bench("x", [v * 1.04 for v in quiet])], 0)
@@ -183,8 +240,9 @@ def check_baseline(room):
     failed = dict(bench("x", quiet), status="failed", why="broken", values=[])
     assert "not compared" in compare(room, [bench("x", quiet)], [failed], 0)
     # One of two is enough.
-    compare(room, [bench("x", quiet), bench("y", quiet)], [bench("x", quiet), bench("y", slower)],
-            1)
+    compare(
+        room, [bench("x", quiet), bench("y", quiet)], [bench("x", quiet), bench("y", slower)], 1
+    )
 
 
 def check_damage(room):
@@ -196,8 +254,14 @@ def check_damage(room):
         path = write(room, "damaged.json", damaged)
         code = 0 if key in ("noise", "peak_resident_bytes") else 1
         run("report", path, "--html", str(room / "x.html"), code=code)
-    for key, value in (("values", ["a"]), ("name", 3), ("rivals", [1]), ("targets", [{}]),
-                       ("status", None), ("min", "0")):
+    for key, value in (
+        ("values", ["a"]),
+        ("name", 3),
+        ("rivals", [1]),
+        ("targets", [{}]),
+        ("status", None),
+        ("min", "0"),
+    ):
         damaged = copy.deepcopy(whole)
         damaged["benches"][0][key] = value
         run("report", write(room, "damaged.json", damaged), code=1)

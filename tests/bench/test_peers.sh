@@ -45,6 +45,27 @@ runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run columns-
 runs 0 "$bin/tessera-bench" report mixed.json --csv mixed.csv
 grep -q 'gram,peer,dask-distributed,measured,.*,0.5,,1' mixed.csv || fail "$(cat mixed.csv)"
 
+# A row fails unless Tessera's notes confirm the paths that it requires.
+cat >noting <<'END'
+#!/bin/sh
+[ $# -eq 4 ] || exit 0
+echo ready
+while read -r source; do echo "0.5 $NOTES"; done
+END
+chmod +x noting
+with_notes()
+{
+    runs "$1" env TESSERA_BENCH_PYTHON="$room/noting" NOTES="$3" "$bin/tessera-bench" run "$2"
+    [ "$1" -eq 0 ] || says "wrong path"
+}
+with_notes 0 python-chain "translated=5 called=0"
+with_notes 1 python-chain "translated=4 called=1"
+with_notes 0 expr-blocks-chain-called "translated=0 called=5"
+with_notes 1 expr-blocks-chain-called "translated=5 called=0"
+with_notes 0 xarray-mean "python-sources=0"
+with_notes 1 xarray-mean "python-sources=1"
+with_notes 1 xarray-mean "first=1s"
+
 # The workflows and the jobs run only by name, and say which packages they lack.
 for rows in 'workflow-*' 'job-*'; do
     runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run all --only "$rows" \
