@@ -31,4 +31,5 @@ esac
 [ -x "$env/bin/python" ] || python3 -m venv "$env"
 "$env/bin/python" -m pip install --quiet --disable-pip-version-check --upgrade \
     -r "bench/peer/$requirements"
+cp "bench/peer/$requirements" "$env/installed.txt" # tells bench-headlines.sh that this is complete
 "$env/bin/python" bench/peer/versions.py

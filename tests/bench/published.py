@@ -5,9 +5,9 @@
 import json
 import os
 import pathlib
-import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import xml.etree.ElementTree as ET
 
@@ -22,13 +22,12 @@ PAGES = (
 )
 
 
-def expression(name, dask, numpy, held=("dask-threads", "numpy")):
+def expression(name, dask, numpy):
     rivals = [
         {"name": peer, "kind": "peer"}
         | (found if isinstance(found, dict) else series([found]) | {"ratio": found})
         for peer, found in (("dask-threads", dask), ("numpy", numpy))
     ]
-    targets = [{"text": f"≥ 1 × {peer}", "found": "", "met": None} for peer in held]
     return bench(
         name,
         [1.0],
@@ -37,7 +36,6 @@ def expression(name, dask, numpy, held=("dask-threads", "numpy")):
         core=True,
         work="a | b",
         rivals=rivals,
-        targets=targets,
         notes=[{"name": "first", "value": 0.0015, "unit": "s"}],
     )
 
@@ -46,19 +44,19 @@ def part(*rows, **changes):
     return (
         document(*rows)
         | {
-            "versions": {"kernels": "avx2"},
+            "versions": {"Tessera": "1.0", "kernels": "avx2"},
             "command": "tessera-bench run all --json /elsewhere/a.json --peers",
         }
         | changes
     )
 
 
-def publish(room, *parts):
+def publish(room, *parts, options=(), commit="abc1234"):
     paths = [write(room, f"{i}.json", one) for i, one in enumerate(parts)]
     environment = {name: text for name, text in os.environ.items() if name != "TESSERA_BENCH"}
-    environment["BENCH_COMMIT"] = "abc1234"
+    environment["BENCH_COMMIT"] = commit
     return subprocess.run(
-        ["sh", room / "scripts/bench-tables.sh", *paths],
+        ["sh", room / "scripts/bench-tables.sh", *options, *paths],
         env=environment,
         capture_output=True,
         text=True,
@@ -66,25 +64,21 @@ def publish(room, *parts):
     )
 
 
-def check_one_run_is_published():
-    path = TOP / "bench/results/run.json"
-    for published in path.parent.iterdir():
-        assert published.name in (
-            "run.json",
-            "solvers.json",
-            "functions.json",
-            "workflows.json",
-            "workloads.json",
-            "graphs.json",
-            "jobs.json",
-            "formats.json",
-        )
-        run("report", published)
-    page = (TOP / "docs/reference/benchmarks.md").read_text("utf-8")
-    tables = page.split("<!-- bench: begin -->")[1].split("<!-- bench: end -->")[0]
-    names = re.findall(r"^\| `(\S+)` \|", tables, re.MULTILINE)
-    assert names and len(names) == len(set(names))
-    assert set(names) <= {row["name"] for row in json.loads(path.read_bytes())["benches"]}
+def pages(room):
+    return [(room / name).read_text("utf-8") for name in PAGES]
+
+
+def stored(room):
+    return {path: path.read_bytes() for path in (room / "bench/results").rglob("*.json")}
+
+
+def check_the_pages_show_the_published_results(room):
+    before = pages(room)
+    answer = publish(room)
+    assert answer.returncode == 0, answer.stderr
+    assert pages(room) == before, "run scripts/bench-tables.sh"
+    for path in stored(room):
+        run("report", path)
 
 
 def check_tables(room):
@@ -92,69 +86,59 @@ def check_tables(room):
     failed = {"status": "failed", "why": "no file /elsewhere/x.npy"}
     first = part(
         expression("lost", 0.1, 0.1),
-        expression("graph", 8.0, 0.01, ["dask-threads"]),
+        expression("won", 8.0, 9.0),
         expression("alone", slow, 3.0),
         expression("unmatched", failed, failed),
     )
     again = part(expression("lost", 2.0, 0.5), started="2026-01-01T01:00:00Z")
     answer = publish(room, again, first)
     assert answer.returncode == 0, answer.stderr
-    readme, summary, page, _ = ((room / name).read_text("utf-8") for name in PAGES)
-    for text in (readme, summary):
-        assert "at commit abc1234, measured on 2026-01-01" in text
-        assert "| Core expressions (4) | 1 of 3 | 3.00 × | 4.00 × | `lost` 0.50 × |" in text
+    _, summary, page, _ = pages(room)
+    assert "| 1 | 1.0 at commit abc1234 | 2026-01-01 |" in summary
+    assert "(4) | numpy (2), dask-threads (1) | 3.00 × | 1 of 3 | `lost` 0.50 × | 1 |" in summary
     assert "| `lost` | `a \\| b` | 1.00 s | 1.50 ms | 2.00 × | **0.50 ×** |" in page
     assert "| more than 20 s | 3.00 × |" in page
-    chart = ET.parse(room / "docs/reference/ratios.svg").getroot()
-    assert "5 ratios, of which 2" in "".join(chart.itertext())
-    results = room / "bench/results/run.json"
-    run("report", results, "--baseline", results)
-    assert "/elsewhere" not in results.read_text("utf-8") + page
-    assert publish(room).returncode == 0 and (room / PAGES[2]).read_text("utf-8") == page
+    for path, content in stored(room).items():
+        run("report", path, "--baseline", path)
+        assert b"/elsewhere" not in content
 
 
-def beside_dask(suite, name, ratio):
-    dask = {"name": "dask-threads", "kind": "peer", "ratio": ratio} | series([ratio])
-    return bench(name, [1.0], suite=suite, rivals=[dask])
+def beside_dask(suite, name, ratio, repeats=1):
+    dask = {"name": "dask-threads", "kind": "peer", "ratio": ratio} | series([ratio] * repeats)
+    return bench(name, [1.0] * repeats, suite=suite, rivals=[dask])
 
 
-def check_workflows_are_a_separate_run(room):
-    before = (room / "bench/results/run.json").read_bytes()
-    rows = [
-        beside_dask("workflows", *row) for row in (("slow", 0.5), ("usual", 2.0), ("fast", 27.0))
-    ]
-    answer = publish(room, part(*rows, started="2026-02-03T00:00:00Z"))
+def check_one_row_is_replaced(room):
+    later = part(expression("lost", 5.0, 4.0), started="2026-02-03T00:00:00Z")
+    answer = publish(room, later, commit="def5678")
     assert answer.returncode == 0, answer.stderr
-    assert (room / "bench/results/run.json").read_bytes() == before
-    run("report", room / "bench/results/workflows.json")
-    assert publish(room).returncode == 0
-    readme, _, page, _ = ((room / name).read_text("utf-8") for name in PAGES)
-    assert "| Workflows of libraries (3) | 1 of 3 | 2.00 × | 3.00 × | `slow` 0.50 × |" in readme
-    assert "measured on 2026-01-01" in readme and "measured on 2026-02-03" in readme
-    assert "| `slow` | 500 ms, 10 MB | 1.00 s, 10 MB | **0.50 ×** |" in page
+    _, summary, page, _ = pages(room)
+    assert "| 4.00 × | 0 of 3 | `alone` 3.00 × | 1, 2 |" in summary
+    assert "| 2 | 1.0 at commit def5678 | 2026-02-03 |" in summary
+    assert "`lost`<sup>2</sup>" in page and "`won`<sup>1</sup>" in page
+    names = [row["name"] for one in stored(room).values() for row in json.loads(one)["benches"]]
+    assert sorted(names) == ["alone", "lost", "unmatched", "won"]
 
 
-def check_a_document_is_divided_by_suites(room):
-    rows = [
-        beside_dask(suite, f"{suite}-{ratio}", ratio)
-        for suite, ratios in (("functions", (2.0, 4.0, 8.0)), ("solvers", (3.0,)))
-        for ratio in ratios
-    ]
-    answer = publish(room, part(expression("other", 1.0, 1.0), *rows))
+def headline_rows(ratio, repeats=5):
+    command = [sys.executable, "-B", TOP / "bench/publish/headlines.py"]
+    names = subprocess.check_output(command, text=True).split()
+    return [beside_dask("python", name, ratio, repeats) for name in names]
+
+
+def check_headlines(room):
+    rows = headline_rows(4.0)
+    rows[0]["rivals"].append({"name": "jax", "kind": "peer", "ratio": 0.5} | series([0.5] * 5))
+    answer = publish(room, part(*rows), options=["--headlines"])
     assert answer.returncode == 0, answer.stderr
-    for text in (answer.stdout, *((room / name).read_text("utf-8") for name in PAGES[:3])):
-        assert (
-            "| Functions on chunks (3) | 0 of 3 | 4.00 × | 4.00 × | `functions-2.0` 2.00 × |"
-            in text
-        )
-        assert "| Solvers (1) | 0 of 1 | 3.00 × |" in text and "Workflows of libraries (3)" in text
-    readme = (room / "README.md").read_text("utf-8")
-    assert "The workflows are from a separate run" in readme and "The solvers" not in readme
-    counts = {
-        path.stem: len(json.loads(path.read_bytes())["benches"])
-        for path in (room / "bench/results").iterdir()
-    }
-    assert counts == {"run": 1, "solvers": 1, "functions": 3, "workflows": 3}
+    readme = pages(room)[0]
+    assert "| 1.00 s | 500 ms (JAX) | **0.50 ×** |" in readme and "commit abc1234" in readme
+    chart = "".join(ET.parse(room / "docs/reference/headlines.svg").getroot().itertext())
+    assert chart.count("2.0 × slower") == 1 and chart.count("4.0 × faster") == len(rows) - 1
+
+    later = part(*headline_rows(77.0, repeats=1), started="2026-03-01T00:00:00Z")
+    assert publish(room, later).returncode == 0
+    assert pages(room)[0] == readme and "77.0 ×" in pages(room)[2]
 
 
 def check_graphs_have_their_own_table(room):
@@ -168,38 +152,44 @@ def check_graphs_have_their_own_table(room):
     )
     answer = publish(room, part(beside_dask("graphs", "get", 4.0), spill))
     assert answer.returncode == 0, answer.stderr
-    assert "| Graphs of Python tasks (2) | 0 of 1 | 4.00 × |" in answer.stdout
+    assert "| Graphs of Python tasks (2) | dask-threads (1) | 4.00 × | 0 of 1 |" in answer.stdout
     page = (room / PAGES[2]).read_text("utf-8")
     assert "| 4.00 s, 10 MB | 1.00 s, 10 MB | 4.00 × |" in page
     assert "| more than 170 s | 2.00 s, growth 55.0 MB |  |" in page
 
 
 def check_refusals(room):
-    before = (room / "bench/results/run.json").read_bytes()
-    for word, change in (
-        ("days", {"started": "2026-01-02T00:00:00Z"}),
-        ("quick", {"quick": True}),
-        ("machines", {"machine": {"processor": "another"}}),
-        ("versions", {"versions": {"kernels": "avx512"}}),
-    ):
-        row = expression("other", 1.0, 1.0)
-        answer = publish(room, part(row), part(row, **change))
-        assert answer.returncode == 1 and word in answer.stderr, answer.stderr
-    assert (room / "bench/results/run.json").read_bytes() == before
+    before = stored(room), pages(room)
+    rows = headline_rows(2.0)
+    absent = {"name": "jax", "kind": "peer", "status": "absent", "why": "no module"}
+    elsewhere = {"processor": "another", "processors": 2}
+    refused = {
+        "--quick": [part(*rows, quick=True)],
+        "one machine": [part(rows[0]), part(*rows[1:], machine=elsewhere)],
+        "not measured": [part(*rows[1:])],
+        "fewer than 5": [part(*headline_rows(2.0, repeats=4))],
+        "jax: no module": [part(rows[0] | {"rivals": [absent]}, *rows[1:])],
+    }
+    for words, parts in refused.items():
+        answer = publish(room, *parts, options=["--headlines"])
+        assert answer.returncode == 1 and words in answer.stderr, answer.stderr
+    assert (stored(room), pages(room)) == before
 
 
 def main():
-    check_one_run_is_published()
     with tempfile.TemporaryDirectory() as name:
         room = pathlib.Path(name)
-        for folder in ("docs/guide", "docs/reference", "scripts", "bench/results"):
-            (room / folder).mkdir(parents=True)
-        for file in (*PAGES, "scripts/bench-tables.sh", "scripts/bench-tables.py"):
+        for folder in ("bench/publish", "bench/results"):
+            shutil.copytree(TOP / folder, room / folder)
+        for file in (*PAGES, "scripts/bench-tables.sh"):
+            (room / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(TOP / file, room / file)
+        check_the_pages_show_the_published_results(room)
+        shutil.rmtree(room / "bench/results")
         check_tables(room)
-        check_workflows_are_a_separate_run(room)
-        check_a_document_is_divided_by_suites(room)
+        check_one_row_is_replaced(room)
         check_graphs_have_their_own_table(room)
+        check_headlines(room)
         check_refusals(room)
 
 
