@@ -494,3 +494,14 @@ def test_a_killed_region_is_recognizable_without_the_request(program):
         da.from_zarr("a")
     da.ones((40, 6), chunks=(1, 6)).to_zarr("a", region=slice(40))
     assert_array_equal(da.from_zarr("a").compute(), np.ones((40, 6)))
+
+
+def test_a_function_may_refer_to_an_array_of_objects(tmp_path):
+    def written(word):
+        words = da.from_array(np.array([word], object), 1)
+        x = da.zeros(4, chunks=2).map_blocks(lambda b: b + len(words.compute()[0]), dtype=float)
+        x.to_zarr(tmp_path / "a.zarr", resume=True, overwrite=True)
+        return zarr.open_array(tmp_path / "a.zarr")[:].tolist()
+
+    assert written("ab") == [2] * 4
+    assert written("abc") == [3] * 4

@@ -44,6 +44,10 @@ class Backing(abc.ABC):
         """Return an array with the elements converted to `dtype`."""
 
     @abc.abstractmethod
+    def known_axes(self) -> tuple[Any, ...]:
+        """Return the `Axis` of each dimension, as far as it is known without a compute."""
+
+    @abc.abstractmethod
     def whole(self, *, as_array: bool = False) -> Deferred:
         """Return a call that joins the chunks. Without axes it gives an element, unless `as_array`."""
 
@@ -56,6 +60,10 @@ class Tasks(Backing):
     @abc.abstractmethod
     def declared(self) -> Array:
         """Return an array with this backing, whose `shape` and `chunks` have NaN if unknown."""
+
+    @abc.abstractmethod
+    def blocks(self) -> list[Any]:
+        """Return the tasks of all chunks in C order."""
 
     @abc.abstractmethod
     def with_blocks(self, blocks: Sequence[Any]) -> Array:
@@ -78,6 +86,11 @@ def arrays_of(x: Any) -> list[Any]:
 def has_grid(x: Any) -> bool:
     """Whether `x` is an array whose chunks only Python tasks can hold."""
     return isinstance(x, _core.Array) and isinstance(x._backing, Tasks)
+
+
+def maker_of(x: Any) -> Any:
+    """Return what makes the chunks of an array without the engine: its grid, or its alternative."""
+    return x._backing if has_grid(x) else x._alternative
 
 
 def tasks_of(x: Any) -> Tasks | None:

@@ -187,11 +187,17 @@ def _waited_for(values: Any, how: Scheduling, submitted: Submitted | None = None
     return attempted(partial(_persisted, values, found, submitted), wanted, how)
 
 
+def _blocks_of_grids(arrays: dict[int, Any]) -> dict[int, list[Any]]:
+    """Return the tasks of those arrays that the engine cannot persist, under the same keys."""
+    grids = {key: x for key, x in arrays.items() if has_grid(x)}
+    check_chunk_objects("persist", sum(x.npartitions for x in grids.values()))
+    return {key: list(x.to_delayed().flat) for key, x in grids.items()}
+
+
 def in_background(values: Any, how: Scheduling) -> Any:
     """Start to persist `values`, and return them with objects that wait for the results."""
     found = _arrays_in(values)
-    check_chunk_objects("persist", sum(x.npartitions for x in found.values() if has_grid(x)))
-    blocks = {key: list(x.to_delayed().flat) for key, x in found.items() if has_grid(x)}
+    blocks = _blocks_of_grids(found)
     calls = leaves([values, list(blocks.values())], Deferred)
     arrays = [x for key, x in found.items() if key not in blocks]
     if not calls and not arrays:
@@ -239,8 +245,7 @@ def _persisted(
     parts: dict[int, Any] = {}
     for x in real.values():
         with_arrays_changed(lambda part: parts.setdefault(id(part), part), x)
-    check_chunk_objects("persist", sum(x.npartitions for x in parts.values() if has_grid(x)))
-    blocks = {key: list(x.to_delayed().flat) for key, x in parts.items() if has_grid(x)}
+    blocks = _blocks_of_grids(parts)
     arrays = {key: x for key, x in parts.items() if key not in blocks}
     calls = leaves([values, list(blocks.values())], Deferred)
     if calls:

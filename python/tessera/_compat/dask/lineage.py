@@ -14,7 +14,7 @@ import os
 from typing import Any
 
 from tessera import _core
-from tessera._graph.collections import arrays_of, has_grid
+from tessera._graph.collections import arrays_of, maker_of
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.tokens import given_name
 from tessera._util.locations import is_zarr_array
@@ -25,7 +25,7 @@ def inputs_of(x: Any) -> list[Any]:
     """Return the arrays and delayed values that `x` is computed from directly."""
     if isinstance(x, Deferred):
         return list(filter(_has_keys, leaves(x._call, (_core.Array, Deferred))))
-    if known := getattr(x._backing if has_grid(x) else x._alternative, "inputs", None):
+    if known := getattr(maker_of(x), "inputs", None):
         return list(filter(_has_keys, known))
     handles = [one for part in _expressions(x) for one in _core.input_handles(part)]
     # Of the handles of one expression, take that which the program knows most about.

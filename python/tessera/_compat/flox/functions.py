@@ -15,8 +15,7 @@ import pandas as pd  # type: ignore[import-untyped]
 
 import tessera.array as da
 from tessera._compat.flox.groups import reduce_groups, scan_groups
-from tessera._graph.collections import has_grid
-from tessera.array._base.chunk_types import is_foreign
+from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._base.chunks import axes_of
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._ops.reduction.table import STATISTICS
@@ -281,8 +280,8 @@ def groupby_scan(
 
 def refusal(name: str, array: Any, by: Any, options: dict[str, Any]) -> str | None:
     """Return why the function `name` of this module cannot take these arguments, or None."""
-    for meta in (one._meta for one in (array, *by) if has_grid(one)):
-        if is_foreign(meta):
+    for meta in map(foreign_meta, (array, *by)):
+        if meta is not None:
             return (
                 f"cannot group chunks of type {type(meta).__name__}; in xarray, set use_flox=False"
             )

@@ -29,7 +29,7 @@ from tessera._graph.task_graph import LAZY
 from tessera._runtime.chunk_sizes import chunk_slice
 from tessera._runtime.limits import check_chunk_objects
 from tessera._util.nested import leaves
-from tessera.array._base.chunk_types import is_foreign
+from tessera.array._base.chunk_types import foreign_meta, is_foreign
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task, chunk_index
@@ -51,8 +51,7 @@ def _dataset(obj: Any) -> Any:
 def _foreign_meta(data: Any) -> Any:
     """Return an example of the chunks of `data`, or None if they are NumPy arrays."""
     data = with_units_inside(data)
-    meta = data._meta if has_grid(data) else data
-    return meta if is_foreign(meta) else None
+    return data if is_foreign(data) else foreign_meta(data)
 
 
 def _sample(x: Any) -> Any:

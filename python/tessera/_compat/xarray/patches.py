@@ -30,7 +30,6 @@ from tessera._compat.xarray.saving import drafted
 from tessera._graph.collections import (
     ARRAYS,
     Masked,
-    has_grid,
     is_expression,
     lazy_variables,
     variables_of,
@@ -38,7 +37,7 @@ from tessera._graph.collections import (
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._util import policy
-from tessera.array._base.chunk_types import is_foreign
+from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._ops.convert import chunked_alike
 
 where_method = internal("xarray.core.duck_array_ops:where_method")
@@ -66,7 +65,7 @@ def _is_ours(x: Any) -> bool:
 
 def _is_special(x: Any) -> bool:
     """Whether `x` is lazy, and sparse or with units. Only xarray's general code keeps its type."""
-    return is_lazy_quantity(x) or (has_grid(x) and is_foreign(x._meta))
+    return is_lazy_quantity(x) or foreign_meta(x) is not None
 
 
 def _is_plain(x: Any) -> bool:

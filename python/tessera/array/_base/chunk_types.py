@@ -81,6 +81,12 @@ def is_foreign(x: Any) -> bool:
     return graph_of is None or graph_of() is None
 
 
+def foreign_meta(x: Any) -> Any:
+    """Return the meta of a lazy array whose chunks are foreign, or None for any other value."""
+    backing = x._backing if isinstance(x, _core.Array) else None
+    return backing.meta if backing is not None and is_foreign(backing.meta) else None
+
+
 def is_wrapper(x: Any) -> bool:
     """Whether `x` follows NumPy's protocols and has a lazy array inside, as a quantity may."""
     kind: type = type(x)

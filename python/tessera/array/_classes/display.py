@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tessera._graph.collections import Masked, has_grid
+from tessera._graph.collections import Backing, has_grid
 from tessera._runtime.chunk_sizes import largest
 from tessera._runtime.limits import CHUNK_OBJECTS_MAX
 from tessera._serialize.tokens import given_name
@@ -26,11 +26,11 @@ GAP = 4  # the least average distance of lines that can be told apart
 LETTER = 8  # the width of a digit
 
 
-def _axes(x: Array) -> tuple[Axis, ...]:
+def known_axes(x: Array) -> tuple[Axis, ...]:
     """What is known about the axes without a compute."""
-    x = x._backing.data if isinstance(x, Masked) else x
-    if has_grid(x):
-        return axes_of_chunks(x._backing.grid.chunks)
+    backing: Backing | None = x._backing
+    if backing is not None:
+        return backing.known_axes()
     if x._is_counted and max(x.numblocks, default=0) > CHUNK_OBJECTS_MAX:
         return tuple(map(Axis, x.shape))
     return axes_of_chunks(x.chunks) if x._is_counted else layout_of(x).axes
@@ -51,7 +51,7 @@ def text(x: Array) -> str:
     start = "tessera.Array<"
     if policy.prints_dask_name:
         start = f"dask.array<{(given_name(x) or 'array').partition('-')[0]}, "
-    shape, chunk = _sizes(_axes(x))
+    shape, chunk = _sizes(known_axes(x))
     chunks = f"chunksize={chunk}"
     if has_grid(x):
         if type(x._meta) is not np.ndarray:
@@ -106,7 +106,7 @@ def _box(axes: tuple[Axis, ...], left: float, side: float) -> tuple[str, complex
 
 def svg(x: Array, side: int = SIDE) -> str:
     """The last three axes as a box, with smaller boxes for the earlier axes on its left."""
-    axes, drawing, width, height = _axes(x), "", 0.0, 0.0
+    axes, drawing, width, height = known_axes(x), "", 0.0, 0.0
     for stop in reversed(range(len(axes), 0, -3)):
         box, end = _box(axes[max(0, stop - 3) : stop], width, side if stop == x.ndim else side / 2)
         drawing, width, height = drawing + box, end.real, max(height, end.imag)
@@ -121,7 +121,7 @@ def html(x: Array) -> str:
     """A table of sizes beside a drawing of the chunks."""
     from html import escape
 
-    shape, chunk = _sizes(axes := _axes(x))
+    shape, chunk = _sizes(axes := known_axes(x))
     sizes = [math.prod(one) * x.itemsize for one in (shape, chunk)]
     bytes_ = ["unknown" if math.isnan(size) else format_bytes(int(size)) for size in sizes]
     counts = x.numblocks if x._is_counted else [len(axis.chunks or ()) for axis in axes]

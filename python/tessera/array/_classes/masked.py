@@ -27,8 +27,10 @@ from tessera.array._base.encoded import cast
 from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._classes.array import Array
 from tessera.array._classes.dispatch import dispatch
+from tessera.array._classes.display import known_axes
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
+from tessera.array._functions.layouts import Axis
 from tessera.array._ops.convert import (
     WEAK,
     asarray,
@@ -104,6 +106,9 @@ class _Parts(Backing):
 
     def cast(self, dtype: Any) -> Array:
         return of_parts([cast(self.data, dtype), *self.arrays[1:]], self.fill, self.was_clear)
+
+    def known_axes(self) -> tuple[Axis, ...]:
+        return known_axes(self.data)
 
     def whole(self, *, as_array: bool = False) -> Deferred:
         # This builds no array: each step of a compute calls it, and would find a new size to count.

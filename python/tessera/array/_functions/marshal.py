@@ -53,8 +53,10 @@ def type_of(x: Any) -> Any:
         return MaskedType(x.dtype, x._fill)
     if isinstance(x, np.ma.MaskedArray):
         return MaskedType(x.dtype, None if x is np.ma.masked else x._fill_value)  # type: ignore[attr-defined]
-    if has_grid(x) or is_foreign(x):
-        return ChunkType(x.dtype, x._meta if has_grid(x) else x)
+    if has_grid(x):
+        return ChunkType(x.dtype, x._meta)
+    if is_foreign(x):
+        return ChunkType(x.dtype, x)
     return dtype_of(x.dtype_name) if isinstance(x, _core.Array) else np.asarray(x).dtype
 
 

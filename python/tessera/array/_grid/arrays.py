@@ -23,7 +23,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import Masked, Tasks, has_grid
+from tessera._graph.collections import Masked, Tasks, maker_of
 from tessera._graph.delayed import Delayed
 from tessera._graph.expressions import zeros
 from tessera._graph.task_graph import Deferred
@@ -35,7 +35,7 @@ from tessera.array._base.dtypes import dtype_name
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions.apply import Result
 from tessera.array._functions.from_tasks import from_tasks
-from tessera.array._functions.layouts import declared_chunks
+from tessera.array._functions.layouts import Axis, axes_of_chunks, declared_chunks
 from tessera.array._functions.marshal import MaskedType, plain_type, type_of
 from tessera.array._functions.origins import Function, Grids
 from tessera.array._functions.sliced import lock_of
@@ -87,8 +87,14 @@ class Backing(Tasks):
     def cast(self, dtype: Any) -> Any:
         return array_of(blockwise.cast(self.grid, dtype))
 
+    def known_axes(self) -> tuple[Axis, ...]:
+        return axes_of_chunks(self.grid.chunks)
+
     def declared(self) -> Any:
         return _core.backed(None, Backing(self.grid, may_count=False))
+
+    def blocks(self) -> list[Delayed]:
+        return self.grid.blocks()
 
     def with_blocks(self, blocks: Sequence[Delayed]) -> Any:
         old = self.grid
@@ -211,8 +217,8 @@ def _masked_chunk(fill_value: Any, data: Any, flags: Any) -> Any:
 
 def block_of(x: Any, index: ChunkIndex) -> Delayed:
     """Return a task for one chunk of any array."""
-    other = x._alternative
-    if has_grid(x) or isinstance(other, Backing) or not x._is_counted:
+    other = maker_of(x)
+    if isinstance(other, Backing) or not x._is_counted:
         return grid_of(x).block(index)
     if isinstance(x, Masked):
         data, mask = (block_of(part, index) for part in mask_flags.parts_of(x))
@@ -235,7 +241,7 @@ def grid_of(x: Any, *, bypasses_engine: bool = False) -> Grid:
 
     With `bypasses_engine`, tasks apply the function on chunks that `x` is the result of.
     """
-    other = x._backing if has_grid(x) else x._alternative
+    other = maker_of(x)
     if isinstance(other, Backing):
         return other.grid
     if isinstance(other, np.ndarray):

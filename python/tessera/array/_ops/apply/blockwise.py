@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._graph.annotations import check_function_on_chunks
-from tessera._graph.collections import ARRAYS, has_grid
+from tessera._graph.collections import ARRAYS, has_grid, maker_of
 from tessera._graph.reuse.unread import is_large
 from tessera._graph.task_graph import (
     ArrayReference,
@@ -242,7 +242,7 @@ def apply_to_chunks(
         build = partial(_built, [labels for _, labels in inputs], kept)
         made = applied(build, kernel, [x for x, _ in inputs], (dtype, chunks), in_tasks)
         made._alternative = in_tasks
-    maker = made._backing if has_grid(made) else made._alternative
+    maker = maker_of(made)
     maker.inputs = [with_name(unless_confirmed(x.copy()), given_name(x)) for x, _ in inputs]
     if type(calls := next(iter(getattr(kernel, "args", ())), None)) is Calls:
         maker.inputs += [calls.origins[number] for number in calls.reads[-1]]

@@ -77,9 +77,12 @@ class ObjectWrite(Write):
     def _planned(self) -> list[Destination]:
         return [one for one in self.destinations if not has_grid(one.x)]
 
+    def _grids(self) -> list[Destination]:
+        return [one for one in self.destinations if has_grid(one.x)]
+
     def _write_objects(self) -> None:
         """Write the grids, which are in no plan, before any target changes."""
-        grids = [one for one in self.destinations if has_grid(one.x)]
+        grids = self._grids()
         if writers := [one.writer for one in grids if one.writer is not None]:
             compute_all(*writers)
         own = [one for one in grids if one.writer is None]
@@ -134,7 +137,7 @@ class ObjectWrite(Write):
     def _choose_routes(self, router: Router, read: Sources) -> list[str]:
         """Replace the destinations by their pieces, and return the routes in words."""
         self._router = router
-        grids = Sources([one.x for one in self.destinations if has_grid(one.x)])
+        grids = Sources([one.x for one in self._grids()])
         is_read = self._is_read(read) or self._is_read(grids)
         routes = [router.choose(one, is_read) for one in self.destinations]
         self.destinations = [piece for route in routes for piece in route.pieces]
