@@ -22,21 +22,75 @@ FOLDER_FILES_MAX = 30
 # From the lowest to the highest. A module belongs to the longest entry that its name starts with.
 # The last layer is tessera/__init__.py.
 LAYERS = [
-    *"""
-    _core _daemon _ranks _util utils _runtime config _serialize _graph delayed
-    array._base array._functions array._grid array._ops
-    array._ops.elementwise array._ops.creation array._ops.manipulation array._ops.apply
-    array._ops.indexing array._ops.scan array._ops.reduction array._ops.sort array._ops.statistics
-    array._ops.signal array.overlap array._ops.random array.random array._ops.linalg array._ops.fft
-    array._ops.io array._encodings array._classes array array_api array._translate
-    array._classes.masked array.ma array._encodings.dispatch array._grid.ufuncs array._grid.gather
-    array._grid.reductions array._grid.products array._grid.composed array._grid.primitives
-    array._grid.rules array._grid.released _serialize.values
-    base diagnostics tasks
-    _distributed _distributed.calls _distributed.client _distributed.cluster _distributed.slurm
-    jobqueue distributed messages worker celery mpi _worker
-    _compat _compat.flox _compat.xarray _compat.dask xarray _timing __main__
-    """.split(),  # noqa: SIM905
+    "_core",
+    "_daemon",
+    "_ranks",
+    "_util",
+    "utils",
+    "_runtime",
+    "config",
+    "_serialize",
+    "_graph",
+    "delayed",
+    "array._base",
+    "array._functions",
+    "array._grid",
+    "array._ops",
+    "array._ops.elementwise",
+    "array._ops.creation",
+    "array._ops.manipulation",
+    "array._ops.apply",
+    "array._ops.indexing",
+    "array._ops.scan",
+    "array._ops.reduction",
+    "array._ops.sort",
+    "array._ops.statistics",
+    "array._ops.signal",
+    "array.overlap",
+    "array._ops.random",
+    "array.random",
+    "array._ops.linalg",
+    "array._ops.fft",
+    "array._ops.io",
+    "array._encodings",
+    "array._classes",
+    "array",
+    "array_api",
+    "array._translate",
+    "array._classes.masked",
+    "array.ma",
+    "array._encodings.dispatch",
+    "array._grid.ufuncs",
+    "array._grid.gather",
+    "array._grid.reductions",
+    "array._grid.products",
+    "array._grid.composed",
+    "array._grid.primitives",
+    "array._grid.rules",
+    "array._grid.released",
+    "_serialize.values",
+    "base",
+    "diagnostics",
+    "tasks",
+    "_distributed",
+    "_distributed.calls",
+    "_distributed.client",
+    "_distributed.cluster",
+    "_distributed.slurm",
+    "jobqueue",
+    "distributed",
+    "messages",
+    "worker",
+    "celery",
+    "mpi",
+    "_worker",
+    "_compat",
+    "_compat.flox",
+    "_compat.xarray",
+    "_compat.dask",
+    "xarray",
+    "_timing",
+    "__main__",
     "",
 ]
 REMEDY = "move the code, or call a method of an interface (docs/ARCHITECTURE.md)"
