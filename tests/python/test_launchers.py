@@ -59,6 +59,27 @@ def test_scripts_of_all_batch_systems_name_a_private_file_and_no_key():
     assert found == "0o600\n" * 7
 
 
+def test_only_the_listed_arguments_select_our_slurm_cluster_and_they_warn():
+    found = served("""
+        import dask_jobqueue, warnings
+        local = {"host": "127.0.0.1", "dashboard_address": None}
+        for flags in (
+            ["--preload", "setup--module.py", "--log-file=a"],
+            ["--spill-limit=1GB"],
+            ["--lifetime 1h --run-calls threads"],
+        ):
+            with warnings.catch_warnings(record=True) as caught:
+                warnings.simplefilter("always")
+                cluster = dask_jobqueue.SLURMCluster(
+                    cores=1, memory="1GB", scheduler_options=local, worker_extra_args=flags
+                )
+            with cluster:
+                has_warned = any("import that class" in str(one.message) for one in caught)
+                print(type(cluster).__module__, has_warned)
+    """)
+    assert found == "dask_jobqueue.slurm False\n" + "tessera.jobqueue True\n" * 2
+
+
 def lifetime(**values):
     return config.set({f"distributed.worker.lifetime.{name}": x for name, x in values.items()})
 

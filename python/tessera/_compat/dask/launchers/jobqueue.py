@@ -5,8 +5,8 @@ from __future__ import annotations
 
 import importlib
 import os
-import re
 import shlex
+import warnings
 import weakref
 from typing import Any
 
@@ -16,7 +16,25 @@ from tessera._compat.patches import Function, wraps
 from tessera._distributed import keys
 from tessera._distributed.cluster.daemons import WorkDirectory
 
-OWN_FLAGS = r"--(allow-|module|python-module|spill-|runners|soft-memory|numa-|log-|no-restart)"
+# In earlier releases, `dask_jobqueue.SLURMCluster` was always Tessera's class. These are the
+# arguments of that class which dask-jobqueue cannot take. Do not add the options of later releases.
+OWN_KEYWORDS = {"allow_pickle", "drain_time"}
+OWN_FLAGS = {
+    "--allow-path",
+    "--allow-pickle",
+    "--allow-url",
+    "--log-format",
+    "--log-level",
+    "--module",
+    "--no-restart",
+    "--numa-node",
+    "--python-module",
+    "--run-calls",
+    "--runners",
+    "--soft-memory-limit",
+    "--spill-dir",
+    "--spill-limit",
+}
 
 _library: Any = importlib.import_module("dask_jobqueue")
 
@@ -74,14 +92,26 @@ async def _note_file(usual: Function, self: Any) -> Any:
     return address
 
 
+def _own_arguments(options: dict[str, Any]) -> list[str]:
+    """Return the keywords and the workers' flags that only Tessera's class accepts."""
+    # dask-jobqueue joins the arguments with spaces, so one may hold a flag and its value.
+    command = " ".join(map(str, options.get("worker_extra_args") or ()))
+    flags = {word.partition("=")[0] for word in command.split()}
+    return sorted((options.keys() & OWN_KEYWORDS) | (flags & OWN_FLAGS))
+
+
 def _new_slurm_cluster(cls: Any, *args: Any, **options: Any) -> Any:
-    """Arguments that only Tessera's own class has select that class."""
-    has_flags = re.search(OWN_FLAGS, str(options.get("worker_extra_args")))
-    if cls is _library.SLURMCluster and (
-        has_flags or options.keys() & {"allow_pickle", "drain_time"}
-    ):
-        return jobqueue.SLURMCluster(*args, **options)
-    return object.__new__(cls)
+    """Make the cluster of dask-jobqueue, unless the call was written for Tessera's class."""
+    own = _own_arguments(options)
+    if cls is not _library.SLURMCluster or not own:
+        return object.__new__(cls)
+    warnings.warn(
+        f"SLURMCluster: dask-jobqueue does not support {', '.join(own)}, so this call returns a "
+        "tessera.jobqueue.SLURMCluster; import that class instead",
+        DeprecationWarning,
+        stacklevel=2,
+    )
+    return jobqueue.SLURMCluster(*args, **options)
 
 
 _library.SLURMCluster.__new__ = staticmethod(_new_slurm_cluster)
