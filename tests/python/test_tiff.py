@@ -300,3 +300,21 @@ def test_series_have_the_shapes_of_tifffile(tmp_path, shape, options):
         x = da.from_zarr(store, chunks=4)
         assert is_native(x)
         same(x, a[1])
+
+
+def test_tifffile_reads_files_that_changed_after_they_were_opened(tmp_path):
+    for i, image in enumerate(a := noise((2, 9, 8))):
+        tifffile.imwrite(tmp_path / f"{i}.tif", image)
+    images = imread(f"{tmp_path}/*.tif", tifffile.imread)
+    with tifffile.imread(tmp_path / "1.tif", aszarr=True) as store:
+        last = da.from_zarr(store, chunks=4)
+        same(images, a)
+        same(last, a[1])
+
+        a[1] //= 2
+        tifffile.imwrite(tmp_path / "1.tif", a[1])
+        tifffile.tiffcomment(tmp_path / "1.tif", "a comment that makes the file longer" * 9)
+
+        same(images, a)
+        same(images[1, 2:], a[1, 2:])
+        same(last, a[1])

@@ -113,3 +113,13 @@ def test_what_the_engine_lacks_keeps_its_route(server):
     x = through_fsspec(references, remote_options={"headers": {"Mine": "yes"}})
     same(x, np.arange(4, dtype="i4"))
     assert server.log[-1][1]["Mine"] == "yes"
+
+
+def test_fsspec_reads_a_file_that_changed_after_it_was_opened(tmp_path):
+    x = through_fsspec(counting(tmp_path / "data", 4))
+    assert is_native(x)
+    same(x, np.arange(16, dtype="i4"))
+
+    np.arange(100, 120, dtype="i4").tofile(tmp_path / "data")
+
+    same(x, np.arange(100, 116, dtype="i4"))

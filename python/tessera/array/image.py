@@ -7,12 +7,15 @@ import glob
 import importlib
 import sys
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera._graph.delayed import Delayed
 from tessera.array import from_delayed, moveaxis, stack
+from tessera.array._functions.rereading import Rereading, states_of, with_rereading
+from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.tables.tiff import stack_of_files
 
 if TYPE_CHECKING:
@@ -40,6 +43,23 @@ def _read_by_engine(read: Callable[[str], Any], paths: list[str]) -> Array | Non
     if x is not None and x.ndim > 3 and x.shape[-1] not in (3, 4) and x.shape[-3] in (3, 4):
         return moveaxis(x, -3, -1)
     return x
+
+
+def _read_file(read: Callable[[str], Any], paths: list[str], number: Any) -> Any:
+    return read(paths[number.item()])[None]
+
+
+def _read_by_library(
+    read: Callable[[str], Any], paths: list[str], dtype: Any, chunks: Any
+) -> Array:
+    """Return the stack of files with the layout that it had when they were opened."""
+    files = from_array(np.arange(len(paths)), chunks=1)
+    return files.map_blocks(
+        partial(_read_file, read, paths),
+        chunks=chunks,
+        new_axis=range(1, len(chunks)),
+        meta=np.empty((0,) * len(chunks), dtype),
+    )
 
 
 def imread(
@@ -79,8 +99,10 @@ def imread(
     if not paths:
         raise ValueError(f"imread: no file matches {filename!r}")
     read = imread or importlib.import_module("skimage.io").imread
+    states = states_of(paths)
     if preprocess is None and (images := _read_by_engine(read, paths)) is not None:
-        return images
+        reread = partial(_read_by_library, read, list(states), images.dtype)
+        return with_rereading(images, Rereading(states, reread))
     pictures = [Delayed(read, path) for path in paths]
     if preprocess is not None:
         pictures = [Delayed(preprocess, picture) for picture in pictures]

@@ -22,7 +22,7 @@ from tessera._compat.xarray.internals.managers import opened_by
 from tessera._compat.xarray.rasters_ahead import dataset_at, is_plain_url
 from tessera._util.locations import state_of
 from tessera.array import from_array
-from tessera.array._functions.rereading import Rereading, with_rereading
+from tessera.array._functions.rereading import Rereading, states_of, with_rereading
 from tessera.array._ops.io.entry import Entry
 from tessera.array._ops.io.tables.tiff import EXACT_COMPRESSIONS, read_entry
 
@@ -190,14 +190,13 @@ def _pixels(data: Any, raster: _Raster, location: str, chunks: Any) -> Any:
 def _array_of(data: Any, chunks: Any) -> Any:
     if not (raster := _raster_of(data)) or not (location := _location(data.manager, raster.name)):
         return None
-    state = state_of(location)
-    if (x := _pixels(data, raster, location, chunks)) is None or state is None:
-        return x
     # Programs add overviews to a file that they have open, or update it window by window.
     by_gdal = indexing.ImplicitToExplicitIndexingAdapter(
         indexing.LazilyIndexedArray(data), indexing.OuterIndexer
     )
-    return with_rereading(x, Rereading(location, state, partial(from_array, by_gdal)))
+    rereading = Rereading(states_of([location]), partial(from_array, by_gdal))
+    x = _pixels(data, raster, location, chunks)
+    return None if x is None else with_rereading(x, rereading)
 
 
 def raster_array(data: Any, chunks: Any) -> Any:

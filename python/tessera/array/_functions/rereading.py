@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Arrays that the engine reads in place of another library, for as long as their file is unchanged.
+"""Arrays that the engine reads in place of another library, while their files are unchanged.
 
 The engine refuses a file that has changed, whereas programs may rely on the other library reading on.
 Such an array is therefore the result of a function that returns its input. Each plan replaces that
@@ -8,28 +8,34 @@ function, by the input or by the other library's array (_translate/expansion.py)
 
 from __future__ import annotations
 
+import os
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from tessera._runtime.limits import CHUNK_OBJECTS_MAX
 from tessera._serialize.registry import registered
-from tessera._util.locations import state_of
+from tessera._util.locations import location_of, state_of
 from tessera.array._functions.apply import Task, apply
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 
-class Rereading(NamedTuple):
-    """A file as it was before the engine opened it, and how to read it in given chunks otherwise."""
+def states_of(locations: Iterable[str]) -> dict[str, object]:
+    """Return the states of the local files among some paths and URLs, by their absolute paths."""
+    return {path: state_of(path) for path in map(location_of, locations) if os.path.isabs(path)}
 
-    path: str
-    state: object
+
+class Rereading(NamedTuple):
+    """Files as they were before the engine opened them, and how else to read given chunks."""
+
+    states: dict[str, object]
     read: Callable[[Any], Array]
 
     def is_needed(self) -> bool:
-        return state_of(self.path) != self.state
+        return any(state_of(path) != state for path, state in self.states.items())
 
 
 # These are not arguments of the kernels, so that they are never pickled or fingerprinted.
@@ -42,7 +48,10 @@ def _run_identity(task: Task) -> list[Any]:
 
 
 def with_rereading(x: Array, rereading: Rereading) -> Array:
-    """Return an array that is `x` until the file changes."""
+    """Return an array that is `x` until one of its local files changes."""
+    has_too_many_chunks = max(x.numblocks, default=0) > CHUNK_OBJECTS_MAX  # for a reader in Python
+    if not rereading.states or has_too_many_chunks:
+        return x
     _rereadings[kernel := partial(_run_identity)] = rereading
     return apply(kernel, [x], [(x.dtype, x.chunks)])[0]
 

@@ -9,12 +9,15 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._runtime.sessions import current
 from tessera.array._base.chunks import Chunks, normalize
+from tessera.array._functions.rereading import Rereading, states_of, with_rereading
+from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.tables import manifests, references, tiff
 from tessera.array._ops.io.tables.chunk_table import ChunkTable
 from tessera.array._ops.io.zarr_region import PLAIN_FSSPEC_STORES, class_of
@@ -55,7 +58,9 @@ def array_of_table(array: Any, chunks: Chunks) -> Array | None:
         return None
     try:
         _opened(array, ChunkTable(), chunks)  # an unknown codec is found before the listing
-        table = lister(array)
-        return None if table is None else _opened(array, table, chunks)
+        if (table := lister(array)) is None:
+            return None
+        rereading = Rereading(states_of(table.locations), partial(from_array, array))
+        return with_rereading(_opened(array, table, chunks), rereading)
     except Exception:  # the store's own library reads what the engine lacks, or reports the damage
         return None

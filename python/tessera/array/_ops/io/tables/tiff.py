@@ -11,6 +11,7 @@ import io
 import math
 import os
 from collections.abc import Sequence
+from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
@@ -20,6 +21,8 @@ from tessera import _core
 from tessera._runtime.sessions import current
 from tessera._util.locations import state_of
 from tessera.array._base.chunks import Chunks, normalize, normalize_chunks
+from tessera.array._functions.rereading import Rereading, states_of, with_rereading
+from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.entry import Entry, NativeDataset
 
 if TYPE_CHECKING:
@@ -158,6 +161,9 @@ def array_of_store(array: Any, chunks: Chunks) -> Array | None:
     try:
         store = array.store
         series = store._data[int(array.path or 0)]
+        rereading = Rereading(
+            states_of([series.keyframe.parent.filehandle.path]), partial(from_array, array)
+        )
         entry = _entry_of(series) if store._transform is None else None
         if entry is None or (entry.shape, entry.dtype) != (_stored_shape(series), array.dtype):
             return None
@@ -171,6 +177,6 @@ def array_of_store(array: Any, chunks: Chunks) -> Array | None:
             previous_chunks=array.chunks,
         )
         x = read_entry(entry, _stored_chunks(sizes, array.shape, series))
-        return x.reshape(array.shape).rechunk(sizes)
+        return with_rereading(x.reshape(array.shape).rechunk(sizes), rereading)
     except Exception:  # the engine refuses the file, or tifffile's internals have changed
         return None
