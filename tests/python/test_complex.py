@@ -124,8 +124,9 @@ def test_dtypes_meet_as_numpys():
         assert (y + 1j).dtype == np.result_type(np.ones(2, other), 1j)
         check(x.astype(dtype), np.ones(2, dtype))
         if np.dtype(other).kind not in "bc":
-            with pytest.raises(TypeError, match=f"cast: .*{dtype} to {other}"):
-                x.astype(other)
+            with pytest.warns(np.exceptions.ComplexWarning):
+                real = (x + 2j).astype(other)
+            check(real, np.ones(2, other))
 
 
 def test_sources_and_parts(tmp_path):

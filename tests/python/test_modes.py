@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The differences between a direct import and Dask mode, and how a real Dask sees our objects."""
 
+import operator
 import pathlib
 import re
 import subprocess
@@ -8,7 +9,9 @@ import sys
 import types
 
 import dask
+import dask.array
 import dask.graph_manipulation
+import numpy as np
 import pytest
 import tessera
 import tessera.array as da
@@ -115,6 +118,67 @@ def test_a_function_on_partitions_gets_a_delayed_value():
         lambda part, k: part + (k if type(k) is int else k.compute()), value
     )
     assert made.compute().a.tolist() == [3, 4, 5]
+
+
+@pytest.mark.parametrize("name", ["num_worker", "callbacks"])
+def test_an_unknown_keyword_of_compute_causes_a_warning(name):
+    with pytest.warns(UserWarning, match=f"'{name}' is not supported"):
+        assert da.arange(4).sum().compute(**{name: 1}) == 6
+
+
+@pytest.mark.parametrize(
+    "change",
+    [lambda x: x - x.mean(), lambda x: x[x[:, 0] > 3], lambda x: x[:, 1].astype(object)],
+)
+def test_an_array_becomes_the_data_frame_that_dask_makes(change):
+    data = np.arange(20.0).reshape(5, 4)
+    ours, theirs = (change(one.from_array(data, 2)).to_dask_dataframe() for one in (da, dask.array))
+    assert ours.divisions == theirs.divisions
+    assert ours.compute().equals(theirs.compute())
+
+
+def test_a_data_frame_reads_only_its_chunks_and_ignores_later_assignments():
+    calls = []
+    x = da.arange(6, chunks=2).map_blocks(lambda block: calls.append(block[0]) or block, dtype=int)
+    series = x.to_dask_dataframe()
+    x[:] = -1
+    assert series.partitions[1].compute().tolist() == [2, 3]
+    assert calls == [2]
+
+
+@pytest.mark.parametrize("name", ["cov", "diag", "linalg.norm"])
+def test_dask_builds_functions_of_sparse_chunks(name):
+    import sparse
+
+    data, function_of = np.arange(16.0).reshape(4, 4) % 5, operator.attrgetter(name)
+    made = function_of(da)(da.from_array(sparse.COO(data), (2, 4)))
+    assert isinstance(made, da.Array)
+    found = made.compute()
+    np.testing.assert_allclose(found.todense() if found.ndim else found, function_of(np)(data))
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "units"),
+    [("corrcoef", {}, ""), ("cov", {}, "m**2"), ("diag", {}, "m"), ("gradient", {"axis": 0}, "m")],
+)
+def test_dask_builds_functions_of_chunks_with_units(name, options, units):
+    import pint
+
+    data = np.arange(16.0).reshape(4, 4) % 5
+    made = getattr(da, name)(da.from_array(pint.Quantity(data, "m"), (2, 4)), **options)
+    np.testing.assert_allclose(made.compute().m_as(units), getattr(np, name)(data, **options))
+
+
+def test_flox_builds_the_graph_that_tessera_has_no_operation_for():
+    import flox
+    import sparse
+
+    data, labels = np.arange(12.0).reshape(2, 6) % 4, np.array([0, 1, 0, 2, 1, 0])
+    x = da.from_array(sparse.COO(data), 2)
+    sums = flox.groupby_reduce(x, labels, func="nansum")[0]
+    assert isinstance(sums, da.Array)
+    expected = np.stack([data[:, labels == label].sum(1) for label in range(3)], 1)
+    np.testing.assert_array_equal(sums.compute().todense(), expected)
 
 
 def test_dask_finds_the_name_and_the_scheduler_of_an_array():

@@ -110,15 +110,13 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
         return _thread.inherited
     if (actors := options.get("actors")) is not None and actors is not False:
         raise NotImplementedError("compute: 'actors' is not supported; use submit(..., actor=True)")
-    known = options
-    if policy.ignores_unknown_options:
-        known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}
+    known = {name: value for name, value in options.items() if name in OPTIONS + QUEUE_OPTIONS}
     how = _scheduling_of(known, may_have_calls)
     unknown = {name: value for name, value in options.items() if name not in known}
     if how.through is not None:  # as in Dask, they are meant for that scheduler
         how = how._replace(through=functools.partial(how.through, **unknown))
     elif unknown:
-        warn_unknown("compute", unknown.keys() - {"callbacks"})
+        warn_unknown("compute", unknown, ["callbacks"] if policy.reports_to_callbacks else [])
     may_report = policy.reports_to_callbacks and how.through is None
     has_callbacks = may_report and ("dask.callbacks" in sys.modules or options.get("callbacks"))
     if has_callbacks and sessions.is_local(how.session):
@@ -139,9 +137,6 @@ def default_session() -> _core.Session | None:
 def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduling:
     if not options and not config.has_scheduling():
         return Scheduling(sessions.current())
-    for name in options:
-        if name not in OPTIONS + QUEUE_OPTIONS:
-            raise TypeError(f"compute: unknown argument {name!r}")
     warn_unknown("compute", [] if options.get("pool") is None else ["pool"])
     scheduler = _name_of(options.get("scheduler") or config.scheduler())
     limit = options.get("num_workers") or config.get("num_workers")

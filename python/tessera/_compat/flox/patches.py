@@ -19,9 +19,15 @@ def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
     from tessera._compat.flox import functions
 
     if (reason := functions.refusal(usual.__name__, array, by, keywords)) is not None:
-        if not policy.falls_back_to_dask:
-            raise NotImplementedError(f"{usual.__name__}: {reason}")
-        return usual(array, *by, **keywords)  # whose graph Tessera runs
+        from tessera.array._grid.dask_arrays import call_with_dask_arrays, has_dask
+
+        message = f"{usual.__name__}: {reason}"
+        if not has_dask():
+            raise NotImplementedError(message)
+        try:
+            return call_with_dask_arrays(usual, array, *by, **keywords)
+        except NotImplementedError as error:  # flox does not always give a reason
+            raise NotImplementedError(str(error) or message) from error
     if keywords.get("func") == "max" and getattr(array, "dtype", np.dtype(float)).kind in "mM":
         keywords["func"] = "nanmax"  # flox compares the integers, of which NaT is the smallest
     return getattr(functions, usual.__name__)(array, *by, **keywords)

@@ -17,7 +17,6 @@ from tessera._graph.order import ordered
 from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
 from tessera._graph.scheduling import scheduling_of
 from tessera._serialize.tokens import given_name, with_name
-from tessera._util import policy
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import cast
@@ -96,8 +95,8 @@ def astype(
 
     Notes
     -----
-    Casting complex numbers to a real dtype raises TypeError; use `real` first. Dask drops the
-    imaginary part with a warning, and so does Tessera under `python -m tessera`.
+    Casting complex numbers to a real dtype drops the imaginary part with a `ComplexWarning`, as in
+    NumPy and Dask.
 
     Examples
     --------
@@ -109,7 +108,7 @@ def astype(
         raise TypeError(
             f"astype: cannot cast {self.dtype} to {np.dtype(dtype)} under the rule {casting!r}"
         )
-    if policy.drops_imaginary_parts and self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
+    if self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
         np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
         return self.real.astype(dtype, order=order)
     kind = dtype_of(dtype)
@@ -439,7 +438,8 @@ def compute_chunk_sizes(x: Any) -> Array:
 def to_dask_dataframe(self: Array, columns: Any = None, index: Any = None, meta: Any = None) -> Any:
     """Convert the array to a data frame of Dask, with one partition for each chunk of rows.
 
-    This works only under `python -m tessera`, with Dask installed.
+    Dask must be installed. Unless you use `python -m tessera`, Dask's scheduler computes each chunk
+    separately. Persist the array first if its chunks share work, as those of `x - x.mean()` do.
 
     Parameters
     ----------
@@ -455,6 +455,7 @@ def to_dask_dataframe(self: Array, columns: Any = None, index: Any = None, meta:
     dask.dataframe.DataFrame or dask.dataframe.Series
         A frame for an array with two axes or with fields, and otherwise a series.
     """
-    if not policy.falls_back_to_dask:
-        raise NotImplementedError("to_dask_dataframe: run the program with python -m tessera")
-    return importlib.import_module("dask.dataframe").from_dask_array(self, columns, index, meta)
+    from tessera.array._grid.dask_arrays import to_dask
+
+    frames = importlib.import_module("dask.dataframe")
+    return frames.from_dask_array(to_dask(self), columns, index, meta)

@@ -22,9 +22,10 @@ from tessera._util import hooks, policy, scoped
 from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import ChunkTypeError, MaskError
-from tessera.array._base.chunk_types import is_foreign, is_wrapper
+from tessera.array._base.chunk_types import foreign_meta, is_foreign, is_wrapper
 from tessera.array._classes import masked
 from tessera.array._grid.arrays import converted
+from tessera.array._grid.dask_arrays import function_for_foreign_chunks
 from tessera.array._grid.primitives import elementwise
 from tessera.array._ops.apply.blockwise import blockwise
 from tessera.array._ops.convert import asarray, in_native_order
@@ -122,8 +123,12 @@ def in_memory(name: str, function: Function, args: Any, options: dict[str, Any])
 
 def _of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
     """Return Dask's function, unless that is the caller: its ufuncs, for one, call ours."""
-    is_usable = policy.falls_back_to_dask and name not in _delegated.get()
-    return hooks.function_of_dask(name, args, options) if is_usable else None
+    if name in _delegated.get():
+        return None
+    if policy.falls_back_to_dask:
+        return hooks.function_of_dask(name, args, options)
+    has_foreign_chunks = any(foreign_meta(x) is not None for x in leaves(args, _core.Array))
+    return function_for_foreign_chunks(name) if has_foreign_chunks else None
 
 
 def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:

@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Passes arrays to code that accepts only the arrays of Dask.
+
+Each task of such a Dask array stands for one of our chunks. If the graph comes back as an array,
+Tessera runs it in one compute with its inputs. In Dask mode, both classes are the same.
+"""
+
+from __future__ import annotations
+
+import importlib
+import importlib.util
+import operator
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._graph.explicit import Lazy
+from tessera._runtime.limits import check_chunk_objects
+from tessera._serialize.identity import expression_key
+from tessera._util.nested import mapped
+from tessera.array._grid.from_graph import array_from_graph
+
+# These functions of Dask keep the type of foreign chunks. Others mostly fail, some only in a task.
+FOR_FOREIGN_CHUNKS = ("corrcoef", "cov", "diag", "gradient", "linalg.norm")
+
+
+def has_dask() -> bool:
+    """Whether `import dask` would find a package."""
+    return importlib.util.find_spec("dask") is not None
+
+
+def _dask_class() -> Any:
+    return importlib.import_module("dask.array").Array
+
+
+def to_dask(x: Any) -> Any:
+    """Convert an array of Tessera to one of Dask. Any other value is returned as it is."""
+    if not issubclass(type(x), _core.Array) or isinstance(x, _dask_class()):
+        return x
+    x = x.copy()  # later assignments must not change the graph
+    chunks = x._chunks
+    check_chunk_objects("conversion to Dask", x.npartitions)
+    name = f"tessera-{expression_key(x)}"
+    graph = {(name, *index): (Lazy(x, index),) for index in np.ndindex(*map(len, chunks))}
+    return _dask_class()(graph, name, chunks, meta=x._meta)
+
+
+def _from_dask(x: Any) -> Any:
+    if isinstance(x, _core.Array) or not isinstance(x, _dask_class()):
+        return x
+    return array_from_graph(x.dask, x.name, x.chunks, x.dtype, x._meta, x.shape)
+
+
+def call_with_dask_arrays(function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
+    """Call a function that takes and returns arrays of Dask, with and for those of Tessera."""
+    return mapped(_from_dask, function(*mapped(to_dask, args), **mapped(to_dask, options)))
+
+
+def function_for_foreign_chunks(name: str) -> Callable[..., Any] | None:
+    """Return Dask's function `name`, adapted to our arrays, or None if it cannot be used."""
+    if name not in FOR_FOREIGN_CHUNKS or not has_dask():
+        return None
+    function = operator.attrgetter(name)(importlib.import_module("dask.array"))
+    return partial(call_with_dask_arrays, function)
