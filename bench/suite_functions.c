@@ -6,15 +6,16 @@
 #include "bench/bench.h"
 
 #define PROGRAM "function_jobs.py"
-#define ROW(name_, source)                                                                         \
+#define ROW_ON_PATH(name_, source, path)                                                           \
     {                                                                                              \
         .name = "function-" name_, .work = (source), .unit = "s", .size = 6000000,                 \
         .quick_size = 102400, .python_program = PROGRAM, .python_job = "tessera-functions",        \
-        .work_is_source = true, .paths = BENCH_TRANSLATED,                                         \
+        .work_is_source = true, .paths = (path),                                                   \
         .rivals = {{BENCH_PEER, "dask-threads", PROGRAM, "dask-functions", 0},                     \
                    {BENCH_PEER, "numpy", PROGRAM, "numpy-functions", 0}},                          \
         .targets = {{BENCH_RATIO, "dask-threads", 2, 0}, {BENCH_RATIO, "numpy", 2, 0}},            \
     }
+#define ROW(name, source) ROW_ON_PATH(name, source, BENCH_TRANSLATED)
 
 static const struct bench benches[] = {
     ROW("polynomial", "mapped(polynomial, a)"),
@@ -44,7 +45,7 @@ static const struct bench benches[] = {
     ROW("rms", "rows(rms, r)"),
     ROW("correlation", "rows(correlation, r, s)"),
     ROW("laplacian", "overlap(laplacian, a, 'periodic')"),
-    ROW("slope", "overlap(slope, f, 'none')"),
+    ROW_ON_PATH("slope", "overlap(slope, f, 'none')", BENCH_CALLED), // too small for the cost rule
     ROW("life", "overlap(life, a, 'periodic').sum()"),
     ROW("diffused", "overlap(diffused, a, 'reflect')"),
     ROW("humidity", "mapped(humidity, f, g)"),

@@ -23,7 +23,7 @@ SUMMARIZED = {
     "xarray": "xarray analyses",
     "programs": "Numerical programs",
     "solvers": "Solvers",
-    "functions": "Translated functions on chunks",
+    "functions": "Translatable functions on chunks",
     "workflows": "Workflows of libraries",
     "jobs": "Jobs from files to files",
     "jobs-client": "The same jobs with a client",
