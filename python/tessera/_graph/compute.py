@@ -23,6 +23,7 @@ from tessera._graph.evaluation import Submitted, evaluate, real_arrays
 from tessera._graph.order import in_order_of, is_fortran, ordered
 from tessera._graph.plan import elements, persisted
 from tessera._graph.reuse.attempts import attempted
+from tessera._graph.reuse.freezing import FrozenVariables
 from tessera._graph.reuse.memo import holding
 from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._graph.snapshots import Captured
@@ -204,14 +205,19 @@ def in_background(values: Any, how: Scheduling) -> Any:
         return values
     if calls:  # this marks the annotations as used, since the thread reads them too late for that
         annotated()
-    work = partial(_results, calls, list(map(copy.copy, arrays)), how)
+    variables = FrozenVariables([calls, arrays], how.session)
+    work = partial(_results, calls, list(map(copy.copy, arrays)), variables, how)
     parts = Persist(how.session).start(work, len(calls) + len(arrays))
     made = dict(zip(map(id, (*calls, *arrays)), parts, strict=True))
     return mapped(partial(_waiting, made, blocks), values)
 
 
 def _results(
-    calls: list[Deferred], arrays: list[Any], how: Scheduling, submitted: Submitted
+    calls: list[Deferred],
+    arrays: list[Any],
+    variables: FrozenVariables,
+    how: Scheduling,
+    submitted: Submitted,
 ) -> list[Any]:
     """Return the results or futures of the calls, followed by the persisted arrays."""
     results: list[Any] = []
@@ -220,7 +226,8 @@ def _results(
         results[:] = found[: len(calls)]
         submitted(results)
 
-    held = _waited_for([calls, arrays], how, note)[1]
+    with variables.applied():
+        held = _waited_for([calls, arrays], how, note)[1]
     return [*results, *held]
 
 

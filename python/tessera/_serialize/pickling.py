@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._runtime import clock
-from tessera._serialize import memory_stores, secrets
+from tessera._serialize import bindings, memory_stores, secrets
 from tessera._util import hooks, mode
 
 if TYPE_CHECKING:
@@ -178,7 +178,17 @@ def pickler_class() -> Any:
                 return with_contents
             if secrets.has_keys(value) and _may_be_journaled():
                 return secrets.reduced_without_keys(value)
-            return super().reducer_override(value)
+            reduced = super().reducer_override(value)
+            return self._as_started(value, reduced) if bindings.copies.get() else reduced
+
+        def _as_started(self, value: Any, reduced: Any) -> Any:
+            if type(value) is types.FunctionType and reduced is not NotImplemented:
+                scopes = vars(self).setdefault("_scopes", {})
+                return super().reducer_override(bindings.function_as_started(value, scopes))
+            copy = bindings.as_started(value)
+            if copy is value or type(value) in self.dispatch_table:
+                return reduced
+            return copy.__reduce_ex__(self.proto)
 
     return Pickler
 

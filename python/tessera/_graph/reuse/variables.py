@@ -36,6 +36,7 @@ CHECKED_BYTES_MAX = 2**20  # of a larger array, only a sample is checked
 SAMPLE_SIZE = 4093  # a prime, so that the sample rarely falls into few columns
 PLAIN = (types.NoneType, int, float, complex, str, bytes, range, np.generic, pathlib.PurePath)
 SEQUENCES = (list, tuple, set, frozenset, collections.deque)
+OWN_PACKAGES = ("tessera", "dask", "distributed")  # in Dask mode, the last two have no file
 LABELLED = ("Series", "DataFrame", "Variable", "DataArray", "Dataset")
 
 
@@ -111,7 +112,7 @@ def summary(value: Any, depth: int = 2) -> Hashable:
     kind = type(value)
     if kind in (int, str, bytes):
         return kind, value
-    if issubclass(kind, PLAIN) and _is_library(kind.__module__):
+    if issubclass(kind, PLAIN) and is_library(kind.__module__):
         return repr(value)
     if issubclass(kind, np.ndarray):
         array = np.asarray(value)
@@ -129,13 +130,13 @@ def summary(value: Any, depth: int = 2) -> Hashable:
 
 
 @functools.lru_cache(1024)
-def _is_library(module: str | None) -> bool:
+def is_library(module: str | None) -> bool:
     if not isinstance(module, str) or module == "__main__":
         return False
     package = module.partition(".")[0]
     path = getattr(sys.modules.get(package), "__file__", None) or ""
     is_installed = "/site-packages/" in path or "/dist-packages/" in path
-    return is_installed or package == "tessera" or package in sys.stdlib_module_names
+    return is_installed or package in OWN_PACKAGES or package in sys.stdlib_module_names
 
 
 class _Names(NamedTuple):
@@ -143,20 +144,23 @@ class _Names(NamedTuple):
 
     globals: frozenset[str]
     words: frozenset[str]
+    assigned: frozenset[str]  # the globals and variables of closures that it sets
 
 
 @functools.lru_cache(1024)
-def _names_in(code: types.CodeType) -> _Names:
+def names_in(code: types.CodeType) -> _Names:
     instructions = list(dis.get_instructions(code))
     names = {one.argval for one in instructions if one.opname == "LOAD_GLOBAL"}
     words = {one.argval for one in instructions if one.opname in ("LOAD_ATTR", "LOAD_METHOD")}
+    assigned = {one.argval for one in instructions if one.opname in ("STORE_GLOBAL", "STORE_DEREF")}
     for constant in code.co_consts:
         if type(constant) is types.CodeType:
-            names |= _names_in(constant).globals
-            words |= _names_in(constant).words
+            names |= names_in(constant).globals
+            words |= names_in(constant).words
+            assigned |= names_in(constant).assigned
         elif type(constant) is str:
             words.add(constant)
-    return _Names(frozenset(names), frozenset(words))
+    return _Names(frozenset(names), frozenset(words), frozenset(assigned))
 
 
 def _dict_items(owner: Any, _: None) -> Any:
@@ -208,7 +212,7 @@ class _Search:
             self._add_constants([value.original], "argument")
         elif kind is Captured:
             self.add_kernel(value.snapshot)
-        elif kind is functools.partial and _is_library(getattr(value.func, "__module__", None)):
+        elif kind is functools.partial and is_library(getattr(value.func, "__module__", None)):
             self.add_kernel((value.func, value.args))
             self._add_constants(value.keywords.values(), "argument")
         elif kind in (tuple, list, dict, Calls) and id(value) not in self._seen:
@@ -227,10 +231,10 @@ class _Search:
         code = function.__code__
         cells = zip(code.co_freevars, function.__closure__ or (), strict=True)
         variables = [Variable(getattr, cell, "cell_contents", name) for name, cell in cells]
-        if _is_library(function.__globals__.get("__name__")):  # it may be a decorator's wrapper
+        if is_library(function.__globals__.get("__name__")):  # it may be a decorator's wrapper
             self._waiting += [(one.value(), one.name) for one in variables if callable(one.value())]
             return
-        names = _names_in(code)
+        names = names_in(code)
         self._words |= names.words
         self._owners.append((function, function.__name__, set()))
         for variable in variables:
@@ -245,9 +249,9 @@ class _Search:
     def _visit_object(self, value: Any, name: str) -> None:
         kind = type(value)
         if kind is types.ModuleType or issubclass(kind, type):
-            if _is_library(value.__name__ if kind is types.ModuleType else value.__module__):
+            if is_library(value.__name__ if kind is types.ModuleType else value.__module__):
                 return
-        elif _is_library(kind.__module__) and not kind.__name__.endswith("Namespace"):
+        elif is_library(kind.__module__) and not kind.__name__.endswith("Namespace"):
             for attribute in _parameters_of(value):
                 self._add(_attribute, value, attribute, f"{name}.{attribute}")
         self._owners.append((value, name, set()))

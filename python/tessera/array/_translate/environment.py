@@ -23,6 +23,7 @@ from typing import Any, cast
 
 import numpy as np
 
+from tessera._serialize.bindings import as_started
 from tessera.array._translate import nodes, source
 from tessera.array._translate.budget import Budget
 from tessera.array._translate.declined import Declined, require
@@ -116,7 +117,7 @@ def is_trusted(value: Any) -> bool:
 def contents(cell: types.CellType) -> Any:
     """Return the value of a variable of a closure, or MISSING."""
     try:
-        return cell.cell_contents
+        return as_started(cell).cell_contents
     except ValueError:
         return MISSING
 
@@ -173,8 +174,9 @@ def fingerprint(value: Any, seen: dict[int, Any] | None = None) -> Hashable:
 
 
 def _global(namespace: dict[str, Any], name: str) -> Any:
-    if name in namespace:
-        return namespace[name]
+    for known in (as_started(namespace), namespace):
+        if name in known:
+            return known[name]
     builtins = namespace.get("__builtins__", sys.modules["builtins"])
     return (builtins if type(builtins) is dict else vars(builtins)).get(name, MISSING)
 
@@ -184,7 +186,7 @@ def _attribute(owner: Any, name: str) -> Any:
     if type(owner) is types.ModuleType:
         found = vars(owner).get(name, MISSING)
         return getattr(owner, name, MISSING) if found is MISSING and is_trusted(owner) else found
-    found = inspect.getattr_static(owner, name, MISSING)
+    found = inspect.getattr_static(as_started(owner), name, MISSING)
     is_field = type(found) in FIELDS
     return getattr(owner, name, MISSING) if is_field and not isinstance(owner, type) else found
 
