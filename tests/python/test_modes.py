@@ -130,11 +130,21 @@ def test_an_unknown_keyword_of_compute_causes_a_warning(name):
     "change",
     [lambda x: x - x.mean(), lambda x: x[x[:, 0] > 3], lambda x: x[:, 1].astype(object)],
 )
+@pytest.mark.filterwarnings("ignore:.*share work")
 def test_an_array_becomes_the_data_frame_that_dask_makes(change):
     data = np.arange(20.0).reshape(5, 4)
     ours, theirs = (change(one.from_array(data, 2)).to_dask_dataframe() for one in (da, dask.array))
     assert ours.divisions == theirs.divisions
     assert ours.compute().equals(theirs.compute())
+
+
+@pytest.mark.filterwarnings("error:.*share work")
+def test_a_data_frame_warns_if_its_partitions_would_repeat_work():
+    x = da.arange(40.0, chunks=4).map_blocks(np.random.permutation, dtype=float)
+    with pytest.warns(UserWarning, match="share work"):
+        (x - x.mean()).to_dask_dataframe()
+    for independent in (x, (x - x.mean()).persist()):
+        assert len(independent.to_dask_dataframe().compute()) == 40
 
 
 def test_a_data_frame_reads_only_its_chunks_and_ignores_later_assignments():

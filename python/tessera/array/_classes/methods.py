@@ -455,7 +455,8 @@ def to_dask_dataframe(self: Array, columns: Any = None, index: Any = None, meta:
     dask.dataframe.DataFrame or dask.dataframe.Series
         A frame for an array with two axes or with fields, and otherwise a series.
     """
-    from tessera.array._grid.dask_arrays import to_dask
+    from tessera.array._grid.dask_arrays import to_dask, warn_of_shared_work
 
     frames = importlib.import_module("dask.dataframe")
+    warn_of_shared_work("to_dask_dataframe", self)
     return frames.from_dask_array(to_dask(self), columns, index, meta)

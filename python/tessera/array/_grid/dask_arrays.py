@@ -21,6 +21,7 @@ from tessera._graph.explicit import Lazy
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.identity import expression_key
 from tessera._util.nested import mapped
+from tessera._util.warnings import warn
 from tessera.array._grid.from_graph import array_from_graph
 
 # These functions of Dask keep the type of foreign chunks. Others mostly fail, some only in a task.
@@ -46,6 +47,22 @@ def to_dask(x: Any) -> Any:
     name = f"tessera-{expression_key(x)}"
     graph = {(name, *index): (Lazy(x, index),) for index in np.ndindex(*map(len, chunks))}
     return _dask_class()(graph, name, chunks, meta=x._meta)
+
+
+def warn_of_shared_work(name: str, x: Any) -> None:
+    """Warn if Dask's scheduler, which computes each chunk alone, would repeat work.
+
+    Arrays of unknown size are not checked, since that would need a compute.
+    """
+    if isinstance(x, _dask_class()) or x._is_pending or not x._is_counted or x.npartitions == 1:
+        return
+    middle = x.blocks[tuple(count // 2 for count in x.numblocks)]
+    own_tasks = len(middle.dask) - 1  # one task only selects the chunk
+    if own_tasks * x.npartitions > len(x.dask):
+        warn(
+            f"{name}: the chunks of this array share work, which Dask will repeat for each "
+            "partition; persist the array first, or use python -m tessera"
+        )
 
 
 def _from_dask(x: Any) -> Any:
