@@ -198,9 +198,16 @@ run(void *context)
 #define ROW(job, kind) NAMED_ROW("mpi-" job, job, kind)
 #define NAMED_ROW(title, job, kind)                                                                \
     {                                                                                              \
-        .name = (title), .work = job " of n float64 a rank, between two", .unit = "s",             \
-        .size = 2000000, .quick_size = 10000, .variant = (kind), .open = open_state, .run = run,   \
-        .close = close_state, .rivals = {{BENCH_PEER, "mpi", "mpi_collectives.py", job, 0}},       \
+        .name = (title),                                                                           \
+        .work = job " of n float64 a rank, between two",                                           \
+        .unit = "s",                                                                               \
+        .size = 2000000,                                                                           \
+        .quick_size = 10000,                                                                       \
+        .variant = (kind),                                                                         \
+        .open = open_state,                                                                        \
+        .run = run,                                                                                \
+        .close = close_state,                                                                      \
+        .rivals = {{BENCH_PEER, "mpi", "mpi_collectives.py", job, 0}},                             \
         .targets = {{BENCH_RATIO, "mpi", 1, 0}},                                                   \
     }
 

@@ -453,31 +453,25 @@ run_exchange(void *state)
     .quick_size = (few), .open = open_exchange, .run = run_exchange, .close = free,                \
     .variant = (which)
 
-#define MEMORY(bytes)                                                                              \
-    {                                                                                              \
-        BENCH_NOTED, "memory", (bytes), 0                                                          \
-    }
-#define ARRAY_BYTES(n) ((double)(n) * (double)(n)*8)
+#define MEMORY(bytes) {BENCH_NOTED, "memory", (bytes), 0}
+#define ARRAY_BYTES(n) ((double)(n) * (double)(n) * 8)
 
 #define ALONE(title)                                                                               \
-    {                                                                                              \
-        {BENCH_SELF, "mean", title "-mean", NULL, 0}, {BENCH_SELF, "std", title "-std", NULL, 0},  \
-        {                                                                                          \
-            BENCH_SELF, "max", title "-max", NULL, 0                                               \
-        }                                                                                          \
-    }
+    {{BENCH_SELF, "mean", title "-mean", NULL, 0},                                                 \
+     {BENCH_SELF, "std", title "-std", NULL, 0},                                                   \
+     {BENCH_SELF, "max", title "-max", NULL, 0}}
 
 #define MOVED(title, workers, which)                                                               \
     {                                                                                              \
         ROW(title, "sum-columns on " workers " workers that share no memory", which, 8192, 512),   \
-            .targets = {{BENCH_NOTED, "moved", 1.1 * ARRAY_BYTES(8192), 0}},                       \
+        .targets = {{BENCH_NOTED, "moved", 1.1 * ARRAY_BYTES(8192), 0}},                           \
     }
 
 #define LOSS(title, share, which)                                                                  \
     {                                                                                              \
         ROW(title, "sum-columns on 3 workers, one killed after " share " of the time", which,      \
             16384, 2048),                                                                          \
-            .targets = {MEMORY(WORKER_BYTES)},                                                     \
+        .targets = {MEMORY(WORKER_BYTES)},                                                         \
     }
 
 static const struct bench benches[] = {

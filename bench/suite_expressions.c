@@ -10,10 +10,7 @@
     .name = (name_), .topic = TOPIC, .work = (source), .unit = "s", .size = 16000000,              \
     .quick_size = 160000, .python_program = PROGRAM, .python_job = (job), .work_is_source = true
 
-#define AHEAD_OF(peer)                                                                             \
-    {                                                                                              \
-        BENCH_RATIO, (peer), 1, 0                                                                  \
-    }
+#define AHEAD_OF(peer) {BENCH_RATIO, (peer), 1, 0}
 #define IN_PROCESS(name, source)                                                                   \
     ROW("expr-" name, source, "tessera"),                                                          \
         .rivals = {{BENCH_PEER, "dask-threads", PROGRAM, "dask", 0},                               \

@@ -69,8 +69,15 @@ open_job(const struct bench_setup *setup)
 
 #define ROW(job, what, which)                                                                      \
     {                                                                                              \
-        .name = "fft-" job, .work = (what), .unit = "s", .size = 1 << 22, .quick_size = 1 << 18,   \
-        .open = open_job, .run = run_transform, .close = close_job, .variant = (which),            \
+        .name = "fft-" job,                                                                        \
+        .work = (what),                                                                            \
+        .unit = "s",                                                                               \
+        .size = 1 << 22,                                                                           \
+        .quick_size = 1 << 18,                                                                     \
+        .open = open_job,                                                                          \
+        .run = run_transform,                                                                      \
+        .close = close_job,                                                                        \
+        .variant = (which),                                                                        \
         .rivals = {{BENCH_PEER, "fftw", "fft_jobs.py", job, 0}},                                   \
         .targets = {{BENCH_TIMES, "fftw", 2, 0}},                                                  \
     }

@@ -8,9 +8,15 @@
 #define PROGRAM "function_jobs.py"
 #define ROW_ON_PATH(name_, source, path)                                                           \
     {                                                                                              \
-        .name = "function-" name_, .work = (source), .unit = "s", .size = 6000000,                 \
-        .quick_size = 102400, .python_program = PROGRAM, .python_job = "tessera-functions",        \
-        .work_is_source = true, .paths = (path),                                                   \
+        .name = "function-" name_,                                                                 \
+        .work = (source),                                                                          \
+        .unit = "s",                                                                               \
+        .size = 6000000,                                                                           \
+        .quick_size = 102400,                                                                      \
+        .python_program = PROGRAM,                                                                 \
+        .python_job = "tessera-functions",                                                         \
+        .work_is_source = true,                                                                    \
+        .paths = (path),                                                                           \
         .rivals = {{BENCH_PEER, "dask-threads", PROGRAM, "dask-functions", 0},                     \
                    {BENCH_PEER, "numpy", PROGRAM, "numpy-functions", 0}},                          \
         .targets = {{BENCH_RATIO, "dask-threads", 2, 0}, {BENCH_RATIO, "numpy", 2, 0}},            \

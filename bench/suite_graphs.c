@@ -8,8 +8,14 @@
 #define PROGRAM "graph_jobs.py"
 #define ROW(title, place, job, text, count)                                                        \
     {                                                                                              \
-        .name = title "-" place, .work = (text), .unit = "s", .size = (count), .quick_size = 128,  \
-        .once = true, .threads = 2, .python_program = PROGRAM,                                     \
+        .name = title "-" place,                                                                   \
+        .work = (text),                                                                            \
+        .unit = "s",                                                                               \
+        .size = (count),                                                                           \
+        .quick_size = 128,                                                                         \
+        .once = true,                                                                              \
+        .threads = 2,                                                                              \
+        .python_program = PROGRAM,                                                                 \
         .python_job = "tessera-" place "-" job,                                                    \
         .rivals = {{BENCH_PEER, "dask", PROGRAM, "dask-" place "-" job, 0}},                       \
         .targets = {{BENCH_RATIO, "dask", 1, 0}},                                                  \

@@ -12,9 +12,17 @@
 #define PROGRAM "file_jobs.py"
 #define ROW(name_, source, rival, speedup, paths_)                                                 \
     {                                                                                              \
-        .name = "job-" name_, .work = (source), .unit = "s", .size = 1, .quick_size = 0,           \
-        .python_program = PROGRAM, .python_job = "tessera-jobs", .work_is_source = true,           \
-        .starts_cold = true, .runs_only_by_name = true, .paths = (paths_),                         \
+        .name = "job-" name_,                                                                      \
+        .work = (source),                                                                          \
+        .unit = "s",                                                                               \
+        .size = 1,                                                                                 \
+        .quick_size = 0,                                                                           \
+        .python_program = PROGRAM,                                                                 \
+        .python_job = "tessera-jobs",                                                              \
+        .work_is_source = true,                                                                    \
+        .starts_cold = true,                                                                       \
+        .runs_only_by_name = true,                                                                 \
+        .paths = (paths_),                                                                         \
         .rivals = {{BENCH_PEER, (rival), PROGRAM, "dask-jobs", 0}},                                \
         .targets = {{BENCH_RATIO, (rival), (speedup), 0}},                                         \
     }

@@ -55,9 +55,17 @@ run_product(void *state)
 
 #define ROW(title, what, n, which, type)                                                           \
     {                                                                                              \
-        .name = (title), .work = (what), .unit = "FLOP/s", .more_is_better = true, .size = (n),    \
-        .quick_size = 400, .repeat = 3, .open = open_job, .run = run_product,                      \
-        .close = bench_job_close, .variant = (which),                                              \
+        .name = (title),                                                                           \
+        .work = (what),                                                                            \
+        .unit = "FLOP/s",                                                                          \
+        .more_is_better = true,                                                                    \
+        .size = (n),                                                                               \
+        .quick_size = 400,                                                                         \
+        .repeat = 3,                                                                               \
+        .open = open_job,                                                                          \
+        .run = run_product,                                                                        \
+        .close = bench_job_close,                                                                  \
+        .variant = (which),                                                                        \
         .rivals =                                                                                  \
             {                                                                                      \
                 {BENCH_LIMIT, "openblas", "blas", (type), 0},                                      \

@@ -8,8 +8,13 @@
 #define PROGRAM "program_jobs.py"
 #define ROW(name_, source)                                                                         \
     {                                                                                              \
-        .name = "program-" name_, .work = (source), .unit = "s", .size = 4000000,                  \
-        .quick_size = 10000, .python_program = PROGRAM, .python_job = "tessera-programs",          \
+        .name = "program-" name_,                                                                  \
+        .work = (source),                                                                          \
+        .unit = "s",                                                                               \
+        .size = 4000000,                                                                           \
+        .quick_size = 10000,                                                                       \
+        .python_program = PROGRAM,                                                                 \
+        .python_job = "tessera-programs",                                                          \
         .work_is_source = true,                                                                    \
         .rivals = {{BENCH_PEER, "numpy", PROGRAM, "numpy-programs", 0},                            \
                    {BENCH_PEER, "jax", PROGRAM, "jax", 0},                                         \

@@ -4,10 +4,7 @@
 
 #include "bench/bench.h"
 
-#define PEER(name, job)                                                                            \
-    {                                                                                              \
-        BENCH_PEER, (name), "python_jobs.py", (job), 0                                             \
-    }
+#define PEER(name, job) {BENCH_PEER, (name), "python_jobs.py", (job), 0}
 #define THREADS(job) PEER("dask-threads", "dask." job)
 #define DISTRIBUTED(job) PEER("dask-distributed", "dask-cluster." job)
 #define FRISKY(job) PEER("frisky", "frisky-cluster." job)

@@ -46,12 +46,20 @@ run_source(void *state)
 
 #define ROW(title, what, which, limit)                                                             \
     {                                                                                              \
-        .name = (title), .work = (what), .unit = "s/element", .size = 50000000,                    \
-        .quick_size = 500000, .threads = 1, .open = open_job, .run = run_source,                   \
-        .close = bench_job_close, .variant = (which),                                              \
-        .rivals = {                                                                                \
-            {BENCH_LIMIT, "philox", "normal", (limit), 1},                                         \
-        },                                                                                         \
+        .name = (title),                                                                           \
+        .work = (what),                                                                            \
+        .unit = "s/element",                                                                       \
+        .size = 50000000,                                                                          \
+        .quick_size = 500000,                                                                      \
+        .threads = 1,                                                                              \
+        .open = open_job,                                                                          \
+        .run = run_source,                                                                         \
+        .close = bench_job_close,                                                                  \
+        .variant = (which),                                                                        \
+        .rivals =                                                                                  \
+            {                                                                                      \
+                {BENCH_LIMIT, "philox", "normal", (limit), 1},                                     \
+            },                                                                                     \
     }
 
 static const struct bench benches[] = {

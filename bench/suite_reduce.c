@@ -35,11 +35,19 @@ run_reduction(void *state)
 
 #define ROW(title, what, axis)                                                                     \
     {                                                                                              \
-        .name = (title), .work = (what), .unit = "s", .size = 67108864, .quick_size = 1048576,     \
-        .open = open_job, .run = run_reduction, .close = bench_job_close, .variant = (axis),       \
-        .rivals = {                                                                                \
-            {BENCH_LIMIT, "memory-read", "bandwidth", "read-1", 0},                                \
-        },                                                                                         \
+        .name = (title),                                                                           \
+        .work = (what),                                                                            \
+        .unit = "s",                                                                               \
+        .size = 67108864,                                                                          \
+        .quick_size = 1048576,                                                                     \
+        .open = open_job,                                                                          \
+        .run = run_reduction,                                                                      \
+        .close = bench_job_close,                                                                  \
+        .variant = (axis),                                                                         \
+        .rivals =                                                                                  \
+            {                                                                                      \
+                {BENCH_LIMIT, "memory-read", "bandwidth", "read-1", 0},                            \
+            },                                                                                     \
     }
 
 static const struct bench benches[] = {

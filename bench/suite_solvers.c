@@ -8,8 +8,13 @@
 #define PROGRAM "program_jobs.py"
 #define ROW(name_, source, ratio)                                                                  \
     {                                                                                              \
-        .name = "solver-" name_, .work = (source), .unit = "s", .size = 4000000,                   \
-        .quick_size = 10000, .python_program = PROGRAM, .python_job = "tessera-solvers",           \
+        .name = "solver-" name_,                                                                   \
+        .work = (source),                                                                          \
+        .unit = "s",                                                                               \
+        .size = 4000000,                                                                           \
+        .quick_size = 10000,                                                                       \
+        .python_program = PROGRAM,                                                                 \
+        .python_job = "tessera-solvers",                                                           \
         .work_is_source = true,                                                                    \
         .rivals = {{BENCH_PEER, "numpy", PROGRAM, "numpy-solvers", 0},                             \
                    {BENCH_PEER, "numba", PROGRAM, "numba-solvers", 0},                             \

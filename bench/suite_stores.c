@@ -179,14 +179,10 @@ run_stack(void *state)
 #define ROW(title, about, kind, count)                                                             \
     .name = (title), .work = (about), .unit = "s", .size = (count), .quick_size = 2,               \
     .variant = (kind), .close = close_store
-#define PEER(title, job)                                                                           \
-    {                                                                                              \
-        BENCH_PEER, title, "store_jobs.py", title "-" job, 0                                       \
-    }
+#define PEER(title, job) {BENCH_PEER, title, "store_jobs.py", title "-" job, 0}
 #define READING(title, about, kind, count, limit, job, other)                                      \
     {                                                                                              \
-        ROW(title, about, kind, count),                                                            \
-            .open = open_maps, .run = run_read,                                                    \
+        ROW(title, about, kind, count), .open = open_maps, .run = run_read,                        \
             .rivals = {{BENCH_LIMIT, "codec", "codec", limit, 0}, PEER(other, job)}, .targets = {  \
                 {BENCH_RATIO, "codec", 0.8, 0},                                                    \
                 {BENCH_RATIO, other, 1, 0}                                                         \
@@ -196,8 +192,7 @@ run_stack(void *state)
     READING(title, about, kind, 250, limit, job, "tensorstore")
 #define DELAYED(title, about, kind, count)                                                         \
     {                                                                                              \
-        ROW(title, about, HTTP + (kind), count),                                                   \
-            .open = open_maps, .run = run_read,                                                    \
+        ROW(title, about, HTTP + (kind), count), .open = open_maps, .run = run_read,               \
             .rivals = {PEER("tensorstore", "mean-http"), PEER("dask", "mean-http")}, .targets = {  \
                 {BENCH_RATIO, "tensorstore", 1, 0},                                                \
                 {BENCH_RATIO, "dask", 1, 0}                                                        \
@@ -205,9 +200,15 @@ run_stack(void *state)
     }
 #define CLIMATOLOGY(title, about, level, days)                                                     \
     {                                                                                              \
-        .name = (title), .work = (about), .unit = "s", .size = (days), .quick_size = 40,           \
-        .python_program = "climatology_jobs.py", .python_job = "tessera-" level,                   \
-        .starts_cold = true, .repeat = 3,                                                          \
+        .name = (title),                                                                           \
+        .work = (about),                                                                           \
+        .unit = "s",                                                                               \
+        .size = (days),                                                                            \
+        .quick_size = 40,                                                                          \
+        .python_program = "climatology_jobs.py",                                                   \
+        .python_job = "tessera-" level,                                                            \
+        .starts_cold = true,                                                                       \
+        .repeat = 3,                                                                               \
         .rivals = {{BENCH_PEER, "dask", "climatology_jobs.py", "dask-" level, 0},                  \
                    {BENCH_PEER, "cdo", "climatology_jobs.py", "cdo-" level, 0}},                   \
         .targets = {{BENCH_RATIO, "dask", 3, 0},                                                   \

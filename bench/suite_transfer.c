@@ -11,7 +11,7 @@
 enum { ADD, SCATTER, GATHER, EXCHANGE, BROADCAST };
 
 // A bench has one number to tell its rows apart: it holds what is moved, and how.
-#define VARIANT(what, wire) ((wire)*8 + (what))
+#define VARIANT(what, wire) ((wire) * 8 + (what))
 
 static int
 what_of(const struct bench_setup *setup)

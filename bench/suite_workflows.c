@@ -9,9 +9,16 @@
 #define PROGRAM "workflow_jobs.py"
 #define ROW(name_, function)                                                                       \
     {                                                                                              \
-        .name = "workflow-" name_, .work = (function), .unit = "s", .size = 8, .quick_size = 1,    \
-        .python_program = PROGRAM, .python_job = "tessera-workflows", .work_is_source = true,      \
-        .starts_cold = true, .runs_only_by_name = true,                                            \
+        .name = "workflow-" name_,                                                                 \
+        .work = (function),                                                                        \
+        .unit = "s",                                                                               \
+        .size = 8,                                                                                 \
+        .quick_size = 1,                                                                           \
+        .python_program = PROGRAM,                                                                 \
+        .python_job = "tessera-workflows",                                                         \
+        .work_is_source = true,                                                                    \
+        .starts_cold = true,                                                                       \
+        .runs_only_by_name = true,                                                                 \
         .rivals = {{BENCH_PEER, "dask-threads", PROGRAM, "dask-workflows", 0}},                    \
         .targets = {{BENCH_RATIO, "dask-threads", 1, 0}},                                          \
     }

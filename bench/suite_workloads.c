@@ -15,10 +15,7 @@
     .work_is_source = true, .paths = BENCH_CALLED,                                                 \
     .targets = {{BENCH_RATIO, "dask-distributed", (ahead), 0},                                     \
                 {BENCH_NOTED, "memory", WORKER_BYTES, 0}}
-#define DASK                                                                                       \
-    {                                                                                              \
-        BENCH_PEER, "dask-distributed", PROGRAM, "dask-workload", 0                                \
-    }
+#define DASK {BENCH_PEER, "dask-distributed", PROGRAM, "dask-workload", 0}
 #define JOB(title, source)                                                                         \
     {                                                                                              \
         ROW(title, source, 5), .rivals = { DASK }                                                  \

@@ -8,9 +8,17 @@
 #define PROGRAM "xarray_jobs.py"
 #define ROW(name_, source, repeat_)                                                                \
     {                                                                                              \
-        .name = "xarray-" name_, .work = (source), .unit = "s", .size = 3652, .quick_size = 32,    \
-        .python_program = PROGRAM, .python_job = "tessera-xarray", .work_is_source = true,         \
-        .paths = BENCH_NATIVE_READER, .starts_cold = true, .repeat = (repeat_),                    \
+        .name = "xarray-" name_,                                                                   \
+        .work = (source),                                                                          \
+        .unit = "s",                                                                               \
+        .size = 3652,                                                                              \
+        .quick_size = 32,                                                                          \
+        .python_program = PROGRAM,                                                                 \
+        .python_job = "tessera-xarray",                                                            \
+        .work_is_source = true,                                                                    \
+        .paths = BENCH_NATIVE_READER,                                                              \
+        .starts_cold = true,                                                                       \
+        .repeat = (repeat_),                                                                       \
         .rivals = {{BENCH_PEER, "dask-flox", PROGRAM, "dask-xarray", 0}},                          \
     }
 #define JOB(name, source) ROW(name, source, 0)

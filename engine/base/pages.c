@@ -396,7 +396,8 @@ tsi_pages_adopt(int64_t bytes)
     pthread_mutex_lock(&mutex);
     const uint64_t growth = bytes > adopted_gap ? (uint64_t)(bytes - adopted_gap) : 0;
     adopted_gap = growth > 0 ? 0 : adopted_gap - bytes;
-    for (const uint64_t before = kept.bytes; kept.bytes + growth > before && drop_oldest();) {
+    const uint64_t before = kept.bytes;
+    while (kept.bytes + growth > before && drop_oldest()) {
     }
     pthread_mutex_unlock(&mutex);
 }

@@ -215,6 +215,8 @@ tsi_x86::compute(const tsi_x86_instruction &in, const Operand &b, const Operand 
     const Opmask mask_out = name_mask(in.out);
     switch (in.code) {
 #include "engine/codegen/x86.def"
+    default:
+        break;
     }
 }
 

@@ -227,8 +227,9 @@ read_all(const char *path, size_t *count)
     *count = 0;
     do {
         room = room * 2 + 65536;
-        bytes = realloc(bytes, room);
-        TSI_CHECK(bytes != NULL);
+        void *larger = realloc(bytes, room);
+        TSI_CHECK(larger != NULL);
+        bytes = larger;
         *count += fread(bytes + *count, 1, room - *count, file);
     } while (*count == room);
     fclose(file);
