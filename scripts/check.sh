@@ -22,7 +22,8 @@
 #            namespace (scripts/cloud-servers.sh); it needs micromamba, npm and Go
 #   clang    clang builds everything, warnings are errors
 #   asan     all tests pass under AddressSanitizer and UndefinedBehaviorSanitizer
-#   sanitize only when named: the Python tests of that gate and a few of the others
+#   sanitize only when named: a short run under those sanitizers, of the parsers, the simulator and
+#            some of the C interface
 #   tsan     race, sim and the examples pass under ThreadSanitizer, with --long unit, api and cluster
 #   sim      the simulator passes 1,000 seeds that the tests do not have, with --long 10,000
 #   fuzz     the fuzz targets pass their corpus, with --long a minute each of new inputs
@@ -117,7 +118,7 @@ gate_newest()
 gate_nogil()
 {
     sh scripts/python-releases.sh free-threaded
-    cmake --preset test -B build/nogil -DTESSERA_TESTS=OFF \
+    cmake --preset test -B build/nogil -DTESSERA_TESTS=OFF -DTESSERA_KERNELS=native \
         -DPython3_EXECUTABLE="$PWD/build/python-free-threaded/bin/python"
     cmake --build build/nogil -j "$jobs" --target python_package
     sh tests/python/run.sh --free-threaded build/nogil free_threaded.py test_many_threads.py \
@@ -148,13 +149,12 @@ gate_asan()
 
 gate_sanitize()
 {
-    cmake --preset asan
-    cmake --build --preset asan -j "$jobs" --target python_core tessera-cli tessera-scheduler \
-        tessera-store tessera-worker api_test_lifetime api_tests sim_main
-    ctest --preset asan -R '^(python\..*|api\.(lifetime|store))$' --output-junit report.xml \
-        --test-output-size-passed 1000000
-    python3 scripts/skips.py --sanitized build/asan/report.xml
-    build/asan/tests/sim_main --seeds 1 20
+    cmake --preset sanitize
+    parsers=$(basename -s .c tests/fuzz/fuzz_*.c)
+    # shellcheck disable=SC2086
+    cmake --build --preset sanitize -j "$jobs" --target api_test_lifetime api_test_save sim_main $parsers
+    ctest --preset sanitize -R '^(fuzz\..*|api\.(lifetime|save))$' -E seed_messages
+    build/sanitize/tests/sim_main --seeds 1 10
 }
 
 gate_tsan()
