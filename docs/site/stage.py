@@ -67,6 +67,7 @@ class Site:
         special = {
             "README.md": "index.md",
             "CONTRIBUTING.md": "CONTRIBUTING.md",
+            "SECURITY.md": "SECURITY.md",
             "include/tessera.h": "c/index.md",
             "include/tessera.hpp": "cpp.rst",
             "python/tessera": "api/index.rst",
@@ -119,7 +120,8 @@ def main(out):
         ROOT / "README.md": sidebar(site),
         DECISIONS / "README.md": toctree(["0*"], ":glob:", ":hidden:"),
     }
-    for path in (ROOT / "README.md", ROOT / "CONTRIBUTING.md", *DOCS.rglob("*.md")):
+    top_pages = [ROOT / name for name in ("README.md", "CONTRIBUTING.md", "SECURITY.md")]
+    for path in (*top_pages, *DOCS.rglob("*.md")):
         site.copy_page(path, endings.get(path, ""))
     for path in DOCS.rglob("*"):
         if path.suffix in IMAGES:

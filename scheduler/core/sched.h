@@ -7,7 +7,7 @@
 // core copies what it keeps. An action and all it points to belong to the core and stay valid until
 // the next call. The same events at the same times give the same actions.
 //
-// Task states: docs/ARCHITECTURE.md has the table.
+// Task states: docs/internals/states.md has the table.
 
 #ifndef TSI_SCHED_H
 #define TSI_SCHED_H

@@ -27,9 +27,6 @@ CAUSES = {
     "Lazily encoded times are int64 until xarray writes them, so that NaT survives": [
         r"^xarray test_encode_cf_\w+ .*dtype\('int64'\) =="
     ],
-    "`map_coordinates` computes an outer array inside a function on chunks, which needs version 0.3.0": [
-        r"^dask-image test_map_coordinates.*created outside it"
-    ],
     "`GaussianNB`, and soft voting on a data frame, declare a false shape, which raises an error": [
         r"^dask-ml test_(smoke|soft_voting_frame) .*was declared"
     ],
