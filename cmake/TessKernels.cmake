@@ -64,6 +64,10 @@ function(tess_isa_objects layer sources libraries result)
             # These report prefetches beyond an array, and unused lanes of unrolled loops.
             target_compile_options(${target} PRIVATE -Wno-array-bounds -Wno-maybe-uninitialized)
         endif()
+        if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
+            # Without optimization, gcc's intrinsics are macros that cause this warning.
+            target_compile_options(${target} PRIVATE $<$<CONFIG:Debug>:-Wno-sign-conversion>)
+        endif()
         if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND TESSERA_SANITIZE MATCHES "address")
             # gcc aligns the frames that it keeps for this check to less than a vector needs.
             target_compile_options(${target} PRIVATE --param=asan-use-after-return=0)
