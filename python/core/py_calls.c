@@ -14,6 +14,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/gate.h"
+#include "engine/base/number.h"
 #include "engine/base/thread.h"
 #include "engine/task/request.h"
 #include "python/core/py_interrupt.h"
@@ -31,6 +32,7 @@ struct call {
     LIST_ENTRY(call) link;
     tess_request *request; // NULL: the thread runs no call that is listed
     _Atomic(enum turn) turn;
+    _Atomic uint64_t spared_until_ns; // it is not interrupted before
 };
 
 static _Thread_local struct call own;
@@ -45,6 +47,8 @@ static int stop_fd = -1;
 static bool *has_called;
 
 static _Atomic(const struct tsi_request_calls *) library; // once an object was held
+
+static _Atomic uint64_t closing_ns = UINT64_MAX;
 
 static atomic_bool is_probing;
 static _Atomic uint64_t answered_ns;
@@ -92,6 +96,12 @@ tsi_py_calls_may_finish(void)
     return own_may_finish;
 }
 
+bool
+tsi_py_calls_is_closing(void)
+{
+    return tsi_clock_ns() >= closing_ns;
+}
+
 static void
 take_turn(void)
 {
@@ -137,6 +147,7 @@ tsi_py_calls_end(void)
         pthread_mutex_lock(&lock);
         LIST_REMOVE(&own, link);
         own.request = NULL;
+        own.spared_until_ns = 0;
         pthread_mutex_unlock(&lock);
     }
 }
@@ -160,6 +171,9 @@ look(void)
         calls.running++;
         held += one->turn == TURN_HELD ? 1 : 0;
         if (since_ns != 0) {
+            const uint64_t interrupted_ns = tsi_number_larger_u64(since_ns, one->spared_until_ns);
+            calls.cleaned_ns = tsi_number_larger_u64(calls.cleaned_ns,
+                                                     interrupted_ns + TSI_INTERPRETER_CLEANUP_NS);
             calls.terminated++;
             calls.terminated_ns = since_ns < calls.terminated_ns ? since_ns : calls.terminated_ns;
             overdue +=
@@ -184,9 +198,21 @@ condemn(const char *text)
     pthread_mutex_unlock(&lock);
 }
 
+// The calls of a failed compute are cancelled, but their runners terminate them only now.
 static void
-dismiss(void)
+dismiss(uint64_t finish_ns)
 {
+    if (closing_ns != UINT64_MAX) {
+        return;
+    }
+    closing_ns = tsi_clock_ns() + finish_ns;
+    pthread_mutex_lock(&lock);
+    for (struct call *one = LIST_FIRST(&running); one != NULL; one = LIST_NEXT(one, link)) {
+        if (one->request->is_cancelled(one->request) && terminated_ns(one->request) == 0) {
+            one->spared_until_ns = closing_ns;
+        }
+    }
+    pthread_mutex_unlock(&lock);
     (void)!write(stop_fd, &(uint64_t){1}, sizeof(uint64_t));
 }
 
@@ -261,10 +287,16 @@ postpone(PyObject *module, PyObject *args)
     Py_RETURN_NONE;
 }
 
+struct watched {
+    const tess_request *request;
+    const struct call *call;
+};
+
 static bool
-is_terminated(const void *request)
+must_stop(const void *context)
 {
-    return terminated_ns(request) != 0;
+    const struct watched *watched = context;
+    return terminated_ns(watched->request) != 0 && tsi_clock_ns() >= watched->call->spared_until_ns;
 }
 
 static PyObject *
@@ -276,7 +308,8 @@ call_interruptibly(PyObject *module, PyObject *function)
     if (request == NULL) {
         return NULL;
     }
-    tsi_py_interrupt_enter(&interruptible, TSI_PY_INTERRUPT_CALL, is_terminated, request);
+    const struct watched watched = {request, &own};
+    tsi_py_interrupt_enter(&interruptible, TSI_PY_INTERRUPT_CALL, must_stop, &watched);
     PyObject *result = PyObject_CallNoArgs(function);
     tsi_py_interrupt_leave(&interruptible);
     return result;

@@ -28,4 +28,7 @@ void tsi_py_calls_resume(void);
 // The flag by which this thread's function on chunks may outlast its compute, or NULL.
 const atomic_bool *tsi_py_calls_may_finish(void);
 
+// Whether the worker stops, and the time in which such functions could finish is over.
+bool tsi_py_calls_is_closing(void);
+
 #endif

@@ -175,7 +175,7 @@ must_stop(const void *context)
 {
     const struct running *running = context;
     return running->task->is_cancelled(running->task) &&
-           (running->may_finish == NULL || !*running->may_finish);
+           (running->may_finish == NULL || !*running->may_finish || tsi_py_calls_is_closing());
 }
 
 // The task's `user` names the function of tessera.array._functions.execution that runs a stage.

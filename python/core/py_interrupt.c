@@ -2,29 +2,31 @@
 //
 // Interrupts Python functions on chunks whose compute has ended, and calls that were terminated.
 //
-// A thread watches while any of them runs. It raises KeyboardInterrupt in a function that outlives
-// its compute, and does so again every half second. Python delivers that only between two
-// instructions, so from the second time on the programs that the function's thread has started, and
-// may be waiting for, are killed.
-//
-// A call is interrupted at once, and its programs are killed with that. It then has 30 seconds to
-// clean up before the next interruption.
+// A thread watches while any of them runs. It raises KeyboardInterrupt in a call at once, and in a
+// function after half a second. Python delivers that only between two instructions, so the programs
+// that the task has started, and may be waiting for, are killed too. The task then has 30 seconds
+// to clean up before the next interruption.
 //
 // The GIL is taken before the lock of the list, never after it.
 
 #include "python/core/py_interrupt.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/process.h"
 #include "engine/base/thread.h"
 
-enum { LOOK_MS = 100, FUNCTION_LOOKS = 5, CALL_LOOKS = 300 };
+enum { LOOK_MS = 100, FUNCTION_LOOKS = 5, CALL_LOOKS = 1, CLEANUP_LOOKS = 300 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static LIST_HEAD(, tsi_py_interruptible) running;
@@ -34,8 +36,63 @@ static _Atomic uint64_t waiting_since_ns; // for the GIL
 static bool
 is_due(const struct tsi_py_interruptible *one)
 {
-    return one->kind == TSI_PY_INTERRUPT_CALL ? one->looks % CALL_LOOKS == 1
-                                              : one->looks > 0 && one->looks % FUNCTION_LOOKS == 0;
+    const int first = one->kind == TSI_PY_INTERRUPT_CALL ? CALL_LOOKS : FUNCTION_LOOKS;
+    return one->looks % CLEANUP_LOOKS == first;
+}
+
+// This is much cheaper than listing the children of the calling thread, and reaps none of them.
+static bool
+may_have_children(void)
+{
+    siginfo_t info;
+    return waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WNOTHREAD) == 0 ||
+           errno != ECHILD;
+}
+
+// Finds none on a kernel that does not list the children of threads.
+static void
+list_children(pid_t thread_id, tsi_py_processes *children)
+{
+    char path[64];
+    char word[16];
+    snprintf(path, sizeof path, "/proc/self/task/%ld/children", (long)thread_id);
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return;
+    }
+    while (fscanf(file, "%15s", word) == 1) {
+        (void)tsi_vec_push(children, (pid_t)strtol(word, NULL, 10));
+    }
+    fclose(file);
+}
+
+static bool
+contains(const tsi_py_processes *processes, pid_t process)
+{
+    for (size_t i = 0; i < processes->count; i++) {
+        if (processes->items[i] == process) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// The programs are listed first, so that those of a `finally` block are not among them.
+static void
+interrupt(struct tsi_py_interruptible *one)
+{
+    tsi_py_processes children = {0};
+    list_children(one->thread_id, &children);
+    PyThreadState_SetAsyncExc(one->thread, PyExc_KeyboardInterrupt);
+    one->was_raised = true;
+    for (size_t i = 0; i < children.count; i++) {
+        if (!contains(&one->earlier, children.items[i])) {
+            kill(children.items[i], SIGSTOP);
+            tsi_process_kill_descendants(children.items[i]);
+            kill(children.items[i], SIGKILL);
+        }
+    }
+    tsi_vec_fini(&children);
 }
 
 static void
@@ -48,11 +105,7 @@ raise_in_due(void)
     for (struct tsi_py_interruptible *one = LIST_FIRST(&running); one != NULL;
          one = LIST_NEXT(one, link)) {
         if (is_due(one)) {
-            PyThreadState_SetAsyncExc(one->thread, PyExc_KeyboardInterrupt);
-            if (one->kind == TSI_PY_INTERRUPT_CALL && !one->was_raised) {
-                tsi_process_kill_children_of_thread(one->thread_id);
-            }
-            one->was_raised = true;
+            interrupt(one);
         }
     }
     pthread_mutex_unlock(&lock);
@@ -69,9 +122,6 @@ look(void)
          one = LIST_NEXT(one, link)) {
         one->looks += one->must_stop(one->task) ? 1 : 0;
         any = any || is_due(one);
-        if (is_due(one) && one->was_raised) {
-            tsi_process_kill_children_of_thread(one->thread_id);
-        }
     }
     const bool goes_on = is_watched = !LIST_EMPTY(&running);
     pthread_mutex_unlock(&lock);
@@ -121,6 +171,9 @@ tsi_py_interrupt_enter(struct tsi_py_interruptible *one, enum tsi_py_interrupt_k
                                          .task = task,
                                          .thread = PyThread_get_thread_ident(),
                                          .thread_id = (pid_t)syscall(SYS_gettid)};
+    if (may_have_children()) {
+        list_children(one->thread_id, &one->earlier);
+    }
     pthread_mutex_lock(&lock);
     LIST_INSERT_HEAD(&running, one, link);
     is_watched = is_watched || start_watching();
@@ -133,6 +186,7 @@ tsi_py_interrupt_leave(struct tsi_py_interruptible *one)
     pthread_mutex_lock(&lock);
     LIST_REMOVE(one, link);
     pthread_mutex_unlock(&lock);
+    tsi_vec_fini(&one->earlier);
     if (one->was_raised) {
         PyThreadState_SetAsyncExc(one->thread, NULL); // it may not have been delivered
     }

@@ -45,21 +45,24 @@ load_modules(struct tsi_worker_options *options, tsi_worker_python_load *load_py
     return load_python == NULL || load_python(options);
 }
 
-// Lets the calls on threads finish, until a signal comes or the time `until_ns`. Returns whether
-// they have.
+// Lets the calls on threads finish, until a signal comes or the time `*until_ns`. Returns whether
+// they have. A signal sets that time to 0, but interrupted calls may still clean up.
 static bool
-outwait_calls(const struct tsi_interpreter *interpreter, uint64_t until_ns)
+outwait_calls(const struct tsi_interpreter *interpreter, uint64_t *until_ns)
 {
-    interpreter->dismiss();
+    const uint64_t end_ns = *until_ns;
+    interpreter->dismiss(0);
     for (;; poll(NULL, 0, CALLS_LOOK_MS)) {
         const struct tsi_interpreter_calls calls = interpreter->look();
         const uint64_t now = tsi_clock_ns();
         if (calls.running == 0) {
             return true;
         }
-        const bool is_useless =
-            calls.terminated == calls.running && now > calls.terminated_ns + RESTART_PATIENCE_NS;
-        if (is_useless || now >= until_ns || tsi_signals_next() != 0) {
+        if (tsi_signals_next() != 0) {
+            *until_ns = 0;
+        }
+        const bool is_useless = *until_ns == 0 || calls.terminated == calls.running;
+        if ((is_useless && now >= calls.cleaned_ns) || now >= end_ns) {
             return false;
         }
     }
@@ -83,7 +86,7 @@ work(char **argv, struct tsi_worker_options *options)
         exit_code = options->is_watched ? exit_code : EXIT_SUCCESS;
     }
     const bool has_calls =
-        options->interpreter != NULL && !outwait_calls(options->interpreter, until_ns);
+        options->interpreter != NULL && !outwait_calls(options->interpreter, &until_ns);
     tsi_runners_close(runners, has_calls ? 0 : until_ns);
     if (has_calls) {
         tsi_process_kill_descendants(getpid());

@@ -357,6 +357,7 @@ void
 tsi_worker_loop_fini(struct tsi_worker_loop *loop)
 {
     struct tsi_message goodbye = {.type = TSI_MESSAGE_GOODBYE};
+    tsi_warden_dismiss(loop);
     // The core is told first, and cancels what runs; the threads read chunks and programs of the
     // core until they have ended.
     if (!loop->leaves_unseen) {

@@ -20,7 +20,7 @@ retire(struct tsi_worker_loop *loop)
         runners->dismiss(runners->context);
     }
     if (loop->options->interpreter != NULL) {
-        loop->options->interpreter->dismiss();
+        loop->options->interpreter->dismiss(TSI_INTERPRETER_FINISH_NS);
     }
     tsi_worker_loop_drain(loop);
 }

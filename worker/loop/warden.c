@@ -213,11 +213,35 @@ tsi_warden_deadline(const struct tsi_worker_loop *loop)
     return has_work(loop) ? loop->warden.next_look_ns : UINT64_MAX;
 }
 
+static bool
+lets_tasks_finish(const struct tsi_worker_loop *loop)
+{
+    return loop->options->interpreter != NULL && loop->end == TSI_WORKER_END_ORDERLY;
+}
+
+void
+tsi_warden_dismiss(const struct tsi_worker_loop *loop)
+{
+    if (lets_tasks_finish(loop)) {
+        loop->options->interpreter->dismiss(TSI_INTERPRETER_FINISH_NS);
+    }
+}
+
+static uint64_t
+last_patience_ns(const struct tsi_worker_loop *loop, uint32_t run)
+{
+    if (!lets_tasks_finish(loop)) {
+        return SHORT_PATIENCE_NS;
+    }
+    const bool may_finish = *tsi_pool_may_finish(loop->pool, run);
+    return (may_finish ? TSI_INTERPRETER_FINISH_NS : 0) + TSI_INTERPRETER_CLEANUP_NS;
+}
+
 bool
 tsi_warden_outwait(struct tsi_worker_loop *loop)
 {
     struct tsi_warden *warden = &loop->warden;
-    const uint64_t until_ns = tsi_clock_ns() + SHORT_PATIENCE_NS;
+    const uint64_t start_ns = tsi_clock_ns();
     if (warden->marks == NULL || loop->options->is_hosted) {
         return true;
     }
@@ -227,7 +251,7 @@ tsi_warden_outwait(struct tsi_worker_loop *loop)
             tsi_clock_attend();
             poll(NULL, 0, OUTWAIT_STEP_MS);
             tsi_clock_leave();
-            warden->is_abandoning = tsi_clock_ns() > until_ns;
+            warden->is_abandoning = tsi_clock_ns() > start_ns + last_patience_ns(loop, run);
         }
     }
     return !warden->is_abandoning;

@@ -61,6 +61,9 @@ uint64_t tsi_warden_deadline(const struct tsi_worker_loop *loop);
 // `blames`, the scheduler holds that against the functions that run.
 bool tsi_warden_restart(struct tsi_worker_loop *loop, const char *reason, bool blames);
 
+// The worker is about to end. If it does so in order, the last seconds of its tasks begin.
+void tsi_warden_dismiss(const struct tsi_worker_loop *loop);
+
 // The worker ends, and has cancelled all runs. Waits a while for functions; false if some go on.
 bool tsi_warden_outwait(struct tsi_worker_loop *loop);
 

@@ -24,6 +24,7 @@ from tessera._runtime.programs import path_of
 from tessera._serialize.pickling import STDERR_VARIABLE
 
 GRACE_SECONDS = 1.0
+THREADS_GRACE_SECONDS = 4.0  # as in Dask, and in worker/loop/interpreter.h
 STOP_SECONDS = 10.0
 
 # Runs a program until this shell's standard input ends, which it does when the process that started
@@ -53,6 +54,13 @@ def _input_of(shell: subprocess.Popen[bytes]) -> IO[bytes]:
     assert shell.stdin is not None
     _PIPES.add(shell.stdin)
     return shell.stdin
+
+
+def _is_interrupted() -> bool:
+    """Whether the program is handling Ctrl-C, or exits because of it."""
+    is_exiting = not threading.main_thread().is_alive()
+    error = getattr(sys, "last_value", None) if is_exiting else sys.exception()
+    return isinstance(error, KeyboardInterrupt)
 
 
 class Daemon:
@@ -102,9 +110,14 @@ class Daemon:
     def _has_ended(self) -> bool:
         return self.exit_status is not None
 
+    def hurry(self, asked: float) -> None:
+        """End the calls of a worker after their grace period, which began at the time `asked`."""
+        is_long = "--run-calls=threads" in self.words and not _is_interrupted()
+        end = asked + (THREADS_GRACE_SECONDS if is_long else GRACE_SECONDS)
+        if not clock.wait_until(self._has_ended, end - clock.now()):
+            os.killpg(self._shell.pid, signal.SIGTERM)  # the second signal
+
     def wait(self) -> None:
-        if not self.is_patient and not clock.wait_until(self._has_ended, GRACE_SECONDS):
-            os.killpg(self._shell.pid, signal.SIGTERM)  # the second signal ends its runners
         if not clock.wait_until(self._has_ended, STOP_SECONDS):
             janitor.kill_sessions([self.session])
             self._shell.wait()
@@ -167,10 +180,20 @@ class WorkDirectory:
         daemon.wait()
         self._instruct()
 
+    def _end_calls(self) -> None:
+        """The workers stop together, so that none starts calls while another is waited for."""
+        workers = [daemon for daemon in self.daemons if not daemon.is_patient]
+        for daemon in workers:
+            daemon.ask_to_stop()
+        asked = clock.now()
+        for daemon in workers:
+            daemon.hurry(asked)
+
     def close(self) -> None:
         """The scheduler is the last to stop, so that workers take their leave of it."""
         if os.getpid() != self.owner:
             return
+        self._end_calls()
         while self.daemons:
             self.stop(self.daemons[-1])
         shutil.rmtree(self.path, ignore_errors=True)

@@ -435,7 +435,6 @@ class LocalCluster(Cluster):
                 commands.append(min(self._commands, key=commands.count))
                 self._start_worker(commands[-1])
             for daemon in reversed(running[max(0, n) :]):
-                daemon.is_patient = True
                 self._workdir.stop(daemon)
 
     def _stop_threads(self) -> None:
