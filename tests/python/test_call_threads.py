@@ -7,6 +7,7 @@ import ctypes
 import gc
 import os
 import signal
+import subprocess
 import sys
 import threading
 import time
@@ -144,21 +145,107 @@ def test_nested_calls_do_not_wait_for_threads(client):
     assert client.gather(client.map(total, range(1, 9))) == list(range(2, 18, 2))
 
 
-def test_cancelling_runs_finally_and_keeps_the_worker(client, log):
+def started(client, kind, function):
+    if kind == "calls":
+        return client.submit(function)
+    return client.compute(da.ones(1).map_blocks(lambda _: function(), meta=np.empty(0)))
+
+
+@pytest.mark.parametrize("kind", ["calls", "chunks"])
+def test_cancelling_runs_finally_and_keeps_the_worker(client, log, kind):
     def sleep():
         try:
             log(None, "began")
-            time.sleep(PATIENCE)
+            time.sleep(2 * PATIENCE)
         finally:
+            subprocess.run(["sleep", "0.8"], check=True)  # a cleanup that takes a while
             log(None, "ended")
 
-    pids, future = client.run(os.getpid), client.submit(sleep)
+    pids, future = client.run(os.getpid), started(client, kind, sleep)
     until(lambda: log.count("began"))
     future.cancel()
     until(lambda: log.count("ended"))
     with pytest.raises(CancelledError):
         future.result()
     assert client.run(os.getpid) == pids
+
+
+@pytest.mark.parametrize("kind", ["calls", "chunks"])
+def test_cancelling_spares_the_programs_of_earlier_tasks(log, kind):
+    def start_helper():
+        builtins.helper = subprocess.Popen(["cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        return np.ones(1)
+
+    def block():
+        try:
+            os.system(f"echo began >> {log.path}; sleep {2 * PATIENCE}")
+        finally:
+            log(None, "ended")
+
+    with start(1, 1) as client:
+        started(client, kind, start_helper).result()
+        future = started(client, kind, block)
+        until(lambda: log.count("began"))
+        future.cancel()
+        until(lambda: log.count("ended"))
+        assert client.submit(lambda: builtins.helper.communicate(b"x")[0]).result() == b"x"
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("kind", ["calls", "chunks"])
+def test_closing_after_an_error_lets_tasks_finish_or_clean_up(log, kind):
+    def work(block):
+        log(None, "began")
+        while log.count("began") < 3:
+            time.sleep(0.01)
+        if block[0] == 0:
+            raise KeyError
+        try:
+            time.sleep(2 if block[0] == 1 else PATIENCE)
+            return log(block, "finished")
+        finally:
+            log(None, "cleaned")
+
+    chunks = da.arange(3, chunks=1).map_blocks(work, meta=np.empty(0, int))
+    calls = delayed(list)([delayed(work)([i]) for i in range(3)])
+    with pytest.raises(KeyError), start(1, 3):
+        (chunks if kind == "chunks" else calls).compute()
+    assert (log.count("finished"), log.count("cleaned")) == (1, 2)
+
+
+@pytest.mark.parametrize("origin", ["plugin", "run", "run without waiting"])
+def test_asyncio_tasks_continue_on_the_loop_of_the_worker(client, log, origin):
+    async def background():
+        get_worker().gate = asyncio.Event()
+        log(None, "began")
+        await get_worker().gate.wait()
+        log(None, "ended")
+
+    class Starter:
+        async def setup(self, worker=None):
+            get_worker().background = asyncio.create_task(background())
+
+    async def open_gate():
+        get_worker().gate.set()
+
+    if origin == "plugin":
+        client.register_worker_plugin(Starter(), name="starter")
+        client.unregister_worker_plugin("starter")
+    elif origin == "run":
+        client.run(Starter().setup)
+    else:
+        client.run(background, wait=False)
+    until(lambda: log.count("began") == 2)
+    client.run(open_gate)
+    until(lambda: log.count("ended") == 2)
+
+
+def test_the_loop_of_a_worker_survives_system_exit(client):
+    async def leave():
+        raise SystemExit
+
+    assert set(map(type, client.run(leave, on_error="return").values())) == {SystemExit}
+    assert list(client.run(asyncio.sleep, 0, 1).values()) == [1, 1]
 
 
 def test_awaiting_a_cancelled_future_does_not_cancel_the_coroutine(client):
@@ -362,6 +449,22 @@ def test_a_worker_that_retires_gives_its_results_to_the_others(log):
         client.retire_workers([first])
         assert [x[0] for x in client.gather(made)] == list(range(10)) and log.count() == 10
         assert set(client.who_has(made).values()) == {(second,)}
+
+
+@pytest.mark.thorough
+def test_a_result_that_cannot_leave_a_retired_worker_is_made_again(log):
+    with start(2, 1) as client:
+        made, gate = client.submit(lambda: log([threading.Lock()])), Event()
+        wait(made)
+        (holder,) = client.who_has([made])[made.key]
+        lingering = client.submit(lambda: log(gate, "began").wait(PATIENCE), workers=holder)
+        until(lambda: log.count("began"))
+        client.retire_workers([holder])
+        with pytest.raises(TypeError, match="pickle"):  # but the client finds that it was lost
+            made.result(PATIENCE)
+        assert log.count() == 2 and client.submit(len, made).result(PATIENCE) == 1
+        gate.set()
+        assert lingering.result(PATIENCE)
 
 
 @pytest.mark.thorough

@@ -7,10 +7,12 @@ import subprocess
 import sys
 import time
 
+import numpy as np
 import pytest
+import tessera.array as da
 from calling import LOCAL
 from daemons import PATIENCE, until
-from tessera.distributed import Client, Event, Lock, Semaphore, wait
+from tessera.distributed import Client, Event, Lock, MultiLock, Semaphore, wait
 
 PLACES = ["threads", pytest.param("runners", marks=pytest.mark.thorough)]
 
@@ -40,7 +42,8 @@ def test_no_more_calls_hold_a_semaphore_than_it_allows(client, tmp_path, size):
 def test_a_lease_outlasts_a_call_that_succeeds(client):
     lock = Lock()
     assert client.submit(lock.acquire).result() and lock.locked()
-    lock.release()
+    with pytest.warns(UserWarning, match="another holder"):
+        lock.release()
     with pytest.raises(RuntimeError, match="too often"):
         lock.release()
 
@@ -57,6 +60,33 @@ def test_a_lease_ends_with_a_call_that_is_cancelled(client):
     until(lock.locked)
     holder.cancel()
     assert lock.acquire(timeout=PATIENCE)
+
+
+@pytest.mark.usefixtures("untranslated")
+@pytest.mark.parametrize("make", [Lock, Semaphore, lambda: MultiLock("ab")])
+@pytest.mark.parametrize("end", ["fails", "is cancelled"])
+def test_a_lease_ends_with_a_function_on_chunks(client, make, end):
+    def hold(block):
+        lock.acquire()
+        is_held.set()
+        if end == "is cancelled":
+            time.sleep(2 * PATIENCE)
+        raise KeyError
+
+    lock, is_held = make(), Event()
+    holder = client.compute(da.ones(1).map_blocks(hold, meta=np.empty(0)))
+    assert is_held.wait(PATIENCE)
+    assert type(holder.exception()) is KeyError if end == "fails" else holder.cancel()
+    assert lock.acquire(timeout=PATIENCE)
+    lock.release()
+
+
+def test_releasing_the_lease_of_another_object_warns(client):
+    holder = Semaphore()
+    other = Semaphore(name=holder.name)
+    assert holder.acquire() and not other.acquire(timeout=0)
+    with pytest.warns(UserWarning, match="another holder"):
+        other.release()
 
 
 def test_a_waiter_that_gives_up_takes_no_lease(client):

@@ -12,10 +12,21 @@ from typing import Any
 
 from tessera import _core
 from tessera._distributed.calls import objects, pickled, threads
+from tessera._distributed.status import status_of
 from tessera._runtime import sessions
 
 FIRST_THREADS = 4
 STOP_SECONDS = 2.0  # for which threads are waited for if the worker does not end in order
+
+
+def _hand_over() -> None:
+    from tessera._distributed.calls import current_client, replicas
+
+    session = _core.Session(sessions.worker_address(), timeout_ms=int(1000 * STOP_SECONDS))
+    with contextlib.closing(session):
+        heirs = replicas.heirs(status_of(session))
+    if heirs:  # importing the client would delay a cluster that closes
+        replicas.hand_over(current_client.get_client(timeout=STOP_SECONDS)._dispatcher)
 
 
 class Calls:
@@ -25,13 +36,14 @@ class Calls:
         count = int(os.environ[pickled.THREADS_VARIABLE].partition("/")[0])
         worker.name = worker.id = os.environ["TESSERA_RUNNER_WORKER"]
         worker._scheduler = sessions.worker_address()
-        self._worker, self._count, self._stop_fd = worker, count, _core.share_turns(count)
+        worker._stop_fd = _core.share_turns(count)
+        self._worker, self._count = worker, count
         self._threads: list[threads.ServingThread] = []
         self._lock, self._busy = threading.Lock(), 0
 
     def _grow(self, count: int) -> None:
         while len(self._threads) < min(count, self._count):
-            self._threads.append(self._worker._add_thread(stop_fd=self._stop_fd))
+            self._threads.append(self._worker._add_thread(stop_fd=self._worker._stop_fd))
 
     def _run(self, *arguments: Any) -> Any:
         with self._lock:
@@ -56,8 +68,6 @@ class Calls:
         for thread in self._threads:
             thread.join(max(0.0, end - time.monotonic()) if exit_code else None)
         if exit_code == 0 and objects.movable():
-            from tessera._distributed.calls import current_client, replicas
-
             with contextlib.suppress(OSError, RuntimeError):  # the scheduler has ended too
-                replicas.hand_over(current_client.get_client(timeout=STOP_SECONDS)._dispatcher)
+                _hand_over()
         self._worker._close(STOP_SECONDS)

@@ -71,6 +71,7 @@ def main(name: str, *modules: str) -> None:
     follower = plugins.Follower() if pickling.is_allowed() else None
     worker = threads.Worker(name, None, {})
     worker._is_runner = True
+    worker._stop_fd = STOP_FD
     if follower is not None:
         if not follower.await_worker(STOP_FD):
             return

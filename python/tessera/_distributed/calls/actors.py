@@ -9,32 +9,19 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import functools
 import threading
 from collections.abc import Coroutine, Iterator
 from types import CoroutineType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from tessera._distributed.calls import objects, pickled, threads
+from tessera._distributed.calls import event_loop, objects, pickled, threads
 from tessera._runtime import tickets
 from tessera._serialize.values import PersistedArray
-
-if TYPE_CHECKING:
-    import asyncio
 
 NAME = "tessera.pickled#actor"  # a bound function (scheduler/queue/queue_near.c)
 
 _turn = threading.Lock()
 _is_inside = contextvars.ContextVar("is_inside", default=False)  # a method, which has the turn
-
-
-@functools.cache
-def _loop() -> asyncio.AbstractEventLoop:
-    import asyncio
-
-    loop = asyncio.new_event_loop()
-    threading.Thread(target=loop.run_forever, name="tessera-actors", daemon=True).start()
-    return loop
 
 
 def create(kind: Any, /, *args: Any, **keywords: Any) -> tuple[Any, PersistedArray]:
@@ -87,10 +74,8 @@ def invoke_on_loop(token: PersistedArray, name: str, /, *args: Any, **keywords: 
 
 
 def _awaited(coroutine: Coroutine[Any, Any, Any]) -> Any:
-    import asyncio
-
     # In a new context, so that the coroutine does not pass for the holder of the turn.
-    running = contextvars.Context().run(asyncio.run_coroutine_threadsafe, coroutine, _loop())
+    running = contextvars.Context().run(event_loop.start, coroutine)
     worker = threads.get_worker()
     substitute = worker._add_thread({NAME: worker._services[NAME]})
     try:

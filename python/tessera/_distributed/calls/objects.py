@@ -225,10 +225,17 @@ def _pickles(entries: dict[int, Entry], inline_max: int) -> dict[int, Any]:
     return made
 
 
+def _is_stranded(entry: Entry) -> bool:
+    """Whether an object cannot leave this process, and no call can come to it any more."""
+    return entry.is_pinned and threads.get_worker()._is_leaving()
+
+
 def _is_lost(entry: Entry) -> bool:
     """A spilled object may have been stored on another worker."""
     arrays = payloads.arrays_of(entry.payload) if entry.value is ABSENT else []
-    return any(payloads.is_lost(tickets.session(), array) for array in arrays)
+    return _is_stranded(entry) or any(
+        payloads.is_lost(tickets.session(), array) for array in arrays
+    )
 
 
 def _export(label: str, wanted: Sequence[PersistedArray], wants_pickles: bool) -> list[Any]:
@@ -240,7 +247,9 @@ def _export(label: str, wanted: Sequence[PersistedArray], wants_pickles: bool) -
     except (ConnectionError, TimeoutError):  # no worker is left that could store them
         made = {}
     for token, payload in made.items():
-        if type(payload) is list:
+        if _is_stranded(entries[token]):
+            made[token] = None
+        elif type(payload) is list:
             _core.hold_object(token, PINNED)
         elif payloads.is_stored(payload):
             with _table.lock:

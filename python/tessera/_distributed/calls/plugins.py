@@ -13,7 +13,7 @@ import threading
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
-from tessera._distributed.calls import threads
+from tessera._distributed.calls import event_loop, threads
 from tessera._serialize import pickling
 
 ARCHIVES = (".zip", ".egg", ".pyz")
@@ -136,12 +136,12 @@ class Installed:
     def _tear_down(self, name: str) -> None:
         del self._versions[name]
         if hasattr(plugin := self._worker.plugins.pop(name, None), "teardown"):
-            threads.awaited(plugin.teardown(worker=self._worker))
+            event_loop.awaited(plugin.teardown(worker=self._worker))
 
     def _set_up(self, name: str, data: bytes) -> None:
         plugin = self._worker.plugins[name] = pickling.loads(data)
         if hasattr(plugin, "setup"):
-            threads.awaited(plugin.setup(worker=self._worker))
+            event_loop.awaited(plugin.setup(worker=self._worker))
 
     def _place(self, name: str, data: bytes) -> None:
         if type(plugin := pickling.loads(data)) is Upload:

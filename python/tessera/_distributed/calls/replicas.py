@@ -65,15 +65,17 @@ def _next_batch(left: dict[int, int]) -> list[int]:
     return batch
 
 
+def heirs(status: dict[str, Any]) -> list[str]:
+    """Return the names of the workers that can take over results."""
+    rows = status["workers"]
+    return [row["name"] for row in rows if row["allows_pickle"] and row["state"] != "draining"]
+
+
 def hand_over(dispatcher: Dispatcher) -> None:
     """In a worker that has left its cluster, give the results to those that remain."""
     turn = 0
     while left := objects.movable():
-        rows = dispatcher.status()["workers"]
-        others = [
-            row["name"] for row in rows if row["allows_pickle"] and row["state"] != "draining"
-        ]
-        if not others:
+        if not (others := heirs(dispatcher.status())):
             return
         worker, batch, turn = others[turn % len(others)], _next_batch(left), turn + 1
         results = (Ready((PersistedArray.of_object(token), left[token], [])) for token in batch)

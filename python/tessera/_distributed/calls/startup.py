@@ -15,7 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from types import ModuleType
 from typing import Any
 
-from tessera._distributed.calls import threads
+from tessera._distributed.calls import event_loop
 from tessera._runtime import settings
 from tessera._serialize import pickling
 
@@ -88,7 +88,7 @@ class Preload:
 
     def teardown(self, worker: Any) -> None:
         if hasattr(self._module, "dask_teardown"):
-            threads.awaited(self._module.dask_teardown(worker))
+            event_loop.awaited(self._module.dask_teardown(worker))
 
 
 def _preloads(sources: Any, arguments: Any) -> list[Preload]:

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
+import select
 import threading
 import traceback
 from collections.abc import Callable, Mapping
@@ -15,11 +16,16 @@ from typing import Any
 
 from tessera import _core
 from tessera._distributed.status import shown
-from tessera._runtime import tickets
+from tessera._runtime import tickets, undoing
 
 MESSAGE_MAX, TRACE_MAX = 2000, 12000  # bytes; of a trace the end is what matters
 DETAILS_MAX = 10000
-OWN_MODULES = ("tessera._distributed.calls.", "tessera._worker.", "tessera.celery._")
+OWN_MODULES = (
+    "tessera._distributed.calls.",
+    "tessera._worker.",
+    undoing.__name__,
+    "tessera.celery._",
+)
 
 
 def report_of(error: BaseException, trace_max: int = TRACE_MAX) -> bytes:
@@ -79,14 +85,7 @@ async def in_thread(function: Callable[[], Any]) -> Any:
 
 def called(function: Any, args: Any, keywords: Any) -> Any:
     """Call the function of a task. If it fails or is interrupted, its leases end."""
-    try:
-        return awaited(function(*args, **keywords))
-    except BaseException:
-        for undo in list(task.after_failure.values()):
-            undo()
-        raise
-    finally:
-        task.after_failure.clear()
+    return undoing.run(lambda: awaited(function(*args, **keywords)))
 
 
 def call_with_worker(function: Any, args: Any, kwargs: Any, worker: Worker) -> Any:
@@ -184,6 +183,7 @@ class Worker:
         self._scheduler, self._registrations = scheduler, registrations
         self._address = self._shared_directory = ""  # unless its worker has told them
         self._is_runner = False  # whose process may be ended to stop a call
+        self._stop_fd: int | None = None  # becomes readable when the process takes no more calls
         self._services: dict[str, Registration] = {}
         self._threads: set[ServingThread] = set()
         self._lock = threading.Lock()
@@ -250,6 +250,9 @@ class Worker:
         if self._services.setdefault(name, registration) is registration:
             self._add_thread({name: registration})
 
+    def _is_leaving(self) -> bool:
+        return self._stop_fd is not None and bool(select.select([self._stop_fd], [], [], 0)[0])
+
     def _close(self, timeout: float | None = None) -> None:
         """Wait for the tasks at hand, each for at most `timeout` seconds."""
         while others := self._threads.copy() - {threading.current_thread()}:
@@ -270,9 +273,6 @@ class _Task(threading.local):
     is_ordinary = False
     depth = 0  # of calls that were submitted by calls
     substitute: ServingThread | None = None
-
-    def __init__(self) -> None:
-        self.after_failure: dict[int, Callable[[], None]] = {}  # end its leases, by their ids
 
 
 class _Process:

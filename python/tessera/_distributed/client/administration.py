@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, ParamSpec, cast
 
 from tessera import _core
-from tessera._distributed.calls import pickled, threads
+from tessera._distributed.calls import event_loop, pickled, threads
 from tessera._distributed.calls.dispatch import Dispatcher
 from tessera._distributed.client import tunnel
 from tessera._distributed.client.executors import ClientExecutor, Loop
@@ -100,8 +100,12 @@ def identity_of(status: dict[str, Any], n_workers: int) -> dict[str, Any]:
     }
 
 
-def _run_function(function: Any, args: Any, kwargs: Any) -> Any:
-    return threads.call_with_worker(function, args, kwargs, threads.get_worker())
+def _run_function(function: Any, args: Any, kwargs: Any, waits: bool = True) -> Any:
+    result = threads.call_with_worker(function, args, kwargs, threads.get_worker())
+    if waits:
+        return event_loop.awaited(result)
+    event_loop.detach(result)
+    return None
 
 
 def _runner_count() -> int:
@@ -348,7 +352,7 @@ class Administration:
             raise ValueError(
                 f"run: on_error must be 'raise', 'return' or 'ignore', not {on_error!r}"
             )
-        started = self._run_everywhere((_run_function, function, args, kwargs), workers)
+        started = self._run_everywhere((_run_function, function, args, kwargs, wait), workers)
         results = {}
         for address, runs in started.items() if wait else ():
             errors = [error for run in runs if (error := run.error()) is not None]

@@ -34,7 +34,7 @@ class Semaphore(Leased):
 
     Notes
     -----
-    A lease ends as soon as the process that holds it ends or loses its scheduler, or the call that
+    A lease ends as soon as the process that holds it ends or loses its scheduler, or the task that
     took it fails or is cancelled. Unlike in Dask, it needs no renewal and has no timeout.
     """
 
@@ -74,7 +74,10 @@ class Semaphore(Leased):
 
     @awaitable
     def release(self, *, asynchronous: bool | None = None) -> bool:
-        """Return a lease. Any process may do that, not only the holder.
+        """Return a lease.
+
+        If this object holds none, the lease of another holder ends, with a warning. Dask raises
+        RuntimeError in that case.
 
         Parameters
         ----------
@@ -149,7 +152,7 @@ class Lock(Semaphore):
 
     Notes
     -----
-    The lock is released if the process that holds it ends or loses its scheduler, or if the call
+    The lock is released if the process that holds it ends or loses its scheduler, or if the task
     that took it fails or is cancelled.
     """
 

@@ -6,14 +6,14 @@ from __future__ import annotations
 import contextlib
 import os
 from enum import IntEnum
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import threads
 from tessera._distributed.client.named import _Shared
-from tessera._runtime import tickets
+from tessera._runtime import tickets, undoing
 from tessera._runtime.clock import seconds_of
+from tessera._util.warnings import warn
 
 PREFIX = "tessera.lease:"
 NAME_BYTES_MAX = 255 - len(PREFIX)
@@ -34,6 +34,14 @@ class Leased(_Shared):
     """Something of which at most `max_leases` leases exist at a time."""
 
     max_leases: int
+
+    @cached_property
+    def _acquired(self) -> list[int]:
+        """The leases that this very object has acquired and not released."""
+        return []
+
+    def __getstate__(self) -> dict[str, Any]:
+        return super().__getstate__() | {"_acquired": []}
 
     @property
     def _place(self) -> tuple[str, ...]:
@@ -70,27 +78,39 @@ class Leased(_Shared):
                 return False
         lease = _core.ticket_id(ticket.handle)
         _held.setdefault(self._place, []).append(lease)
-        if threads.task.worker is not None:
-            threads.task.after_failure[lease] = partial(self._give_back, lease)
+        self._acquired.append(lease)
+        undoing.actions()[lease] = partial(self._give_back, lease)
         return True
 
     def _give_back(self, lease: int) -> None:
         with contextlib.suppress(KeyError, ValueError, OSError):  # it has ended already
             _held[self._place].remove(lease)
             self._ask(Request.RELEASE, lease).outcome()
+            self._acquired.remove(lease)
+
+    def _take_held(self) -> int:
+        """Remove the lease of this process that is most likely meant, and return it, or else 0."""
+        held, of_task = _held.get(self._place, []), undoing.actions()
+        for lease in sorted(held, key=lambda x: (x not in self._acquired, x not in of_task)):
+            with contextlib.suppress(ValueError):  # another thread has taken it
+                held.remove(lease)
+                of_task.pop(lease, None)
+                if not held:
+                    _held.pop(self._place, None)
+                return lease
+        return 0
 
     def _release(self) -> bool | None:
         """Return whether a lease has ended, or None if that of this process had ended before."""
-        own = _held.get(self._place, [])
-        mine = [lease for lease in own if lease in threads.task.after_failure]
-        try:
-            own.remove(lease := (mine or own)[-1])
-        except (IndexError, ValueError):
-            lease = 0
-        threads.task.after_failure.pop(lease, None)
-        if not own:
-            _held.pop(self._place, None)
+        lease = self._take_held()
         has_ended: bool = self._ask(Request.RELEASE, lease).outcome()
+        if lease in self._acquired:
+            self._acquired.remove(lease)
+        elif has_ended:
+            warn(
+                f"{type(self).__name__} {self.name!r}: this object held no lease, so release() has "
+                "ended that of another holder; Dask raises RuntimeError instead"
+            )
         return has_ended or (None if lease else False)
 
     def _lease_count(self) -> int:

@@ -24,7 +24,7 @@ from tessera._graph.labels import label_of, label_of_call
 from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
-from tessera._runtime import errors, helper_threads, memory, sessions
+from tessera._runtime import errors, helper_threads, memory, sessions, undoing
 from tessera._serialize.identity import serial_of
 from tessera._util import policy
 from tessera._util.nested import leaves
@@ -256,7 +256,7 @@ def _attempt(
         return "its compute has ended"
     kernel = None
     try:
-        memory.reusing(_run, kernel := find(), number, inputs, results, selection)
+        undoing.run(memory.reusing, _run, kernel := find(), number, inputs, results, selection)
     except BaseException as error:
         if isinstance(error, errors.UndeclaredError):
             _note_misfit(error, token, kernel)
