@@ -170,14 +170,12 @@ tsi_process_kill_descendants(pid_t root)
 }
 
 void
-tsi_process_kill_children_of_thread(pid_t thread)
+tsi_process_list_children_of_thread(pid_t thread, tsi_process_list *found)
 {
     kin_list children = {0};
     add_children_of_thread(&children, getpid(), thread);
     for (size_t i = 0; i < children.count; i++) {
-        kill(children.items[i].process, SIGSTOP);
-        tsi_process_kill_descendants(children.items[i].process);
-        kill(children.items[i].process, SIGKILL);
+        (void)tsi_vec_push(found, children.items[i].process);
     }
     tsi_vec_fini(&children);
 }

@@ -9,6 +9,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "engine/base/vec.h"
+
 // Fills `found` with the children of `root`, their children and so on, parents first. Returns how
 // many there are, up to `capacity`.
 size_t tsi_process_descendants(pid_t root, pid_t *found, size_t capacity);
@@ -16,9 +18,11 @@ size_t tsi_process_descendants(pid_t root, pid_t *found, size_t capacity);
 // Kills all descendants of `root`, including those in other process groups and sessions.
 void tsi_process_kill_descendants(pid_t root);
 
-// Kills the processes that a thread of this process has started, and their descendants. Does
-// nothing on a kernel that does not list the children of threads.
-void tsi_process_kill_children_of_thread(pid_t thread);
+typedef TSI_VEC(pid_t) tsi_process_list;
+
+// Appends the processes that a thread of this process has started. Finds none on a kernel that does
+// not list the children of threads.
+void tsi_process_list_children_of_thread(pid_t thread, tsi_process_list *found);
 
 // A process and its descendants, except those that belong to another family.
 struct tsi_process_family {

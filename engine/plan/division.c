@@ -98,7 +98,7 @@ list_nodes(struct tsi_division *division, const struct tsi_order *order, struct 
         *node = (struct tsi_division_node){.array = x,
                                            .first_operand = (uint32_t)division->operands.count,
                                            .operand_count = (uint8_t)tsi_node_input_count(x)};
-        for (int k = 0; k < node->operand_count; k++) {
+        for (uint32_t k = 0; k < node->operand_count; k++) {
             const uint32_t operand = (uint32_t)tsi_order_index(order, x->operand[k]);
             if (division->operands.count == UINT32_MAX ||
                 !tsi_vec_push(&division->operands, operand)) {

@@ -16,8 +16,6 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -49,25 +47,8 @@ may_have_children(void)
            errno != ECHILD;
 }
 
-// Finds none on a kernel that does not list the children of threads.
-static void
-list_children(pid_t thread_id, tsi_py_processes *children)
-{
-    char path[64];
-    char word[16];
-    snprintf(path, sizeof path, "/proc/self/task/%ld/children", (long)thread_id);
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return;
-    }
-    while (fscanf(file, "%15s", word) == 1) {
-        (void)tsi_vec_push(children, (pid_t)strtol(word, NULL, 10));
-    }
-    fclose(file);
-}
-
 static bool
-contains(const tsi_py_processes *processes, pid_t process)
+contains(const tsi_process_list *processes, pid_t process)
 {
     for (size_t i = 0; i < processes->count; i++) {
         if (processes->items[i] == process) {
@@ -81,8 +62,8 @@ contains(const tsi_py_processes *processes, pid_t process)
 static void
 interrupt(struct tsi_py_interruptible *one)
 {
-    tsi_py_processes children = {0};
-    list_children(one->thread_id, &children);
+    tsi_process_list children = {0};
+    tsi_process_list_children_of_thread(one->thread_id, &children);
     PyThreadState_SetAsyncExc(one->thread, PyExc_KeyboardInterrupt);
     one->was_raised = true;
     for (size_t i = 0; i < children.count; i++) {
@@ -172,7 +153,7 @@ tsi_py_interrupt_enter(struct tsi_py_interruptible *one, enum tsi_py_interrupt_k
                                          .thread = PyThread_get_thread_ident(),
                                          .thread_id = (pid_t)syscall(SYS_gettid)};
     if (may_have_children()) {
-        list_children(one->thread_id, &one->earlier);
+        tsi_process_list_children_of_thread(one->thread_id, &one->earlier);
     }
     pthread_mutex_lock(&lock);
     LIST_INSERT_HEAD(&running, one, link);

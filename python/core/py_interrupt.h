@@ -10,9 +10,7 @@
 // After Python.h, which has to be the first.
 #include <sys/queue.h>
 
-#include "engine/base/vec.h"
-
-typedef TSI_VEC(pid_t) tsi_py_processes;
+#include "engine/base/process.h"
 
 enum tsi_py_interrupt_kind { TSI_PY_INTERRUPT_FUNCTION, TSI_PY_INTERRUPT_CALL };
 
@@ -25,7 +23,7 @@ struct tsi_py_interruptible {
     pid_t thread_id;      // as the kernel does
     int looks;            // at which the task was cancelled
     bool was_raised;
-    tsi_py_processes earlier; // children that the thread had before the task
+    tsi_process_list earlier; // children that the thread had before the task
 };
 
 void tsi_py_interrupt_init(void);

@@ -51,6 +51,7 @@ static const char transient_codes[] =
 static bool
 is_among(const char *code, size_t length, const char *codes)
 {
+    // NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): it misses the inner NULs
     for (; *codes != '\0'; codes += strlen(codes) + 1) {
         if (strlen(codes) == length && memcmp(codes, code, length) == 0) {
             return true;

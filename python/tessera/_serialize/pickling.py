@@ -181,10 +181,13 @@ def pickler_class() -> Any:
             reduced = super().reducer_override(value)
             return self._as_started(value, reduced) if bindings.copies.get() else reduced
 
+        @functools.cached_property
+        def _scopes(self) -> dict[int, Any]:
+            return {}
+
         def _as_started(self, value: Any, reduced: Any) -> Any:
             if type(value) is types.FunctionType and reduced is not NotImplemented:
-                scopes = vars(self).setdefault("_scopes", {})
-                return super().reducer_override(bindings.function_as_started(value, scopes))
+                return super().reducer_override(bindings.function_as_started(value, self._scopes))
             copy = bindings.as_started(value)
             if copy is value or type(value) in self.dispatch_table:
                 return reduced

@@ -101,7 +101,7 @@ class FrozenVariables:
 
     def _visit(self, value: Any) -> list[Any]:
         """Copy the variables of an object, and return the objects that may lead to more."""
-        kind = type(value)
+        kind: Any = type(value)
         if kind in CONTAINERS:
             return gc.get_referents(value)
         if kind is FunctionType:
@@ -116,7 +116,7 @@ class FrozenVariables:
         if module.partition(".")[0] in GRAPH_PACKAGES:
             return gc.get_referents(value)
         if _is_plain_class(kind):
-            copy: Any = kind.__new__(kind)
+            copy = kind.__new__(kind)
             vars(copy).update({name: self._snapshot(x) for name, x in vars(value).copy().items()})
             self._copies[id(value)] = value, copy
         if callable(value) or issubclass(kind, CONTAINERS) or not is_library(module):
