@@ -115,3 +115,12 @@ tsi_curl_release(struct tsi_curl_pool *pool)
     running_count--;
     pool->running_count--;
 }
+
+bool
+tsi_curl_add_header(struct tsi_arena *arena, struct curl_slist **headers, const char *name,
+                    const char *value)
+{
+    const struct curl_slist line = {tsi_arena_printf(arena, "%s: %s", name, value), *headers};
+    *headers = tsi_arena_copy(arena, &line, sizeof line);
+    return line.data != NULL && *headers != NULL;
+}

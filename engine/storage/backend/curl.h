@@ -9,6 +9,7 @@
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
 
+#include "engine/base/arena.h"
 #include "engine/storage/library.h"
 
 #define TSI_CURL_SYMBOLS(ROW)                                                                      \
@@ -57,5 +58,9 @@ void tsi_curl_give(struct tsi_curl_pool *pool);
 // pool may always have one. Each request that was counted ends with tsi_curl_release().
 bool tsi_curl_admit(struct tsi_curl_pool *pool);
 void tsi_curl_release(struct tsi_curl_pool *pool);
+
+// Adds a line to a list of headers that lives in `arena`. Returns false if memory runs out.
+bool tsi_curl_add_header(struct tsi_arena *arena, struct curl_slist **headers, const char *name,
+                         const char *value);
 
 #endif

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Every upload needs MD5 (RFC 1321), so it does not depend on the TLS library that libcurl happens
-// to have, or on a FIPS policy that disables it there. SHA comes from that library if it is
-// OpenSSL.
+// to have, or on a FIPS policy that disables it there. SHA and HMAC come from OpenSSL.
 
 #include "engine/storage/backend/digest.h"
 
@@ -22,10 +21,13 @@ typedef unsigned char *hash_function(const unsigned char *data, size_t bytes, un
 static struct {
     hash_function *sha1;
     hash_function *sha256;
+    const void *(*sha256_method)(void);
+    unsigned char *(*hmac)(const void *method, const void *key, int key_bytes, const void *data,
+                           size_t bytes, unsigned char *out, unsigned *out_bytes);
 } hashes;
 // A symbol is also looked for in the dependencies of a library.
 static struct tsi_library hashes_library = {
-    "libcurl.so.4\0", "SHA1\0SHA256\0", &hashes, NULL, false, NULL};
+    "libssl.so.3\0libcurl.so.4\0", "SHA1\0SHA256\0EVP_sha256\0HMAC\0", &hashes, NULL, false, NULL};
 
 static pthread_once_t tables_once = PTHREAD_ONCE_INIT;
 static uint32_t md5_sines[64];
@@ -178,17 +180,46 @@ tsi_digest_text(enum tsi_digest_kind kind, struct tsi_span content, char text[TS
     return bytes > 0;
 }
 
-bool
-tsi_digest_hex(enum tsi_digest_kind kind, struct tsi_span content, char text[TSI_DIGEST_HEX_MAX])
+static void
+put_hex(const unsigned char *digest, size_t bytes, char *text)
 {
     static const char digits[] = "0123456789abcdef";
-    unsigned char digest[DIGEST_BYTES_MAX] = {0};
-    pthread_once(&tables_once, fill_tables);
-    const size_t bytes = put_digest(kind, content, digest);
     for (size_t at = 0; at < bytes; at++) {
         *text++ = digits[digest[at] >> 4];
         *text++ = digits[digest[at] & 15];
     }
     *text = '\0';
+}
+
+bool
+tsi_digest_hex(enum tsi_digest_kind kind, struct tsi_span content, char text[TSI_DIGEST_HEX_MAX])
+{
+    unsigned char digest[DIGEST_BYTES_MAX] = {0};
+    pthread_once(&tables_once, fill_tables);
+    const size_t bytes = put_digest(kind, content, digest);
+    put_hex(digest, bytes, text);
     return bytes > 0;
+}
+
+bool
+tsi_digest_hmac_chain(const char *secret, const char *const *messages,
+                      char text[TSI_DIGEST_HEX_MAX])
+{
+    if (tsi_library_load(&hashes_library, NULL) != TESS_OK) {
+        return false;
+    }
+    unsigned char last[DIGEST_BYTES_MAX] = {0};
+    const void *key = secret;
+    int key_bytes = (int)strlen(secret);
+    for (; *messages != NULL; messages++) {
+        unsigned char next[sizeof last];
+        if (hashes.hmac(hashes.sha256_method(), key, key_bytes, *messages, strlen(*messages), next,
+                        NULL) == NULL) {
+            return false;
+        }
+        key = memcpy(last, next, sizeof last);
+        key_bytes = sizeof last;
+    }
+    put_hex(last, sizeof last, text);
+    return true;
 }

@@ -31,4 +31,9 @@ bool tsi_digest_text(enum tsi_digest_kind kind, struct tsi_span content,
 bool tsi_digest_hex(enum tsi_digest_kind kind, struct tsi_span content,
                     char text[TSI_DIGEST_HEX_MAX]);
 
+// Computes the HMAC-SHA256 of each message up to a NULL, with the previous result as its key, and
+// writes the last result in hexadecimal digits. Returns false if OpenSSL is missing.
+bool tsi_digest_hmac_chain(const char *secret, const char *const *messages,
+                           char text[TSI_DIGEST_HEX_MAX]);
+
 #endif

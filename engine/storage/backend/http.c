@@ -51,7 +51,7 @@ struct lister {
     char prefix[TSI_PATH_MAX + 1]; // in the bucket: empty, or ending in a slash
 };
 
-// The parameters are sorted and escaped as they are signed, which older versions of libcurl need.
+// The parameters are sorted and escaped as they are signed.
 static tess_status
 get_page(const struct lister *lister, const char *token, struct tsi_listing *page,
          struct tsi_error *error)

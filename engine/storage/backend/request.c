@@ -13,6 +13,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
 #include "engine/storage/backend/signing.h"
+#include "engine/storage/backend/sigv4.h"
 #include "engine/storage/backend/trust.h"
 #include "tessera/version.h"
 
@@ -191,6 +192,18 @@ set_text(CURL *easy, CURLoption option, const char *text)
     return text != NULL && tsi_curl.curl_easy_setopt(easy, option, text) == CURLE_OK;
 }
 
+static const char *
+method_of(const struct tsi_request *request)
+{
+    if (request->answer.get != NULL) {
+        return "GET";
+    }
+    if (request->answer.result != NULL) {
+        return "POST";
+    }
+    return request->content.data != NULL ? "PUT" : "DELETE";
+}
+
 static bool
 set_method(const struct tsi_request *request)
 {
@@ -202,10 +215,7 @@ set_method(const struct tsi_request *request)
         tsi_curl.curl_easy_setopt(request->easy, CURLOPT_POSTFIELDS, request->content.data);
     }
     if (get == NULL) {
-        return set_text(request->easy, CURLOPT_CUSTOMREQUEST,
-                        request->answer.result != NULL  ? "POST"
-                        : request->content.data != NULL ? "PUT"
-                                                        : "DELETE");
+        return set_text(request->easy, CURLOPT_CUSTOMREQUEST, method_of(request));
     }
     if (get->offset < 0) {
         snprintf(range, sizeof range, "-%zu", get->bytes);
@@ -222,36 +232,23 @@ set_method(const struct tsi_request *request)
 }
 
 static bool
-add_header(struct tsi_arena *arena, struct curl_slist **headers, const char *name,
-           const char *value)
-{
-    const struct curl_slist line = {tsi_arena_printf(arena, "%s: %s", name, value), *headers};
-    *headers = tsi_arena_copy(arena, &line, sizeof line);
-    return line.data != NULL && *headers != NULL;
-}
-
-static bool
 sign(const struct tsi_request *request, struct tsi_route *route, struct curl_slist **headers)
 {
-    CURL *easy = request->easy;
     const struct tsi_bucket_server *server = &route->server;
     const struct tsi_provider_keys *keys = &server->credentials.keys;
     if (server->region == NULL) {
         const char *bearer = tsi_arena_printf(&route->arena, "Bearer %s", keys->token);
-        return bearer != NULL && add_header(&route->arena, headers, "authorization", bearer) &&
+        return bearer != NULL &&
+               tsi_curl_add_header(&route->arena, headers, "authorization", bearer) &&
                (keys->project == NULL ||
-                add_header(&route->arena, headers, "x-goog-user-project", keys->project));
+                tsi_curl_add_header(&route->arena, headers, "x-goog-user-project", keys->project));
     }
     char hash[TSI_DIGEST_HEX_MAX] = "UNSIGNED-PAYLOAD";
+    const struct tsi_sigv4_request what = {method_of(request), request->url, hash, server->region,
+                                           keys};
     return (!server->transfer.signs_content ||
             tsi_digest_hex(TSI_DIGEST_SHA256, request->content, hash)) &&
-           add_header(&route->arena, headers, "x-amz-content-sha256", hash) &&
-           (keys->token == NULL ||
-            add_header(&route->arena, headers, "x-amz-security-token", keys->token)) &&
-           set_text(easy, CURLOPT_AWS_SIGV4,
-                    tsi_arena_printf(&route->arena, "aws:amz:%s:s3", server->region)) &&
-           set_text(easy, CURLOPT_USERNAME, keys->key) &&
-           set_text(easy, CURLOPT_PASSWORD, keys->secret);
+           tsi_sigv4_sign(&route->arena, &what, headers);
 }
 
 // Content-MD5 is the one checksum that all servers of S3's protocol verify. S3 reports the checksum
@@ -261,14 +258,14 @@ add_checksums(struct tsi_request *request, struct tsi_route *route, struct curl_
 {
     const struct tsi_answer *answer = &request->answer;
     if (request->md5[0] != '\0') {
-        return add_header(&route->arena, headers, "content-md5", request->md5);
+        return tsi_curl_add_header(&route->arena, headers, "content-md5", request->md5);
     }
     request->asks_checksum = answer->get != NULL && !answer->is_listing &&
                              !tsi_answer_asks_range(answer) && route->server.region != NULL &&
                              !request->is_elsewhere && !route->server.transfer.skips_validation &&
                              !request->omits_checksum && *plain_bucket(route) != route->server.mark;
     return !request->asks_checksum ||
-           add_header(&route->arena, headers, "x-amz-checksum-mode", "ENABLED");
+           tsi_curl_add_header(&route->arena, headers, "x-amz-checksum-mode", "ENABLED");
 }
 
 static bool
@@ -276,10 +273,12 @@ set_headers(struct tsi_request *request, struct tsi_route *route)
 {
     struct curl_slist *headers = NULL;
     const char *tag = request->tag;
-    return (tag == NULL || add_header(&route->arena, &headers,
-                                      tag[0] == '*' ? "if-none-match" : "if-match", tag)) &&
+    return (tag == NULL ||
+            tsi_curl_add_header(&route->arena, &headers,
+                                tag[0] == '*' ? "if-none-match" : "if-match", tag)) &&
            (request->content.data == NULL ||
-            add_header(&route->arena, &headers, "content-type", "application/octet-stream")) &&
+            tsi_curl_add_header(&route->arena, &headers, "content-type",
+                                "application/octet-stream")) &&
            add_checksums(request, route, &headers) &&
            (!request->is_signed || sign(request, route, &headers)) &&
            tsi_curl.curl_easy_setopt(request->easy, CURLOPT_HTTPHEADER, headers) == CURLE_OK;
@@ -368,8 +367,7 @@ is_in_other_region(const struct tsi_request *request)
 }
 
 // The absolute address to follow, or NULL. Only two codes ask for a change to be repeated
-// elsewhere. CURLINFO_REDIRECT_URL is not used, since libcurl puts the keys into that of a relative
-// Location.
+// elsewhere.
 static const char *
 location_of(const struct tsi_request *request, struct tsi_arena *arena)
 {
