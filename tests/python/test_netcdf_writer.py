@@ -292,7 +292,10 @@ def test_dimensions_and_groups_are_those_of_xarray(file):
     }
     file.add("a/b/w", MAPS[0], "y, z")
     for name, (axes, values) in variables.items():
-        file.add(name, values, ",".join(axes), unlimited="time" * (name == "time"), deflate_level=1)
+        # With netCDF 4.9.3, CDO cannot read such an "x" in chunks, even if netCDF has written it.
+        level = 0 if name == "x" else 1
+        unlimited = "time" if name == "time" else ""
+        file.add(name, values, ",".join(axes), unlimited=unlimited, deflate_level=level)
     xr.Dataset(variables).to_netcdf("wanted.nc", engine="netcdf4", unlimited_dims=["time"])
     xr.Dataset({"w": (("y", "z"), MAPS[0])}).to_netcdf(
         "wanted.nc", "a", group="a/b", engine="netcdf4"

@@ -115,7 +115,7 @@ def test_predictors(tmp_path, dtype, predictor):
 )
 def test_packed_samples_and_other_codecs(tmp_path, a, options, grid):
     path = geotiff(tmp_path / "a.tif", a, **options | grid)
-    same(bands(path).astype(a.dtype), by_gdal(path))
+    same(bands(path).astype(a.dtype), by_gdal(path).astype(a.dtype))  # newer GDAL has float16
 
 
 @pytest.mark.parametrize("grid", [TILES, STRIPS])

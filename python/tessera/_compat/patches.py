@@ -127,7 +127,9 @@ def _wrap_in_place(function: Any, wrapper: Function, target: str) -> None:
 def _install(target: str, wrapper: Function, everywhere: bool, reads: Collection[str]) -> None:
     owner, name = releases.locate(target)
     usual = getattr(owner, name)
-    if not _fits(wrapper, usual) or not inspect.signature(usual).parameters.keys() >= set(reads):
+    if isinstance(usual, property) and usual.fget is not None:
+        setattr(owner, name, usual.getter(_guarded(usual.fget, wrapper, target)))
+    elif not _fits(wrapper, usual) or not inspect.signature(usual).parameters.keys() >= set(reads):
         releases.report(target, f"has other parameters for {target}")
     elif everywhere and isinstance(usual, types.FunctionType) and usual.__closure__ is None:
         _wrap_in_place(usual, wrapper, target)
@@ -143,6 +145,8 @@ def wraps(
     when: bool = True,
 ) -> Callable[[Function], Function]:
     """Replace "module:attribute" by the decorated function, which gets the original first.
+
+    Of a property, the getter is replaced.
 
     With `everywhere` the function object is changed, so that this also holds for modules that have
     imported it by name. With `optional`, releases that lack the function need no wrapper. `reads`

@@ -6,6 +6,7 @@ from __future__ import annotations
 import functools
 import importlib
 import inspect
+import sys
 import types
 from typing import Any
 
@@ -443,6 +444,16 @@ def _rechunk(usual: Function, /, obj: Any, *args: Any, **keywords: Any) -> Any:
 
         given.arguments["chunked_array_type"] = TesseraManager()
     return usual(*given.args, **given.kwargs)
+
+
+@wraps(
+    "xarray.namedarray.core:NamedArray.chunks",
+    "xarray.namedarray.core:NamedArray.chunksizes",
+    when=sys.version_info >= (3, 12),
+)
+def _chunks_of_quantity(usual: Function, /, x: Any) -> Any:
+    """Since Python 3.12, xarray's check misses the attribute `chunks` that a quantity forwards."""
+    return usual(x._replace(data=x._data.magnitude) if is_lazy_quantity(x._data) else x)
 
 
 def _unwrapped(obj: Any) -> Any:
