@@ -69,7 +69,11 @@ def test_jobs_with_python_functions_wait_for_their_clients(daemons):
     ],
 )
 def test_a_queued_call_runs(daemons, name, expected):
-    np.testing.assert_array_equal(result_of(daemons, name), expected)
+    if name == "celery" or sys.version_info[:2] == (3, 11):
+        np.testing.assert_array_equal(result_of(daemons, name), expected)
+    else:  # the pickles have the bytecode of Python 3.11
+        until(lambda: "pickle from cpython 3.11" in json.dumps(daemons.status()["failures"]))
+        assert not (daemons.room / "results" / name).exists()
 
 
 def test_a_failed_task_raises_its_exception(daemons):
