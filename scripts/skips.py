@@ -42,7 +42,7 @@ def skips(report: str, is_sanitized: bool) -> Iterator[str]:
             yield f"{test.get('name')}: skipped as a whole"
         for line in CASE.findall(test.findtext("system-out", "")):
             lacks_server = "test-programs.sh" in line and shutil.which("micromamba") is None
-            lacks_server |= "no private mount namespaces" in line and not has_namespaces()
+            lacks_server |= "namespace" in line and not has_namespaces()
             if not lacks_server and not (is_sanitized and "sanitizer" in line.lower()):
                 yield f"{test.get('name')}: {line}"
 

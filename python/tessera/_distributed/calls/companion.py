@@ -21,6 +21,7 @@ from tessera._distributed.calls.task_state import USUAL
 from tessera._distributed.status import SchedulerView
 from tessera._runtime import tickets
 from tessera._serialize import pickling
+from tessera._util import joining
 
 NAME = "tessera.companion"
 
@@ -74,7 +75,7 @@ class Companion(SchedulerView):
     def _close(self) -> None:
         self._server._close()
         self._loop.call_soon_threadsafe(self._loop.stop)
-        self._looping.join()
+        joining.join(self._looping)
         self._loop.close()
 
 

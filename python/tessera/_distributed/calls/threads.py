@@ -17,6 +17,7 @@ from typing import Any
 from tessera import _core
 from tessera._distributed.status import shown
 from tessera._runtime import tickets, undoing
+from tessera._util import joining
 
 MESSAGE_MAX, TRACE_MAX = 2000, 12000  # bytes; of a trace the end is what matters
 DETAILS_MAX = 10000
@@ -259,7 +260,7 @@ class Worker:
             for thread in others:
                 thread.stop()
             for thread in others:
-                thread.join(timeout)
+                joining.join(thread, timeout)
             self._threads -= others  # at the end of the interpreter they cannot do that themselves
 
     def __repr__(self) -> str:

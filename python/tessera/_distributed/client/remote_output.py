@@ -26,6 +26,7 @@ from typing import Any, TextIO
 from tessera import _core
 from tessera._runtime import sessions, tickets
 from tessera._serialize import pickling
+from tessera._util import joining
 
 TABLE = "tessera.output"
 PATIENCE_SECONDS = 2.0  # for the replies of clients
@@ -120,7 +121,7 @@ class Listener:
     def wait(self) -> None:
         """Wait for the thread, which Python's exit could otherwise end while it locks the session."""
         if self._thread is not threading.current_thread():
-            self._thread.join(PATIENCE_SECONDS)
+            joining.join(self._thread, PATIENCE_SECONDS)
 
 
 class _Receiver:

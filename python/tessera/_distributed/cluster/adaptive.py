@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from tessera._distributed.client.lifecycle import _spare
 from tessera._distributed.cluster import demand
 from tessera._runtime import clock
+from tessera._util import joining
 
 if TYPE_CHECKING:
     from tessera._distributed.cluster.local import LocalCluster
@@ -33,7 +34,7 @@ class Scaler:
         """Keep the present number of workers from now on."""
         self._stopped.set()
         if threading.current_thread() is not self._thread:
-            self._thread.join()
+            joining.join(self._thread)
 
     def _run(self) -> None:
         with contextlib.suppress(ConnectionError):  # the scheduler has ended

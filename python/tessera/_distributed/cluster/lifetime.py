@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from tessera._distributed.cluster.base import setting_seconds
 from tessera._distributed.cluster.daemons import Daemon
 from tessera._runtime import clock, settings
+from tessera._util import joining
 
 if TYPE_CHECKING:
     from tessera._distributed.cluster.local import LocalCluster
@@ -62,7 +63,7 @@ class Timer:
     def stop(self) -> None:
         self._stopped.set()
         if threading.current_thread() is not self._thread:
-            self._thread.join()
+            joining.join(self._thread)
 
     def _run(self) -> None:
         while not self._stopped.is_set():

@@ -29,6 +29,7 @@ from tessera._distributed.slurm.job import drain_seconds, working_seconds
 from tessera._distributed.slurm.settings import Settings
 from tessera._distributed.status import held_bytes
 from tessera._runtime.programs import path_of
+from tessera._util import joining
 
 TURN_SECONDS = 0.25
 POLL_SECONDS_MAX = 30.0  # squeue is asked less and less often while nothing changes
@@ -108,7 +109,7 @@ class Control:
             self._is_closing = True
             self._wake.set()
             if threading.current_thread() is not self._thread:
-                self._thread.join()
+                joining.join(self._thread)
 
     def _run(self) -> None:
         while not self._is_closing:

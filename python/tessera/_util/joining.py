@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Waiting for the daemon threads of a client, which may be closed while Python exits."""
+
+from __future__ import annotations
+
+import sys
+import threading
+
+
+def join(thread: threading.Thread, timeout: float | None = None) -> None:
+    """Wait for a thread, unless Python is exiting. Python 3.13 would then wait forever."""
+    if not sys.is_finalizing():
+        thread.join(timeout)
