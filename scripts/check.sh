@@ -13,6 +13,7 @@
 #   python   ruff and mypy have no complaint (scripts/python-lint.sh)
 #   workflows  actionlint has no complaint about .github/workflows; it needs micromamba
 #   gcc      gcc builds everything, warnings are errors; the tests of scripts/test.sh pass, optimized
+#   native   the C tests of units and of the interface pass with the kernels of this processor alone
 #   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
 #   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
 #            libraries (scripts/python-releases.sh); it needs micromamba
@@ -39,7 +40,7 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python workflows gcc thorough newest nogil clang asan tsan sim fuzz instructions"
+all_gates="format tidy lint python workflows gcc native thorough newest nogil clang asan tsan sim fuzz instructions"
 logs=build/check
 jobs=$(nproc)
 seeds=1000
@@ -94,6 +95,13 @@ build()
 gate_gcc()
 {
     sh scripts/test.sh
+}
+
+gate_native()
+{
+    cmake --preset test -B build/test-native -DTESSERA_KERNELS=native -DTESSERA_PYTHON=OFF
+    cmake --build build/test-native -j "$jobs"
+    ctest --test-dir build/test-native -j "$jobs" --output-on-failure -L 'unit|api' -LE thorough
 }
 
 gate_thorough()

@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Plain loops over keys, which the compiler vectorizes for each instruction set.
+// Plain loops over keys, which the compiler vectorizes for each instruction set. It makes a
+// version of each loop for a step of 1.
 
 #include <string.h>
 
 #include "engine/kernel/isa.h"
 #include "engine/ops/sort/keys_kernel.h"
-
-// Only the baseline set is called with other steps than 1.
-#if defined(TSI_ISA_baseline)
-#define STEP(step) (step)
-#else
-#define STEP(step) ((void)(step), 1)
-#endif
 
 #define INTEGER_KEYS(bits)                                                                         \
     static inline void read_integers_##bits(const uint##bits##_t *in, int64_t count,               \
@@ -55,7 +49,6 @@ static void
 read_keys(tess_dtype dtype, const void *in, int64_t count, uint64_t invert, float zero,
           uint64_t *keys, int64_t step)
 {
-    step = STEP(step);
     const size_t bytes = tess_dtype_bytes(dtype);
     if (dtype == TESS_F64) {
         read_floats_64(in, count, invert, zero, keys, step);
@@ -76,7 +69,6 @@ static void
 write_keys(size_t bytes, void *out, int64_t count, uint64_t invert, uint64_t magnitude,
            const uint64_t *keys, int64_t step)
 {
-    step = STEP(step);
     if (bytes == 8) {
         write_64(out, count, invert, magnitude, keys, step);
     } else if (bytes == 4) {

@@ -23,7 +23,7 @@ struct tsi_keys_cells {
 struct tsi_keys {
     // The loops of tsi_ordinal_read() and tsi_ordinal_write(). The bits of `invert` are flipped in
     // each key. `zero` is added to each float. `magnitude` has the bits that are flipped in a
-    // negative float. `step` must be 1 except in the baseline set.
+    // negative float.
     void (*read)(tess_dtype dtype, const void *in, int64_t count, uint64_t invert, float zero,
                  uint64_t *keys, int64_t step);
     void (*write)(size_t bytes, void *out, int64_t count, uint64_t invert, uint64_t magnitude,
