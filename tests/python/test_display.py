@@ -72,6 +72,7 @@ def test_any_number_of_chunks_gives_a_small_drawing(shape):
     assert boundaries(drawing, "2") and not boundaries(drawing, "none")
 
 
+@pytest.mark.thorough
 def test_masks_and_types_of_chunks_are_named():
     masked = da.ma.masked_less(da.ones(4), 0)
     assert parsed(masked)[0]["Data type"] == ["float64, with a mask"]

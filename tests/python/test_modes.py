@@ -157,6 +157,7 @@ def test_a_data_frame_reads_only_its_chunks_and_ignores_later_assignments():
 
 
 @pytest.mark.parametrize("name", ["cov", "diag", "linalg.norm"])
+@pytest.mark.thorough
 def test_dask_builds_functions_of_sparse_chunks(name):
     import sparse
 

@@ -48,6 +48,7 @@ def digest(order):
     return found.hexdigest()
 
 
+@pytest.mark.thorough
 def test_the_bits_depend_on_neither_the_layout_nor_the_instruction_set():
     code = "from test_products import digest; print(digest('C'), digest('F'))"
     path = os.pathsep.join([str(Path(__file__).parent), *sys.path])

@@ -41,6 +41,7 @@ def test_all_kinds_of_references(anywhere, tmp_path, form):
     same(x, A)
 
 
+@pytest.mark.thorough
 def test_few_references_of_a_huge_array(tmp_path):
     references = counting(tmp_path / "data", 2) | plain([4 * 10**8], [4])
     x = through_fsspec(references)[6:10]
