@@ -135,7 +135,7 @@ if complaint=$(cmake_finds_libraries); then
 fi
 echo "The build would fail:"
 echo "$complaint"
-echo "Install micromamba, mamba or conda, which needs no root. Alternatively, install these Debian"
-echo "packages or their counterparts (see docs/start/install.md):"
+echo "With micromamba, mamba or conda, the libraries can come from conda-forge. Without one of these,"
+echo "install the following Debian packages or their counterparts (see docs/start/install.md):"
 list_wanted
 exit 3
