@@ -26,7 +26,7 @@ set_target_properties(python_core PROPERTIES
     PREFIX "" OUTPUT_NAME _core SUFFIX ${extension_suffix}
     BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN")
 target_compile_definitions(python_core PRIVATE ${extension_api})
-target_include_directories(python_core SYSTEM PRIVATE ${Python3_INCLUDE_DIRS})
+target_include_directories(python_core SYSTEM PRIVATE ${Python3_INCLUDE_DIRS} ${jansson_INCLUDE_DIRS})
 target_link_libraries(python_core PRIVATE tess_settings tess_warnings tessera)
 # For process.c, publish.c, tensor.c, tree.c and the parser of NetCDF-3 headers, which the library does
 # not export.
