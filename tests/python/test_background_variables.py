@@ -12,7 +12,7 @@ from test_served import served
 
 # Every compute depends on a persist that ends only after the loop, so each is planned too late.
 SWEEP = """
-import os, pathlib, time, types
+import functools, os, pathlib, time, types
 import dask, dask.array as da, dask.bag as db, numpy as np, xarray as xr
 from distributed import Client
 
@@ -43,6 +43,10 @@ def sweep(start):
             x.map_blocks(lambda b: b + options["shift"], **plain),
             x.map_blocks(lambda b: b + settings.shift, **plain),
             x.map_blocks(lambda b: b + weights, **plain),
+            x.map_blocks(lambda b, w=weights: b + w, **plain),
+            x.map_blocks(lambda b, *, o=options: b + o["shift"], **plain),
+            x.map_blocks(functools.partial(np.add, weights), **plain),
+            x.map_blocks(functools.partial(lambda b, w: b + w, w=weights), **plain),
             x.map_blocks(model.predict, **plain),
             x.astype(object).map_blocks(lambda b: b + k, dtype=object),
             x + da.zeros(4).map_blocks(lambda b: b + k, **plain),
@@ -68,7 +72,7 @@ with Client(n_workers=1, threads_per_worker=2) as client:
 
 def test_a_loop_may_change_variables_after_it_has_started_a_compute(tmp_path):
     found = served(f"GO = {str(tmp_path / 'go')!r}\n{SWEEP}")
-    assert found.splitlines() == [str([[k] * 11 for k in range(3)])] * 4
+    assert found.splitlines() == [str([[k] * 15 for k in range(3)])] * 4
 
 
 def test_without_a_cluster_an_assignment_causes_a_warning():

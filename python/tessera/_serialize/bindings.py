@@ -40,8 +40,10 @@ def function_as_started(function: FunctionType, scopes: dict[int, Any]) -> Funct
         scopes[id(own)] = own | as_started(own)
     scope = scopes[id(own)]
     cells = tuple(map(as_started, function.__closure__ or ()))
-    copy = FunctionType(function.__code__, scope, function.__name__, function.__defaults__, cells)
+    copy = FunctionType(
+        function.__code__, scope, function.__name__, as_started(function.__defaults__), cells
+    )
     for name in ("__module__", "__qualname__", "__doc__", "__kwdefaults__", "__annotations__"):
-        setattr(copy, name, getattr(function, name))
+        setattr(copy, name, as_started(getattr(function, name)))
     vars(copy).update(vars(function))
     return copy

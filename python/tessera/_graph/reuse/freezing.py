@@ -47,6 +47,10 @@ def _is_plain_base(base: type) -> bool:
     return not (is_written_in_c or has_other_state or names.keys() & SPECIAL_METHODS)
 
 
+def _is_of_graph(code: Any) -> bool:
+    return str(getattr(code, "__module__", "")).partition(".")[0] in GRAPH_PACKAGES
+
+
 def _contents(cell: CellType) -> Any:
     """Return the value of a cell, or the cell if it is empty."""
     try:
@@ -106,6 +110,8 @@ class FrozenVariables:
             return gc.get_referents(value)
         if kind is FunctionType:
             return self._visit_function(value)
+        if kind is functools.partial and not _is_of_graph(value.func):
+            self._copy_partial(value)
         if issubclass(kind, _core.Array):
             return [value._origin, value._backing]
         if issubclass(kind, type):
@@ -113,7 +119,7 @@ class FrozenVariables:
         module = str(kind.__module__)
         if issubclass(kind, ModuleType) or module.startswith(CLIENT_PACKAGES):
             return []
-        if module.partition(".")[0] in GRAPH_PACKAGES:
+        if _is_of_graph(kind):
             return gc.get_referents(value)
         if _is_plain_class(kind):
             copy = kind.__new__(kind)
@@ -123,6 +129,12 @@ class FrozenVariables:
             return gc.get_referents(value)
         return [variable._data for variable in lazy_variables(value)]
 
+    def _copy_partial(self, value: functools.partial[Any]) -> None:
+        args, keywords = self._snapshot(value.args), self._snapshot(value.keywords)
+        copy = functools.partial(value.func, *args, **keywords)
+        vars(copy).update(vars(value))
+        self._copies[id(value)] = value, copy
+
     def _visit_function(self, function: FunctionType) -> list[Any]:
         scope = function.__globals__
         parts = [function.__closure__, function.__defaults__, function.__kwdefaults__]
@@ -131,6 +143,8 @@ class FrozenVariables:
         _, copy = self._copies.setdefault(id(scope), (scope, {}))
         for name in names_in(function.__code__).globals & scope.keys():
             copy[name] = self._snapshot(scope[name])
+        for defaults in filter(None, (function.__defaults__, function.__kwdefaults__)):
+            self._copies[id(defaults)] = defaults, self._snapshot(defaults)
         for cell in function.__closure__ or ():
             if (value := _contents(cell)) is not cell:
                 self._copies[id(cell)] = cell, CellType(self._snapshot(value))

@@ -134,13 +134,14 @@ def _parts(value: Any) -> Any:
     if kind is slice:
         return value.start, value.stop, value.step
     if kind is functools.partial:
+        value = as_started(value)
         return value.func, value.args, value.keywords, vars(value)
     if kind in (property, staticmethod, classmethod):
         return (value.fget if kind is property else value.__func__,)
     if kind is types.MethodType:
         return value.__func__, value.__self__
     if kind is types.FunctionType and not is_trusted(value):
-        fields = (getattr(value, name) for name in FUNCTION_FIELDS)
+        fields = (as_started(getattr(value, name)) for name in FUNCTION_FIELDS)
         return *map(contents, value.__closure__ or ()), *fields, vars(value)
     return None
 

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from tessera._serialize.bindings import as_started
 from tessera.array._translate import batching, folding, nodes, registry, rules
 from tessera.array._translate.arithmetic import BOOL, branch, cast, checked, mapped
 from tessera.array._translate.callables import Bound, Closure, Raised, Scope, closure_of, running
@@ -381,8 +382,8 @@ class Interpreter(Syntax):
         if found is not None:
             return self._call_intrinsic(found, args, keywords)
         if type(target) is functools.partial:
-            inner, *first = self.environment.values((target.func, *target.args))
-            named = self.environment.keywords(target.keywords)
+            inner, *first = self.environment.values((target.func, *as_started(target).args))
+            named = self.environment.keywords(as_started(target).keywords)
             return self.call(inner, [*first, *args], {**named, **keywords})
         if type(target) is types.MethodType:
             inner, owner = self.environment.values((target.__func__, target.__self__))
