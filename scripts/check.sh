@@ -99,9 +99,10 @@ gate_gcc()
 
 gate_native()
 {
+    sh scripts/install-deps.sh emulator
     cmake --preset test -B build/test-native -DTESSERA_KERNELS=native -DTESSERA_PYTHON=OFF
     cmake --build build/test-native -j "$jobs"
-    ctest --test-dir build/test-native -j "$jobs" --output-on-failure -L 'unit|api' -LE thorough
+    ctest --test-dir build/test-native -j "$jobs" --output-on-failure -L 'unit|api|native' -LE thorough
 }
 
 gate_thorough()

@@ -3,7 +3,7 @@
 #
 # Makes sure that the system has what the named groups need. The default group is `build`.
 #
-#   sh scripts/install-deps.sh [build] [python] [test] [check] [aarch64] [package] [docs] [bench]
+#   sh scripts/install-deps.sh [build] [python] [test] [check] [aarch64] [emulator] [package] [docs] [bench]
 #
 # On Debian and the systems that derive from it, the script installs the missing packages, through
 # sudo unless you are root. If nothing is missing, it needs no rights. Where it cannot install them,
@@ -43,6 +43,9 @@ packages_of()
         packages_of test
         echo gcc-aarch64-linux-gnu qemu-user
         ;;
+    emulator)
+        echo qemu-user
+        ;;
     package)
         packages_of build
         echo dpkg-dev file
@@ -56,7 +59,7 @@ packages_of()
         echo cdo openmpi-bin redis-server
         ;;
     *)
-        echo "install-deps.sh: no group is called $1; there are build, python, test, check, aarch64, package, docs, bench" >&2
+        echo "install-deps.sh: no group is called $1; there are build, python, test, check, aarch64, emulator, package, docs, bench" >&2
         exit 2
         ;;
     esac

@@ -16,6 +16,11 @@ tess_add_test(build.skips build COMMAND sh ${build_tests}/skips.sh)
 set_tests_properties(build.lint PROPERTIES SKIP_RETURN_CODE 77)
 tess_thorough(build.arguments build.layers build.lint)
 
+# Only a build without the baseline kernels can meet a processor that is too old.
+if(NOT "baseline" IN_LIST TESS_ISA_LIST AND TESSERA_SANITIZE STREQUAL "")
+    tess_add_test(build.processor native COMMAND sh ${build_tests}/processor.sh ${PROJECT_BINARY_DIR})
+endif()
+
 # Programs that know nothing of a sanitizer cannot load a library that was built with one.
 if(TESSERA_SANITIZE STREQUAL "")
     tess_add_test(build.cpp build COMMAND sh ${build_tests}/bindings.sh ${PROJECT_BINARY_DIR} cpp)
