@@ -147,6 +147,14 @@ def test_a_data_frame_warns_if_its_partitions_would_repeat_work():
         assert len(independent.to_dask_dataframe().compute()) == 40
 
 
+def test_to_backend_is_the_method_of_dask():
+    x = da.arange(6, chunks=4)
+    assert isinstance(made := x.to_backend("numpy"), da.Array)
+    assert made.compute().tolist() == list(range(6))
+    with pytest.raises(ValueError, match="No backend dispatch registered for nothing"):
+        x.to_backend("nothing")
+
+
 def test_a_data_frame_reads_only_its_chunks_and_ignores_later_assignments():
     calls = []
     x = da.arange(6, chunks=2).map_blocks(lambda block: calls.append(block[0]) or block, dtype=int)

@@ -35,6 +35,7 @@ from tessera.array._classes.operators import add_operators
 from tessera.array._functions.layouts import declared_shape, layout_of
 from tessera.array._functions.recorded import postponed
 from tessera.array._functions.resolver import Resolver
+from tessera.array._grid import dask_arrays
 from tessera.array._ops.apply import map_blocks as _map_blocks
 from tessera.array._ops.creation.basic import zeros_like
 from tessera.array._ops.elementwise import composed
@@ -413,8 +414,10 @@ class Array(_core.Array):
         def __getattr__(self, name):
             if name.startswith("__dask_"):
                 return _protocol.dask_attribute(self, name)
-            if policy.falls_back_to_dask and name in ("A", "to_backend", "to_tiledb"):
+            if policy.falls_back_to_dask and name in ("A", *dask_arrays.BORROWED_METHODS):
                 return hooks.attribute_of_dask(self, name)
+            if name in dask_arrays.BORROWED_METHODS and dask_arrays.has_dask():
+                return dask_arrays.borrowed_method(self, name)
             if self._backing is not None and name[0] != "_" and not has_fixed_size(self.dtype):
                 if name == "tolist":
                     return lambda: np.asarray(self).tolist()

@@ -26,6 +26,8 @@ from tessera.array._grid.from_graph import array_from_graph
 
 # These functions of Dask keep the type of foreign chunks. Others mostly fail, some only in a task.
 FOR_FOREIGN_CHUNKS = ("corrcoef", "cov", "diag", "gradient", "linalg.norm")
+# These methods of Dask's arrays call only methods that ours have too, so they need no conversion.
+BORROWED_METHODS = ("to_backend", "to_tiledb")
 
 
 def has_dask() -> bool:
@@ -35,6 +37,11 @@ def has_dask() -> bool:
 
 def _dask_class() -> Any:
     return importlib.import_module("dask.array").Array
+
+
+def borrowed_method(x: Any, name: str) -> Any:
+    """Return one of `BORROWED_METHODS`, bound to an array of Tessera."""
+    return getattr(_dask_class(), name).__get__(x)
 
 
 def to_dask(x: Any) -> Any:
