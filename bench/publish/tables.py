@@ -122,9 +122,16 @@ def time_and_memory(side: Json) -> str:
         parts.append(f"growth {growth}")
     elif peak := side.get("peak_resident_bytes"):
         parts.append(f"{peak / 1e6:,.0f} MB")
-    if written := note(side, "written"):
-        parts.append(f"wrote {written}")
     return ", ".join(parts)
+
+
+def unequal_outputs(row: Json) -> str:
+    """Return the sizes that the peers and Tessera wrote, unless they agree to within 1 %."""
+    notes = [one for side in (*peers(row), row) for one in side.get("notes", ())]
+    sizes = [one["value"] for one in notes if one["name"] == "written"]
+    if not sizes or max(sizes) <= 1.01 * min(sizes):
+        return ""
+    return ", ".join(quantity(size, "B") for size in sizes)
 
 
 def with_memory(rows: list[Json]) -> str:
@@ -136,6 +143,7 @@ def with_memory(rows: list[Json]) -> str:
             "Dask": "".join(map(time_and_memory, peers(row))),
             "Tessera": time_and_memory(row),
             "Speed-up": "".join(ratio(peer) for peer in peers(row) if "ratio" in peer),
+            "Written by Dask, Tessera": unequal_outputs(row),
         }
         for name, row in zip(name_cells(rows), rows, strict=True)
     ]
