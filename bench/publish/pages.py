@@ -23,8 +23,6 @@ SECTIONS = {
     "formats": tables.with_memory,
     "graphs": tables.with_memory,
 }
-# These suites serve to tune the engine. benchmarks.md names them, and omits most of their rows.
-TUNING_SUITES = ("elementwise", "exchange", "linalg", "movement", "random", "reduce")
 
 
 def filled(page: str, blocks: dict[str, str]) -> str:
@@ -40,12 +38,6 @@ def filled(page: str, blocks: dict[str, str]) -> str:
 
 def of_suite(rows: list[Json], suite: str) -> list[Json]:
     return [row for row in rows if row["suite"] == suite]
-
-
-def is_shown(row: Json) -> bool:
-    if row["suite"] not in TUNING_SUITES or row["status"] == "failed":
-        return True
-    return bool(results.peers(row) or tables.missed_targets(row))
 
 
 def other_suites(rows: list[Json]) -> str:
@@ -66,7 +58,7 @@ def numbered_rows(documents: Documents) -> list[Json]:
 def generated_files(documents: Documents) -> dict[str, str]:
     rows = numbered_rows(documents)
     details = {suite: table(of_suite(rows, suite)) for suite, table in SECTIONS.items()}
-    details["bench"] = other_suites([row for row in rows if is_shown(row)])
+    details["bench"] = other_suites(rows)
     if profile := os.environ.get("BENCH_PROFILE"):
         details["profile"] = profile
     pages = {

@@ -158,15 +158,6 @@ def check_graphs_have_their_own_table(room):
     assert "| more than 170 s | 2.00 s, growth 55.0 MB |  |" in page
 
 
-def check_tuning_rows_need_a_peer_or_a_missed_target(room):
-    quiet = bench("quiet", [1.0], suite="reduce")
-    late = bench("late", [1.0], suite="reduce", targets=[{"text": "≤ 1 ms", "met": False}])
-    answer = publish(room, part(quiet, late, beside_dask("reduce", "beaten", 0.5)))
-    assert answer.returncode == 0, answer.stderr
-    page = pages(room)[2]
-    assert "`late`" in page and "`beaten`" in page and "`quiet`" not in page
-
-
 def writing(name, dask_bytes, own_bytes):
     row = beside_dask("jobs", name, 2.0)
     for side, size in (row["rivals"][0], dask_bytes), (row, own_bytes):
@@ -212,7 +203,6 @@ def main():
         check_tables(room)
         check_one_row_is_replaced(room)
         check_graphs_have_their_own_table(room)
-        check_tuning_rows_need_a_peer_or_a_missed_target(room)
         check_only_unequal_outputs_are_shown(room)
         check_headlines(room)
         check_refusals(room)
