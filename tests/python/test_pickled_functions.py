@@ -216,6 +216,14 @@ def test_workers_started_by_hand(tmp_path):
             processes(x)
 
 
+def test_workers_without_python_give_no_advice_for_c():
+    with Client(timeout=PATIENCE, dashboard_address=None, allow_pickle=False):
+        x = da.arange(4.0).map_blocks(np.random.permutation, dtype=float)
+        with pytest.raises(ValueError, match=f"run no Python functions.*{REFUSAL}") as raised:
+            x.compute()
+    assert "tess_function_register" not in str(raised.value)
+
+
 def test_a_script_uses_its_own_functions_and_modules(tmp_path):
     (tmp_path / "beside.py").write_text("def double(block):\n    return 2 * block\n")
     (tmp_path / "main.py").write_text(

@@ -96,6 +96,10 @@ NARROWER: tuple[tuple[str, str, type[Exception]], ...] = (
     ("TESS_EFORMAT", " not supported", UnsupportedError),
 )
 
+NO_PYTHON_ON_WORKERS = (
+    "the workers run no Python functions or readers; start them with --allow-pickle, which is "
+    "allow_pickle=True in a LocalCluster, or with --python-module"
+)
 NOT_ON_WORKERS = (
     "a lambda, a local function or an object of this process (such as an open file) cannot run on "
     "a cluster that does not allow pickle. Start the workers with tessera-worker --allow-pickle, "
@@ -188,7 +192,7 @@ def _of_message(status: str, message: str) -> BaseException:
         error.add_note(message)
         return error
     if 'there is no function "python"' in message:
-        message += ". For Python functions and readers, start them with --allow-pickle"
+        message = message.partition(": register it")[0] + f": {NO_PYTHON_ON_WORKERS}"
     raised = RAISED.search(message)
     if raised is None and ": the matrix is " in message:
         return np.linalg.LinAlgError(message)
