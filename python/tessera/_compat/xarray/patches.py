@@ -39,7 +39,9 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._util import policy
 from tessera.array._base.chunk_types import foreign_meta
+from tessera.array._grid.dask_arrays import to_dask, warn_of_shared_work
 from tessera.array._ops.convert import chunked_alike
+from tessera.array._ops.indexing.keys import evenly_chunked
 
 where_method = internal("xarray.core.duck_array_ops:where_method")
 outer_to_numpy_indexer = internal("xarray.core.indexing:_outer_to_numpy_indexer")
@@ -319,6 +321,22 @@ def _is_indexed_as_dask(usual: Function, /, x: Any) -> Any:
     return not (_is_ours(x) or policy.passes_for_dask) and usual(x)
 
 
+@wraps(
+    "xarray.core.indexing:ArrayApiIndexingAdapter._oindex_get",
+    when=not policy.rechunks_after_lists,
+)
+def _get_outer(usual: Function, /, adapter: Any, indexer: Any) -> Any:
+    """Give a selection regular chunks, as in Dask mode, because `to_zarr` refuses others."""
+    x = adapter.array
+    if not _is_ours(x):
+        return usual(adapter, indexer)
+    for axis, index in reversed(list(enumerate(indexer.tuple))):
+        selected = x[(*[slice(None)] * axis, index, ...)]
+        is_list = isinstance(index, np.ndarray) and index.ndim == 1
+        x = evenly_chunked(selected, x, index, axis) if is_list else selected
+    return x
+
+
 @wraps("xarray.core.indexing:ArrayApiIndexingAdapter._oindex_set")
 def _set_outer(usual: Function, /, adapter: Any, indexer: Any, value: Any) -> None:
     """xarray would pair the lists of an outer index."""
@@ -456,6 +474,17 @@ def _chunks_of_quantity(usual: Function, /, x: Any) -> Any:
     return usual(x._replace(data=x._data.magnitude) if is_lazy_quantity(x._data) else x)
 
 
+@wraps("xarray:Dataset.to_dask_dataframe", when=not policy.passes_for_dask)
+def _to_data_frame(usual: Function, /, ds: Any, *args: Any, **keywords: Any) -> Any:
+    """xarray passes each variable to a function of Dask that accepts only Dask's arrays."""
+    ds = ds.copy(deep=False)
+    for x in lazy_variables(ds):
+        warn_of_shared_work("to_dask_dataframe", x._data)
+        x._data = to_dask(x._data)
+    with xarray.set_options(chunk_manager="dask"):
+        return usual(ds, *args, **keywords)
+
+
 def _unwrapped(obj: Any) -> Any:
     """Move the units of lazy quantities into their chunks."""
     if not any(is_lazy_quantity(x._data) for x in variables_of(obj)):
@@ -466,7 +495,7 @@ def _unwrapped(obj: Any) -> Any:
     return made
 
 
-def _evenly_chunked(obj: Any) -> Any:
+def _with_common_chunks(obj: Any) -> Any:
     """Give all variables the `chunksizes` of `obj`, from which times and strings may differ."""
     if not lazy_variables(obj):
         return obj
@@ -487,9 +516,9 @@ def _map_blocks(usual: Function, /, func: Function, obj: Any, *args: Any, **keyw
         return usual(func, obj, *args, **keywords)
     from tessera._compat.xarray.map_blocks import map_blocks
 
-    given = inspect.signature(map_blocks).bind(func, _evenly_chunked(obj), *args, **keywords)
+    given = inspect.signature(map_blocks).bind(func, _with_common_chunks(obj), *args, **keywords)
     if isinstance(others := given.arguments.get("args"), (list, tuple)):
-        given.arguments["args"] = [_evenly_chunked(_unwrapped(x)) for x in others]
+        given.arguments["args"] = [_with_common_chunks(_unwrapped(x)) for x in others]
     return map_blocks(*given.args, **given.kwargs)
 
 
