@@ -14,7 +14,15 @@ import dask
 import dask.array as da
 import dask.threaded
 import numpy as np
-from peer import JOB, SIZE, THREADS, assert_same, local_cluster, total_peak_bytes
+from peer import (
+    JOB,
+    SIZE,
+    THREADS,
+    assert_same,
+    assert_tasks_run_as_named,
+    local_cluster,
+    total_peak_bytes,
+)
 
 PARTS = 64
 COLUMNS, ROW_ENTRIES = 2000, 100  # of the sparse matrix, so that a row has 1,200 bytes
@@ -108,6 +116,7 @@ def main():
         else:
             get = dask.threaded.get
             stack.enter_context(dask.config.set(num_workers=THREADS))
+        assert_tasks_run_as_named()
         program(2 * PARTS, get)
         start = time.perf_counter()
         found, expected = program(SIZE, get)

@@ -139,6 +139,15 @@ def assert_on_workers(xp):
         raise RuntimeError("the cluster is not used")
 
 
+def assert_tasks_run_as_named():
+    """Fail unless delayed calls use the library and the place that the name of the job states."""
+    call = need("dask").delayed(os.getpid)()
+    if ("tessera._core" in sys.modules) != IS_TESSERA:
+        raise RuntimeError("the tasks run on the wrong library")
+    if (call.compute() != os.getpid()) != ("-workers-" in JOB):
+        raise RuntimeError("the tasks run in the wrong process")
+
+
 @contextlib.contextmanager
 def time_limit(seconds):
     """Say `slow` if a peer takes longer, upon which tessera-bench ends it."""

@@ -11,7 +11,7 @@ import dask
 import numpy as np
 import psutil
 from dask.distributed import Client, wait
-from peer import JOB, SIZE
+from peer import JOB, SIZE, assert_tasks_run_as_named
 
 
 def table(seed, rows):
@@ -75,6 +75,7 @@ def main():
     limit = f"{max(SIZE // 10, 600)}MB"  # the libraries need memory too
     options = {"threads_per_worker": 1, "memory_limit": limit, "dashboard_address": None}
     with Client(n_workers=2, **options) as client:
+        assert_tasks_run_as_named()
         program(client, 32)
         before, start = peaks(), time.perf_counter()
         program(client, SIZE)
