@@ -7,6 +7,11 @@
 
 set -eu
 
+if [ $# -gt 0 ]; then
+    echo "usage: sh scripts/demo.sh" >&2
+    exit 2
+fi
+
 cd "$(dirname "$0")/.."
 . scripts/dependencies.sh
 need_dependencies build sh scripts/demo.sh

@@ -11,6 +11,11 @@
 
 set -eu
 
+if [ $# -gt 0 ]; then
+    echo "usage: sh scripts/docs.sh" >&2
+    exit 2
+fi
+
 cd "$(dirname "$0")/.."
 out=$PWD/build/docs
 python=${TESSERA_DOCS_PYTHON:-$out/env/bin/python}

@@ -18,7 +18,7 @@ packages_of()
 {
     case $1 in
     build)
-        echo gcc libc6-dev 'cmake>=3.25' ninja-build pkg-config libzmq3-dev libczmq-dev \
+        echo gcc libc6-dev 'cmake>=3.25' ninja-build pkgconf libzmq3-dev libczmq-dev \
             libopenblas-dev liblapacke-dev libsleef-dev libjansson-dev libxxhash-dev libmicrohttpd-dev
         echo libzstd-dev libblosc-dev liblz4-dev libdeflate-dev libbz2-dev liblzma-dev zlib1g-dev \
             liblzf-dev 'libcurl4-openssl-dev>=7.85' libhdf5-dev libzip-dev 'libssl-dev>=3' \

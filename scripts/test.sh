@@ -8,6 +8,13 @@
 
 set -eu
 
+case ${1:-} in
+-h | --help)
+    echo "usage: sh scripts/test.sh [CTEST-ARGUMENT]..."
+    exit
+    ;;
+esac
+
 cd "$(dirname "$0")/.."
 . scripts/dependencies.sh
 need_dependencies test sh scripts/test.sh "$@"
