@@ -34,9 +34,10 @@ PEERS = {
 CONTEXT = """\
 Our benchmark suites guided the development, so expect less from your own program.
 [Before any tuning for them](docs/PERFORMANCE.md#programs-that-did-not-guide-the-development), twenty new jobs
-ran a median of 1.7 times as fast as on Dask, and five later ones 3.5 times. On 28 programs of
-[NPBench](docs/reference/benchmarks.md#npbench), an outside suite, Tessera is 2.9 times as fast as NumPy
-(geometric mean), and slower in five."""
+ran a median of 1.7 times as fast as on Dask (1.4 with a client), and five later ones 3.5 times. These first
+timings are from earlier builds. On 28 of the 54 programs of [NPBench](docs/reference/benchmarks.md#npbench),
+whose loops work on whole arrays, Tessera 0.3.0 is 2.9 times as fast as NumPy (geometric mean), and slower
+in five."""
 
 
 def checked_rows(documents: Documents) -> list[Json]:
