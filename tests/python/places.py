@@ -10,8 +10,12 @@ from daemons import PATIENCE
 from tessera.distributed import Client, LocalCluster
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="session")
 def cluster():
+    """All files share these workers, which take seconds to import the libraries.
+
+    A test that kills workers, or depends on what they have done before, must start its own.
+    """
     modules = [chunk_functions.__file__]
     with LocalCluster(2, 1, python_modules=modules, dashboard_address=None) as made:
         yield made

@@ -6,7 +6,6 @@ import pytest
 import tessera
 import tessera.array as da
 from numpy.testing import assert_allclose, assert_array_equal
-from places import anywhere, cluster  # noqa: F401
 from scipy import stats
 
 pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
@@ -156,7 +155,7 @@ def test_each_series_is_interpolated_like_numpy(shape, chunks, axis, is_sorted):
     )
 
 
-def test_the_bits_do_not_depend_on_the_axis_the_chunks_or_a_slice(anywhere):  # noqa: F811
+def test_the_bits_do_not_depend_on_the_axis_the_chunks_or_a_slice(anywhere):
     def results(y, axis):
         x = np.arange(50)
         return [

@@ -5,7 +5,6 @@ import numpy as np
 import pytest
 import tessera.array as da
 from cuts import same
-from places import anywhere, cluster  # noqa: F401
 
 DTYPES = ["u1", "i2", "f4", "f8", "c16"]
 

@@ -12,13 +12,12 @@ import tessera.array as da
 import xarray as xr
 from cuts import same
 from daemons import PATIENCE
-from places import cluster
 from rasterio.vrt import WarpedVRT
 from tessera.distributed import Client
 from test_servers import server
 from test_tiff import DTYPES, STRIPS, TILES, bands, geotiff, is_native, noise
 
-__all__ = ["cluster", "server"]
+__all__ = ["server"]
 pytestmark = pytest.mark.filterwarnings("ignore:.*differ across bands", "ignore:Use `@`")
 A = noise((3, 37, 41), "u1") % 9
 
