@@ -49,8 +49,8 @@ static void
 worker_is_killed_in_gather(void)
 {
     enum { COUNT = 20000000, NEGATIONS = 10 };
-    // A sanitizer's own memory leaves nothing to chunks of the less.
-    const char *const flags[] = {"--memory-limit", test_is_sanitized() ? "100MB" : "60MB", NULL};
+    // Under a sanitizer, a worker needs about 100 MB to start at all.
+    const char *const flags[] = {"--memory-limit", test_is_sanitized() ? "120MB" : "60MB", NULL};
     struct test_cluster cluster;
     test_cluster_start_with(&cluster, NULL, 3, flags);
     tess_session *session = test_session(&cluster);
