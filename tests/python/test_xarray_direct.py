@@ -42,7 +42,7 @@ def test_a_selection_can_be_saved_to_zarr(name, tmp_path, anywhere):
 
 @pytest.mark.parametrize("default", ["dask", "tessera"])
 @pytest.mark.parametrize("names", ["a", ["a", "b", "t"]])
-def test_to_dask_dataframe(names, default):
+def test_to_dask_dataframe(anywhere, names, default):
     ours = dataset("tessera")
     with xr.set_options(chunk_manager=default):
         frame = ours[names].to_dask_dataframe()
