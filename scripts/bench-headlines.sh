@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Measures the README's figures, and writes bench/results/headlines, the README's table and chart,
-# and the tables of docs/. Use an idle machine; the measurement takes about six minutes on two cores.
+# and the tables of docs/. Use an idle machine. The script takes about eleven minutes on two cores.
 #
 #   sh scripts/bench-headlines.sh [--quick] [BUILD]
 #

@@ -20,6 +20,9 @@ ROWS = {
     "expr-matmul": "A product of two 1,500 × 1,500 matrices",
     "solver-small-steps": "5,000 steps on a small array",
 }
+# On one machine, a user of Dask could also run these jobs on threads, which is usually faster.
+ON_THREADS = {name: name.removesuffix("-client") for name in ROWS if name.endswith("-client")}
+MEASURED = [*ROWS, *ON_THREADS.values()]
 PEERS = {
     "dask": "Dask distributed",
     "dask-distributed": "Dask distributed",
@@ -36,8 +39,14 @@ Our benchmark suites guided the development, so expect less from your own progra
 [Before any tuning for them](docs/PERFORMANCE.md#programs-that-did-not-guide-the-development), twenty new jobs
 ran a median of 1.7 times as fast as on Dask (1.4 with a client), and five later ones 3.5 times. These first
 timings are from earlier builds. On 28 of the 54 programs of [NPBench](docs/reference/benchmarks.md#npbench),
-whose loops work on whole arrays, Tessera 0.3.0 is 2.9 times as fast as NumPy (geometric mean), and slower
-in five."""
+whose loops work on whole arrays, Tessera is 2.9 times as fast as NumPy (geometric mean), and slower
+in six."""
+
+
+def with_peers_of(row: Json, other: Json) -> Json:
+    """Return a timed row with the peers of another one that does the same work."""
+    more = [peer | {"ratio": peer["median"] / row["median"]} for peer in peers(other)]
+    return row | {"rivals": row["rivals"] + more}
 
 
 def checked_rows(documents: Documents) -> list[Json]:
@@ -45,13 +54,15 @@ def checked_rows(documents: Documents) -> list[Json]:
     if len(set(runs.numbers(documents).values())) != 1:
         raise ValueError("the headlines must come from one commit and one machine")
     rows = latest_rows(documents)
-    for name in ROWS:
+    for name in MEASURED:
         if name not in rows or not peers(rows[name]):
             raise ValueError(f"{name} was not measured with its peers")
         for side in rows[name], *peers(rows[name]):
             if len(side.get("values", ())) < REPEATS:
                 why = side.get("why", f"fewer than {REPEATS} repeats")
                 raise ValueError(f"{name}: {side['name']}: {why}")
+    for name, other in ON_THREADS.items():
+        rows[name] = with_peers_of(rows[name], rows[other])
     return [rows[name] for name in ROWS]
 
 
@@ -88,4 +99,4 @@ def svg(documents: Documents) -> str:
 
 
 if __name__ == "__main__":
-    print("\n".join(ROWS))
+    print("\n".join(MEASURED))

@@ -129,12 +129,17 @@ def headline_rows(ratio, repeats=5):
 def check_headlines(room):
     rows = headline_rows(4.0)
     rows[0]["rivals"].append({"name": "jax", "kind": "peer", "ratio": 0.5} | series([0.5] * 5))
+    (on_threads,) = (row for row in rows if row["name"] == "job-pyramid")
+    on_threads.update(series([0.1] * 5))
+    on_threads["rivals"][0].update(series([3.0] * 5), ratio=30.0)
     answer = publish(room, part(*rows), options=["--headlines"])
     assert answer.returncode == 0, answer.stderr
     readme = pages(room)[0]
     assert "| 1.00 s | 500 ms (JAX) | **0.50 ×** |" in readme and "commit abc1234" in readme
+    assert "TIFF to Zarr, on workers | 1.00 s | 3.00 s (Dask on threads) | 3.00 × |" in readme
     chart = "".join(ET.parse(room / "docs/reference/headlines.svg").getroot().itertext())
-    assert chart.count("2.0 × slower") == 1 and chart.count("4.0 × faster") == len(rows) - 1
+    labels = "2.0 × slower", "3.0 × faster", "4.0 × faster"
+    assert [chart.count(label) for label in labels] == [1, 1, 7]
 
     later = part(*headline_rows(77.0, repeats=1), started="2026-03-01T00:00:00Z")
     assert publish(room, later).returncode == 0
