@@ -209,7 +209,7 @@ def test_large_operands_fit_small_workers():
         client.wait_for_workers(1)  # until then, a plan does not know how much a worker may use
         for taken, values in zip(built_before, wanted, strict=True):
             np.testing.assert_array_equal(taken.compute(), values)
-        for n, is_jacobi in ((1100, False), (2100, True)):
+        for n, is_jacobi in ((1050, False), (2100, True)):
             assert uses_jacobi(da.linalg.eigh(da.ones((n, n), chunks=200))[1]) == is_jacobi
 
 

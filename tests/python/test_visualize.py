@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Drawings of plans. Graphviz itself reads them back."""
 
-import json
 import re
 import subprocess
+import xml.etree.ElementTree as ET
 
 import numpy as np
 import pytest
@@ -15,14 +15,19 @@ import xarray as xr
 def graph_of(plan):
     """The label of the graph, those of its nodes, and its edges as pairs of labels."""
     source = plan.to_dot().encode()
-    graph = json.loads(subprocess.check_output(["dot", "-Tjson"], input=source, timeout=120))
+    # The JSON output of Graphviz 14 has too many backslashes, so this reads the drawing itself.
+    (graph,) = ET.fromstring(subprocess.check_output(["dot", "-Tsvg"], input=source, timeout=120))
 
     def label(part):
-        return "\n".join(step["text"] for step in part.get("_ldraw_", ()) if step["op"] == "T")
+        return "\n".join(line.text for line in part.findall("{*}text"))
 
-    nodes = [label(node) for node in graph["objects"]]
-    edges = [(nodes[edge["tail"]], nodes[edge["head"]]) for edge in graph.get("edges", ())]
-    return label(graph), nodes, edges
+    def parts(kind):
+        found = graph.findall(f"*[@class='{kind}']")
+        return sorted(found, key=lambda part: int(part.get("id").removeprefix(kind)))
+
+    nodes = {node.findtext("{*}title"): label(node) for node in parts("node")}
+    ends = (edge.findtext("{*}title").split("->") for edge in parts("edge"))
+    return label(graph), list(nodes.values()), [(nodes[tail], nodes[head]) for tail, head in ends]
 
 
 def test_a_plan_has_sizes_and_the_memory_that_explain_gives():
