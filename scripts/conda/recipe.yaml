@@ -15,7 +15,8 @@ source:
 build:
   number: 0
   skip: not linux
-  script: $PYTHON -m pip install --no-deps --no-build-isolation --verbose .
+  # The build environment would otherwise select make, which compiles one file at a time.
+  script: CMAKE_GENERATOR=Ninja $PYTHON -m pip install --no-deps --no-build-isolation --verbose .
 
 requirements:
   build:
