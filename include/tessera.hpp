@@ -61,14 +61,28 @@ class array;
 namespace detail
 {
 
+// Brackets a call of the C library, as its macros do.
+struct call_guard {
+    call_guard()
+    {
+        tess_site_enter_call(nullptr);
+    }
+    call_guard(const call_guard &) = delete;
+    call_guard &operator=(const call_guard &) = delete;
+    ~call_guard()
+    {
+        tess_site_leave(nullptr);
+    }
+};
+
 // True if a number is passed for a set of axes, or a set for an int. A set has the same type as
 // size_t, so only a temporary, such as the result of TESS_AXIS(), is treated as a set.
 template <class Parameter, class Argument, class T = std::decay_t<Argument>>
 inline constexpr bool is_mixed_up =
-    std::is_same_v<Parameter, int>
-        ? std::is_same_v<Argument, tess_axes>
-        : std::is_same_v<Parameter, tess_axes> &&std::is_arithmetic_v<T> &&
-              !(std::is_unsigned_v<T> && sizeof(T) == sizeof(tess_axes));
+    std::is_same_v<Parameter, int> ? std::is_same_v<Argument, tess_axes>
+                                   : std::is_same_v<Parameter, tess_axes> &&
+                                         std::is_arithmetic_v<T> &&
+                                         !(std::is_unsigned_v<T> && sizeof(T) == sizeof(tess_axes));
 
 template <class Function, class Arguments, class = void> inline constexpr bool mixes_up = false;
 template <class... Parameter, class... Argument>
@@ -139,6 +153,12 @@ class session
     template <class T>
     array from(std::vector<T> elements, tess_shape shape,
                tess_chunks chunks = TESS_CHUNKS_AUTO) const;
+
+    // Returns an array with a copy of `elements`, which are in C order. See
+    // tess_from_memory_copy().
+    template <class T>
+    array from_copy(const T *elements, tess_shape shape,
+                    tess_chunks chunks = TESS_CHUNKS_AUTO) const;
 
     // Returns an array that takes ownership of a DLManagedTensorVersioned or a DLManagedTensor,
     // even if it throws. See tess_from_dlpack().
@@ -225,6 +245,7 @@ class array
     // Persists the array with tess_persist() and returns it.
     array persist() const
     {
+        const detail::call_guard guard;
         home_.check((tess_persist)(get()));
         return *this;
     }
@@ -285,6 +306,7 @@ class array
             throw error(TESS_EDTYPE,
                         "compute: the array is complex; take real(x) or a std::complex");
         }
+        const detail::call_guard guard;
         home_.check((tess_compute)(astype(dtype_of<T>).get(), out, count * sizeof(T)));
     }
 
@@ -360,6 +382,7 @@ array
 apply(tess_array *(*function)(Parameter...), const Argument &...arguments)
 {
     const session &home = home_of(arguments...);
+    const call_guard guard;
     return {home, function(plain(hold<Parameter>(home, arguments))...)};
 }
 
@@ -409,6 +432,7 @@ template <class Function, class... Argument>
 detail::if_in_order<Function, tess_session *, Argument...>
 session::make(Function function, const Argument &...arguments) const
 {
+    const detail::call_guard guard;
     return {*this, detail::source(function, get(), detail::plain(arguments)...)};
 }
 
@@ -416,6 +440,7 @@ template <class Function, class... Argument>
 detail::if_mixed_up<Function, tess_session *, Argument...>
 session::make(Function function, Argument &&...arguments) const
 {
+    const detail::call_guard guard;
     return {*this, detail::source(function, get(), detail::plain(arguments)...)};
 }
 
@@ -432,6 +457,13 @@ session::from(std::vector<T> elements, tess_shape shape, tess_chunks chunks) con
     const auto release = [](void *user) { delete static_cast<std::vector<T> *>(user); };
     return make(tess_from_memory_with, kept->data(), dtype_of<T>, shape, nullptr, chunks, release,
                 kept);
+}
+
+template <class T>
+array
+session::from_copy(const T *elements, tess_shape shape, tess_chunks chunks) const
+{
+    return make(tess_from_memory_copy, elements, dtype_of<T>, shape, nullptr, chunks);
 }
 
 template <class Tensor>
@@ -503,19 +535,21 @@ persist(const std::vector<array> &arrays)
         handles.push_back(x.get());
     }
     if (!arrays.empty()) {
+        const detail::call_guard guard;
         arrays[0].home().check(
             (tess_persist_many)(handles.data(), static_cast<int>(handles.size())));
     }
 }
 
 #define TESSERA_BINARY(symbol, name)                                                               \
-    template <class X, class Y> detail::of_operands<X, Y> operator symbol(const X &x, const Y &y)  \
+    template <class X, class Y>                                                                    \
+    detail::of_operands<X, Y> operator symbol(const X & x, const Y & y)                            \
     {                                                                                              \
         return call(tess_##name, x, y);                                                            \
     }
 #define TESSERA_ASSIGNING(symbol, name)                                                            \
     TESSERA_BINARY(symbol, name)                                                                   \
-    template <class Y> detail::of_operands<array, Y> &operator symbol##=(array &x, const Y &y)     \
+    template <class Y> detail::of_operands<array, Y> &operator symbol##=(array & x, const Y & y)   \
     {                                                                                              \
         return x = x symbol y;                                                                     \
     }

@@ -17,5 +17,13 @@
 uint64_t
 tsi_checksum(const void *data, size_t bytes)
 {
-    return XXH3_64bits(data, bytes);
+    const uint64_t checksum = XXH3_64bits(data, bytes);
+#if defined(__x86_64__)
+    // Some builds of xxHash leave the upper halves of the vector registers in use, which slows down
+    // all later SSE code of this thread.
+    if (__builtin_cpu_supports("avx")) {
+        __asm__ volatile("vzeroupper" : : "r"(checksum));
+    }
+#endif
+    return checksum;
 }

@@ -7,6 +7,7 @@
 #include <stddef.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/thread.h"
 
 struct tsi_helper {
     pthread_t thread;
@@ -46,7 +47,7 @@ tsi_helper_new(void)
     }
     pthread_mutex_init(&helper->lock, NULL);
     pthread_cond_init(&helper->changed, NULL);
-    if (pthread_create(&helper->thread, NULL, help, helper) != 0) {
+    if (tsi_thread_create(&helper->thread, help, helper) != 0) {
         pthread_cond_destroy(&helper->changed);
         pthread_mutex_destroy(&helper->lock);
         tsi_free(helper);

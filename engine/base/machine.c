@@ -16,6 +16,7 @@
 #include "engine/base/cgroup.h"
 #include "engine/base/clock.h"
 #include "engine/base/number.h"
+#include "engine/base/openmp.h"
 
 // The kernel refuses a mask that is shorter than its own, so it grows until it is taken.
 static int
@@ -55,7 +56,8 @@ group_limits(void)
 int
 tsi_machine_processors(void)
 {
-    const int allowed = affinity_processors();
+    const int of_openmp = tsi_openmp_processors();
+    const int allowed = of_openmp > 0 ? of_openmp : affinity_processors();
     const int quota = group_limits().processors;
     return allowed < quota ? allowed : quota;
 }

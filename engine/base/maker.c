@@ -9,6 +9,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
+#include "engine/base/thread.h"
 
 struct tsi_maker {
     size_t bytes;
@@ -73,7 +74,7 @@ tsi_maker_begin(size_t bytes, tsi_maker_fill *fill, void *context)
     maker->users = 2;
     pthread_mutex_init(&maker->lock, NULL);
     pthread_cond_init(&maker->changed, NULL);
-    if (pthread_create(&thread, NULL, make, maker) != 0) {
+    if (tsi_thread_create(&thread, make, maker) != 0) {
         maker->users = 1;
         pthread_mutex_lock(&maker->lock);
         let_go(maker);

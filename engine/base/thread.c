@@ -9,6 +9,18 @@
 #include <signal.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/openmp.h"
+
+int
+tsi_thread_create(pthread_t *thread, void *(*run)(void *), void *argument)
+{
+    pthread_attr_t attributes;
+    pthread_attr_init(&attributes);
+    tsi_openmp_unbind(&attributes);
+    const int result = pthread_create(thread, &attributes, run, argument);
+    pthread_attr_destroy(&attributes);
+    return result;
+}
 
 int
 tsi_thread_start(pthread_t *thread, void *(*run)(void *), void *argument)
@@ -17,7 +29,7 @@ tsi_thread_start(pthread_t *thread, void *(*run)(void *), void *argument)
     sigset_t before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    const int result = pthread_create(thread, NULL, run, argument);
+    const int result = tsi_thread_create(thread, run, argument);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     return result;
 }

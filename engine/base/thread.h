@@ -9,7 +9,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// As pthread_create(), but the thread blocks all signals, so that they reach the program's own
+// As pthread_create(), but the thread does not inherit a binding by OpenMP (openmp.h).
+int tsi_thread_create(pthread_t *thread, void *(*run)(void *), void *argument);
+
+// As tsi_thread_create(), but the thread blocks all signals, so that they reach the program's own
 // threads.
 int tsi_thread_start(pthread_t *thread, void *(*run)(void *), void *argument);
 

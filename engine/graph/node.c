@@ -4,8 +4,9 @@
 //
 // A sound node is complete when it enters the table of its session, and a node that could not be
 // made leaves no trace in it: the session stays usable after any failure. Failed arrays are in no
-// table. Two of them belong to no session, so that there is an answer even for NULL and without
-// memory. A node is one piece of memory, with what belongs to it alone behind it.
+// table. Three of them belong to no session, so that there is an answer even for NULL, without
+// memory, and while another thread uses the session. A node is one piece of memory, with what
+// belongs to it alone behind it.
 
 #include "engine/graph/node.h"
 
@@ -39,6 +40,13 @@ static struct tess_array array_of_null = {
 static struct tess_array array_of_no_memory = {
     .status = TESS_ENOMEM,
     .error = "out of memory",
+    .site = "",
+    .name = "",
+};
+
+static struct tess_array array_of_busy_session = {
+    .status = TESS_EINVAL,
+    .error = TSI_SESSION_BUSY_TEXT,
     .site = "",
     .name = "",
 };
@@ -105,6 +113,9 @@ struct tess_array *
 tsi_node_fail(struct tess_session *session, tess_status status, const char *name,
               const char *format, ...)
 {
+    if (!tsi_session_claim(session)) {
+        return &array_of_busy_session;
+    }
     char text[TSI_ERROR_TEXT_MAX];
     va_list arguments;
     va_start(arguments, format);
@@ -126,6 +137,9 @@ tsi_node_bad_session(struct tess_session *session, const char *name)
 {
     if (session == NULL) {
         return tsi_node_fail(NULL, TESS_EINVAL, name, "the session is NULL");
+    }
+    if (!tsi_session_claim(session)) {
+        return &array_of_busy_session;
     }
     if (session->status == TESS_OK) {
         tsi_owner_begin(session);
@@ -155,6 +169,9 @@ first_session(struct tess_array *const *operands, int count)
 struct tess_array *
 tsi_node_bad(struct tess_array *const *operands, int count, const char *name)
 {
+    if (!tsi_session_claim(first_session(operands, count))) {
+        return &array_of_busy_session;
+    }
     for (int i = 0; i < count; i++) {
         if (operands[i] == NULL) {
             return tsi_node_fail(first_session(operands, count), TESS_EINVAL, name,

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/log.h"
 #include "engine/base/memory.h"
 #include "engine/graph/lifetime/owner.h"
 
@@ -46,6 +47,7 @@ void
 tsi_session_fini(struct tess_session *session)
 {
     tsi_owner_end(session);
+    tsi_site_forget(&session->claim);
     tsi_cells_fini(&session->cells);
     tsi_iterations_fini(&session->iterations);
     tsi_vec_fini(&session->cuts.retired);
@@ -68,10 +70,24 @@ stop_if_asked(void)
     }
 }
 
+// A binding that has called tess_session_on_wait() does its own locking, and lets tasks read the
+// session during a call.
+bool
+tsi_session_claim(struct tess_session *session)
+{
+    if (session == NULL || session->status != TESS_OK || session->pause != NULL ||
+        tsi_site_claim(&session->claim)) {
+        return true;
+    }
+    tsi_log_for_user(TSI_SESSION_BUSY_TEXT);
+    stop_if_asked();
+    return false;
+}
+
 tess_status
 tsi_session_fail(struct tess_session *session, tess_status status, const char *text)
 {
-    if (session != NULL) {
+    if (session != NULL && tsi_session_claim(session)) {
         const char *copy = tsi_texts_keep(&session->texts, text);
         session->error = copy != NULL ? copy : tess_status_text(status);
         session->is_unsupported = false;

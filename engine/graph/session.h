@@ -11,7 +11,9 @@
 
 #include "engine/base/error.h"
 #include "engine/base/map.h"
+#include "engine/base/site.h"
 #include "engine/graph/lifetime/cells.h"
+#include "engine/graph/lifetime/overwrites.h"
 #include "engine/graph/lifetime/scope.h"
 #include "engine/graph/lifetime/texts.h"
 #include "engine/graph/loops/cut.h"
@@ -92,6 +94,9 @@ struct tess_session {
     char *cluster_json;        // what tess_session_cluster() gave last
     struct tsi_caller *caller; // of tasks, from the first one on
 
+    struct tsi_site_claim claim; // of the thread that is inside a call
+    struct tsi_overwrites overwrites;
+
     bool doubted_buffer; // the warning was given
     bool doubted_stash;  // likewise
     bool doubted_move;   // likewise, since a persisted array last came without its values
@@ -101,6 +106,13 @@ struct tess_session {
 // zero.
 bool tsi_session_init(struct tess_session *session, const struct tess_session_options *options);
 void tsi_session_fini(struct tess_session *session);
+
+#define TSI_SESSION_BUSY_TEXT                                                                      \
+    "another thread is using the session; use a lock, or open a session for each thread"
+
+// Reserves the session for the current call of this thread. Returns false, with a warning, if
+// another thread is inside a call. The caller must then leave the session untouched. Accepts NULL.
+bool tsi_session_claim(struct tess_session *session);
 
 // Records a failure as the session's last: keeps a copy of `text`, calls the error callback, stops
 // in the debugger if TESSERA_ERROR is `trap`. Returns `status`.

@@ -212,8 +212,9 @@ load(void)
     const char *const wanted = getenv("TESSERA_OPENBLAS");
     const char *const name = wanted != NULL ? wanted : LIBRARY;
     void *library = wanted == NULL ? load_library(NULL, true) : NULL;
-    const bool has_one_thread = library != NULL || getenv("OPENBLAS_NUM_THREADS") == NULL;
-    const bool is_shared = library == NULL && is_in_process(name);
+    const bool is_bundled = library != NULL;
+    const bool has_one_thread = is_bundled || getenv("OPENBLAS_NUM_THREADS") == NULL;
+    const bool is_shared = !is_bundled && is_in_process(name);
     library = library != NULL ? library : load_library(name, has_one_thread);
     if (library == NULL) {
         tsi_log(TSI_LOG_WARNING, "products of floats will be slow", "%s", dlerror());
@@ -229,6 +230,9 @@ load(void)
     open_room(library);
     if (!is_shared && tsi_blas_threads_free_buffer(library)) {
         tsi_blas_room_adopt();
+    }
+    if (!is_shared && !is_bundled && has_one_thread) {
+        tsi_blas_threads_reset(library);
     }
     loaded = library;
     is_loaded = true;

@@ -24,6 +24,7 @@ struct limit {
 static int (*get_threads)(void);
 static void (*set_threads)(int);
 static bool is_openmp;
+static int *thread_count; // a variable of OpenBLAS
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; // guards of_process
 static struct limit of_process;
@@ -64,6 +65,35 @@ tsi_blas_threads_free_buffer(void *library)
     const char *const config = get_config();
     return strncmp(config, prefix, strlen(prefix)) == 0 &&
            strverscmp(config + strlen(prefix), "0.3.27") >= 0 && stop_pool() == 0;
+}
+
+// openblas_set_num_threads() would start the pool.
+static void
+assign_threads(int count)
+{
+    *thread_count = count;
+}
+
+// This leaves the library as it is after a fork: the first call that needs the pool starts it.
+void
+tsi_blas_threads_reset(void *library)
+{
+    void (*read_environment)(void) = NULL;
+    int (*choose_count)(void) = NULL;
+    int (*stop_pool)(void) = NULL;
+    find(library, "openblas_read_env", &read_environment);
+    find(library, "blas_get_cpu_number", &choose_count);
+    find(library, "blas_thread_shutdown_", &stop_pool);
+    int *const pool_size = dlsym(library, "blas_num_threads");
+    thread_count = dlsym(library, "blas_cpu_number");
+    if (is_openmp || get_threads == NULL || read_environment == NULL || choose_count == NULL ||
+        stop_pool == NULL || pool_size == NULL || thread_count == NULL || stop_pool() != 0) {
+        return;
+    }
+    read_environment();
+    *pool_size = 0; // or else the earlier choice is kept
+    (void)choose_count();
+    set_threads = assign_threads;
 }
 
 // OpenBLAS has two buffers for each thread that it was built for, and 50 if it was built without

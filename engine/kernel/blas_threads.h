@@ -19,6 +19,10 @@ void tsi_blas_threads_open(void *library);
 // else may be using `library`.
 bool tsi_blas_threads_free_buffer(void *library);
 
+// Gives a library that we have loaded with one thread its usual number, for code that uses it
+// later. No threads are started. No other code may be using `library` yet.
+void tsi_blas_threads_reset(void *library);
+
 // How many threads may be inside a library at once, by the result of its openblas_get_config(),
 // which may be NULL. At least 1.
 int tsi_blas_threads_calls_max(const char *config);

@@ -61,7 +61,7 @@ tsi_compute_fail(struct tess_session *session, tess_status status, const char *c
 tess_status
 tsi_compute_check(const char *call, struct tess_array *x)
 {
-    if (x == NULL) {
+    if (x == NULL || !tsi_session_claim(x->session)) {
         return TESS_EINVAL;
     }
     if (x->status != TESS_OK) {
@@ -343,6 +343,7 @@ tess_future *(tess_submit_into)(tess_array *const *arrays, void *const *outs, co
     }
     struct tess_session *session =
         arrays != NULL && count > 0 && arrays[0] != NULL ? arrays[0]->session : NULL;
+    session = tsi_session_claim(session) ? session : NULL;
     future = tsi_future_new(session, 0);
     if (future == NULL) {
         return &no_memory;

@@ -59,8 +59,10 @@ is_user_call(const struct tess_array *x)
 static bool
 cannot_fail(const struct tess_array *call)
 {
-    const struct tsi_descriptor *descriptor = tsi_descriptor_find(tsi_call_words_function(call));
-    return descriptor != NULL && descriptor->infallible;
+    const char *function = tsi_call_words_function(call);
+    const struct tsi_descriptor *descriptor = tsi_descriptor_find(function);
+    const bool selects_result = strcmp(function, TSI_FUNCTION_PICK) == 0;
+    return selects_result || (descriptor != NULL && descriptor->infallible);
 }
 
 // The first text of a reader's recipe is its location, which is an absolute path or a URL.

@@ -9,9 +9,13 @@
 
 #include "engine/runtime/local.h"
 
+#include <stdlib.h>
+
 #include "engine/base/clock.h"
+#include "engine/base/log.h"
 #include "engine/base/machine.h"
 #include "engine/base/pages.h"
+#include "engine/base/thread.h"
 #include "engine/program/codec.h"
 
 // Leaves to chunks what outputs that are put aside, and the rest of the blocks that chunks are in,
@@ -303,7 +307,7 @@ start_threads(struct tsi_local *local, int count)
     bool is_good = true;
     while (is_good && local->thread_count < count) {
         pthread_t *thread = &local->threads[local->thread_count];
-        is_good = pthread_create(thread, NULL, tsi_local_thread, local) == 0;
+        is_good = tsi_thread_create(thread, tsi_local_thread, local) == 0;
         local->thread_count += is_good ? 1 : 0;
     }
     tsi_pages_add_threads(local->thread_count);
@@ -313,12 +317,28 @@ start_threads(struct tsi_local *local, int count)
     return is_good;
 }
 
+static int
+choose_thread_count(const struct tess_session_options *options)
+{
+    if (options->threads > 0) {
+        return options->threads;
+    }
+    const char *text = getenv("TESSERA_NUM_THREADS");
+    char *end = NULL;
+    const long count = strtol(text != NULL ? text : "", &end, 10);
+    if (*end != '\0' || count < 0 || count > TSI_THREADS_MAX) {
+        tsi_log(TSI_LOG_WARNING, "TESSERA_NUM_THREADS is ignored",
+                "it must be an integer from 0 to %d", TSI_THREADS_MAX);
+    } else if (count > 0) {
+        return (int)count;
+    }
+    return tsi_machine_threads(tsi_machine_processors(), options->memory_limit_bytes);
+}
+
 struct tsi_backend *
 tsi_local_open(const struct tess_session_options *options, struct tsi_error *error)
 {
-    const int wanted = options->threads > 0 ? options->threads
-                                            : tsi_machine_threads(tsi_machine_processors(),
-                                                                  options->memory_limit_bytes);
+    const int wanted = choose_thread_count(options);
     const int count = wanted < TSI_THREADS_MAX ? wanted : TSI_THREADS_MAX;
     const uint64_t limit = options->memory_limit_bytes;
     const uint64_t most = tsi_machine_chunk_bytes();

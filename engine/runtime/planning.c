@@ -56,6 +56,9 @@ tsi_planning_make(struct tsi_planning *planning, const struct tsi_plan_target *t
     for (int i = 0; status == TESS_OK && i < plan->foreign_count + plan->kept_count; i++) {
         struct tess_array *leaf =
             i < plan->foreign_count ? plan->foreign[i] : plan->kept[i - plan->foreign_count];
+        if (i < plan->foreign_count && tsi_planning_runs(planning)) {
+            tsi_overwrites_check(leaf);
+        }
         status = tsi_planning_use(planning, leaf) ? TESS_OK : tsi_planning_nomem(planning);
     }
     tsi_owner_sweep(session);
@@ -256,6 +259,18 @@ warn_of_repeated_persist(struct tess_session *session, const struct tess_array *
     }
 }
 
+// A single change of a source may be intended. If the memory changes again while the loop goes on,
+// the program is using it as the input of each step.
+static void
+warn_of_overwritten_sources(const struct tsi_cut_sources *sources)
+{
+    for (int i = 0; i < sources->count; i++) {
+        if (sources->stamps[i]->change_count > 1) {
+            tsi_overwrites_warn(sources->stamps[i]->source);
+        }
+    }
+}
+
 tess_status
 tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *targets, int count)
 {
@@ -289,6 +304,7 @@ tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *ta
         const struct tsi_cut_choice *choice = &planning->choice;
         for (int i = 0; i < choice->cut_count; i++) {
             planning->job->cuts.items[i]->marks.is_listed = false;
+            warn_of_overwritten_sources(&planning->job->sources[i]);
         }
         tsi_iteration_note_compute(iterations, choice->cut_count > 0,
                                    count > 0 && choice->has_postponed);

@@ -239,7 +239,7 @@ start(const struct tsi_connection *connection, const char *place,
                              : tsi_error_set(error, TESS_ENOMEM, "out of memory");
     if (status != TESS_OK) {
         tsi_error_prefix(error, "session");
-    } else if (pthread_create(&remote->thread, NULL, tsi_remote_thread, remote) != 0) {
+    } else if (tsi_thread_create(&remote->thread, tsi_remote_thread, remote) != 0) {
         status = tsi_error_set(error, TESS_ENOMEM, "session: cannot start a thread");
     }
     if (status != TESS_OK) {

@@ -134,7 +134,9 @@ examine_memory(struct tsi_stamp *stamp, bool is_first)
         stamp->watch = tsi_page_watch_new(runs.first, runs.span_bytes);
     }
     stamp->is_doubtful = stamp->watch == NULL && runs.bytes > UNWATCHED_BYTES_MAX;
-    stamp->digest = stamp->is_doubtful ? 0 : checksum_runs(&runs);
+    const uint64_t digest = stamp->is_doubtful ? 0 : checksum_runs(&runs);
+    stamp->change_count += !is_first && digest != stamp->digest;
+    stamp->digest = digest;
 }
 
 static void

@@ -71,8 +71,18 @@ TESS_API tess_array *tess_eye(tess_session *session, int64_t rows, int64_t colum
 // again to create a new array. The operations of a long loop may read the memory while they are
 // built (docs/guide/loops.md). A persisted array no longer needs the memory, unless it is released
 // and recomputed.
+//
+// If you pass the same memory again with other contents, a computation that still reads the earlier
+// array prints a warning. The check samples large arrays, so it can miss a change. Use
+// tess_from_memory_copy() for a buffer that you overwrite.
 TESS_API tess_array *tess_from_memory(tess_session *session, const void *data, tess_dtype dtype,
                                       tess_shape shape, const int64_t *strides, tess_chunks chunks);
+
+// Returns an array like tess_from_memory(), but with its own copy of the elements. You may change
+// or free the memory as soon as the function returns. Also fails with TESS_ENOMEM.
+TESS_API tess_array *tess_from_memory_copy(tess_session *session, const void *data,
+                                           tess_dtype dtype, tess_shape shape,
+                                           const int64_t *strides, tess_chunks chunks);
 
 // Returns an array like tess_from_memory(), and calls `release(user)` exactly once when the memory
 // is no longer needed. That is when the array and all arrays derived from it have been freed, and
@@ -122,6 +132,8 @@ TESS_END
 #define tess_eye(...) TESS_SITED_ARRAY((tess_eye)(__VA_ARGS__))
 #define tess_from_memory(...)                                                                      \
     TESS_SITED_ARRAY((tess_from_memory)(TESS_ARGS_BUFFER(6, SOURCE, __VA_ARGS__)))
+#define tess_from_memory_copy(...)                                                                 \
+    TESS_SITED_ARRAY((tess_from_memory_copy)(TESS_ARGS_BUFFER(6, SOURCE, __VA_ARGS__)))
 #define tess_from_memory_with(...)                                                                 \
     TESS_SITED_ARRAY((tess_from_memory_with)(TESS_ARGS_BUFFER(8, SOURCE, __VA_ARGS__)))
 #define tess_load_npy(...) TESS_SITED_ARRAY((tess_load_npy)(__VA_ARGS__))

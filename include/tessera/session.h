@@ -4,7 +4,11 @@
 //
 // A session owns every array created in it, so calls can be nested without freeing intermediate
 // results. Closing the session frees all of its arrays, and tess_array_free() frees one earlier.
-// Only one thread at a time may use a session.
+//
+// Only one thread at a time may use a session. In C and C++, a call that builds or computes an
+// array while another thread does so fails with TESS_EINVAL and prints a warning. This check
+// reveals the mistake, but does not replace a lock: it does not cover scopes, futures or closing
+// the session.
 //
 // A session cannot be used across fork(). In the child, every call fails with TESS_ECLOSED, closing
 // the session does nothing, and the `release` callbacks of tess_from_memory_with() are not called.
@@ -34,8 +38,9 @@ typedef struct tess_progress {
 typedef struct tess_session_options {
     size_t struct_bytes;
 
-    // The number of threads of the embedded runtime. 0 means one per processor available to this
-    // process.
+    // The number of threads of the embedded runtime. 0 means the number in the environment variable
+    // TESSERA_NUM_THREADS, or else one per processor available to this process. If OpenMP has bound
+    // the calling thread outside a parallel region, the processors of all its places are available.
     int threads;
 
     // The memory limit for chunks in the embedded runtime, including freed memory that is cached
@@ -162,6 +167,11 @@ TESS_API tess_status tess_session_optimize(tess_session *session, const char *pa
 // the array functions do this automatically, so a program needs it only for its own wrappers.
 TESS_API void tess_site_enter(const char *site);
 
+// Like tess_site_enter(), for a wrapper that makes exactly one call. The session of that call
+// refuses other threads until the wrapper ends. `site` may be NULL, which keeps the current
+// location.
+TESS_API void tess_site_enter_call(const char *site);
+
 // Ends the call begun by tess_site_enter() and returns `result`.
 TESS_API void *tess_site_leave(void *result);
 
@@ -177,11 +187,11 @@ tess_site_leave_as(Result *result)
 {
     return static_cast<Result *>(tess_site_leave(result));
 }
-#define TESS_SITED(type, call) (tess_site_enter(TESS_HERE), tess_site_leave_as<type>(call))
+#define TESS_SITED(type, call) (tess_site_enter_call(TESS_HERE), tess_site_leave_as<type>(call))
 #else
-#define TESS_SITED(type, call) (tess_site_enter(TESS_HERE), (type *)tess_site_leave(call))
+#define TESS_SITED(type, call) (tess_site_enter_call(TESS_HERE), (type *)tess_site_leave(call))
 #endif
 #define TESS_SITED_ARRAY(call) TESS_SITED(tess_array, call)
-#define TESS_SITED_STATUS(call) (tess_site_enter(TESS_HERE), tess_site_leave_status(call))
+#define TESS_SITED_STATUS(call) (tess_site_enter_call(TESS_HERE), tess_site_leave_status(call))
 
 #endif

@@ -195,8 +195,9 @@ TESS_API tess_array *tess_polyfit_along_axis(tess_array *x, tess_array *y, int d
 
 // Fits a straight line to each series, like scipy.stats.linregress. Along `axis`, the result has
 // the numbers that tess_linregress_field lists. If `where` is NULL, all points are used. The line
-// is NaN if a point is not finite or `x` is constant. Fails with TESS_EINVAL for an unknown
-// alternative.
+// is NaN if a point is not finite or `x` is constant. As in SciPy, the correlation with a constant
+// `y` is NaN if its mean can be summed without a rounding error, and otherwise 0. Fails with
+// TESS_EINVAL for an unknown alternative.
 TESS_API tess_array *tess_linregress(tess_array *x, tess_array *y, int axis, tess_array *where,
                                      tess_alternative alternative);
 

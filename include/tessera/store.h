@@ -284,7 +284,8 @@ typedef struct tess_store_options {
 // Computes `x` and writes it as Zarr. A path that ends in ".zip" is written as a zip file. Missing
 // parent groups of `name` are created, and consolidated metadata is kept up to date. Each stored
 // chunk or shard is written by one task, regardless of the chunks of `x`. Objects are written
-// atomically, and the metadata is written last.
+// atomically, and the metadata is written last. A path that ends like a file of another format,
+// such as ".h5" or ".nc", causes a warning.
 //
 // Fails with TESS_EINVAL rather than delete a file that is not part of the array being replaced,
 // and with TESS_EIO while another writer is appending to the array. Writing into an existing array

@@ -83,6 +83,10 @@ failures_are_thrown(const tessera::array &x)
     const tessera::session other("embedded");
     EXPECT(throws(TESS_EINDEX, "slice", [&] { x[3]; }));
     EXPECT(throws(TESS_ESHAPE, "item", [&] { x.item<int>(); }));
+    int field[] = {1, 2};
+    const auto copy = other.from_copy(field, TESS_SHAPE(2));
+    field[0] = 9;
+    EXPECT(copy.compute<int>() == ints{1, 2});
     EXPECT(throws(TESS_ESHAPE, "from", [&] { other.from(ints{1}, TESS_SHAPE(2)); }));
     EXPECT(throws(TESS_ESESSION, "add", [&] { return x + other.make(tess_scalar, 1.0); }));
     EXPECT(throws(TESS_EINDEX, "take", [&] { tessera::call(tess_take, x, x, 0).compute<int>(); }));

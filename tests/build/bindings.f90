@@ -56,6 +56,13 @@ program bindings
     call expect(tess_get(tess_sum(x, tess_axis(99)), i) == TESS_EINVAL, "no axis")
     call expect(tess_array_status(tess_from(session, a(2, :))) == TESS_EINVAL, "memory with gaps")
     call expect(tess_get(tess_array(), i) == TESS_EINVAL, "no array")
+    got = a
+    both(1) = tess_from_copy(session, got)
+    both(2) = tess_from_copy(session, got(2, ::2))
+    got = 0
+    call expect(tess_get(both(1), got) == TESS_OK, "get")
+    call expect(tess_get(both(2), row) == TESS_OK, "get")
+    call expect(all(got == a) .and. all(row == a(2, ::2)), "copies")
     call write_netcdf()
     call write_zarr()
     call tess_session_close(session)

@@ -197,3 +197,14 @@ def test_the_bits_do_not_depend_on_the_axis_the_chunks_or_a_slice(anywhere):
 def test_bad_input_is_refused(call, message):
     with pytest.raises((ValueError, TypeError), match=message):
         call(da.ones((4, 3)))
+
+
+@recent_scipy
+@pytest.mark.parametrize("count", [2, 3, 10, 30, 365])
+def test_constant_series_have_the_correlations_of_scipy(count):
+    x, y = np.arange(float(count)), np.outer([0, 0.1, 1, 273.15, -1 / 3], np.ones(count))
+    lazy = da.from_array(y, (2, -1))
+    for name in "linregress", "pearsonr":
+        found = tessera.compute(*getattr(da.stats, name)(x, lazy, axis=-1))
+        expected = [tuple(getattr(stats, name)(x, row)) for row in y]
+        assert_allclose(np.transpose(found), expected, atol=1e-12)

@@ -237,6 +237,15 @@ def test_other_times_and_their_bounds_are_converted(c, tmp_path):
             read(c, name, tmp_path / "*")
 
 
+@pytest.mark.parametrize(("units", "year"), [("days", 365), ("hours", 8760), ("", 365)])
+def test_bounds_without_an_epoch_have_that_of_their_times(c, tmp_path, units, year):
+    for i in 1, 2:
+        part([0], f"days since 200{i}-01-01").to_netcdf(tmp_path / str(i), engine="netcdf4")
+        with netCDF4.Dataset(tmp_path / str(i), "a") as file:
+            file["edges"].units = units
+    assert read(c, "edges", tmp_path / "*").tolist() == [[0, 1], [year, year + 1]]
+
+
 def test_enumerations_must_have_the_same_labels(c, tmp_path):
     for i in range(2):
         part([i]).to_netcdf(tmp_path / str(i), engine="netcdf4")

@@ -110,3 +110,20 @@ def test_watched_memory_is_given_back():
     gc.collect()
     da.ones(1).compute()
     assert reference() is None
+
+
+@pytest.mark.parametrize("dtype", ["f8", "c8", "u1"])
+def test_a_sum_over_a_reused_buffer_warns_unless_it_is_copied(anywhere, capfd, request, dtype):
+    field = np.empty((90, 200), dtype)[:, 1:-1]
+    copied, shared = 0, []
+    # The warning is printed once for each source line.
+    wrap = compile("da.from_array(field, 50)", request.node.name, "eval")
+    for step in range(1, 5):
+        field[:] = step
+        copied = copied + da.array(field)
+        shared.append(eval(wrap))
+        assert da.from_array(field).mean().compute() == step
+    assert copied.mean().compute() == 10
+    assert "overwritten" not in capfd.readouterr().err
+    sum(shared).compute()
+    assert "overwritten" in capfd.readouterr().err

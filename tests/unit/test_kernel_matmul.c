@@ -238,7 +238,9 @@ Test(kernel_matmul, loads_openblas_when_it_is_needed_and_leaves_the_environment)
     cr_assert(is_blas_mapped());
     cr_assert(environ == before);
     cr_assert(getenv("OPENBLAS_NUM_THREADS") == NULL && getenv("OPENBLAS_CORETYPE") == NULL);
+    cr_assert(tsi_kernel_matmul_begin(TESS_F32, NULL) == TESS_OK);
     cr_assert(blas_threads() == 1);
+    tsi_kernel_matmul_end(TESS_F32);
 }
 
 #if defined(__x86_64__)

@@ -22,6 +22,7 @@
 #include "engine/base/number.h"
 #include "engine/base/pages.h"
 #include "engine/base/team.h"
+#include "engine/base/thread.h"
 #include "engine/exec/threads/waiters.h"
 
 // What the loop executes itself may take so long, as expected; and when it took longer than the
@@ -224,7 +225,7 @@ add_thread(struct tsi_pool *pool)
 {
     struct thread *thread = &pool->threads[pool->thread_count];
     thread->pool = pool;
-    return pthread_create(&thread->handle, NULL, run_tasks, thread) == 0;
+    return tsi_thread_create(&thread->handle, run_tasks, thread) == 0;
 }
 
 struct tsi_pool *

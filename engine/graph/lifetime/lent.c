@@ -16,6 +16,7 @@
 #include "engine/graph/constructors/create.h"
 #include "engine/graph/dtypes/cast.h"
 #include "engine/graph/lifetime/owner.h"
+#include "engine/graph/session.h"
 #include "tessera/create.h"
 #include "tessera/expression.h"
 
@@ -92,28 +93,33 @@ way_of(const struct tess_shape *shape, const int64_t *strides)
     return is_c ? TSI_CHUNKS_C_SPANS : is_fortran ? TSI_CHUNKS_FORTRAN_SPANS : TSI_CHUNKS_EVEN;
 }
 
+// Checks the arguments and fills `draft`. Returns a failed array, or NULL if they are valid.
+static struct tess_array *
+describe_memory(struct tess_session *session, const void *data, const struct tess_shape *shape,
+                const int64_t *strides, const struct tess_chunks *chunks, struct tsi_arena *scratch,
+                struct tess_array *draft)
+{
+    struct tess_array *bad = tsi_create_bad(session, draft->name, draft->dtype);
+    if (bad == NULL) {
+        bad = tsi_create_cut(session, shape, chunks, way_of(shape, strides), scratch, draft);
+    }
+    return bad != NULL ? bad : set_memory(session, data, strides, draft);
+}
+
 static struct tess_array *
 make_array(struct tess_session *session, const void *data, tess_dtype dtype,
            const struct tess_shape *shape, const int64_t *strides, const struct tess_chunks *chunks,
            struct tsi_node_lease *lease)
 {
-    struct tess_array *bad = tsi_create_bad(session, "from_memory", dtype);
-    if (bad != NULL) {
-        return bad;
-    }
-    struct tess_array draft = {.name = "from_memory",
-                               .kind = TSI_NODE_MEMORY,
-                               .dtype = dtype,
-                               .epoch = session->epoch,
-                               .memory = {.lease = lease}};
+    struct tess_array draft = {
+        .name = "from_memory", .kind = TSI_NODE_MEMORY, .dtype = dtype, .memory = {.lease = lease}};
     struct tsi_arena scratch;
     tsi_arena_init(&scratch);
     struct tess_array *array =
-        tsi_create_cut(session, shape, chunks, way_of(shape, strides), &scratch, &draft);
+        describe_memory(session, data, shape, strides, chunks, &scratch, &draft);
     if (array == NULL) {
-        array = set_memory(session, data, strides, &draft);
-    }
-    if (array == NULL) {
+        draft.epoch = session->epoch;
+        tsi_overwrites_note(&session->overwrites, &draft);
         array = tsi_node_make(session, &draft);
     }
     tsi_arena_fini(&scratch);
@@ -176,17 +182,73 @@ tsi_lent_array(struct tess_session *session, const void *data, tess_dtype dtype,
     return tsi_owner_give(tsi_cast_truth(array));
 }
 
-struct tess_array *
-tsi_lent_adopt(struct tess_session *session, void *data, tess_dtype dtype, tess_shape shape,
-               tess_chunks chunks)
+static struct tess_array *
+adopt(struct tess_session *session, void *data, tess_dtype dtype, tess_shape shape,
+      const int64_t *strides, tess_chunks chunks)
 {
     const struct tsi_node_lease lease = tsi_lent_share(tsi_free, data);
     if (lease.user == NULL) {
         return tsi_owner_give(tsi_node_fail(session, TESS_ENOMEM, "from_memory", "out of memory"));
     }
-    struct tess_array *array = tsi_lent_array(session, data, dtype, &shape, NULL, &chunks, lease);
+    struct tess_array *array =
+        tsi_lent_array(session, data, dtype, &shape, strides, &chunks, lease);
     tess_array_set_constant(array);
     return array;
+}
+
+struct tess_array *
+tsi_lent_adopt(struct tess_session *session, void *data, tess_dtype dtype, tess_shape shape,
+               tess_chunks chunks)
+{
+    return adopt(session, data, dtype, shape, NULL, chunks);
+}
+
+// Copies the elements of `x` to `out` without gaps, in Fortran or C order, and stores their
+// strides.
+static void
+pack(const struct tess_array *x, bool is_fortran, unsigned char *out, int64_t *strides)
+{
+    const int ndim = x->grid.ndim;
+    int64_t bytes = (int64_t)tess_dtype_bytes(x->dtype);
+    int64_t run_bytes = bytes;
+    for (int i = 0; i < ndim; i++) {
+        const int a = is_fortran ? i : ndim - 1 - i;
+        strides[a] = bytes;
+        bytes *= x->grid.axis[a].size;
+        if (run_bytes == strides[a] && x->memory.stride[a] == strides[a]) {
+            run_bytes = bytes;
+        }
+    }
+    for (int64_t done = 0; done < bytes; done += run_bytes) {
+        int64_t offset = 0;
+        for (int a = 0; a < ndim; a++) {
+            offset += done / strides[a] % x->grid.axis[a].size * x->memory.stride[a];
+        }
+        memcpy(out + done, x->memory.data + offset, (size_t)run_bytes);
+    }
+}
+
+tess_array *(tess_from_memory_copy)(tess_session *session, const void *data, tess_dtype dtype,
+                                    tess_shape shape, const int64_t *strides, tess_chunks chunks)
+{
+    struct tess_array draft = {.name = "from_memory_copy", .dtype = dtype};
+    struct tsi_arena scratch;
+    tsi_arena_init(&scratch);
+    struct tess_array *bad =
+        describe_memory(session, data, &shape, strides, &chunks, &scratch, &draft);
+    tsi_arena_fini(&scratch); // the boundaries of the chunks are not needed
+    if (bad != NULL) {
+        return tsi_owner_give(bad);
+    }
+    unsigned char *copy = tsi_alloc((size_t)tsi_node_count(&draft) * tess_dtype_bytes(dtype) + 1);
+    if (copy == NULL) {
+        return tsi_owner_give(tsi_node_fail(session, TESS_ENOMEM, draft.name, "out of memory"));
+    }
+    int64_t packed[TESS_NDIM_MAX] = {0};
+    if (draft.memory.data != NULL) {
+        pack(&draft, way_of(&shape, strides) == TSI_CHUNKS_FORTRAN_SPANS, copy, packed);
+    }
+    return adopt(session, copy, dtype, shape, packed, chunks);
 }
 
 tess_array *(tess_from_memory_with)(tess_session *session, const void *data, tess_dtype dtype,

@@ -350,20 +350,30 @@ tsi_owner_leave(struct tess_array *x)
     tell_lenders(session);
 }
 
-void
-tess_array_free(tess_array *x)
+static void
+remove_owner(struct tess_array *x)
 {
-    // The arrays that stand for NULL and for no memory are nobody's. Those of a session that is
-    // being closed all go, and those of one that is the parent's are not touched.
-    if (x == NULL || x->session == NULL || x->owners == 0 || x->session->status == TESS_ECLOSED) {
-        return;
-    }
     const struct tess_array *stored = tsi_half_stored(x);
     if (stored->kind == TSI_NODE_CUT ? stored->kept : stored->kept_job != 0) {
         x->session->frees_kept = true;
     }
     tsi_scope_forget(x);
     tsi_owner_unhold(x);
+}
+
+void
+tess_array_free(tess_array *x)
+{
+    // The arrays that stand for NULL and for no memory are nobody's. Those of a session that is
+    // being closed all go, and those of one that is the parent's are not touched.
+    if (x == NULL || x->session == NULL || x->session->status == TESS_ECLOSED) {
+        return;
+    }
+    tess_site_enter_call(NULL);
+    if (tsi_session_claim(x->session) && x->owners > 0) {
+        remove_owner(x);
+    }
+    tess_site_leave(NULL);
 }
 
 void

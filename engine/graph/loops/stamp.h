@@ -19,6 +19,7 @@ struct tsi_stamp {
     int64_t end[TESS_NDIM_MAX];
     uint64_t plan; // for which the digest was computed
     uint64_t digest;
+    uint64_t change_count;        // how often the digest of the memory has changed
     bool is_doubtful;             // the source may change without a change of the digest
     bool is_unsearchable;         // it is a store of too many files
     struct tsi_page_watch *watch; // of the memory; may be NULL

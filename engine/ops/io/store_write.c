@@ -273,12 +273,33 @@ tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
     return tsi_store_report(session, "store", in_store(storing, status, &error), &error);
 }
 
+static void
+warn_of_other_format(const char *location)
+{
+    static const char *const endings[] = {".nc",  ".nc3",  ".nc4", ".cdf", ".h5",  ".he5",
+                                          ".hdf", ".hdf5", ".npy", ".npz", ".tif", ".tiff"};
+    const char *dot = strrchr(location, '.');
+    char text[TSI_ERROR_TEXT_MAX];
+    for (size_t i = 0; i < sizeof endings / sizeof *endings && dot != NULL; i++) {
+        if (strcasecmp(dot, endings[i]) == 0) {
+            snprintf(text, sizeof text,
+                     "store: a location that ends in '%s' is still written as Zarr; use "
+                     "tess_netcdf_save() or tess_save_npy() for other formats",
+                     dot);
+            tsi_log_for_user(text);
+        }
+    }
+}
+
 tess_status(tess_store)(tess_array *x, const char *location, const char *name,
                         const tess_store_options *options)
 {
     tess_storing *storing = NULL;
     uint64_t stored_bytes = 0;
     tess_array *bytes = tess_store_begin(x, location, name, options, &storing);
+    if (bytes->status == TESS_OK) {
+        warn_of_other_format(location);
+    }
     const bool is_unsupported =
         bytes->status != TESS_OK && tess_store_is_unsupported(bytes->session);
     tess_status status = tess_compute(bytes, &stored_bytes, sizeof stored_bytes);

@@ -99,9 +99,13 @@ TSI_BUILD(pearsonr, tess_array *x, tess_array *y, int axis, tess_array *where,
     // Two points always have a correlation of ±1, whose p-value is 1.
     tess_array *is_pair =
         tess_equal(take_field(fields, axis, TESS_LINREGRESS_POINTS), tsi_array_number(x, 2));
-    builder->results[1] =
+    tess_array *pvalue =
         tess_where(is_pair, tess_abs(r), take_field(fields, axis, TESS_LINREGRESS_PVALUE));
-    return r;
+    tess_array *is_constant =
+        tess_equal(take_field(fields, axis, TESS_LINREGRESS_Y_STD), tsi_array_number(x, 0));
+    tess_array *undefined = tess_scalar(builder->session, NAN);
+    builder->results[1] = tess_where(is_constant, undefined, pvalue);
+    return tess_where(is_constant, undefined, r);
 }
 
 TSI_BUILD(spearmanrho, tess_array *x, tess_array *y, int axis, tess_array *where,

@@ -138,11 +138,43 @@ centre(double *x, const double *ones, int64_t count)
     return (struct sample){mean, scale, squares};
 }
 
+// Adds `count` copies of `value` in the order of NumPy's pairwise summation.
+static double
+sum_copies(double value, int64_t count)
+{
+    enum { LANES = 8, BLOCK = 128 };
+    if (count > BLOCK) {
+        const int64_t first = count / 2 / LANES * LANES;
+        return sum_copies(value, first) + sum_copies(value, count - first);
+    }
+    double sum = 0;
+    for (int64_t i = 0; i < count / LANES; i++) {
+        sum += value;
+    }
+    sum *= LANES;
+    for (int64_t i = 0; i < count % LANES; i++) {
+        sum += value;
+    }
+    return sum;
+}
+
+// SciPy divides 0 by 0 for a constant `y` only if its mean is exact. Otherwise all deviations equal
+// the rounding error, and are uncorrelated with `x`.
+static double
+correlate(struct sample x, struct sample y, double product, double count)
+{
+    if (product == 0 && y.squares == 0 && x.squares > 0 &&
+        sum_copies(y.mean, (int64_t)count) / count != y.mean) {
+        return 0;
+    }
+    return product / sqrt(x.squares * y.squares);
+}
+
 static void
 describe_line(struct sample x, struct sample y, double product, double count, int alternative,
               double *result)
 {
-    const double cosine = product / sqrt(x.squares * y.squares);
+    const double cosine = correlate(x, y, product, count);
     const double r = fabs(cosine) > 1 || count == 2 ? round(cosine) : cosine;
     const double slope = product / x.squares * (y.scale / x.scale);
     const double x_std = sqrt(x.squares / count) * x.scale;

@@ -3,6 +3,7 @@
 // A variable of a series is the concatenation of its decoded parts. Each file is compared with the
 // earliest one, since a part on another grid or in other units would give a wrong result silently.
 
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/log.h"
@@ -128,6 +129,24 @@ inherited_text(struct variable *variable, const tess_entry *entry, const tess_en
     return keep_text(variable, own != NULL ? own : tess_entry_attribute_text(owner, attribute, 0));
 }
 
+// Bounds whose units name only a step, such as "days", count from the epoch of their owner.
+static const char *
+find_units(struct variable *variable, const tess_entry *entry, const tess_entry *owner)
+{
+    const char *own = tess_entry_attribute_text(entry, "units", 0);
+    const char *inherited = tess_entry_attribute_text(owner, "units", 0);
+    if (own == NULL || (own[0] == '\0' && inherited != NULL)) {
+        return keep_text(variable, inherited);
+    }
+    const char *epoch = strcasestr(or_empty(inherited), " since ");
+    if (epoch == NULL || strcasestr(own, " since ") != NULL) {
+        return keep_text(variable, own);
+    }
+    char units[TSI_PATH_MAX];
+    snprintf(units, sizeof units, "%s%s", own, epoch);
+    return keep_text(variable, units);
+}
+
 // Bounds usually have neither units nor a calendar of their own.
 static struct meaning
 find_meaning(struct variable *variable, const struct tsi_series_part *part)
@@ -140,7 +159,7 @@ find_meaning(struct variable *variable, const struct tsi_series_part *part)
     } else if (is_bounded_by(part->file->time, variable->name)) {
         source = part->file->time;
     }
-    const struct meaning meaning = {inherited_text(variable, part->entry, source, "units"),
+    const struct meaning meaning = {find_units(variable, part->entry, source),
                                     inherited_text(variable, part->entry, source, "calendar")};
     tess_entry_free(owner.entry);
     return meaning;

@@ -198,7 +198,7 @@ prepare(struct tsi_spill *spill, struct tsi_error *error)
         return error->status;
     }
     while (spill->thread_count < TSI_SPILL_THREADS &&
-           pthread_create(&spill->threads[spill->thread_count], NULL, serve_all, spill) == 0) {
+           tsi_thread_create(&spill->threads[spill->thread_count], serve_all, spill) == 0) {
         spill->thread_count++;
     }
     return spill->thread_count > 0

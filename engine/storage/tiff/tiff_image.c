@@ -148,7 +148,7 @@ read_segments(TIFF *tiff, struct tsi_tiff_image *image, struct tsi_error *error)
     }
     image->chunk_rows = choose_chunk_rows(image);
     TSI_CHECK(image->chunk_rows > 0);
-    image->short_rows = image->is_tiled ? 0 : image->height % image->chunk_rows;
+    image->short_rows = image->height % image->chunk_rows;
     return tsi_saturate_multiply(row_samples * tess_dtype_bytes(image->dtype), image->chunk_rows) <=
                    TSI_CODEC_BYTES_MAX
                ? TESS_OK
@@ -229,7 +229,9 @@ add_chunk(const struct tsi_tiff_image *image, struct tsi_layout_extent extent, i
                          "it is sparse, and the dtype cannot hold the nodata value");
     }
     if (image->compression->number == COMPRESSION_NONE) {
-        const bool is_short = !image->is_tiled && y + image->chunk_rows > image->height;
+        const bool is_padded =
+            image->is_tiled && extent.bytes >= image->chunk_rows * image->row_bytes;
+        const bool is_short = !is_padded && y + image->chunk_rows > image->height;
         const uint64_t skipped = (uint64_t)(y % image->segment_rows) * image->row_bytes;
         const uint64_t bytes =
             (is_short ? image->short_rows : image->chunk_rows) * image->row_bytes;

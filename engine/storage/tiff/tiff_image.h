@@ -17,7 +17,7 @@ struct tsi_tiff_image {
     uint32_t segment_width;
     uint32_t segment_rows;
     uint32_t chunk_rows; // fewer than those of a strip that is split
-    uint32_t short_rows; // of a last chunk that is not stored whole; otherwise 0
+    uint32_t short_rows; // of a last chunk that need not be stored whole; otherwise 0
     uint16_t planes;
     uint16_t samples; // of a pixel in one plane
     uint16_t bits;

@@ -50,6 +50,8 @@ def _threads_for(value: Any) -> int:
         return 0
     if not str(value).isdecimal() or int(value) > THREADS_MAX:
         raise ValueError(f"{name} must be an integer from 0 to {THREADS_MAX}, not {value!r}")
+    if int(value) == 0 and name == THREADS and os.environ.get(THREADS_VARIABLE):
+        return min(processors(), THREADS_MAX)  # the engine would read the variable
     return int(value)
 
 

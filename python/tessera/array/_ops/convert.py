@@ -192,7 +192,8 @@ def from_array(
     -----
     Dask copies a NumPy array. Tessera does not, unless its byte order is not native or the program
     runs under `python -m tessera`. Each compute reads the current contents of `x`, so do not change
-    them during one. Use `array` if you need a copy.
+    them during one. Use `array` if you need a copy, as for a buffer that a loop overwrites. If you
+    wrap such a buffer again, a compute that reads the earlier array prints a warning.
 
     Examples
     --------

@@ -167,7 +167,8 @@ def _correlation(
     """Return the result of a test for correlation. Series of two points get `pair_pvalue`."""
     warn_if(interpreter, _is_constant(line, combined("fmin", line.x_std, line.y_std)), "constant")
     pvalue = where(combined("not_equal", line.points, 2, BOOL), line.pvalue, pair_pvalue)
-    r, p = (array_or_scalar(cast(x, dtype)) for x in (line.rvalue, pvalue))
+    varies = combined("not_equal", line.y_std, 0, BOOL)
+    r, p = (array_or_scalar(cast(where(varies, x, np.nan), dtype)) for x in (line.rvalue, pvalue))
     return Record((r, p), statistic=r, correlation=r, pvalue=p)
 
 
