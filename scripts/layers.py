@@ -35,6 +35,7 @@ LAYERS = [
     "array._base",
     "array._functions",
     "array._grid",
+    "array._chunking",
     "array._ops",
     "array._ops.elementwise",
     "array._ops.creation",

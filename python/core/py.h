@@ -61,6 +61,9 @@ struct tsi_py_array {
     // tasks, then answers all questions about its shape, chunks and dtype. Otherwise it is NULL.
     PyObject *backing;
     PyObject *alternative; // another way to get the same chunks, without the engine; or NULL
+    // A handle with the same elements in the parts that the engine has chosen, if those differ from
+    // the chunks (python/tessera/_graph/layout/parts.py). Otherwise it is NULL.
+    PyObject *in_parts;
 };
 
 extern PyTypeObject *tsi_py_session_type;

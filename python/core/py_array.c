@@ -67,6 +67,7 @@ clear(struct tsi_py_array *handle)
     Py_CLEAR(handle->origin);
     Py_CLEAR(handle->backing);
     Py_CLEAR(handle->alternative);
+    Py_CLEAR(handle->in_parts);
 }
 
 // Moves all that `from` stands for to the empty handle `to`.
@@ -80,7 +81,8 @@ move(struct tsi_py_array *to, struct tsi_py_array *from)
     to->is_pending = from->is_pending;
     to->backing = from->backing;
     to->alternative = from->alternative;
-    from->encoded = from->origin = from->backing = from->alternative = NULL;
+    to->in_parts = from->in_parts;
+    from->encoded = from->origin = from->backing = from->alternative = from->in_parts = NULL;
     from->is_pending = false;
     from->key = new_key();
     to->twin = from->twin;
@@ -309,14 +311,14 @@ member(PyObject *self, void *offset)
 }
 
 static int
-array_set_alternative(PyObject *self, PyObject *value, void *unused)
+set_member(PyObject *self, PyObject *value, void *closure)
 {
-    struct tsi_py_array *handle = (struct tsi_py_array *)self;
-    (void)unused;
+    const struct property *property = closure;
+    PyObject **place = (PyObject **)(void *)((char *)self + *(size_t *)property->detail);
     struct tsi_py_section section;
     tsi_py_section_begin(&section);
-    PyObject *before = handle->alternative;
-    handle->alternative = Py_XNewRef(value);
+    PyObject *before = *place;
+    *place = value != Py_None ? Py_XNewRef(value) : NULL;
     tsi_py_section_end(&section);
     Py_XDECREF(before);
     return 0;
@@ -378,11 +380,11 @@ array_set_shape(PyObject *self, PyObject *shape, void *unused)
     PROPERTY(name, member, &(size_t){offsetof(struct tsi_py_array, field)}, set, doc)
 
 static PyGetSetDef properties[] = {
-    {MEMBER("_alternative", alternative, array_set_alternative,
-            "Another way to get its chunks, or None.")},
+    {MEMBER("_alternative", alternative, set_member, "Another way to get its chunks, or None.")},
     {MEMBER("_backing", backing, NULL, "What it has in place of an expression, or None.")},
     {MEMBER("_encoded", encoded, NULL, "The dtype that its integers stand for, or None.")},
     {MEMBER("_home", home, NULL, "The session that has its expression, or None.")},
+    {MEMBER("_in_parts", in_parts, set_member, "It in the parts of the engine, or None.")},
     {MEMBER("_origin", origin, NULL, "How it was made, or None.")},
     {PROPERTY("_is_pending", array_is_pending, NULL, NULL, "Whether it is a placeholder.")},
     {PROPERTY("_is_fortran", array_is_fortran, NULL, array_set_fortran, "Whether its order is F.")},
@@ -493,6 +495,7 @@ alias(PyObject *module, PyObject *args)
         handle->is_pending = x->is_pending;
         handle->key = x->is_pending ? x->key : handle->key;
         handle->alternative = Py_XNewRef(x->alternative);
+        handle->in_parts = Py_XNewRef(x->in_parts);
     }
     return tsi_py_encode_like(made, x);
 }

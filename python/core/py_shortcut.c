@@ -7,7 +7,9 @@
 // invalid calls, so errors are raised in one place only.
 
 #include "engine/base/op.h"
+#include "python/core/py_chunking.h"
 #include "python/core/py_plain.h"
+#include "python/core/py_sizes.h"
 
 struct call {
     PyObject *const *args;
@@ -210,21 +212,87 @@ build_transpose(const struct call *call, tess_session *session)
     return (tess_transpose)(array_at(call, 0), order);
 }
 
+static bool
+has_aligned_operands(const struct call *call)
+{
+    for (int i = 1; i < call->operand_count; i++) {
+        for (int k = 0; k < i && call->operands[i].kind == TSI_PY_ARRAY; k++) {
+            if (call->operands[k].kind == TSI_PY_ARRAY &&
+                !tsi_py_sizes_are_aligned(array_at(call, i), array_at(call, k))) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static bool
+has_no_batch_axes(const struct call *call)
+{
+    return tess_array_ndim(array_at(call, 0)) <= 2 && tess_array_ndim(array_at(call, 1)) <= 2;
+}
+
+static bool
+has_no_shift(const struct call *call)
+{
+    return call->shift == 0;
+}
+
+static bool
+chunk_map(const struct call *call, struct tsi_py_chunking *chunking)
+{
+    tess_array *arrays[TSI_PY_OPERANDS_MAX];
+    int count = 0;
+    for (int i = 0; i < call->operand_count; i++) {
+        if (call->operands[i].kind == TSI_PY_ARRAY) {
+            arrays[count++] = array_at(call, i);
+        }
+    }
+    return tsi_py_chunking_common(chunking, arrays, count);
+}
+
+static bool
+chunk_slice(const struct call *call, struct tsi_py_chunking *chunking)
+{
+    tess_array *view = build_slice(call, NULL);
+    const bool is_listed =
+        tess_array_status(view) == TESS_OK && tsi_py_chunking_common(chunking, &view, 1);
+    tess_array_free(view);
+    return is_listed;
+}
+
+static bool
+chunk_assignment(const struct call *call, struct tsi_py_chunking *chunking)
+{
+    tess_array *target = array_at(call, 0);
+    return tsi_py_chunking_common(chunking, &target, 1);
+}
+
+static bool
+chunk_roll(const struct call *call, struct tsi_py_chunking *chunking)
+{
+    return tsi_py_chunking_rolled(chunking, array_at(call, 0), call->shift, call->axis);
+}
+
 // A kind of shortcut is either one routine with a name, or a table in which names are found.
 static const struct kind {
     const char *name;
     int (*find)(const char *name);
     bool (*read)(struct call *call);
     tess_array *(*build)(const struct call *call, tess_session *session);
+    // Whether the engine gives the result the chunks that Dask does. NULL means always.
+    bool (*has_dask_chunks)(const struct call *call);
+    // Lists Dask's chunks. NULL leaves that to the Python code.
+    bool (*chunk)(const struct call *call, struct tsi_py_chunking *chunking);
 } kinds[] = {
-    {NULL, tsi_py_operation_find, read_map, build_map},
-    {NULL, tsi_py_reduction_find, read_reduction, build_reduction},
-    {"slice", NULL, read_slice, build_slice},
-    {"assign", NULL, read_assignment, build_assignment},
-    {"matmul", NULL, read_product, build_matmul},
-    {"dot", NULL, read_product, build_dot},
-    {"roll", NULL, read_roll, build_roll},
-    {"transpose", NULL, read_transpose, build_transpose},
+    {NULL, tsi_py_operation_find, read_map, build_map, has_aligned_operands, chunk_map},
+    {NULL, tsi_py_reduction_find, read_reduction, build_reduction, NULL, NULL},
+    {"slice", NULL, read_slice, build_slice, NULL, chunk_slice},
+    {"assign", NULL, read_assignment, build_assignment, NULL, chunk_assignment},
+    {"matmul", NULL, read_product, build_matmul, has_no_batch_axes, NULL},
+    {"dot", NULL, read_product, build_dot, has_no_batch_axes, NULL},
+    {"roll", NULL, read_roll, build_roll, has_no_shift, chunk_roll},
+    {"transpose", NULL, read_transpose, build_transpose, NULL, NULL},
 };
 
 enum { KIND_COUNT = sizeof kinds / sizeof kinds[0] };
@@ -241,6 +309,15 @@ enter(const struct kind *kind, struct tsi_py_array *const *arrays, int count)
     const bool has_entered = home != NULL && tsi_py_join_in(home, arrays, count);
     Py_XDECREF((PyObject *)home);
     return has_entered ? home : NULL;
+}
+
+// Ends a call that has failed, and leaves it to the Python code.
+static PyObject *
+decline(struct tsi_py_session *home, tess_array *made)
+{
+    tess_array_free(made);
+    tsi_py_leave(home);
+    return PyErr_Occurred() != NULL ? NULL : Py_NewRef(Py_None); // it may have been interrupted
 }
 
 static PyObject *
@@ -261,15 +338,104 @@ build(const struct kind *kind, const struct call *call)
         return NULL;
     }
     tess_array *made = kind->build(call, home->session);
-    if (tess_array_status(made) == TESS_OK) {
-        return tsi_py_made(home, made);
-    }
-    tess_array_free(made);
-    tsi_py_leave(home);
-    return PyErr_Occurred() != NULL ? NULL : Py_NewRef(Py_None); // it may have been interrupted
+    return tess_array_status(made) == TESS_OK ? tsi_py_made(home, made) : decline(home, made);
 }
 
-// `self` is the tuple (kind, row, scalars).
+// Like tsi_py_made(), for an array that has `chunks` and is computed as `parts`.
+static PyObject *
+made_with_chunks(struct tsi_py_session *home, tess_array *parts, const tess_chunks *chunks)
+{
+    tess_array *chunked = (tess_rechunk)(parts, *chunks);
+    if (chunked == parts || tess_array_status(chunked) != TESS_OK) {
+        tess_array_free(parts);
+        return tsi_py_made(home, chunked);
+    }
+    Py_INCREF((PyObject *)home);
+    PyObject *handle = tsi_py_made(home, chunked);
+    PyObject *in_parts = tsi_py_wrap(home, parts);
+    Py_DECREF((PyObject *)home);
+    if (handle == NULL || in_parts == NULL) {
+        Py_XDECREF(handle);
+        Py_XDECREF(in_parts);
+        return NULL;
+    }
+    ((struct tsi_py_array *)handle)->in_parts = in_parts;
+    return handle;
+}
+
+// `own` is `call` with the parts of its operands.
+static PyObject *
+build_with_chunks(const struct kind *kind, const struct call *call, const struct call *own)
+{
+    struct tsi_py_array *arrays[2 * TSI_PY_OPERANDS_MAX];
+    int count = 0;
+    for (int i = 0; i < call->operand_count; i++) {
+        if (call->operands[i].kind == TSI_PY_ARRAY) {
+            arrays[count++] = call->operands[i].array;
+            arrays[count++] = own->operands[i].array;
+        }
+    }
+    struct tsi_py_session *home = enter(kind, arrays, count);
+    if (home == NULL) {
+        return NULL;
+    }
+    struct tsi_py_chunking chunking;
+    tess_array *made = kind->chunk(call, &chunking) ? kind->build(own, home->session) : NULL;
+    return tess_array_status(made) == TESS_OK ? made_with_chunks(home, made, &chunking.chunks)
+                                              : decline(home, made);
+}
+
+// Holds the parts, since another thread may assign to an operand while this waits for the session.
+static PyObject *
+build_in_parts(const struct kind *kind, const struct call *call)
+{
+    struct call own = *call;
+    PyObject *held[TSI_PY_OPERANDS_MAX] = {NULL};
+    bool is_plain = kind->chunk != NULL;
+    for (int i = 0; i < call->operand_count && is_plain; i++) {
+        if (call->operands[i].kind == TSI_PY_ARRAY) {
+            held[i] = Py_XNewRef(call->operands[i].array->in_parts);
+            is_plain = held[i] == NULL || tsi_py_plain_array(held[i], &own.operands[i]);
+        }
+    }
+    PyObject *made = is_plain ? build_with_chunks(kind, call, &own) : Py_NewRef(Py_None);
+    for (int i = 0; i < TSI_PY_OPERANDS_MAX; i++) {
+        Py_XDECREF(held[i]);
+    }
+    return made;
+}
+
+// Whether Dask's chunks of the result may differ from its parts.
+static bool
+needs_chunk_rule(const struct kind *kind, const struct call *call)
+{
+    for (int i = 0; i < call->operand_count; i++) {
+        if (call->operands[i].kind == TSI_PY_ARRAY && call->operands[i].array->in_parts != NULL) {
+            return true;
+        }
+    }
+    return kind->has_dask_chunks != NULL && !kind->has_dask_chunks(call);
+}
+
+static bool
+is_set(PyObject *object, struct tsi_py_name *name)
+{
+    PyObject *value = tsi_py_attribute(object, name);
+    const bool is_true = value == Py_True;
+    Py_XDECREF(value);
+    return is_true;
+}
+
+// The function of this name in _graph/layout/parts.py. It may set an exception.
+static bool
+follows_dask(PyObject *policy, PyObject *thread)
+{
+    static struct tsi_py_name shows_chunks = {.text = "shows_dask_chunks"};
+    static struct tsi_py_name builds_parts = {.text = "builds_parts"};
+    return is_set(policy, &shows_chunks) && !is_set(thread, &builds_parts);
+}
+
+// `self` is the tuple (kind, row, scalars, policy, thread).
 static PyObject *
 attempt(PyObject *self, PyObject *const *args, Py_ssize_t count, PyObject *keywords)
 {
@@ -282,7 +448,15 @@ attempt(PyObject *self, PyObject *const *args, Py_ssize_t count, PyObject *keywo
                         .row = (int)PyLong_AsLong(PyTuple_GetItem(self, 1)),
                         .scalars = PyTuple_GetItem(self, 2),
                         .key = &key};
-    return kind->read(&call) && call.unread == 0 ? build(kind, &call) : Py_NewRef(Py_None);
+    if (!kind->read(&call) || call.unread != 0) {
+        Py_RETURN_NONE;
+    }
+    const bool has_rule = needs_chunk_rule(kind, &call) &&
+                          follows_dask(PyTuple_GetItem(self, 3), PyTuple_GetItem(self, 4));
+    if (PyErr_Occurred() != NULL) {
+        return NULL;
+    }
+    return has_rule ? build_in_parts(kind, &call) : build(kind, &call);
 }
 
 static PyObject *
@@ -293,8 +467,11 @@ shortcut(PyObject *module, PyObject *args)
                                  "The result of an operation on plain arguments, or None."};
     const char *name = NULL;
     PyObject *scalars = NULL;
+    PyObject *policy = NULL;
+    PyObject *thread = NULL;
     (void)module;
-    if (!PyArg_ParseTuple(args, "sO!:shortcut", &name, &PyDict_Type, &scalars)) {
+    if (!PyArg_ParseTuple(args, "sO!OO:shortcut", &name, &PyDict_Type, &scalars, &policy,
+                          &thread)) {
         return NULL;
     }
     for (int i = 0; i < KIND_COUNT; i++) {
@@ -302,7 +479,7 @@ shortcut(PyObject *module, PyObject *args)
                         : strcmp(kinds[i].name, name) == 0 ? 0
                                                            : -1;
         if (row >= 0) {
-            PyObject *self = Py_BuildValue("iiO", i, row, scalars);
+            PyObject *self = Py_BuildValue("iiOOO", i, row, scalars, policy, thread);
             PyObject *function = self != NULL ? tsi_py_section_function(&method, self) : NULL;
             Py_XDECREF(self);
             return function;
@@ -319,11 +496,34 @@ is_plain(PyObject *module, PyObject *object)
     return PyBool_FromLong(tsi_py_plain_array(object, &operand));
 }
 
+// Whether the expression of a handle has the handle's shape and chunks.
+static bool
+has_own_chunks(const struct tsi_py_array *x)
+{
+    return x->home != NULL && tsi_py_is_usable(x->home) && !x->is_pending && x->hidden_axes == 0 &&
+           tess_array_is_settled(x->array);
+}
+
+static PyObject *
+are_aligned(PyObject *module, PyObject *args)
+{
+    struct tsi_py_array *x = NULL;
+    struct tsi_py_array *y = NULL;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "O!O!:are_aligned", tsi_py_array_type, &x, tsi_py_array_type, &y)) {
+        return NULL;
+    }
+    return PyBool_FromLong(has_own_chunks(x) && has_own_chunks(y) &&
+                           tsi_py_sizes_are_aligned(x->array, y->array));
+}
+
 PyMethodDef tsi_py_shortcut_methods[] = {
+    {"are_aligned", are_aligned, METH_VARARGS,
+     "are_aligned(x, y, /)\n--\n\nWhether two arrays are known to broadcast chunk by chunk."},
     {"is_plain", is_plain, METH_O,
      "is_plain(x, /)\n--\n\nWhether `x` is nothing but an expression of numbers, of known size."},
     {"shortcut", shortcut, METH_VARARGS,
-     "shortcut(name, scalars, /)\n--\n\n"
+     "shortcut(name, scalars, policy, thread, /)\n--\n\n"
      "The shortcut of an operation. `scalars` maps types of real scalars to the names of dtypes."},
     {NULL, NULL, 0, NULL},
 };

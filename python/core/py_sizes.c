@@ -39,3 +39,35 @@ tsi_py_sizes_of_axis(const tess_array *array, int axis)
     }
     return result;
 }
+
+static bool
+are_axes_equal(const tess_array *x, int x_axis, const tess_array *y, int y_axis)
+{
+    const int64_t count = tess_array_chunk_count(x, x_axis);
+    if (count != tess_array_chunk_count(y, y_axis)) {
+        return false;
+    }
+    // Two chunks determine a regular axis.
+    const bool are_regular =
+        tess_array_chunk_step(x, x_axis) > 0 && tess_array_chunk_step(y, y_axis) > 0;
+    const int64_t compared = are_regular && count > 2 ? 2 : count - 1;
+    for (int64_t i = 0; i < compared; i++) {
+        if (tess_array_chunk_size(x, x_axis, i) != tess_array_chunk_size(y, y_axis, i)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool
+tsi_py_sizes_are_aligned(const tess_array *x, const tess_array *y)
+{
+    const tess_shape x_shape = tess_array_shape(x);
+    const tess_shape y_shape = tess_array_shape(y);
+    for (int i = x_shape.ndim - 1, k = y_shape.ndim - 1; i >= 0 && k >= 0; i--, k--) {
+        if (x_shape.size[i] != 1 && y_shape.size[k] != 1 && !are_axes_equal(x, i, y, k)) {
+            return false;
+        }
+    }
+    return true;
+}

@@ -25,13 +25,19 @@ UPWARD = {
 }
 ALLOWED = {
     "_util/tagged.py": "if TYPE_CHECKING:\n    from tessera._graph import plan",
-    "_graph/order.py": "from tessera._util import nested",
+    "_graph/layout/order.py": "from tessera._util import nested",
 }
 
 with tempfile.TemporaryDirectory() as copy:
-    shutil.copytree(ROOT, copy, dirs_exist_ok=True, ignore=lambda folder, _:
-                    [".git", ".hypothesis", "__pycache__", "corpus"]
-                    + ["build"] * (pathlib.Path(folder) == ROOT))
+    shutil.copytree(
+        ROOT,
+        copy,
+        dirs_exist_ok=True,
+        ignore=lambda folder, _: (
+            [".git", ".hypothesis", "__pycache__", "corpus"]
+            + ["build"] * (pathlib.Path(folder) == ROOT)
+        ),
+    )
     for name, text in (UPWARD | ALLOWED | {f"_worker/more{i}.py": "" for i in range(30)}).items():
         with open(f"{copy}/python/tessera/{name}", "a") as file:
             print(text, file=file)

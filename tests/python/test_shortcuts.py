@@ -222,3 +222,16 @@ def test_special_methods_behave_as_those_of_numpy():
         pow(x, 3, 5)
     with pytest.raises(ValueError, match="cannot delete array elements"):
         del x[0]
+
+
+def test_chunks_agree_in_chains_of_shifted_operands():
+    rng = np.random.default_rng(0)
+    for _ in range(40):
+        expected = rng.integers(9, size=(13, 7))
+        x = da.from_array(expected, chunks=tuple(rng.integers(1, 9, 2).tolist()))
+        for shift, axis in rng.integers((-15, 0), (15, 2), (3, 2)).tolist():
+            x = by_both(operator.add, by_both(da.roll, x, shift, axis), x[:1])
+            x = by_both(assigned, x, np.s_[1:], by_both(operator.getitem, x, np.s_[-2::-1]))
+            expected = np.roll(expected, shift, axis) + expected[:1]
+            expected = assigned(expected, np.s_[1:], expected[-2::-1])
+        np.testing.assert_array_equal(x.compute(), expected)

@@ -20,7 +20,8 @@ from tessera._graph.collections import (
     with_arrays_changed,
 )
 from tessera._graph.evaluation import Submitted, evaluate, real_arrays
-from tessera._graph.order import in_order_of, is_fortran, ordered
+from tessera._graph.layout.order import in_order_of, is_fortran, ordered
+from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.plan import elements, persisted
 from tessera._graph.reuse.attempts import attempted
 from tessera._graph.reuse.freezing import FrozenVariables
@@ -108,7 +109,7 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     values = _prepared(args, traverse)
     if policy.runs_dask_collections:
         values = hooks.foreign_as_delayed(values, options.get("optimize_graph", True))
-    values = mapped(lambda x: as_deferred(in_order_of(x)), values)
+    values = mapped(lambda x: as_deferred(in_order_of(in_parts(x))), values)
     how = scheduling_of(options, may_have_calls=True)
     return _finished(evaluate(values, (), how)[0], "compute", options)
 
@@ -166,7 +167,8 @@ def _persist(
 ) -> tuple[Any, ...]:
     are_plain = _are_plain(args)
     if waits and are_plain and all(x._origin is None and x._is_counted for x in args):
-        return tuple(persisted(args, scheduling_of(options)))
+        held = persisted(list(map(in_parts, args)), scheduling_of(options))
+        return tuple(map(with_chunks_of, args, held))
     values = args if are_plain else _prepared(args, traverse)
     how = scheduling_of(options, may_have_calls=not are_plain)
     if policy.runs_dask_collections and not are_plain:
@@ -183,7 +185,7 @@ def _arrays_in(values: Any) -> dict[int, Any]:
 
 
 def _waited_for(values: Any, how: Scheduling, submitted: Submitted | None = None) -> Any:
-    found = _arrays_in(values)
+    found = {key: in_parts(x) for key, x in _arrays_in(values).items()}
     wanted = [*found.values(), *leaves(values, Deferred)]
     return attempted(partial(_persisted, values, found, submitted), wanted, how)
 
@@ -206,7 +208,7 @@ def in_background(values: Any, how: Scheduling) -> Any:
     if calls:  # this marks the annotations as used, since the thread reads them too late for that
         annotated()
     variables = FrozenVariables([calls, arrays], how.session)
-    work = partial(_results, calls, list(map(copy.copy, arrays)), variables, how)
+    work = partial(_results, calls, [copy.copy(in_parts(x)) for x in arrays], variables, how)
     parts = Persist(how.session).start(work, len(calls) + len(arrays))
     made = dict(zip(map(id, (*calls, *arrays)), parts, strict=True))
     return mapped(partial(_waiting, made, blocks), values)
@@ -236,7 +238,7 @@ def _waiting(parts: dict[int, Any], blocks: dict[int, list[Any]], leaf: Any) -> 
 
     def array(x: Any) -> Any:
         if id(x) not in blocks:
-            return x._postponed(parts[id(x)])
+            return with_chunks_of(x, in_parts(x)._postponed(parts[id(x)]))
         return x._backing.with_blocks([holding(parts[id(block)]) for block in blocks[id(x)]])
 
     if isinstance(leaf, Deferred):
@@ -272,7 +274,7 @@ def _persisted(
         return made[id(x)]
 
     def kept_like(x: Any) -> Any:
-        return ordered("persist", with_arrays_changed(kept, real[id(x)]), "K", x)
+        return ordered("persist", with_chunks_of(x, with_arrays_changed(kept, real[id(x)])), "K", x)
 
     def replace(leaf: Any) -> Any:
         if isinstance(leaf, Deferred):

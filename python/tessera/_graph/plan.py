@@ -14,6 +14,7 @@ from typing import Any
 from tessera import _core
 from tessera._graph.collections import tasks_of
 from tessera._graph.expressions import handles_of, with_delayed_calls
+from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.results import Results
 from tessera._graph.reuse.unread import shared_readers
 from tessera._graph.reuse.versions import checking_versions, involves_versions
@@ -215,6 +216,8 @@ def elements(
     """
     if not arrays:
         return []
+    returned = len(arrays) - len(sinks)
+    arrays = [*map(in_parts, arrays[:returned]), *arrays[returned:]]
     is_open = how.memo is None and not all(x._origin is None and x._is_counted for x in arrays)
     if is_open or _needs_staging(arrays, how, results):
         from tessera._graph.evaluation import computed, evaluate
@@ -223,7 +226,7 @@ def elements(
             return elements(persisted(arrays, how, results), how, sinks=sinks)
         return computed(arrays, how) if is_open else list(evaluate(arrays, (), how)[0])
     own = tuple([_private(x, how, results) for x in arrays])
-    outs = [memory.empty(x.shape, x.dtype) for x in own[: len(own) - len(sinks)]]
+    outs = [memory.empty(x.shape, x.dtype) for x in own[:returned]]
     ends = (*outs, *sinks)
     with _sharing_context(own, how):
         _run(lambda progress: _core.compute(how.session, own, ends, progress), own, how, results)
@@ -261,6 +264,7 @@ def _direct_session(x: Any) -> _core.Session | None:
 
 def computed_directly(x: Any) -> Any:
     """Return the elements of a plain array, or None if it needs the general path."""
+    x = x if x._in_parts is None else in_parts(x)
     if (session := _direct_session(x)) is None:
         return None
     out = memory.empty(x.shape, x.dtype)
@@ -271,7 +275,9 @@ def computed_directly(x: Any) -> Any:
 def persisted_directly(x: Any) -> Any:
     """Return a plain array as a persisted one, or None if it needs the general path."""
     session = _direct_session(x) if settings.persist_waits() else None
-    return None if session is None else _core.persist(session, (x,), _progress.current())[0]
+    if session is None:
+        return None
+    return with_chunks_of(x, _core.persist(session, (in_parts(x),), _progress.current())[0])
 
 
 def run_plan(

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._graph.collections import as_deferred, is_expression
+from tessera._graph.layout.parts import in_parts
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources
 from tessera._graph.task_graph import ArrayReference, Call, TaskGraph
@@ -64,7 +65,8 @@ class Plan:
         return graph
 
     def _explained(self, form: int) -> str:
-        arrays = [x if x._encoded is None else _core.annotated(x) for x in self._task_graph.arrays]
+        computed = map(in_parts, self._task_graph.arrays)
+        arrays = [x if x._encoded is None else _core.annotated(x) for x in computed]
         text = str(_core.routines.explain_many(arrays, form)) if arrays else ""
         if text.startswith("explain: "):
             raise ValueError(text)

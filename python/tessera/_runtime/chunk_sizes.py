@@ -98,3 +98,11 @@ def packed_sizes(sizes: Sequence[int]) -> bytes:
     words = array("q", [form.step]) * len(sizes)
     words[0], words[-1] = sizes[0], sizes[-1]
     return words.tobytes()
+
+
+def axis_for_engine(sizes: Sequence[int], length: int) -> int | bytes:
+    """Return the chunks of an axis as the extension takes them: a step, or the packed sizes."""
+    form = closed_form(sizes)
+    if form is not None and form.length == length and form.first == form.step:
+        return form.step
+    return packed_sizes(sizes)

@@ -6,7 +6,7 @@ Each line has the value with `import tessera`. In Dask mode, every policy has th
 
 takes_booleans_as_mask = False  # `take` selects where booleans are true
 keeps_list_axis = False  # the axis of the only list in an index does not move to the front
-rechunks_after_lists = False  # indexing with a list gives regular chunks of the average size
+shows_dask_chunks = False  # arrays have Dask's chunks, and the engine computes in parts of its own
 ignores_index_masks = False  # a masked array that is an index counts as its data
 resets_fill_values = False  # joining different fill values gives the default, and so does `var`
 keeps_averages_plain = False  # `ma.average` of arrays without masks has no mask

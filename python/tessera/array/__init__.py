@@ -12,7 +12,8 @@ in NumPy.
 
 Notes
 -----
-These differences from Dask apply to many functions:
+These differences from Dask apply to many functions. Those of chunks do not apply under
+`python -m tessera`.
 
 - Automatic chunks have about 16 MiB instead of 128 MiB. The setting `array.chunk-size` changes
   that.

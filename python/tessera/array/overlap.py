@@ -22,6 +22,7 @@ from tessera.array._base.adapt import has_mask
 from tessera.array._base.chunks import axes_in, is_unknown
 from tessera.array._base.dtypes import constant
 from tessera.array._base.encoded import time_scalar
+from tessera.array._chunking.axes import at_least
 from tessera.array._functions.apply import Halo, Task, chunk_index
 from tessera.array._functions.marshal import apply, pass_on, type_of
 from tessera.array._functions.origins import derived_by_shape, is_recorded
@@ -81,27 +82,8 @@ def _without_empty(sizes: Sequence[int]) -> tuple[int, ...]:
     return tuple(sizes) if is_unknown(sizes) else tuple(filter(None, sizes)) or (0,)
 
 
-def _lengthened(least: int, sizes: Sequence[int]) -> tuple[int, ...]:
-    """Return the chunks that Dask makes for a depth of `least`.
-
-    A short chunk takes what it lacks from the one before, or joins it if that has too little to spare.
-    """
-    if is_unknown(sizes):
-        return tuple(sizes)
-    found, is_open = [0], True  # a short chunk closes the one that it has joined, once that is long
-    for size in sizes:
-        if not is_open or size >= least <= found[-1]:
-            found.append(size)
-        elif size < least < (rest := found[-1] + size - least):
-            found[-1:] = rest, least
-        else:
-            found[-1] += size
-        is_open = size >= least or found[-1] < least
-    return tuple(found if found[-1] >= least else [*found[:-2], sum(found[-2:])])
-
-
 def _with_long_chunks(x: Array, depths: Sequence[int], allow_rechunk: bool) -> Array:
-    chunks = tuple(map(_lengthened, depths, x.chunks))
+    chunks = tuple(map(at_least, x.chunks, depths))
     if chunks != x.chunks and not allow_rechunk:
         raise ValueError(
             f"overlap: the depth {tuple(depths)} is larger than a chunk; rechunk the array or pass "

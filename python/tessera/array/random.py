@@ -26,6 +26,8 @@ from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._base.missing import attribute_error
 from tessera.array._base.missing import explain_missing as _explain_missing
+from tessera.array._chunking import calls as _calls
+from tessera.array._chunking import general as _general
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.elementwise.table import assigned_to_out
 from tessera.array._ops.random.continuous import ContinuousDistributions
@@ -380,6 +382,11 @@ def default_rng(seed: Any = None) -> Generator:
     """
     return seed if isinstance(seed, Generator) else Generator(seed)
 
+
+for _kind in RandomState.__mro__[:-1]:
+    for _name, _method in list(vars(_kind).items()):
+        if _name[0] != "_" and callable(_method):
+            setattr(_kind, _name, _calls.with_rule(_general.drawn, _method))
 
 # The functions of the module are the methods of one generator.
 _default = RandomState()

@@ -17,7 +17,7 @@ _ABSENT = object()
 paths = search_path()
 
 DEFAULTS: dict[str, Any] = settings_known.DEFAULTS | {
-    "array.chunk-size": "16MiB",
+    "array.chunk-size": "128MiB",
     "array.query-planning": None,
     "array.rechunk.method": None,
     "array.slicing.split-large-chunks": None,

@@ -14,10 +14,12 @@ import numpy as np
 import pandas as pd  # type: ignore[import-untyped]
 
 import tessera.array as da
+from tessera._compat.flox.chunk_rules import grouped
 from tessera._compat.flox.groups import reduce_groups, scan_groups
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._base.chunks import axes_of
 from tessera.array._base.encoded import has_fixed_size
+from tessera.array._chunking.calls import by_rule
 from tessera.array._ops.reduction.table import STATISTICS
 
 NAMES = (*STATISTICS, "quantile")
@@ -243,12 +245,24 @@ def groupby_reduce(
         )
         min_count = int(has_gaps)
     size, more = math.prod(shape), finalize_kwargs or {}
+    rule = functools.partial(grouped, method)
     if has_fixed_size(x.dtype) and isinstance(func, str) and func.removeprefix("nan") in NAMES:
-        made = _statistic(x, codes, size, axes, func, dtype, fill_value, min_count, more)
+        made = by_rule(
+            rule, _statistic, x, codes, size, axes, func, dtype, fill_value, min_count, more
+        )
     else:
         options = {"fill_value": fill_value, "dtype": dtype, "min_count": min_count}
-        made = _by_lines(
-            x, codes, size, axes, func=func, engine=engine, finalize_kwargs=more, **options
+        made = by_rule(
+            rule,
+            _by_lines,
+            x,
+            codes,
+            size,
+            axes,
+            func=func,
+            engine=engine,
+            finalize_kwargs=more,
+            **options,
         )
     labels = map(_labels, indexes, by, [expected_groups is None] * len(by))
     return made.reshape(made.shape[:-1] + shape), *labels

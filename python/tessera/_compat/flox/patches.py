@@ -10,6 +10,8 @@ import numpy as np
 from tessera._compat.patches import Function, wraps
 from tessera._graph.collections import ARRAYS, has_grid
 from tessera._util import policy
+from tessera.array._chunking.calls import by_rule
+from tessera.array._chunking.general import resized
 
 
 @wraps("flox:groupby_reduce", "flox:groupby_scan", everywhere=True)
@@ -30,7 +32,9 @@ def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
             raise NotImplementedError(str(error) or message) from error
     if keywords.get("func") == "max" and getattr(array, "dtype", np.dtype(float)).kind in "mM":
         keywords["func"] = "nanmax"  # flox compares the integers, of which NaT is the smallest
-    return getattr(functions, usual.__name__)(array, *by, **keywords)
+    if usual.__name__ == "groupby_scan":
+        return by_rule(resized, functions.groupby_scan, array, *by, **keywords)
+    return functions.groupby_reduce(array, *by, **keywords)
 
 
 @wraps(

@@ -14,6 +14,8 @@ from xarray.core import duck_array_ops
 import tessera.array as da
 from tessera._compat.flox import functions
 from tessera._compat.xarray.internals.meanings import is_unchanged
+from tessera.array._chunking.calls import by_rule
+from tessera.array._chunking.general import resized
 
 NAMES = ("count", "first", "last", "min", "max", "mean", "sum", "prod", "std", "var", "median")
 FUNCTIONS = {getattr(duck_array_ops, name): name for name in NAMES} | {
@@ -168,8 +170,12 @@ def scan(groups: Any, name: str, dim: Any, options: Any) -> Any:
         return None
 
     def along_last(x: Any) -> Any:
-        made = functions.groupby_scan(
-            x, codes.data, func=_func(name, x.dtype, options.get("skipna"))
+        made = by_rule(
+            resized,
+            functions.groupby_scan,
+            x,
+            codes.data,
+            func=_func(name, x.dtype, options.get("skipna")),
         )
         return made if isinstance(x, da.Array) else np.asarray(made)
 

@@ -26,10 +26,17 @@ from tessera._compat.xarray.quantities import (
 from tessera._compat.xarray.times import date_field
 from tessera._compat.xarray.unchanged import checked_getitem
 from tessera._graph.collections import has_grid
+from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import policy
+from tessera.array._base.auto_chunks import Automatic, parts_in
 from tessera.array._base.chunk_types import boxed, is_foreign
-from tessera.array._base.chunks import auto_bytes, normalize_chunks
+from tessera.array._base.chunks import (
+    auto_bytes,
+    chunks_with_parts,
+    has_automatic,
+    normalize_chunks,
+)
 from tessera.array._functions.sliced import read_lazily
 from tessera.array._ops.convert import asarray, is_of_numbers
 
@@ -88,6 +95,12 @@ def _compute(*args: Any, **options: Any) -> tuple[Any, ...]:
     return tuple(boxed(y) if is_bare else y for is_bare, y in zip(are_bare, made, strict=False))
 
 
+@functools.wraps(normalize_chunks)
+def _normalize_chunks(*args: Any, **kwargs: Any) -> Any:
+    """xarray passes the result on to `from_array`, which then reads automatic chunks in parts."""
+    return chunks_with_parts(*args, **kwargs)
+
+
 class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
     """The implementation of xarray's `ChunkManagerEntrypoint` for Tessera arrays.
 
@@ -101,7 +114,7 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
     apply_gufunc = staticmethod(_apply_gufunc)
     blockwise = staticmethod(da.blockwise)
     compute = staticmethod(_compute)
-    normalize_chunks = staticmethod(normalize_chunks)
+    normalize_chunks = staticmethod(_normalize_chunks)
     persist = staticmethod(_late(da.persist, "dask"))
     store = staticmethod(store)
     unify_chunks = staticmethod(da.unify_chunks)
@@ -170,7 +183,9 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
         Array or array_like
             The lazy array, or the data in memory if Tessera cannot hold its dtype.
         """
-        chunked = with_labels(self._chunked(data, chunks, **kwargs), getattr(data, "dtype", None))
+        chunked = with_labels(
+            self._read_in_parts(data, chunks, **kwargs), getattr(data, "dtype", None)
+        )
         return with_name(chunked, kwargs.get("name"))
 
     def rechunk(self, data: Any, chunks: Any, **kwargs: Any) -> Any:
@@ -194,6 +209,17 @@ class TesseraManager(ChunkManagerEntrypoint):  # type: ignore[misc]
             return with_units_of(data, self.rechunk(data.magnitude, chunks, **kwargs))
         made = super().rechunk(data, chunks, **kwargs)
         return with_name(made, given_name(data)) if made.chunks == data.chunks else made
+
+    def _read_in_parts(self, data: Any, chunks: Any, **kwargs: Any) -> Any:
+        dtype = getattr(data, "dtype", None)
+        if not follows_dask() or not isinstance(dtype, np.dtype) or not is_of_numbers(dtype):
+            return self._chunked(data, chunks, **kwargs)
+        if has_automatic(chunks):
+            chunks = chunks_with_parts(chunks, data.shape, dtype=dtype)
+        if type(chunks) is not tuple or Automatic not in map(type, chunks) or is_foreign(data):
+            return self._chunked(data, chunks, **kwargs)
+        made = self._chunked(data, parts_in(chunks), **kwargs)
+        return with_chunks(made, normalize_chunks(chunks, data.shape))
 
     def _chunked(self, data: Any, chunks: Any, **kwargs: Any) -> Any:
         if (bare := without_units(data)) is not data:

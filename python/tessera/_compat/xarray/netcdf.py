@@ -24,6 +24,7 @@ from tessera._compat.xarray.internals.engines import FileVariable, close_store, 
 from tessera._compat.xarray.internals.managers import is_shared
 from tessera._compat.xarray.saving import deferred_files
 from tessera._graph.collections import has_grid, is_expression
+from tessera._graph.layout.parts import in_parts
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources
 from tessera._graph.writes import deferred
@@ -167,6 +168,6 @@ def store(sources: Any, targets: Any, *args: Any, **options: Any) -> Any:
     warn_unknown("to_netcdf", options, tuple(OPTIONS))
     for variable in variables:
         variable.use_stored_names()
-    write = _FileWrite(sources, variables, options.get("lock", True), regions)
+    write = _FileWrite(list(map(in_parts, sources)), variables, options.get("lock", True), regions)
     later = deferred(write, *(Captured(target, by_reference=True) for target in targets))
     return later.compute() if options.get("compute", True) else later

@@ -16,6 +16,8 @@ import xarray
 from tessera import _core
 from tessera._compat.patches import Function, with_globals, with_module, wraps
 from tessera._compat.releases import has, internal
+from tessera._compat.xarray.chunking import rules as chunk_rules
+from tessera._compat.xarray.chunking.stores import with_storable_chunks
 from tessera._compat.xarray.guard import check_target, check_targets
 from tessera._compat.xarray.internals.engines import close_store
 from tessera._compat.xarray.internals.managers import note_manager, note_open_files
@@ -39,9 +41,11 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
 from tessera._util import policy
 from tessera.array._base.chunk_types import foreign_meta
+from tessera.array._chunking.calls import by_rule
+from tessera.array._chunking.general import elementwise
+from tessera.array._chunking.selections import listed
 from tessera.array._grid.dask_arrays import to_dask, warn_of_shared_work
 from tessera.array._ops.convert import chunked_alike
-from tessera.array._ops.indexing.keys import evenly_chunked
 
 where_method = internal("xarray.core.duck_array_ops:where_method")
 outer_to_numpy_indexer = internal("xarray.core.indexing:_outer_to_numpy_indexer")
@@ -183,7 +187,10 @@ def _full_like(
 @wraps("xarray.core.duck_array_ops:where", everywhere=True)
 def _choose(usual: Function, /, condition: Any, x: Any, y: Any) -> Any:
     """xarray would give a NumPy operand automatic chunks, and the result would then have those."""
-    return usual(*chunked_alike((condition, x, y)))
+    operands = condition, x, y
+    if not any(map(_is_ours, operands)):
+        return usual(*operands)
+    return by_rule(elementwise, lambda *own: usual(*chunked_alike(own)), *operands)
 
 
 @wraps("xarray.core.duck_array_ops:push", everywhere=True)
@@ -203,7 +210,7 @@ def _fit(usual: Function, /, lhs: Any, rhs: Any, rcond: Any = None, skipna: bool
         return usual(lhs, rhs, rcond, skipna)
     from tessera._compat.xarray.fitting import least_squares
 
-    return least_squares(np.asarray(lhs), rhs, rcond, skipna)
+    return by_rule(chunk_rules.fitted, least_squares, np.asarray(lhs), rhs, rcond, skipna)
 
 
 @wraps("xarray:Dataset.interp", when=policy.passes_for_dask)
@@ -224,7 +231,7 @@ def _interpolate_linearly(
     if is_expression(var._data) and method == "linear" and not keywords and is_unchanged("interp"):
         from tessera._compat.xarray.fitting import interpolated
 
-        if (made := interpolated(var, indexes_coords)) is not None:
+        if (made := chunk_rules.interpolate(interpolated, var, indexes_coords)) is not None:
             return made
     return usual(var, indexes_coords, method, **keywords)
 
@@ -323,7 +330,7 @@ def _is_indexed_as_dask(usual: Function, /, x: Any) -> Any:
 
 @wraps(
     "xarray.core.indexing:ArrayApiIndexingAdapter._oindex_get",
-    when=not policy.rechunks_after_lists,
+    when=not policy.shows_dask_chunks,
 )
 def _get_outer(usual: Function, /, adapter: Any, indexer: Any) -> Any:
     """Give a selection regular chunks, as in Dask mode, because `to_zarr` refuses others."""
@@ -332,8 +339,8 @@ def _get_outer(usual: Function, /, adapter: Any, indexer: Any) -> Any:
         return usual(adapter, indexer)
     for axis, index in reversed(list(enumerate(indexer.tuple))):
         selected = x[(*[slice(None)] * axis, index, ...)]
-        is_list = isinstance(index, np.ndarray) and index.ndim == 1
-        x = evenly_chunked(selected, x, index, axis) if is_list else selected
+        is_list = isinstance(index, np.ndarray) and index.ndim == 1 and selected.size > 0
+        x = selected.rechunk(listed(x.chunks, index, axis, selected)) if is_list else selected
     return x
 
 
@@ -403,6 +410,8 @@ def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
     """xarray empties its target before it reads the first variable."""
     given = inspect.signature(usual).bind(*args, **keywords).arguments
     check_target(usual.__name__, given)
+    if usual.__name__.endswith("to_zarr"):
+        args = (with_storable_chunks(args[0], given), *args[1:])
     replaces_store = usual.__name__.endswith("to_zarr") and given.get("mode") == "w"
     if not CLOSES_APART and not given.get("compute", True) and _may_defer(args[0]):
         usual = _deferring(usual)

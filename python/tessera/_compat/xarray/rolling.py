@@ -6,6 +6,7 @@ from __future__ import annotations
 import itertools
 import math
 import sys
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -14,8 +15,10 @@ from xarray.core.options import OPTIONS
 import tessera.array as da
 from tessera._compat.flox.groups import is_missing
 from tessera._compat.xarray.backend import runs_python
+from tessera._compat.xarray.chunking import rules as chunk_rules
 from tessera._compat.xarray.internals.meanings import is_unchanged
 from tessera.array._base.calls import make
+from tessera.array._chunking.calls import by_rule
 from tessera.array._ops.reduction.table import STATISTICS
 
 
@@ -23,7 +26,10 @@ def _rolled(windows: Any, x: Any, name: str, min_count: int) -> Any:
     axes = windows.obj.get_axis_num(windows.dim)
     centered = tuple(itertools.compress(axes, windows.center))
     sizes = tuple(windows.window)
-    return make.rolling_axes(x, STATISTICS.index(name), sizes, axes, centered, min_count)
+    rule = partial(chunk_rules.rolled, windows, name)
+    return by_rule(
+        rule, make.rolling_axes, x, STATISTICS.index(name), sizes, axes, centered, min_count
+    )
 
 
 def _labelled(windows: Any, data: Any, keep_attrs: Any) -> Any:

@@ -17,7 +17,9 @@ import numpy as np
 
 from tessera import _core, config
 from tessera._graph.expressions import packed as packed
-from tessera._runtime.chunk_sizes import closed_form, largest, packed_sizes, regular_sizes, total
+from tessera._graph.layout.parts import follows_dask
+from tessera._runtime.chunk_sizes import axis_for_engine, closed_form, largest, regular_sizes, total
+from tessera.array._base import auto_chunks
 from tessera.utils import parse_bytes
 
 # Entries are Any, since mypy infers `object` for a list or a dict such as {0: "auto", 1: -1}.
@@ -167,9 +169,28 @@ def _chosen(
     return [steps[axis] if isinstance(part, str) else part for axis, part in enumerate(parts)]
 
 
+def _chosen_like_dask(
+    parts: list[Any], shape: tuple[int, ...], limit: int, itemsize: int, previous: Any
+) -> list[Any]:
+    """Replace the texts among `parts` by the sizes that Dask chooses."""
+    free = [axis for axis, part in enumerate(parts) if isinstance(part, str)]
+    fixed = math.prod(step for step in _steps(parts) if step != AUTO)
+    elements = (limit or auto_bytes()) / max(1, itemsize) / fixed
+    if previous:
+        # A single size in a tuple stands for a step here.
+        given = [
+            x[0] if isinstance(x, tuple) and len(x) == 1 else x for x in _by_axes(previous, shape)
+        ]
+        found = auto_chunks.scaled({a: _sizes(given[a], shape[a]) for a in free}, elements)
+    else:
+        found = auto_chunks.equal_sides({axis: shape[axis] for axis in free}, elements)
+    return [found.get(axis, part) for axis, part in enumerate(parts)]
+
+
 def auto_bytes() -> int:
     """The bytes of an automatic chunk."""
-    return _bytes_of(str(config.get("array.chunk-size") or AUTO_BYTES))
+    default = auto_chunks.DASK_BYTES if follows_dask() else AUTO_BYTES
+    return _bytes_of(str(config.get("array.chunk-size") or default))
 
 
 def _limit(parts: list[Any], given: int | str | None = None) -> int:
@@ -188,10 +209,7 @@ def _limit(parts: list[Any], given: int | str | None = None) -> int:
 def _for_extension(part: str | int | tuple[int, ...], size: int) -> int | bytes:
     if not isinstance(part, tuple):
         return AUTO if isinstance(part, str) else part
-    form = closed_form(part)
-    if form is not None and form.length == size and form.first == form.step:
-        return form.step
-    return packed_sizes(part)
+    return axis_for_engine(part, size)
 
 
 def normalize(chunks: Chunks, shape: tuple[int, ...], itemsize: int) -> AxisChunks:
@@ -254,7 +272,7 @@ def normalize_chunks(
         Shape of the array. You can omit it if `chunks` lists all lengths.
     limit : int or str, optional
         Target size of automatic chunks in bytes. The default is the setting `array.chunk-size`, or
-        else 16 MiB.
+        else 16 MiB, or 128 MiB under `python -m tessera`.
     dtype : dtype, optional
         Dtype of the array. Automatic chunks require it.
     previous_chunks : tuple, optional
@@ -280,8 +298,46 @@ def normalize_chunks(
         if dtype is None:
             raise TypeError("chunks: automatic chunks need a dtype")
         itemsize = np.dtype(dtype).itemsize
-        parts = _chosen(parts, shape, _limit(parts, limit), itemsize, previous_chunks)
+        choose = _chosen_like_dask if follows_dask() else _chosen
+        parts = choose(parts, shape, _limit(parts, limit), itemsize, previous_chunks)
     return tuple(map(_sizes, parts, shape))
+
+
+def has_automatic(chunks: Any) -> bool:
+    """Whether the argument `chunks` leaves an axis to the library."""
+    entries = chunks.values() if isinstance(chunks, Mapping) else chunks
+    return any(isinstance(entry, str) for entry in entries) if np.iterable(entries) else False
+
+
+def chunks_with_parts(
+    chunks: Any,
+    shape: Any = None,
+    limit: int | str | None = None,
+    dtype: Any = None,
+    previous_chunks: Any = None,
+) -> Sizes:
+    """Like `normalize_chunks`, but Dask's automatic chunks also carry the engine's parts."""
+    found = normalize_chunks(chunks, shape, limit, dtype, previous_chunks)
+    if not follows_dask() or not has_automatic(chunks):
+        return found
+    given = _by_axes(chunks, sizes_of(shape))
+    block = _steps(list(found))
+    if _limit(given, limit) not in (0, auto_chunks.DASK_BYTES):  # the program has chosen a size
+        return found
+    units = _steps(_by_axes(previous_chunks or 1, sizes_of(shape)))
+    free = [
+        part if isinstance(part, str) else size for part, size in zip(given, block, strict=True)
+    ]
+    steps = _chosen(free, block, 0, np.dtype(dtype).itemsize, units if previous_chunks else None)
+
+    def marked(sizes: tuple[int, ...], step: int, unit: int) -> tuple[int, ...]:
+        if step >= largest(sizes):
+            return sizes
+        made = auto_chunks.Automatic(sizes)
+        made.parts = auto_chunks.divided(sizes, step, unit)
+        return made
+
+    return tuple(map(marked, found, steps, units))
 
 
 def count(shape: tuple[int, ...]) -> int:

@@ -16,6 +16,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from tessera import _core
+from tessera._graph.layout.parts import this_thread
+from tessera._util import policy
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -28,7 +30,7 @@ COMPOSED = {"clip", "nanargmax", "nanargmin", "nanstd", "nanvar", "round"}
 ROUTINES = ("assign", "dot", "matmul", "roll", "slice", "transpose")
 
 BY_NAME: dict[str, Callable[..., Array | None]] = {
-    name: _core.shortcut(name, SCALARS)
+    name: _core.shortcut(name, SCALARS, policy, this_thread)
     for name in (*_core.ELEMENTWISE, *_core.REDUCTIONS, *ROUTINES)
     if name not in COMPOSED
 }

@@ -28,6 +28,8 @@ from tessera.array._base.chunk_types import is_foreign, is_scipy
 from tessera.array._base.dtypes import dtype_of
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._base.missing import attribute_error
+from tessera.array._chunking.calls import by_rule
+from tessera.array._chunking.general import elementwise
 from tessera.array._classes import display, methods
 from tessera.array._classes import protocol as _protocol
 from tessera.array._classes.dispatch import dispatch, method
@@ -329,12 +331,14 @@ class Array(_core.Array):
     @property
     def real(self) -> Array:
         """The real part of the elements. For a real dtype, this is the array itself."""
-        return FUNCTIONS["real"](self) if self.dtype.kind == "c" else self
+        return by_rule(elementwise, FUNCTIONS["real"], self) if self.dtype.kind == "c" else self
 
     @property
     def imag(self) -> Array:
         """The imaginary part of the elements. For a real dtype, this is an array of zeros."""
-        return FUNCTIONS["imag"](self) if self._encoded is None else zeros_like(self)
+        return by_rule(
+            elementwise, FUNCTIONS["imag"] if self._encoded is None else zeros_like, self
+        )
 
     def __array_namespace__(self, *, api_version: str | None = None) -> ModuleType:
         return _protocol.namespace(api_version)

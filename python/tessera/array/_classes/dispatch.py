@@ -2,7 +2,8 @@
 """The point at which a call of a public function or method goes to the engine, or elsewhere.
 
 The choice depends only on the arguments. If one is masked or needs a grid of Python tasks, the call
-goes to array/_grid/rules.py. If one has an unknown size, the call may be recorded.
+goes to array/_grid/rules.py. If one has an unknown size, the call may be recorded. In Dask
+mode, the result then gets its chunks from array/_chunking.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Masked, arrays_of
+from tessera._graph.layout.parts import follows_dask
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
 from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped
@@ -27,6 +29,8 @@ from tessera.array._base import shortcuts
 from tessera.array._base.adapt import DASK_NAMES, MASKS, UNSIZED, has_mask, need_of
 from tessera.array._base.declare import Function
 from tessera.array._base.mask_flags import CLEAR, clearness
+from tessera.array._chunking.calls import Call, apply_rule
+from tessera.array._chunking.table import rule_of
 from tessera.array._classes.frames import ELEMENTWISE, apply_to_frames
 from tessera.array._functions import recorded
 from tessera.array._ops.sort.producers import RULES
@@ -145,8 +149,7 @@ def _apply_to_masked(
     return call()
 
 
-def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
-    """Call the public function `name`, whose implementation for expressions is `function`."""
+def _by_need(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
     need = need_of((*args, *options.values()) if options else args)
     if need >= MASKS:
         call = partial(hooks.apply_rules, name, function, args, options)
@@ -156,6 +159,13 @@ def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[s
     if need == UNSIZED or name in SELECTING:
         return _apply_unsized(name, function, args, options)
     return function(*args, **options)
+
+
+def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
+    """Call the public function `name`, whose implementation for expressions is `function`."""
+    if follows_dask() and (rule := rule_of(name, function, args)) is not None:
+        return apply_rule(rule, Call(function, args, options), partial(_by_need, name, function))
+    return _by_need(name, function, args, options)
 
 
 def _where_of_masked(function: Callable[..., Any], args: Any) -> Any:

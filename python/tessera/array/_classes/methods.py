@@ -13,7 +13,8 @@ import numpy as np
 from tessera import _core
 from tessera._graph import compute as _compute
 from tessera._graph.collections import arrays_of, has_grid, tasks_of
-from tessera._graph.order import ordered
+from tessera._graph.layout.order import ordered
+from tessera._graph.layout.parts import in_parts
 from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
 from tessera._graph.scheduling import scheduling_of
 from tessera._serialize.tokens import given_name, with_name
@@ -350,7 +351,7 @@ def explain(self: Array, optimize_graph: bool = True) -> str:
     >>> "tasks" in da.ones(100, chunks=10).sum().explain()
     True
     """
-    return explained(expression_of(self, "explain"), optimize_graph)
+    return explained(in_parts(expression_of(self, "explain")), optimize_graph)
 
 
 def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> None:
@@ -377,7 +378,7 @@ def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> No
     >>> np.load("x.npy")
     array([0, 1, 2, 3])
     """
-    save_npy(expression_of(self, "to_npy"), path, quick)
+    save_npy(in_parts(expression_of(self, "to_npy")), path, quick)
 
 
 def conj(

@@ -112,9 +112,9 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
             self = self.astype("int8")
         operands = (other, self) if swapped else (self, other)
         try:
-            if (need := need_of(operands)) == MASKS:
+            if need_of(operands) == MASKS:
                 return hooks.masked_operator(name, *operands)
-            return dispatch(name, function, operands, {}) if need else function(*operands)
+            return dispatch(name, function, operands, {})
         except TypeError:
             if not compares or not _are_unlike(self, other):
                 raise

@@ -36,6 +36,8 @@ def watch_sources(outputs: Sequence[Any], read: Sequence[Any]) -> None:
         for one in (_core.selection_operands(x) or [x])[:2]:
             for output in _expressions(outputs):
                 _core.watch_sources(output, one)
+                if output._in_parts is not None:
+                    _core.watch_sources(output._in_parts, one)
 
 
 class _Made(NamedTuple):

@@ -12,6 +12,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Masked, has_grid, lazy_variables
+from tessera._graph.layout.parts import follows_dask
 from tessera._runtime.sessions import current
 from tessera._serialize.tokens import is_private, private, with_name
 from tessera._util.warnings import warn_unknown
@@ -23,7 +24,7 @@ from tessera.array._base.chunk_types import (
     is_scipy,
     is_wrapper,
 )
-from tessera.array._base.chunks import normalize
+from tessera.array._base.chunks import has_automatic, normalize, normalize_chunks
 from tessera.array._base.dtypes import dtype_name, is_encoded, kind_of
 from tessera.array._base.encoded import (
     TIME_SCALARS,
@@ -163,7 +164,8 @@ def from_array(
         Tasks read such an object only when they need its elements. The chunks of a masked array,
         a sparse array or a quantity with units keep their type.
     chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB.
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB,
+        or Dask's under `python -m tessera`.
     name : str, optional
         Accepted for compatibility with Dask, and ignored.
     lock : bool or lock, default False
@@ -223,6 +225,8 @@ def from_array(
         return masked_of_numpy(x, partial(from_array, chunks=chunks))
     is_native = data.dtype.isnative
     data = data.view() if is_native else data.astype(data.dtype.newbyteorder("=")).view(_Swapped)
+    if follows_dask() and has_automatic(chunks):  # it is converted for a function on chunks
+        chunks = normalize_chunks(chunks, data.shape, dtype=data.dtype)
     chunking = normalize(chunks, data.shape, data.itemsize)
     if is_encoded(data.dtype):
         raw = as_stored(data)

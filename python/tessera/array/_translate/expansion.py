@@ -21,6 +21,7 @@ import numpy as np
 from tessera import _core, config
 from tessera._graph.expressions import packed, zeros
 from tessera._graph.labels import label_of
+from tessera._graph.layout.parts import build_parts
 from tessera._runtime import sessions
 from tessera._util import policy
 from tessera.array._functions.rereading import rereading_of
@@ -231,7 +232,7 @@ class _Site:
         with user_call(self.parts.handle.kernel) as call:
             kept = _decisions.pop(key := self._key(call, must_pay), None)
             if kept is None or not kept[0].hold():
-                kept = (guards := Guards()), self._decided(call, guards, must_pay)
+                kept = (guards := Guards()), build_parts(self._decided, call, guards, must_pay)
         if key is not None and kept[0].are_complete:
             _decisions[key] = kept
             for old in list(_decisions)[:-DECISIONS_MAX]:

@@ -38,7 +38,7 @@ def chunks_of(
     data = np.broadcast_to(np.empty((), dtype), shape)
     choose = releases.internal(GET_CHUNKS)
     sizes = choose(data, chunks, TesseraManager(), preferred_chunks=preferred, dims=dims)
-    return tuple(tuple(sizes[dim]) for dim in dims)
+    return tuple(sizes[dim] for dim in dims)
 
 
 def dataset_like(example: Any, variables: dict[Any, Any], indexes: Mapping[Any, Any]) -> Any:

@@ -17,6 +17,8 @@ from tessera._compat.xarray.many_files.decoding import Decoding, Parameters
 from tessera._compat.xarray.many_files.foreign import ForeignVariable
 from tessera._compat.xarray.many_files.kinds import Attributes, require
 from tessera._compat.xarray.many_files.request import Request
+from tessera._graph.layout.parts import with_chunks
+from tessera.array._base.auto_chunks import parts_in
 from tessera.array._functions.sliced import read_lazily
 from tessera.array._ops.io.headers import Header
 
@@ -32,6 +34,18 @@ def _is_plain(backend: Any, header: Header) -> bool:
         return False
     has_dtype = np.dtype(backend.dtype).newbyteorder("=") == header.dtype
     return has_dtype and stored.is_read_only and stored.is_transparent()
+
+
+def _with_repeats(own: list[Chunks], axis: int, repeats: Sequence[int]) -> list[Chunks]:
+    if not repeats:
+        return own
+    return [(*one[:axis], (n,), *one[axis:]) for one, n in zip(own, repeats, strict=True)]
+
+
+def _concatenated(own: list[Chunks], axis: int) -> Chunks:
+    require(len({(one[:axis], one[axis + 1 :]) for one in own}) == 1)
+    along = tuple(size for one in own for size in one[axis])
+    return (*own[0][:axis], along, *own[0][axis + 1 :])
 
 
 class VariableModel:
@@ -127,15 +141,18 @@ class VariableModel:
 
     def joined(self, files: Sequence[int], axis: int = 0, repeats: Sequence[int] = ()) -> Any:
         """Return the lazy concatenation of some files. The arguments are those of `Headers.array`."""
+        chunks = [self.chunks(index) for index in files]
+        x = self._joined_in(list(map(parts_in, chunks)), files, axis, repeats)
+        return with_chunks(x, _concatenated(_with_repeats(chunks, axis, repeats), axis))
+
+    def _joined_in(
+        self, own: list[Chunks], files: Sequence[int], axis: int, repeats: Sequence[int]
+    ) -> Any:
         assert self.decoding is not None
-        own = [self.chunks(index) for index in files]
         steps = tuple(max(sizes) for sizes in zip(*(map(max, one) for one in {*own}), strict=True))
         x = self._headers.array(self.name, files, steps, axis, repeats)
-        if repeats:
-            own = [(*one[:axis], (n,), *one[axis:]) for one, n in zip(own, repeats, strict=True)]
-        require(len({(one[:axis], one[axis + 1 :]) for one in own}) == 1)
-        along = tuple(size for one in own for size in one[axis])
-        if x.chunks != (chunks := (*own[0][:axis], along, *own[0][axis + 1 :])):
+        own = _with_repeats(own, axis, repeats)
+        if x.chunks != (chunks := _concatenated(own, axis)):
             x = x.rechunk(chunks)
         pieces = [
             (self.parameters(index), sum(one[axis]), len(one[axis]))

@@ -10,10 +10,12 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.layout.parts import follows_dask
 from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._runtime.sessions import current
 from tessera._serialize.registry import registered
 from tessera.array._base.chunks import Chunking, auto_bytes, shape_of, sizes_of
+from tessera.array._chunking.windows import with_whole_axes
 from tessera.array._functions.apply import Task, declared_dtype
 from tessera.array._functions.infer import Trial, declared_type, result_types
 from tessera.array._functions.ufunc_calls import is_ufunc_call, run_ufunc
@@ -33,6 +35,12 @@ CONSTANT_BYTES_MAX = 2**17
 def _transposed(x: Array, order: bytes) -> Array:
     axes = tuple(memoryview(order).cast("i"))
     return x if axes == tuple(range(x.ndim)) else x.transpose(axes)
+
+
+def _with_whole_core(x: Array, layout: tuple[Array, bytes, int]) -> list[tuple[int, ...]]:
+    """Return the chunks that Dask gives an operand if it may rechunk it."""
+    _, order, core_ndim = layout
+    return with_whole_axes(x.chunks, memoryview(order).cast("i")[x.ndim - core_ndim :])
 
 
 def _input(x: Array, like: Array, order: bytes, core_ndim: int) -> Labelled:
@@ -174,18 +182,24 @@ def apply_gufunc(
     is_lazy = any(not isinstance(arg, EAGER) for arg in args)
     has_constants = is_lazy and axes is None and not isinstance(func, np.ufunc)
     arrays = [asarray(False if arg is None and has_constants else arg) for arg in args]
-    # The library cannot hold every dtype, so it lays out arrays of one byte for each element.
-    layout = _core.gufunc_layout(
-        current(),
-        "".join(signature.split()),
-        tuple(zeros(x.shape, bool, chunks=x.chunks) for x in arrays),
-        None if axes is None else tuple(map(shape_of, axes)),
-        axis,
-        keepdims,
-        allow_rechunk,
-        max(1, auto_bytes() // max([1, *(x.itemsize for x in arrays)])),
-        ",".join(f"{name}={sizes_of(size)[0]}" for name, size in (output_sizes or {}).items()),
-    )
+
+    def layout_for(chunkings: Sequence[Any]) -> Any:
+        # The library cannot hold every dtype, so it lays out arrays of one byte for each element.
+        return _core.gufunc_layout(
+            current(),
+            "".join(signature.split()),
+            tuple(zeros(x.shape, bool, own) for x, own in zip(arrays, chunkings, strict=True)),
+            None if axes is None else tuple(map(shape_of, axes)),
+            axis,
+            keepdims,
+            allow_rechunk,
+            max(1, auto_bytes() // max([1, *(x.itemsize for x in arrays)])),
+            ",".join(f"{name}={sizes_of(size)[0]}" for name, size in (output_sizes or {}).items()),
+        )
+
+    layout = layout_for([x.chunks for x in arrays])
+    if allow_rechunk and follows_dask():
+        layout = layout_for(list(map(_with_whole_core, arrays, layout)))
     inputs = [_input(x, *operand) for x, operand in zip(arrays, layout, strict=False)]
     outs = layout[len(arrays) :]
     loop = outs[0][0].chunks[: outs[0][0].ndim - outs[0][2]]

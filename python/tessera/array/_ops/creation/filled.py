@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.order import ordered
+from tessera._graph.layout.order import ordered
 from tessera._runtime.sessions import current
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make

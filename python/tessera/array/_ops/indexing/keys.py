@@ -3,15 +3,12 @@
 
 from __future__ import annotations
 
-import itertools
-import math
 import operator
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
-from tessera._runtime.chunk_sizes import largest
 from tessera._util import policy
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import become, has_mask
@@ -19,6 +16,8 @@ from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import boxed
 from tessera.array._base.encoded import encoded, storage_of, stored
 from tessera.array._base.shortcuts import SCALARS
+from tessera.array._chunking import selections
+from tessera.array._chunking.calls import by_rule
 from tessera.array._functions.apply import pass_on
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.manipulation.shape import INDEX_MAX
@@ -31,7 +30,6 @@ NUMPY, FIRST, IN_PLACE = range(3)  # tess_points_order
 
 # A mask of NumPy's up to this size is turned into indices, so that nothing has to be counted.
 MASK_LISTED_MAX = 2**20
-MANY_CHUNKS, SMALL_CHUNK_BYTES = 1024, 2**16
 
 
 def _bounded(number: Any) -> int | None:
@@ -129,52 +127,14 @@ def _advanced(x: Array, entries: list[Any], taken: list[int], order: int, lists:
     )
 
 
-def _only_list(key: Any, entries: list[Any]) -> Any:
-    """Return the only array of a key if it has one axis and is not lazy, or else None."""
-    pairs = zip(key if isinstance(key, tuple) else (key,), entries, strict=True)
-    found = [(given, entry) for given, entry in pairs if _is_array(entry)]
-    is_list = len(found) == 1 and found[0][1].ndim == 1 and not isinstance(found[0][0], _core.Array)
-    return found[0][0] if is_list else None
-
-
-def _axis_of_list(entries: list[Any], taken: list[int]) -> int:
-    """Return the axis of the result that the only array of a key makes."""
-    before = itertools.takewhile(
-        lambda pair: not _is_array(pair[0]), zip(entries, taken, strict=True)
-    )
-    return sum(count if entry is Ellipsis else type(entry) is not int for entry, count in before)
-
-
-def evenly_chunked(made: Array, source: Array, index: Any, axis: int) -> Array:
-    """Give the rows that the list `index` has selected from `source` Dask's chunks.
-
-    Programs rely on these: Zarr needs regular chunks, and xarray the same ones in all variables.
-    If the list repeats rows so often that Dask has many small chunks, ours are only made regular.
-    """
-    size, count = source.shape[axis], made.shape[axis]
-    rows = np.asarray(index) if count == size else None
-    is_whole = rows is not None and (rows.dtype == bool or np.array_equal(rows, np.arange(size)))
-    if is_whole or not made.size:
-        return made
-    step = max(1, size // source.numblocks[axis])
-    row_bytes = math.prod(source.chunksize) // source.chunksize[axis] * source.itemsize
-    if count > max(2 * size, step * MANY_CHUNKS) and step * row_bytes < SMALL_CHUNK_BYTES:
-        return made.rechunk({axis: largest(made.chunks[axis])})
-    return made.rechunk((*source.chunks[:axis], step, *source.chunks[axis + 1 :]))
-
-
 def _read(x: Array, key: Any, order: int) -> Array:
     entries, taken = _parse(key, x.ndim)
     if not any(map(_is_array, entries)):
         return make.slice(x, _basic(entries, taken))
     masks = [one for one in entries if isinstance(one, np.ndarray)]
-    is_rechunked = policy.rechunks_after_lists and order == NUMPY
-    lists = all(mask.ndim == 1 and (is_rechunked or mask.size <= MASK_LISTED_MAX) for mask in masks)
-    made = make.getitem(x, *_advanced(x, entries, taken, order, lists))
-    if is_rechunked and (index := _only_list(key, entries)) is not None:
-        source = make.slice(x, _basic(entries, taken))
-        return evenly_chunked(made, source, index, _axis_of_list(entries, taken))
-    return made
+    needs_sizes = policy.shows_dask_chunks and order == NUMPY
+    lists = all(mask.ndim == 1 and (needs_sizes or mask.size <= MASK_LISTED_MAX) for mask in masks)
+    return make.getitem(x, *_advanced(x, entries, taken, order, lists))
 
 
 def _values(x: Array, value: Any) -> Any:
@@ -234,7 +194,7 @@ class Points:
         self._x = x
 
     def __getitem__(self, key: Any) -> Array:
-        return _read(self._x, key, FIRST)
+        return by_rule(selections.points, _read, self._x, key, FIRST)
 
     def __setitem__(self, key: Any, value: Any) -> None:
         _write(self._x, key, FIRST, value)

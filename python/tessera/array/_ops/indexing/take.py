@@ -14,7 +14,6 @@ from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.elementwise.table import FUNCTIONS
-from tessera.array._ops.indexing.keys import evenly_chunked
 from tessera.array._ops.manipulation.shape import axis_of, moveaxis, ravel, reshape
 
 if TYPE_CHECKING:
@@ -93,10 +92,7 @@ def take(a: Any, indices: Any, axis: int | None = 0, *, mode: str = "raise") -> 
     if _is_key(a, indices) and mode == "raise":
         return x[(*[slice(None)] * axis, indices)]
     index = bounded(indices, x.shape[axis], mode)
-    made = make.take(x, index, axis)
-    if policy.rechunks_after_lists and index.ndim == 1 and not isinstance(indices, _core.Array):
-        return evenly_chunked(made, x, indices, axis)
-    return made
+    return make.take(x, index, axis)
 
 
 def take_along_axis(arr: Any, indices: Any, axis: int | None = -1) -> Array:

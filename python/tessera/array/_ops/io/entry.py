@@ -13,9 +13,17 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._runtime import sessions
 from tessera._serialize.secrets import StorageOptions
-from tessera.array._base.chunks import Chunks, normalize
+from tessera.array._base.auto_chunks import parts_in
+from tessera.array._base.chunks import (
+    Chunks,
+    chunks_with_parts,
+    has_automatic,
+    normalize,
+    normalize_chunks,
+)
 from tessera.array._base.encoded import encoded
 from tessera.array._base.stored_grids import Grid, clipped
 from tessera.array._ops.io import unfinished
@@ -312,6 +320,12 @@ class Entry:
         Array
             The stored array.
         """
+        if follows_dask() and has_automatic(chunks) and self.dtype is not None:
+            sizes = chunks_with_parts(
+                chunks, self.shape, None, self.dtype, self.shards or self.chunks
+            )
+            made: Array = with_chunks(self.array(parts_in(sizes)), normalize_chunks(sizes))
+            return made
         if isinstance(self._dataset, ForeignDataset):
             from tessera.array._ops.io.fallback import array_of
 

@@ -10,14 +10,22 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._graph.collections import has_grid
+from tessera._graph.collections import has_grid, tasks_of
+from tessera._graph.layout.parts import in_parts, with_chunks
+from tessera._runtime.chunk_sizes import largest
 from tessera._util import policy
+from tessera.array._base.auto_chunks import Automatic
 from tessera.array._base.calls import make
-from tessera.array._base.chunks import auto_bytes, axes_in, normalize, normalize_chunks
+from tessera.array._base.chunks import (
+    auto_bytes,
+    axes_in,
+    chunks_with_parts,
+    normalize,
+)
 from tessera.array._ops.convert import asarray
 
 if TYPE_CHECKING:
-    from tessera.array._base.chunks import Chunks
+    from tessera.array._base.chunks import Chunks, Sizes
     from tessera.array._classes.array import Array
 
 __all__ = ["rechunk"]
@@ -27,6 +35,22 @@ def _balanced(sizes: tuple[int, ...]) -> int:
     """A step near that of `sizes` that leaves no small chunk at the end."""
     count = len(sizes) - (len(sizes) > 1 and 2 * min(sizes) <= max(sizes))
     return -(-sum(sizes) // count)
+
+
+def _with_own_parts(x: Array, chunks: Sizes) -> Array:
+    """Rechunk `x`. Axes that are automatic or do not change may be computed in smaller parts."""
+    source, current = in_parts(x), x.chunks
+
+    def parts(new: tuple[int, ...], old: tuple[int, ...], own: tuple[int, ...]) -> tuple[int, ...]:
+        if isinstance(new, Automatic):
+            return new.parts
+        return own if new == old and largest(own) <= largest(new) else new
+
+    if source is x or chunks != current:
+        chosen = tuple(map(parts, chunks, current, source.chunks))
+        source = make.rechunk(source, normalize(chosen, x.shape, x.itemsize))
+    made: Array = with_chunks(source, chunks)
+    return made
 
 
 def rechunk(
@@ -73,7 +97,7 @@ def rechunk(
     Rechunking moves data between tasks. It is most expensive when each new chunk overlaps many old
     ones, as in a change from rows to columns.
 
-    Dask's automatic chunks have 128 MiB by default.
+    Under `python -m tessera`, automatic chunks are those of Dask, which have 128 MiB by default.
 
     Examples
     --------
@@ -104,10 +128,13 @@ def rechunk(
         parts = [a.chunks[axis] if part is None else part for axis, part in enumerate(parts)]
     several = parts if isinstance(parts, (tuple, list)) else [parts]
     if balance or any(isinstance(part, str) for part in several):
-        parts = normalize_chunks(parts, a.shape, block_size_limit, a.dtype, a.chunks)
+        parts = chunks_with_parts(parts, a.shape, block_size_limit, a.dtype, a.chunks)
     if balance:
         parts = [_balanced(sizes) for sizes in parts]
     made = make.rechunk(a, normalize(parts, a.shape, a.itemsize))
+    automatic = parts if type(parts) is tuple and Automatic in map(type, parts) else None
+    if (automatic or a._in_parts is not None) and not tasks_of(a):
+        made = _with_own_parts(a, automatic or made.chunks)
     if a._alternative is not None and made.chunks == a.chunks:
         made._alternative = a._alternative
     return made

@@ -11,7 +11,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import ARRAYS
-from tessera._graph.order import ordered
+from tessera._graph.layout.order import ordered
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._ops.convert import asarray as converted

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, overload
 
 import numpy as np
 
-from tessera._graph.order import reads_by_columns
+from tessera._graph.layout.order import reads_by_columns
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import normalize, shape_of, sizes_of

@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The chunks that a grouped reduction has on Dask. They depend on the method that flox chooses."""
+
+from __future__ import annotations
+
+import itertools
+import math
+import sys
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+import pandas as pd  # type: ignore[import-untyped]
+
+from tessera import _core
+from tessera._runtime.chunk_sizes import total
+from tessera.array._base.auto_chunks import Axis
+from tessera.array._chunking.axes import (
+    common,
+    whole,
+)
+from tessera.array._chunking.calls import Call
+from tessera.array._chunking.selections import selected
+from tessera.array._ops.creation.filled import zeros
+
+# flox takes time for each chunk and each group to choose a method. With more, the groups are whole.
+PLANNED_MAX = 2**14
+PLANNED_LABELS_MAX = 2**22
+
+
+def _at_group_borders(codes: Any, chunks: Sequence[Axis], is_forced: bool) -> Sequence[Axis]:
+    """For sorted groups, recent releases of flox first move the chunk borders a little."""
+    move = getattr(sys.modules["flox.core"], "rechunk_for_blockwise", None)
+    if move is None or "force" not in (move.__kwdefaults__ or ()):
+        return chunks
+    return tuple(move(zeros(codes.shape, chunks=chunks), -1, codes, force=is_forced)[1].chunks)
+
+
+def _cohorts(codes: Any, chunks: Sequence[Axis], count: int, method: str | None) -> list[Any]:
+    """Return the groups that flox computes together, or no list if that is all of them."""
+    find = getattr(sys.modules.get("flox.core"), "find_group_cohorts", None)
+    if find is None or max(count, math.prod(map(len, chunks))) > PLANNED_MAX:
+        return []
+    if not 0 < math.prod(map(total, chunks)) <= PLANNED_LABELS_MAX or codes.max() < 0:
+        return []
+    if codes.shape == (total(chunks[0]),) and method != "cohorts" and (np.diff(codes) >= 0).all():
+        chunks = _at_group_borders(codes, chunks, method == "blockwise")
+    chosen, found = find(codes, chunks, pd.RangeIndex(count), method == "cohorts")
+    return [] if (method or chosen) == "map-reduce" else list(found.values())
+
+
+def _of_groups(cohorts: list[Any], count: int) -> Axis:
+    order = list(itertools.chain.from_iterable(cohorts))
+    sizes = tuple(map(len, cohorts)) or (count,)
+    if order != sorted(order):
+        sizes = selected(sizes, len(order))
+    return sizes if total(sizes) == count else selected(sizes, count)
+
+
+def grouped(method: str | None, call: Call, made: Any) -> Sequence[Axis]:
+    """The rule of a function of an array, its codes, the number of groups and the reduced axes."""
+    x, codes, count, axes = call.args[:4]
+    is_lazy = isinstance(codes, _core.Array)
+    chunks = common([x.chunks, codes.chunks]) if is_lazy else x.chunks
+    is_planned = not is_lazy and len(axes) == codes.ndim > 0 and method != "map-reduce"
+    cohorts = _cohorts(codes, chunks[-codes.ndim :], count, method) if is_planned else []
+    kept = [sizes for axis, sizes in enumerate(chunks) if axis not in axes]
+    return common([whole(made.shape), [*kept, _of_groups(cohorts, count)]])

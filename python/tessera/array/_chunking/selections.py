@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The rules of indexing."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera._runtime.chunk_sizes import largest, total
+from tessera._util import policy
+from tessera.array._base.auto_chunks import Axis, regular, tolerance
+from tessera.array._chunking.axes import (
+    chunks_of,
+    replaced,
+)
+from tessera.array._chunking.calls import Call
+from tessera.array._chunking.general import inherited, viewed
+from tessera.array._chunking.reshapes import reshaped_chunks
+
+MANY_CHUNKS, SMALL_CHUNK_BYTES = 1024, 2**16
+
+
+def selected(sizes: Axis, count: int) -> Axis:
+    """Return chunks of the average size for `count` rows. A small rest may join the last one."""
+    average = total(sizes) / len(sizes)
+    step, most = max(1, int(average)), int(average * tolerance())
+    if step > most / tolerance():
+        return regular(count, step)
+    step *= max(1, most // step)
+    found = regular(count, step)
+    return (*found[:-2], sum(found[-2:])) if sum(found[-2:]) <= most else found
+
+
+def listed(chunks: Sequence[Axis], index: Any, axis: int, made: Any) -> list[Axis]:
+    """Return the chunks of `made`, which the list `index` has selected from an array with `chunks`.
+
+    They have the average size of the old ones. If the list repeats rows so often that there would
+    be many small chunks, they have the size of the engine's parts instead.
+    """
+    length, count = total(chunks[axis]), made.shape[axis]
+    rows = np.asarray(index) if count == length else None
+    if rows is not None and (rows.dtype == bool or np.array_equal(rows, np.arange(length))):
+        return list(chunks)
+    step = max(1, length // len(chunks[axis]))
+    chunk_bytes = math.prod(map(largest, replaced(chunks, axis, (step,)))) * made.itemsize
+    if count > max(2 * length, step * MANY_CHUNKS) and chunk_bytes < SMALL_CHUNK_BYTES:
+        return replaced(chunks, axis, regular(count, largest(made.chunks[axis])))
+    sizes = selected(chunks[axis], count) if policy.shows_dask_chunks else regular(count, step)
+    return replaced(chunks, axis, sizes)
+
+
+def _is_basic(entry: Any) -> bool:
+    return entry is None or entry is ... or isinstance(entry, slice) or not chunks_of(entry)
+
+
+def _entries(key: Any) -> tuple[Any, ...]:
+    return key if isinstance(key, tuple) else (key,)
+
+
+def _sliced(x: Any, key: tuple[Any, ...]) -> tuple[Sequence[Axis], list[int]]:
+    """Apply the slices and integers of a key. Also returns the axes that its arrays then index."""
+    skipped = x.ndim - sum(entry is not None and entry is not ... for entry in key)
+    basic: list[Any] = []
+    axes = []
+    for entry in key:
+        if entry is ...:
+            basic += [slice(None)] * skipped
+        elif entry is None or isinstance(entry, slice):
+            basic.append(entry)
+        elif _is_basic(entry):
+            basic.append(0)
+        else:
+            axes.append(len(basic) - basic.count(0))
+            basic.append(slice(None))
+    return x[tuple(basic)].chunks, axes
+
+
+def _is_unusual(entry: Any) -> bool:
+    """Whether an entry names fields, or is a mask that does not take exactly one axis."""
+    first = entry
+    while isinstance(first, (list, tuple)) and first:
+        first = first[0]
+    is_mask = isinstance(first, bool) or getattr(first, "dtype", None) == np.dtype(bool)
+    return isinstance(first, str) or (is_mask and len(chunks_of(entry)) != 1)
+
+
+def _along(chunks: Sequence[Axis], index: Any, axis: int, made: Any) -> Sequence[Axis]:
+    if isinstance(index, _core.Array) and index.dtype_name != "bool":
+        return replaced(chunks, axis, index.chunks[0])
+    return listed(chunks, index, axis, made)
+
+
+def _of_points(chunks: Sequence[Axis], axes: list[int], place: int, made: Any) -> Sequence[Axis]:
+    """A chunk has as many points as a chunk of the indexed axes has elements."""
+    others = [sizes for axis, sizes in enumerate(chunks) if axis not in axes]
+    shape = made.shape[place : place + made.ndim - len(others)]
+    line = regular(math.prod(shape), math.prod(largest(chunks[axis]) for axis in axes))
+    return [*others[:place], *reshaped_chunks([line], shape), *others[place:]]
+
+
+def indexed(call: Call, made: Any) -> Sequence[Axis] | None:
+    """`x[key]`."""
+    key = _entries(call[1])
+    if all(entry is None or type(entry) in (int, slice, type(...)) for entry in key):
+        return viewed(call, made)
+    if any(map(_is_unusual, key)):
+        return inherited(call, made)
+    chunks, axes = _sliced(call[0], key)
+    lists = [entry for entry in key if not _is_basic(entry)]
+    if not lists:
+        return chunks
+    if len(lists) == 1 and made.ndim == len(chunks):
+        return _along(chunks, lists[0], axes[0], made)
+    if len(lists) == 1 and isinstance(lists[0], _core.Array) and len(chunks) == 1:
+        return lists[0].chunks
+    places = [i for i, x in enumerate(key) if not (x is None or x is ... or isinstance(x, slice))]
+    are_adjacent = places[-1] - places[0] < len(places)
+    return _of_points(chunks, axes, axes[0] if are_adjacent else 0, made)
+
+
+def points(call: Call, made: Any) -> Sequence[Axis] | None:
+    """`x.vindex[key]`."""
+    if any(map(_is_unusual, key := _entries(call[1]))):
+        return inherited(call, made)
+    chunks, axes = _sliced(call[0], key)
+    return _of_points(chunks, axes, 0, made) if axes else chunks
+
+
+def taken(call: Call, made: Any) -> Sequence[Axis] | None:
+    """`take`."""
+    chunks: Sequence[Axis] = chunks_of(call[0])
+    index, axis = call[1], call["axis"]
+    if isinstance(index, slice):
+        return viewed(call, made)
+    if axis is None or not chunks:
+        chunks, axis = reshaped_chunks(chunks, (math.prod(map(total, chunks)),)), 0
+    axis %= len(chunks)
+    if made.ndim == len(chunks):
+        return _along(chunks, index, axis, made)
+    return [*chunks[:axis], *chunks_of(index), *chunks[axis + 1 :]]
