@@ -56,7 +56,8 @@ endforeach()
 tess_add_python_tiers(served --served ${PROJECT_BINARY_DIR}
     served_chunks.py served_frames.py served_placement.py test_dask_meanings.py test_dask_protocols.py
     test_identity.py test_run_once.py test_scalars.py test_task_limit.py test_task_model.py
-    test_xarray_chunk_types.py served_calls.py served_parts.py served_output.py)
+    test_xarray_chunk_types.py served_calls.py served_output.py served_accepted_calls.py
+    served_parts.py served_returned_dtypes.py)
 
 # The tests that Dask ships for delayed calls, bags and data frames.
 tess_add_python_test(collections --collections ${PROJECT_BINARY_DIR} --scale 0.15)

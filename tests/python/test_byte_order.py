@@ -114,3 +114,17 @@ def test_files_get_the_values(tmp_path):
     x.to_hdf5(tmp_path / "a.h5", "/x")
     with h5py.File(tmp_path / "a.h5") as file:
         assert_array_equal(file["x"], DATA)
+
+
+@pytest.mark.parametrize("how", ["memory", "mapped", "function", "cast"])
+def test_subarrays_of_records_may_be_big_endian(anywhere, tmp_path, how):
+    dtype = np.dtype([("flag", "u1"), ("wind", ">f4", (3,)), ("lines", [("count", ">u2")], (2,))])
+    records = np.memmap(tmp_path / "records", dtype, "w+", shape=5)
+    records["wind"], records["lines"]["count"] = [280, 280.5, 281], 7
+    x = da.from_array(records if how == "mapped" else np.array(records), 2)
+    if how == "function":
+        x = x.map_blocks(np.asarray, dtype, dtype=dtype)
+    elif how == "cast":
+        x = x.astype(dtype)
+    assert x["wind"].mean().compute() == 280.5
+    assert x["lines"]["count"].sum().compute() == 70

@@ -255,7 +255,9 @@ class Discovery:
 
             resolve(x, how=self.how)
         real = self.real(x)
-        return real if real is not None and real is not x and real.chunks == x.chunks else x
+        if real is None or real is x or real.chunks != x.chunks:
+            return x
+        return self.how.memo.resolver.for_store(x, real, self.how)
 
     def _write(self, args: tuple[Any, ...]) -> Request:
         self.how.memo.has_writes = True

@@ -38,6 +38,7 @@ class UndeclaredError(Exception):
     function: str | int | None = None  # its key, or the token of its handle
     part = 0  # the number of the result in the engine
     found: str | None = None  # the dtype of the chunk, if only that is wrong
+    is_mixed = True  # other chunks may have had the declared dtype
 
 
 class UndeclaredValueError(UndeclaredError, ValueError):

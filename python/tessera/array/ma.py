@@ -90,7 +90,7 @@ def masked_array(
     x, hidden = _masked(data), asarray(filled(mask, True), bool)
     if hidden._is_counted and hidden.size == 1:
         hidden = hidden.reshape(())
-    elif are_known_to_differ(hidden, x):
+    elif hidden.ndim > 0 and are_known_to_differ(hidden, x):
         raise np.ma.MaskError(
             f"masked_array: the mask has the shape {hidden.shape}, but the data has the shape "
             f"{x.shape}"

@@ -107,6 +107,8 @@ def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
     It builds a task graph, so it works for chunks that Tessera's function of that name cannot take.
     """
     package, _, name = name.rpartition(".")
+    if package == "Array" and installed.is_installed():
+        return getattr(installed.own(installed.CORE, "Array"), name, None)
     for file in [package] if package else ARRAY_FILES:
         if installed.has(module := f"dask.array.{file}", name):
             found = installed.own(module, name)

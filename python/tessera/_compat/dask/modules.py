@@ -26,7 +26,7 @@ DASK_VERSION = "2026.11.0"  # whose interface is followed
 VERSIONS = {"dask": DASK_VERSION, "distributed": DASK_VERSION, "dask_jobqueue": "0.9.0"}
 PACKAGES = tuple(VERSIONS)
 
-ARRAY = ("array", "_compat.dask.array")
+ARRAY = ("array", "_compat.dask.array", "_compat.dask.ufuncs")
 CLIENT = ("distributed", "_compat.dask.distributed")
 BASE = ("_compat.dask.graphs",)
 STAND_INS = ("_compat.dask.stand_ins", "_compat.dask.testing")

@@ -31,6 +31,7 @@ from tessera._graph.writes import deferred
 from tessera._runtime import sessions
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import is_unknown
+from tessera.array._base.dtypes import has_native_order
 from tessera.array._base.encoded import from_stored, stored
 from tessera.array._functions.apply import Task
 from tessera.array._ops.io import store as objects
@@ -145,7 +146,7 @@ class _FileWrite(objects.ObjectWrite):
 
 
 def _suits_engine(x: Any, variable: FileVariable) -> bool:
-    is_plain = is_expression(x) and x.dtype.kind in "iuf" and x.dtype.isnative
+    is_plain = is_expression(x) and x.dtype.kind in "iuf" and has_native_order(x.dtype)
     return is_plain and not x.dtype.metadata and variable.is_hdf5 and variable.is_transparent()
 
 

@@ -28,13 +28,17 @@ def _integers(access: Callable[..., Any], block: Any, name: str) -> Any:
         raise UndeclaredValueError(
             f"dt.{name}: the times contain NaT, for which there is no integer; use fillna first"
         )
-    return access(block, name)
+    return access(block, name).astype(np.int64, copy=False)
+
+
+def _floats(access: Callable[..., Any], block: Any, name: str) -> Any:
+    return access(block, name).astype(np.float64, copy=False)
 
 
 def _field(access: Callable[..., Any], name: str, times: da.Array, has_nat: bool) -> Any:
     form: Any = {"new_axis": 0, "chunks": (3, *times.chunks)} if name == "isocalendar" else {}
-    function, dtype = (access, np.float64) if has_nat else (partial(_integers, access), np.int64)
-    return da.map_blocks(function, times, name, dtype=dtype, **form)
+    function, dtype = (_floats, np.float64) if has_nat else (_integers, np.int64)
+    return da.map_blocks(partial(function, access), times, name, dtype=dtype, **form)
 
 
 def _field_with_nan(access: Callable[..., Any], name: str, times: da.Array) -> Any:

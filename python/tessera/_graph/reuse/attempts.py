@@ -39,6 +39,7 @@ def warn_of_second_runs(memo: Memo) -> None:
 
 def _keep_results(memo: Memo, how: Scheduling) -> None:
     assert memo.log is not None
+    memo.written.clear()
     name, logs = memo.log.name, [memo.log.taken()]
     if queue := queue_of(how):
         logs += queue.result_logs(name)

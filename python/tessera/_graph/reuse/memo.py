@@ -11,6 +11,7 @@ import weakref
 from collections.abc import Hashable, Sequence
 from typing import Any
 
+from tessera import _core
 from tessera._graph.delayed import Delayed, delayed
 from tessera._graph.expressions import in_form_of, substituted, substituted_throughout
 from tessera._graph.reuse.result_log import ResultLog
@@ -41,8 +42,12 @@ class Memo:
         self.held: dict[tuple[int, int], Any] = {}  # persisted results, by token and number
 
         # The functions whose declarations can be corrected are known by the keys of their kernels.
-        self.floats: dict[str, Sequence[tuple[int, Any]]] = {}  # as `Watch` has them
+        self.checks: dict[str, Sequence[Any]] = {}  # of the dtypes of their results
+        self.operands: set[str] = set()  # those whose results are not only moved
         self.corrected: dict[tuple[str, int], Any] = {}  # what replaces their results, by number
+        self.written: dict[
+            int, tuple[Any, Any]
+        ] = {}  # the sources of writes, and what replaces them
         self.log: ResultLog | None = None  # it exists if there are such functions
         self.finished: set[Hashable] = set()  # the keys of the calls that earlier attempts ran
         self.misfit: Exception | None = None  # which ended the last attempt, until it is reported
@@ -55,9 +60,14 @@ class Memo:
         self.resolver = self.resolver or x._resolver(self.is_lasting)
         return self.resolver.real(x, how)
 
-    def floats_of(self, key: str | None) -> Sequence[tuple[int, Any]]:
-        """Return the dtypes to which a function's results must not be rounded. A write rounds."""
-        return () if self.has_writes or key is None else self.floats.get(key, ())
+    def checks_of(self, key: str | None) -> Sequence[Any]:
+        """Return the checks of a function's dtypes, if a correction is possible and would matter.
+
+        A store has the declared dtype, so results that only move there need none.
+        """
+        if key is None or self.has_written or (self.has_writes and key not in self.operands):
+            return ()
+        return self.checks.get(key, ())
 
     def bound(self, arrays: Sequence[Any], how: Scheduling) -> list[Any]:
         """Return expressions that read the corrected and the held results of functions."""
@@ -68,6 +78,11 @@ class Memo:
         def held(handle: Any, number: int, result: Any) -> Any:
             return in_form_of(result, self.held.get((handle.token, number)))
 
+        if self.written and arrays:
+            pairs = [x for pair in self.written.values() for x in pair]
+            arrays = _core.substituted(
+                how.session, (*map(_core.alias, arrays), *pairs), len(arrays)
+            )
         made = substituted_throughout(arrays, corrected, how) if self.corrected else arrays
         return substituted(made, held, how) if self.held else list(made)
 

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from tessera import _core
+from tessera.array._base.dtypes import has_native_order
 
 PROTOCOLS = ("__array_function__", "__array_ufunc__")
 
@@ -195,7 +196,11 @@ def _concatenated_scipy(parts: Sequence[Any], axis: int, model: Any) -> Any:
 def _in_order_of(parts: Sequence[Any], made: Any) -> Any:
     """Restore the byte order of the parts, which NumPy makes native when it joins them."""
     dtype = getattr(parts[0], "dtype", made.dtype)
-    is_lost = not getattr(dtype, "isnative", True) and all(x.dtype == dtype for x in parts)
+    is_lost = (
+        isinstance(dtype, np.dtype)
+        and not has_native_order(dtype)
+        and all(x.dtype == dtype for x in parts)
+    )
     return made.astype(dtype, copy=False) if is_lost else made
 
 

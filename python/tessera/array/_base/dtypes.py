@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import functools
 import importlib
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -35,6 +36,16 @@ def kind_of(dtype: DTypeLike) -> str:
 def is_encoded(dtype: DTypeLike) -> bool:
     """Whether the engine holds a dtype as integers, as it does times and strings (`encoded.py`)."""
     return kind_of(dtype) not in "biufc"
+
+
+def has_native_order(dtype: np.dtype[Any]) -> bool:
+    """Whether all parts of a dtype have this machine's byte order. `isnative` skips subarrays."""
+    base = dtype.base
+    if base is not dtype:
+        return has_native_order(base)
+    if dtype.names is None:
+        return dtype.isnative
+    return all(has_native_order(dtype[name]) for name in dtype.names)
 
 
 @functools.cache
@@ -97,14 +108,17 @@ def cast_exactly(values: Any, dtype: DTypeLike) -> Any:
     return cast if is_exact else None
 
 
-def _misfit(found: np.dtype[Any], dtype: DTypeLike) -> TypeError:
-    message = (
+def _misfit_message(found: np.dtype[Any], dtype: DTypeLike) -> str:
+    return (
         f"a function returned {found} that does not fit the declared {dtype}; declare the dtype "
         "that it returns with dtype= or output_dtypes="
     )
+
+
+def _misfit(found: np.dtype[Any], dtype: DTypeLike) -> TypeError:
     if not policy.widens_dtypes:
-        return TypeError(message)
-    error = UndeclaredTypeError(message)
+        return TypeError(_misfit_message(found, dtype))
+    error = UndeclaredTypeError(_misfit_message(found, dtype))
     error.found = None if is_encoded(found) or is_encoded(dtype) else found.name
     return error
 
@@ -131,12 +145,45 @@ def is_wider(value: Any, dtype: np.dtype[Any]) -> bool:
     return kinds <= set("biufc") and not np.can_cast(found, dtype)
 
 
-def check_precision(value: Any, dtype: np.dtype[Any], part: int = 0) -> None:
-    """Raise an error in place of narrowing. `part` is the number of the function's result."""
-    if is_wider(value, dtype):
-        error: Any = _misfit(value.dtype, dtype)
-        error.part = part
-        raise error
+def can_replace(found: Any, declared: np.dtype[Any]) -> bool:
+    """Whether a compute can adopt the dtype `found`: both are numbers, or times of one kind."""
+    if not isinstance(found, np.dtype) or found.char in "gG":
+        return False
+    kinds = {found.kind, kind_of(declared)}
+    return kinds <= set("biufc") or kinds in ({"m"}, {"M"})
+
+
+class DtypeCheck:
+    """Compares the chunks of one result of a function with the dtype that a compute assumes.
+
+    `part` is the number of the result's first array in the engine. `seen` has the dtypes that its
+    chunks are known to have, and `original` is the one that the program has declared.
+    """
+
+    def __init__(
+        self,
+        part: int,
+        dtype: np.dtype[Any],
+        original: np.dtype[Any],
+        seen: Iterable[np.dtype[Any]],
+    ) -> None:
+        self.part, self.dtype, self._original, self._seen = part, dtype, original, set(seen)
+
+    def check_dtype(self, found: Any) -> None:
+        """Raise UndeclaredTypeError if a chunk of this dtype requires a correction."""
+        if not can_replace(found, self.dtype) or (found := found.newbyteorder("=")) in self._seen:
+            return
+        if found == self.dtype:
+            self._seen.add(found)
+        elif not self._seen or found == self._original or not np.can_cast(found, self.dtype):
+            error = UndeclaredTypeError(_misfit_message(found, self.dtype))
+            error.part, error.found, error.is_mixed = self.part, found.name, bool(self._seen)
+            raise error
+
+    def check(self, chunk: Any) -> None:
+        """The same for a chunk. Python numbers and empty arrays only have to fit."""
+        if getattr(chunk, "size", 0) != 0:
+            self.check_dtype(getattr(chunk, "dtype", None))
 
 
 def constant(value: Any, dtype: DTypeLike) -> Any:

@@ -19,7 +19,7 @@ from tessera._graph.collections import Backing
 from tessera._util import policy
 from tessera.array._base.adapt import refusal
 from tessera.array._base.calls import make
-from tessera.array._base.dtypes import dtype_name, dtype_of, is_encoded
+from tessera.array._base.dtypes import dtype_name, dtype_of, has_native_order, is_encoded
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -34,7 +34,7 @@ def storage_of(dtype: Any) -> tuple[np.dtype[Any], tuple[int, ...]]:
         raise refusal(f"an array of {kind}")
     if not is_encoded(kind):
         return kind, ()
-    if not kind.isnative:
+    if not has_native_order(kind):
         raise TypeError(f"{kind} does not have this machine's byte order")
     if kind.kind in "mM":
         return np.dtype("int64"), ()

@@ -28,6 +28,7 @@ from tessera._util.warnings import warn
 from tessera.array._base import shortcuts
 from tessera.array._base.adapt import DASK_NAMES, MASKS, UNSIZED, has_mask, need_of
 from tessera.array._base.declare import Function
+from tessera.array._base.delegation import REFUSALS, after_refusal
 from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._chunking.calls import Call, apply_rule
 from tessera.array._chunking.table import rule_of
@@ -201,7 +202,12 @@ def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
             return made
         if name == "where" and len(args) == 3 and not options and any(map(has_mask, args)):
             return _where_of_masked(function, args)
-        return dispatch(name, function, args, options)
+        try:
+            return dispatch(name, function, args, options)
+        except REFUSALS as refusal:
+            if (made := after_refusal(refusal, name, args, options)) is NotImplemented:
+                raise
+        return made
 
     return function if function.__name__ in NOT_DISPATCHED else call
 

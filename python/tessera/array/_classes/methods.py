@@ -19,7 +19,7 @@ from tessera._graph.plan import computed_directly, elements, explained, persiste
 from tessera._graph.scheduling import scheduling_of
 from tessera._serialize.tokens import given_name, with_name
 from tessera.array._base.adapt import become, has_mask
-from tessera.array._base.dtypes import dtype_of
+from tessera.array._base.dtypes import dtype_of, has_native_order
 from tessera.array._base.encoded import cast
 from tessera.array._classes import display
 from tessera.array._functions.marshal import reinterpreted
@@ -115,7 +115,7 @@ def astype(
     kind = dtype_of(dtype)
     if not copy and self.dtype == dtype:
         made = self
-    elif not kind.isnative and not has_mask(self):
+    elif not has_native_order(kind) and not has_mask(self):
         made = self._as_tasks().cast(kind)
     else:
         made = cast(self, kind)
@@ -185,7 +185,7 @@ def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array
     elif kind != (self := expression_of(self, "view")).dtype:
         convert.refuse_swapped(self)
     made = reinterpreted(self, native) if order == "C" else reinterpreted(self.T, native).T
-    return made if kind.isnative else _viewed(made, kind)
+    return made if has_native_order(kind) else _viewed(made, kind)
 
 
 def to_svg(self: Array, size: int = 500) -> str:

@@ -125,6 +125,9 @@ def elementwise(name: str, *operands: Any) -> Any:
 
 def _reduced(name: str, declared: np.dtype[Any], x: Any, **options: Any) -> Any:
     """Replay a reduction. As in Dask, sums of floats have the dtype that was declared."""
+    is_arithmetic = name.endswith(("sum", "prod", "mean", "var", "std"))
+    if is_arithmetic and declared.kind in "iufc" and np.can_cast(x.dtype, declared):
+        x = x.astype(declared, copy=False)
     made = _public(name)(x, **options)
     is_wider = made.dtype == x.dtype != declared and declared.kind == x.dtype.kind == "f"
     return made.astype(declared) if is_wider and not name.endswith(("min", "max")) else made

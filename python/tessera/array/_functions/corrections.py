@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a compute does about a function that has returned something other than was declared.
 
-A wider dtype or a mask is added to the declaration, so that the function's chunks still stream.
+The declaration gets the dtype or the mask of the chunks, so that they still stream. If their dtypes
+differ, it gets the common one, whichever chunk came first.
 After any other misfit, the function is measured: all its results are made and kept first.
 """
 
 from __future__ import annotations
 
-import contextlib
 import itertools
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
@@ -16,8 +16,9 @@ from typing import Any
 import numpy as np
 
 from tessera._graph.collections import arrays_of
+from tessera._graph.labels import label_of
 from tessera._runtime.errors import UndeclaredError, UndeclaredMaskError
-from tessera.array._base.dtypes import dtype_of
+from tessera.array._base.dtypes import DtypeCheck, can_replace, dtype_of
 from tessera.array._functions.apply import Result
 from tessera.array._functions.execution import key_of_function
 from tessera.array._functions.layouts import Step
@@ -25,6 +26,7 @@ from tessera.array._functions.marshal import MaskedType, plain_type
 from tessera.array._functions.origins import Function
 
 ATTEMPTS_MAX = 4  # after which all functions with the same declaration are measured together
+DTYPE_ATTEMPTS_MAX = 32  # the same for a dtype that is wrong from the first chunk on
 
 
 def first_parts(results: Sequence[Result]) -> list[int]:
@@ -33,15 +35,17 @@ def first_parts(results: Sequence[Result]) -> list[int]:
     return [0, *itertools.accumulate(counts)][:-1]
 
 
-def _widened(kind: Any, error: UndeclaredError) -> Any:
-    """Return a type that can also hold the chunk that `error` complains of, or None."""
-    if isinstance(error, UndeclaredMaskError):
-        return MaskedType(plain_type(kind), error.fill_value)
-    with contextlib.suppress(TypeError):
-        dtype = np.promote_types(plain_type(kind), dtype_of(error.found or object))
-        if dtype.kind in "biufc" and dtype != plain_type(kind):  # float64 rounds large integers
-            return kind._replace(dtype=dtype) if isinstance(kind, MaskedType) else dtype
-    return None
+def _common_dtype(dtypes: Collection[np.dtype[Any]]) -> np.dtype[Any] | None:
+    """Return the dtype of chunks that are joined, or None if it would round 64-bit integers."""
+    common = np.result_type(*dtypes)
+    return None if common.kind == "f" and all(one.kind in "biu" for one in dtypes) else common
+
+
+def _with_dtype(kind: Any, dtype: np.dtype[Any]) -> Any:
+    if not isinstance(kind, MaskedType):
+        return dtype
+    fill_value = kind.fill_value if np.can_cast(kind.dtype, dtype) else None
+    return kind._replace(dtype=dtype, fill_value=fill_value)
 
 
 def _kinds(results: Sequence[Result]) -> list[tuple[bool, Any]]:
@@ -56,7 +60,7 @@ def _inputs(step: Step) -> list[Step]:
 def _joined_with(function: Function, steps: Iterable[Step], roots: Collection[Step]) -> list[Any]:
     """Return the functions whose results are only moved into one array with that of `function`.
 
-    That array gets the wider type anyway. Widening them all saves an attempt for each of them.
+    That array gets their common type anyway. Correcting them all saves an attempt for each of them.
     """
     readers: dict[Step, set[Step]] = defaultdict(set)
     for step in steps:
@@ -78,6 +82,19 @@ def _joined_with(function: Function, steps: Iterable[Step], roots: Collection[St
     return found
 
 
+def operand_keys(step: Step) -> set[str]:
+    """Return the keys of the functions with whose results, or moves of them, a step computes."""
+    keys, seen = set(), set()
+    stack = [] if getattr(step, "moves", False) else _inputs(step)
+    while stack:
+        if type(one := stack.pop()) is Function:
+            keys.add(one.key)
+        elif getattr(one, "moves", False) and one not in seen:
+            seen.add(one)
+            stack += _inputs(one)
+    return keys
+
+
 class Corrections:
     """The declarations that one compute has changed, by the keys of their functions."""
 
@@ -86,7 +103,9 @@ class Corrections:
         self._results: dict[str, Sequence[Result]] = {}
         self._measured: set[str] = set()
         self._replaced: set[str] = set()
-        self._attempts = 0
+        self._seen: dict[tuple[str, int], frozenset[np.dtype[Any]]] = {}  # for each result
+        self._attempts = self._dtype_attempts = 0
+        self.has_mixed_chunks = False  # some chunks of a corrected result are as declared
 
     def __contains__(self, key: str) -> bool:
         return key in self._results or key in self._measured or key in self._replaced
@@ -100,6 +119,19 @@ class Corrections:
     def results_of(self, function: Function) -> Sequence[Result]:
         return self._results.get(function.key, function.results)
 
+    def checks_of(self, function: Function) -> list[DtypeCheck]:
+        """Return a check for each result of a function."""
+        results = self.results_of(function)
+        return [
+            DtypeCheck(
+                part,
+                plain_type(results[number][0]),
+                plain_type(function.results[number][0]),
+                self._seen.get((function.key, number), ()),
+            )
+            for number, part in enumerate(first_parts(results))
+        ]
+
     def is_measured(self, function: Function) -> bool:
         return function.key in self._measured
 
@@ -110,10 +142,45 @@ class Corrections:
         """Return a value that changes with each correction of the step."""
         if type(step) is not Function:
             return None
-        return _kinds(self.results_of(step)), self.is_measured(step), self.is_replaced(step)
+        seen = [self._seen.get((step.key, number)) for number in range(len(step.results))]
+        dtypes = _kinds(self.results_of(step)), seen, self.has_mixed_chunks
+        return dtypes, self.is_measured(step), self.is_replaced(step)
 
     def _measure(self, functions: Iterable[Function]) -> None:
         self._measured.update(one.key for one in functions if one.in_tasks and not one.instead)
+
+    def _declare(self, function: Function, number: int, kind: Any) -> None:
+        results = self._results[function.key] = list(self.results_of(function))
+        results[number] = kind, results[number][1]
+
+    def _anticipate(self, function: Function, number: int, dtype: np.dtype[Any]) -> None:
+        """Assume that other uses of a function return this dtype too. Their checks verify that."""
+        label, kinds = label_of(function.kernel), _kinds(function.results)
+        for other in self._functions.values():
+            is_untouched = other.key not in self and not other.instead
+            if is_untouched and _kinds(other.results) == kinds and label_of(other.kernel) == label:
+                self._declare(other, number, _with_dtype(other.results[number][0], dtype))
+
+    def _correct_dtype(
+        self, function: Function, number: int, error: UndeclaredError, joined: Sequence[Function]
+    ) -> bool:
+        """Declare the common dtype of the chunks so far. Returns False if that would not help."""
+        kind = self.results_of(function)[number][0]
+        declared, found = plain_type(kind), dtype_of(error.found or object)
+        known = self._seen.get((function.key, number), frozenset())
+        if not can_replace(found, declared) or found in known:
+            return False
+        seen = known | ({found, declared} if error.is_mixed else {found})
+        if (dtype := _common_dtype(seen)) is None:
+            return False
+        original = plain_type(function.results[number][0])
+        self.has_mixed_chunks |= original in seen and original != dtype
+        for one in joined:
+            self._seen[one.key, number] = seen
+            self._declare(one, number, _with_dtype(kind, dtype))
+        if not error.is_mixed and dtype.kind == original.kind == "f":
+            self._anticipate(function, number, dtype)
+        return True
 
     def correct(
         self, error: UndeclaredError, steps: Iterable[Step], roots: Collection[Step]
@@ -123,19 +190,23 @@ class Corrections:
             return False
         before, results = self.version_of(function), list(self.results_of(function))
         number = sum(first <= error.part for first in first_parts(results)) - 1
-        kind, self._attempts = _widened(results[number][0], error), self._attempts + 1
+        self._attempts += error.is_mixed
+        self._dtype_attempts += not error.is_mixed
+        is_exhausted = self._attempts > ATTEMPTS_MAX or self._dtype_attempts > DTYPE_ATTEMPTS_MAX
 
         def is_alike(other: Function) -> bool:
             return _kinds(self.results_of(other)) == _kinds(results) and not other.instead
 
+        joined = list(filter(is_alike, _joined_with(function, steps, roots)))
         if function.instead:
             self._replaced.add(function.key)
-        elif self._attempts > ATTEMPTS_MAX and function.in_tasks:
+        elif is_exhausted and function.in_tasks:
             self._measure(list(filter(is_alike, self._functions.values())))
-        elif kind is None:
+        elif isinstance(error, UndeclaredMaskError):
+            for one in joined:
+                self._declare(
+                    one, number, MaskedType(plain_type(results[number][0]), error.fill_value)
+                )
+        elif not self._correct_dtype(function, number, error, joined):
             self._measure([function])
-        else:
-            for one in list(filter(is_alike, _joined_with(function, steps, roots))):
-                own = self._results[one.key] = list(self.results_of(one))
-                own[number] = kind, own[number][1]
         return bool(self.version_of(function) != before)

@@ -23,7 +23,7 @@ from tessera._graph.tasks import Block
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize import pickling
 from tessera.array._base.chunks import Sizes
-from tessera.array._base.dtypes import check_precision
+from tessera.array._base.dtypes import DtypeCheck
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Result, Task, apply
 from tessera.array._functions.execution import check_dense, checked
@@ -35,7 +35,8 @@ Shape = tuple[int, ...]
 class ChunkForm:
     """How the engine holds the chunks of a source: as one or two arrays of numbers."""
 
-    key, _may_round = "", True  # as in the journals of earlier releases
+    key = ""  # as in the journals of earlier releases
+    _expected: DtypeCheck | None = None
 
     def __init__(self, key: str, kind: Any, ndim: int) -> None:
         self.key, self.ndim, self._form = key, ndim, marshal._form(kind)
@@ -45,11 +46,12 @@ class ChunkForm:
         self.results = [(np.dtype(dtype), tuple(map(sum, inner))) for dtype, inner in declared]
 
     def in_compute(self, memo: Any) -> ChunkForm:
-        """Return the form for a compute, which may widen the dtype instead of rounding floats."""
-        if [dtype for _, dtype in memo.floats_of(self.key)] != [self._dtype]:
+        """Return the form for a compute, which may adopt the dtype of the chunks."""
+        checks = memo.checks_of(self.key)
+        if [one.dtype for one in checks] != [self._dtype]:
             return self
         made = copy.copy(self)
-        made._may_round = False
+        made._expected = checks[0]
         return made
 
     def declared(self, chunks: Sizes) -> list[Result]:
@@ -67,8 +69,8 @@ class ChunkForm:
             raise
 
     def _parts(self, value: Any, shape: Shape) -> list[Any]:
-        if not self._may_round:
-            check_precision(value, self._dtype)
+        if self._expected is not None:
+            self._expected.check(value)
         if self._is_plain:
             return [checked(value, shape, self.results[0][0])]
         check_dense(value)

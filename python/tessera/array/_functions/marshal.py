@@ -22,7 +22,7 @@ from tessera.array._base import mask_flags
 from tessera.array._base.adapt import Masked
 from tessera.array._base.chunk_types import ChunkType, evaluated, is_foreign
 from tessera.array._base.chunk_types import is_masked as has_masked_elements
-from tessera.array._base.dtypes import dtype_of, fitted, is_encoded
+from tessera.array._base.dtypes import dtype_of, fitted, has_native_order, is_encoded
 from tessera.array._base.encoded import (
     as_stored,
     encoded,
@@ -153,7 +153,9 @@ def _declared(kind: Any, chunks: Any) -> list[Result]:
 def needs_grid(inputs: Sequence[Any], kinds: Sequence[Any]) -> bool:
     """Whether a function on chunks runs in Python tasks, as it does if those make an input."""
     are_dense = all(
-        type(x) is not ChunkType and has_fixed_size(plain_type(x)) and plain_type(x).isnative
+        type(x) is not ChunkType
+        and has_fixed_size(plain_type(x))
+        and has_native_order(plain_type(x))
         for x in kinds
     )
     return not are_dense or any(map(tasks_of, inputs))

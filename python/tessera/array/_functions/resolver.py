@@ -15,15 +15,18 @@ from collections.abc import Hashable, Sequence
 from functools import partial
 from typing import Any
 
+import numpy as np
+
 from tessera import _core
 from tessera._graph.collections import (
     Masked,
     arrays_of,
     has_grid,
     is_expression,
+    tasks_of,
     with_arrays_changed,
 )
-from tessera._graph.expressions import handles_of
+from tessera._graph.expressions import handles_of, in_form_of
 from tessera._graph.reuse.result_log import ResultLog
 from tessera._graph.scheduling import Scheduling, inheriting
 from tessera._runtime import sessions
@@ -36,8 +39,8 @@ from tessera.array._base import mask_flags
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.encoded import stored
 from tessera.array._functions import marshal
-from tessera.array._functions.apply import Result, Task
-from tessera.array._functions.corrections import Corrections, first_parts
+from tessera.array._functions.apply import Task
+from tessera.array._functions.corrections import Corrections, operand_keys
 from tessera.array._functions.layouts import Step
 from tessera.array._functions.marshal import MaskedType, needs_grid, plain_type
 from tessera.array._functions.origins import Function, Operation, bare
@@ -55,11 +58,6 @@ def _steps_of(arrays: Sequence[Any]) -> list[Step]:
 def _calls_python(arrays: Sequence[Any], how: Scheduling) -> bool:
     parts = [part for x in arrays for part in arrays_of(x)]
     return any(map(has_grid, parts)) or bool(handles_of(list(map(_core.alias, parts)), how))
-
-
-def _floats(results: Sequence[Result]) -> list[tuple[int, Any]]:
-    pairs = zip(first_parts(results), results, strict=True)
-    return [(part, plain_type(kind)) for part, (kind, _) in pairs] if policy.widens_dtypes else []
 
 
 @registered
@@ -132,6 +130,8 @@ class Resolver:
     def _outputs_of(self, step: Any, how: Scheduling) -> list[Any] | None:
         inputs = list(map(self._latest, step.arrays))
         is_same = all(map(operator.is_, inputs, step.arrays))
+        if policy.widens_dtypes:
+            how.memo.operands |= operand_keys(step)
         if type(step) is Function:
             self._note(step, how)
             is_same = is_same and step.is_sized and step.key not in self._corrections
@@ -157,7 +157,8 @@ class Resolver:
         self._volatile.add(function)
         if function.is_sized:
             self._corrections.add(function)
-            how.memo.floats[function.key] = _floats(self._corrections.results_of(function))
+            checks = self._corrections.checks_of(function) if policy.widens_dtypes else []
+            how.memo.checks[function.key] = checks
             how.memo.log = how.memo.log or ResultLog(how.threads)
 
     def _replayed(self, step: Operation, inputs: list[Any], how: Scheduling) -> list[Any] | None:
@@ -210,12 +211,17 @@ class Resolver:
                 return None
         else:
             is_in_tasks = needs_grid(inputs, [kind for kind, _ in results])
-            floats = () if is_in_tasks else how.memo.floats_of(function.key)
+            checks = () if is_in_tasks else how.memo.checks_of(function.key)
             first = [
                 None if new is old or isinstance(old, Masked) else old.dtype
                 for new, old in zip(inputs, function.arrays, strict=True)
             ]
-            kernel = self._kernel_of(function, how, floats, first)
+            if policy.widens_dtypes and not self._corrections.has_mixed_chunks:
+                first = [
+                    None if old is None else new.dtype
+                    for new, old in zip(inputs, first, strict=True)
+                ]
+            kernel = self._kernel_of(function, how, checks, first)
             made = function.build(kernel, inputs if is_in_tasks else bare(inputs), results)
         return self._in_declared_form(function, made, how) if function.is_sized else made
 
@@ -252,6 +258,22 @@ class Resolver:
         unheld = {node: one for node, one in conditions.items() if node not in self._held}
         self._unheld |= unheld
         return None if unheld else made
+
+    def for_store(self, x: Any, real: Any, how: Scheduling) -> Any:
+        """Return what a write takes for `x`, whose dtype its target has.
+
+        If possible, the write keeps `x`, and only its plan reads the real array. A resumable write
+        then has the same fingerprint in all attempts.
+        """
+        if np.can_cast(real.dtype, x.dtype) or real.dtype.kind == x.dtype.kind == "f":
+            real = real.astype(x.dtype, copy=False)
+        if not (is_expression(x) and is_expression(real)) or tasks_of(x):
+            return real
+        old = stored(bare(x))
+        if old.dtype.char in "?bBhHiIlLqQfd":  # the engine substitutes only these
+            new = in_form_of(old, _as_declared(real, x.dtype, x.chunks))
+            how.memo.written[x._node] = old, new
+        return x
 
     def inputs_of(self, x: Any, how: Scheduling) -> list[Any]:
         """Return the real array for `x`, or the lazy values from which later steps will make it."""

@@ -14,13 +14,16 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._util import hooks
+from tessera._graph.sources import unwrapped
+from tessera._util import hooks, policy
 from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_foreign, is_scipy
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.encoded import can_be_stored
 from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task
 from tessera.array._functions.marshal import MaskedType, apply, type_of
+from tessera.array._functions.origins import Grids, declared
+from tessera.array._functions.watched import sliceable
 from tessera.utils import SerializableLock
 
 if TYPE_CHECKING:
@@ -54,7 +57,11 @@ UNMASKED_LIBRARIES = ("h5py", "pandas", "xarray", "zarr")  # whose slices need n
 # A compute that needs the elements of a large file twice reads them twice, instead of spilling them.
 FILE_LIBRARIES, HELD_BYTES_MAX = ("h5netcdf", "h5py", "netCDF4", "xarray", "zarr"), 2**28
 
+# Their slices have the dtype and the shape that they report, so a compute need not check them.
+EXACT_LIBRARIES = ("h5netcdf", "h5py", "netCDF4", "numpy", "rioxarray", "tessera", "xarray", "zarr")
 
+
+@sliceable
 def _read(source: Any, getitem: Any, lock: Any, spans: Any, task: Task) -> list[Any]:
     """Read a region of `spans`, which are parts of the axes only in pickles of earlier releases."""
     taken = (span[part] for span, part in zip(spans, task.region, strict=True))
@@ -104,6 +111,21 @@ def _type_of_chunks(source: Any, getitem: Any, lock: Any, meta: Any) -> Any:
     return _masked_type(dtype, meta) if is_masked else dtype
 
 
+class _Slices(Grids):
+    """The slices of a source as Python tasks, which can hold chunks of any type and shape."""
+
+    def __init__(self, *arguments: Any) -> None:
+        self._arguments = arguments
+
+    def grids(self) -> list[Any]:
+        return [hooks.sliced_grid(*self._arguments)]
+
+
+def _is_exact(source: Any, getitem: Any) -> bool:
+    readers = [unwrapped(source)] if getitem is None else [unwrapped(source), getitem]
+    return all(type(one).__module__.partition(".")[0] in EXACT_LIBRARIES for one in readers)
+
+
 def read_lazily(
     source: Any, chunks: Chunks, lock: Any = False, getitem: Any = None, meta: Any = None
 ) -> Any:
@@ -115,9 +137,12 @@ def read_lazily(
     spans = tuple(range(sum(axis)) for axis in sizes)
     result = _type_of_chunks(*reader, meta), sizes
     if type(result[0]) is ChunkType:
-        return hooks.sliced_grid(source, sizes, lock, getitem, result[0].meta).as_array()
+        return _Slices(source, sizes, lock, getitem, result[0].meta).grids()[0].as_array()
     kernel = partial(_read, *reader, spans)
     is_file = getitem is None and type(source).__module__.partition(".")[0] in FILE_LIBRARIES
     if is_file and math.prod(source.shape) * np.dtype(source.dtype).itemsize > HELD_BYTES_MAX:
         vars(kernel)["is_read_again"] = True
-    return apply(kernel, [], [result], is_sliceable=True)[0]
+    build = partial(apply, is_sliceable=True)
+    if not policy.widens_dtypes or _is_exact(source, getitem):
+        return build(kernel, [], [result])[0]
+    return declared(build, kernel, [], [result], _Slices(source, sizes, lock, getitem))[0]

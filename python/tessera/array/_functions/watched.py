@@ -19,7 +19,7 @@ from tessera._graph.reuse.result_log import ResultLog, check_cancelled, size_of
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.registry import registered
 from tessera.array._base.chunk_types import evaluated, is_masked
-from tessera.array._base.dtypes import cast_exactly, check_precision
+from tessera.array._base.dtypes import DtypeCheck, cast_exactly
 from tessera.array._functions.apply import Kernel, Task
 from tessera.array._functions.boxes import bytes_of, sole_owner
 
@@ -27,6 +27,7 @@ Function = TypeVar("Function", bound=Callable[..., Any])
 
 _wrappers: set[Any] = set()
 _unwatched: set[Any] = set()
+_sliceable: set[Any] = set()
 
 
 def wrapper(function: Function) -> Function:
@@ -41,6 +42,12 @@ def unwatched(function: Function) -> Function:
     return function
 
 
+def sliceable(function: Function) -> Function:
+    """Declare that a kernel makes any region, so that the number of a task does not identify it."""
+    _sliceable.add(function)
+    return function
+
+
 def innermost(kernel: Any) -> Any:
     """Return the kernel inside the wrappers."""
     while type(kernel) is partial and kernel.func in _wrappers:
@@ -51,31 +58,28 @@ def innermost(kernel: Any) -> Any:
 class Watch:
     """What a compute knows about one function on chunks.
 
-    `floats` is empty, or has an entry for each result: the number of its first array in the engine,
-    and the dtype to which wider floats must not be rounded. `inputs` has the dtypes that were first
-    declared for the inputs, where those have been corrected.
+    `checks` is empty, or has an entry for each result. `inputs` has the dtypes in which the function
+    receives its corrected inputs, wherever those hold the values.
     """
+
+    checks: Sequence[DtypeCheck] = ()  # the pickles of earlier releases have none
 
     def __init__(
         self,
         log: ResultLog | None,
         key: str,
-        floats: Sequence[tuple[int, Any]] = (),
+        checks: Sequence[DtypeCheck] = (),
         inputs: Sequence[Any] = (),
-        *,
-        is_sliceable: bool = False,
     ) -> None:
-        self.log, self.key, self.floats, self.inputs = log, key, floats, inputs
-        self.is_sliceable = is_sliceable
+        self.log, self.key, self.checks, self.inputs = log, key, checks, inputs
         self._sent: dict[Hashable, Any] = {}
         self._thread = threading.get_ident()
 
     def check_dtype(self, number: int, dtype: Any) -> None:
         """Raise the error that the first task would, if this thread plans for the watching compute."""
-        if self._thread == threading.get_ident() and self.floats and not self.has_ended:
-            part, declared = self.floats[number]
+        if self._thread == threading.get_ident() and self.checks and not self.has_ended:
             try:
-                check_precision(np.empty(0, dtype), declared, part)
+                self.checks[number].check_dtype(dtype)
             except UndeclaredError as error:
                 error.function = self.key
                 raise
@@ -129,9 +133,9 @@ def _kept(made: list[Any]) -> list[Any]:
     return [made[i] if _is_private(made, i) else made[i].copy() for i in range(len(made))]
 
 
-def _check_floats(made: Sequence[Any], watch: Watch) -> None:
-    for value, (part, dtype) in zip(made, watch.floats, strict=False):
-        check_precision(value, dtype, part)
+def _check_dtypes(made: Sequence[Any], watch: Watch) -> None:
+    for value, expected in zip(made, watch.checks, strict=False):
+        expected.check(value)
 
 
 def _logged(kernel: Kernel, watch: Watch, log: ResultLog, place: Hashable, task: Task) -> Any:
@@ -140,7 +144,7 @@ def _logged(kernel: Kernel, watch: Watch, log: ResultLog, place: Hashable, task:
         made = list(map(evaluated, kernel(task)))
         size = sum(getattr(x, "nbytes", None) or size_of(x) or 0 for x in made)
         try:
-            _check_floats(made, watch)
+            _check_dtypes(made, watch)
         except UndeclaredError as error:
             log.note_misfit(error)  # so that even a large result is kept
             raise
@@ -165,10 +169,10 @@ def _run_watched(kernel: Kernel, watch: Watch | None, task: Task) -> Sequence[An
     if watch.has_ended:
         check_cancelled()
         return kernel(task)
-    place = repr(task.region) if watch.is_sliceable else task.number
+    place = repr(task.region) if getattr(kernel, "func", None) in _sliceable else task.number
     if (made := watch.earlier.get(place)) is None and watch.log is not None:
         return _logged(kernel, watch, watch.log, place, task)  # type: ignore[no-any-return]
-    _check_floats(made := made or kernel(task), watch)
+    _check_dtypes(made := made or kernel(task), watch)
     return made
 
 
@@ -200,10 +204,9 @@ def kernel_in(memo: Any, handle: Any) -> Kernel:
     """
     if memo is None or memo.log is None:
         return handle.kernel  # type: ignore[no-any-return]
-    is_declared = handle.key in memo.floats
+    is_declared = handle.key in memo.checks
     may_write = memo.has_writes and not is_declared and not handle.is_source
     if handle.key is None or handle.source is not None or may_write:
         return handle.kernel  # type: ignore[no-any-return]
-    is_sliceable = handle.is_source and not is_declared
-    watch = Watch(memo.log, handle.key, memo.floats_of(handle.key), is_sliceable=is_sliceable)
+    watch = Watch(memo.log, handle.key, memo.checks_of(handle.key))
     return watched(handle.kernel, watch)

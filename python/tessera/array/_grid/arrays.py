@@ -31,7 +31,7 @@ from tessera._graph.tasks import ChunkIndex, chunk_task, task
 from tessera.array._base import mask_flags
 from tessera.array._base.chunk_types import as_chunk, indexed, is_foreign, joined, meta_of
 from tessera.array._base.chunks import is_unknown, normalize_chunks
-from tessera.array._base.dtypes import dtype_name
+from tessera.array._base.dtypes import dtype_name, has_native_order
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._functions.apply import Result
 from tessera.array._functions.from_tasks import from_tasks
@@ -67,7 +67,7 @@ class Backing(Tasks):
         self.grid, self._may_count = grid, may_count and grid.counts_on_demand
         self.ndim, self.numblocks, self.meta = grid.ndim, grid.numblocks, grid.meta
         self.name = self._node = grid.name
-        has_name = grid.dtype.isnative and not grid.dtype.metadata
+        has_name = has_native_order(grid.dtype) and not grid.dtype.metadata
         self.dtype_name = dtype_name(grid.dtype) if has_name else grid.dtype
 
     def _asked(self) -> Grid:
@@ -116,7 +116,7 @@ def is_dense(grid: Grid) -> bool:
     """Whether the engine can hold the chunks of a grid."""
     if is_foreign(grid.meta) or (grid.dtype.names and type(grid.meta) is not np.ndarray):
         return False  # masked records have a mask for each field
-    return grid.is_sized and has_fixed_size(grid.dtype) and grid.dtype.isnative
+    return grid.is_sized and has_fixed_size(grid.dtype) and has_native_order(grid.dtype)
 
 
 def _source(

@@ -33,7 +33,7 @@ from tessera._serialize.identity import unique_key
 from tessera._util import policy
 from tessera.array._base.chunk_types import is_foreign, is_masked, leading, meta_of
 from tessera.array._base.chunks import is_unknown
-from tessera.array._base.dtypes import cast_exactly, is_wider
+from tessera.array._base.dtypes import can_replace, cast_exactly
 from tessera.array._functions.execution import converted
 from tessera.array._grid.arrays import Backing, array_of, is_dense
 from tessera.array._grid.grid import Grid, listed
@@ -86,7 +86,7 @@ class _Form(NamedTuple):
     """What a chunk is. It has no shape if it is no array, and a meta only if that is special."""
 
     shape: tuple[int, ...] | None
-    dtype: Any = None  # if the declared one cannot hold it
+    dtype: Any = None  # unless it is simply converted to the declared one
     meta: Any = None
 
 
@@ -100,9 +100,10 @@ def _form_of(value: Any, ndim: int, dtype: Any, may_widen: bool) -> _Form:
     is_array = isinstance(value, np.ndarray)
     if chunk.dtype.hasobject or (chunk.dtype.kind in "SU") != (dtype.kind in "SU"):
         return _Form(chunk.shape, object) if is_array and chunk.dtype.hasobject else _Form(None)
-    fits = not is_wider(value, dtype) and cast_exactly(np.asarray(chunk), dtype) is not None
+    is_typed = chunk.size > 0 and can_replace(getattr(value, "dtype", None), dtype)
+    is_kept = may_widen and (is_typed or cast_exactly(np.asarray(chunk), dtype) is None)
     meta = meta_of(chunk, ndim, chunk.dtype) if is_masked(chunk) else None
-    return _Form(chunk.shape, None if fits or not may_widen else chunk.dtype, meta)
+    return _Form(chunk.shape, chunk.dtype if is_kept else None, meta)
 
 
 def _as_list(*values: Any) -> list[Any]:
@@ -162,11 +163,12 @@ class Measurement:
         self.tasks = [*kept, task(name, _as_list, *forms)]
 
     def _dtype_of(self, forms: Sequence[_Form]) -> Any:
-        declared, wider = self._grid.dtype, {form.dtype for form in forms} - {None}
-        with contextlib.suppress(TypeError):  # the compute then says what does not fit
-            dtype = np.result_type(declared, *wider) if wider else declared
-            # NumPy promotes int64 to float64, which rounds large values.
-            return np.result_type(*wider) if wider and dtype == declared else dtype
+        declared = self._grid.dtype
+        filled = (form for form in forms if form.dtype is not None or 0 not in (form.shape or ()))
+        found = {declared if form.dtype is None else form.dtype for form in filled}
+        if found - {declared}:
+            with contextlib.suppress(TypeError):  # the compute then says what does not fit
+                return np.result_type(*found)
         return declared
 
     def array(self, results: Iterator[Any], how: Scheduling, is_lasting: bool) -> Any:

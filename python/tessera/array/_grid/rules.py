@@ -8,7 +8,6 @@ the function of the installed Dask is used, or else that of NumPy on the compute
 
 from __future__ import annotations
 
-import contextvars
 import inspect
 from collections.abc import Callable
 from typing import Any
@@ -18,11 +17,12 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.compute import compute
-from tessera._util import hooks, policy, scoped
+from tessera._util import policy
 from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import ChunkTypeError, MaskError
 from tessera.array._base.chunk_types import foreign_meta, is_foreign, is_wrapper
+from tessera.array._base.delegation import delegate, function_of_dask, is_delegated
 from tessera.array._classes import masked
 from tessera.array._grid.arrays import converted
 from tessera.array._grid.dask_arrays import function_for_foreign_chunks
@@ -53,8 +53,6 @@ LIKE_NUMPY = (
 )
 CONVERTING = ("array", "asarray", "astype")
 ARITIES = {name: getattr(function, "nin") for name, function in FUNCTIONS.items()}  # noqa: B009
-
-_delegated = contextvars.ContextVar[tuple[str, ...]]("delegated", default=())  # running in Dask
 
 
 def _isin(function: Function, element: Any, test_elements: Any, *args: Any, **options: Any) -> Any:
@@ -123,10 +121,10 @@ def in_memory(name: str, function: Function, args: Any, options: dict[str, Any])
 
 def _of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
     """Return Dask's function, unless that is the caller: its ufuncs, for one, call ours."""
-    if name in _delegated.get():
+    if is_delegated(name):
         return None
     if policy.falls_back_to_dask:
-        return hooks.function_of_dask(name, args, options)
+        return function_of_dask(name, args, options)
     has_foreign_chunks = any(foreign_meta(x) is not None for x in leaves(args, _core.Array))
     return function_for_foreign_chunks(name) if has_foreign_chunks else None
 
@@ -152,5 +150,4 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
             if eager is None or not may_load:
                 raise
             return in_memory(name, eager, args, options)
-    with scoped.variable(_delegated, (*_delegated.get(), name)):
-        return theirs(*args, **options)
+    return delegate(name, theirs, args, options)

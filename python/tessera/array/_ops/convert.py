@@ -25,7 +25,7 @@ from tessera.array._base.chunk_types import (
     is_wrapper,
 )
 from tessera.array._base.chunks import has_automatic, normalize, normalize_chunks
-from tessera.array._base.dtypes import dtype_name, is_encoded, kind_of
+from tessera.array._base.dtypes import dtype_name, has_native_order, is_encoded, kind_of
 from tessera.array._base.encoded import (
     TIME_SCALARS,
     as_stored,
@@ -87,7 +87,7 @@ def without_mask(x: Any, name: str) -> Any:
 
 def is_swapped(x: Any) -> bool:
     """Whether `x` is an array in the other byte order, whose chunks only Python tasks can hold."""
-    return has_grid(x) and not x.dtype.isnative
+    return has_grid(x) and not has_native_order(x.dtype)
 
 
 def in_native_order(x: Any) -> Any:
@@ -223,10 +223,12 @@ def from_array(
         return with_name(sliced(data, chunks).as_array(), name)  # type: ignore[no-any-return]
     if has_mask(x):
         return masked_of_numpy(x, partial(from_array, chunks=chunks))
-    is_native = data.dtype.isnative
-    data = data.view() if is_native else data.astype(data.dtype.newbyteorder("=")).view(_Swapped)
     if follows_dask() and has_automatic(chunks):  # it is converted for a function on chunks
         chunks = normalize_chunks(chunks, data.shape, dtype=data.dtype)
+    if has_native_order(data.dtype):
+        data = data.view()
+    else:
+        data = data.astype(data.dtype.newbyteorder("=")).view(_Swapped)
     chunking = normalize(chunks, data.shape, data.itemsize)
     if is_encoded(data.dtype):
         raw = as_stored(data)
@@ -299,7 +301,7 @@ def asarray(
             f"asarray: cannot convert {type(a).__name__} to an array of {data.dtype} without a copy"
         )
     made = from_array(data, chunks)
-    if copy and made._backing is None and data.dtype.isnative:
+    if copy and made._backing is None and has_native_order(data.dtype):
         made._alternative = data
     return made
 

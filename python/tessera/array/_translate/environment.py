@@ -24,6 +24,7 @@ from typing import Any, cast
 import numpy as np
 
 from tessera._serialize.bindings import as_started
+from tessera.array._base.dtypes import has_native_order
 from tessera.array._translate import nodes, source
 from tessera.array._translate.budget import Budget
 from tessera.array._translate.declined import Declined, require
@@ -246,6 +247,7 @@ class Environment:
 
     def __init__(self, guards: Guards, is_remote: bool, budget: Budget) -> None:
         self.budget = budget
+        self.returned: list[tuple[int, Any]] = []  # the numbers and dtypes of the traced results
         self.guards, self._is_remote = guards, is_remote
         self._values: dict[int, tuple[object, Value]] = {}
         self.frozen: dict[int, Any] = {}  # containers and iterators, by their identity
@@ -272,7 +274,11 @@ class Environment:
 
     def _converted(self, given: Any) -> Any:
         kind = type(given)
-        if kind is np.ndarray and given.dtype.char in nodes.DTYPES and given.dtype.isnative:
+        if (
+            kind is np.ndarray
+            and given.dtype.char in nodes.DTYPES
+            and has_native_order(given.dtype)
+        ):
             is_small = given.nbytes <= nodes.COMPARED_BYTES_MAX
             chunk = Tracer(nodes.constant(given.copy() if is_small else given.view()))
             chunk.storage.is_own = False

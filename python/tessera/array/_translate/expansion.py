@@ -58,13 +58,16 @@ class Template(NamedTuple):
     placeholders: list[Any]
     results: list[Any]
     reads_halos: bool
+    returned: Sequence[
+        tuple[int, Any]
+    ] = ()  # numbers of results, with their dtypes before any cast
 
 
 class Refusal(NamedTuple):
-    """Why there is no template. `wider` has the number and the dtype of a result that is `Widened`."""
+    """Why there is no template. `returned` has the number and the dtype of a result that is `Widened`."""
 
     reason: str
-    wider: tuple[int, Any] | None = None
+    returned: Sequence[tuple[int, Any]] = ()
     is_too_costly: bool = False
 
 
@@ -191,10 +194,11 @@ class _Site:
         origin = _origin(call, self.parts.handle.label)
         try:
             with np.errstate(all="ignore"):
-                return _core.call_at(origin, lambda: self._template(call, environment, origin))
+                template = _core.call_at(origin, lambda: self._template(call, environment, origin))
+            return template._replace(returned=environment.returned)
         except Widened as widened:
             reason = f"{widened}; a compute that widens the dtype tries again"
-            return Refusal(reason, (widened.number, widened.dtype))
+            return Refusal(reason, [(widened.number, widened.dtype)])
         except TooCostly as costly:
             return Refusal(f"{origin.rpartition(' in ')[0] or 'it'} {costly}", is_too_costly=True)
         except Declined as declined:
@@ -306,12 +310,12 @@ def expanded(x: Any, inspect: Inspect, ask_cluster: Callable[[], str]) -> Sequen
         decision = Refusal(str(declined))
     _note(handle, decision.reason if isinstance(decision, Refusal) else "")
     handle.guards = None if isinstance(decision, Refusal) else guards
+    if watch := watch_of(handle.running.get(x._home) or handle.running.get(None)):
+        for number, dtype in decision.returned:
+            watch.check_dtype(number, dtype)  # the compute corrects it, and plans again
     if isinstance(decision, Refusal):
         if decision.is_too_costly and site.margins:
             _thread.costly_token = handle.token
-        kernel = handle.running.get(x._home) or handle.running.get(None)
-        if decision.wider and (watch := watch_of(kernel)):
-            watch.check_dtype(*decision.wider)  # the compute corrects it, and plans again
         return None
     result = decision.results[site.parts.number]
     pairs = list(zip(decision.placeholders, site.arrays(decision.reads_halos), strict=True))

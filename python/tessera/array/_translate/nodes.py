@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from tessera.array._base.dtypes import has_native_order
 from tessera.array._translate.declined import require
 
 Shape = tuple[int, ...]
@@ -120,7 +121,7 @@ def _node(
 ) -> Node:
     key = kind, tuple(operands), shape, dtype, detail
     if (node := _nodes.get(key)) is None:
-        require(dtype.char in DTYPES and dtype.isnative, f"has an array of dtype {dtype}")
+        require(dtype.char in DTYPES and has_native_order(dtype), f"has an array of dtype {dtype}")
         node, widest = Node(), bounds_of(dtype)
         node.kind, node.operands, node.shape, node.dtype, node.detail = key
         node.value, node.bounds = value, bounds if bounds and is_within(bounds, widest) else widest

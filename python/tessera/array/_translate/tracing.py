@@ -152,7 +152,11 @@ class Traces:
         parts = [result] if len(shapes) == 1 else without_names(result)
         if not isinstance(parts, (list, tuple)) or len(parts) != len(shapes):
             raise Declined("returns the wrong number of results")
-        return list(map(_declared, parts, shapes, self._results))
+        results = list(map(_declared, parts, shapes, self._results))
+        for number, part in enumerate(parts):
+            if isinstance(part, (Tracer, np.ndarray, np.generic)):
+                self._environment.returned.append((number, node_of(part).dtype))
+        return results
 
     def _trace(self, shapes: Shapes) -> tuple[list[Node], int]:
         """Return the results, and the number of checks that stand for exceptions."""

@@ -11,6 +11,7 @@ import xarray
 
 import tessera.array as da
 from tessera._graph.collections import with_arrays_changed
+from tessera.array._base.dtypes import has_native_order
 from tessera.array._translate import nodes
 from tessera.array._translate.cropping import crop
 from tessera.array._translate.declined import require
@@ -66,7 +67,9 @@ class Blocks:
     def elements(self, variable: Any) -> Tracer:
         """Return the NumPy array that one block of a variable has. It cannot be written to."""
         dtype, own = variable.dtype, variable.dims
-        is_number = isinstance(dtype, np.dtype) and dtype.char in nodes.DTYPES and dtype.isnative
+        is_number = (
+            isinstance(dtype, np.dtype) and dtype.char in nodes.DTYPES and has_native_order(dtype)
+        )
         require(is_number, f"reads values of the dtype {dtype}")
         sizes = {dim: self.size(variable, dim) for dim in own}
         if isinstance(variable.data, da.Array) or self.chunked.keys() & own:

@@ -43,8 +43,11 @@ def _converted(x: Any, number: int, dtype: Any, environment: Environment) -> Any
     if policy.widens_dtypes and is_wider(x, dtype):
         raise Widened(number, x.dtype, dtype)
     call = UserCall(np.asarray, ((BLOCK, 0),), {}, (), None, {}, None)
+    returned = [*environment.returned, (number, x.dtype)]
     trace = Traces(call, [x.dtype], [dtype], environment)
-    return Tiling([input_of(x)], [x.chunks], (), trace).results([x])[0]
+    (result,) = Tiling([input_of(x)], [x.chunks], (), trace).results([x])
+    environment.returned = returned
+    return result
 
 
 class Call:
@@ -112,6 +115,7 @@ class Call:
         inputs = [x.around(rest, {}, {}) if isinstance(x, _Labels) else x for x in self._inputs]
         box = {dim: range(len(sizes)) for dim, sizes in self._chunks.items()}
         variables, result = self._variables(inputs, box, environment), list[Any]()
+        environment.returned.clear()  # those were the results of inner functions
         for one, order, (dtype, chunks) in zip(variables, self._orders, declared, strict=True):
             whole = one.set_dims(dict(zip(order, map(sum, chunks), strict=True))).data
             result.append(_converted(whole.rechunk(chunks), len(result), dtype, environment))

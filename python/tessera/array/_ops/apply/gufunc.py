@@ -15,6 +15,7 @@ from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._runtime.sessions import current
 from tessera._serialize.registry import registered
 from tessera.array._base.chunks import Chunking, auto_bytes, shape_of, sizes_of
+from tessera.array._base.dtypes import has_native_order
 from tessera.array._chunking.windows import with_whole_axes
 from tessera.array._functions.apply import Task, declared_dtype
 from tessera.array._functions.infer import Trial, declared_type, result_types
@@ -71,7 +72,7 @@ def _constants(args: Sequence[Any], layout: Sequence[Any]) -> Iterator[tuple[int
             yield at, None
         elif type(arg) is np.ndarray or isinstance(arg, (np.generic, int, float)):
             x = np.asarray(arg)
-            is_plain = x.dtype.kind in "biuf" and x.dtype.isnative
+            is_plain = x.dtype.kind in "biuf" and has_native_order(x.dtype)
             if is_plain and x.ndim == core_ndim and x.nbytes <= CONSTANT_BYTES_MAX:
                 yield at, x.copy()
 

@@ -32,7 +32,18 @@ NUMPY, FIRST, IN_PLACE = range(3)  # tess_points_order
 MASK_LISTED_MAX = 2**20
 
 
+def _as_integers(index: Any) -> Any:
+    """Convert floats with whole values, which Dask accepts as indices. Others are unchanged."""
+    if not policy.falls_back_to_dask or not isinstance(index, (float, np.floating, np.ndarray)):
+        return index
+    values = np.asarray(index)
+    if values.dtype.kind != "f" or not (np.abs(values) <= 2**53).all() or (values % 1).any():
+        return index
+    return values.astype(np.int64)
+
+
 def _bounded(number: Any) -> int | None:
+    number = _as_integers(number)
     return None if number is None else max(-INDEX_MAX, min(INDEX_MAX, operator.index(number)))
 
 
@@ -59,7 +70,7 @@ def _entry(part: Any) -> Any:
     is_missing_false = has_mask(part) and part.dtype == bool and not policy.ignores_index_masks
     if is_missing_false and (part.data & part.mask).any():
         warn_of_masked_condition()
-    data = part.filled(False) if is_missing_false else np.asarray(part)
+    data = part.filled(False) if is_missing_false else _as_integers(np.asarray(part))
     if data.ndim == 0 and data.dtype.kind in "iu":
         return _bounded(data)
     return data.copy() if data.dtype == bool else index_array(data if data.size else part)
@@ -176,7 +187,11 @@ def _field(x: Any, key: str | list[str]) -> Any:
 def getitem(x: Array, key: Any) -> Array:
     """`x[key]`."""
     if x._backing is not None and x.dtype.names and _names_fields(key):
-        return x.map_blocks(operator.itemgetter(key))
+        inner = x.dtype[key].shape
+        if not inner:
+            return x.map_blocks(operator.itemgetter(key))
+        new_axes = list(range(x.ndim, x.ndim + len(inner)))
+        return x.map_blocks(operator.itemgetter(key), new_axis=new_axes, chunks=(*x.chunks, *inner))
     if x._encoded is not None and x.dtype.names and _names_fields(key):
         return asarray(_field(x, key))
     return _read(x, key, NUMPY)

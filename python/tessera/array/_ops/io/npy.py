@@ -14,7 +14,7 @@ from tessera import _core
 from tessera._graph.plan import run_routine
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, normalize
-from tessera.array._base.dtypes import dtype_name, is_encoded
+from tessera.array._base.dtypes import dtype_name, has_native_order, is_encoded
 from tessera.array._base.encoded import encoded, storage_of, stored
 
 if TYPE_CHECKING:
@@ -33,14 +33,20 @@ def open_raw(
     chunks: Chunks,
 ) -> Array:
     """Open the elements that a file has from byte `offset` on, with `axes` from slowest to fastest."""
-    if dtype.names is not None and not dtype.isnative:
+    if dtype.names is not None and not has_native_order(dtype):
         raise TypeError(f"records of {dtype} do not have this machine's byte order")
-    native = dtype if dtype.isnative else dtype.newbyteorder("=")
+    native = dtype if has_native_order(dtype) else dtype.newbyteorder("=")
     unit, inner = storage_of(native)
     order = [*axes, *[len(shape)] * len(inner)]
     chunking = (*normalize(chunks, shape, dtype.itemsize), *[-1] * len(inner))
     raw = make.open_raw(
-        path, dtype_name(unit), (*shape, *inner), offset, not dtype.isnative, order, chunking
+        path,
+        dtype_name(unit),
+        (*shape, *inner),
+        offset,
+        not has_native_order(dtype),
+        order,
+        chunking,
     )
     return encoded(raw, native)
 

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Passes calls that Tessera refuses to the functions of the installed Dask.
+
+Those build task graphs from our arrays, and Tessera runs the graphs like any others.
+"""
+
+from __future__ import annotations
+
+import contextvars
+from collections.abc import Callable
+from typing import Any
+
+from tessera import _core
+from tessera._runtime.errors import SizeError, UndeclaredError
+from tessera._util import hooks, policy, scoped
+
+REFUSALS = (TypeError, ValueError, IndexError, NotImplementedError)
+
+_delegated = contextvars.ContextVar[tuple[str, ...]]("delegated", default=())
+
+
+def is_delegated(name: str) -> bool:
+    """Whether Dask's function of this name is running. Its ufuncs, for example, call ours."""
+    return name in _delegated.get()
+
+
+def function_of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
+    """Return Dask's function if it may be used and takes these arguments, or else None."""
+    may_delegate = policy.falls_back_to_dask and not is_delegated(name)
+    return hooks.function_of_dask(name, args, options) if may_delegate else None
+
+
+def delegate(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
+    """Call Dask's `function` in place of ours."""
+    with scoped.variable(_delegated, (*_delegated.get(), name)):
+        return function(*args, **options)
+
+
+def _is_final(name: str, refusal: Exception) -> bool:
+    """A write must not be repeated, and `view` refuses only what would give other bytes."""
+    plain = name.removeprefix("Array.")
+    accesses_files = plain.startswith("to_") or plain in ("from_zarr", "from_npy_stack")
+    return accesses_files or plain == "view" or isinstance(refusal, (SizeError, UndeclaredError))
+
+
+def after_refusal(refusal: Exception, name: str, args: Any, options: dict[str, Any]) -> Any:
+    """Return Dask's result for a refused call, or NotImplemented if the refusal stands."""
+    if _is_final(name, refusal) or _core.is_called_back():  # a translation needs expressions
+        return NotImplemented
+    if (function := function_of_dask(name, args, options)) is None:
+        return NotImplemented
+    try:
+        return delegate(name, function, args, options)
+    except Exception as error:
+        error.__context__ = None  # it is the refusal, and the two must not form a cycle
+        refusal.__context__ = refusal.__context__ or error.with_traceback(None)
+        return NotImplemented

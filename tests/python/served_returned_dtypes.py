@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Under `python -m tessera`, a chunk has the dtype and the shape that its producer returned."""
+
+import sys
+
+import cloudpickle
+import dask
+import dask.array as da
+import numpy as np
+import pytest
+import xarray as xr
+import zarr
+from numpy.testing import assert_array_equal
+
+cloudpickle.register_pickle_by_value(sys.modules[__name__])
+pytestmark = pytest.mark.filterwarnings("error:compute")
+
+VALUES, SIZES = np.array([0, 3, 100, 7, 0, 120, 9]), (3, 1, 3)
+
+
+def lazy():
+    return da.from_array(VALUES, (SIZES,))
+
+
+class Decoded:
+    shape, ndim = VALUES.shape, 1
+
+    def __init__(self, function, dtype):
+        self.function, self.dtype = function, np.dtype(dtype)
+
+    def __getitem__(self, key):
+        return self.function(VALUES[key])
+
+
+def from_calls(function, dtype):
+    parts = np.split(VALUES, [3, 4])
+    return da.concatenate(
+        [da.from_delayed(dask.delayed(function)(x), x.shape, dtype) for x in parts]
+    )
+
+
+def from_template(function, dtype):
+    x = xr.DataArray(lazy(), dims="x")
+    return x.map_blocks(function, template=x.astype(dtype)).data
+
+
+def meta(dtype):
+    return {"meta": np.empty(0, dtype)}
+
+
+PRODUCERS = {
+    "map_blocks": lambda f, dtype: lazy().map_blocks(f, **meta(dtype)),
+    "blockwise": lambda f, dtype: da.blockwise(f, "i", lazy(), "i", **meta(dtype)),
+    "map_overlap": lambda f, dtype: lazy().map_overlap(f, depth=1, boundary=0, **meta(dtype)),
+    "gufunc": lambda f, dtype: da.apply_gufunc(f, "()->()", lazy(), **meta(dtype)),
+    "unsized": lambda f, dtype: lazy().map_blocks(f, chunks=((np.nan,) * 3,), **meta(dtype)),
+    "source": lambda f, dtype: da.from_array(Decoded(f, dtype), (SIZES,), **meta(dtype)),
+    "delayed": from_calls,
+    "template": from_template,
+}
+DTYPES = [("?", "i2"), ("f4", "f8"), ("i1", "f8"), ("f8", "i1"), ("u8", "i8"), ("m8[s]", "m8[ms]")]
+
+
+@pytest.mark.sample(20)
+@pytest.mark.parametrize(("returned", "declared"), DTYPES)
+@pytest.mark.parametrize("producer", PRODUCERS)
+def test_results_have_the_returned_dtype(anywhere, log, producer, returned, declared):
+    x = PRODUCERS[producer](lambda block: log(block.astype(returned), block.size > 0), declared)
+    expected = VALUES.astype(returned)
+    doubled = x.map_blocks(lambda block: block + block, **meta(declared))
+    found = dask.compute(x, x + x, doubled)
+    for one, wanted in zip(
+        found, [expected, expected + expected, expected + expected], strict=True
+    ):
+        assert_array_equal(one, wanted, strict=True)
+    assert log.count("True") == len(SIZES)
+
+
+@pytest.mark.parametrize("translate", ["always", False])
+@pytest.mark.parametrize("producer", PRODUCERS)
+def test_a_mask_that_is_declared_as_integers_can_be_inverted(producer, translate):
+    with dask.config.set({"optimization.translate": translate}):
+        assert (~PRODUCERS[producer](lambda block: block > 7, "i2")).sum().compute() == 4
+
+
+@pytest.mark.parametrize("dtypes", ["? i2 i2", "i2 i2 ?", "? u1 ?", "f4 i2 ?", "u1 i1 u1"])
+def test_chunks_of_different_dtypes_get_the_common_one(anywhere, log, dtypes):
+    def convert(block, block_id=None):
+        return log((block > 7).astype(dtypes.split()[block_id[0]]))
+
+    found = lazy().map_blocks(convert, **meta("i2")).compute()
+    assert_array_equal(found, (VALUES > 7).astype(np.result_type(*dtypes.split())), strict=True)
+    assert log.count() == len(SIZES)
+
+
+def test_a_long_chain_keeps_single_precision(log):
+    x = lazy().astype("f4")
+    for _ in range(50):
+        x = x.map_blocks(log, **meta("f8"))
+    largest, total = dask.compute(x.max(), x.sum())
+    assert (largest.dtype, total.dtype, log.count()) == ("f4", "f8", 50 * len(SIZES))
+
+
+def test_a_source_may_return_other_shapes_and_is_read_in_part(anywhere):
+    assert_array_equal(PRODUCERS["source"](lambda x: x[x > 0], int).compute(), VALUES[VALUES > 0])
+    halves = PRODUCERS["source"](lambda x: x / 2, int)
+    assert_array_equal((halves[:2] + halves[5:]).compute(), (VALUES[:2] + VALUES[5:]) / 2)
+
+
+@pytest.mark.sample(10)
+@pytest.mark.parametrize("writer", ["array", "store", "to_zarr", "to_netcdf"])
+@pytest.mark.parametrize("producer", ["map_blocks", "delayed", "source"])
+@pytest.mark.parametrize(
+    "settings", [{}, {"array.resume": True}, {"optimization.translate": "always"}]
+)
+def test_a_write_computes_with_the_returned_dtype(anywhere, tmp_path, writer, producer, settings):
+    path, x = tmp_path / "out", (~PRODUCERS[producer](lambda block: block > 7, "i2")).rechunk(2)
+    with dask.config.set(settings):
+        if writer.startswith("to_"):
+            getattr(xr.Dataset({"v": ("x", x)}), writer)(path)
+            found = xr.load_dataset(path, engine="zarr" if writer == "to_zarr" else None).v.values
+        elif writer == "store":
+            x.store(found := zarr.create_array(path, shape=x.shape, chunks=(2,), dtype=x.dtype))
+        else:
+            x.to_zarr(path)
+            found = zarr.open_array(path)
+    assert_array_equal(found[:], (VALUES <= 7).astype("i2"), strict=True)
