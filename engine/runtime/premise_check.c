@@ -63,6 +63,17 @@ tess_array_is_current(tess_array *x)
     return is;
 }
 
+// A source that held itself would never be freed. A store may hold memory, which holds nothing.
+static bool
+can_hold(const struct tess_array *x, const struct tsi_premise *items, int count)
+{
+    bool is_all_memory = true;
+    for (int i = 0; i < count; i++) {
+        is_all_memory = is_all_memory && is_mutable_memory(items[i].stamp->source);
+    }
+    return !is_watchable(x) || (tsi_stamp_is_store(x) && is_all_memory);
+}
+
 // A complex or 16-bit array is a view of the node that other operations read.
 static bool
 add_premises(struct tess_array *x, const struct tsi_premise *items, int count)
@@ -70,8 +81,7 @@ add_premises(struct tess_array *x, const struct tsi_premise *items, int count)
     struct tess_array *const nodes[] = {x, tsi_half_stored(x)};
     bool has_memory = true;
     for (int i = 0; i < 2 && count > 0 && has_memory; i++) {
-        // A source that held itself would never be freed.
-        if (!is_watchable(nodes[i])) {
+        if (can_hold(nodes[i], items, count)) {
             tsi_intern_remove(x->session, nodes[i]);
             has_memory = tsi_premise_add(nodes[i], items, count);
         }

@@ -125,3 +125,11 @@ def test_a_write_computes_with_the_returned_dtype(anywhere, tmp_path, writer, pr
             x.to_zarr(path)
             found = zarr.open_array(path)
     assert_array_equal(found[:], (VALUES <= 7).astype("i2"), strict=True)
+
+
+@pytest.mark.parametrize("chunks", [(7, 100_000), (2, 70_000)])
+def test_a_write_is_corrected_if_its_parts_are_not_its_chunks(tmp_path, chunks):
+    is_low = ~PRODUCERS["map_blocks"](lambda block: block > 7, "i8")
+    x = da.broadcast_to(is_low[:, None], (7, 1_000_000))
+    x.store(target := zarr.create_array(tmp_path, shape=x.shape, chunks=chunks, dtype=x.dtype))
+    assert_array_equal(target[:, -1], VALUES <= 7)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`open_mfdataset` gives the same result whether xarray opens all files or only two of them."""
 
+import fcntl
 import gc
 import inspect
 import itertools
@@ -293,9 +294,61 @@ def test_removed_files_are_read_until_the_dataset_is_closed(files, tmp_path, kin
     xr.testing.assert_equal(ds.compute(), expected)
     ds.close()
     xr.testing.assert_equal(alone.compute(), expected.t)
-    xr.open_mfdataset(files(kind), **MINIMAL, **OURS).close()
+    del alone
+    gc.collect()
     with pytest.raises(OSError, match="No such file"):
-        alone.compute()
+        ds.t.compute()
+
+
+def open_paths(folder):
+    paths = (os.path.realpath(f"/proc/self/fd/{name}") for name in os.listdir("/proc/self/fd"))
+    return {path for path in paths if path.startswith(str(folder))}
+
+
+@pytest.mark.parametrize("kind", ["plain", "text"])
+def test_files_are_closed_with_the_last_array_that_reads_them(files, tmp_path, kind):
+    paths = [shutil.copy(path, tmp_path) for path in files(kind)]
+    total = xr.open_mfdataset(paths, **OURS).t.sum()
+    xr.open_mfdataset(paths, **OURS).load()
+    gc.collect()
+    assert open_paths(tmp_path) == set(paths)
+    total.load()
+    gc.collect()
+    assert open_paths(tmp_path) == set()
+
+
+@pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf"])
+def test_open_files_are_protected_from_writers(files, tmp_path, engine):
+    paths = [shutil.copy(path, tmp_path) for path in files("plain")]
+    with xr.open_mfdataset(paths, engine=engine, **OURS) as ds:
+        expected = ds.t.compute()
+        with pytest.raises(OSError, match=r"denied|already open"):
+            expected.to_netcdf(paths[3], engine=engine)
+        with open(paths[3]) as file, pytest.raises(BlockingIOError):
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        xr.testing.assert_identical(ds.t.compute(), expected)
+    expected.to_netcdf(paths[3], engine=engine)
+
+
+def test_preprocess_gets_separate_labels_for_each_file(files):
+    labels = []
+    with xr.open_mfdataset(
+        files("plain"), preprocess=lambda ds: labels.append(ds.y.values) or ds, **OURS
+    ):
+        assert not any(itertools.starmap(np.shares_memory, itertools.combinations(labels, 2)))
+
+
+def test_text_is_read_once_for_each_file_and_under_the_lock_of_xarray(tmp_path, monkeypatch):
+    usual, locked = xr.open_dataset, []
+
+    def open_dataset(*args, **options):
+        locked.append(xr.backends.locks.HDF5_LOCK.locked())
+        return usual(*args, **options)
+
+    with xr.open_mfdataset(saved(tmp_path, with_text), chunks={"time": 1}, **MINIMAL, **OURS) as ds:
+        monkeypatch.setattr(xr, "open_dataset", open_dataset)
+        assert list(ds.label.values) == [x for i in range(COUNT) for x in with_text(i).label.values]
+    assert locked == [True] * COUNT
 
 
 @pytest.mark.sample(2)

@@ -20,6 +20,7 @@ from tessera._graph.delayed import _itself, needs_the_queue
 from tessera._graph.expressions import CHUNK, TARGET, Layout, handles_of
 from tessera._graph.holds import Hold
 from tessera._graph.inlined import InlinedExpression, inlined
+from tessera._graph.layout.parts import in_parts
 from tessera._graph.nodes import Kind, Node, Request, Template
 from tessera._graph.reuse.memo import Memo
 from tessera._graph.reuse.result_log import SMALL_BYTES
@@ -257,6 +258,8 @@ class Discovery:
         real = self.real(x)
         if real is None or real is x or real.chunks != x.chunks:
             return x
+        if is_expression(x) and (parts := in_parts(x)) is not x:  # the write may read these instead
+            self._corrected(parts)
         return self.how.memo.resolver.for_store(x, real, self.how)
 
     def _write(self, args: tuple[Any, ...]) -> Request:

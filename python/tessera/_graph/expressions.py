@@ -35,6 +35,10 @@ class Handle(bytearray):
         super().__init__(8)  # the number of its current version (reuse/versions.py)
         self.versions: dict[int, Any] = {}  # by their numbers
 
+    def switch_reader(self) -> bool:
+        """Let another library read what the engine reads in its place. Returns whether that is new."""
+        return False
+
     def stand_in(self, result: Any) -> Any:
         """Return a function without inputs that is declared like a result, and is only planned."""
         raise NotImplementedError

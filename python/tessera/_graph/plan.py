@@ -16,6 +16,7 @@ from tessera._graph.collections import tasks_of
 from tessera._graph.expressions import handles_of, with_delayed_calls
 from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.results import Results
+from tessera._graph.reuse.attempts import run_with_any_reader
 from tessera._graph.reuse.unread import shared_readers
 from tessera._graph.reuse.versions import checking_versions, involves_versions
 from tessera._graph.scheduling import (
@@ -153,8 +154,10 @@ def _run(
         start = functools.partial(without_passes, how.disabled, how.session, start)
     with checking_versions(arrays, how):
         if handles := function_handles(arrays, how):
-            return _run_with_functions(start, handles, how, results)
-        return start(_progress.current())
+            run = functools.partial(_run_with_functions, start, handles, how, results)
+        else:
+            run = functools.partial(start, _progress.current())
+        return run_with_any_reader(run, arrays, how.session, how.memo)
 
 
 def explained(x: Any, optimize_graph: bool) -> str:
@@ -268,7 +271,8 @@ def computed_directly(x: Any) -> Any:
     if (session := _direct_session(x)) is None:
         return None
     out = memory.empty(x.shape, x.dtype)
-    _core.compute(session, (x,), (out,), _progress.current())
+    run = functools.partial(_core.compute, session, (x,), (out,), _progress.current())
+    run_with_any_reader(run, (x,), session)
     return out if out.ndim > 0 else out[()]
 
 
@@ -277,7 +281,8 @@ def persisted_directly(x: Any) -> Any:
     session = _direct_session(x) if settings.persist_waits() else None
     if session is None:
         return None
-    return with_chunks_of(x, _core.persist(session, (in_parts(x),), _progress.current())[0])
+    run = functools.partial(_core.persist, session, (in_parts(x),), _progress.current())
+    return with_chunks_of(x, run_with_any_reader(run, (x,), session)[0])
 
 
 def run_plan(

@@ -20,7 +20,13 @@ class SizeError(ValueError, OverflowError):
     """A size or a number that is too large."""
 
 
-class UnsupportedError(ValueError):
+class FormatError(ValueError):
+    """Stored data that the native reader refuses."""
+
+    has_other_reader = False  # another library will read it in the next plan
+
+
+class UnsupportedError(FormatError):
     """A store that is not damaged, but has a codec or a feature that the native reader lacks."""
 
 
@@ -72,7 +78,7 @@ ERRORS: dict[str, type[Exception]] = {
     "TESS_ENOMEM": MemoryError,
     "TESS_EMEMLIMIT": MemoryError,
     "TESS_EIO": OSError,
-    "TESS_EFORMAT": ValueError,
+    "TESS_EFORMAT": FormatError,
     "TESS_ESESSION": ValueError,
     "TESS_ECONNECT": ConnectionError,
     "TESS_EVERSION": ConnectionError,

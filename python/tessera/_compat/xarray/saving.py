@@ -15,6 +15,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tessera._compat.xarray.internals import managers
+from tessera._compat.xarray.many_files.held import unlock_file
 from tessera._graph.collections import lazy_variables, variables_of
 from tessera._util.warnings import warn
 from tessera.array._ops.io.drafts import Draft, draft_of
@@ -38,6 +39,7 @@ class SavedFile:
         """Readers of the file are closed, since they would lock it and then miss the changes."""
         if keeps_contents:
             managers.close_readers(self.draft.path)
+            unlock_file(self.draft.path)
         with self.draft.writing(keeps_contents=keeps_contents, changes=self.changes) as name:
             try:
                 yield name

@@ -2,7 +2,8 @@
 """Runs a compute, and recovers if a function returns something other than was declared.
 
 This is the only place that starts a compute again. The resolver corrects the declaration, and the
-next attempt takes the results of the earlier ones from the memo.
+next attempt takes the results of the earlier ones from the memo. A compute also starts again if the
+engine refuses a chunk that it reads in place of another library.
 """
 
 from __future__ import annotations
@@ -11,11 +12,13 @@ import contextlib
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, TypeVar
 
+from tessera import _core
 from tessera._graph.cluster import queue_of
+from tessera._graph.expressions import handles_of
 from tessera._graph.reuse.memo import Memo, holding
 from tessera._graph.reuse.result_log import TASKS
 from tessera._graph.scheduling import Scheduling
-from tessera._runtime.errors import UndeclaredError
+from tessera._runtime.errors import FormatError, UndeclaredError
 from tessera._util.warnings import warn
 
 Result = TypeVar("Result")
@@ -25,6 +28,32 @@ def may_recover(memo: Memo, error: BaseException) -> bool:
     """Whether the compute can correct the declaration that `error` complains of."""
     is_correctable = isinstance(error, UndeclaredError) and memo.log is not None
     return is_correctable and not memo.has_written and memo.resolver.knows(error)
+
+
+def _switch_readers(error: FormatError, arrays: Sequence[Any], how: Scheduling) -> None:
+    """Leave the sources of a failed plan to their libraries, and note that in the error."""
+    switched = [handle.switch_reader() for handle in handles_of(arrays, how)]
+    if any(switched):
+        error.has_other_reader = True
+        warn(
+            f"compute: starting again with the reader of the library that opened the file: {error}"
+        )
+
+
+def run_with_any_reader(
+    run: Callable[[], Result],
+    arrays: Sequence[Any],
+    session: _core.Session,
+    memo: Memo | None = None,
+) -> Result:
+    """Run one plan. If it is a part of a compute with a memo, `attempted` repeats all of that."""
+    try:
+        return run()
+    except FormatError as error:
+        _switch_readers(error, arrays, Scheduling(session))
+        if memo is not None or not error.has_other_reader:
+            raise
+    return run()
 
 
 def warn_of_second_runs(memo: Memo) -> None:
@@ -82,9 +111,13 @@ def attempted(
         while True:
             try:
                 return attempt(how)
+            except FormatError as error:
+                if not error.has_other_reader or memo.has_written:
+                    raise
             except UndeclaredError as error:
                 if not may_recover(memo, error) or not memo.resolver.correct(error):
                     raise
                 # Other failed tasks may keep the error, and its frames hold the arrays.
                 memo.misfit = error.with_traceback(None)
-            _keep_results(memo, how)
+            if memo.log is not None:
+                _keep_results(memo, how)

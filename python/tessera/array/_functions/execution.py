@@ -34,6 +34,7 @@ from tessera.array._base.dtypes import fitted
 from tessera.array._functions import boxes, describe
 from tessera.array._functions.apply import Kernel, Task, apply, bound_arguments, results_of
 from tessera.array._functions.boxes import Box, Relay, numbers
+from tessera.array._functions.rereading import switch_to_library
 from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
 from tessera.array._functions.watched import innermost, kernel_in, watch_of, without_watch
 
@@ -76,6 +77,9 @@ class FunctionHandle(Handle):
     def is_read_again(self) -> bool:
         """Whether it reads a large file, so that a second pass is better than holding its chunks."""
         return bool(getattr(innermost(self.kernel), "is_read_again", False))
+
+    def switch_reader(self) -> bool:
+        return switch_to_library(self.kernel)
 
     def stand_in(self, result: Any) -> Any:
         return apply(lambda _: (), [], [(result.dtype, result.chunks)])[0]

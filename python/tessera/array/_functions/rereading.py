@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Arrays that the engine reads in place of another library, while their files are unchanged.
+"""Arrays that the engine reads in place of another library, for as long as it can.
 
-The engine refuses a file that has changed, whereas programs may rely on the other library reading on.
-Such an array is therefore the result of a function that returns its input. Each plan replaces that
-function, by the input or by the other library's array (_translate/expansion.py).
+The engine refuses a file that has changed and a chunk that violates its format, whereas programs may
+rely on the other library reading on. Such an array is therefore the result of a function that returns
+its input. Each plan replaces that function, by the input or by the other library's array
+(_translate/expansion.py).
 """
 
 from __future__ import annotations
@@ -33,9 +34,12 @@ class Rereading(NamedTuple):
 
     states: dict[str, object]
     read: Callable[[Any], Array]
+    is_refused: bool = False
 
     def is_needed(self) -> bool:
-        return any(state_of(path) != state for path, state in self.states.items())
+        return self.is_refused or any(
+            state_of(path) != state for path, state in self.states.items()
+        )
 
 
 # These are not arguments of the kernels, so that they are never pickled or fingerprinted.
@@ -58,3 +62,12 @@ def with_rereading(x: Array, rereading: Rereading) -> Array:
 
 def rereading_of(kernel: Any) -> Rereading | None:
     return _rereadings.get(kernel) if type(kernel) is partial else None
+
+
+def switch_to_library(kernel: Any) -> bool:
+    """Let the other library read from now on. Returns False if there is none, or it already does."""
+    rereading = rereading_of(kernel)
+    if rereading is None or rereading.is_refused:
+        return False
+    _rereadings[kernel] = rereading._replace(is_refused=True)
+    return True

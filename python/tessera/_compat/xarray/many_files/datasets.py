@@ -35,6 +35,7 @@ class DatasetModel:
 
     def __init__(self, request: Request, files: Sequence[int]) -> None:
         self.files, self._headers = files, request.headers
+        self._is_preprocessed = request.is_preprocessed
         with request.open_plain(files[0]) as first:
             self._attributes = Attributes(self._group(files[0]), first.attrs)
             self.variables = {
@@ -60,6 +61,8 @@ class DatasetModel:
 
     def _indexed(self, name: str, index: int) -> tuple[Any, Any]:
         values = self.variables[name].values(index)
+        if self._is_preprocessed:  # the program may change them in place
+            return indexed(name, values.copy())
         if (key := (name, id(values))) not in self._indexes:
             self._indexes[key] = indexed(name, values)
         return self._indexes[key]

@@ -1,28 +1,38 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Variables that only xarray's engine can read, such as text. Their file is opened for each read."""
+"""Variables that only xarray's engine can read, such as text.
+
+Each read opens and closes the file while it holds xarray's lock, since the netCDF library is not
+thread-safe. Text often has a chunk for each record, so neighbouring records are read together.
+"""
 
 from __future__ import annotations
 
+import math
 import mmap
-import threading
+from collections.abc import Hashable
 from typing import Any
 
 import numpy as np
 import xarray
 from xarray.backends import BackendArray
+from xarray.backends.lru_cache import LRUCache
+from xarray.backends.netCDF4_ import NETCDF4_PYTHON_LOCK
 from xarray.core import indexing
 
-from tessera._compat.xarray.many_files.held import descriptor_of
+from tessera._compat.xarray.many_files.held import Holder, descriptor_of
 from tessera._compat.xarray.unchanged import changed, host_of_process
 from tessera._util.locations import state_of
 
-_opening = threading.Lock()  # the netCDF library is not thread-safe while it opens a file
+SLAB_BYTES, SLABS_MAX = 2**18, 64
+
+_slabs = LRUCache[Hashable, Any](SLABS_MAX)
 
 
 class ForeignVariable(BackendArray):  # type: ignore[misc]
     """The decoded variable `name` of `xarray.open_dataset(path, **options)`."""
 
     reader = "xarray"
+    holder: Holder | None = None  # which keeps the file open in this process
 
     def __init__(
         self, path: str, name: str, shape: tuple[int, ...], dtype: Any, options: dict[str, Any]
@@ -30,6 +40,9 @@ class ForeignVariable(BackendArray):  # type: ignore[misc]
         self.path, self.variable_name, self.options = path, name, options
         self.shape, self.dtype = shape, dtype
         self.state, self.host = state_of(path), host_of_process()
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {name: value for name, value in vars(self).items() if name != "holder"}
 
     def __getitem__(self, key: Any) -> Any:
         basic = indexing.IndexingSupport.BASIC
@@ -46,7 +59,27 @@ class ForeignVariable(BackendArray):  # type: ignore[misc]
         return memoryview(mmap.mmap(held, 0, access=mmap.ACCESS_READ))
 
     def _read(self, key: tuple[Any, ...]) -> Any:
-        with _opening, xarray.open_dataset(self._source(), **self.options) as dataset:
+        lock = (self.options | (self.options.get("backend_kwargs") or {})).get("lock")
+        with lock or NETCDF4_PYTHON_LOCK:
+            rows = range(self.shape[0])[key[0]] if key and isinstance(key[0], slice) else range(0)
+            height = SLAB_BYTES // max(1, math.prod(self.shape[1:]) * self.dtype.itemsize)
+            if not rows or not height or rows[0] // height != rows[-1] // height:
+                return self._read_file(key)
+            start = rows[0] // height * height
+            slab = self._slab(start, start + height)
+        return slab[np.subtract(rows, start)][(slice(None), *key[1:])]
+
+    def _slab(self, start: int, stop: int) -> Any:
+        states = self.path, self.state, state_of(self.path)
+        key = states, self.variable_name, self.shape, repr(self.options), start
+        if (slab := _slabs.get(key)) is None:
+            slab = _slabs[key] = self._read_file((slice(start, stop),))
+        return slab
+
+    def _read_file(self, key: tuple[Any, ...]) -> Any:
+        unlocked = (self.options.get("backend_kwargs") or {}) | {"lock": False}
+        options = self.options | {"backend_kwargs": unlocked}
+        with xarray.open_dataset(self._source(), **options) as dataset:
             variable = dataset.variables.get(self.variable_name)
             if variable is None or (variable.ndim, variable.dtype) != (self.ndim, self.dtype):
                 raise changed(self.path)

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Descriptors of the files that were opened last, which keep them readable if they are removed.
+"""Keeps the files of a series open, so that they can be removed but not overwritten.
 
-xarray's engines hold as many files open. A lazy array can outlive its dataset, so the end of a
-dataset releases nothing. Its files that were removed are released when the next series is opened.
+Like xarray's engines, this holds only the files that were opened last. They are released when their
+dataset is closed, or when it and all lazy arrays that read it are gone.
 """
 
 from __future__ import annotations
@@ -11,48 +11,81 @@ import contextlib
 import os
 import weakref
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Any
 
 import xarray
 
-
-class Holder:
-    """Holds some files for a dataset."""
-
-    def hold(self, paths: Sequence[str]) -> None:
-        limit = xarray.get_options()["file_cache_maxsize"]
-        for file in list(_files):
-            with contextlib.suppress(OSError):  # another thread has released it
-                if file.holder() is None and os.fstat(file.descriptor).st_nlink == 0:
-                    _release(file)
-        for path in paths[-limit:]:
-            for file in list(_files)[: max(0, len(_files) + 1 - limit)]:
-                _release(file)
-            with contextlib.suppress(OSError):  # it matters only if the file is removed
-                descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
-                _files[_File(path, descriptor, weakref.ref(self))] = True
-
-    def release(self) -> None:
-        for file in list(_files):
-            if file.holder() is self:
-                _release(file)
+from tessera._compat.xarray.many_files import locks
+from tessera._graph.expressions import lent
+from tessera._util.locations import state_of
+from tessera.array._ops.io.files import HDF5_SIGNATURE
 
 
-class _File(NamedTuple):
-    path: str
-    descriptor: int
-    holder: weakref.ref[Holder]
+class _File:
+    def __init__(self, path: str) -> None:
+        self.path, self.descriptor = path, os.open(path, os.O_RDONLY | os.O_CLOEXEC)
+        self.inode = os.fstat(self.descriptor).st_ino
 
 
 _files: dict[_File, bool] = {}  # the oldest first
+_locks: dict[_File, locks.Unlock] = {}
 
 
-def _release(file: _File) -> None:
-    if _files.pop(file, False):
-        os.close(file.descriptor)
+def _unlock(files: Sequence[_File], *, waits: bool = True) -> None:
+    locks.unlock(*filter(None, [_locks.pop(file, None) for file in files]), waits=waits)
+
+
+def _release(files: Sequence[_File], *, waits: bool = True) -> None:
+    _unlock(files, waits=waits)
+    for file in files:
+        if _files.pop(file, False):
+            os.close(file.descriptor)
+
+
+class _Reference(bytearray):
+    """Memory that the engine holds for as long as an expression needs it."""
+
+    holder: Holder
+
+
+class Holder:
+    """Holds some files for a dataset. A copy or a pickle holds none."""
+
+    def __init__(self) -> None:
+        self._files = list[_File]()
+        weakref.finalize(self, _release, self._files, waits=False).atexit = False
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Holder, ()
+
+    def hold(self, paths: Sequence[str], engine: str | None) -> None:
+        limit = xarray.get_options()["file_cache_maxsize"]
+        paths = paths[-limit:]
+        _release(list(_files)[: max(0, len(_files) + len(paths) - limit)])
+        for path in paths:
+            with contextlib.suppress(OSError):  # the file can be read without being held
+                self._files.append(file := _File(path))
+                _files[file] = True
+                is_hdf5 = os.pread(file.descriptor, len(HDF5_SIGNATURE), 0) == HDF5_SIGNATURE
+                if is_hdf5 and (unlock := locks.lock(path, engine)) is not None:
+                    _locks[file] = unlock
+
+    def as_array(self) -> Any:
+        """Return an array that keeps this holder alive."""
+        reference = _Reference(1)
+        reference.holder = self
+        return lent(reference, "uint8", [[1]])
+
+    def release(self) -> None:
+        _release(getattr(self, "_files", ()))  # the pickles of earlier releases have no state
+
+
+def unlock_file(path: str) -> None:
+    """Allow a write that leaves the variables of a file as they are."""
+    state = state_of(path)
+    _unlock([file for file in list(_locks) if state and file.inode == state[0]])
 
 
 def descriptor_of(path: str, inode: int) -> int | None:
     """Return a descriptor of the file that was at `path`, if this process holds one."""
-    found = (file.descriptor for file in list(_files) if file.path == path)
-    return next((one for one in found if os.fstat(one).st_ino == inode), None)
+    return next((x.descriptor for x in list(_files) if (x.path, x.inode) == (path, inode)), None)

@@ -69,14 +69,16 @@ class _Opening:
         if len(self._paths) < FILES_MIN:
             return
         options = {"engine": self._given.get("engine"), "chunks": self._given.get("chunks") or {}}
-        request = Request(self._paths, options | self._given.get("kwargs", {}))
+        options |= self._given.get("kwargs", {})
+        is_preprocessed = self._given.get("preprocess") is not None
+        request = Request(self._paths, options, self._holder, is_preprocessed=is_preprocessed)
         kinds, files = Kinds(), defaultdict[Hashable, list[int]](list)
         for index, group in enumerate(request.headers.groups):
             files[kinds.of_file(group, request.headers.members[index])].append(index)
         common = [some for kind, some in files.items() if kind and len(some) >= FILES_MIN]
         self._models = list(filter(None, (_attempt(DatasetModel, request, x) for x in common)))
         self._files = {self._paths[i]: (model, i) for model in self._models for i in model.files}
-        self._holder.hold(list(self._files))
+        self._holder.hold(list(self._files), options["engine"])
 
     def _open_dataset(self, path: Any) -> Any:
         model, index = self._files.get(path, (None, 0)) if isinstance(path, str) else (None, 0)

@@ -7,6 +7,8 @@ from typing import Any
 
 import xarray
 
+from tessera import _core
+from tessera._compat.xarray.many_files.held import Holder
 from tessera.array._ops.io.headers import Headers
 
 OF_CHUNKS = ("chunks", "chunked_array_type", "from_array_kwargs", "inline_array")
@@ -15,13 +17,21 @@ OF_CHUNKS = ("chunks", "chunked_array_type", "from_array_kwargs", "inline_array"
 class Request:
     """`options` are those that xarray passes to `open_dataset` for each of the local `paths`."""
 
-    def __init__(self, paths: list[str], options: dict[str, Any]) -> None:
+    def __init__(
+        self, paths: list[str], options: dict[str, Any], holder: Holder, *, is_preprocessed: bool
+    ) -> None:
+        self.holder, self.is_preprocessed = holder, is_preprocessed
+        self._anchor = holder.as_array()
         self.options, self.chunks = options, options["chunks"]
         group = (options | (options.get("backend_kwargs") or {})).get("group")
         self.headers = Headers(paths, group)
         # With these, every variable is lazy and has the layers of its decoding.
         self.plain_options = {name: x for name, x in options.items() if name not in OF_CHUNKS}
         self.plain_options["create_default_indexes"] = False
+
+    def hold_files_for(self, x: Any) -> None:
+        """Keep the files open as long as `x` exists, or any lazy array that is made from it."""
+        _core.watch_sources(x, self._anchor)
 
     def open(self, index: int) -> Any:
         """Let xarray open a file."""

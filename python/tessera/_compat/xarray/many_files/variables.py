@@ -126,6 +126,7 @@ class VariableModel:
     def _foreign(self, index: int) -> Any:
         path, options = self._headers.paths[index], self._request.plain_options
         source = ForeignVariable(path, self.name, self.shape(index), self.dtype, options)
+        source.holder = self._request.holder
         return indexing.LazilyIndexedArray(source)
 
     def data(self, index: int) -> Any:
@@ -151,6 +152,7 @@ class VariableModel:
         assert self.decoding is not None
         steps = tuple(max(sizes) for sizes in zip(*(map(max, one) for one in {*own}), strict=True))
         x = self._headers.array(self.name, files, steps, axis, repeats)
+        self._request.hold_files_for(x)
         own = _with_repeats(own, axis, repeats)
         if x.chunks != (chunks := _concatenated(own, axis)):
             x = x.rechunk(chunks)
