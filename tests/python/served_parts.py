@@ -176,3 +176,12 @@ def test_a_rolling_mean_can_be_appended(tmp_path):
     a.chunk(time=10).to_zarr(tmp_path)
     a.chunk(time=10).rolling(time=3).mean().to_zarr(tmp_path, append_dim="time")
     assert_allclose(zarr.open_array(tmp_path / "a")[40:], a.rolling(time=3).mean())
+
+
+def test_distinct_values_are_one_chunk():
+    assert lengths_seen(da.unique(misaligned())) == (12,)
+
+
+def test_an_operand_with_empty_chunks_is_broadcast():
+    one = da.from_array(np.ones(1), ((0, 1, 0),))
+    assert_array_equal(da.from_array(VALUES) + one, VALUES + 1)

@@ -303,7 +303,8 @@ struct tess_array *
 tsi_iteration_begin(struct tess_session *session, const char *name, uint32_t weight)
 {
     struct tsi_iterations *iterations = &session->iterations;
-    if (session->builder != NULL || iterations->pauses > 0) {
+    // Rechunks do not count. Dask mode adds one to many results, and few of those ever run.
+    if (session->builder != NULL || iterations->pauses > 0 || strcmp(name, "rechunk") == 0) {
         return NULL;
     }
     const uint32_t operations = iterations->operations += weight;

@@ -56,10 +56,10 @@ def refined(one: Axis, other: Axis) -> Axis:
     """Return the chunks that have the borders of both. An axis of one element is broadcast."""
     if one is other or other == (1,) or one == other:
         return one
-    if len(one) == 1 or total(one) == 1:
-        return other
-    if len(other) == 1 or total(other) == 1:
-        return one
+    if total(one) != total(other):
+        return one if total(other) == 1 else other
+    if len(one) == 1 or len(other) == 1:
+        return max(one, other, key=len)
     if len(one) + len(other) < SHARED_MIN:
         return _refined_short(one, other)
     for sizes in (one, other):

@@ -18,6 +18,7 @@ from tessera.array._base.chunks import axes_in, has_automatic, normalize_chunks
 from tessera.array._chunking.axes import (
     chunks_of,
     common,
+    replaced,
     whole,
 )
 from tessera.array._chunking.calls import LISTED_MAX, Call
@@ -182,6 +183,11 @@ def along_lines(call: Call, made: Any) -> Sequence[Axis] | None:
     axis = call["axis"] % len(chunks)
     new = made.shape[axis : axis + 1 + made.ndim - len(chunks)]
     return [*chunks[:axis], *whole(new), *chunks[axis + 1 :]]
+
+
+def top(call: Call, made: Any) -> Sequence[Axis] | None:
+    """The `k` largest elements of a line are in one chunk."""
+    return replaced(chunks_of(call[0]), call["axis"], (made.shape[call["axis"]],))
 
 
 def searched(call: Call, made: Any) -> Sequence[Axis] | None:

@@ -12,7 +12,7 @@ from typing import Any
 
 from tessera import _core
 from tessera.array._chunking import general, joins, reshapes, selections, windows
-from tessera.array._chunking.calls import Rule
+from tessera.array._chunking.calls import Call, Rule
 
 # By the start of the name of a function's module. The first match counts.
 FAMILIES: dict[str, Rule] = {
@@ -30,7 +30,7 @@ FAMILIES: dict[str, Rule] = {
 }
 
 NAMES: dict[Rule | None, str] = {
-    None: "coarsen piecewise reduction linalg.sfqr linalg.tsqr",
+    None: "argwhere coarsen piecewise reduction unique_all unique_inverse linalg.sfqr linalg.tsqr",
     general.along_lines: "apply_along_axis",
     general.converted: "array asarray asanyarray from_array",
     general.coordinates: "indices",
@@ -39,11 +39,13 @@ NAMES: dict[Rule | None, str] = {
     general.einsum: "einsum",
     general.elementwise: "Array.astype Array.conj Array.conjugate astype clip ufunc",
     general.identity: "eye identity",
-    general.inherited: "__setitem__ put put_along_axis take_along_axis",
+    general.inherited: "__setitem__ diag diagflat put put_along_axis take_along_axis",
     general.matmul: "matmul",
     general.reduced: "average moment linalg.norm linalg.vector_norm",
     general.resized: "digitize push tril triu",
     general.searched: "searchsorted",
+    general.single: "intersect1d setdiff1d setxor1d union1d unique unique_counts unique_values",
+    general.top: "argtopk topk",
     general.tensordot: "dot tensordot",
     general.viewed: "Array.transpose atleast_1d atleast_2d atleast_3d",
     joins.appended: "append",
@@ -81,10 +83,12 @@ def _has_lazy_mask(key: Any) -> bool:
     return any(isinstance(x, _core.Array) and x.dtype_name == "bool" for x in entries)
 
 
-def rule_of(name: str, function: Callable[..., Any], args: Any) -> Rule | None:
+def rule_of(name: str, function: Callable[..., Any], args: Any, options: Any) -> Rule | None:
     """Return the rule for a call of the public function `name`, which `function` implements."""
     if name not in _rules:
         module = str(getattr(function, "__globals__", {}).get("__name__"))
         matches = (key for key in FAMILIES if module.startswith(f"tessera.array.{key}"))
         _rules[name] = FAMILIES.get(next(matches, ""))
+    if name == "unique" and Call(function, args, options)["return_inverse"]:
+        return None
     return None if name == "__getitem__" and _has_lazy_mask(args[1]) else _rules[name]

@@ -164,7 +164,7 @@ def _by_need(name: str, function: Callable[..., Any], args: Any, options: dict[s
 
 def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
     """Call the public function `name`, whose implementation for expressions is `function`."""
-    if follows_dask() and (rule := rule_of(name, function, args)) is not None:
+    if follows_dask() and (rule := rule_of(name, function, args, options)) is not None:
         return apply_rule(rule, Call(function, args, options), partial(_by_need, name, function))
     return _by_need(name, function, args, options)
 
