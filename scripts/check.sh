@@ -15,6 +15,7 @@
 #   gcc      gcc builds everything, warnings are errors; the tests of scripts/test.sh pass, optimized
 #   native   the C tests of units and of the interface pass with the kernels of this processor alone
 #   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
+#   files    random programs that read and write files give the results of Dask, 100 of each kind
 #   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
 #            libraries (scripts/python-releases.sh); it needs micromamba
 #   nogil    the extensions leave the GIL of conda-forge's free-threaded Python off, and the tests
@@ -40,7 +41,7 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python workflows gcc native thorough newest nogil clang asan tsan sim fuzz instructions"
+all_gates="format tidy lint python workflows gcc native thorough files newest nogil clang asan tsan sim fuzz instructions"
 logs=build/check
 jobs=$(nproc)
 seeds=1000
@@ -113,6 +114,13 @@ gate_thorough()
     ctest --preset thorough -j "$((jobs + 1))" --output-junit thorough.xml \
         --test-output-size-passed 1000000
     python3 scripts/skips.py build/test/thorough.xml
+}
+
+gate_files()
+{
+    cmake --preset test
+    cmake --build --preset test -j "$jobs" --target python_package
+    sh tests/python/run.sh build/test differential/gate.py
 }
 
 gate_newest()

@@ -3,6 +3,7 @@
 
 import zlib
 
+import numcodecs
 import numpy as np
 import pytest
 import rioxarray
@@ -55,3 +56,11 @@ def test_the_library_reads_what_the_engine_refuses(anywhere, tmp_path, use):
     x = imread(write_unpadded(tmp_path / "a.tif", PIXELS), tifffile.imread)[0] + 1
     with pytest.warns(UserWarning, match="starting again"):
         assert_array_equal(use(x, tmp_path / "out"), PIXELS + 1)
+
+
+@pytest.mark.parametrize("codec", [numcodecs.Blosc(), numcodecs.Zlib()], ids=repr)
+def test_a_compressed_chunk_may_be_padded(tmp_path, codec):
+    zarr.create_array(tmp_path, data=PIXELS, compressors=codec, zarr_format=2)
+    with open(tmp_path / "0.0", "ab") as file:
+        file.write(bytes(9))
+    assert_array_equal(da.from_zarr(tmp_path).compute(), zarr.open_array(tmp_path)[:])

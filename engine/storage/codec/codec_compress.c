@@ -71,6 +71,17 @@ made(struct tsi_codec_step *step, bool is_good, size_t bytes)
     return is_good ? TESS_OK : TESS_EFORMAT;
 }
 
+// Returns the size of a frame without any padding after it, which numcodecs ignores too.
+static size_t
+measure_blosc(struct tsi_span chunk)
+{
+    uint32_t bytes = UINT32_MAX; // the last field of the header
+    if (chunk.bytes >= BLOSC_MIN_HEADER_LENGTH) {
+        memcpy(&bytes, chunk.data + BLOSC_MIN_HEADER_LENGTH - sizeof bytes, sizeof bytes);
+    }
+    return bytes < chunk.bytes ? bytes : chunk.bytes;
+}
+
 static tess_status
 run_blosc(struct tsi_codec_step *step)
 {
@@ -82,7 +93,8 @@ run_blosc(struct tsi_codec_step *step)
             codec->level, codec->shuffle, codec->width > 0 ? (size_t)codec->width : 1,
             step->in.bytes, step->in.data, step->out, step->room_bytes,
             tsi_codec_blosc_names[codec->variant], (size_t)codec->block_bytes, 1);
-    } else if (blosc.blosc_cbuffer_validate(step->in.data, step->in.bytes, &promised) == 0 &&
+    } else if (blosc.blosc_cbuffer_validate(step->in.data, measure_blosc(step->in), &promised) ==
+                   0 &&
                promised <= step->room_bytes) {
         bytes = blosc.blosc_decompress_ctx(step->in.data, step->out, step->room_bytes, 1);
     }

@@ -122,8 +122,8 @@ class _Slices(Grids):
 
 
 def _is_exact(source: Any, getitem: Any) -> bool:
-    readers = [unwrapped(source)] if getitem is None else [unwrapped(source), getitem]
-    return all(type(one).__module__.partition(".")[0] in EXACT_LIBRARIES for one in readers)
+    is_plain = getitem is None or str(getattr(getitem, "__module__", "")).startswith("tessera.")
+    return is_plain and type(unwrapped(source)).__module__.partition(".")[0] in EXACT_LIBRARIES
 
 
 def read_lazily(

@@ -28,6 +28,11 @@ SLAB_BYTES, SLABS_MAX = 2**18, 64
 _slabs = LRUCache[Hashable, Any](SLABS_MAX)
 
 
+def read_text(source: Any, key: Any) -> Any:
+    """Slice a lazy array of xarray, whose own conversion to NumPy would import Pint and sparse."""
+    return source[key].get_duck_array()
+
+
 class ForeignVariable(BackendArray):  # type: ignore[misc]
     """The decoded variable `name` of `xarray.open_dataset(path, **options)`."""
 

@@ -14,7 +14,7 @@ from tessera._compat.xarray.backend import runs_python
 from tessera._compat.xarray.internals import engines, layers
 from tessera._compat.xarray.internals.datasets import chunks_of
 from tessera._compat.xarray.many_files.decoding import Decoding, Parameters
-from tessera._compat.xarray.many_files.foreign import ForeignVariable
+from tessera._compat.xarray.many_files.foreign import ForeignVariable, read_text
 from tessera._compat.xarray.many_files.kinds import Attributes, require
 from tessera._compat.xarray.many_files.request import Request
 from tessera._graph.layout.parts import with_chunks
@@ -138,7 +138,8 @@ class VariableModel:
         require(runs_python())
         source = indexing.ImplicitToExplicitIndexingAdapter(self._foreign(index))
         meta = np.empty((0,) * len(self.dims), self.dtype)
-        return read_lazily(source, self.chunks(index), meta=meta)
+        getitem = read_text if self.dtype.kind in "SUO" else None
+        return read_lazily(source, self.chunks(index), getitem=getitem, meta=meta)
 
     def joined(self, files: Sequence[int], axis: int = 0, repeats: Sequence[int] = ()) -> Any:
         """Return the lazy concatenation of some files. The arguments are those of `Headers.array`."""

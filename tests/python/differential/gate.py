@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The gate `files` of scripts/check.sh. TESSERA_SEEDS=FIRST:STOP selects the programs of each kind."""
+
+import os
+
+import pytest
+
+from differential.compare import KINDS, assert_same, record
+
+
+@pytest.fixture(scope="module", params=KINDS)
+def seeds(request):
+    return f"{request.param}:{os.environ.get('TESSERA_SEEDS', '0:100')}"
+
+
+@pytest.fixture(scope="module")
+def expected(seeds, tmp_path_factory):
+    return record(tmp_path_factory.mktemp("dask"), [seeds], with_tessera=False)
+
+
+@pytest.mark.parametrize("options", [[], ["--client"]], ids=["embedded", "client"])
+def test_programs_give_the_results_of_dask(seeds, expected, options, tmp_path):
+    assert_same(expected, record(tmp_path, [seeds, *options], with_tessera=True))
+    if seeds.startswith("zarr"):
+        assert_same(expected, record(tmp_path, [seeds, *options, "--resume"], with_tessera=True))
