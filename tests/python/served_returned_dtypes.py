@@ -133,3 +133,18 @@ def test_a_write_is_corrected_if_its_parts_are_not_its_chunks(tmp_path, chunks):
     x = da.broadcast_to(is_low[:, None], (7, 1_000_000))
     x.store(target := zarr.create_array(tmp_path, shape=x.shape, chunks=chunks, dtype=x.dtype))
     assert_array_equal(target[:, -1], VALUES <= 7)
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda x: x.cumsum(axis=0),
+        lambda x: x @ x,
+        lambda x: np.pad(x, 1, constant_values=np.nan),
+        lambda x: xr.DataArray(x, dims="x").shift(x=1).data,
+        lambda x: xr.DataArray(x, dims="x").rolling(x=2).mean().data,
+    ],
+)
+def test_sums_and_padding_have_the_declared_dtype(call):
+    x = PRODUCERS["map_blocks"](lambda block: block > 7, "f8")
+    assert_array_equal(call(x).compute(), call((VALUES > 7).astype("f8")), strict=True)

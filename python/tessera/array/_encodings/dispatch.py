@@ -26,7 +26,7 @@ from tessera.array._encodings import moves, strings, times
 from tessera.array._encodings.time_units import cast_time
 from tessera.array._functions.apply import Task
 from tessera.array._functions.marshal import apply
-from tessera.array._functions.origins import arrays_in, derived_by_shape
+from tessera.array._functions.origins import arrays_in, changed_arrays, derived_by_shape
 from tessera.array._functions.unsized import derived
 from tessera.array._ops.convert import asarray
 
@@ -50,6 +50,11 @@ IMMEDIATE = ("explain", "explain_many", "expression_read", "persist", "save_npy"
 # shape, which may have been declared wrongly.
 REPLAYED = ("concatenate", "stack", "transpose")
 PRODUCTS = ("dot", "matmul", "tensordot")
+# As in Dask, the operations whose names start so accumulate or pad in the dtype that was declared.
+IN_DECLARED_DTYPE = (
+    *("sum", "prod", "mean", "var", "std", "cum", "average", "moment", "trace", "einsum"),
+    *("pad", "moving", "rolling", "groupby", "inner", "vdot", "vecdot", *PRODUCTS),
+)
 
 
 def _is_repeatable(name: str) -> bool:
@@ -123,11 +128,34 @@ def elementwise(name: str, *operands: Any) -> Any:
     return _checked(name, _family(operands).elementwise(name, *operands), operands)
 
 
+def _uses_declared_dtype(name: str) -> bool:
+    return name.removeprefix("nan").startswith(IN_DECLARED_DTYPE)
+
+
+def _widened(x: Any, declared: np.dtype[Any]) -> Any:
+    """Convert an array that has turned out narrower than it was declared."""
+    is_narrower = x.dtype != declared and np.can_cast(x.dtype, declared)
+    return x.astype(declared) if is_narrower else x
+
+
+def _with_widened(function: Callable[..., Any], first: int, dtypes: list[Any], *args: Any) -> Any:
+    """Call `function`. The arrays in `args[first:]` get at least their declared `dtypes`."""
+    rest = iter(dtypes)
+    return function(*args[:first], *changed_arrays(lambda x: _widened(x, next(rest)), args[first:]))
+
+
+def _keeping_declarations(name: str, function: Callable[..., Any], args: Any) -> Callable[..., Any]:
+    """Return `function` for a replay. Indices that were declared as integers do not become masks."""
+    if not _uses_declared_dtype(name) and name not in moves.SIGNATURES:
+        return function
+    first = int(name in moves.SIGNATURES)
+    dtypes = [x.dtype for x in arrays_in(args[first:])]
+    return partial(_with_widened, function, first, dtypes) if dtypes else function
+
+
 def _reduced(name: str, declared: np.dtype[Any], x: Any, **options: Any) -> Any:
     """Replay a reduction. As in Dask, sums of floats have the dtype that was declared."""
-    is_arithmetic = name.endswith(("sum", "prod", "mean", "var", "std"))
-    if is_arithmetic and declared.kind in "iufc" and np.can_cast(x.dtype, declared):
-        x = x.astype(declared, copy=False)
+    x = _widened(x, declared) if _uses_declared_dtype(name) else x
     made = _public(name)(x, **options)
     is_wider = made.dtype == x.dtype != declared and declared.kind == x.dtype.kind == "f"
     return made.astype(declared) if is_wider and not name.endswith(("min", "max")) else made
@@ -158,6 +186,7 @@ def routine(name: str, *args: Any) -> Any:
         usual = partial(_product if name in PRODUCTS else _routine, name)
         function = _assign_after_reading if may_hide_mask else usual
         if _is_repeatable(name) and all(x._is_counted for x in arrays_in(args)):
+            function = _keeping_declarations(name, function, args)
             return derived_by_shape(name, function, args, moves=name in moves.SIGNATURES)
         if name in REPLAYED:
             return derived(name, function, args, _public(name), moves=True)

@@ -56,16 +56,16 @@ def arrays_in(args: Sequence[Any]) -> list[Any]:
     return [x for x in flat if isinstance(x, _core.Array)]
 
 
-def _changed(change: Callable[[Any], Any], arg: Any) -> Any:
+def changed_arrays(change: Callable[[Any], Any], arg: Any) -> Any:
     """Apply `change` to the arrays in an argument."""
     if type(arg) in (list, tuple):
-        return type(arg)([_changed(change, part) for part in arg])
+        return type(arg)([changed_arrays(change, part) for part in arg])
     return change(arg) if isinstance(arg, _core.Array) else arg
 
 
 def bare(value: Any) -> Any:
     """Return `value` with arrays that have no origin."""
-    return _changed(lambda x: x if x._origin is None else with_origin(x, None), value)
+    return changed_arrays(lambda x: x if x._origin is None else with_origin(x, None), value)
 
 
 def is_recorded(x: Any) -> bool:
@@ -185,7 +185,7 @@ class Operation(Step):
 
     def __init__(self, replay: Callable[..., Any], args: Any, depth: int, moves: bool) -> None:
         self._replay, self.depth, self.moves = replay, depth, moves
-        self._args = _changed(_core.alias, args)
+        self._args = changed_arrays(_core.alias, args)
 
     @property
     def call(self) -> tuple[Any, Any]:
@@ -197,13 +197,13 @@ class Operation(Step):
 
     def forget_confirmed(self) -> None:
         if any(_is_confirmed(part) for x in self.arrays for part in arrays_of(x)):
-            self._args = _changed(unless_confirmed, self._args)
+            self._args = changed_arrays(unless_confirmed, self._args)
             self.arrays = arrays_in(self._args)
 
     def replay(self, arrays: Sequence[Any], *, may_compute: bool) -> list[Any]:
         """Return the result for other arrays in a list, or raise ComputeNeeded."""
         rest = iter(arrays)
-        call = partial(self._replay, *_changed(lambda _: next(rest), self._args))
+        call = partial(self._replay, *changed_arrays(lambda _: next(rest), self._args))
         return [call() if may_compute else dry_run(call)]
 
 
