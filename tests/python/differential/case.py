@@ -37,6 +37,8 @@ class Case(random.Random):
         """Record the values and the metadata of a dataset."""
 
         def text(mapping):
+            if "dtype" in mapping:  # Tessera converts arrays in memory to the native byte order
+                mapping = mapping | {"dtype": np.dtype(mapping["dtype"]).name}
             return repr(sorted(mapping.items())).replace(os.getcwd(), "")
 
         self.seen[name] = repr((sorted(dataset.data_vars), sorted(dataset.coords)))

@@ -78,7 +78,7 @@ class _Opening:
         common = [some for kind, some in files.items() if kind and len(some) >= FILES_MIN]
         self._models = list(filter(None, (_attempt(DatasetModel, request, x) for x in common)))
         self._files = {self._paths[i]: (model, i) for model in self._models for i in model.files}
-        self._holder.hold(list(self._files), options["engine"])
+        self._holder.hold(list(self._files), self._given.get("engine"))
 
     def _open_dataset(self, path: Any) -> Any:
         model, index = self._files.get(path, (None, 0)) if isinstance(path, str) else (None, 0)
