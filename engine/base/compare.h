@@ -15,4 +15,12 @@ tsi_compare_i64(const void *first, const void *second)
     return (a > b) - (a < b);
 }
 
+static inline int
+tsi_compare_u64(const void *first, const void *second)
+{
+    const uint64_t a = *(const uint64_t *)first;
+    const uint64_t b = *(const uint64_t *)second;
+    return (a > b) - (a < b);
+}
+
 #endif

@@ -21,6 +21,8 @@ struct tsi_map_axis {
     int64_t offset;
     int64_t stride;
     int64_t extent; // at least 1
+    // Only in programs: the chunk that each chunk of the loop reads (engine/program/chunk_list.h).
+    const struct tsi_chunk_list *list;
 };
 
 // The bound of offsets, sizes, and strides times sizes in a program.
@@ -82,6 +84,14 @@ tsi_function_is_python(const char *name)
 // The function that the engine is itself: its one result has the bytes of its inputs' boxes, one
 // after the other. A chunk that is all of it is handed on without a copy. It joins and reshapes.
 #define TSI_FUNCTION_PASS "tessera.pass"
+
+// The function that writes chunks to a store.
+#define TSI_FUNCTION_WRITE "tessera.write_chunks"
+
+// The function that takes rows from listed chunks. Its integers are an axis, and for each of its
+// chunks along that axis a chunk of its first input. An expression says that it reads the whole
+// axis, and the planner narrows that to the list.
+#define TSI_FUNCTION_GATHER_CHUNKS "tessera.gather_chunks"
 
 // The function that takes one result, whose number is its argument, of a task that has several.
 #define TSI_FUNCTION_PICK "tessera.pick"

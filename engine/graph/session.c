@@ -38,8 +38,7 @@ tsi_session_init(struct tess_session *session, const struct tess_session_options
     session->gather_bytes_max = GATHER_BYTES_MAX;
     session->fetched_bytes = session->whole_bytes = session->whole_bytes_max = UINT64_MAX;
     session->part_bytes = PART_BYTES;
-    session->between_bytes = TSI_BETWEEN_BYTES;
-    session->chunk_bytes = TSI_BETWEEN_BYTES;
+    session->chunk_bytes = TSI_CHUNK_BYTES;
     return true;
 }
 

@@ -23,9 +23,8 @@
 #include "tessera/expression.h"
 #include "tessera/session.h"
 
-// Chunks between those of two cuts are as large as this if there is room: their own cost shows no
-// more.
-#define TSI_BETWEEN_BYTES ((uint64_t)16 << 20)
+// From this size on, the cost of a chunk by itself does not show.
+#define TSI_CHUNK_BYTES ((uint64_t)16 << 20)
 
 struct tsi_backend; // engine/runtime/backend.h
 
@@ -80,7 +79,6 @@ struct tess_session {
     uint64_t whole_bytes_max;
     uint64_t fetched_bytes;   // the same for the sake of the network
     uint64_t part_bytes;      // that a part of a chunk then has at least, where it can
-    uint64_t between_bytes;   // that chunks have at most that stand between those of two cuts
     uint64_t chunk_bytes;     // up to which operations let chunks grow; the same on every machine
     int threads;              // of the backend, when a compute is planned
     bool is_local;            // the caller's memory is read where it is

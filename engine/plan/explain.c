@@ -11,8 +11,6 @@
 #include "engine/program/fused.h"
 #include "engine/program/needed.h"
 
-#define READER TSI_FUNCTION_OWN "read_"
-
 static const char *
 work_name(const struct tsi_chunk_op *op)
 {
@@ -89,7 +87,7 @@ add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, st
     if (op->work == TSI_WORK_FUSED && op->fused->band_axis >= 0) {
         tsi_text_add(text, " in bands of %lld", (long long)op->fused->band_rows);
     }
-    if (op->work == TSI_WORK_CALL && strncmp(op->call.function, READER, strlen(READER)) == 0) {
+    if (tsi_chunk_op_reads_store(op)) {
         tsi_text_add(text, "; native reader");
     }
     add_inputs(program, op, text);
@@ -98,6 +96,28 @@ add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, st
         tsi_text_add(text, "; fetches %s", tsi_text_bytes(bytes, moved));
     }
     tsi_text_add(text, "\n");
+}
+
+// A job of one pass that reads no files gets no line.
+static void
+add_passes(const struct tsi_estimate *estimate, struct tsi_text *text)
+{
+    char bytes[TSI_BYTES_TEXT_MAX];
+    const int count = estimate->pass_count;
+    if (count == 1 && estimate->passes[0].source_bytes == 0) {
+        return;
+    }
+    for (int i = 0; i < count && i < TSI_ESTIMATE_PASSES_MAX; i++) {
+        const struct tsi_estimate_pass *pass = &estimate->passes[i];
+        const bool has_more = i == TSI_ESTIMATE_PASSES_MAX - 1 && count > TSI_ESTIMATE_PASSES_MAX;
+        tsi_text_add(text, "pass %d of %d%s ", i + 1, count,
+                     has_more ? ", with all later ones," : "");
+        if (pass->source_bytes > 0) {
+            tsi_text_add(text, "reads %s from files and ",
+                         tsi_text_bytes(bytes, pass->source_bytes));
+        }
+        tsi_text_add(text, "holds up to %s\n", tsi_text_bytes(bytes, pass->held_bytes));
+    }
 }
 
 void
@@ -113,6 +133,7 @@ tsi_explain(const struct tsi_program *program, const struct tsi_estimate_crew *c
                crew->workers, text);
     }
     tsi_free(hulls);
+    add_passes(&estimate, text);
     tsi_text_add(text, "%llu tasks; ", (unsigned long long)estimate.tasks);
     tsi_text_add(text, "%s read and %s written by tasks; ", tsi_text_bytes(a, estimate.bytes_read),
                  tsi_text_bytes(b, estimate.bytes_written));

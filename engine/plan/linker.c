@@ -34,10 +34,9 @@ tsi_linker_resolve(struct tsi_plan *plan)
 }
 
 tess_status
-tsi_linker_init(struct tsi_linker *linker, uint64_t large_bytes, struct tsi_error *error)
+tsi_linker_init(struct tsi_linker *linker, struct tsi_error *error)
 {
-    *linker = (struct tsi_linker){.builder = {.program = tsi_program_new(), .error = error},
-                                  .recompute = {.large_bytes = large_bytes}};
+    *linker = (struct tsi_linker){.builder = {.program = tsi_program_new(), .error = error}};
     return linker->builder.program != NULL ? TESS_OK : tsi_plan_nomem(&linker->builder);
 }
 
@@ -50,7 +49,6 @@ tsi_linker_fini(struct tsi_linker *linker)
     tsi_plan_builder_fini(&linker->builder);
     tsi_vec_fini(&linker->targets);
     tsi_map_fini(&linker->ops);
-    tsi_recompute_fini(&linker->recompute);
 }
 
 tess_status
@@ -96,6 +94,19 @@ find_leaf(const struct tsi_plan *plan, const struct tsi_chunk_op *op)
                               : tsi_plan_find_kept(plan->kept, (size_t)plan->kept_count, op);
 }
 
+// Appends a copy of `op` that reads operation `places[i]` instead of i.
+static tess_status
+link_op(struct tsi_plan_builder *builder, const struct tsi_chunk_op *op, const uint16_t *places,
+        int *place)
+{
+    uint16_t inputs[TSI_OP_INPUTS_MAX];
+    for (int k = 0; k < op->input_count; k++) {
+        inputs[k] = places[op->inputs[k].op];
+    }
+    *place = (int)builder->ops.count;
+    return tsi_plan_append_renumbered(builder, op, inputs);
+}
+
 tess_status
 tsi_linker_add(struct tsi_linker *linker, struct tsi_plan *part, int target_count)
 {
@@ -110,8 +121,7 @@ tsi_linker_add(struct tsi_linker *linker, struct tsi_plan *part, int target_coun
         struct tess_array *leaf = find_leaf(part, &program->ops[i]);
         int op = 0;
         status = leaf != NULL ? link_leaf(linker, leaf, &op)
-                              : tsi_recompute_append(&linker->recompute, builder, &program->ops[i],
-                                                     places, &op);
+                              : link_op(builder, &program->ops[i], places, &op);
         places[i] = (uint16_t)op;
     }
     for (int i = 0; i < target_count && status == TESS_OK; i++) {

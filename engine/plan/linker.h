@@ -7,22 +7,19 @@
 #ifndef TSI_PLAN_LINKER_H
 #define TSI_PLAN_LINKER_H
 
-#include "engine/plan/recompute.h"
+#include "engine/plan/plan_build.h"
 
 struct tsi_linker {
     struct tsi_plan_builder builder;
     TSI_VEC(struct tsi_target) targets;
     struct tsi_map ops; // the operation for each leaf, by the id of its node
-    struct tsi_recompute recompute;
 };
 
 // Links a plan by itself. All of its cuts must be cached.
 void tsi_linker_resolve(struct tsi_plan *plan);
 
-// Cuts of at least `large_bytes` may be computed more than once. The linker must be finished even
-// if this fails.
-tess_status tsi_linker_init(struct tsi_linker *linker, uint64_t large_bytes,
-                            struct tsi_error *error);
+// The linker must be finished even if this fails.
+tess_status tsi_linker_init(struct tsi_linker *linker, struct tsi_error *error);
 void tsi_linker_fini(struct tsi_linker *linker);
 
 // Lets later plans read operation `op` in place of `leaf`.

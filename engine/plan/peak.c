@@ -1,17 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The peak of memory is estimated from the maps alone, one pass over the operations.
-//
-// Each thread works its way through one target chunk, depth first. To make one chunk of an
-// operation the inputs are made one after another, each kept until the chunk is done; so
-//
-//     need(op) = max over its inputs i of (what inputs before i keep + need(i)),
-//                or all inputs + output + workspace, if that is more.
-//
-// Chunks with one reader go when it has run. Chunks with several readers may all wait for the last
-// of them, so of such an operation everything is counted once, apart from the threads. Chunks in
-// the client's memory are copied to workers, so they count as made; files are read in place.
-// Only the tasks that the targets may need are counted.
+// A rehearsal (rehearsal.h) gives the bytes that one thread would hold. Each further thread adds
+// the memory of a task, and so do the tasks that a worker has ready.
 
 #include "engine/plan/peak.h"
 
@@ -20,30 +10,12 @@
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/plan/rehearsal.h"
 #include "engine/program/move.h"
 #include "engine/program/needed.h"
 
-// Chunks of a window that the scheduler may have open beside the one that a thread works on.
-#define OPEN_PER_THREAD 2u
-
-struct op_peak {
-    uint64_t tasks;       // that may be needed
-    uint64_t chunk_bytes; // of the largest chunk
-    uint64_t need;        // to make one chunk
-    uint64_t readers;     // tasks that read one chunk, at most; saturated
-    bool is_target;
-    bool shared; // counted as a whole
-};
-
-// Bytes of all chunks of `op`.
-static uint64_t
-all_bytes(const struct tsi_chunk_op *op)
-{
-    const uint64_t most = tsi_saturate_multiply(op->task_count, tsi_chunk_op_bytes_max(op));
-    const uint64_t dense =
-        (uint64_t)tsi_grid_element_count(&op->array) * tess_dtype_bytes((tess_dtype)op->dtype);
-    return op->is_planes || op->result_count > 0 || most < dense ? most : dense;
-}
+// An array is large if it has this part of the bytes of the largest one.
+enum { LARGE_PART = 4 };
 
 // The part of `bytes`, which are of all tasks of `op`, that `tasks` of them account for.
 static uint64_t
@@ -57,7 +29,7 @@ share_of(uint64_t bytes, const struct tsi_chunk_op *op, uint64_t tasks)
 static uint64_t
 needed_bytes(const struct tsi_chunk_op *op, uint64_t tasks)
 {
-    return tsi_number_smaller_u64(all_bytes(op),
+    return tsi_number_smaller_u64(tsi_chunk_op_array_bytes(op),
                                   tsi_saturate_multiply(tasks, tsi_chunk_op_bytes_max(op)));
 }
 
@@ -83,92 +55,142 @@ readers_through(const struct tsi_chunk_op *source, const struct tsi_chunk_op *op
     return (uint64_t)tsi_chunk_set_count(&set);
 }
 
-static void
-count_readers(const struct tsi_program *program, struct op_peak *peaks)
+// Chunks in the client's memory are copied to workers.
+static double
+count_foreign_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {
+    double bytes = 0;
+    for (int k = 0; k < op->input_count; k++) {
+        const struct tsi_chunk_op *source = &program->ops[op->inputs[k].op];
+        if (source->work == TSI_WORK_FOREIGN) {
+            bytes += (double)degree(program, op, &op->inputs[k]) *
+                     (double)tsi_chunk_op_bytes_max(source);
+        }
+    }
+    return bytes;
+}
+
+// What all workers hold beyond the rehearsal, while they run tasks of `op`.
+static double
+count_parallel_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op,
+                     const struct tsi_rehearsal_op *seen, const struct tsi_estimate_crew *crew)
+{
+    const double foreign = count_foreign_bytes(program, op);
+    const double task = seen->task_bytes + foreign;
+    const double others = fmin(op->task_count, crew->threads + crew->workers) - 1;
+    const double waits = fmin(fmin(op->task_count, (double)TSI_WAITS_MAX * crew->workers),
+                              (double)tsi_chunk_op_waits(program, op) * crew->threads);
+    return foreign + fmax(others, waits) * task;
+}
+
+// Whether a reader begins only when most of a large input has been made.
+static bool
+is_barrier(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal, int op,
+           int input, double largest_bytes)
+{
+    enum { CHUNKS_MIN = 2 * TSI_FOLD_FANIN };
+    const int source = program->ops[op].inputs[input].op;
+    const struct tsi_rehearsal_op *seen = &rehearsal->ops[source];
+    const bool waits =
+        (rehearsal->ops[op].late_inputs >> input & 1) != 0 || tsi_chunk_op_is_cut(program, source);
+    return waits && program->ops[source].task_count >= CHUNKS_MIN &&
+           2 * seen->held_bytes > seen->made_bytes &&
+           seen->made_bytes * LARGE_PART >= largest_bytes;
+}
+
+// Gives each operation the number of its pass, from 0, or −1 if it depends only on small arrays.
+// Copies of a read follow each other.
+static void
+number_passes(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal, int *passes)
+{
+    double largest_bytes = 0;
+    for (int i = 0; i < program->op_count; i++) {
+        largest_bytes = fmax(largest_bytes, rehearsal->ops[i].made_bytes);
+    }
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
+        const bool is_copy = i > 0 && op->source_id != 0 && op->source_id == op[-1].source_id;
+        const bool is_small =
+            op->work != TSI_WORK_FILE && rehearsal->ops[i].made_bytes * LARGE_PART < largest_bytes;
+        passes[i] = is_copy                                     ? passes[i - 1] + 1
+                    : is_small && !tsi_chunk_op_reads_store(op) ? -1
+                                                                : 0;
         for (int k = 0; k < op->input_count; k++) {
-            const int source = op->inputs[k].op;
-            if (program->ops[source].work != TSI_WORK_FILE) {
-                peaks[source].readers += readers_through(&program->ops[source], op, &op->inputs[k]);
-            }
+            const int pass =
+                passes[op->inputs[k].op] + is_barrier(program, rehearsal, i, k, largest_bytes);
+            passes[i] = pass > passes[i] ? pass : passes[i];
         }
     }
 }
 
-static void
-find_need(const struct tsi_program *program, int i, struct op_peak *peaks)
+static uint64_t
+to_bytes(double bytes)
 {
-    const struct tsi_chunk_op *op = &program->ops[i];
-    struct op_peak *peak = &peaks[i];
-    uint64_t kept = 0;
-    uint64_t most = 0;
-    if (op->work == TSI_WORK_FILE) {
-        return;
-    }
-    peak->chunk_bytes = tsi_chunk_op_bytes_max(op);
+    return (uint64_t)fmin(fmax(bytes, 0), 0x1p63);
+}
+
+static double
+count_source_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op,
+                   const struct tsi_rehearsal_op *seen)
+{
+    double bytes = tsi_chunk_op_reads_store(op) ? seen->made_bytes : 0;
     for (int k = 0; k < op->input_count; k++) {
-        const struct op_peak *source = &peaks[op->inputs[k].op];
-        if (program->ops[op->inputs[k].op].work == TSI_WORK_FILE || source->shared) {
+        const struct tsi_chunk_op *file = &program->ops[op->inputs[k].op];
+        if (file->work == TSI_WORK_FILE) {
+            bytes += fmin((double)tsi_chunk_op_bytes_max(file),
+                          (double)tsi_grid_element_count(&op->loop) *
+                              (double)tess_dtype_bytes((tess_dtype)file->dtype));
+        }
+    }
+    return bytes;
+}
+
+// While the last tasks of a pass run, the other threads read ahead for the next: the scheduler's
+// window, and the reads that they have been assigned already.
+static double
+count_window_bytes(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal,
+                   const struct tsi_estimate_crew *crew, double memory)
+{
+    enum { ASSIGNED_BYTES = 16 << 20 };
+    struct tsi_streams_window window = {0};
+    for (int i = 0; i < program->op_count; i++) {
+        tsi_streams_widen(&window, program, i, &rehearsal->ops[i].inputs);
+    }
+    return (double)ASSIGNED_BYTES * crew->threads +
+           (double)tsi_streams_window_bytes(&window, (uint64_t)crew->workers,
+                                            (uint64_t)crew->threads, to_bytes(memory));
+}
+
+// Threads wait for memory instead of spilling, so only what one thread holds goes to the disk.
+static void
+find_peak(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal,
+          const int *passes, const struct tsi_estimate_crew *crew, struct tsi_estimate *estimate)
+{
+    const double memory =
+        crew->memory_bytes != 0 ? (double)crew->memory_bytes * crew->workers : 0x1p63;
+    const double window =
+        crew->threads > 1 ? count_window_bytes(program, rehearsal, crew, memory) : 0;
+    double peak = 0;
+    for (int i = 0; i < program->op_count; i++) {
+        const struct tsi_chunk_op *op = &program->ops[i];
+        const struct tsi_rehearsal_op *seen = &rehearsal->ops[i];
+        const double ahead = op->source_id != 0 && passes[i] > 0 ? window : 0;
+        const double resident =
+            fmin(seen->peak_bytes + ahead + count_parallel_bytes(program, op, seen, crew), memory);
+        peak = fmax(peak, fmax(resident / crew->workers, seen->task_bytes));
+        if (passes[i] < 0) {
             continue;
         }
-        const uint64_t all =
-            tsi_saturate_multiply(degree(program, op, &op->inputs[k]), source->chunk_bytes);
-        const uint64_t making = tsi_saturate_add(kept, tsi_saturate_add(all, source->need));
-        most = making > most ? making : most;
-        kept = tsi_saturate_add(kept, all);
+        struct tsi_estimate_pass *pass =
+            &estimate->passes[tsi_number_smaller(passes[i], TSI_ESTIMATE_PASSES_MAX - 1)];
+        pass->source_bytes =
+            to_bytes((double)pass->source_bytes + count_source_bytes(program, op, seen));
+        pass->held_bytes =
+            tsi_number_larger_u64(pass->held_bytes, to_bytes(fmax(resident, seen->peak_bytes)));
+        estimate->pass_count = (int)tsi_number_larger(estimate->pass_count, passes[i] + 1);
     }
-    const uint64_t running = tsi_saturate_add(
-        kept, tsi_saturate_add(peak->chunk_bytes, tsi_chunk_op_workspace_max(program, op)));
-    peak->need = running > most ? running : most;
-}
-
-// What the tasks of `op` take that wait for a server beside the worker's threads.
-static uint64_t
-waiting_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op,
-              const struct op_peak *peak, const struct tsi_estimate_crew *crew)
-{
-    const uint64_t most = (uint64_t)tsi_chunk_op_waits(program, op) * (uint64_t)crew->threads;
-    const uint64_t tasks = tsi_number_smaller_u64(peak->tasks, most) / (uint64_t)crew->workers;
-    const uint64_t all =
-        tsi_saturate_multiply(peak->need, tsi_number_smaller_u64(tasks, TSI_WAITS_MAX));
-    return crew->memory_bytes != 0
-               ? tsi_number_smaller_u64(all, crew->memory_bytes / TSI_WAITS_MEMORY_PART)
-               : all;
-}
-
-// A worker has its share of the operations that count as a whole, and for each thread the open
-// chunks of the operation that needs most. What is beyond its memory is on disk.
-static void
-find_peak(const struct tsi_program *program, const struct op_peak *peaks,
-          const struct tsi_estimate_crew *crew, struct tsi_estimate *estimate)
-{
-    const uint64_t workers = (uint64_t)crew->workers;
-    const uint64_t open_max = (uint64_t)crew->threads * OPEN_PER_THREAD / workers;
-    uint64_t whole = 0;
-    uint64_t need = 0;
-    uint64_t dealt = 0; // the largest chunk of which each worker has some
-    for (int i = 0; i < program->op_count; i++) {
-        const uint64_t tasks = peaks[i].tasks;
-        const uint64_t open =
-            tsi_saturate_multiply(peaks[i].need, tasks < open_max ? tasks : open_max);
-        const uint64_t held = peaks[i].shared ? needed_bytes(&program->ops[i], tasks) : 0;
-        // One chunk that is all of its array is no more for being made.
-        const uint64_t twice = tasks == 1 ? tsi_number_smaller_u64(held / workers, open) : 0;
-        dealt =
-            tsi_number_larger_u64(dealt, held > 0 && tasks > workers ? peaks[i].chunk_bytes : 0);
-        whole = tsi_saturate_add(whole, held);
-        need = tsi_number_larger_u64(need, open - twice);
-        need =
-            tsi_number_larger_u64(need, waiting_bytes(program, &program->ops[i], &peaks[i], crew));
-    }
-    // Shares differ by about a chunk, and the largest of n such deviations is about √(2 ln n).
-    const double uneven = fmin((double)dealt * sqrt(2 * log((double)workers)), (double)whole / 2);
-    const uint64_t all = tsi_saturate_add(whole / workers + (uint64_t)uneven, need);
-    estimate->peak_bytes =
-        crew->memory_bytes != 0 && all > crew->memory_bytes ? crew->memory_bytes : all;
-    estimate->spilled_bytes = tsi_saturate_multiply(all - estimate->peak_bytes, workers);
+    estimate->peak_bytes = to_bytes(fmin(peak, memory / crew->workers));
+    estimate->spilled_bytes = to_bytes(rehearsal->peak_bytes - memory);
 }
 
 // How many other workers get a chunk of `input`, on average.
@@ -199,14 +221,15 @@ tsi_estimate_moved(const struct tsi_program *program, int op, uint64_t tasks, in
 {
     const struct tsi_chunk_op *reader = &program->ops[op];
     double moved = 0;
-    if (tsi_chunk_op_is_cut(program, op) || tsi_chunk_op_is_between(program, op)) {
+    if (tsi_chunk_op_is_cut(program, op)) {
         return 0;
     }
     for (int k = 0; k < reader->input_count; k++) {
         const struct tsi_input *input = &reader->inputs[k];
         const struct tsi_chunk_op *source = &program->ops[input->op];
         if (source->work != TSI_WORK_FILE && source->work != TSI_WORK_FOREIGN) {
-            moved += (double)all_bytes(source) * copies_of(program, reader, input, workers);
+            moved += (double)tsi_chunk_op_array_bytes(source) *
+                     copies_of(program, reader, input, workers);
         }
     }
     return moved < 0x1p63 ? share_of((uint64_t)moved, reader, tasks) : UINT64_MAX;
@@ -229,42 +252,41 @@ bytes_read(const struct tsi_program *program, const struct tsi_chunk_op *op,
     return op->work == TSI_WORK_TILE ? tsi_number_smaller_u64(touched, used) : touched;
 }
 
+static void
+count_work(const struct tsi_program *program, const struct tsi_needed *hulls, int workers,
+           struct tsi_estimate *estimate)
+{
+    for (int i = 0; i < program->op_count; i++) {
+        const struct tsi_chunk_op *op = &program->ops[i];
+        const uint64_t tasks = (uint64_t)hulls[i].count;
+        estimate->tasks += tasks;
+        estimate->bytes_moved =
+            tsi_saturate_add(estimate->bytes_moved, tsi_estimate_moved(program, i, tasks, workers));
+        estimate->bytes_written = tsi_saturate_add(
+            estimate->bytes_written, op->work == TSI_WORK_FOREIGN ? 0 : needed_bytes(op, tasks));
+        for (int k = 0; k < op->input_count; k++) {
+            estimate->bytes_read = tsi_saturate_add(
+                estimate->bytes_read, share_of(bytes_read(program, op, &op->inputs[k]), op, tasks));
+        }
+    }
+}
+
 struct tsi_estimate
 tsi_estimate(const struct tsi_program *program, const struct tsi_estimate_crew *crew)
 {
     struct tsi_estimate estimate = {0};
-    struct op_peak *peaks = tsi_calloc((size_t)program->op_count + 1, sizeof *peaks);
+    struct tsi_rehearsal rehearsal = {0};
+    int *passes = tsi_calloc((size_t)program->op_count, sizeof *passes);
     struct tsi_needed *hulls = tsi_needed_hulls_new(program);
-    if (peaks == NULL || hulls == NULL) {
-        tsi_free(peaks);
-        tsi_free(hulls);
-        return (struct tsi_estimate){.tasks = program->task_count, .peak_bytes = UINT64_MAX};
+    if (passes != NULL && hulls != NULL && tsi_rehearse(program, INFINITY, &rehearsal)) {
+        count_work(program, hulls, crew->workers, &estimate);
+        number_passes(program, &rehearsal, passes);
+        find_peak(program, &rehearsal, passes, crew, &estimate);
+    } else {
+        estimate = (struct tsi_estimate){.tasks = program->task_count, .peak_bytes = UINT64_MAX};
     }
-    for (int i = 0; i < program->target_count; i++) {
-        peaks[program->targets[i].op].is_target = true;
-    }
-    count_readers(program, peaks);
-    for (int i = 0; i < program->op_count; i++) {
-        const struct tsi_chunk_op *op = &program->ops[i];
-        const uint64_t tasks = (uint64_t)hulls[i].count;
-        estimate.tasks += tasks;
-        // The chunks that an earlier program has kept are there, needed or not.
-        peaks[i].tasks = op->work == TSI_WORK_KEPT ? op->task_count : tasks;
-        peaks[i].shared =
-            op->work == TSI_WORK_KEPT ||
-            (op->work != TSI_WORK_FILE && (peaks[i].is_target || peaks[i].readers > 1));
-        estimate.bytes_moved = tsi_saturate_add(
-            estimate.bytes_moved, tsi_estimate_moved(program, i, tasks, crew->workers));
-        find_need(program, i, peaks);
-        estimate.bytes_written = tsi_saturate_add(
-            estimate.bytes_written, op->work == TSI_WORK_FOREIGN ? 0 : needed_bytes(op, tasks));
-        for (int k = 0; k < op->input_count; k++) {
-            estimate.bytes_read = tsi_saturate_add(
-                estimate.bytes_read, share_of(bytes_read(program, op, &op->inputs[k]), op, tasks));
-        }
-    }
-    find_peak(program, peaks, crew, &estimate);
+    tsi_free(rehearsal.ops);
     tsi_free(hulls);
-    tsi_free(peaks);
+    tsi_free(passes);
     return estimate;
 }

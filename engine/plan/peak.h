@@ -16,6 +16,13 @@ struct tsi_estimate_crew {
     bool reserves_for_blas; // each takes tsi_program_reserve_bytes() from its memory
 };
 
+enum { TSI_ESTIMATE_PASSES_MAX = 8 };
+
+struct tsi_estimate_pass {
+    uint64_t source_bytes; // that it reads from files and stores, when they are decoded
+    uint64_t held_bytes;   // in the memory and on the disks of all workers
+};
+
 struct tsi_estimate {
     uint64_t tasks;         // that the targets may need
     uint64_t bytes_read;    // of inputs, over all tasks
@@ -23,10 +30,11 @@ struct tsi_estimate {
     uint64_t bytes_moved;   // between workers, in exchanges
     uint64_t peak_bytes;    // of chunk memory at the worker that has most
     uint64_t spilled_bytes; // that wait on the disks of all at that time
+    int pass_count;
+    struct tsi_estimate_pass passes[TSI_ESTIMATE_PASSES_MAX]; // the last includes any further ones
 };
 
-// For work that is spread evenly. Chunks that several tasks read are counted as if all of their
-// array were held at once.
+// For work that is spread evenly.
 struct tsi_estimate tsi_estimate(const struct tsi_program *program,
                                  const struct tsi_estimate_crew *crew);
 

@@ -400,8 +400,8 @@ add_moves(struct tsi_plan_builder *builder, const struct tess_session *session,
     const uint64_t whole_bytes = session->whole_bytes < session->fetched_bytes
                                      ? session->whole_bytes
                                      : session->fetched_bytes;
-    const struct tsi_plan_parts parts = {whole_bytes, session->part_bytes, session->between_bytes,
-                                         session->whole_bytes / 2, session->is_local};
+    const struct tsi_plan_parts parts = {whole_bytes, session->part_bytes, session->whole_bytes / 2,
+                                         session->is_local};
     return tsi_plan_part(builder, &parts, target_ops, count);
 }
 

@@ -186,11 +186,10 @@ tess_status tsi_plan_widen(struct tsi_plan_builder *builder, const struct tsi_gr
 
 // What a task may have as a whole though it uses only a part of it.
 struct tsi_plan_parts {
-    uint64_t whole_bytes;   // of all its inputs together; UINT64_MAX: any
-    uint64_t part_bytes;    // that parts of a chunk should have at least
-    uint64_t between_bytes; // that chunks between those of two cuts may have
-    uint64_t room_bytes;    // the same for an array that would have too many parts
-    bool is_local;          // the caller's memory is read where it is
+    uint64_t whole_bytes; // of all its inputs together; UINT64_MAX: any
+    uint64_t part_bytes;  // that parts of a chunk should have at least
+    uint64_t room_bytes;  // that the slabs and blocks of a shuffle may have
+    bool is_local;        // the caller's memory is read where it is
 };
 
 // plan_part.c: makes `*move` give the array of ops[source] the chunks of `grid`. False when memory

@@ -9,6 +9,7 @@
 #include "engine/graph/calls/call_words.h"
 #include "engine/plan/plan_build.h"
 #include "engine/program/builtin.h"
+#include "engine/program/chunk_list.h"
 
 // Fills input `index` of the operation; those before it are filled.
 static tess_status
@@ -95,6 +96,34 @@ set_call(struct tsi_arena *arena, const struct tsi_call_words *words, struct tsi
     return copy_arguments(arena, &op->call.arguments) && set_results(arena, call, op);
 }
 
+// Moves the list of a TSI_FUNCTION_GATHER_CHUNKS from its arguments into its map. A user may name
+// the function too, with any arguments, so the list is checked later with the rest of the program.
+static bool
+list_chunks(struct tsi_plan_builder *builder, struct tsi_chunk_op *op)
+{
+    tess_arguments *arguments = &op->call.arguments;
+    if (!tsi_chunk_op_calls(op, TSI_FUNCTION_GATHER_CHUNKS) || op->input_count == 0 ||
+        arguments->integer_count < 2 ||
+        (uint64_t)arguments->integers[0] >= (uint64_t)op->inputs[0].map.ndim) {
+        return true;
+    }
+    const int axis = (int)arguments->integers[0];
+    struct tsi_budget budget = {&builder->program->arena, SIZE_MAX, TESS_OK};
+    struct tsi_chunk_list *list =
+        tsi_chunk_list_take(&budget, (int64_t)arguments->integer_count - 1);
+    if (list == NULL) {
+        return false;
+    }
+    for (int64_t i = 0; i < list->count; i++) {
+        list->chunks[i] = (uint32_t)arguments->integers[1 + i];
+    }
+    tsi_chunk_list_index(list, builder->ops.items[op->inputs[0].op].array.axis[axis].count);
+    op->inputs[0].map.axis[axis] =
+        (struct tsi_map_axis){.axis = axis, .by_chunks = true, .extent = 1, .list = list};
+    arguments->integer_count = 2;
+    return true;
+}
+
 tess_status
 tsi_plan_call(struct tsi_plan_builder *builder, const struct tess_array *array, int *op)
 {
@@ -117,8 +146,10 @@ tsi_plan_call(struct tsi_plan_builder *builder, const struct tess_array *array, 
     if (status == TESS_OK) {
         builder->ops.items[*op].inputs = inputs;
         builder->ops.items[*op].input_count = count;
-        status =
-            set_call(arena, words, &builder->ops.items[*op]) ? TESS_OK : tsi_plan_nomem(builder);
+        status = set_call(arena, words, &builder->ops.items[*op]) &&
+                         list_chunks(builder, &builder->ops.items[*op])
+                     ? TESS_OK
+                     : tsi_plan_nomem(builder);
     }
     tsi_free(words);
     return status;

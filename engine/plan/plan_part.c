@@ -9,12 +9,9 @@
 // is moved about once. Chunks that one task may have whole stay whole, which saves the copy: moves
 // change no bits, so they may depend on the memory of the workers (session.h: whole_bytes).
 //
-// Parts of a few bytes would cost more than what they save. Where they would be small, each is cut
-// out of several neighbouring chunks at once. If one task may not have so many, an array goes in
-// between whose chunks are, along each axis, between those of both sides, as large as session.h:
-// between_bytes allows; its bytes are moved twice, by parts that are larger (rechunker's algorithm
-// does the same for arrays in stores). Each part is a task, so for arrays of terabytes both sizes
-// grow, as far as the memory allows.
+// Parts of a few bytes would cost more than they save, so the array is then shuffled (shuffle.h).
+// A strided slice is first taken of each chunk by itself. Halos are cut off if a stencil would
+// otherwise hold two large layers of chunks.
 //
 // Moves are put in when all operations are there, so the others know nothing of them.
 
@@ -26,16 +23,17 @@
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
-#include "engine/plan/plan_build.h"
+#include "engine/graph/constructors/slice.h"
+#include "engine/plan/shuffle.h"
 #include "engine/program/move.h"
 
-// Parts of one chunk, so that those who wait for it can be gone through.
-#define PARTS_MAX 4096
+// A task that takes less than so many bytes of each of so many chunks is served by a shuffle, even
+// if it could have them all.
+#define PIECE_BYTES_MIN 1024
+#define PIECES_MIN 256
 
-// Parts of one array, beyond which it pays to move its bytes twice. Parts then grow by a factor
-// more, since there are two rounds of them.
-#define ARRAY_PARTS_MAX (INT64_C(1) << 24)
-#define GROWTH 16
+// A task that would hold more than this for a strided slice gets only the selected elements.
+#define STRIDED_BYTES_MAX (INT64_C(2) << 20)
 
 // A task may read this many times `whole_bytes` of the caller's memory in place.
 #define IN_PLACE_FACTOR 3
@@ -47,9 +45,7 @@
 struct parting {
     struct tsi_plan_builder *builder;
     const struct tsi_plan_parts *given;
-    uint64_t whole_bytes;  // that a task may have of chunks that it uses in part
-    int64_t part_bytes;    // that a part of the current input should have
-    int64_t between_bytes; // that a chunk between may have, likewise
+    uint64_t whole_bytes; // that a task may have of chunks that it uses in part
     TSI_VEC(struct tsi_chunk_op) ops;
     uint16_t *place;
 };
@@ -118,6 +114,12 @@ bounds_to_sizes(int64_t *bounds, int64_t count, int64_t size)
     return sizes;
 }
 
+static bool
+has_halo(const struct tsi_map_axis *rule)
+{
+    return rule->axis >= 0 && !rule->by_chunks && rule->stride == 1 && rule->extent > 1;
+}
+
 // `axis` cut at its own boundaries and at those that the loop has there by `rule`.
 static tess_status
 cut_axis(struct tsi_plan_builder *builder, const struct tsi_axis *axis,
@@ -129,7 +131,7 @@ cut_axis(struct tsi_plan_builder *builder, const struct tsi_axis *axis,
     if (axis->size == 0 || axis->count > BOUNDS_LOOKED_AT_MAX || others > BOUNDS_LOOKED_AT_MAX) {
         return TESS_OK;
     }
-    int64_t *const bounds = tsi_calloc((size_t)(axis->count + others + 3), sizeof *bounds);
+    int64_t *const bounds = tsi_calloc((size_t)(axis->count + 2 * others + 4), sizeof *bounds);
     if (bounds == NULL) {
         return tsi_plan_nomem(builder);
     }
@@ -139,6 +141,10 @@ cut_axis(struct tsi_plan_builder *builder, const struct tsi_axis *axis,
     }
     for (int64_t i = 0; other != NULL && i <= others; i++) {
         bounds[count++] = boundary_at(rule, tsi_axis_start(other, i));
+        if (has_halo(rule)) {
+            bounds[count] = bounds[count - 1] + rule->extent - 1;
+            count++;
+        }
     }
     if (other == NULL) {
         bounds[count++] = rule->offset;
@@ -171,69 +177,14 @@ chunk_bytes(const struct tsi_grid *grid, uint8_t dtype)
                                      (int64_t)tess_dtype_bytes((tess_dtype)dtype));
 }
 
-// Sets the sizes to aim at for a source that would be cut into `parts`.
-static void
-choose_sizes(struct parting *parting, const struct tsi_chunk_op *source,
-             const struct tsi_grid *parts)
-{
-    const struct tsi_plan_parts *given = parting->given;
-    const int64_t whole = chunk_bytes(&source->array, source->dtype);
-    const int64_t all = tsi_saturate_multiply_i64(whole, tsi_grid_chunk_count(&source->array));
-    const uint64_t least =
-        tsi_number_larger_u64((uint64_t)all / ARRAY_PARTS_MAX, (uint64_t)whole / PARTS_MAX);
-    parting->part_bytes = (int64_t)given->part_bytes;
-    parting->between_bytes = (int64_t)given->between_bytes;
-    if (least > given->part_bytes && (uint64_t)chunk_bytes(parts, source->dtype) < least) {
-        parting->part_bytes = (int64_t)least * GROWTH;
-        parting->between_bytes = (int64_t)tsi_number_larger_u64(
-            given->between_bytes, tsi_number_smaller_u64(given->room_bytes, (uint64_t)whole));
-    }
-}
-
 static bool
 are_parts_small(const struct parting *parting, const struct tsi_grid *parts,
                 const struct tsi_chunk_op *source)
 {
     const int64_t part = chunk_bytes(parts, source->dtype);
     const int64_t whole = chunk_bytes(&source->array, source->dtype);
-    return part < (whole < parting->part_bytes ? whole : parting->part_bytes) ||
-           (part > 0 && whole / part > PARTS_MAX);
-}
-
-// Chunks between those of the source and of its reader: `parts` put together, along the axes on
-// which the source is cut no further until what the reader takes of one is large enough, and along
-// the others until what a chunk of the source gives to one is; not along those `for_one` reader.
-static tess_status
-choose_between(const struct parting *parting, const struct tsi_chunk_op *source,
-               const struct tsi_grid *parts, bool for_one, struct tsi_grid *between)
-{
-    const int64_t part = chunk_bytes(parts, source->dtype);
-    int64_t every[TESS_NDIM_MAX];
-    int64_t grown[2] = {1, 1}; // parts in a chunk, along the one kind of axes and the other
-    bool grows = true;
-    for (int a = 0; a < parts->ndim; a++) {
-        every[a] = 1;
-    }
-    while (grows) {
-        grows = false;
-        for (int a = 0; a < parts->ndim; a++) {
-            const int kind = parts->axis[a].count > source->array.axis[a].count;
-            const int64_t all = 2 * grown[0] * grown[1];
-            if (!(for_one && kind == 1) && every[a] < parts->axis[a].count &&
-                part * grown[kind] < parting->part_bytes &&
-                tsi_saturate_multiply_i64(part, all) <= parting->between_bytes) {
-                every[a] *= 2;
-                grown[kind] *= 2;
-                grows = true;
-            }
-        }
-    }
-    tess_status status = TESS_OK;
-    between->ndim = parts->ndim;
-    for (int a = 0; a < parts->ndim && status == TESS_OK; a++) {
-        status = tsi_plan_coarsen(parting->builder, &parts->axis[a], every[a], &between->axis[a]);
-    }
-    return status;
+    return part < tsi_number_smaller(whole, (int64_t)parting->given->part_bytes) ||
+           (part > 0 && whole / part > INT64_C(4) * TSI_SHUFFLE_FAN_OUT);
 }
 
 bool
@@ -258,17 +209,19 @@ tsi_plan_move(struct tsi_arena *arena, const struct tsi_chunk_op *ops, int sourc
            tsi_grid_copy(arena, grid, &move->loop) && tsi_grid_copy(arena, grid, &move->array);
 }
 
-// An operation with the elements of operation `source` of the new list, cut as `grid` says; one
-// that is there already is taken.
+// Replaces `*op`, an operation of the new list, by a move that reads it through `map`. An equal
+// move that is there already is taken.
 static tess_status
-add_move(struct parting *parting, int source, const struct tsi_grid *grid, int *op)
+add_mapped_move(struct parting *parting, const struct tsi_grid *grid,
+                const struct tsi_index_map *map, int *op)
 {
+    const int source = *op;
     struct tsi_plan_builder *const builder = parting->builder;
     struct tsi_arena *const arena = &builder->program->arena;
     for (size_t i = (size_t)source + 1; i < parting->ops.count; i++) {
         const struct tsi_chunk_op *const other = &parting->ops.items[i];
         if (tsi_chunk_op_is_move(other) && other->inputs[0].op == source &&
-            tsi_index_map_is_identity(&other->inputs[0].map) &&
+            tsi_index_map_equal(&other->inputs[0].map, map) &&
             tsi_grid_equal(&other->array, grid)) {
             *op = (int)i;
             return TESS_OK;
@@ -285,81 +238,163 @@ add_move(struct parting *parting, int source, const struct tsi_grid *grid, int *
         !tsi_vec_push(&parting->ops, move)) {
         return tsi_plan_nomem(builder);
     }
+    move.inputs[0].map = *map;
     *op = (int)parting->ops.count - 1;
     return TESS_OK;
 }
 
-// Cuts the chunks of operation `*op` for the tasks of `loop`, if one would have more than `most`
-// bytes of them.
+// Lets `input` read the same elements in the chunks of `grid`.
 static tess_status
-cut_if_large(struct parting *parting, const struct tsi_grid *loop, const struct tsi_index_map *map,
-             uint64_t most, int *op)
+add_move(struct parting *parting, const struct tsi_grid *grid, struct tsi_input *input)
 {
-    const struct tsi_chunk_op *const source = &parting->ops.items[*op];
-    struct tsi_grid parts;
-    bool in_part = false;
-    if ((uint64_t)measure_input(loop, source, map, &in_part) <= most) {
-        return TESS_OK;
-    }
-    const tess_status status = cut_for_reader(parting->builder, &source->array, map, loop, &parts);
-    return status != TESS_OK || tsi_grid_equal(&parts, &source->array)
-               ? status
-               : add_move(parting, *op, &parts, op);
+    const struct tsi_index_map identity = tsi_index_map_identity(grid);
+    int op = input->op;
+    const tess_status status = add_mapped_move(parting, grid, &identity, &op);
+    input->op = (uint16_t)op;
+    return status;
 }
 
-// Puts an array between operation `*op`, whose chunks would be cut into small `parts`, and its
-// reader.
+// Lets a tile program read an array of only the elements that it uses, if these are few.
 static tess_status
-add_between(struct parting *parting, const struct tsi_chunk_op *reader,
-            const struct tsi_index_map *map, const struct tsi_grid *parts, int *op)
+add_selection(struct parting *parting, const struct tsi_chunk_op *reader, struct tsi_input *input)
 {
-    const struct tsi_index_map identity = tsi_index_map_identity(parts);
-    const uint64_t most = parting->whole_bytes;
-    struct tsi_grid between;
-    const struct tsi_chunk_op *const source = &parting->ops.items[*op];
+    struct tsi_plan_builder *builder = parting->builder;
+    const struct tsi_grid *source = &parting->ops.items[input->op].array;
+    struct tsi_grid grid = *source;
+    struct tsi_index_map selection = tsi_index_map_identity(source);
+    struct tsi_index_map rest = input->map;
+    tess_status status = TESS_OK;
+    for (int a = 0; a < grid.ndim && status == TESS_OK; a++) {
+        struct tsi_map_axis *rule = &rest.axis[a];
+        const int64_t stride = rule->axis < 0 ? 0 : rule->stride;
+        const int64_t count = stride == 0 ? 1 : reader->loop.axis[rule->axis].size;
+        const int64_t step = tsi_number_larger(llabs(stride), 1);
+        const int64_t start = rule->offset + (stride < 0 ? (count - 1) * stride : 0);
+        if (reader->work != TSI_WORK_TILE || count == 0 || start < 0 ||
+            start + (count - 1) * step >= source->axis[a].size) {
+            return TESS_OK;
+        }
+        status = tsi_slice_axis(&builder->program->arena, &source->axis[a], start, count, step,
+                                &grid.axis[a], builder->error);
+        selection.axis[a].offset = start;
+        selection.axis[a].stride = step;
+        rule->offset = stride < 0 ? count - 1 : 0;
+        rule->stride = rule->axis < 0 ? rule->stride : stride / step;
+    }
+    if (status != TESS_OK ||
+        tsi_grid_chunk_elements_max(&grid) > tsi_grid_chunk_elements_max(source) / 3 * 2) {
+        return status;
+    }
+    int op = input->op;
+    status = add_mapped_move(parting, &grid, &selection, &op);
+    *input = (struct tsi_input){(uint16_t)op, rest};
+    return status;
+}
+
+// The source of `input` with one chunk for what each task of the reader takes.
+static tess_status
+cut_as_read(const struct parting *parting, const struct tsi_chunk_op *reader,
+            const struct tsi_input *input, struct tsi_grid *grid)
+{
+    struct tsi_grid whole = parting->ops.items[input->op].array;
+    for (int a = 0; a < whole.ndim; a++) {
+        whole.axis[a] = tsi_axis_regular(whole.axis[a].size, TESS_WHOLE_AXIS);
+    }
+    return cut_for_reader(parting->builder, &whole, &input->map, &reader->loop, grid);
+}
+
+// Joins many small chunks once, if many tasks would each read them all, as after a shuffle.
+static tess_status
+join_broadcast(struct parting *parting, const struct tsi_chunk_op *reader, struct tsi_input *input)
+{
+    enum { MANY = 16 };
+    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
+    const int64_t chunk = chunk_bytes(&source->array, source->dtype);
     bool in_part = false;
-    tess_status status = choose_between(parting, source, parts, true, &between);
-    if (status == TESS_OK &&
-        (are_parts_small(parting, &between, source) ||
-         (uint64_t)measure_input(&between, source, &identity, &in_part) > most)) {
-        status = choose_between(parting, source, parts, false, &between);
+    const int64_t touched = measure_input(&reader->loop, source, &input->map, &in_part);
+    if (reader->work != TSI_WORK_TILE || in_part || chunk == 0 || touched / chunk < MANY ||
+        (uint64_t)chunk >= parting->given->part_bytes ||
+        tsi_grid_element_count(&reader->loop) / MANY < tsi_grid_element_count(&source->array)) {
+        return TESS_OK;
     }
-    if (status == TESS_OK) {
-        status = cut_if_large(parting, &between, &identity, most, op);
+    struct tsi_grid joined;
+    const tess_status status = cut_as_read(parting, reader, input, &joined);
+    return status == TESS_OK && chunk_bytes(&joined, source->dtype) <= touched
+               ? add_move(parting, &joined, input)
+               : status;
+}
+
+static tess_status
+add_shuffle(struct parting *parting, const struct tsi_chunk_op *reader,
+            const struct tsi_grid *pieces, struct tsi_input *input)
+{
+    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
+    struct tsi_grid readers;
+    struct tsi_shuffle shuffle = {&source->array,
+                                  &readers,
+                                  pieces,
+                                  .element_bytes = tess_dtype_bytes((tess_dtype)source->dtype),
+                                  .part_bytes = parting->given->part_bytes,
+                                  .room_bytes = parting->given->room_bytes};
+    tess_status status = cut_as_read(parting, reader, input, &readers);
+    for (int a = 0; a < pieces->ndim; a++) {
+        int64_t touched = 0;
+        measure_axis(&input->map.axis[a], &reader->loop, &pieces->axis[a], &shuffle.read_lengths[a],
+                     &touched);
     }
-    if (status == TESS_OK) {
-        status = add_move(parting, *op, &between, op);
+    struct tsi_grid grids[TSI_SHUFFLE_GRIDS_MAX];
+    int count = 0;
+    status =
+        status == TESS_OK ? tsi_shuffle_plan(parting->builder, &shuffle, grids, &count) : status;
+    for (int i = 0; i < count && status == TESS_OK; i++) {
+        status = add_move(parting, &grids[i], input);
     }
-    return status != TESS_OK ? status
-                             : cut_if_large(parting, &reader->loop, map,
-                                            most / (uint64_t)reader->input_count, op);
+    return status;
 }
 
 // Puts moves between `input`, which names an operation of the new list, and its reader.
 static tess_status
 part_input(struct parting *parting, const struct tsi_chunk_op *reader, struct tsi_input *input)
 {
-    const struct tsi_chunk_op source = parting->ops.items[input->op];
+    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
     struct tsi_grid parts;
-    int op = input->op;
-    tess_status status =
-        cut_for_reader(parting->builder, &source.array, &input->map, &reader->loop, &parts);
-    if (status != TESS_OK || tsi_grid_equal(&parts, &source.array)) {
+    const tess_status status =
+        cut_for_reader(parting->builder, &source->array, &input->map, &reader->loop, &parts);
+    if (status != TESS_OK || tsi_grid_equal(&parts, &source->array)) {
         return status;
     }
-    // A product adds up chunk by chunk along its inner axis, so there no other chunks may do.
-    const bool has_choice = reader->work != TSI_WORK_MATMUL;
-    choose_sizes(parting, &source, has_choice ? &parts : &source.array);
-    if (are_parts_small(parting, &parts, &source)) {
-        if (!has_choice) {
-            return TESS_OK;
-        }
-        status = add_between(parting, reader, &input->map, &parts, &op);
-    } else {
-        status = add_move(parting, op, &parts, &op);
+    if (!are_parts_small(parting, &parts, source)) {
+        return add_move(parting, &parts, input);
     }
-    input->op = (uint16_t)op;
-    return status;
+    // A product adds up chunk by chunk along its inner axis, so there no other chunks may do.
+    return reader->work != TSI_WORK_MATMUL ? add_shuffle(parting, reader, &parts, input) : TESS_OK;
+}
+
+// Tasks go in C order, so a chunk waits for its neighbours along the first axis that has a halo.
+// With its halos cut off, it waits only for the next layer of chunks, and not for two.
+static tess_status
+part_halos(struct parting *parting, const struct tsi_chunk_op *reader, struct tsi_input *input)
+{
+    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
+    struct tsi_grid parts = source->array;
+    int axis = 0;
+    while (axis < parts.ndim && !(has_halo(&input->map.axis[axis]) && parts.axis[axis].count > 2)) {
+        axis++;
+    }
+    if (axis == parts.ndim || reader->work != TSI_WORK_CALL || !tsi_chunk_op_is_computed(source) ||
+        input->map.axis[axis].extent > tsi_axis_chunk_size_max(&parts.axis[axis]) / 2) {
+        return TESS_OK;
+    }
+    uint64_t layer_bytes = tsi_chunk_op_bytes_max(source);
+    for (int a = axis + 1; a < parts.ndim; a++) {
+        layer_bytes = tsi_saturate_multiply(layer_bytes, (uint64_t)parts.axis[a].count);
+    }
+    if (layer_bytes / 2 <= parting->given->room_bytes) {
+        return TESS_OK;
+    }
+    const tess_status status = cut_axis(parting->builder, &source->array.axis[axis],
+                                        &input->map.axis[axis], &reader->loop, &parts.axis[axis]);
+    return status == TESS_OK ? add_move(parting, &parts, input) : status;
 }
 
 // Whether the chunks of an input may be cut otherwise than they are, to some use. Not so where a
@@ -401,6 +436,37 @@ fits_in_place(const struct parting *parting, const struct tsi_chunk_op *reader)
     return bytes / IN_PLACE_FACTOR <= parting->whole_bytes;
 }
 
+// Whether a task holds several computed chunks for a strided slice, or more than it may for any.
+static bool
+needs_selection(const struct parting *parting, const struct tsi_chunk_op *reader,
+                const struct tsi_input *input)
+{
+    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
+    bool in_part = false;
+    const int64_t touched = measure_input(&reader->loop, source, &input->map, &in_part);
+    bool is_strided = false;
+    for (int a = 0; a < input->map.ndim; a++) {
+        is_strided =
+            is_strided || (input->map.axis[a].axis >= 0 && llabs(input->map.axis[a].stride) > 1);
+    }
+    const bool is_large =
+        tsi_chunk_op_is_computed(source) && touched > STRIDED_BYTES_MAX &&
+        tsi_grid_chunk_count(&reader->loop) <= tsi_grid_chunk_count(&source->array) / 4;
+    return source->work != TSI_WORK_FILE && touched > chunk_bytes(&source->array, source->dtype) &&
+           ((is_strided && is_large) || (uint64_t)touched > parting->whole_bytes);
+}
+
+static bool
+has_tiny_pieces(const struct tsi_chunk_op *reader, const struct tsi_chunk_op *source,
+                int64_t touched)
+{
+    const int64_t fan_in =
+        touched / tsi_number_larger(chunk_bytes(&source->array, source->dtype), 1);
+    const int64_t pieces = tsi_saturate_multiply_i64(fan_in, tsi_grid_chunk_count(&reader->loop));
+    return fan_in >= PIECES_MIN &&
+           tsi_chunk_op_array_bytes(source) / (uint64_t)pieces < PIECE_BYTES_MIN;
+}
+
 // Appends `reader` to the new list, with moves before it where they pay.
 static tess_status
 part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
@@ -410,20 +476,28 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
     bool in_part[TSI_OP_INPUTS_MAX] = {false};
     int64_t bytes = 0;
     const bool is_in_place = parts->is_local && fits_in_place(parting, reader);
-    for (int i = 0; i < copy.input_count; i++) {
+    bool is_scattered = false;
+    tess_status status = TESS_OK;
+    for (int i = 0; i < copy.input_count && status == TESS_OK; i++) {
         struct tsi_input *const input = &copy.inputs[i];
         input->op = parting->place[input->op];
         TSI_CHECK(input->op < parting->ops.count && parting->ops.items != NULL);
-        const struct tsi_chunk_op *const source = &parting->ops.items[input->op];
-        const bool is_free = source->work == TSI_WORK_FOREIGN && is_in_place;
-        if (reads_elements(&copy, &input->map) && !is_free) {
-            const int64_t touched = measure_input(&copy.loop, source, &input->map, &in_part[i]);
-            bytes = bytes > INT64_MAX - touched ? INT64_MAX : bytes + touched;
+        if (parting->ops.items[input->op].work == TSI_WORK_FOREIGN && is_in_place) {
+            continue;
         }
+        if (!reads_elements(&copy, &input->map)) {
+            status = part_halos(parting, &copy, input);
+            continue;
+        }
+        status = needs_selection(parting, &copy, input) ? add_selection(parting, &copy, input)
+                                                        : join_broadcast(parting, &copy, input);
+        const struct tsi_chunk_op *const source = &parting->ops.items[input->op];
+        const int64_t touched = measure_input(&copy.loop, source, &input->map, &in_part[i]);
+        bytes = bytes > INT64_MAX - touched ? INT64_MAX : bytes + touched;
+        is_scattered = is_scattered || (in_part[i] && has_tiny_pieces(&copy, source, touched));
     }
-    tess_status status = TESS_OK;
     for (int i = 0; i < copy.input_count && status == TESS_OK; i++) {
-        if (in_part[i] && (uint64_t)bytes > parts->whole_bytes) {
+        if (in_part[i] && (is_scattered || (uint64_t)bytes > parts->whole_bytes)) {
             status = part_input(parting, &copy, &copy.inputs[i]);
         }
     }

@@ -12,4 +12,12 @@ enum {
     TSI_FORM_LISTED, // count, sizes
 };
 
+// The byte that follows the loop of an operation. Before format 5, it has only the first mark.
+enum {
+    TSI_MARK_ARRAY_IS_LOOP = 1,
+    TSI_MARK_DEFERRED = 2,
+    TSI_MARK_SOURCE_ID = 4, // which follows
+    TSI_MARKS_ALL = 7,
+};
+
 #endif

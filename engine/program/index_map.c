@@ -19,6 +19,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "engine/program/chunk_list.h"
 
 // Quotients rounded down and up, for a positive divisor.
 static int64_t
@@ -146,6 +147,9 @@ next_place(const struct tsi_chunk_set *set, int axis, int64_t place)
     if ((set->gaps >> axis & 1) == 0 || place > set->high[axis]) {
         return place;
     }
+    if ((set->listed >> axis & 1) != 0) {
+        return tsi_chunk_list_find(set->map->axis[set->to[axis]].list, set->from[axis], place);
+    }
     const struct tsi_axis *cut = &set->grid->axis[axis];
     int64_t element = tsi_axis_start(cut, place);
     if (set->of_deps && !set->map->axis[axis].by_chunks) {
@@ -224,6 +228,10 @@ tsi_map_axis_box(const struct tsi_map_axis *rule, const struct tsi_grid *loop, c
                  const struct tsi_axis *source, int64_t *start)
 {
     const int64_t at = rule->axis < 0 ? 0 : place[rule->axis];
+    if (rule->list != NULL) {
+        *start = tsi_axis_start(source, rule->list->chunks[at]);
+        return tsi_axis_chunk_size(source, rule->list->chunks[at]);
+    }
     const struct interval indices = rule->axis < 0 || rule->by_chunks
                                         ? (struct interval){at, at + 1}
                                         : interval_of(&loop->axis[rule->axis], at);
@@ -241,7 +249,9 @@ tsi_map_axis_reach(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
 {
     const struct tsi_axis *named = rule->axis < 0 ? NULL : &loop->axis[rule->axis];
     const int64_t count = named == NULL ? 1 : rule->by_chunks ? named->count : named->size;
-    const struct interval span = span_of(rule, (struct interval){0, count});
+    const struct interval span = rule->list != NULL
+                                     ? (struct interval){rule->list->low, rule->list->high + 1}
+                                     : span_of(rule, (struct interval){0, count});
     const struct interval box = rule->by_chunks ? elements_of(source, span) : span;
     const int64_t first = tsi_number_larger(box.from, 0);
     const int64_t last = tsi_number_smaller(box.to, source->size) - 1;
@@ -349,6 +359,13 @@ find_users(struct tsi_chunk_set *set, const struct tsi_grid *source, int64_t chu
         if (rule->axis < 0) {
             const struct interval any = {0, 1};
             found = !is_empty(indices_that_meet(rule, any, counted_of(rule, cut, place[i])));
+        } else if (rule->list != NULL) {
+            set->listed |= UINT32_C(1) << rule->axis;
+            set->from[rule->axis] = place[i];
+            set->to[rule->axis] = i;
+            found =
+                tsi_axis_chunk_size(cut, place[i]) > 0 &&
+                set_range(set, rule->axis, 0, tsi_chunk_list_find_last(rule->list, place[i]), true);
         } else if (is_aligned(rule, &set->grid->axis[rule->axis], cut)) {
             found = set_range(set, rule->axis, place[i], place[i], false);
         } else {
@@ -372,6 +389,7 @@ start_set(struct tsi_chunk_set *set, const struct tsi_index_map *map, const stru
     set->of_deps = of_deps;
     set->ndim = grid->ndim;
     set->gaps = 0;
+    set->listed = 0;
 }
 
 // Fields of axes that the set does not have stay unset: clearing them would take longer than all

@@ -20,7 +20,7 @@
 //     contract    loop axes (…, i, j, k), of which one operand names (…, i, k), the other (…, k, j)
 //     overlap     offset −h, extent 2h + 1
 //
-// A call may count chunks instead of elements on an axis (reads.h).
+// A call may count chunks instead of elements on an axis (reads.h), or list them (chunk_list.h).
 //
 // A loop axis is named by at most one source axis. With extent 1 the map must stay inside the
 // source, unless the loop is empty or a call or a JOIN of a tile program reads by it. The users of
@@ -53,6 +53,9 @@ struct tsi_chunk_set {
     bool of_deps;
     int ndim;      // axes to step through: of `grid`, or 0 for a set of one chunk
     uint32_t gaps; // one bit an axis of `grid` where the range has gaps
+    // Users: the axes that a list names. There, `from` is the source chunk and `to` the source
+    // axis.
+    uint32_t listed;
     int64_t chunk; // the next one, and its place
     int64_t at[TESS_NDIM_MAX];
     int64_t low[TESS_NDIM_MAX]; // the range, both ends inclusive; `low` is in the set

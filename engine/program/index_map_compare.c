@@ -2,6 +2,7 @@
 //
 // The identity map, and comparisons of index maps that do not depend on their grids.
 
+#include "engine/program/chunk_list.h"
 #include "engine/program/index_map.h"
 
 struct tsi_index_map
@@ -22,7 +23,8 @@ tsi_index_map_equal(const struct tsi_index_map *a, const struct tsi_index_map *b
         const struct tsi_map_axis *x = &a->axis[i];
         const struct tsi_map_axis *y = &b->axis[i];
         is_equal = x->axis == y->axis && x->by_chunks == y->by_chunks && x->offset == y->offset &&
-                   x->stride == y->stride && x->extent == y->extent;
+                   x->stride == y->stride && x->extent == y->extent &&
+                   tsi_chunk_list_equal(x->list, y->list);
     }
     return is_equal;
 }

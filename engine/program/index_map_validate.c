@@ -5,6 +5,7 @@
 // Offsets, strides times sizes, and extents are each at most TSI_MAP_NUMBER_MAX, and so are sizes
 // of axes; so the sums of a few of them that index_map.c makes fit 64 bits.
 
+#include "engine/program/chunk_list.h"
 #include "engine/program/index_map.h"
 
 #include <stddef.h>
@@ -18,6 +19,15 @@ static bool
 is_moderate(int64_t number)
 {
     return -TSI_MAP_NUMBER_MAX <= number && number <= TSI_MAP_NUMBER_MAX;
+}
+
+static bool
+is_list_valid(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
+              const struct tsi_axis *source)
+{
+    return rule->axis >= 0 && rule->by_chunks && rule->offset == 0 && rule->stride == 0 &&
+           rule->extent == 1 && rule->list->count == loop->axis[rule->axis].count &&
+           rule->list->high < source->count && tsi_axis_chunk_size_min(&loop->axis[rule->axis]) > 0;
 }
 
 static tess_status
@@ -36,6 +46,9 @@ validate_axis(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
         !is_moderate(rule->stride) || !is_moderate(size) || !is_moderate(source->size) ||
         __builtin_mul_overflow(rule->stride, size, &reach) || !is_moderate(reach)) {
         return tsi_error_set(error, TESS_EPROTOCOL, "has an offset, stride or extent out of range");
+    }
+    if (rule->list != NULL && !is_list_valid(rule, loop, source)) {
+        return tsi_error_set(error, TESS_EPROTOCOL, "has a list that does not fit its chunks");
     }
     const bool is_call = reader == CALL;
     const bool has_gaps = rule->axis >= 0 && (rule->stride < 0 || rule->stride > rule->extent);

@@ -39,13 +39,4 @@ tsi_chunk_op_is_cut(const struct tsi_program *program, int op)
            move->task_count > program->ops[move->inputs[0].op].task_count;
 }
 
-// Whether it is a move whose chunks are only made to be cut by the next operation. That too is done
-// as soon as can be, or the elements would wait on disk in both cuts.
-static inline bool
-tsi_chunk_op_is_between(const struct tsi_program *program, int op)
-{
-    return op + 1 < program->op_count && tsi_chunk_op_is_move(&program->ops[op]) &&
-           tsi_chunk_op_is_cut(program, op + 1) && program->ops[op + 1].inputs[0].op == op;
-}
-
 #endif

@@ -56,7 +56,8 @@ read_by(const struct corners *tasks, const struct tsi_index_map *map, const stru
         }
         read.low[a] = tsi_axis_find(axis, from);
         const int64_t high = tsi_axis_find(axis, to - 1);
-        read.high[a] = is_gapless(rule, axis, read.low[a], high) ? high : read.low[a];
+        read.high[a] =
+            rule->list == NULL && is_gapless(rule, axis, read.low[a], high) ? high : read.low[a];
         count *= read.high[a] - read.low[a] + 1;
     }
     return (struct tsi_needed){tsi_grid_chunk_at(source, read.low),
@@ -144,7 +145,7 @@ find_reach(const struct corners *tasks, const struct tsi_map_axis *rule,
         tasks != NULL ? tsi_map_axis_box(rule, loop, tasks->low, source, &starts[0]) : 0;
     const int64_t high_size =
         tasks != NULL ? tsi_map_axis_box(rule, loop, tasks->high, source, &starts[1]) : 0;
-    if (low_size == 0 || high_size == 0) {
+    if (low_size == 0 || high_size == 0 || rule->list != NULL) {
         return tsi_map_axis_reach(rule, loop, source, low, high);
     }
     *low = tsi_axis_find(source, tsi_number_smaller(starts[0], starts[1]));

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/excerpt.h"
 #include "engine/base/memory.h"
 #include "engine/base/reads.h"
 #include "engine/base/saturate.h"
@@ -178,15 +179,34 @@ tsi_chunk_op_place(const struct tsi_chunk_op *op, char *out, size_t bytes)
     }
 }
 
+uint64_t
+tsi_chunk_op_array_bytes(const struct tsi_chunk_op *op)
+{
+    const uint64_t most = tsi_saturate_multiply((uint64_t)tsi_grid_chunk_count(&op->array),
+                                                tsi_chunk_op_bytes_max(op));
+    const uint64_t dense = tsi_saturate_multiply((uint64_t)tsi_grid_element_count(&op->array),
+                                                 tess_dtype_bytes((tess_dtype)op->dtype));
+    return op->is_planes || op->result_count > 0 || most < dense ? most : dense;
+}
+
+bool
+tsi_chunk_op_reads_store(const struct tsi_chunk_op *op)
+{
+    return op->work == TSI_WORK_CALL &&
+           strncmp(op->call.function, TSI_EXCERPT_PREFIX, strlen(TSI_EXCERPT_PREFIX)) == 0;
+}
+
+bool
+tsi_chunk_op_calls_user(const struct tsi_chunk_op *op)
+{
+    return op->work == TSI_WORK_CALL &&
+           strncmp(op->call.function, TSI_FUNCTION_OWN, strlen(TSI_FUNCTION_OWN)) != 0;
+}
+
 static bool
 may_change(const struct tsi_chunk_op *op)
 {
-    static const char own[] = TSI_FUNCTION_OWN;
-    static const char reader[] = TSI_FUNCTION_OWN "read_";
-    return op->work == TSI_WORK_FILE ||
-           (op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_NONE &&
-            (strncmp(op->call.function, own, sizeof own - 1) != 0 ||
-             strncmp(op->call.function, reader, sizeof reader - 1) == 0));
+    return op->work == TSI_WORK_FILE || tsi_chunk_op_calls_user(op) || tsi_chunk_op_reads_store(op);
 }
 
 int

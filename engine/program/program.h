@@ -140,9 +140,12 @@ struct tsi_result {
 };
 
 struct tsi_chunk_op {
-    uint8_t work;   // enum tsi_work
-    uint8_t dtype;  // of the array's elements; of the folded elements where `planes` is set
-    bool is_planes; // the output is accumulators: array grid × planes of acc.h
+    uint8_t work;     // enum tsi_work
+    uint8_t dtype;    // of the array's elements; of the folded elements where `planes` is set
+    bool is_planes;   // the output is accumulators: array grid × planes of acc.h
+    bool is_deferred; // its tasks run only when a reader needs them (traversal.h)
+    // Calls with the same number read the same source, and must give the same chunks. 0: none.
+    uint16_t source_id;
     struct tsi_grid loop;
     struct tsi_grid array;
     int input_count;
@@ -206,6 +209,38 @@ tess_status tsi_program_validate(const struct tsi_program *program, struct tsi_e
 
 // The operation of `task`, which must be below task_count.
 int tsi_program_op_of(const struct tsi_program *program, uint32_t task);
+
+// The chunks that chunk `chunk` of operation `op` reads through one of its inputs.
+static inline struct tsi_chunk_set
+tsi_program_deps(const struct tsi_program *program, uint32_t op, int input, int64_t chunk)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    const struct tsi_input *from = &reader->inputs[input];
+    return tsi_index_map_deps(&from->map, &reader->loop, &program->ops[from->op].array, chunk);
+}
+
+// The chunks of operation `op` that read chunk `chunk` of that input.
+static inline struct tsi_chunk_set
+tsi_program_users(const struct tsi_program *program, uint32_t op, int input, int64_t chunk)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    const struct tsi_input *from = &reader->inputs[input];
+    return tsi_index_map_users(&from->map, &reader->loop, &program->ops[from->op].array, chunk);
+}
+
+// Whether tasks make the chunks of `op`. Those of other operations exist before the job.
+static inline bool
+tsi_chunk_op_is_computed(const struct tsi_chunk_op *op)
+{
+    return op->work != TSI_WORK_FOREIGN && op->work != TSI_WORK_KEPT && op->work != TSI_WORK_FILE;
+}
+
+// Whether `op` is a call that reads a store, and whether it is a call of a user's function.
+bool tsi_chunk_op_reads_store(const struct tsi_chunk_op *op);
+bool tsi_chunk_op_calls_user(const struct tsi_chunk_op *op);
+
+// The bytes of all chunks of `op`.
+uint64_t tsi_chunk_op_array_bytes(const struct tsi_chunk_op *op);
 
 // Bytes of the output of chunk `chunk` of `op`, and of its largest chunk.
 size_t tsi_chunk_op_bytes(const struct tsi_chunk_op *op, int64_t chunk);

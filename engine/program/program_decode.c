@@ -171,7 +171,7 @@ take_input(struct decoder *decoder, int index, struct tsi_input *input)
         return;
     }
     input->op = (uint16_t)source;
-    tsi_index_map_take(in, &decoder->ops[source].array, &input->map);
+    tsi_index_map_take(in, &decoder->budget, &decoder->ops[source].array, &input->map);
 }
 
 static void
@@ -345,7 +345,13 @@ take_op(struct decoder *decoder, int index)
     op->label = take_text(decoder);
     op->site = take_text(decoder);
     take_grid(decoder, &op->loop);
-    if (tsi_unpacker_take_bool(in)) {
+    const uint64_t marks = tsi_unpacker_take_up_to(
+        in, decoder->format < TSI_PROGRAM_FORMAT_PASSES ? TSI_MARK_ARRAY_IS_LOOP : TSI_MARKS_ALL);
+    op->is_deferred = (marks & TSI_MARK_DEFERRED) != 0;
+    if ((marks & TSI_MARK_SOURCE_ID) != 0) {
+        op->source_id = (uint16_t)tsi_unpacker_take_up_to(in, UINT16_MAX);
+    }
+    if ((marks & TSI_MARK_ARRAY_IS_LOOP) != 0) {
         op->array = op->loop;
     } else {
         take_grid(decoder, &op->array);

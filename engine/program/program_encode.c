@@ -251,7 +251,12 @@ put_op(struct encoder *encoder, const struct tsi_chunk_op *op)
     put_text(encoder, op->label);
     put_text(encoder, op->site);
     put_grid(encoder, &op->loop);
-    tsi_packer_put_byte(out, array_is_loop);
+    tsi_packer_put_byte(out, (uint8_t)((array_is_loop ? TSI_MARK_ARRAY_IS_LOOP : 0) |
+                                       (op->is_deferred ? TSI_MARK_DEFERRED : 0) |
+                                       (op->source_id != 0 ? TSI_MARK_SOURCE_ID : 0)));
+    if (op->source_id != 0) {
+        tsi_packer_put_uint(out, op->source_id);
+    }
     if (!array_is_loop) {
         put_grid(encoder, &op->array);
     }

@@ -123,10 +123,8 @@ tsi_compute_note_crew(struct tess_session *session, struct tsi_estimate_crew cre
         return;
     }
     const uint64_t whole = memory / WHOLE_PART;
-    const uint64_t between = whole / 2;
     session->fetched_bytes = crew.is_apart ? WHOLE_APART_BYTES : UINT64_MAX;
     session->whole_bytes = whole < session->whole_bytes_max ? whole : session->whole_bytes_max;
-    session->between_bytes = between < TSI_BETWEEN_BYTES ? between : TSI_BETWEEN_BYTES;
 }
 
 // Gives `future` the plan and the job of cuts. Without targets, it may get neither.

@@ -325,7 +325,12 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
     slot->op = action->execute.op;
     slot->chunk = action->execute.chunk;
     slot->output_bytes = (size_t)action->execute.output_bytes;
-    tsi_local_place(job, slot, action->execute.input_count == 1 ? action->execute.inputs[0] : NULL);
+    // Only reads are checked here, because an embedded session does not lose its worker.
+    slot->is_checked = slot->program->ops[slot->op].source_id != 0;
+    if (!slot->is_checked) {
+        tsi_local_place(job, slot,
+                        action->execute.input_count == 1 ? action->execute.inputs[0] : NULL);
+    }
     slot->is_long = action->execute.cost_ns > LONG_NS;
     local->long_runs += slot->is_long ? 1 : 0;
     note_cost(local, slot->is_long, action->execute.cost_ns);

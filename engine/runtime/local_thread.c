@@ -112,6 +112,7 @@ report(struct tsi_local *local, uint32_t run)
     event.executed.bytes = slot->output != NULL ? slot->output_bytes : 0;
     event.executed.text = slot->error.status != TESS_OK ? slot->error.text : NULL;
     event.executed.duration_us = slot->duration_us;
+    event.executed.checksum = slot->checksum;
     local->long_runs -= slot->is_long ? 1 : 0;
     if (slot->reader != NULL) {
         ((struct tsi_local_job *)slot->reader)->pins--;

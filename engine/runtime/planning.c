@@ -184,11 +184,11 @@ plan_once(struct tsi_planning *planning)
     }
     status = tsi_planning_make(planning, planning->targets,
                                planning->own_count + planning->choice.cut_count, &planning->plan);
-    if (status != TESS_OK || (planning->job == NULL && !reads_cuts(&planning->plan))) {
-        return status;
+    if (status == TESS_OK && (planning->job != NULL || reads_cuts(&planning->plan))) {
+        status = open_job(planning) ? tsi_planning_replay(planning) : tsi_planning_nomem(planning);
+        status = status == TESS_OK ? tsi_planning_link(planning) : status;
     }
-    status = open_job(planning) ? tsi_planning_replay(planning) : tsi_planning_nomem(planning);
-    return status == TESS_OK ? tsi_planning_link(planning) : status;
+    return status == TESS_OK ? tsi_planning_divide(planning) : status;
 }
 
 // A history may end only where all of its cuts get their chunks.

@@ -38,6 +38,7 @@ struct tsi_planning {
     // chunks, and the bytes of those that are.
     uint64_t room_bytes;
     uint64_t cut_bytes_max;
+    uint64_t held_bytes; // that the plan holds with one thread; 0 if it is small
     uint64_t kept_bytes;
     uint64_t read_bytes;
 
@@ -83,5 +84,8 @@ void tsi_planning_free_replays(struct tsi_planning *planning);
 
 // planning_link.c: joins those plans and the mirrors of memory to the plan.
 tess_status tsi_planning_link(struct tsi_planning *planning);
+
+// planning_passes.c: divides the linked program into passes, and sets `held_bytes`.
+tess_status tsi_planning_divide(struct tsi_planning *planning);
 
 #endif

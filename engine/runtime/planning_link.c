@@ -193,10 +193,8 @@ tsi_planning_link(struct tsi_planning *planning)
         number_new_cuts(planning);
         return TESS_OK;
     }
-    const bool may_recompute = planning->replays.count > 0 && planning->room_bytes > 0;
     struct tsi_linker linker;
-    tess_status status = tsi_linker_init(
-        &linker, may_recompute ? planning->room_bytes / 2 : UINT64_MAX, planning->error);
+    tess_status status = tsi_linker_init(&linker, planning->error);
     status = status == TESS_OK ? link_all(planning, &linker) : status;
     tsi_linker_fini(&linker);
     return status;

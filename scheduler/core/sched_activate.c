@@ -11,28 +11,22 @@
 // workers take next: so jobs that are at work side by side get about the same time each, and a
 // short one is not behind all that a long one has opened.
 //
-// A task that makes much less of its inputs, such as those of a reduction, is activated as soon as
-// they are there even if its target is not open, and comes as early as they did, so that two
-// reductions of one array do not keep the array. If it needs further chunks for that, it is
-// demanded together with its siblings (sched_siblings.h).
+// That walk suffices for a tree, and for what has to be made again. Other jobs demand their tasks
+// one by one, inputs first, in the order of their passes (sched_order.h).
 //
 // Between jobs this is start-time fair queueing (Goyal, Vin and Cheng, 1996): a rank is a start
 // tag.
 
 #include "engine/base/check.h"
-#include "engine/base/hash.h"
+#include "engine/base/number.h"
 #include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_lineage.h"
+#include "scheduler/core/sched_order.h"
 #include "scheduler/core/sched_place.h"
 #include "scheduler/core/sched_trouble.h"
-#include "scheduler/core/sched_want.h"
 
 enum {
     VISITS_OF_TURN = 64,
-    // Uses of a chunk beyond which it activates none of its users ahead of their turn.
-    USERS_WALKED_MAX = 4096,
-    // Inputs of a task that are simply looked at again whenever another one comes.
-    INPUTS_UNWATCHED = 4,
     // What a step of ranks stands for, and the most steps from one task to the next. Ranks wrap
     // around, so those of all tasks that are waited for have to be within 2³¹ steps.
     RANK_US = 1024,
@@ -99,80 +93,32 @@ find_place(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
     }
 }
 
-// One input of a waiting task came; it was made with rank `rank`.
+// One input of a waiting task came, of which the task accounts for `bytes`.
 static void
 input_came(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
-           uint32_t rank)
+           uint64_t bytes)
 {
     struct tsi_sched_task *record = &job->tasks[task];
     const uint32_t missing = tsi_sched_task_count(record);
     TSI_CHECK(missing > 0);
     tsi_sched_task_set_count(record, missing - 1);
     if (missing == 1) {
-        if (job->ops[op].shrinks && tsi_sched_rank_before(rank, record->where)) {
-            record->where = rank;
-        }
         find_place(sched, job, op, task, false, false);
+        return;
     }
+    const uint64_t kib = tsi_number_smaller_u64(bytes >> 10, UINT32_MAX - record->link);
+    record->link += (uint32_t)kib;
+    job->ahead_bytes += kib << 10;
 }
 
-// Notes one of the missing inputs of a task, from `missing` on, so that the task is not looked at
-// again before that one is there. The first choice is the last input, since inputs mostly come in
-// order. Later choices are scattered, so that in any order n inputs take about ln n looks.
-static void
-watch_input(struct tsi_sched_job *job, struct tsi_sched_walk *walk, uint32_t task, uint32_t missing)
+// Blocks without an active task are skipped, so a chunk that a whole large job reads costs little.
+void
+tsi_sched_activate_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
+                         uint32_t task)
 {
-    struct tsi_sched_task *record = &job->tasks[task];
-    uint64_t best = 0;
-    uint32_t dep = 0;
-    while (tsi_sched_walk_next_dep(walk, &dep)) {
-        const uint64_t score = record->link == 0 ? 0 : tsi_hash_add(task, dep);
-        if (score >= best && !tsi_sched_task_is_there(&job->tasks[dep])) {
-            best = score;
-            missing = dep;
-        }
-    }
-    record->link = missing + 1;
-}
-
-// Whether all inputs of a RELEASED task are there. This is asked whenever one of them comes.
-static bool
-has_inputs(struct tsi_sched_job *job, uint32_t op, uint32_t task)
-{
-    const uint32_t watched = job->tasks[task].link;
-    if (watched != 0 && !tsi_sched_task_is_there(&job->tasks[watched - 1])) {
-        return false;
-    }
-    struct tsi_sched_walk walk;
-    uint32_t dep = 0;
-    tsi_sched_walk_deps(&walk, job, op, task);
-    for (uint32_t there = 0; tsi_sched_walk_next_dep(&walk, &dep); there++) {
-        if (!tsi_sched_task_is_there(&job->tasks[dep])) {
-            if (there >= INPUTS_UNWATCHED) {
-                watch_input(job, &walk, task, dep);
-            }
-            return false;
-        }
-    }
-    return true;
-}
-
-// Whether `user` makes much less of its inputs, can do so at once, and will have to some time. Then
-// it is better done while they are here than when its turn comes.
-static bool
-is_worth_now(struct tsi_sched_job *job, uint32_t user_op, uint32_t user)
-{
-    return job->ops[user_op].shrinks && !job->ops[user_op].is_saved &&
-           !tsi_sched_job_is_retired(job, user) && tsi_sched_want(job, user_op, user) &&
-           has_inputs(job, user_op, user);
-}
-
-// Tells the users that wait for a chunk that it is there. Blocks without an active task are
-// skipped, so a chunk that a whole large job reads costs little.
-static void
-tell_waiting(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
-             uint32_t rank)
-{
+    const uint32_t users = job->tasks[task].users_left;
+    const uint64_t bytes =
+        job->traversal != NULL && users > 0 ? tsi_sched_job_bytes(job, op, task) / users : 0;
     struct tsi_sched_walk walk;
     uint32_t user = 0;
     tsi_sched_walk_users(&walk, job, op, task);
@@ -181,29 +127,7 @@ tell_waiting(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, ui
         if (job->active[block] == 0) {
             tsi_sched_walk_skip(&walk, (block + 1) * TSI_SCHED_BLOCK);
         } else if (tsi_sched_task_state(&job->tasks[user]) == TSI_TASK_WAITING) {
-            input_came(sched, job, walk.op, user, rank);
-        }
-    }
-}
-
-void
-tsi_sched_activate_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
-                         uint32_t task, uint32_t rank)
-{
-    if (job->tasks[task].users_left > USERS_WALKED_MAX) {
-        tell_waiting(sched, job, op, task, rank);
-        return;
-    }
-    struct tsi_sched_walk walk;
-    uint32_t user = 0;
-    tsi_sched_walk_users(&walk, job, op, task);
-    while (tsi_sched_walk_next_user(&walk, &user)) {
-        const enum tsi_task_state state = tsi_sched_task_state(&job->tasks[user]);
-        if (state == TSI_TASK_WAITING) {
-            input_came(sched, job, walk.op, user, rank);
-        } else if (state == TSI_TASK_RELEASED && is_worth_now(job, walk.op, user)) {
-            const struct tsi_sched_visit item = {user, rank, true};
-            visit(sched, job, &item, false);
+            input_came(sched, job, walk.op, user, bytes);
         }
     }
 }
@@ -235,7 +159,7 @@ tsi_sched_activate_waiters(struct tsi_sched *sched, struct tsi_sched_job *job, u
         if (user != NULL && tsi_sched_task_state(&user->tasks[waiter.task]) == TSI_TASK_WAITING) {
             const uint32_t op = tsi_sched_job_op(user, waiter.task);
             provide(sched, user, op, waiter.task);
-            tsi_sched_activate_users(sched, user, op, waiter.task, user->next_rank);
+            tsi_sched_activate_users(sched, user, op, waiter.task);
         }
     }
     if (job->awaited.count == 0) {
@@ -254,27 +178,6 @@ add_waiter(const struct tsi_sched_chunk *chunk, uint32_t job, uint32_t task)
            tsi_map_put(&maker->awaited, chunk->task, maker->waiters.count);
 }
 
-// A kept chunk that is cut for one task is cut for all, while it is in memory.
-static void
-visit_parts(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
-            uint32_t rank)
-{
-    if (!job->ops[op].is_cut || job->tasks[task].users_left > USERS_WALKED_MAX) {
-        return;
-    }
-    struct tsi_sched_walk walk;
-    uint32_t user = 0;
-    tsi_sched_walk_users(&walk, job, op, task);
-    while (tsi_sched_walk_next_user(&walk, &user)) {
-        const struct tsi_sched_visit item = {user, rank, true};
-        if (job->ops[walk.op].cuts &&
-            tsi_sched_task_state(&job->tasks[user]) == TSI_TASK_RELEASED &&
-            is_worth_now(job, walk.op, user)) {
-            visit(sched, job, &item, false);
-        }
-    }
-}
-
 // Visits a kept chunk: it is there if it is there in the job that made it.
 static void
 visit_kept(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
@@ -284,12 +187,10 @@ visit_kept(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
     }
     const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, op, task);
     if (tsi_sched_task_is_there(chunk.record)) {
-        const uint32_t rank = job->tasks[task].where;
         provide(sched, job, op, task);
         if (job->disturbed) { // it may have been lost, and be back before this visit
-            tell_waiting(sched, job, op, task, rank);
+            tsi_sched_activate_users(sched, job, op, task);
         }
-        visit_parts(sched, job, op, task, rank);
         return;
     }
     if (!add_waiter(&chunk, job->id, task)) {
@@ -307,11 +208,10 @@ visit_kept(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
 static void
 visit_saved(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
 {
-    const uint32_t rank = job->tasks[task].where;
     job->tasks_done++;
     provide(sched, job, op, task);
     tsi_sched_hold_drop_inputs(sched, job, op, task);
-    tsi_sched_activate_users(sched, job, op, task, rank);
+    tsi_sched_activate_users(sched, job, op, task);
 }
 
 // Counts the inputs of a task that are not there, and pushes those that nobody demanded yet, the
@@ -341,8 +241,10 @@ visit_inputs(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
             break;
         }
     }
-    if (job->stack.count > bottom) {
+    if (missing > 0) {
         tsi_sched_ready_cut(sched, job);
+    }
+    if (job->stack.count > bottom) {
         struct tsi_sched_visit *low = &job->stack.items[bottom];
         struct tsi_sched_visit *high = &tsi_vec_last(&job->stack);
         for (; low < high; low++, high--) {
@@ -419,35 +321,6 @@ new_rank(struct tsi_sched_job *job, uint32_t op)
     return rank;
 }
 
-// The next block of a product at the same place of its inner axis comes right after the inputs of
-// this one, so that these can go.
-static void
-demand_next_block(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
-                  const struct tsi_sched_visit *item)
-{
-    const struct tsi_grid *loop = &job->program->ops[op].loop;
-    const struct tsi_axis *inner = &loop->axis[loop->ndim - 1];
-    const int64_t block = (item->task - job->ops[op].base) / inner->count;
-    const uint32_t next = item->task + (uint32_t)inner->count;
-    if ((block + 1) % (inner[-2].count * inner[-1].count) != 0 &&
-        !tsi_sched_job_is_retired(job, next) && tsi_sched_want(job, op, next)) {
-        tsi_sched_activate_demand(sched, job, next, item->rank, item->is_ranked);
-    }
-}
-
-// The same task of the next sibling comes right after the inputs of this one.
-static void
-demand_sibling(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
-{
-    const uint32_t sibling = job->ops[op].sibling;
-    const uint32_t next = job->ops[sibling].base + (task - job->ops[op].base);
-    if (tsi_sched_task_state(&job->tasks[next]) == TSI_TASK_RELEASED &&
-        !job->ops[sibling].is_saved && !tsi_sched_job_is_retired(job, next) &&
-        tsi_sched_want(job, sibling, next)) {
-        tsi_sched_activate_demand(sched, job, next, 0, false);
-    }
-}
-
 static void
 visit(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_sched_visit *item,
       bool is_loose)
@@ -474,17 +347,8 @@ visit(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_sched
         visit_saved(sched, job, op, task);
         return;
     }
-    if (job->ops[op].by_inner && !is_loose) {
-        demand_next_block(sched, job, op, item);
-    }
-    if (job->ops[op].sibling != op && !is_loose) {
-        demand_sibling(sched, job, op, task);
-    }
     const uint64_t missing =
         tsi_sched_walk_has_deps(job, op) ? visit_inputs(sched, job, op, item, record->where) : 0;
-    if (tsi_sched_task_state(record) != TSI_TASK_RELEASED) {
-        return; // it was visited with the other parts of its chunk
-    }
     if (missing == 0) {
         find_place(sched, job, op, task, is_loose, !item->is_ranked);
         return;
@@ -513,11 +377,16 @@ tsi_sched_activate_visit_some(struct tsi_sched *sched, struct tsi_sched_job *job
 {
     bool any = false;
     catch_up(sched, job);
-    for (int i = 0; i < VISITS_OF_TURN && job->stack.count > 0 && !job->doomed; i++) {
+    for (int i = 0; i < VISITS_OF_TURN && !job->doomed; i++) {
         if (job->counts[TSI_TASK_QUEUED] >= queued_max) {
             break;
         }
-        const struct tsi_sched_visit item = tsi_vec_pop(&job->stack);
+        struct tsi_sched_visit item = {0};
+        if (job->stack.count > 0) {
+            item = tsi_vec_pop(&job->stack);
+        } else if (!tsi_sched_order_next(sched, job, &item.task)) {
+            break;
+        }
         visit(sched, job, &item, false);
         any = true;
     }

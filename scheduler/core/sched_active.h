@@ -15,8 +15,7 @@ tsi_sched_job_is_dormant(const struct tsi_sched_job *job)
 {
     return tsi_sched_job_is_done(job) && !job->detached && !job->doomed && !job->released &&
            !job->accept_due && !job->end_due && !job->lineage_due && !job->wake_due &&
-           !job->is_replayed && job->ready.count == 0 && job->stack.count == 0 &&
-           job->cursors_open == 0;
+           !job->is_replayed && job->ready.count == 0 && !tsi_sched_job_has_demands(job);
 }
 
 static inline void

@@ -236,8 +236,8 @@ emit_targets(struct tsi_sched *sched, struct tsi_sched_job *job, struct tsi_sche
     action->kind = TSI_SCHED_TARGETS_READY;
     action->ready.items = sched->ready_items.items;
     action->ready.count = sched->ready_items.count;
-    action->ready.is_last = job->ready.count == 0 && job->targets_active == 0 &&
-                            job->cursors_open == 0 && job->stack.count == 0;
+    action->ready.is_last =
+        job->ready.count == 0 && job->targets_active == 0 && !tsi_sched_job_has_demands(job);
     if (action->ready.is_last) {
         tsi_sched_peak_of_job(sched, job);
         action->ready.costs = costs_of(job);

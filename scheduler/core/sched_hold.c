@@ -14,7 +14,6 @@
 #include "engine/base/check.h"
 #include "engine/base/planted.h"
 #include "scheduler/core/sched_state.h"
-#include "scheduler/core/sched_want.h"
 
 static bool
 has_claim(struct tsi_sched_job *job, uint32_t op, uint32_t task)
@@ -23,7 +22,7 @@ has_claim(struct tsi_sched_job *job, uint32_t op, uint32_t task)
     if (state != TSI_TASK_RELEASED) {
         return tsi_sched_task_is_pending(state);
     }
-    return !tsi_sched_job_is_retired(job, task) && tsi_sched_want(job, op, task);
+    return !tsi_sched_job_is_retired(job, task) && tsi_wanted_has(&job->wanted, op, task);
 }
 
 uint64_t
@@ -39,7 +38,7 @@ tsi_sched_hold_claims(struct tsi_sched_job *job, uint32_t op, uint32_t task)
     if (!tsi_sched_walk_has_users(job, op)) {
         return claims;
     }
-    if (!job->disturbed && job->ops[op].are_users_wanted) {
+    if (!job->disturbed && job->wanted.ops[op].are_readers_all) {
         // No user can be done before the first time that its input is made.
         return claims + tsi_sched_walk_user_count(job, op, task);
     }

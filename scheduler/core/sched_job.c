@@ -13,15 +13,14 @@
 #include "engine/base/text.h"
 #include "engine/program/move.h"
 #include "scheduler/core/sched_active.h"
+#include "scheduler/core/sched_order.h"
 #include "scheduler/core/sched_pickle.h"
-#include "scheduler/core/sched_siblings.h"
-#include "scheduler/core/sched_want.h"
 
 enum {
-    SHRINK_BY = 4,
+    CUT_PARTS_MIN = 4, // that a cut makes of several chunks
     // Tasks of which it is asked at the beginning whether they will run.
     ASKED_MAX = 16384,
-    SHRINK_INPUTS_MAX = 64, // beyond, looking whether they are there takes too long
+    INPUTS_MEASURED_MAX = 64,
 };
 
 struct tsi_sched_job *
@@ -78,6 +77,7 @@ describe_op(struct tsi_sched_job *job, uint32_t i)
     info->base = op->task_base;
     info->count = op->task_count;
     info->work = op->work;
+    info->is_read_again = op->source_id != 0;
     info->target_mode = TSI_SCHED_NO_TARGET;
     info->waits = (uint8_t)tsi_chunk_op_waits(job->program, op);
     info->is_even = is_even(op);
@@ -104,8 +104,7 @@ describe_edges(struct tsi_sched_job *job)
     }
 }
 
-// What the tasks of an operation make of their inputs, by the example of the first one: much less,
-// or a part of a chunk that is cut.
+// Whether the tasks of an operation cut chunks or gather parts, by the example of the first one.
 static void
 describe_size(struct tsi_sched_job *job, uint32_t op)
 {
@@ -118,37 +117,14 @@ describe_size(struct tsi_sched_job *job, uint32_t op)
         return;
     }
     tsi_sched_walk_deps(&walk, job, op, info->base);
-    while (inputs < SHRINK_INPUTS_MAX && tsi_sched_walk_next_dep(&walk, &dep)) {
+    while (inputs < INPUTS_MEASURED_MAX && tsi_sched_walk_next_dep(&walk, &dep)) {
         bytes += job->ops[walk.op].bytes_max;
         info->gathers = info->gathers || (inputs > 0 && job->ops[walk.op].cuts);
         inputs++;
     }
     const bool takes_parts = tsi_chunk_op_takes_parts(job->program, &job->program->ops[op]);
     info->cuts = takes_parts &&
-                 (inputs == 1 ? info->bytes_max < bytes : info->bytes_max <= bytes / SHRINK_BY);
-    const bool frees = (bytes > 0 && info->bytes_max <= bytes / SHRINK_BY) ||
-                       tsi_chunk_op_is_between(job->program, (int)op);
-    info->shrinks = info->cuts || (frees && !tsi_sched_walk_next_dep(&walk, &dep));
-    for (int k = 0; k < job->program->ops[op].input_count && info->cuts; k++) {
-        job->ops[job->program->ops[op].inputs[k].op].is_cut = true;
-    }
-}
-
-// Whether all blocks of a product together are much less than its factors, as those of X.T @ X are
-// for a tall X. Then it is the blocks that should wait.
-static bool
-goes_by_inner(const struct tsi_sched_job *job, int op)
-{
-    const struct tsi_chunk_op *product = &job->program->ops[op];
-    if (product->work != TSI_WORK_MATMUL || product->matmul.finish || !job->ops[op].shrinks) {
-        return false;
-    }
-    double factors = 0;
-    for (int i = 0; i < product->input_count; i++) {
-        const struct tsi_sched_op *factor = &job->ops[product->inputs[i].op];
-        factors += (double)factor->count * (double)factor->bytes_max;
-    }
-    return SHRINK_BY * (double)job->ops[op].count * (double)job->ops[op].bytes_max <= factors;
+                 (inputs == 1 ? info->bytes_max < bytes : info->bytes_max <= bytes / CUT_PARTS_MIN);
 }
 
 static void
@@ -180,13 +156,13 @@ count_tasks(struct tsi_sched_job *job)
         if (!tsi_sched_op_runs(op)) {
             continue;
         }
-        if (op->all_wanted || op->count > left) {
+        if (job->wanted.ops[i].is_all || op->count > left) {
             job->tasks_total += op->count;
             continue;
         }
         left -= op->count;
         for (uint32_t k = 0; k < op->count; k++) {
-            job->tasks_total += tsi_sched_want(job, (uint32_t)i, op->base + k) ? 1 : 0;
+            job->tasks_total += tsi_wanted_has(&job->wanted, (uint32_t)i, op->base + k) ? 1 : 0;
         }
     }
 }
@@ -225,11 +201,10 @@ tsi_sched_job_new(const struct tsi_program *program)
     describe_edges(job);
     for (int i = 0; i < program->op_count; i++) {
         describe_size(job, (uint32_t)i);
-        job->ops[i].by_inner = goes_by_inner(job, i);
     }
     describe_targets(job);
     job->is_pickled = tsi_sched_pickle_is_needed(program);
-    if (!tsi_sched_siblings_find(job) || !tsi_sched_want_init(job)) {
+    if (!tsi_wanted_init(&job->wanted, &job->readers) || !tsi_sched_order_init(job)) {
         tsi_sched_job_free(job);
         return NULL;
     }
@@ -247,7 +222,9 @@ tsi_sched_job_free(struct tsi_sched_job *job)
     tsi_free_pages(job->opened, bits_bytes(job));
     tsi_free_pages(job->satisfied, bits_bytes(job));
     tsi_free_pages(job->active, active_bytes(job));
-    tsi_sched_want_fini(job);
+    tsi_traversal_free(job->traversal);
+    tsi_map_fini(&job->read_checksums);
+    tsi_wanted_fini(&job->wanted);
     tsi_free(job->ops);
     tsi_readers_fini(&job->readers);
     tsi_free(job->identity_inputs);

@@ -13,7 +13,7 @@
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
 #include "engine/program/program.h"
-#include "engine/program/readers.h"
+#include "engine/program/traversal.h"
 #include "scheduler/core/sched_task.h"
 
 struct tsi_sched;
@@ -31,21 +31,17 @@ struct tsi_sched_op {
     uint32_t edge_count;
     uint32_t input_first; // of `inputs` of the job: whether input i is an identity
     uint8_t work;
-    uint8_t target_mode;   // or TSI_SCHED_NO_TARGET
-    bool is_even;          // all chunks are taken to have bytes_max
-    bool shrinks;          // a task makes much less of its inputs, or cuts one
-    bool cuts;             // a task makes a part of its chunks, and does nothing else (move.h)
-    bool is_cut;           // one of its users cuts
-    bool are_users_wanted; // `all_wanted` holds for all of them
-    bool gathers;          // several such parts
-    bool by_inner;         // a product whose blocks are opened in the order of its inner axis
-    uint8_t waits;         // tasks that may wait for a server for each thread; 0: they do not wait
-    bool all_wanted;       // every task will be demanded
-    bool is_measured;      // duration_us is not only from the cost model
-    uint32_t duration_us;  // of its tasks, averaged; from the cost model at first
-    uint32_t sibling;      // the next one in a ring (sched_siblings.h), or this operation
-    uint32_t kept_slot;    // of the job that made the chunks, if KEPT
-    uint32_t kept_op;      // and its operation
+    uint8_t target_mode;  // or TSI_SCHED_NO_TARGET
+    bool is_even;         // all chunks are taken to have bytes_max
+    bool cuts;            // a task makes a part of its chunks, and does nothing else (move.h)
+    bool gathers;         // several such parts
+    bool is_source;       // it has no streams as inputs (streams.h)
+    bool is_read_again;   // another pass reads the same store
+    uint8_t waits;        // tasks that may wait for a server for each thread; 0: they do not wait
+    bool is_measured;     // duration_us is not only from the cost model
+    uint32_t duration_us; // of its tasks, averaged; from the cost model at first
+    uint32_t kept_slot;   // of the job that made the chunks, if KEPT
+    uint32_t kept_op;     // and its operation
     // Of a kept target (sched_lineage.h).
     bool is_checked;    // its chunks might be others if they were made again
     bool is_released;   // by itself; all are if the job is
@@ -126,8 +122,15 @@ struct tsi_sched_job {
     uint64_t *satisfied; // likewise: a target of which nothing more is wanted
     uint32_t *active;    // tasks of each block that are not RELEASED
     uint64_t counts[TSI_TASK_STATES];
-    uint64_t *answers; // of sched_want.c; NULL if every task is wanted
-    bool disturbed;    // something was lost, so claims are counted one by one
+    struct tsi_wanted wanted;
+    bool disturbed; // something was lost, so claims are counted one by one
+
+    // Of sched_order.h.
+    struct tsi_traversal *traversal; // NULL if the job is a tree
+    bool is_traversing;              // it has tasks left for the targets that are open
+    uint64_t ahead_bytes; // that queued sources will make, or that have come for waiting tasks
+    struct tsi_streams_window window; // the limit of that
+    struct tsi_map read_checksums;    // by source and chunk
 
     TSI_VEC(struct tsi_sched_visit) stack;
     struct tsi_sched_cursor *cursors;
@@ -216,6 +219,13 @@ uint32_t tsi_sched_job_server(const struct tsi_sched *sched, const struct tsi_sc
 // The kept operation whose first task is `base`; −1 if there is none.
 int tsi_sched_job_kept_op(const struct tsi_sched_job *job, uint32_t base);
 
+// Whether the job has tasks to activate.
+static inline bool
+tsi_sched_job_has_demands(const struct tsi_sched_job *job)
+{
+    return job->stack.count > 0 || job->cursors_open > 0 || job->is_traversing;
+}
+
 // Whether the job has all that it was asked for, and is at work on nothing.
 static inline bool
 tsi_sched_job_is_done(const struct tsi_sched_job *job)
@@ -254,6 +264,16 @@ tsi_sched_job_move(struct tsi_sched_job *job, uint32_t op, uint32_t task, enum t
     const enum tsi_task_state from = tsi_sched_task_state(record);
     TSI_CHECK(tsi_sched_task_may_move(from, to));
     TSI_CHECK(to != TSI_TASK_QUEUED || tsi_sched_task_count(record) == 0);
+    if (from == TSI_TASK_WAITING) {
+        job->ahead_bytes -= (uint64_t)record->link << 10;
+    }
+    if (to == TSI_TASK_WAITING) {
+        record->link = 0;
+    }
+    if (job->ops[op].is_source) {
+        job->ahead_bytes += to == TSI_TASK_QUEUED ? job->ops[op].bytes_max : 0;
+        job->ahead_bytes -= from == TSI_TASK_QUEUED ? job->ops[op].bytes_max : 0;
+    }
     if (from == TSI_TASK_RELEASED) {
         job->active[task / TSI_SCHED_BLOCK]++;
     }

@@ -12,6 +12,7 @@
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
 #include "scheduler/core/sched_lineage.h"
+#include "scheduler/core/sched_order.h"
 #include "scheduler/core/sched_state.h"
 #include "scheduler/core/sched_trouble.h"
 
@@ -148,7 +149,6 @@ on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     }
     sched->last_job = job->slot;
     const uint32_t task = completion->task;
-    const uint32_t rank = worker->attempts.items[attempt].rank;
     const uint32_t op = tsi_sched_job_op(job, task);
     struct tsi_sched_task *record = &job->tasks[task];
     tsi_sched_worker_remove_attempt(worker, attempt);
@@ -165,6 +165,9 @@ on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     if (job->ops[op].is_checked) {
         tsi_sched_replay_check(sched, job, task, completion->checksum);
     }
+    if (job->ops[op].is_read_again) {
+        tsi_sched_order_check_read(sched, job, op, task, completion->checksum);
+    }
     store_output(sched, worker, job, op, completion);
     if (tsi_sched_walk_has_deps(job, op)) {
         adopt_inputs(sched, worker, job, op, task);
@@ -175,7 +178,7 @@ on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         return;
     }
     if (tsi_sched_walk_has_users(job, op)) {
-        tsi_sched_activate_users(sched, job, op, task, rank);
+        tsi_sched_activate_users(sched, job, op, task);
     }
     if (job->ops[op].target_mode != TSI_SCHED_NO_TARGET) {
         tsi_sched_target_reached(sched, job, op, task);

@@ -220,9 +220,9 @@ bool tsi_sched_activate_visit_some(struct tsi_sched *sched, struct tsi_sched_job
                                    uint64_t queued_max);
 // A kept chunk of `job` is there: those who wait for it go on.
 void tsi_sched_activate_waiters(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task);
-// Readies what waits for a chunk that is there now, and what makes little of it, with rank `rank`.
+// Readies what waits for a chunk that is there now.
 void tsi_sched_activate_users(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
-                              uint32_t task, uint32_t rank);
+                              uint32_t task);
 
 // sched_turn.c
 

@@ -5,9 +5,8 @@
 // cost nothing until they are touched, and that go back when all their tasks are done.
 //
 //     state      where                      link                  count
-//     RELEASED   –                          missing input + 1,    –
-//                                           or 0 (only a hint)
-//     WAITING    rank                       –                     inputs that are not there
+//     RELEASED   –                          –                     –
+//     WAITING    rank                       KiB that have come    inputs that are not there
 //     QUEUED     rank                       ticket of its place   0
 //     ASSIGNED   slot of the worker         its attempt           0
 //     MEMORY     slot of a worker that      set of holders, or 0  inline cell + 1, or 0

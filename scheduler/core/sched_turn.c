@@ -16,20 +16,15 @@
 #include "engine/base/number.h"
 #include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_link.h"
+#include "scheduler/core/sched_order.h"
 
 enum {
     RESERVE_US = 50000,
     RESERVE_OF_THREAD_MIN = 4,
     RESERVE_OF_THREAD_MAX = 1024,
     RESERVE_OF_THREAD_AT_FIRST = 16,
-    WAITING_MAX = 65536,
-    DELIVER_COUNT_MAX = 16384,
-    CURSORS_IN_STEP_MAX = 64,
     CROWDED_STEP = 16, // workers for each time that an old answer is taken
 };
-
-// Chunks on their way to a client take at least this much.
-static const uint64_t deliver_bytes_min = (uint64_t)64 << 20;
 
 static uint64_t
 reserve_max(const struct tsi_sched *sched)
@@ -89,20 +84,11 @@ next_cursor(struct tsi_sched_job *job)
             (uint64_t)cursor->next * best->count < (uint64_t)best->next * cursor->count) {
             best = cursor;
         }
-        if (job->cursor_count > CURSORS_IN_STEP_MAX) {
+        if (job->cursor_count > TSI_TRAVERSAL_TARGETS_IN_STEP_MAX) {
             break;
         }
     }
     return best;
-}
-
-static bool
-may_deliver(const struct tsi_sched *sched, const struct tsi_sched_job *job, uint64_t bytes)
-{
-    const uint64_t quarter = sched->memory_bytes / 4;
-    const uint64_t most = quarter > deliver_bytes_min ? quarter : deliver_bytes_min;
-    return job->deliver_count == 0 ||
-           (job->deliver_count < DELIVER_COUNT_MAX && job->deliver_bytes + bytes <= most);
 }
 
 // Whether nothing has to be made for a task.
@@ -130,17 +116,16 @@ open_next(struct tsi_sched *sched, struct tsi_sched_job *job, bool crowded)
     }
     const uint32_t task = job->ops[cursor->op].base + cursor->next;
     if (job->targets_active >= sched->threads &&
-        (job->counts[TSI_TASK_WAITING] >= WAITING_MAX ||
+        (job->counts[TSI_TASK_WAITING] >= TSI_SCHED_WAITING_MAX ||
          (crowded && !has_inputs_at_hand(job, cursor->op, task)))) {
         return false;
     }
-    if (job->ops[cursor->op].target_mode == TSI_TARGET_DELIVER &&
-        !may_deliver(sched, job, tsi_sched_job_bytes(job, cursor->op, task))) {
+    if (!tsi_sched_order_may_deliver(sched, job, cursor->op, task)) {
         return false;
     }
     cursor->next++;
     job->cursors_open -= cursor->next == cursor->count ? 1 : 0;
-    return tsi_sched_activate_demand(sched, job, task, 0, false);
+    return tsi_sched_order_open(sched, job, cursor->op, task);
 }
 
 // Activates for one job, at most as much as one turn is; false if there was nothing to do.
@@ -151,8 +136,10 @@ run_job(struct tsi_sched *sched, struct tsi_sched_job *job, uint64_t queued_max,
         (!job->fits_checked && !tsi_sched_fit_check(sched, job))) {
         return false;
     }
-    if (job->stack.count == 0 && !open_next(sched, job, crowded)) {
-        return false;
+    while (job->stack.count == 0 && !job->is_traversing) {
+        if (!open_next(sched, job, crowded)) {
+            return false;
+        }
     }
     return tsi_sched_activate_visit_some(sched, job, queued_max);
 }
@@ -161,7 +148,7 @@ static bool
 may_want(const struct tsi_sched_job *job)
 {
     return !job->doomed && !job->dropping && !job->away && !job->is_held_back &&
-           !job->awaits_client && (job->stack.count > 0 || job->cursors_open > 0);
+           !job->awaits_client && tsi_sched_job_has_demands(job);
 }
 
 // The client that comes after `turn` and has a job that may want something; TSI_PEER_NONE if none

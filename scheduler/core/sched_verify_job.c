@@ -3,7 +3,6 @@
 // The invariants of one job, task by task. sched_verify.c has the list.
 
 #include "scheduler/core/sched_verify.h"
-#include "scheduler/core/sched_want.h"
 
 // What is added up while going through a job.
 struct sums {
@@ -28,7 +27,7 @@ still_claims(struct tsi_sched_job *job, uint32_t op, uint32_t task)
     const enum tsi_task_state state = tsi_sched_task_state(&job->tasks[task]);
     return tsi_sched_task_is_pending(state) ||
            (state == TSI_TASK_RELEASED && !tsi_sched_job_is_retired(job, task) &&
-            tsi_sched_want(job, op, task));
+            tsi_wanted_has(&job->wanted, op, task));
 }
 
 static void

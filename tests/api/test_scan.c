@@ -34,7 +34,7 @@ Test(scan, scans_and_windows_are_right_in_every_way_of_making_them)
     const tess_dtype dtypes[] = {TESS_U8, TESS_I32, TESS_F32};
     for (int i = 0; i < 20; i++) {
         tess_session *s = open_embedded(2);
-        s->chunk_bytes = i < 10 ? 2048 : TSI_BETWEEN_BYTES;
+        s->chunk_bytes = i < 10 ? 2048 : TSI_CHUNK_BYTES;
         struct moved x = moved_open(s, TESS_U8, TESS_SHAPE(ROWS, COLUMNS), cuts[i % 5]);
         tess_array *y = tess_cast(x.x, dtypes[i % 3]);
         const int axis = i % 2;

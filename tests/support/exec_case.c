@@ -177,7 +177,7 @@ random_rule(struct exec_case *c, const struct tsi_grid *loop, int axis, struct t
 {
     const int64_t count = axis < 0 ? 1 : loop->axis[axis].size;
     const int64_t strides[] = {1, 1, 1, -1, 2, -2, 3};
-    *rule = (struct tsi_map_axis){axis, false, 0, 1, 1};
+    *rule = (struct tsi_map_axis){axis, false, 0, 1, 1, NULL};
     if (axis >= 0 && exec_case_random(c, 2) == 0) {
         *source = loop->axis[axis];
         return;

@@ -294,7 +294,7 @@ test_build_join(struct test_build *build, int from)
     struct tsi_index_map map = {.ndim = source->ndim};
     for (int i = 0; i < source->ndim; i++) {
         const int64_t size = source->axis[i].size;
-        map.axis[i] = (struct tsi_map_axis){-1, false, 0, 0, size > 1 ? size : 2};
+        map.axis[i] = (struct tsi_map_axis){-1, false, 0, 0, size > 1 ? size : 2, NULL};
     }
     const struct tsi_grid loop = {.ndim = 0};
     const int op = test_build_op(build, TSI_WORK_CALL, TESS_BOOL, &loop, NULL);

@@ -202,13 +202,13 @@ pick_view(struct growth *growth, const struct tsi_grid *source, struct tsi_grid 
         const int64_t size = source->axis[i].size;
         const int64_t offset = size == 0 ? 0 : test_random_between(random, 0, size - 1);
         if (size > 0 && test_random_one_in(random, 4)) {
-            *rule = (struct tsi_map_axis){-1, false, offset, 0, 1};
+            *rule = (struct tsi_map_axis){-1, false, offset, 0, 1, NULL};
             continue;
         }
         const int64_t stride = test_random_between(random, 1, 3);
         const bool falls = test_random_one_in(random, 3);
         const int64_t room = size > 0 && falls ? offset + 1 : size - offset;
-        *rule = (struct tsi_map_axis){loop->ndim, false, offset, falls ? -stride : stride, 1};
+        *rule = (struct tsi_map_axis){loop->ndim, false, offset, falls ? -stride : stride, 1, NULL};
         loop->axis[loop->ndim++] = pick_axis(growth, room <= 0 ? 0 : (room - 1) / stride + 1);
     }
     // Turning the order of the named axes around is a transpose.
@@ -245,12 +245,12 @@ fit_view(struct growth *growth, const struct tsi_grid *loop, const struct tsi_gr
         }
         if (next == loop->ndim) {
             map->axis[i] = (struct tsi_map_axis){
-                -1, false, test_random_between(&growth->random, 0, size - 1), 0, 1};
+                -1, false, test_random_between(&growth->random, 0, size - 1), 0, 1, NULL};
             continue;
         }
         const int64_t spare = size - loop->axis[next].size;
         const int64_t offset = test_random_between(&growth->random, 0, spare);
-        map->axis[i] = (struct tsi_map_axis){next, false, offset < size ? offset : 0, 1, 1};
+        map->axis[i] = (struct tsi_map_axis){next, false, offset < size ? offset : 0, 1, 1, NULL};
         next++;
     }
     return true;

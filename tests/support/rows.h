@@ -34,7 +34,7 @@ static inline bool
 rows_begin(const struct moved *x, struct rows *rows)
 {
     const uint64_t little = 8 + tess_array_bytes(x->x) / 64;
-    tess_array_session(x->x)->chunk_bytes = x->dtype % 4 < 2 ? little : TSI_BETWEEN_BYTES;
+    tess_array_session(x->x)->chunk_bytes = x->dtype % 4 < 2 ? little : TSI_CHUNK_BYTES;
     *rows = (struct rows){.axis = x->shape.ndim > 0 ? (int)x->dtype % x->shape.ndim : 0};
     rows->size = x->shape.size[rows->axis];
     return x->shape.ndim > 0;

@@ -12,7 +12,7 @@
 
 // The planners of commits 3106b14 and 4462899 wrote these programs, and computed these variances.
 // They are the last 17 elements of "v.npy", made by two levels of folds and two of joins. Format 2
-// has a sweep and calls besides.
+// has a sweep and calls besides. Format 4 is format 3 as commit 71969696 encodes it.
 static void
 expect_old_bits(int format)
 {

@@ -243,7 +243,7 @@ run_write(const char *path, const char *temporary, uint64_t seed)
     // The join's one chunk waits for all chunks that write.
     struct tsi_index_map all = {.ndim = loop.ndim};
     for (int i = 0; i < loop.ndim; i++) {
-        all.axis[i] = (struct tsi_map_axis){-1, false, 0, 1, loop.axis[i].size};
+        all.axis[i] = (struct tsi_map_axis){-1, false, 0, 1, loop.axis[i].size, NULL};
     }
     const int join = exec_case_op(&c, TSI_WORK_CALL, dtype, &one, NULL);
     exec_case_input(&c, join, op, &all);

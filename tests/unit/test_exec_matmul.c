@@ -44,7 +44,7 @@ add_operand(struct exec_case *c, struct product *p, int which)
     grid.ndim = count;
     for (int i = 0; i < count; i++) {
         const struct tsi_axis *const axis = &p->loop.axis[axes[i]];
-        map->axis[i] = (struct tsi_map_axis){axes[i], false, 0, 1, 1};
+        map->axis[i] = (struct tsi_map_axis){axes[i], false, 0, 1, 1, NULL};
         grid.axis[i] = *axis;
         if (axes[i] == k && exec_case_random(c, 2) == 0) {
             grid.axis[i] = exec_case_axis(c, axis->size);

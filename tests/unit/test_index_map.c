@@ -272,7 +272,7 @@ check_random_map(uint64_t seed)
         int64_t size = pick_source_size(&random, rule, loop_size);
         if (is_free && test_random_one_in(&random, 3) && loop_size > 0) {
             // The commonest of all: the axis as it is, in the same or in other chunks.
-            *rule = (struct tsi_map_axis){axis, false, 0, 1, 1};
+            *rule = (struct tsi_map_axis){axis, false, 0, 1, 1, NULL};
             size = loop_size;
             source.axis[i] =
                 test_random_one_in(&random, 2) ? loop.axis[axis] : pick_axis(&random, &arena, size);
@@ -325,7 +325,7 @@ Test(index_map, identity)
     // As the planner writes it: axes of one element are not named.
     const struct tsi_grid thin = {2, {tsi_axis_regular(10, 3), tsi_axis_regular(1, 1)}};
     struct tsi_index_map short_map = tsi_index_map_identity(&thin);
-    short_map.axis[1] = (struct tsi_map_axis){-1, false, 0, 0, 1};
+    short_map.axis[1] = (struct tsi_map_axis){-1, false, 0, 0, 1, NULL};
     check_map(&short_map, &thin, &thin, 0);
     cr_assert_str_eq(tsi_index_map_name(&short_map, &thin, &thin), "identity");
 }

@@ -174,8 +174,9 @@ Test(plan_part, an_array_goes_between_where_parts_would_be_small)
 {
     tess_array *x = columns(512, 512, 1);
     session.part_bytes = 128;
+    session.whole_bytes = 64 << 10;
     const struct tsi_program *const program = plan_one(tess_rechunk(x, TESS_CHUNKS(1, 512)));
-    cr_assert_eq(count_moves(program), 3);
+    cr_assert_eq(count_moves(program), 2);
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *const op = &program->ops[i];
         if (tsi_chunk_op_is_move(op)) {
@@ -187,14 +188,27 @@ Test(plan_part, an_array_goes_between_where_parts_would_be_small)
 
 Test(plan_part, small_parts_are_cut_out_of_several_chunks_where_a_task_may_have_those)
 {
-    session.part_bytes = 128;
-    session.whole_bytes = (uint64_t)20 * 512 * 8;
+    session.part_bytes = 128 << 10;
+    session.whole_bytes = 64 << 20;
     const struct tsi_program *const program =
-        plan_one(tess_rechunk(columns(512, 512, 1), TESS_CHUNKS(1, 512)));
+        plan_one(tess_rechunk(columns(1 << 15, 4096, 1), TESS_CHUNKS(1024, 4096)));
     const struct tsi_grid *const parts = &program->ops[program->op_count - 2].array;
     cr_assert_eq(count_moves(program), 1);
-    cr_assert_eq(parts->axis[0].count, 512, "each has one reader");
-    cr_assert_eq(parts->axis[1].count, 512 / 16);
+    cr_assert_eq(parts->axis[0].count, 32, "each has one reader");
+    cr_assert_eq(parts->axis[1].count, 4096 / 16);
+}
+
+Test(plan_part, the_parts_of_a_shuffle_do_not_depend_on_the_numbers_of_chunks)
+{
+    enum { SIDE = 1 << 16 };
+    session.part_bytes = 128 << 10;
+    session.whole_bytes = 256 << 20;
+    for (int64_t width = 1; width <= 4; width *= 2) {
+        const struct tsi_program *const program =
+            plan_one(tess_rechunk(columns(SIDE, SIDE, width), TESS_CHUNKS(width, SIDE)));
+        cr_assert_eq(count_moves(program), 3);
+        cr_assert_eq(program->ops[program->op_count - 3].task_count, 512 * 512);
+    }
 }
 
 Test(plan_part, a_transposed_copy_is_not_taken_for_parts_of_the_same_cut)
@@ -223,7 +237,7 @@ Test(plan_part, parts_of_a_huge_array_grow_as_far_as_the_memory_allows)
     for (uint64_t room = 256 << 20; room <= UINT64_C(64) << 30; room *= 256) {
         session.whole_bytes = room;
         const struct tsi_program *program = plan_one(tess_rechunk(x, TESS_CHUNKS(SIDE, WIDTH)));
-        cr_assert_eq(count_moves(program), 3);
+        cr_assert_leq(count_moves(program), room > UINT64_C(2) << 30 ? 3 : 7);
         cr_assert_leq(program->task_count, room > UINT64_C(2) << 30 ? 100000000 : 300000000);
         for (int i = 1; i < program->op_count - 1; i++) {
             cr_assert_leq(tsi_chunk_op_bytes_max(&program->ops[i]), room / 2);

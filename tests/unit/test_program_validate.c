@@ -289,7 +289,7 @@ Test(program_validate, products_and_targets)
         PATCH(product->matmul.finish, true),
         PATCH(product->plane_reduction, TSI_REDUCE_MEAN),
         PATCH(product->inputs[0].map.axis[0].axis, 1),
-        PATCH(product->inputs[1].map.axis[0], -1, false, 0, 0, 1),
+        PATCH(product->inputs[1].map.axis[0], -1, false, 0, 0, 1, NULL),
         PATCH(product->inputs[1].map.axis[0].extent, 2),
         PATCH(product->inputs[1].map.axis[0].stride, 0),
         PATCH_BY(product->array.axis[2], same),

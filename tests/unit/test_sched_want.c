@@ -5,7 +5,6 @@
 #include <criterion/criterion.h>
 
 #include "scheduler/core/sched_job.h"
-#include "scheduler/core/sched_want.h"
 #include "tests/support/program_build.h"
 #include "tests/support/sched_case.h"
 
@@ -50,7 +49,7 @@ Test(sched_want, every_task_of_random_programs)
         uint64_t total = 0;
         for (uint32_t task = 0; task < program->task_count; task++) {
             const bool expected = needs(program, task);
-            const bool found = tsi_sched_want(job, tsi_sched_job_op(job, task), task);
+            const bool found = tsi_wanted_has(&job->wanted, tsi_sched_job_op(job, task), task);
             cr_assert(!expected || found, "seed %lu: task %u is needed", (unsigned long)seed, task);
             // A chunk without elements has no users, and nobody asks what is wanted of it.
             const struct tsi_chunk_op *op = &program->ops[tsi_program_op_of(program, task)];

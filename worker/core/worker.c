@@ -188,6 +188,7 @@ take_program(struct tsi_worker *worker, uint32_t number, uint64_t token,
     }
     for (int i = 0; i < program->op_count; i++) {
         needs[i].workspace = UINT64_MAX;
+        needs[i].is_checked = program->ops[i].source_id != 0;
         job->reads_kept = job->reads_kept || program->ops[i].work == TSI_WORK_KEPT;
     }
     worker->kept_readers += job->reads_kept ? 1 : 0;
@@ -196,7 +197,7 @@ take_program(struct tsi_worker *worker, uint32_t number, uint64_t token,
         const struct tsi_target *target = &program->targets[i];
         needs[target->op].is_target = true;
         needs[target->op].is_delivered = target->mode == TSI_TARGET_DELIVER;
-        needs[target->op].is_checked = tsi_target_is_checked(target, first_changing);
+        needs[target->op].is_checked |= tsi_target_is_checked(target, first_changing);
     }
     fold_peaks(worker);
     job->program = program;

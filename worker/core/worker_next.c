@@ -27,7 +27,8 @@ distance_by(const struct tsi_chunk_op *op, const struct tsi_input *input,
     if (!tsi_chunk_set_next(&users, &next) || op->task_count == 0) {
         return UINT32_MAX;
     }
-    const double part = (double)(next - frontier) / (double)op->task_count;
+    // An operation that has not begun belongs to a later pass than those that have.
+    const double part = ((double)(next - frontier) / (double)op->task_count + (frontier == 0)) / 2;
     return part < 1 ? (uint32_t)(part * (double)UINT32_MAX) : UINT32_MAX;
 }
 
@@ -35,8 +36,7 @@ distance_by(const struct tsi_chunk_op *op, const struct tsi_input *input,
 static bool
 is_moved_at_once(const struct tsi_program *program, int source, int user)
 {
-    return program->ops[source].work != TSI_WORK_KEPT &&
-           (tsi_chunk_op_is_cut(program, user) || tsi_chunk_op_is_between(program, user));
+    return program->ops[source].work != TSI_WORK_KEPT && tsi_chunk_op_is_cut(program, user);
 }
 
 // The distance over all operations of a job that read `chunk` of operation `source`.

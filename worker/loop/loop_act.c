@@ -71,7 +71,7 @@ execute(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
     slot->chunk = action->execute.chunk;
     slot->output_bytes = (size_t)action->execute.output_bytes;
     const struct tsi_chunk_op *op = &slot->program->ops[slot->op];
-    *tsi_pool_checksum(loop->pool, run) = action->execute.is_checked ? 1 : 0;
+    slot->is_checked = action->execute.is_checked;
     const bool calls_user = tsi_user_is_called(op);
     slot->may_block = calls_user || touches_files(slot->program, op);
     if (calls_user && !admit_function(loop, action)) {
@@ -144,7 +144,7 @@ tsi_worker_loop_collect(struct tsi_worker_loop *loop)
         event.executed.handle = slot->output;
         event.executed.bytes = slot->output != NULL ? slot->output->bytes : 0;
         event.executed.duration_us = slot->duration_us;
-        event.executed.checksum = *tsi_pool_checksum(loop->pool, runs[i]);
+        event.executed.checksum = slot->checksum;
         event.executed.text = slot->error.status != TESS_OK ? slot->error.text : NULL;
         tsi_worker_loop_event(loop, &event);
     }

@@ -16,7 +16,6 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
@@ -56,10 +55,6 @@ struct tsi_pool {
     _Atomic(uint64_t) unread; // writes to `fd`, also those under way, that the loop has not read
     struct tsi_team *team;
 
-    // By run, and the same thread's as its slot: not 0 if the checksum of the output is wanted, and
-    // after the run that checksum.
-    uint64_t checksums[TSI_ATTEMPT_SLOTS];
-
     pthread_mutex_t lock; // of all that follows
     uint32_t ended[TSI_ATTEMPT_SLOTS];
     size_t ended_count;
@@ -71,15 +66,6 @@ add_ended(struct tsi_pool *pool, const struct tsi_attempt_batch *batch)
 {
     memcpy(pool->ended + pool->ended_count, batch->runs, batch->count * sizeof batch->runs[0]);
     pool->ended_count += batch->count;
-}
-
-static void
-take_checksum(struct tsi_pool *pool, uint32_t run)
-{
-    const struct tsi_buf *output = pool->attempts.slots[run].output;
-    if (pool->checksums[run] != 0 && output != NULL) {
-        pool->checksums[run] = tsi_checksum(output->data, output->bytes) | 1; // 0 is none
-    }
 }
 
 // Releases the lock, and wakes the loop unless that has been done for the runs in `ended`.
@@ -109,7 +95,6 @@ static void
 report_waiting(void *context, uint32_t run)
 {
     struct tsi_pool *pool = context;
-    take_checksum(pool, run);
     rest_if_done(pool);
     pthread_mutex_lock(&pool->lock);
     pool->ended[pool->ended_count++] = run;
@@ -156,8 +141,7 @@ execute_exposed(struct thread *thread, struct tsi_attempt_batch *batch, uint32_t
     }
 }
 
-// Executes the next task, and takes the checksum while the output is still in the caches. `thread`
-// is NULL for the loop.
+// Executes the next task. `thread` is NULL for the loop.
 static bool
 run_next(struct tsi_pool *pool, struct thread *thread, struct tsi_attempt_batch *batch)
 {
@@ -170,7 +154,6 @@ run_next(struct tsi_pool *pool, struct thread *thread, struct tsi_attempt_batch 
     } else {
         execute(pool, batch, run);
     }
-    take_checksum(pool, run);
     return true;
 }
 
@@ -289,12 +272,6 @@ struct tsi_attempts *
 tsi_pool_attempts(struct tsi_pool *pool)
 {
     return &pool->attempts;
-}
-
-uint64_t *
-tsi_pool_checksum(struct tsi_pool *pool, uint32_t run)
-{
-    return &pool->checksums[run];
 }
 
 void

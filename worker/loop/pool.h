@@ -56,8 +56,4 @@ atomic_bool *tsi_pool_may_finish(struct tsi_pool *pool, uint32_t run);
 // Readable while there are ended runs.
 int tsi_pool_fd(const struct tsi_pool *pool);
 
-// Set this to 1 before a run starts, and it is the checksum of the output when the run has ended
-// well. 0 stays 0.
-uint64_t *tsi_pool_checksum(struct tsi_pool *pool, uint32_t run);
-
 #endif

@@ -8,6 +8,7 @@
 #include "engine/exec/threads/attempt.h"
 
 #include "engine/base/check.h"
+#include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 #include "engine/base/machine.h"
 #include "engine/base/memory.h"
@@ -59,6 +60,8 @@ tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_c
     slot->is_apart = false;
     slot->is_made = false;
     slot->hands_over = false;
+    slot->is_checked = false;
+    slot->checksum = 0;
     atomic_store_explicit(&slot->cancelled, false, memory_order_relaxed);
     return slot;
 }
@@ -165,7 +168,7 @@ tsi_attempts_mark_crash(void)
 }
 
 static void
-execute(struct tsi_attempts *attempts, uint32_t run)
+make_output(struct tsi_attempts *attempts, uint32_t run)
 {
     struct tsi_attempt_slot *slot = &attempts->slots[run];
     struct tsi_exec_task task;
@@ -181,6 +184,17 @@ execute(struct tsi_attempts *attempts, uint32_t run)
     if (slot->mark != NULL) {
         atomic_store_explicit(slot->mark, TSI_ATTEMPT_OUTSIDE, memory_order_release);
         own_mark = NULL;
+    }
+}
+
+// Takes the checksum while the output is still in the caches.
+static void
+execute(struct tsi_attempts *attempts, uint32_t run)
+{
+    struct tsi_attempt_slot *slot = &attempts->slots[run];
+    make_output(attempts, run);
+    if (slot->is_checked && slot->output != NULL) {
+        slot->checksum = tsi_checksum(slot->output->data, slot->output_bytes) | 1;
     }
 }
 

@@ -40,6 +40,7 @@ struct tsi_attempt_slot {
     size_t input_count;
     size_t input_capacity;
     struct tsi_buf *output; // how it ended: this, the duration, the error
+    uint64_t checksum;      // of the output if `is_checked` is set, and otherwise 0
     uint32_t duration_us;
     int op;
     void *reader;     // the driver's: the job, if it must not end before this run
@@ -49,6 +50,7 @@ struct tsi_attempt_slot {
     bool is_apart;    // the place is a part of a larger array, with the strides below
     bool is_made;     // the place holds the output already
     bool hands_over;  // the task allocates its output (tsi_exec_hands_over())
+    bool is_checked;  // not together with `is_apart`
     atomic_bool cancelled;
     struct tsi_error error; // its text is set if its status is not TESS_OK
     int64_t place_strides[TESS_NDIM_MAX];

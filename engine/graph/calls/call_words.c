@@ -127,6 +127,7 @@ take_input(const int64_t **in, struct tess_array *operand, struct tsi_call_input
     for (int a = 0; a < operand->grid.ndim - is_complex; a++) {
         input->axis[a].axis = (int)take(in);
         input->axis[a].by_chunks = take(in) != 0;
+        input->axis[a].list = NULL;
         input->axis[a].offset = take(in);
         input->axis[a].stride = take(in);
         input->axis[a].extent = take(in);

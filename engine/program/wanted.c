@@ -8,9 +8,10 @@
 // Looking goes from user to user to a bounded depth, and takes a task for wanted beyond. To err
 // that way costs memory, never a chunk that is needed.
 
-#include "scheduler/core/sched_want.h"
+#include "engine/program/wanted.h"
 
-#include "scheduler/core/sched_walk.h"
+#include "engine/base/memory.h"
+#include "engine/program/chunk_list.h"
 
 enum { DEPTH_MAX = 64 };
 
@@ -57,6 +58,9 @@ covers_axis(const struct tsi_map_axis *rule, const struct tsi_grid *loop,
     if (count == 0 || (rule->by_chunks && has_empty_chunk(named))) {
         return false;
     }
+    if (rule->list != NULL) {
+        return rule->list->is_onto;
+    }
     const int64_t span = rule->stride * (count - 1);
     const int64_t distance = rule->stride < 0 ? -rule->stride : rule->stride;
     const int64_t gap = count > 1 && distance > rule->extent ? distance - rule->extent : 0;
@@ -83,25 +87,25 @@ covers(const struct tsi_index_map *map, const struct tsi_grid *loop, const struc
 }
 
 static bool
-is_all_wanted(const struct tsi_sched_job *job, uint32_t op)
+is_all_wanted(const struct tsi_wanted *wanted, int op)
 {
-    const struct tsi_sched_op *info = &job->ops[op];
-    if (info->target_mode != TSI_SCHED_NO_TARGET) {
+    const struct tsi_chunk_op *ops = wanted->readers->program->ops;
+    const struct tsi_edge_range *range = &wanted->readers->ranges[op];
+    if (wanted->ops[op].is_target) {
         return true;
     }
     // Nobody reads an empty chunk, and that of a call may have inputs all the same.
-    const struct tsi_grid *array = &job->program->ops[op].array;
-    for (int a = 0; a < array->ndim && info->work == TSI_WORK_CALL; a++) {
+    const struct tsi_grid *array = &ops[op].array;
+    for (int a = 0; a < array->ndim && ops[op].work == TSI_WORK_CALL; a++) {
         if (has_empty_chunk(&array->axis[a])) {
             return false;
         }
     }
-    for (uint32_t i = 0; i < info->edge_count; i++) {
-        const struct tsi_edge *edge = &job->readers.edges[info->edge_first + i];
-        const struct tsi_chunk_op *user = &job->program->ops[edge->op];
-        if (job->ops[edge->op].all_wanted &&
-            (edge->is_identity ||
-             covers(&user->inputs[edge->input].map, &user->loop, &job->program->ops[op].array))) {
+    for (uint32_t i = 0; i < range->count; i++) {
+        const struct tsi_edge *edge = &wanted->readers->edges[range->first + i];
+        const struct tsi_chunk_op *user = &ops[edge->op];
+        if (wanted->ops[edge->op].is_all &&
+            (edge->is_identity || covers(&user->inputs[edge->input].map, &user->loop, array))) {
             return true;
         }
     }
@@ -109,76 +113,85 @@ is_all_wanted(const struct tsi_sched_job *job, uint32_t op)
 }
 
 static bool
-are_users_wanted(const struct tsi_sched_job *job, uint32_t op)
+are_readers_wanted(const struct tsi_wanted *wanted, int op)
 {
-    const struct tsi_sched_op *info = &job->ops[op];
-    for (uint32_t i = 0; i < info->edge_count; i++) {
-        const struct tsi_sched_op *user = &job->ops[job->readers.edges[info->edge_first + i].op];
-        if (!user->all_wanted && user->count > 0) {
+    const struct tsi_readers *readers = wanted->readers;
+    for (uint32_t i = 0; i < readers->ranges[op].count; i++) {
+        const int user = readers->edges[readers->ranges[op].first + i].op;
+        if (!wanted->ops[user].is_all && readers->program->ops[user].task_count > 0) {
             return false;
         }
     }
     return true;
 }
 
-static size_t
-answers_bytes(const struct tsi_sched_job *job)
-{
-    return ((size_t)job->program->task_count + 31) / 32 * sizeof *job->answers;
-}
-
 bool
-tsi_sched_want_init(struct tsi_sched_job *job)
+tsi_wanted_init(struct tsi_wanted *wanted, const struct tsi_readers *readers)
 {
+    const struct tsi_program *program = readers->program;
+    *wanted = (struct tsi_wanted){
+        .readers = readers,
+        .ops = tsi_calloc((size_t)program->op_count, sizeof *wanted->ops),
+        .answers_bytes = ((size_t)program->task_count + 31) / 32 * sizeof *wanted->answers,
+    };
+    if (wanted->ops == NULL) {
+        return false;
+    }
+    for (int i = 0; i < program->target_count; i++) {
+        wanted->ops[program->targets[i].op].is_target = true;
+    }
     bool all = true;
-    for (int op = job->program->op_count - 1; op >= 0; op--) {
-        job->ops[op].all_wanted = is_all_wanted(job, (uint32_t)op);
-        job->ops[op].are_users_wanted = are_users_wanted(job, (uint32_t)op);
-        all = all && (job->ops[op].all_wanted || job->ops[op].count == 0);
+    for (int op = program->op_count - 1; op >= 0; op--) {
+        wanted->ops[op].is_all = is_all_wanted(wanted, op);
+        wanted->ops[op].are_readers_all = are_readers_wanted(wanted, op);
+        all = all && (wanted->ops[op].is_all || program->ops[op].task_count == 0);
     }
     if (!all) {
-        job->answers = tsi_alloc_pages(answers_bytes(job));
+        wanted->answers = tsi_alloc_pages(wanted->answers_bytes);
     }
-    return all || job->answers != NULL;
+    return all || wanted->answers != NULL;
 }
 
 void
-tsi_sched_want_fini(struct tsi_sched_job *job)
+tsi_wanted_fini(struct tsi_wanted *wanted)
 {
-    tsi_free_pages(job->answers, answers_bytes(job));
+    tsi_free(wanted->ops);
+    tsi_free_pages(wanted->answers, wanted->answers_bytes);
 }
 
 enum answer { UNKNOWN, NO, YES };
 
-static enum answer
-answer_of(const struct tsi_sched_job *job, uint32_t task)
-{
-    return (enum answer)(job->answers[task / 32] >> (task % 32 * 2) & 3);
-}
-
 static bool
-look(struct tsi_sched_job *job, uint32_t op, uint32_t task, int depth)
+look(struct tsi_wanted *wanted, uint32_t op, uint32_t task, int depth)
 {
-    if (job->ops[op].all_wanted || depth == DEPTH_MAX) {
+    if (wanted->ops[op].is_all || depth == DEPTH_MAX) {
         return true;
     }
-    const enum answer known = answer_of(job, task);
+    const enum answer known = (enum answer)(wanted->answers[task / 32] >> (task % 32 * 2) & 3);
     if (known != UNKNOWN) {
         return known == YES;
     }
-    bool wanted = false;
-    struct tsi_sched_walk walk;
-    uint32_t user = 0;
-    tsi_sched_walk_users(&walk, job, op, task);
-    while (!wanted && tsi_sched_walk_next_user(&walk, &user)) {
-        wanted = look(job, walk.op, user, depth + 1);
+    const struct tsi_readers *readers = wanted->readers;
+    const struct tsi_chunk_op *ops = readers->program->ops;
+    const uint32_t chunk = task - ops[op].task_base;
+    const uint32_t end = readers->ranges[op].first + readers->ranges[op].count;
+    bool is = false;
+    uint32_t at = tsi_readers_next(readers, op, chunk, readers->ranges[op].first);
+    for (; at < end && !is; at = tsi_readers_next(readers, op, chunk, at + 1)) {
+        const struct tsi_edge *edge = &readers->edges[at];
+        struct tsi_chunk_set users =
+            tsi_program_users(readers->program, edge->op, edge->input, chunk);
+        int64_t user = 0;
+        while (!is && tsi_chunk_set_next(&users, &user)) {
+            is = look(wanted, edge->op, ops[edge->op].task_base + (uint32_t)user, depth + 1);
+        }
     }
-    job->answers[task / 32] |= (uint64_t)(wanted ? YES : NO) << (task % 32 * 2);
-    return wanted;
+    wanted->answers[task / 32] |= (uint64_t)(is ? YES : NO) << (task % 32 * 2);
+    return is;
 }
 
 bool
-tsi_sched_want(struct tsi_sched_job *job, uint32_t op, uint32_t task)
+tsi_wanted_has(struct tsi_wanted *wanted, uint32_t op, uint32_t task)
 {
-    return look(job, op, task, 0);
+    return look(wanted, op, task, 0);
 }

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Divides a program into passes over its sources, so that it holds no array that can be read again
+// and does not fit in memory. No bit of a result changes.
+
+#ifndef TSI_PLAN_PASSES_H
+#define TSI_PLAN_PASSES_H
+
+#include "engine/program/program.h"
+
+struct tsi_passes_options {
+    uint64_t memory_bytes; // of all workers together
+    // Whether a call that reads a store may be repeated, to avoid spilling `spilled_bytes`.
+    bool (*may_read_again)(void *context, const struct tsi_chunk_op *read, uint64_t spilled_bytes);
+    void *context;
+};
+
+// Operations may get other numbers, but the targets keep their order. Sets `*held_bytes` to the
+// most that one thread would hold, or to 0 if the program is too small for that to matter.
+// Returns false when memory is out, and then leaves a valid program.
+bool tsi_passes_divide(struct tsi_program *program, const struct tsi_passes_options *options,
+                       uint64_t *held_bytes);
+
+#endif

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Inputs are judged by a chunk in the middle of what they read. A misjudgement changes only the
+// order of tasks.
+
+#include "engine/program/streams.h"
+
+#include <math.h>
+
+#include "engine/base/memory.h"
+#include "engine/base/number.h"
+#include "engine/base/saturate.h"
+#include "engine/program/move.h"
+
+enum {
+    // From a mask to the accumulators of a variance, no element grows more than this.
+    WIDENING_MAX = 32,
+    // The tasks that share a chunk of a product's factor must together make less than this part of
+    // it. Otherwise it is better to hold the factors than the partial products.
+    PRODUCT_PART = 4,
+    // A window has so many reads for each thread, and the inputs of so many tasks for each worker.
+    WINDOW_TASKS = 2,
+    WINDOW_THREAD_BYTES_MIN = 8 << 20,
+    WINDOW_MEMORY_PART = 4,
+};
+
+struct flow {
+    double read_bytes;  // by a task
+    double freed_bytes; // likewise, if the readers of a chunk share the credit
+    bool has_several_readers;
+};
+
+// Returns −1 if the input reads nothing.
+static int64_t
+find_middle_chunk(const struct tsi_chunk_op *reader, const struct tsi_input *input,
+                  const struct tsi_grid *source)
+{
+    int64_t place[TESS_NDIM_MAX];
+    for (int a = 0; a < source->ndim; a++) {
+        const struct tsi_axis *axis = &source->axis[a];
+        int64_t low = 0;
+        int64_t high = 0;
+        if (!tsi_map_axis_reach(&input->map.axis[a], &reader->loop, axis, &low, &high)) {
+            return -1;
+        }
+        place[a] = tsi_axis_find(axis, tsi_axis_start(axis, low + (high - low) / 2));
+    }
+    return tsi_grid_chunk_at(source, place);
+}
+
+static double
+mean_chunk_bytes(const struct tsi_chunk_op *op)
+{
+    return (double)tsi_chunk_op_array_bytes(op) / op->task_count;
+}
+
+static struct flow
+measure(const struct tsi_program *program, uint32_t op, int input, bool is_identity)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    const struct tsi_chunk_op *source = &program->ops[reader->inputs[input].op];
+    if (source->task_count == 0) {
+        return (struct flow){0};
+    }
+    const double bytes = mean_chunk_bytes(source);
+    const int64_t chunk =
+        is_identity ? -1 : find_middle_chunk(reader, &reader->inputs[input], &source->array);
+    if (chunk < 0) {
+        return (struct flow){bytes, bytes, false};
+    }
+    struct tsi_chunk_set users = tsi_program_users(program, op, input, chunk);
+    const int64_t user_count = tsi_chunk_set_count(&users);
+    int64_t user = 0;
+    if (!tsi_chunk_set_next(&users, &user)) {
+        return (struct flow){bytes, bytes, false};
+    }
+    const struct tsi_chunk_set deps = tsi_program_deps(program, op, input, user);
+    const double read_bytes = bytes * (double)tsi_chunk_set_count(&deps);
+    return (struct flow){read_bytes, read_bytes / (double)user_count, user_count > 1};
+}
+
+// Whether several tasks read the same elements, because the map does not name an axis of the loop.
+static bool
+is_repeated(const struct tsi_chunk_op *reader, const struct tsi_index_map *map)
+{
+    uint32_t named = 0;
+    for (int a = 0; a < map->ndim; a++) {
+        named |= map->axis[a].axis < 0 ? 0 : UINT32_C(1) << map->axis[a].axis;
+    }
+    for (int a = 0; a < reader->loop.ndim; a++) {
+        if ((named >> a & 1) == 0 && reader->loop.axis[a].count > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool
+is_stream(const struct tsi_chunk_op *reader, int input, const struct flow *flow, double most_bytes)
+{
+    if (flow->freed_bytes == 0 || flow->freed_bytes * WIDENING_MAX < most_bytes) {
+        return false;
+    }
+    if (!flow->has_several_readers || !is_repeated(reader, &reader->inputs[input].map)) {
+        return true;
+    }
+    const double made_bytes = mean_chunk_bytes(reader);
+    return reader->input_count == 1 ? made_bytes < 2 * flow->freed_bytes
+                                    : made_bytes * PRODUCT_PART <= flow->freed_bytes &&
+                                          most_bytes < 2 * flow->freed_bytes;
+}
+
+// A persisted chunk is never freed. But it may be on disk, so all its parts are cut at once.
+static bool
+may_come_early(const struct tsi_wanted *wanted, const struct tsi_streams_op *ops,
+               const struct tsi_chunk_op *reader, int input, const struct flow *flow)
+{
+    const struct tsi_program *program = wanted->readers->program;
+    const int source = reader->inputs[input].op;
+    if (!tsi_chunk_op_is_computed(&program->ops[source])) {
+        return program->ops[source].work == TSI_WORK_KEPT && flow->has_several_readers &&
+               tsi_chunk_op_takes_parts(program, reader);
+    }
+    return flow->has_several_readers || wanted->readers->ranges[source].count > 1 ||
+           wanted->ops[source].is_target || ops[source].drivers != 0;
+}
+
+static void
+describe(const struct tsi_wanted *wanted, struct tsi_streams_op *ops, uint32_t op)
+{
+    const struct tsi_program *program = wanted->readers->program;
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    const int count = reader->input_count;
+    struct flow flows[TSI_OP_INPUTS_MAX];
+    double most_bytes = count > 0 ? mean_chunk_bytes(reader) : 0;
+    double input_bytes = 0;
+    for (int k = 0; k < count; k++) {
+        flows[k] = measure(program, op, k, (ops[op].identities >> k & 1) != 0);
+        if (tsi_chunk_op_is_computed(&program->ops[reader->inputs[k].op])) {
+            most_bytes = fmax(most_bytes, flows[k].freed_bytes);
+            input_bytes = fmax(input_bytes, flows[k].read_bytes);
+        }
+    }
+    ops[op].input_bytes = (uint64_t)fmin(input_bytes, 0x1p62);
+    for (int k = 0; k < count; k++) {
+        if (!is_stream(reader, k, &flows[k], most_bytes)) {
+            continue;
+        }
+        ops[op].streams |= UINT64_C(1) << k;
+        if (!reader->is_deferred && may_come_early(wanted, ops, reader, k, &flows[k])) {
+            ops[op].drivers |= UINT64_C(1) << k;
+            ops[reader->inputs[k].op].drives = true;
+        }
+    }
+}
+
+struct tsi_streams_op *
+tsi_streams_new(const struct tsi_wanted *wanted)
+{
+    const struct tsi_readers *readers = wanted->readers;
+    struct tsi_streams_op *ops = tsi_calloc((size_t)readers->op_count, sizeof *ops);
+    for (uint32_t op = 0; op < (uint32_t)readers->op_count && ops != NULL; op++) {
+        describe(wanted, ops, op);
+        for (uint32_t i = 0; i < readers->ranges[op].count; i++) {
+            const struct tsi_edge *edge = &readers->edges[readers->ranges[op].first + i];
+            ops[edge->op].identities |= (uint64_t)edge->is_identity << edge->input;
+        }
+    }
+    return ops;
+}
+
+void
+tsi_streams_widen(struct tsi_streams_window *window, const struct tsi_program *program, int op,
+                  const struct tsi_streams_op *inputs)
+{
+    const struct tsi_chunk_op *maker = &program->ops[op];
+    if (inputs->streams == 0 && tsi_chunk_op_is_computed(maker)) {
+        const uint64_t reads =
+            tsi_number_larger_u64(tsi_chunk_op_waits(program, maker), WINDOW_TASKS);
+        const uint64_t bytes = tsi_saturate_multiply(tsi_chunk_op_bytes_max(maker), reads);
+        window->thread_bytes = tsi_number_larger_u64(window->thread_bytes, bytes);
+    }
+    window->worker_bytes =
+        tsi_number_larger_u64(window->worker_bytes, inputs->input_bytes * WINDOW_TASKS);
+}
+
+uint64_t
+tsi_streams_window_bytes(const struct tsi_streams_window *window, uint64_t workers,
+                         uint64_t threads, uint64_t memory_bytes)
+{
+    const uint64_t thread_bytes =
+        tsi_number_larger_u64(window->thread_bytes, WINDOW_THREAD_BYTES_MIN);
+    const uint64_t bytes = tsi_saturate_add(tsi_saturate_multiply(thread_bytes, threads),
+                                            tsi_saturate_multiply(window->worker_bytes, workers));
+    return tsi_number_smaller_u64(bytes, memory_bytes / WINDOW_MEMORY_PART);
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How data flows through the inputs of a program.
+//
+// An input is a *stream* if its reader uses it up: a task frees about as many bytes of it as it
+// makes or reads otherwise. An array that is broadcast is not a stream.
+//
+// A stream *drives* its reader if its chunks can be made before that reader needs them. This
+// happens if they have several readers, or if their own operation is driven.
+
+#ifndef TSI_PROGRAM_STREAMS_H
+#define TSI_PROGRAM_STREAMS_H
+
+#include "engine/program/wanted.h"
+
+// One bit for each input of an operation.
+struct tsi_streams_op {
+    uint64_t streams;
+    uint64_t drivers;
+    uint64_t identities;  // chunk c reads chunk c alone
+    bool drives;          // one of its readers
+    uint64_t input_bytes; // that a typical task reads of its largest computed input
+};
+
+// Returns an entry for each operation, or NULL when memory is out. Free it with tsi_free().
+struct tsi_streams_op *tsi_streams_new(const struct tsi_wanted *wanted);
+
+// How far a job may read ahead of the tasks that can run.
+struct tsi_streams_window {
+    uint64_t thread_bytes; // for each thread
+    uint64_t worker_bytes; // and in addition for each worker
+};
+
+// Widens a window, which begins as zeros, for one operation of its job.
+void tsi_streams_widen(struct tsi_streams_window *window, const struct tsi_program *program, int op,
+                       const struct tsi_streams_op *inputs);
+
+// The size of the window. `threads` and `memory_bytes` are those of all workers together.
+uint64_t tsi_streams_window_bytes(const struct tsi_streams_window *window, uint64_t workers,
+                                  uint64_t threads, uint64_t memory_bytes);
+
+#endif

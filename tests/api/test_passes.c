@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Jobs that need a store twice, although it does not fit in memory.
+
+#include <stdatomic.h>
+
+#include "tests/support/api.h"
+#include "tests/support/directory.h"
+
+enum { STEPS = 256, WIDTH = 8192, COUNT = STEPS * WIDTH, LIMIT = 6 << 20 };
+
+static tess_session *session;
+static atomic_int calls;
+
+static tess_status
+copy_and_count(tess_task *task)
+{
+    calls++;
+    memcpy(task->results[0].data, task->inputs[0].data,
+           (size_t)task->results[0].count * sizeof(double));
+    return TESS_OK;
+}
+
+// A chunk that is missing has the fill value.
+static tess_status
+copy_and_remove_chunk(tess_task *task)
+{
+    char path[256];
+    snprintf(path, sizeof path, "%s/x/c/200/0", test_root);
+    return remove(path) == 0 ? copy_and_count(task) : TESS_EIO;
+}
+
+static void
+set_up(void)
+{
+    static const tess_function functions[] = {
+        {.name = "passes.count", .run = copy_and_count},
+        {.name = "passes.remove", .run = copy_and_remove_chunk}};
+    static double values[COUNT];
+    for (int i = 0; i < COUNT; i++) {
+        values[i] = i;
+    }
+    test_root_make();
+    session = open_embedded(2);
+    tess_array *x = tess_from_memory(session, values, TESS_F64, TESS_SHAPE(STEPS, WIDTH), NULL,
+                                     TESS_CHUNKS(1, WIDTH));
+    cr_assert_eq(tess_store(x, test_root, "x", NULL), TESS_OK, "%s", tess_session_error(session));
+    tess_session_close(session);
+    cr_assert(tess_function_register(&functions[0]) == TESS_OK &&
+              tess_function_register(&functions[1]) == TESS_OK);
+}
+
+static void
+tear_down(void)
+{
+    tess_session_close(session);
+    test_root_remove();
+}
+
+TestSuite(api_passes, .init = set_up, .fini = tear_down);
+
+static tess_array *
+open_input(uint64_t memory_bytes, bool may_spill)
+{
+    tess_session_options options = TESS_SESSION_OPTIONS_INIT;
+    options.threads = 2;
+    options.memory_limit_bytes = memory_bytes;
+    options.spill_limit_bytes = may_spill ? 0 : -1;
+    session = tess_session_open_with("embedded", &options);
+    const tess_open_options maps = {sizeof maps, .chunks = TESS_CHUNKS(1, WIDTH)};
+    return tess_open(session, test_root, "x", &maps);
+}
+
+static tess_array *
+anomaly(tess_array *x)
+{
+    return tess_subtract(x, tess_mean(x, TESS_AXIS(0)));
+}
+
+static void
+expect_anomalies(tess_array *x)
+{
+    double *values = compute(x);
+    int wrong = 0;
+    for (int i = 0; i < COUNT; i++) {
+        const int step = i / WIDTH;
+        wrong += values[i] != (step - (STEPS - 1) / 2.0) * WIDTH;
+    }
+    cr_assert_eq(wrong, 0);
+    free(values);
+}
+
+Test(api_passes, a_store_that_does_not_fit_is_read_again)
+{
+    tess_array *x = anomaly(open_input(LIMIT, false));
+    cr_assert(strstr(tess_explain(x), "pass 2 of 2 reads 16.0 MiB") != NULL, "%s", tess_explain(x));
+    expect_anomalies(x);
+}
+
+Test(api_passes, a_store_that_fits_is_kept)
+{
+    tess_array *x = anomaly(open_input(32 << 20, false));
+    cr_assert(strstr(tess_explain(x), "pass 2 of 2 holds") != NULL, "%s", tess_explain(x));
+    expect_anomalies(x);
+}
+
+Test(api_passes, a_function_runs_once_for_each_chunk)
+{
+    tess_array *x = open_input(LIMIT, true);
+    calls = 0;
+    expect_anomalies(anomaly(tess_map_blocks(&(tess_apply){.function = "passes.count"}, &x, 1)));
+    cr_assert_eq(calls, STEPS);
+}
+
+Test(api_passes, a_store_that_changes_between_passes_is_an_error)
+{
+    tess_array *x = open_input(LIMIT, true);
+    tess_array *mean = tess_mean(x, TESS_AXIS(0));
+    mean = tess_map_blocks(&(tess_apply){.function = "passes.remove"}, &mean, 1);
+    double largest = 0;
+    cr_assert_eq(
+        tess_compute(tess_max(tess_subtract(x, mean), TESS_AXES_ALL), &largest, sizeof largest),
+        TESS_EIO);
+    cr_assert(strstr(tess_session_error(session), "chunk (200, 0): the source changed") != NULL,
+              "%s", tess_session_error(session));
+}
+
+Test(api_passes, a_job_may_overwrite_the_store_that_it_reads_twice)
+{
+    tess_array *x = open_input(LIMIT, true);
+    const tess_store_options region = {sizeof region, .mode = TESS_STORE_REGION};
+    tess_array *flipped = tess_flip(anomaly(x), TESS_AXIS(0));
+    cr_assert_eq(tess_store(flipped, test_root, "x", &region), TESS_OK, "%s",
+                 tess_session_error(session));
+    expect_anomalies(tess_negative(x));
+}
