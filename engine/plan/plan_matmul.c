@@ -31,6 +31,7 @@
 // A left operand is thin if the right one is this many times its size, and at least this large.
 #define THIN_RATIO 64
 #define THIN_BYTES_MIN ((int64_t)4 << 20)
+#define STREAMED_BYTES ((int64_t)16 << 20)
 
 struct product {
     struct tsi_grid loop;
@@ -132,6 +133,28 @@ follow_rows(struct tsi_grid *loop, const struct tess_array *array, const struct 
     return true;
 }
 
+// A thin matrix times one with many small chunks along the inner axis streams through the latter.
+// A block takes enough of those chunks to outweigh its partial product. Returns their number, or 0
+// for other products.
+static int64_t
+count_streamed_chunks(const struct tsi_grid *loop, const struct tess_array *array,
+                      const struct tsi_input inputs[2])
+{
+    const struct tsi_grid *right = &array->operand[1]->grid;
+    const int64_t rows = tsi_axis_chunk_size_max(&right->axis[right->ndim - 2]);
+    const int64_t length = tsi_axis_chunk_size_max(&loop->axis[loop->ndim - 1]);
+    const int64_t bytes = taken_bytes(loop, &inputs[1], array->dtype);
+    if (bytes <= STREAMED_BYTES ||
+        taken_bytes(loop, &inputs[0], array->dtype) > bytes / THIN_RATIO ||
+        rows > length / TSI_MATMUL_GROUP_MAX) {
+        return 0;
+    }
+    const int64_t wanted =
+        tsi_number_larger(STREAMED_BYTES / (bytes / length),
+                          4 * tsi_axis_chunk_size_max(&loop->axis[loop->ndim - 3]));
+    return tsi_number_larger(tsi_number_smaller(wanted, length) / rows, 1);
+}
+
 // Whether a block meets no two chunks of the operand but along the inner axis. One that does is
 // copied together before it is multiplied, and is not made longer.
 static bool
@@ -203,6 +226,26 @@ group_inner_axis(struct tsi_axis *axis, int64_t group)
                                 : tsi_axis_shifted(axis->size, first, group * axis->step);
 }
 
+static tess_status
+choose_inner_axis(struct tsi_plan_builder *builder, struct tsi_grid *loop,
+                  const struct tess_array *array, const struct tsi_input inputs[2])
+{
+    const struct tsi_grid *right = &array->operand[1]->grid;
+    struct tsi_axis *inner = &loop->axis[loop->ndim - 1];
+    const int64_t streamed = count_streamed_chunks(loop, array, inputs);
+    cut_inner_axis(loop, array, inputs);
+    if (follow_rows(loop, array, inputs)) {
+        return TESS_OK;
+    }
+    if (streamed > 0) {
+        return tsi_plan_coarsen(builder, &right->axis[right->ndim - 2], streamed, inner);
+    }
+    if (is_cut_alike(builder, loop, &inputs[0]) && is_cut_alike(builder, loop, &inputs[1])) {
+        group_inner_axis(inner, choose_group(loop, array->dtype));
+    }
+    return TESS_OK;
+}
+
 tess_status
 tsi_plan_matmul(struct tsi_plan_builder *builder, const struct tess_array *array, int *op)
 {
@@ -215,18 +258,16 @@ tsi_plan_matmul(struct tsi_plan_builder *builder, const struct tess_array *array
     const int k = product.loop.ndim - 1;
     struct tsi_input inputs[2];
     find_matrices(builder, array, &product, inputs);
-    cut_inner_axis(&product.loop, array, inputs);
-    if (!follow_rows(&product.loop, array, inputs) &&
-        is_cut_alike(builder, &product.loop, &inputs[0]) &&
-        is_cut_alike(builder, &product.loop, &inputs[1])) {
-        group_inner_axis(&product.loop.axis[k], choose_group(&product.loop, array->dtype));
+    tess_status status = choose_inner_axis(builder, &product.loop, array, inputs);
+    if (status != TESS_OK) {
+        return status;
     }
     const bool finish = product.loop.axis[k].count == 1;
     struct tsi_grid partial = product.loop;
     partial.axis[k] = tsi_axis_regular(product.loop.axis[k].count, 1);
 
-    tess_status status = tsi_plan_add_op(builder, TSI_WORK_MATMUL, array, &product.loop,
-                                         finish ? &array->grid : &partial, op);
+    status = tsi_plan_add_op(builder, TSI_WORK_MATMUL, array, &product.loop,
+                             finish ? &array->grid : &partial, op);
     if (status == TESS_OK) {
         status = tsi_plan_set_inputs(builder, *op, inputs, 2);
     }

@@ -5,8 +5,8 @@
 //
 // The accumulators of a first-level chunk are an array with one element a chunk on the folded axes.
 // Each level of the tree takes windows of it, at most TSI_FOLD_FANIN chunks each, the last folded
-// axis first, so that what is merged follows in chunk order. The tree depends on the chunk counts
-// alone.
+// axis first, so that what is merged follows in chunk order. The tree depends on the chunks alone.
+// Each level holds a window until it is full, so large accumulators have smaller windows.
 //
 // A fold needs its window whole. Where that would be too much for a worker, as with long columns
 // that are added up, the axes that stay are cut finer, and a move restores the user's cut. The
@@ -122,17 +122,49 @@ split_axis(struct tsi_plan_builder *builder, struct tsi_axis *axis, int64_t piec
     return status;
 }
 
+// The most chunks that one fold of `array` merges, if each stands for `rows` folded elements. The
+// first TSI_FOLD_FANIN of those are merged at once, as take_thin_chunks_together() does. So are
+// the partial products of a few blocks.
+static int64_t
+choose_window(const struct tess_array *array, int64_t rows)
+{
+    enum { LARGE_ELEMENTS = 1 << 16, HUGE_ELEMENTS = 1 << 19 };
+    const int64_t elements = tsi_grid_chunk_elements_max(&array->grid);
+    const struct tsi_grid *left = &array->operand[0]->grid;
+    if (elements < LARGE_ELEMENTS || rows == 0 ||
+        (array->kind == TSI_NODE_MATMUL &&
+         left->axis[left->ndim - 1].size / rows <= TSI_FOLD_FANIN)) {
+        return TSI_FOLD_FANIN;
+    }
+    return tsi_number_larger(elements < HUGE_ELEMENTS ? 4 : 2, TSI_FOLD_FANIN / rows);
+}
+
+// The elements of the largest chunk of `grid` along `axes`.
+static int64_t
+count_rows(const struct tsi_grid *grid, uint32_t axes)
+{
+    int64_t rows = 1;
+    for (int a = 0; a < grid->ndim; a++) {
+        rows = tsi_saturate_multiply_i64(
+            rows, (axes >> a & 1) != 0 ? tsi_axis_chunk_size_max(&grid->axis[a]) : 1);
+    }
+    return rows;
+}
+
 // The chunks of accumulators that a fold over `op` has at once, its own among them.
 static uint64_t
-window_of(const struct tsi_chunk_op *op, uint32_t axes)
+window_of(const struct tsi_chunk_op *op, uint32_t axes, int64_t most)
 {
-    return (uint64_t)fmin(folded_count(&op->array, axes), TSI_FOLD_FANIN) + 1;
+    return (uint64_t)fmin(folded_count(&op->array, axes), (double)most) + 1;
 }
 
 static bool
-does_fold_fit(const struct tsi_chunk_op *op, uint32_t axes, uint64_t room_bytes)
+does_fold_fit(const struct tess_array *array, const struct tsi_chunk_op *op, uint32_t axes,
+              uint64_t room_bytes)
 {
-    return tsi_saturate_multiply(tsi_chunk_op_bytes_max(op), window_of(op, axes)) <= room_bytes;
+    const int64_t most = choose_window(array, count_rows(&op->loop, axes));
+    return tsi_saturate_multiply(tsi_chunk_op_bytes_max(op), window_of(op, axes, most)) <=
+           room_bytes;
 }
 
 // Cuts the axes of `op` that stay, from `first` on, until a fold over it is small.
@@ -141,8 +173,8 @@ narrow(struct tsi_plan_builder *builder, struct tsi_chunk_op *op, uint32_t axes,
        uint64_t room_bytes)
 {
     const int64_t most = tsi_number_smaller(
-        NARROW_BYTES,
-        tsi_number_larger((int64_t)(room_bytes / window_of(op, axes)), NARROW_BYTES / 16));
+        NARROW_BYTES, tsi_number_larger((int64_t)(room_bytes / window_of(op, axes, TSI_FOLD_FANIN)),
+                                        NARROW_BYTES / 16));
     // Tiles do not see an axis of one element, and fold a few columns in another order than many.
     const int64_t least = first > 0 ? TSI_TILE_THIN_MAX + 1 : 2;
     tess_status status = TESS_OK;
@@ -165,11 +197,14 @@ static void
 take_thin_chunks_together(struct tsi_plan_builder *builder, const struct tess_array *array,
                           struct tsi_chunk_op *op)
 {
-    enum { ROW_MIN = 4096, FLOPS_MAX = 8 };
+    enum { ROW_MIN = 4096, FLOPS_MAX = 8, TASKS_OF_THREAD = 4 };
     const struct tsi_node_reduce *reduce = &array->reduce;
     const struct tsi_plan_node *operand = tsi_plan_node(builder, array->operand[0]);
+    const bool has_many_tasks = tsi_grid_chunk_count(&op->loop) / TSI_FOLD_FANIN / TASKS_OF_THREAD >
+                                array->session->threads;
     if (__builtin_popcount(reduce->axes) != 1 || reduce->reduction == TSI_REDUCE_VAR ||
-        reduce->reduction == TSI_REDUCE_STD || (!operand->chosen && operand->flops > FLOPS_MAX)) {
+        reduce->reduction == TSI_REDUCE_STD ||
+        (!operand->chosen && operand->flops > FLOPS_MAX && !has_many_tasks)) {
         return;
     }
     const int folded = __builtin_ctz(reduce->axes);
@@ -178,11 +213,15 @@ take_thin_chunks_together(struct tsi_plan_builder *builder, const struct tess_ar
     for (int a = folded + 1; a < op->loop.ndim; a++) {
         row *= tsi_axis_chunk_size_min(&op->loop.axis[a]);
     }
+    uint64_t element_bytes = sizeof(double);
+    for (int i = 0; i < op->input_count; i++) {
+        const tess_dtype dtype = (tess_dtype)builder->ops.items[op->inputs[i].op].dtype;
+        element_bytes += TSI_FOLD_FANIN * tess_dtype_bytes(dtype);
+    }
     const uint64_t window_bytes =
-        tsi_saturate_multiply((uint64_t)tsi_grid_chunk_elements_max(&op->loop),
-                              (uint64_t)(TSI_FOLD_FANIN * op->input_count + 1) * sizeof(double));
-    const bool fits =
-        window_bytes <= array->session->whole_bytes || tsi_plan_reads_in_place(builder, array, op);
+        tsi_saturate_multiply((uint64_t)tsi_grid_chunk_elements_max(&op->loop), element_bytes);
+    const bool fits = window_bytes / 2 <= array->session->whole_bytes ||
+                      tsi_plan_reads_in_place(builder, array, op);
     if (fits && row >= ROW_MIN && axis->size > 1 && axis->count == axis->size &&
         tsi_axis_chunk_size_max(axis) == 1 && tsi_plan_is_in_order(builder, op)) {
         *axis = tsi_axis_regular(axis->size, tsi_number_smaller(axis->size, TSI_FOLD_FANIN));
@@ -273,7 +312,7 @@ tsi_plan_reduce(struct tsi_plan_builder *builder, const struct tess_array *array
         }
     }
     const uint64_t room_bytes = array->session->whole_bytes;
-    if (!does_fold_fit(first, reduce->axes, room_bytes)) {
+    if (!does_fold_fit(array, first, reduce->axes, room_bytes)) {
         status =
             narrow(builder, first, reduce->axes, first_axis_to_narrow(builder, first), room_bytes);
     }
@@ -283,9 +322,9 @@ tsi_plan_reduce(struct tsi_plan_builder *builder, const struct tess_array *array
 
 // The fan-in of each folded axis for one level: as much as possible of the last axis first.
 static void
-choose_fanin(const struct tsi_grid *grid, uint32_t axes, int64_t fanin[TESS_NDIM_MAX])
+choose_fanin(const struct tsi_grid *grid, uint32_t axes, int64_t budget,
+             int64_t fanin[TESS_NDIM_MAX])
 {
-    int64_t budget = TSI_FOLD_FANIN;
     for (int a = TESS_NDIM_MAX - 1; a >= 0; a--) {
         fanin[a] = 1;
         if (a < grid->ndim && (axes >> a & 1) != 0) {
@@ -328,13 +367,13 @@ part_level(struct tsi_plan_builder *builder, uint32_t axes, const struct tess_ar
 
 // One level of the tree over operation `*op`.
 static tess_status
-fold_level(struct tsi_plan_builder *builder, uint32_t axes, const struct tess_array *origin,
-           int *op)
+fold_level(struct tsi_plan_builder *builder, uint32_t axes, int64_t rows,
+           const struct tess_array *origin, int *op)
 {
     struct tsi_grid loop = builder->ops.items[*op].array;
     struct tsi_input input = {(uint16_t)*op, tsi_index_map_identity(&loop)};
     int64_t fanin[TESS_NDIM_MAX];
-    choose_fanin(&loop, axes, fanin);
+    choose_fanin(&loop, axes, choose_window(origin, rows), fanin);
     for (int a = 0; a < loop.ndim; a++) {
         if ((axes >> a & 1) != 0) {
             loop.axis[a] = tsi_axis_regular((loop.axis[a].count + fanin[a] - 1) / fanin[a], 1);
@@ -371,11 +410,13 @@ tsi_plan_fold(struct tsi_plan_builder *builder, int partial, uint32_t axes, doub
     const double reals[] = {folded, ddof};
     const uint64_t room_bytes = tsi_saturate_multiply(array->session->whole_bytes, COPIED_FROM);
     *op = partial;
-    tess_status status = does_fold_fit(&builder->ops.items[partial], axes, room_bytes)
+    tess_status status = does_fold_fit(array, &builder->ops.items[partial], axes, room_bytes)
                              ? TESS_OK
                              : part_level(builder, axes, array, op);
+    int64_t rows = count_rows(&builder->ops.items[partial].loop, axes);
     while (status == TESS_OK && !is_one_chunk(&builder->ops.items[*op].array, axes)) {
-        status = fold_level(builder, axes, array, op);
+        status = fold_level(builder, axes, rows, array, op);
+        rows = TSI_FOLD_FANIN;
     }
     if (status != TESS_OK) {
         return status;
