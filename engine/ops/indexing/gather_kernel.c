@@ -164,6 +164,13 @@ tsi_function_gather(tess_task *task)
     return copy_named(task, &task->inputs[1], &task->results[0], &task->inputs[0], false);
 }
 
+// The list of chunks concerns only the planner (engine/base/reads.h).
+tess_status
+tsi_function_gather_chunks(tess_task *task)
+{
+    return tsi_function_gather(task);
+}
+
 // Inputs: elements, and then pairs of indices and the values that replace what these name, which
 // are assigned in turn.
 tess_status

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rows by their indices, in the cheapest of five ways:
+// Rows by their indices, in the cheapest of six ways:
 //
 // - listed indices at even distances are a slice;
 // - listed indices that go through the chunks in their order are taken of each where it is, and so
 //   are few in any order, before they are put in theirs;
 // - an array in the caller's memory is read where it is (direct.h);
+// - large runs of listed indices are taken of one chunk each (runs.h);
 // - if the axis fits a chunk it is made whole, and the others are cut finer for that;
 // - else indices and rows are shuffled (shuffle.h).
 
@@ -14,6 +15,7 @@
 #include "engine/ops/elementwise/require.h"
 #include "engine/ops/indexing/direct.h"
 #include "engine/ops/indexing/points.h"
+#include "engine/ops/indexing/runs.h"
 #include "engine/ops/indexing/shuffle.h"
 #include "engine/ops/manipulation/reshape.h"
 
@@ -126,6 +128,12 @@ static tess_array *
 take_shuffled(struct tsi_builder *builder, tess_array *x, const int64_t *list, int64_t count,
               int axis, const tess_array *model)
 {
+    const bool is_large =
+        x->grid.axis[axis].count > 1 && x->grid.axis[axis].size > rows_max(x, axis);
+    tess_array *runs = is_large ? tsi_runs_take(builder, x, list, count, axis) : NULL;
+    if (runs != NULL) {
+        return runs;
+    }
     if (needs_shuffle(x, axis)) {
         return tsi_shuffle_take(
             builder, x, tsi_points_array(builder, list, tsi_axis_regular(count, 0)), list, axis);

@@ -126,9 +126,19 @@ by_states(tess_array *x, const struct grouping *by, tess_statistic statistic)
     if (states == NULL) {
         states = tsi_step_tree(merge, sweep(x, by, planes, &parameters), by->axis, 1);
     }
-    const struct tsi_step finish = {&tsi_group_finish_descriptor, &parameters,
-                                    .dtype = result_dtype(x, statistic), .loop = &states->grid};
-    return tsi_step_map(finish, states);
+    struct tsi_step finish = {&tsi_group_finish_descriptor, &parameters,
+                              .dtype = result_dtype(x, statistic), .loop = &states->grid};
+    tess_array *made = tsi_step_map(finish, states);
+    tess_array *sorted =
+        by->list != NULL && made->status == TESS_OK
+            ? tsi_group_sorted(by->builder, x, by->axis, by->list, by->groups, &parameters)
+            : NULL;
+    if (sorted == NULL) {
+        return made;
+    }
+    // Sorting does not show in the chunks of the result.
+    finish.loop = &sorted->grid;
+    return tsi_array_rechunk(tsi_step_map(finish, sorted), &made->grid);
 }
 
 static tess_array *

@@ -23,4 +23,10 @@ tess_array *tsi_group_listed(struct tsi_builder *builder, tess_array *x, int axi
                              const int64_t *list, int64_t groups,
                              const tsi_group_sweep_parameters *parameters);
 
+// The same, but the rows are taken one group after the other, so that only a few groups have states
+// at a time. Returns NULL unless the states of all groups are large and the labels recur.
+tess_array *tsi_group_sorted(struct tsi_builder *builder, tess_array *x, int axis,
+                             const int64_t *list, int64_t groups,
+                             const tsi_group_sweep_parameters *parameters);
+
 #endif

@@ -6,12 +6,16 @@
 // as those of a resampling do, therefore need no more memory than a few chunks.
 
 #include "engine/ops/indexing/points.h"
+#include "engine/ops/indexing/runs.h"
 #include "engine/ops/statistics/group.h"
 #include "engine/ops/statistics/group_kernel.h"
 
 // A level makes at most one state for so many rows.
 #define ELEMENTS_A_STATE 8
 #define STATES_A_STATE 2
+
+// A large operand has the bytes of so many chunks of the usual size.
+#define LARGE_CHUNKS 32
 
 struct level {
     struct tsi_builder *builder;
@@ -21,6 +25,7 @@ struct level {
     const int64_t *list; // the group of each row
     int64_t groups;
     const tsi_group_sweep_parameters *parameters;
+    bool is_tiled; // the operand is large, and has several chunks along its other axes
 };
 
 // How the rows of a level go into its states.
@@ -32,6 +37,22 @@ struct batches {
     int64_t *groups; // the group of each state
     int64_t total;
 };
+
+// Whether a box of `grid` spans two chunks. One of them would then wait until the other's whole
+// column is reduced.
+static bool
+straddles(const struct tsi_grid *grid, const struct tsi_grid *chunks)
+{
+    for (int a = 0; a < grid->ndim; a++) {
+        const struct tsi_axis *axis = &chunks->axis[a];
+        if (axis->count > 1 && !tsi_axis_equal(axis, &grid->axis[a]) &&
+            (axis->bounds != NULL || axis->first != axis->step ||
+             axis->step % grid->axis[a].step != 0)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 // Row i goes into state slots[i]. A task takes `chunks` chunks of rows and makes one of `states`.
 static tess_array *
@@ -47,10 +68,17 @@ gather(const struct level *level, int64_t chunks, const int64_t *slots, struct t
     const uint32_t others = ~tsi_chunking_axes(first, axis + 1 - first);
     struct tsi_grid grid = rows->grid;
     grid.axis[axis] = tsi_axis_regular(tsi_number_larger(read, made), TESS_WHOLE_AXIS);
-    tsi_chunking_fit(
-        &grid, others,
-        tsi_number_smaller(tsi_grid_chunk_elements_max(&grid), tsi_chunking_room(rows)));
+    const int64_t most =
+        tsi_number_smaller(tsi_grid_chunk_elements_max(&grid), tsi_chunking_room(rows));
+    struct tsi_grid nested = grid;
+    tsi_chunking_fit(&grid, others, most);
     grid.axis[axis] = rows->grid.axis[axis];
+    if (level->is_tiled && straddles(&grid, &rows->grid)) {
+        tsi_chunking_split(level->builder, &nested, ~others, most);
+        nested.axis[axis] = grid.axis[axis];
+        grid = nested;
+        rows = tsi_array_rechunk(rows, &grid);
+    }
     tess_array *labels = tsi_points_array(level->builder, slots, grid.axis[axis]);
     struct tsi_call_input inputs[] = {tsi_group_boxes(rows, &grid), tsi_step_beside(labels, axis)};
     inputs[0].axis[axis].stride = inputs[0].axis[axis].extent = chunks;
@@ -166,7 +194,9 @@ tess_array *
 tsi_group_listed(struct tsi_builder *builder, tess_array *x, int axis, const int64_t *list,
                  int64_t groups, const tsi_group_sweep_parameters *parameters)
 {
-    struct level level = {builder, x, axis, false, list, groups, parameters};
+    const bool is_tiled = tsi_grid_chunk_count(&x->grid) > x->grid.axis[axis].count &&
+                          tsi_node_count(x) / LARGE_CHUNKS > tsi_chunking_room(x);
+    struct level level = {builder, x, axis, false, list, groups, parameters, is_tiled};
     struct batches batches;
     level.rows = tsi_array_rechunk_axis(
         builder, x, axis, tsi_chunking_split_axis(builder, &x->grid.axis[axis], INT64_MAX));
@@ -191,4 +221,54 @@ tsi_group_listed(struct tsi_builder *builder, tess_array *x, int axis, const int
         level.list = batches.groups;
     }
     return builder->failed;
+}
+
+// Sorting does not help if a chunk has most of the groups, and it would change the indices of
+// extremes.
+static bool
+is_worth_sorting(const struct level *level)
+{
+    const tess_array *x = level->rows;
+    const int statistic = level->parameters->statistic;
+    const struct tsi_axis *cut = &x->grid.axis[level->axis];
+    const int64_t row = tsi_grid_chunk_elements_max(&x->grid) / tsi_axis_chunk_size_max(cut);
+    const int64_t words = level->groups * tsi_group_planes(statistic, level->parameters->dtype);
+    if (row <= 2 * (int64_t)(x->session->chunk_bytes / sizeof(uint64_t)) / words ||
+        statistic == TESS_STATISTIC_ARGMIN || statistic == TESS_STATISTIC_ARGMAX ||
+        longest_run(level) > 0) {
+        return false;
+    }
+    int64_t changes = 0;
+    for (int64_t i = 1; i < cut->size; i++) {
+        changes += level->list[i] != level->list[i - 1];
+    }
+    return changes / cut->count <= level->groups / 2;
+}
+
+tess_array *
+tsi_group_sorted(struct tsi_builder *builder, tess_array *x, int axis, const int64_t *list,
+                 int64_t groups, const tsi_group_sweep_parameters *parameters)
+{
+    if (!is_worth_sorting(
+            &(struct level){builder, x, axis, false, list, groups, parameters, false})) {
+        return NULL;
+    }
+    const int64_t size = x->grid.axis[axis].size;
+    int64_t *labels = tsi_builder_alloc(builder, size, sizeof *labels);
+    int64_t count = 0;
+    for (int64_t i = 0; i < size && labels != NULL; i++) {
+        labels[i] = list[i] >= 0 ? list[i] : groups;
+        count += list[i] >= 0;
+    }
+    const int64_t *order = labels != NULL ? tsi_points_order(builder, labels, size) : NULL;
+    if (order == NULL) {
+        return builder->failed;
+    }
+    for (int64_t i = 0; i < count; i++) {
+        labels[i] = list[order[i]];
+    }
+    tess_array *rows = tsi_runs_take(builder, x, order, count, axis);
+    return rows != NULL && tsi_builder_ok(builder, rows)
+               ? tsi_group_listed(builder, rows, axis, labels, groups, parameters)
+               : rows;
 }
