@@ -8,8 +8,9 @@
 #include <stdlib.h>
 
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 
-enum { CLIENT = 1, FIRST_WORKER = 2, THREADS = 2, TASK_US = 1000, IDLE_ROUNDS_MAX = 100000 };
+enum { CLIENT = 1, FIRST_WORKER = 2, TASK_US = 1000, IDLE_ROUNDS_MAX = 100000 };
 
 // The cores never look behind a handle, so all chunks and extents share this one.
 static char handle;
@@ -30,14 +31,14 @@ tell_worker(struct sim_lockstep *cluster, uint32_t peer, struct tsi_worker_event
 }
 
 void
-sim_lockstep_init(struct sim_lockstep *cluster, int workers, uint64_t memory_bytes)
+sim_lockstep_init(struct sim_lockstep *cluster, int workers, int threads, uint64_t memory_bytes)
 {
     struct tsi_sched_config config = tsi_sched_config_default();
     config.suspect_ns = config.lost_ns = 0;
     *cluster = (struct sim_lockstep){.sched = tsi_sched_new(&config), .worker_count = workers};
     TSI_CHECK(cluster->sched != NULL && workers <= SIM_LOCKSTEP_WORKERS_MAX);
     tell_sched(cluster, (struct tsi_sched_event){.kind = TSI_SCHED_CLIENT_JOINED, .peer = CLIENT});
-    const struct tsi_worker_config own = {.threads = THREADS,
+    const struct tsi_worker_config own = {.threads = threads,
                                           .memory_bytes = memory_bytes,
                                           .spills_max = 4,
                                           .spill_bytes = UINT64_C(1) << 56};
@@ -47,7 +48,7 @@ sim_lockstep_init(struct sim_lockstep *cluster, int workers, uint64_t memory_byt
         tell_sched(cluster,
                    (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
                                             .peer = FIRST_WORKER + (uint32_t)i,
-                                            .worker_joined = {.threads = THREADS,
+                                            .worker_joined = {.threads = threads,
                                                               .memory_bytes = memory_bytes,
                                                               .name = "w",
                                                               .spill_bytes = own.spill_bytes}});
@@ -136,6 +137,8 @@ report_done(struct sim_lockstep *cluster, uint32_t peer, const struct tsi_worker
     tsi_vec_clear(&cluster->done);
     for (size_t i = 0; i < action->done.count; i++) {
         TSI_CHECK(tsi_vec_push(&cluster->done, action->done.items[i].completion));
+        cluster->peak_bytes =
+            tsi_number_larger_u64(cluster->peak_bytes, tsi_vec_last(&cluster->done).peak_bytes);
     }
     tell_sched(cluster,
                (struct tsi_sched_event){.kind = TSI_SCHED_TASKS_DONE,
@@ -164,6 +167,7 @@ act_for_worker(struct sim_lockstep *cluster, uint32_t peer, const struct tsi_wor
         break;
     case TSI_WORKER_SPILL:
         cluster->moves++;
+        cluster->spilled_bytes += action->spill.bytes;
         answer = tsi_worker_disk_event(true, action->spill.request, &handle, &no_error);
         break;
     case TSI_WORKER_LOAD:

@@ -30,12 +30,15 @@ struct sim_lockstep {
     uint64_t runs;   // of tasks, repeats included
     uint64_t inputs; // of those runs
     uint64_t moves;  // of chunks to and from the disk
+    uint64_t spilled_bytes;
+    uint64_t peak_bytes; // of the worker that held most
     TSI_VEC(uint32_t) taken;
     TSI_VEC(struct tsi_completion) done;
 };
 
 // Workers spill what exceeds `memory_bytes`.
-void sim_lockstep_init(struct sim_lockstep *cluster, int workers, uint64_t memory_bytes);
+void sim_lockstep_init(struct sim_lockstep *cluster, int workers, int threads,
+                       uint64_t memory_bytes);
 void sim_lockstep_fini(struct sim_lockstep *cluster);
 
 // Runs a program to its end, and returns the number of its job. The first worker is lost when
