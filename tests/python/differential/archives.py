@@ -195,4 +195,8 @@ def references(case: Case) -> None:
         df.refs_to_dataframe(source, "index.parquet", record_size=case.pick(3, 100))
     source = source if form == "dict" else os.path.abspath(f"index.{form}")
     chunks = case.pick({}, {"time": 3}, -1)
-    case.see("whole", xr.open_dataset(source, engine="kerchunk", chunks=chunks))
+    # fsspec would take the protocol from an arbitrary reference, and fail if that is inlined.
+    storage = {"remote_protocol": "file"} if form == "parquet" else {}
+    case.see(
+        "whole", xr.open_dataset(source, engine="kerchunk", chunks=chunks, storage_options=storage)
+    )
