@@ -25,8 +25,8 @@ from tessera.array._chunking.calls import LISTED_MAX, Call
 
 
 def single(call: Call, made: Any) -> Sequence[Axis] | None:
-    """The result is one chunk."""
-    return whole(made.shape)
+    """The result is one chunk, unless it is an argument, as the edges of a histogram may be."""
+    return None if any(made is x for x in call.arrays) else whole(made.shape)
 
 
 def inherited(call: Call, made: Any) -> Sequence[Axis] | None:
@@ -92,7 +92,7 @@ def coordinates(call: Call, made: Any) -> Sequence[Axis] | None:
 
 def converted(call: Call, made: Any) -> Sequence[Axis] | None:
     """A source has automatic chunks that are aligned with its own, and a lazy array keeps its own."""
-    source, wish = call[0], call["chunks"] or "auto"
+    source, wish = call[0], "auto" if call["chunks"] is None else call["chunks"]
     if call.arrays or isinstance(
         getattr(getattr(source, "variable", source), "_data", 0), _core.Array
     ):

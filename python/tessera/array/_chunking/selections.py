@@ -113,12 +113,12 @@ def indexed(call: Call, made: Any) -> Sequence[Axis] | None:
     lists = [entry for entry in key if not _is_basic(entry)]
     if not lists:
         return chunks
-    if len(lists) == 1 and made.ndim == len(chunks):
+    places = [i for i, x in enumerate(key) if not (x is None or x is ... or isinstance(x, slice))]
+    are_adjacent = places[-1] - places[0] < len(places)
+    if len(lists) == 1 and made.ndim == len(chunks) and (are_adjacent or policy.keeps_list_axis):
         return _along(chunks, lists[0], axes[0], made)
     if len(lists) == 1 and isinstance(lists[0], _core.Array) and len(chunks) == 1:
         return lists[0].chunks
-    places = [i for i, x in enumerate(key) if not (x is None or x is ... or isinstance(x, slice))]
-    are_adjacent = places[-1] - places[0] < len(places)
     return _of_points(chunks, axes, axes[0] if are_adjacent else 0, made)
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.layout.parts import build_parts
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.creation.filled import empty
@@ -68,6 +69,9 @@ class _SliceGrid:
         self.sparse = sparse
 
     def __getitem__(self, key: slice | tuple[slice, ...]) -> Any:
+        return build_parts(self._grid, key)  # Dask has no such grids whose chunks to follow
+
+    def _grid(self, key: slice | tuple[slice, ...]) -> Any:
         name, is_single = "ogrid" if self.sparse else "mgrid", not isinstance(key, (tuple, list))
         ranges = [_Range(name, one) for one in (key if isinstance(key, (tuple, list)) else [key])]
         if is_single and not ranges[0].is_counted:
