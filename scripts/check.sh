@@ -16,6 +16,7 @@
 #   native   the C tests of units and of the interface pass with the kernels of this processor alone
 #   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
 #   files    random programs that read and write files give the results of Dask, 100 of each kind
+#   direct   the Python tests that test.sh runs under python -m tessera pass with a direct import
 #   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
 #            libraries (scripts/python-releases.sh); it needs micromamba
 #   nogil    the extensions leave the GIL of conda-forge's free-threaded Python off, and the tests
@@ -41,7 +42,7 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python workflows gcc native thorough files newest nogil clang asan tsan sim fuzz instructions"
+all_gates="format tidy lint python workflows gcc native thorough files direct newest nogil clang asan tsan sim fuzz instructions"
 logs=build/check
 jobs=$(nproc)
 seeds=1000
@@ -120,7 +121,15 @@ gate_files()
 {
     cmake --preset test
     cmake --build --preset test -j "$jobs" --target python_package
-    sh tests/python/run.sh build/test differential/gate.py
+    sh tests/python/run.sh --direct build/test differential/gate.py
+}
+
+gate_direct()
+{
+    sh scripts/test-programs.sh
+    build test
+    (cd tests/python && printf '%s\n' test_*.py) |
+        xargs -n 30 -P "$jobs" sh tests/python/run.sh --direct build/test -m "not thorough"
 }
 
 gate_newest()
@@ -128,8 +137,8 @@ gate_newest()
     sh scripts/python-releases.sh newest
     cmake --preset test
     cmake --build --preset test -j "$jobs" --target python_package
-    sh tests/python/run.sh --newest build/test test_releases.py test_misfits.py
-    sh tests/python/run.sh --newest --served build/test test_releases.py -k "not test_process"
+    sh tests/python/run.sh --newest --direct build/test test_releases.py test_misfits.py
+    sh tests/python/run.sh --newest build/test test_releases.py -k "not test_process"
 }
 
 gate_nogil()
@@ -138,7 +147,8 @@ gate_nogil()
     cmake --preset test -B build/nogil -DTESSERA_TESTS=OFF -DTESSERA_KERNELS=native \
         -DPython3_EXECUTABLE="$PWD/build/python-free-threaded/bin/python"
     cmake --build build/nogil -j "$jobs" --target python_package
-    sh tests/python/run.sh --free-threaded build/nogil free_threaded.py test_many_threads.py \
+    sh tests/python/run.sh --free-threaded --direct build/nogil \
+        free_threaded.py test_many_threads.py \
         test_handover.py test_processes.py test_ufunc_chunks.py test_outer_arrays.py \
         test_run_once.py test_shortcuts.py test_mpi.py::test_sums_have_the_bits_of_rank_order \
         -k 'not same_as_with_dask'
@@ -149,7 +159,7 @@ gate_cloud()
     sh scripts/cloud-servers.sh
     cmake --preset test
     cmake --build --preset test -j "$jobs" --target python_package
-    sh tests/python/run.sh --isolated --cloud --served build/test isolated_clouds.py \
+    sh tests/python/run.sh --isolated --cloud build/test isolated_clouds.py \
         test_worker_buckets.py
 }
 

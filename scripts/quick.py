@@ -21,7 +21,7 @@ DEFINITION = re.compile(r"^(?:(?: *def|class) )?([a-zA-Z]\w+)[(:]", re.M)
 HUNK = re.compile(r"^@@ \S+ \+(\d+)(?:,(\d+))? @@", re.M)
 OF_THE_PACKAGE = ("test_docstrings", "test_public_names")  # which check every public name
 
-NOT_THOROUGH = "-m", "not thorough"
+PYTHON_MODES = [((), "not thorough"), (("--direct",), "direct and not thorough")]
 QUICK_LABELS = "unit|api|examples|fuzz|race"
 
 
@@ -32,7 +32,9 @@ def git(*words: str) -> str:
 def changed_files(revision: str) -> list[str]:
     names = git("diff", "--name-only", revision) + git("ls-files", "--others", "--exclude-standard")
     sources = (".c", ".def", ".h", ".py")
-    return [name for name in names.splitlines() if name.endswith(sources) and (ROOT / name).exists()]
+    return [
+        name for name in names.splitlines() if name.endswith(sources) and (ROOT / name).exists()
+    ]
 
 
 def weighted_names(path: str, revision: str) -> dict[str, float]:
@@ -92,12 +94,21 @@ def run_changed(revision: str) -> None:
         print("These C tests are less close, and will not run:", *left)
         del names[C_TESTS_MAX:]
     run("cmake", "--preset", "test", "--log-level=WARNING")  # which finds new files
-    run("cmake", "--build", "--preset", "test", "--target", "python_package", *["suites"] * bool(names))
+    run(
+        "cmake",
+        "--build",
+        "--preset",
+        "test",
+        "--target",
+        "python_package",
+        *["suites"] * bool(names),
+    )
     if names:
         run("ctest", "--preset", "test", "-R", f"^({'|'.join(map(re.escape, names))})$")
-    if python_tests:
+    for options, marks in PYTHON_MODES if python_tests else ():
         seconds = max(10, round(start + SECONDS_MAX - time.monotonic()))
-        run("sh", "tests/python/run.sh", "build/test", f"--seconds={seconds}", *NOT_THOROUGH, *python_tests)
+        selection = f"--seconds={seconds}", "-m", marks, *python_tests
+        run("sh", "tests/python/run.sh", *options, "build/test", *selection)
 
 
 def run_suites() -> None:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # The Python package of this build, in the environment that scripts/python-env.sh makes. Without that
-# the tests are skipped.
+# the tests are skipped. They run under `python -m tessera` unless an entry says --direct.
 
 if(NOT TESSERA_PYTHON)
     return()
@@ -18,13 +18,14 @@ endfunction()
 if(TESSERA_SANITIZE)
     # The files that reach all of the extension between them. They must not fork: under GCC 12's
     # AddressSanitizer, the child hangs if another thread was inside the allocator.
-    tess_add_python_test(sanitized ${PROJECT_BINARY_DIR}
+    tess_add_python_test(sanitized --direct ${PROJECT_BINARY_DIR}
         test_client.py test_map_blocks.py test_messages.py test_persist_sessions.py
         test_snapshots.py test_pickled_functions.py test_task_control.py test_tasks.py
         test_outer_arrays.py test_worker.py)
     tess_add_python_test(sanitized_arrays ${PROJECT_BINARY_DIR}
         test_array.py test_conversions.py test_index.py test_keywords.py test_objects.py
-        test_requests.py test_routines.py test_select.py test_store_objects.py test_zarr.py)
+        test_requests.py test_routines.py test_select.py test_shortcuts.py test_store_objects.py
+        test_zarr.py)
     return()
 endif()
 
@@ -50,14 +51,26 @@ foreach(file IN LISTS files)
     list(APPEND shard_${shard} ${file})
 endforeach()
 foreach(shard RANGE 1 ${shards})
-    tess_add_python_tiers(shard_${shard} ${PROJECT_BINARY_DIR} ${shard_${shard}})
+    set(arguments ${PROJECT_BINARY_DIR} ${shard_${shard}})
+    tess_add_python_test(shard_${shard} ${arguments} -m "not thorough")
+    tess_add_python_test(shard_${shard}_thorough --direct ${arguments} -m thorough)
+    tess_thorough(python.shard_${shard}_thorough)
+    set_tests_properties(python.shard_${shard} PROPERTIES COST 200)
 endforeach()
 
-tess_add_python_tiers(served --served ${PROJECT_BINARY_DIR}
-    served_chunks.py served_frames.py served_placement.py test_dask_meanings.py test_dask_protocols.py
-    test_identity.py test_run_once.py test_scalars.py test_task_limit.py test_task_model.py
-    test_xarray_chunk_types.py served_calls.py served_output.py served_accepted_calls.py
-    served_parts.py served_returned_dtypes.py)
+# These files need Dask mode.
+file(GLOB served CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/served_*.py)
+tess_add_python_tiers(served ${PROJECT_BINARY_DIR} ${served})
+
+# The thorough tests of these files run in Dask mode too.
+tess_add_python_test(modes_thorough ${PROJECT_BINARY_DIR} -m thorough
+    test_dask_meanings.py test_dask_protocols.py test_identity.py test_run_once.py
+    test_scalars.py test_task_limit.py test_task_model.py test_xarray_chunk_types.py)
+tess_thorough(python.modes_thorough)
+
+# The tests of the direct import's own behaviour, and those that compare with the real Dask.
+tess_add_python_test(direct --direct ${PROJECT_BINARY_DIR} -m "direct and not thorough")
+set_tests_properties(python.direct PROPERTIES COST 200)
 
 # The tests that Dask ships for delayed calls, bags and data frames.
 tess_add_python_test(collections --collections ${PROJECT_BINARY_DIR} --scale 0.15)
@@ -65,17 +78,18 @@ tess_add_python_test(collections_thorough --collections ${PROJECT_BINARY_DIR})
 tess_add_python_test(collections_client --collections ${PROJECT_BINARY_DIR} --client --scale 0.2)
 tess_thorough(python.collections_thorough python.collections_client)
 
-tess_add_python_tiers(credentials --isolated ${PROJECT_BINARY_DIR}
+tess_add_python_tiers(credentials --isolated --direct ${PROJECT_BINARY_DIR}
     isolated_credentials.py isolated_endpoints.py)
 
 # Without Dask, flox and bottleneck.
-tess_add_python_test(bare --bare ${PROJECT_BINARY_DIR} test_requests.py test_xarray.py)
-tess_add_python_test(bare_thorough --bare ${PROJECT_BINARY_DIR}
+tess_add_python_test(bare --bare --direct ${PROJECT_BINARY_DIR} test_requests.py test_xarray.py)
+tess_add_python_test(bare_thorough --bare --direct ${PROJECT_BINARY_DIR}
     test_objects.py test_store_objects.py test_xarray_lazy.py test_xarray_values.py)
 
 # The oldest supported releases of the libraries, and two of xarray that are older still.
-tess_add_python_test(oldest --oldest ${PROJECT_BINARY_DIR} test_releases.py unsupported_xarray.py)
-tess_add_python_test(oldest_served --oldest --served ${PROJECT_BINARY_DIR} test_releases.py
+tess_add_python_test(oldest --oldest --direct ${PROJECT_BINARY_DIR}
+    test_releases.py unsupported_xarray.py)
+tess_add_python_test(oldest_served --oldest ${PROJECT_BINARY_DIR} test_releases.py
     test_dask_protocols.py -k "not test_process")
 
 tess_add_test(python.install python COMMAND sh ${python_tests}/install.sh ${PROJECT_BINARY_DIR})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fixtures that all tests may use, the marks for slow tests, and the option --seconds."""
+"""Fixtures that all tests may use, the marks for slow tests and modes, and the option --seconds."""
 
 import collections
 import gc
@@ -10,6 +10,7 @@ import time
 import pytest
 from calling import log  # noqa: F401
 from places import anywhere, cluster  # noqa: F401
+from tessera._util import mode, policy
 
 START = time.monotonic()
 # The libraries of cloud providers must not look for a metadata service.
@@ -32,6 +33,12 @@ def untranslated(monkeypatch):
         yield
 
 
+@pytest.fixture
+def numpy_index_order(monkeypatch):
+    """For comparisons of any index with NumPy. Dask mode does not move the axis of a single list."""
+    monkeypatch.setattr(policy, "keeps_list_axis", False)
+
+
 @pytest.fixture(autouse=True)
 def translated_at_any_cost(request):
     """The files on the meaning of translations use tiny arrays, for which those would not pay."""
@@ -49,12 +56,25 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    config.addinivalue_line("markers", "direct: needs the direct import, or the real Dask")
+    config.addinivalue_line("markers", "any_dask: holds for the real Dask and for Dask mode")
     config.addinivalue_line("markers", "thorough: a test that scripts/test.sh leaves to check.sh")
     config.addinivalue_line("markers", "sample(count): all but `count` cases are thorough")
 
 
+def pytest_ignore_collect(collection_path, config):
+    """A run of the direct tests does not import the many files that have none."""
+    if config.getoption("markexpr").startswith("direct and") and collection_path.match("test_*.py"):
+        return "mark.direct" not in collection_path.read_text("utf-8") or None
+    return None
+
+
+def needs_other_mode(item):
+    return mode.is_dask and item.get_closest_marker("direct") is not None
+
+
 @pytest.hookimpl(tryfirst=True)  # before -m selects by marks
-def pytest_collection_modifyitems(items):
+def pytest_collection_modifyitems(config, items):
     sampled = collections.defaultdict(list)
     for item in items:
         if item.get_closest_marker("sample"):
@@ -64,6 +84,8 @@ def pytest_collection_modifyitems(items):
         random.Random(name).shuffle(cases)  # a stride could select one value of a parameter
         for item in cases[count:]:
             item.add_marker(pytest.mark.thorough)
+    config.hook.pytest_deselected(items=[item for item in items if needs_other_mode(item)])
+    items[:] = [item for item in items if not needs_other_mode(item)]
 
 
 def pytest_collection_finish():
@@ -71,8 +93,8 @@ def pytest_collection_finish():
 
 
 def pytest_sessionfinish(session, exitstatus):
-    is_thorough = session.config.getoption("markexpr") == "thorough"
-    if is_thorough and exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+    is_by_marks = session.config.getoption("markexpr") and not session.config.getoption("keyword")
+    if is_by_marks and exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
         session.exitstatus = pytest.ExitCode.OK  # a shard need not have any
 
 

@@ -4,15 +4,17 @@
 # Runs the Python tests on the package of a build tree. Further arguments go to pytest, which runs
 # in this folder:
 #
-#   run.sh [--isolated] [--bare] [--oldest | --newest | --free-threaded | --cloud] [--served]
+#   run.sh [--isolated] [--bare] [--oldest | --newest | --free-threaded | --cloud] [--direct]
 #          [--collections] BUILD-DIRECTORY [ARGUMENT]...
 #
+# pytest runs under python -m tessera, and leaves out the tests with the mark `direct`. With
+# --direct, it runs in plain Python, where `import dask` loads the real Dask.
+#
 # With --bare, the environment lacks Dask, flox and bottleneck. The next three options select an
-# environment of scripts/python-releases.sh, and --served runs pytest under python -m tessera. If
-# the tree was built with a sanitizer, its runtime is loaded into Python. --cloud selects the
-# environment of scripts/cloud-servers.sh. --isolated, which must come first, runs the tests in a
-# network namespace that has only loopback. --collections runs suites/dask_collections.py instead of
-# pytest.
+# environment of scripts/python-releases.sh. If the tree was built with a sanitizer, its runtime is
+# loaded into Python. --cloud selects the environment of scripts/cloud-servers.sh. --isolated, which
+# must come first, runs the tests in a network namespace that has only loopback. --collections runs
+# suites/dask_collections.py instead of pytest.
 
 set -eu
 
@@ -24,13 +26,14 @@ if [ "$1" = --isolated ]; then
 fi
 bare=
 env=python-env
-served=
+served="-m tessera"
 collections=
 while :; do
     case $1 in
     --bare) bare=yes ;;
     --oldest | --newest | --free-threaded | --cloud) env=python-${1#--} ;;
-    --served) served="-m tessera" ;;
+    --direct) served= ;;
+    --served) ;; # the default
     --collections) collections=yes ;;
     *) break ;;
     esac

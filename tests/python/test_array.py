@@ -23,6 +23,7 @@ def test_the_mean_of_a_normal_array_is_small_and_its_deviation_follows():
     assert 0.5 < mean.std() * np.sqrt(1000) < 1.5
 
 
+@pytest.mark.direct
 def test_attributes_are_dasks():
     x = make()
     assert (x.shape, x.ndim, x.size, x.nbytes, len(x)) == ((3, 4, 5), 3, 60, 480, 3)
@@ -87,6 +88,7 @@ def test_operators_in_place_change_the_name_alone():
     check(y, DATA, exact=True)
 
 
+@pytest.mark.direct
 def test_numpy_finds_the_functions():
     x = make()
     check(np.sqrt(x), np.sqrt(DATA))
@@ -137,6 +139,7 @@ def test_a_missing_method_points_to_the_function_of_its_name():
         x.normalize()
 
 
+@pytest.mark.direct
 def test_what_is_missing_names_the_nearest():
     x = make()
     with pytest.raises(AttributeError, match="no from_tiledb; use from_array"):

@@ -78,6 +78,7 @@ def counted(path):
     return da.ones(40_000, chunks=10_000).map_blocks(mark, dtype=float)
 
 
+@pytest.mark.direct
 def test_scripts_are_those_of_dask_jobqueue(site):
     named = {"queue": "q", "account": "a", "walltime": "1-2", "log_directory": str(site / "logs")}
     cases = [
@@ -181,6 +182,7 @@ def test_amounts_become_whole_jobs(site):
             cluster.adapt(minimum_jobs=2, maximum_cores=7)
 
 
+@pytest.mark.direct
 def test_work_waits_for_queued_jobs_and_scaling_down_drains(site, caplog):
     (site / "hold").touch()
     with cluster_of(2) as cluster, Client(cluster, timeout=1) as client:

@@ -39,12 +39,15 @@ def client(cluster):
         yield made
 
 
-@pytest.fixture(params=[True, None], ids=["workers", "in process"])
+@pytest.fixture(
+    params=[True, pytest.param(None, marks=pytest.mark.direct)], ids=["workers", "in process"]
+)
 def either(cluster, request):
     with Client(cluster, allow_pickle=request.param, timeout=PATIENCE) as made:
         yield made
 
 
+@pytest.mark.direct
 def test_python_runners_start_with_the_first_call(cluster):
     def runners():
         rows = client.scheduler_info()["functions"]
@@ -58,6 +61,7 @@ def test_python_runners_start_with_the_first_call(cluster):
         assert client.gather(client.map(lambda _: get_worker().mark, range(50))) == [7] * 50
 
 
+@pytest.mark.direct
 def test_the_option_decides_where_calls_run(cluster, caplog):
     def places(*args, **options):
         with Client(*args, timeout=PATIENCE, **options) as client:
@@ -95,6 +99,7 @@ def test_a_call_gets_copies_of_its_arguments(either):
     ]
 
 
+@pytest.mark.direct
 def test_what_cannot_be_pickled_stays_in_this_process(cluster):
     lock = threading.Lock()
     with Client(cluster) as client:
@@ -181,6 +186,7 @@ def test_tasks_by_name_and_other_calls_feed_each_other(tmp_path):
             assert isinstance(failed.get(PATIENCE, propagate=False), ZeroDivisionError)
 
 
+@pytest.mark.direct
 def test_a_graph_runs_each_call_once_and_frees_its_results(client, log, capsys):
     def chain():
         value = shared = delayed(log)(delayed(np.ones)(LARGE))
@@ -267,6 +273,7 @@ def test_arrays_and_delayed_calls_alternate(either, log):
     assert (log.count(), log.count("mean")) == (1, 1)
 
 
+@pytest.mark.direct
 def test_functions_on_chunks_take_a_lock(client, tmp_path):
     def increment(block, lock, path):
         with lock:
@@ -352,6 +359,7 @@ def test_retries_reach_the_calls_behind_an_array(client, tmp_path):
     assert [(tmp_path / name).read_text() for name in "21"] == ["xxx", "xx"]
 
 
+@pytest.mark.direct
 def test_annotations_without_effect_warn():
     with tessera.annotate(retries=1):
         call = delayed(np.ones)(3)

@@ -152,6 +152,7 @@ def test_reductions_skip_nan(name, kind):
     assert_same(found.compute(), getattr(np, name)(dense(whole), axis=1))
 
 
+@pytest.mark.usefixtures("numpy_index_order")
 def test_random_indices_and_chunkings(rounds):
     rng = np.random.default_rng(1)
 
@@ -179,6 +180,7 @@ def test_random_indices_and_chunkings(rounds):
             np.testing.assert_array_equal(*pair, f"{chunks} {key} {other}", strict=True)
 
 
+@pytest.mark.direct
 def test_a_huge_sparse_matrix_is_never_dense():
     n = 2**20
     x = da.from_array(scipy.sparse.eye_array(n, format="csr") * 3, (n // 4, n))
@@ -238,6 +240,7 @@ def test_all_kinds_are_arrays_that_can_be_pickled(kind):
     assert_same(pickle.loads(pickle.dumps(x)).compute(), KINDS[kind](VALUES[1:]))
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("boundary", ["none", "reflect", "periodic", "nearest", 0])
 @pytest.mark.parametrize("kind", ["csr", "object"])
 def test_overlap(kind, boundary):

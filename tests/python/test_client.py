@@ -45,6 +45,7 @@ def test_a_failure_reaches_every_future_of_a_compute(cluster):
         assert all("cannot run on a cluster" in str(one.exception(PATIENCE)) for one in futures)
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     "text", ["5", "30s", "1.5 s", "500ms", "2m", "2 minutes", "1h", "1 second"]
 )

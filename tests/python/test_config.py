@@ -21,6 +21,8 @@ from tessera._runtime import settings_known, settings_sources
 from tessera.distributed import Client, LocalCluster
 from tessera.jobqueue import SLURMCluster
 
+pytestmark = pytest.mark.direct
+
 FILES = {
     "root/a.yaml": "\ufeffmine:\n  a: 1\n  b-c: 1\n  deep: {x: 1, Y_Z: 1}\n  list: [1, 2]\n",
     "root/b.YML": "  mine:\n    b_c: 2\n",

@@ -17,6 +17,7 @@ def declared(value, dtype):
     return da.zeros(1).map_blocks(lambda _: np.array([value]), dtype=dtype).compute()[0]
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     ("value", "dtype"),
     [
@@ -44,6 +45,7 @@ def test_a_chunk_that_does_not_fit_its_dtype_is_refused(value, dtype):
         declared(value, dtype)
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     ("value", "dtype"),
     [
@@ -132,6 +134,7 @@ def test_an_operator_keeps_the_fill_value_and_what_is_under_the_mask(name, anywh
     alike(x.astype("f4"), want.astype("f4"))
 
 
+@pytest.mark.direct
 def test_masks_survive_lists_and_generators():
     want = np.ma.masked_equal(np.arange(4), 2)
     x = da.from_array(want, 3)
@@ -144,6 +147,7 @@ def test_masks_survive_lists_and_generators():
         da.sort([want, want])
 
 
+@pytest.mark.direct
 def test_a_masked_array_with_nothing_masked_stays_one_and_works_as_a_plain_one():
     want = np.ma.array([4.0, 0.0, -1.0], mask=False)
     x = da.from_array(want, 2)

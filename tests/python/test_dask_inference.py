@@ -9,6 +9,8 @@ import tessera
 import tessera.array as da
 from numpy.testing import assert_array_equal
 
+pytestmark = pytest.mark.direct
+
 DATA = np.arange(24).reshape(6, 4)
 TABLE = np.arange(24, dtype="f4") ** 2
 

@@ -18,6 +18,8 @@ import scipy.sparse
 import xarray as xr
 from numpy.testing import assert_array_equal
 
+pytestmark = pytest.mark.any_dask
+
 VALUES = np.arange(12.0).reshape(3, 4)
 KEEP = np.array([False, True, False, True])
 

@@ -25,6 +25,8 @@ from dask.base import DaskMethodsMixin, get_scheduler
 from dask.callbacks import Callback
 from dask.diagnostics import CacheProfiler, Profiler, ProgressBar
 
+pytestmark = pytest.mark.any_dask
+
 
 class Chunks(DaskMethodsMixin):
     """A wrapper whose result is made from the chunks of its array."""

@@ -5,6 +5,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 from cuts import ALL_DTYPES, cases, cut, elements, same
+from tessera._graph.layout.parts import in_parts
 
 SIZES = {"a": 2, "b": 3, "i": 4, "j": 5, "k": 6, "l": 1}
 SUBSCRIPTS = [
@@ -133,4 +134,4 @@ def test_the_order_of_products_is_the_paths_or_a_cheap_one():
 def test_chunks_of_products_do_not_grow():
     x = da.ones((1000, 1000, 2), chunks=-1)
     for made in (da.outer(x, x), da.inner(x, x), da.kron(x[..., 0], x[:50, :50, 0])):
-        assert np.prod(made.chunksize) <= 2**21
+        assert np.prod(in_parts(made).chunksize) <= 2**21

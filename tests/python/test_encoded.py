@@ -138,6 +138,7 @@ def test_strings_of_different_widths(kind):
     agree(lambda x: (np.pad(x, 1), np.pad(x, 2, constant_values=long[1, 1])), long)
 
 
+@pytest.mark.direct
 def test_strings_are_created_formatted_and_parsed():
     check(da.full((3, 2), "abc", chunks=2), np.full((3, 2), "abc"))
     check(da.zeros(3, "S2"), np.zeros(3, "S2"))

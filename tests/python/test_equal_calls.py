@@ -45,6 +45,7 @@ def chain(module, x):
     return module.blockwise(scaled, "i", first[2:], "i", factor=np.float32(2), meta=META).sum()
 
 
+@pytest.mark.direct
 def test_equal_chains_run_as_often_as_in_dask():
     counts = []
     for module, compute in (dask.array, dask.compute), (da, tessera.compute):

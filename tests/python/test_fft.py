@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 from cuts import cases, same, some_axis
+from tessera._graph.layout.parts import in_parts
 
 OF_ONE_AXIS = ("fft", "ifft", "rfft", "irfft", "hfft", "ihfft")
 OF_SEVERAL = ("fftn", "ifftn", "rfftn", "irfftn", "fft2", "ifft2", "rfft2", "irfft2")
@@ -114,7 +115,7 @@ def test_every_kind_of_length(name, types):
 )
 def test_no_chunk_holds_a_long_line(name, n, dtype):
     got = check_error(name, numbers((290_000, 2), name, dtype), (70_000, 1), n, 0)
-    assert np.prod(got.chunksize) <= 2**18
+    assert np.prod(in_parts(got).chunksize) <= 2**18
 
 
 @pytest.mark.parametrize("types", [("float32", "complex64"), ("float64", "complex128")])

@@ -474,6 +474,7 @@ def test_a_stack_has_each_slab_in_c_order(tmp_path, axis, dtype):
         assert loaded.flags.c_contiguous
 
 
+@pytest.mark.direct
 def test_a_stack_replaces_a_longer_one(tmp_path):
     import dask.array
 

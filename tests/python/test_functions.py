@@ -75,6 +75,7 @@ def test_ldexp_rounds_once_and_takes_any_exponent(dtype):
         check(da.ldexp(x, da.from_array(exponents, 500)), np.ldexp(x, exponents), exact=True)
 
 
+@pytest.mark.direct
 def test_around_is_numpys_and_does_not_overflow():
     data = np.random.default_rng(3).uniform(0, 120, 50)
     for dtype, decimals in itertools.product((*DTYPES[1:], "complex128"), (-3, -1, 0, 2)):

@@ -97,6 +97,7 @@ def test_a_loop_is_one_pass_over_memory(loop, kind, chunks):
     np.testing.assert_array_equal(x.compute(), loop(np, GRID))
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("chunks", [(200, 400), (400, 200), -1])
 def test_a_long_loop_that_pads_keeps_its_chunks_and_has_no_tasks_for_margins(chunks):
     start = da.from_array(GRID, chunks)
@@ -108,6 +109,7 @@ def test_a_long_loop_that_pads_keeps_its_chunks_and_has_no_tasks_for_margins(chu
     np.testing.assert_array_equal(x.compute(), relax(np, GRID + 1, 60))
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     ("first", "second", "wanted"),
     [

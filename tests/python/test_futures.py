@@ -28,7 +28,11 @@ Pair = collections.namedtuple("Pair", "left right")
 BOTH = {"n_workers": 2, "threads_per_worker": 1, "dashboard_address": None, "timeout": PATIENCE}
 
 
-@pytest.fixture(scope="module", params=["dask", "workers", "in process"])
+DASK = pytest.param("dask", marks=pytest.mark.direct)
+IN_PROCESS = pytest.param("in process", marks=pytest.mark.direct)
+
+
+@pytest.fixture(scope="module", params=[DASK, "workers", IN_PROCESS])
 def made(request):
     if request.param == "dask":
         dask = pytest.importorskip("dask")
@@ -252,7 +256,7 @@ def test_delayed_values_and_futures_mix(client, api):
     assert kept.compute() == client.compute(kept).result()
 
 
-@pytest.mark.parametrize("made", ["dask", "workers"], indirect=True)
+@pytest.mark.parametrize("made", [DASK, "workers"], indirect=True)
 def test_persisted_calls_end_later_and_fail_alone(client, api, gate):
     delayed = api.dask.delayed
     slow, bad = client.persist([delayed(held)(api.name, gate.name, 7), delayed(divmod)(7, 0)])
@@ -263,7 +267,7 @@ def test_persisted_calls_end_later_and_fail_alone(client, api, gate):
     assert slow.compute() == 7
 
 
-@pytest.mark.parametrize("made", ["dask", "workers"], indirect=True)
+@pytest.mark.parametrize("made", [DASK, "workers"], indirect=True)
 def test_annotations_set_the_retries_of_calls(client, api, log):
     def fail(word):
         raise ValueError(log(word, word))

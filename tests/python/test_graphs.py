@@ -39,6 +39,7 @@ def test_the_chunks_are_the_results_of_the_tasks(dtype):
     assert_array_equal(x.T[1:, ::2].compute(), values.T[1:, ::2], strict=True)
 
 
+@pytest.mark.direct
 def test_the_graph_of_an_array_of_dask_gives_its_values():
     theirs = (dask.array.arange(60.0, chunks=7).reshape(6, 10).rechunk((4, 3)) ** 2).cumsum(0)
     for one in (theirs, theirs.sum(), theirs[:0]):

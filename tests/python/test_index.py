@@ -43,11 +43,13 @@ def _keys(count):
         yield rng, a, x, key, tuple(ours)
 
 
+@pytest.mark.usefixtures("numpy_index_order")
 def test_any_key_reads_what_it_reads_in_numpy():
     for _, a, x, key, ours in _keys(600):
         same(x[ours], a[key])
 
 
+@pytest.mark.usefixtures("numpy_index_order")
 def test_any_key_assigns_where_it_does_in_numpy():
     for rng, a, x, key, ours in _keys(600):
         shape = [1 if rng.random() < 0.2 else size for size in a[key].shape[rng.integers(3) // 2 :]]

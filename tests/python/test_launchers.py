@@ -192,6 +192,7 @@ def test_settings_variables_and_preloads_reach_calls_and_chunks(tmp_path):
     assert (tmp_path / "ended").exists()
 
 
+@pytest.mark.direct
 def test_calls_of_deployment_scripts(caplog):
     def log(text):
         logging.getLogger("library.part").error("%s!", text, exc_info=KeyError("why"))

@@ -208,6 +208,7 @@ def test_like_files_are_one_source(files, opened, kind, call):
     assert "reader:" not in plan and "concatenate" not in plan
 
 
+@pytest.mark.direct
 @pytest.mark.sample(2)
 @pytest.mark.parametrize("kind", ["plain", "other area", "lacking", "text"])
 def test_preprocess_gets_datasets_that_xarray_has_not_opened(files, opened, kind):
@@ -282,6 +283,7 @@ def test_workers_need_no_python_for_small_variables(files, cluster):
     assert found == pytest.approx(sum(xr.load_dataset(x).t.sum() for x in files("own packing")))
 
 
+@pytest.mark.direct
 @pytest.mark.sample(1)
 @pytest.mark.parametrize("kind", ["classic", "chunked", "text"])
 def test_removed_files_are_read_until_the_dataset_is_closed(files, tmp_path, kind):

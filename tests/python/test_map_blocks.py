@@ -36,6 +36,7 @@ def test_every_dtype_goes_through_every_grid(shape, chunks):
         check(da.reduction(x != 1, np.sum, np.sum, dtype=int), np.sum(data != 1))
 
 
+@pytest.mark.direct
 def test_arguments_are_chunks_or_stay_what_they_are(x):
     seen = []
 
@@ -121,6 +122,7 @@ def test_an_exception_is_raised_as_it_is(x):
         x.map_blocks(fail)
 
 
+@pytest.mark.direct
 def test_what_was_not_declared_is_refused(x):
     for function, kind, words in [
         (lambda b: np.stack([b, b]), ValueError, "declared"),
@@ -221,6 +223,7 @@ def shown_error(x):
     return str(caught.value), "".join(traceback.format_exception_only(caught.value))
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("on_cluster", [False, True])
 def test_a_note_names_the_call_and_repeats_nothing(x, on_cluster):
     failing = [

@@ -79,6 +79,7 @@ def test_numpys_masks_come_in_and_go_out():
     assert (float(x.mean()), int(x.sum()), bool(x[0])) == (16 / 3, 16, False)
 
 
+@pytest.mark.direct
 def test_no_mask_is_lost_in_silence():
     x = da.ma.masked_less(da.arange(4), 1)
     for function in (

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The differences between a direct import and Dask mode, and how a real Dask sees our objects."""
 
+import ast
 import operator
 import pathlib
 import re
@@ -16,6 +17,8 @@ import pytest
 import tessera
 import tessera.array as da
 from tessera._util import policy
+
+pytestmark = pytest.mark.direct
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 PACKAGE = SOURCE / "python/tessera"
@@ -216,3 +219,32 @@ def test_dask_persists_our_objects_on_its_own_cluster():
     with distributed.Client(processes=False, n_workers=1, dashboard_address=None):
         x, value = dask.persist(da.arange(3, chunks=2), tessera.delayed(abs)(-2))
     assert (x.compute().tolist(), value.compute()) == ([0, 1, 2], 2)
+
+
+def imports_dask(node):
+    if isinstance(node, ast.Import):
+        modules = [alias.name for alias in node.names]
+    else:
+        modules = [node.module] if isinstance(node, ast.ImportFrom) else []
+    return any(name.partition(".")[0] in ("dask", "distributed") for name in modules)
+
+
+def uses_dask(node):
+    return imports_dask(node) or (isinstance(node, ast.Name) and node.id == "dask")
+
+
+def test_tests_that_use_dask_say_which_one():
+    """Without the mark `direct`, such a test would compare Tessera with itself."""
+    marks, unmarked = re.compile(r"mark\.(direct|any_dask)"), []
+    for path in pathlib.Path(__file__).parent.glob("test_*.py"):
+        text = path.read_text("utf-8")
+        body = ast.parse(text).body if re.search(r"(import|from) (dask|distributed)", text) else []
+        lines = (ast.unparse(node) for node in body if isinstance(node, ast.Assign))
+        if any(line.startswith("pytestmark") and marks.search(line) for line in lines):
+            continue
+        if any(map(imports_dask, body)) and not marks.search(text):
+            unmarked.append(path.name)
+        for test in (node for node in body if getattr(node, "name", "").startswith("test_")):
+            if any(map(uses_dask, ast.walk(test))) and not marks.search(ast.unparse(test)):
+                unmarked.append(f"{path.name}::{test.name}")
+    assert not unmarked

@@ -70,6 +70,7 @@ def test_a_line_of_nan_has_no_extreme(function, dtype, anywhere, refusing):
         function(lazy(values), axis=1).compute()
 
 
+@pytest.mark.direct
 def test_a_negative_scalar_power_of_integers_warns():
     with pytest.warns(UserWarning, match="negative power"):
         assert_array_equal(lazy([1, 2, 3]) ** -1, [1, 0, 0])
@@ -161,6 +162,7 @@ def test_a_result_of_unknown_size_follows_its_store(function, tmp_path, anywhere
         assert_array_equal(result.compute(), function(np.array(values)))
 
 
+@pytest.mark.direct
 def test_a_masked_condition_warns():
     condition = np.ma.masked_equal(VALUES, 3) > 0
     for key in (condition, lazy(condition)):
@@ -220,6 +222,7 @@ def test_around_overflows_in_dask_mode(dtype, decimals, monkeypatch):
     assert_array_equal(da.around(lazy(values), decimals).compute(), expected, strict=True)
 
 
+@pytest.mark.direct
 def test_where_does_not_keep_masks_silently(monkeypatch):
     masked = np.ma.masked_less(VALUES, 0)
     arguments = masked > 2, masked, np.ma.masked_equal(-VALUES, 1)
@@ -275,6 +278,7 @@ def test_a_real_factor_or_divisor_is_converted_to_complex(dtype, real):
             assert_array_equal(signed(found.compute()), signed(expected))
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     "expression",
     [

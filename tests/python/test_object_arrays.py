@@ -97,6 +97,7 @@ def test_values_are_those_of_numpy(name, chunks):
     check(WORK[name], chunks)
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("allow_pickle", [None, True])
 def test_on_a_cluster(cluster, allow_pickle):
     with Client(cluster, allow_pickle=allow_pickle):
@@ -200,6 +201,7 @@ IN_MEMORY = {
 }
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("name", IN_MEMORY)
 def test_functions_of_numpy_without_a_lazy_form_compute_with_a_warning(name):
     with pytest.warns(UserWarning, match=f"{name}: this operation is not lazy"):
@@ -220,6 +222,7 @@ def test_other_operations_are_refused_by_name(name):
         REFUSED[name](da.from_array(PARTS, 2))
 
 
+@pytest.mark.direct
 def test_mistakes_raise():
     x = da.from_array(PARTS, 2)
     with pytest.raises(IndexError):
@@ -241,6 +244,7 @@ def test_a_lazy_mask_selects_objects():
         np.testing.assert_array_equal(select(x).compute(), select(data), strict=True)
 
 
+@pytest.mark.direct
 def test_functions_of_numpy_without_a_lazy_form_compute_objects():
     data = np.array(["a", "bc", "d"], object)
     with pytest.warns(UserWarning, match="array_equal: this operation is not lazy"):

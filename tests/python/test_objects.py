@@ -58,6 +58,7 @@ def test_a_small_slice_reads_only_its_elements(key):
     assert source.count == data[key].size
 
 
+@pytest.mark.direct
 def test_a_selection_of_xarray_reads_only_its_elements():
     source = Source(np.arange(600).reshape(20, 30))
 
@@ -122,6 +123,7 @@ def test_arrays_and_delayed_calls_read_each_other():
         (1 / delayed(0)).compute()
 
 
+@pytest.mark.direct
 def test_automatic_chunks_are_made_of_those_before():
     assert normalize_chunks("auto", (100, 7), 400, "int8", (12, 7)) == ((48, 48, 4), (7,))
     assert normalize_chunks(("80B", 5), (5, 5), dtype=float) == ((2, 2, 1), (5,))

@@ -135,6 +135,7 @@ def test_plugins_and_files_reach_all_code_on_later_and_restarted_workers(daemons
     assert sorted(ups) == sorted(downs) and len(set(ups)) == len(ups) == 8
 
 
+@pytest.mark.direct
 def test_failures_of_plugins_are_raised_and_logged(tmp_path):
     class Broken(WorkerPlugin):
         name, idempotent = "broken", True

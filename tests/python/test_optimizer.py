@@ -287,6 +287,7 @@ def test_a_chunk_is_not_copied_between_fused_functions():
     assert addresses == addresses[:1] * 3
 
 
+@pytest.mark.direct
 @pytest.mark.usefixtures("untranslated")
 def test_a_fused_function_cannot_change_what_the_one_before_keeps():
     table, seen = np.zeros(2), []
@@ -307,6 +308,7 @@ def test_a_function_with_two_readers_runs_once():
     assert len(calls) == 2 * 4
 
 
+@pytest.mark.direct
 def test_each_fused_function_is_checked():
     x = da.ones(8, chunks=2)
     with pytest.raises(TypeError, match="does not fit the declared int64"):
@@ -315,6 +317,7 @@ def test_each_fused_function_is_checked():
         x.map_blocks(lambda b: 1 // 0, dtype=float).map_blocks(np.negative).compute()
 
 
+@pytest.mark.direct
 def test_roll_keeps_the_chunks():
     x = da.ones((30, 60), chunks=(10, (25, 35)))
     assert da.roll(x, (1, -1), (0, 1)).chunks == x.chunks

@@ -59,6 +59,7 @@ def test_another_process_computes_the_same(tmp_path):
         ) if one.dtype.kind != "f" else np.testing.assert_allclose(one, other, rtol=1e-14)
 
 
+@pytest.mark.direct
 def test_nothing_runs_and_the_copy_outlives_the_original():
     state = {"factor": 2, "calls": 0}
 

@@ -65,6 +65,7 @@ def test_a_signature_may_only_grow(new, verdict):
     assert accepts(new, "(x,/,a,b=,*,k=,**rest)") == verdict
 
 
+@pytest.mark.direct
 def test_no_python_name_or_parameter_is_gone():
     broken = []
     for line in (line.removeprefix("python ") for line in RELEASED if line.startswith("python ")):

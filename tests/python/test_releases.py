@@ -25,7 +25,10 @@ from release_work import CHUNKS, GROUPED, OTHER, weather
 from tessera._serialize.secrets import for_cluster
 from tessera.distributed import Client
 
-pytestmark = pytest.mark.filterwarnings("ignore", "error:Tessera is not compatible")
+pytestmark = [
+    pytest.mark.any_dask,
+    pytest.mark.filterwarnings("ignore", "error:Tessera is not compatible"),
+]
 LAZY = {"chunks": {}, "chunked_array_type": "tessera"}
 NUMBERS = np.arange(60.0).reshape(6, 10)
 WORDS = np.array(["a", "bcd", "", "ef"])

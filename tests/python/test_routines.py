@@ -29,6 +29,7 @@ def test_a_function_runs_over_axes_in_turn():
         da.apply_over_axes(lambda part, axis: part.sum(), x, 0)
 
 
+@pytest.mark.direct
 def test_parameters_have_dasks_names_too():
     x = da.linspace(start=0, stop=3, num=4)
     assert da.allclose(arr1=da.tensordot(lhs=x, rhs=da.ones_like(a=x), axes=1), arr2=6)

@@ -164,6 +164,7 @@ class Program(RuleBasedStateMachine):
             same(read(), model(self.version))
 
 
+@pytest.mark.direct
 @pytest.mark.usefixtures("anywhere")
 def test_any_sequence_gives_what_numpy_gives(rounds):
     run_state_machine_as_test(

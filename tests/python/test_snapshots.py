@@ -88,6 +88,7 @@ def test_arguments_of_delayed_calls_are_copied():
     assert tessera.compute(calls) == tessera.compute(calls) == (want,)
 
 
+@pytest.mark.direct
 def test_a_function_may_write_to_its_arguments():
     log, out = [], np.zeros(3)
 

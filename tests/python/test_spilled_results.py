@@ -59,6 +59,7 @@ def test_a_shuffle_runs_each_task_once(client, log, count, size):
     until(lambda: stored_bytes(client) == 0)
 
 
+@pytest.mark.direct
 @pytest.mark.thorough
 def test_a_bag_of_small_objects_is_shuffled(client):
     import dask.bag as db
@@ -95,6 +96,7 @@ def test_a_chain_of_fused_tasks_reads_many_results(client):
     assert total.tolist() == [sum(range(300))] * 100
 
 
+@pytest.mark.direct
 def test_many_small_results_move_to_the_workers_and_survive_them(client):
     start, event = Event(), Event()
     size = client.submit(lambda: start.wait(PATIENCE) and 12_000)

@@ -138,6 +138,7 @@ def random_program(module, delayed, seed, log):
     return [rng.choice(ends)(x) for x in (arrays[-1], *rng.sample(arrays, rng.randint(0, 2)))]
 
 
+@pytest.mark.direct
 @pytest.mark.sample(3)
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_random_mixed_graphs_run_no_more_than_in_dask(anywhere, any_size, seed, tmp_path):
@@ -295,6 +296,7 @@ def test_tasks_run_in_the_client_if_no_code_may_be_sent(cluster, any_size):
         assert mapped(x + 1, np.negative).max().compute() == -os.getpid() - 1
 
 
+@pytest.mark.direct
 @pytest.mark.sample(4)
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_fused_tasks_run_once_and_give_the_values_of_dask(cluster, seed, tmp_path):

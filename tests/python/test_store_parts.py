@@ -78,6 +78,7 @@ def test_a_part_needs_its_blocks_alone_in_whatever_order(tmp_path):
             x[:, 384, 5].compute()
 
 
+@pytest.mark.direct
 def test_automatic_chunks_are_bands_where_nothing_is_decoded_twice(tmp_path):
     for shape, chunks in ((EVEN, (32, 128, 1024)), (ODD, (8, *ODD))):
         settings = {"dtype": "f4", "compressors": numcodecs.Blosc(), "zarr_format": 2}

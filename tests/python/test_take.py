@@ -67,6 +67,7 @@ def test_shuffled_groups_lie_each_in_one_chunk():
     assert got.chunks[1] == (5, 3)
 
 
+@pytest.mark.direct
 def test_take_reads_booleans_as_the_indices_0_and_1():
     a, truths = np.arange(10, 14), np.array([True, False, True, True])
     np.testing.assert_array_equal(da.take(da.from_array(a, 3), truths).compute(), a.take(truths))

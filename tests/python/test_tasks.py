@@ -262,6 +262,7 @@ def test_options_of_dask_do_not_reach_the_function_silently(cluster):
         assert client.submit(echo, workers=2).result() == ((), {"workers": 2})
 
 
+@pytest.mark.direct
 def test_a_local_cluster_runs_lambdas_in_this_process():
     with Client(threads_per_worker=1, python_modules=["posix"], timeout=PATIENCE) as client:
         theirs = client.submit(os.getpid)

@@ -223,6 +223,7 @@ def test_a_view_and_its_integers_stay_apart(anywhere):
     assert x.name != x.view("i8").name
 
 
+@pytest.mark.direct
 def test_functions_take_and_return_times(anywhere):
     x = lazy(DATES)
     check(da.map_blocks(chosen, da.isnat(x), x[:1], x), np.where(np.isnat(DATES), DATES[:1], DATES))

@@ -22,6 +22,7 @@ import tessera.array as da
 import translated_functions as functions
 from daemons import PATIENCE, Daemons
 from numpy.testing import assert_allclose, assert_array_equal
+from tessera._util import policy
 from tessera.distributed import Client
 
 pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
@@ -128,7 +129,8 @@ def check_random_function(seed):
     return is_translated(x)
 
 
-def test_random_functions_give_the_same_elements(rounds):
+def test_random_functions_give_the_same_elements(rounds, monkeypatch):
+    monkeypatch.setattr(policy, "merges_short_chunks", False)  # `by_chunks` does not merge them
     assert np.mean([check_random_function(seed) for seed in range(rounds(600))]) > 0.85
 
 
@@ -468,7 +470,7 @@ def test_the_loaded_code_counts_and_not_an_edited_file():
         (lambda block: functions.WEIGHTS[block.astype(int)], float, IndexError),
         (lambda block: block + block[block > 99].max(), float, ValueError),
         (lambda block: np.ravel_multi_index([block.astype(int)], [9]), int, ValueError),
-        (lambda block: block * 1e300, "f4", TypeError),
+        pytest.param(lambda block: block * 1e300, "f4", TypeError, marks=pytest.mark.direct),
         (lambda block: block + math.sqrt(block.min()), float, ValueError),
         (lambda block: block + math.exp(block.max() * 999), float, OverflowError),
         (lambda block: block + (float(block.max()) * 1e200) ** 2, float, OverflowError),

@@ -58,6 +58,7 @@ def test_operands_are_broadcast_and_keywords_are_passed(anywhere, chunks):
         x.map_blocks(np.add, x.astype("int8"), casting="no", dtype=float).compute()
 
 
+@pytest.mark.direct
 def test_a_result_may_differ_from_its_declared_dtype_or_shape():
     x = da.from_array(DATA, (2, 8))
     check(x.map_blocks(np.sqrt, dtype="float32"), np.sqrt(DATA).astype("float32"), exact=True)

@@ -112,6 +112,7 @@ def test_scalars_and_masks_that_were_not_declared():
     assert da.stack([y, y]).sum().compute() == 2 * LINE[LINE >= 3].sum()
 
 
+@pytest.mark.direct
 def test_chunks_that_do_not_fit_together_are_refused():
     x = da.from_array(GRID, 4)
     with pytest.raises(ValueError, match="cannot be joined"):

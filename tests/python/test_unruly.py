@@ -60,7 +60,9 @@ def is_gone(pid):
 
 def mapped(function, *args, source=None):
     words = [str(one) if isinstance(one, os.PathLike) else one for one in args]
-    return (da.ones(1) if source is None else source).map_blocks(function, *words, dtype=float)
+    x = da.ones(1) if source is None else source
+    # Without `meta`, Dask mode would try the function in this process.
+    return x.map_blocks(function, *words, dtype=float, meta=np.empty(0))
 
 
 def test_a_long_chunk_holds_up_neither_its_own_job_nor_readers_of_its_worker(tmp_path, path):

@@ -12,6 +12,8 @@ import numpy as np
 import pytest
 from tessera import utils
 
+pytestmark = pytest.mark.direct
+
 NUMBERS = [0, 1, 921, 922, 1234, 12345678, 1e9, 2**40, 3e15, 2**63]
 CASES = {
     "parse_bytes": [

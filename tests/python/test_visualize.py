@@ -98,6 +98,7 @@ def test_without_graphviz_the_text_is_shown(tmp_path, monkeypatch):
     assert not any(tmp_path.iterdir())
 
 
+@pytest.mark.direct
 def test_what_is_not_supported():
     x = da.ones(4)
     with pytest.raises(ValueError, match="not 'gif'"):

@@ -13,6 +13,8 @@ import xarray as xr
 from numpy.testing import assert_array_equal as same
 from places import Source
 
+pytestmark = pytest.mark.direct
+
 
 @pytest.mark.parametrize(
     "run",

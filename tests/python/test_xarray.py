@@ -15,6 +15,7 @@ import tessera
 import tessera.array as da
 import xarray as xr
 from tessera import _core
+from tessera._util import policy
 
 CHUNKS = {"time": 25, "lat": 3}
 PEER = os.environ.get("XARRAY_PEER")
@@ -81,7 +82,8 @@ def test_files_are_read_and_written_by_chunks(tmp_path, engine, write):
     with xr.open_dataset(
         tmp_path / "in", engine=engine, chunks={}, chunked_array_type="tessera"
     ) as ds:
-        assert isinstance(ds.warmth.data, da.Array) and "tessera.Array" in repr(ds)
+        assert isinstance(ds.warmth.data, da.Array)
+        assert ("dask.array" if policy.prints_dask_name else "tessera.Array") in repr(ds)
         assert engine != "zarr" or ds.rain.chunks == chunked.rain.chunks
         getattr(ds.assign(rain=2 * ds.rain.persist()), write)(tmp_path / "out")
     with xr.open_dataset(tmp_path / "out", engine=engine) as ds:

@@ -7,6 +7,8 @@ import pytest
 import tessera.array as da
 import xarray as xr
 
+pytestmark = pytest.mark.direct
+
 SELECTIONS = {
     "drop_isel": lambda ds: ds.drop_isel(time=[1]),
     "dropna": lambda ds: ds.dropna("time"),

@@ -13,6 +13,7 @@ import pytest
 import tessera.array  # noqa: F401
 import xarray as xr
 from places import Source
+from tessera._util import policy
 from tessera.distributed import Client
 from xarray.groupers import BinGrouper, TimeResampler, UniqueGrouper
 
@@ -239,7 +240,8 @@ def check(probe, has_order=True):
     with xr.set_options(chunk_manager=PEER):
         found = probe(ds)
     assert [source.count for source in sources] == [0, 0, 0]
-    assert found.chunks
+    # With Dask's chunks, rolling windows divide the variables of a dataset differently.
+    assert (found.unify_chunks() if policy.shows_dask_chunks else found).chunks
     found, expected = found.compute(), probe(weather())
     xr.testing.assert_allclose(found, expected, rtol=1e-7, atol=1e-9, check_dim_order=has_order)
     for name in getattr(expected, "data_vars", [None]):

@@ -157,6 +157,7 @@ def test_dummies_are_found_at_once():
     xr.testing.assert_equal(found, expected)
 
 
+@pytest.mark.direct
 def test_strings_select_rows():
     for select in (
         lambda ds: ds.where(ds.name > "c", drop=True),
@@ -206,6 +207,7 @@ AS_IN_MEMORY = {
 }
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("name", AS_IN_MEMORY)
 def test_chunking_objects_keeps_the_results_that_they_have_in_memory(name):
     found, expected = AS_IN_MEMORY[name](model().chunk(3)).compute(), AS_IN_MEMORY[name](model())
@@ -226,6 +228,7 @@ DTYPE_BY_VALUE = {
 }
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("name", DTYPE_BY_VALUE)
 def test_dtypes_that_depend_on_objects_are_those_of_numpy(name):
     found, expected = DTYPE_BY_VALUE[name](model().chunk(3)), DTYPE_BY_VALUE[name](model())
@@ -233,6 +236,7 @@ def test_dtypes_that_depend_on_objects_are_those_of_numpy(name):
     np.testing.assert_array_equal(found.values, expected.values, strict=True)
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("name", ["bounds", "name", "when"])
 def test_rank_joins_the_chunks_of_its_dimension(name, monkeypatch):
     from scipy.stats import rankdata
@@ -249,6 +253,7 @@ def test_rank_joins_the_chunks_of_its_dimension(name, monkeypatch):
     np.testing.assert_array_equal(found, rank(x.values, 0), strict=True)
 
 
+@pytest.mark.direct
 def test_the_chunks_of_numbers_count_for_a_dataset():
     ds = model()[["tas", "name", "code"]].chunk(3)
     ds["tas"] = ds.tas.chunk(2)
@@ -257,6 +262,7 @@ def test_the_chunks_of_numbers_count_for_a_dataset():
     xr.testing.assert_equal(found.compute(), model().tas * (model().code == "c"))
 
 
+@pytest.mark.direct
 def test_differences_of_dates_compute_nothing(tmp_path, monkeypatch):
     model().to_netcdf(tmp_path / "a.nc")
     dates = model().bounds
@@ -281,6 +287,7 @@ WRITES = {
 }
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("name", WRITES)
 def test_times_and_strings_are_written_as_from_memory(name, tmp_path):
     ds, written = model().drop_vars("tas"), []

@@ -528,6 +528,7 @@ def test_a_target_inside_an_array_is_refused(tmp_path, in_memory, chunks):
     np.testing.assert_array_equal(ds.v, VALUES)
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("name", ["a.zarr", "a.nc"])
 @pytest.mark.parametrize("inline", [False, True])
 def test_arrays_of_dask_are_guarded_only_while_they_read_the_target(tmp_path, name, inline):

@@ -252,6 +252,7 @@ def test_globals_and_data_in_memory_are_read_at_each_compute(monkeypatch):
     xr.testing.assert_allclose(made.compute(), plain.tas * 3 + 7)
 
 
+@pytest.mark.direct
 def test_a_result_gets_the_dtype_of_the_template():
     tas = chunked(weather().tas)
     made = tas.map_blocks(lambda x: x * x.lat, template=tas)

@@ -223,6 +223,7 @@ def test_nat_that_is_found_at_the_compute_becomes_nan(anywhere):
     np.testing.assert_array_equal(when.dt.year.persist(), RECORDS.when.dt.year, strict=True)
 
 
+@pytest.mark.direct
 def test_map_blocks_raises_the_error_of_xarray_if_it_needs_a_template():
     errors = []
     for manager in ("dask", "tessera") if find_spec("dask") else ("tessera",):
@@ -249,6 +250,7 @@ def test_map_blocks_of_very_many_variables():
     np.testing.assert_array_equal(found.v2, [-1, 1, -1, 1])
 
 
+@pytest.mark.direct
 def test_workers_that_refuse_pickles_leave_python_steps_to_the_client(cluster):
     with Client(cluster, allow_pickle=False):
         ds = RECORDS.chunk(2)
