@@ -57,7 +57,7 @@ x[..., 1:][rows({shape}[0], {w})]
 x.vindex[rows({shape}[0], {m}), rows({shape}[1], {m})]
 x.blocks[{before}0]
 assigned(x, np.s_[{before}{k}:], 1)
-assigned(x, x > 1, 0)
+assigned(x, x > 1.37, 0)
 da.take(x, rows({n}, {m}), axis={i})
 da.compress(np.arange({n}) % {w} > 0, x, axis={i})
 da.delete(x, [{k}], {i})

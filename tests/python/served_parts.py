@@ -185,3 +185,8 @@ def test_distinct_values_are_one_chunk():
 def test_an_operand_with_empty_chunks_is_broadcast():
     one = da.from_array(np.ones(1), ((0, 1, 0),))
     assert_array_equal(da.from_array(VALUES) + one, VALUES + 1)
+
+
+def test_an_insertion_keeps_the_other_axes_whole():
+    x = da.insert(da.zeros((3000, 1, 3000)), [0], 1.0, axis=1)
+    assert x.chunks == ((3000,), (1, 1), (3000,))

@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 
+from tessera import _core
 from tessera._runtime.chunk_sizes import largest, total
 from tessera.array._base.auto_chunks import Axis, regular
 from tessera.array._base.chunks import normalize_chunks, shape_of
@@ -50,6 +51,20 @@ def concatenated(call: Call, made: Any) -> Sequence[Axis] | None:
 
 def appended(call: Call, made: Any) -> Sequence[Axis] | None:
     return _concatenation((call[0], call[1]), call["axis"]) if made.size else None
+
+
+def inserted(call: Call, made: Any) -> Sequence[Axis] | None:
+    """The values that are inserted at one place are a chunk of their own."""
+    chunks, axis, given = chunks_of(call[0]), call["axis"], call["obj"]
+    if axis is None or isinstance(given, (slice, _core.Array)) or np.ravel(given).dtype.kind != "i":
+        return resized(call, made)
+    length, places = total(chunks[axis]), np.ravel(given).astype(np.int64)
+    places = np.sort(np.where(places < 0, places + length, places))
+    each = (made.shape[axis] - length) // max(1, len(places))
+    borders = np.concatenate(([0], np.cumsum(chunks[axis]), places))
+    before = borders + each * np.searchsorted(places, borders, "left")
+    after = borders + each * np.searchsorted(places, borders, "right")
+    return replaced(chunks, axis, tuple(np.diff(np.union1d(before, after)).tolist()) or (0,))
 
 
 def stacked(call: Call, made: Any) -> Sequence[Axis] | None:

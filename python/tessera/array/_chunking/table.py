@@ -57,6 +57,7 @@ NAMES: dict[Rule | None, str] = {
     joins.differenced: "diff",
     joins.dstacked: "dstack",
     joins.hstacked: "column_stack hstack",
+    joins.inserted: "insert",
     joins.padded: "pad",
     joins.repeated: "repeat",
     joins.rolled: "roll",
