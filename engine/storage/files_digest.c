@@ -7,21 +7,30 @@
 #include "engine/storage/files_digest.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 #include "engine/base/excerpt.h"
+#include "engine/base/hash.h"
 #include "engine/storage/flat.h"
 #include "engine/storage/layout.h"
 #include "engine/storage/netcdf/joined.h"
 
 #define TICK_NS (20 * TSI_MILLISECOND)
 #define COARSE_TICK_NS (2 * TSI_SECOND) // of file systems whose times are whole seconds
+
+// The magic numbers of all versions of SMB end in these three bytes.
+enum { SMB_MAGIC = 0x534D42, SMB_MAGIC_BITS = 0xFFFFFF };
+enum { BLOCK_BYTES = 1 << 15, READ_BYTES_MAX = 1 << 30 };
 
 // The keys of chunks have a directory for each axis.
 enum { DEPTH_MAX = TESS_NDIM_MAX + 4 };
@@ -41,6 +50,54 @@ add_state(struct tsi_files_digest *digest, const char *name, const struct stat *
     digest->is_doubtful = digest->is_doubtful || tsi_clock_wall_ns() < changed_ns + tick_ns;
 }
 
+enum writers { WRITERS_NONE, WRITERS_SOME, WRITERS_UNKNOWN };
+
+// A lease is refused while any process has the file open or mapped for writing. A writer that comes
+// during the lease causes a signal, so one is chosen that is ignored by default. NFS and SMB also
+// refuse leases for other reasons.
+static enum writers
+find_writers(int fd)
+{
+    struct statfs system;
+    if (fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) == 0) {
+        (void)fcntl(fd, F_SETLEASE, F_UNLCK);
+        return WRITERS_NONE;
+    }
+    if (errno != EAGAIN || fstatfs(fd, &system) != 0) {
+        return WRITERS_UNKNOWN;
+    }
+    const bool is_smb = (system.f_type & SMB_MAGIC_BITS) == SMB_MAGIC;
+    return system.f_type == NFS_SUPER_MAGIC || is_smb ? WRITERS_UNKNOWN : WRITERS_SOME;
+}
+
+static void
+add_contents(struct tsi_files_digest *digest, int fd)
+{
+    unsigned char block[BLOCK_BYTES];
+    uint64_t sum = 0;
+    ssize_t count = 0;
+    while ((count = read(fd, block, sizeof block)) > 0) {
+        sum = tsi_hash_add(sum, tsi_checksum(block, (size_t)count));
+    }
+    digest->value += sum;
+    digest->is_doubtful = digest->is_doubtful || count < 0;
+}
+
+// A write through a mapping changes the times of a file only if its page was clean. So a file with
+// a writer counts by its contents. If writers cannot be detected, its pages are cleaned instead.
+static void
+cover_mapped_writes(struct tsi_files_digest *digest, int fd, const struct stat *info)
+{
+    const enum writers writers = find_writers(fd);
+    if (writers == WRITERS_SOME && info->st_size <= READ_BYTES_MAX) {
+        add_contents(digest, fd);
+    } else if (writers == WRITERS_SOME) {
+        digest->is_doubtful = true;
+    } else if (writers == WRITERS_UNKNOWN) {
+        (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+    }
+}
+
 static void
 add_entry(struct tsi_files_digest *digest, int parent, const char *name, int depth)
 {
@@ -53,6 +110,9 @@ add_entry(struct tsi_files_digest *digest, int parent, const char *name, int dep
     digest->file_count += may_add;
     if (is_known && S_ISREG(info.st_mode)) {
         add_state(digest, name, &info);
+        if (depth == 0) { // the chunks in a directory are replaced, and not mapped
+            cover_mapped_writes(digest, fd, &info);
+        }
     } else if (directory == NULL) {
         digest->is_doubtful = true;
     }
