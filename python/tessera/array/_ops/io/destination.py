@@ -104,6 +104,10 @@ class Destination:
         )  # the latter is None unless the caller has one
         self.x, self.chunks = self.parts[0], self.parts[0].chunks
         self.region = Region(region, self.x.shape, target)
+        if self._ends_inside_last_unit():
+            from tessera.array._ops.io.zarr_region import with_stored_shape
+
+            self.target = with_stored_shape(target)
         self.turn: Any = _partial_chunks if self._splits_units() else contextlib.nullcontext()
         self.storing: Any = None  # the write of the library, from its beginning to its end
         self.writer: Any = None  # the array whose computation writes the chunks
@@ -126,6 +130,11 @@ class Destination:
     def _units(self) -> list[Unit]:
         grid = units_of(self.target) if is_zarr_array(unwrapped(self.target)) else None
         return [[0, *accumulate(one)] if isinstance(one, tuple) else int(one) for one in grid or ()]
+
+    def _ends_inside_last_unit(self) -> bool:
+        """Whether the target ends within a unit, whose other elements a later append may have."""
+        pairs = zip(self._units, getattr(self.target, "shape", ()), strict=False)
+        return any(size > 0 and _unit_at(unit, size - 1).stop > size for unit, size in pairs)
 
     def _whole_units(self) -> tuple[slice, ...] | None:
         """Return the part of the array that covers whole units, or None if there is none."""

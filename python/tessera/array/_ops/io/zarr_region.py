@@ -3,7 +3,9 @@
 
 from __future__ import annotations
 
+import operator
 import os
+from importlib import import_module
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -32,6 +34,30 @@ def class_of(value: Any) -> tuple[str, str]:
 def is_writable_array(target: Any) -> bool:
     """Whether `target` is an array of zarr-python itself, whose writes only go to its store."""
     return class_of(target) == ("zarr", "Array") and not target.read_only
+
+
+def with_stored_shape(target: Any) -> Any:
+    """Return an array of zarr-python 3 with the shape that it has in its store, if it has grown.
+
+    zarr-python does not read a chunk that an assignment covers up to the end of the array. With an
+    outdated shape, it would erase the elements that later appends have put into that chunk.
+    """
+    if not is_writable_array(target) or not hasattr(target, "store_path"):
+        return target
+    old = target._async_array
+    try:
+        opening = type(old).open(target.store_path, zarr_format=target.metadata.zarr_format)
+        shape = import_module("zarr.core.sync").sync(opening).shape
+    except FileNotFoundError:  # its metadata has not been stored
+        return target
+    if shape == target.shape or not _contains(shape, target.shape):
+        return target
+    config = getattr(old, "config", None) or old._config
+    return type(target)(type(old)(old.metadata.update_shape(shape), old.store_path, config))
+
+
+def _contains(outer: tuple[int, ...], inner: tuple[int, ...]) -> bool:
+    return len(outer) == len(inner) and all(map(operator.ge, outer, inner))
 
 
 def directory_of(target: Any) -> Address | None:
@@ -78,7 +104,9 @@ def begin(x: Any, target: Any, address: Address, start: tuple[int, ...]) -> tupl
     session, location = current(), os.fsencode(address.location)
     try:
         stored = _core.dataset_open(session, location, False, False, address.server)
-        if tuple(_core.dataset_describe(session, stored, b"")["shape"]) != target.shape:
+        if not _contains(
+            tuple(_core.dataset_describe(session, stored, b"")["shape"]), target.shape
+        ):
             return None
         return _core.store_begin(session, location, b"", options, x)
     except Exception:  # zarr-python knows a codec or a layout that Tessera does not write
