@@ -30,7 +30,8 @@ target_include_directories(python_core SYSTEM PRIVATE ${Python3_INCLUDE_DIRS} ${
 target_link_libraries(python_core PRIVATE tess_settings tess_warnings tessera)
 # For process.c, publish.c, tensor.c, tree.c and the parser of NetCDF-3 headers, which the library does
 # not export.
-target_link_libraries(python_core PRIVATE $<TARGET_FILE:tess_storage> $<TARGET_FILE:tess_base>)
+target_link_libraries(python_core PRIVATE $<TARGET_FILE:tess_storage> $<TARGET_FILE:tess_base>
+                                          PkgConfig::xxhash ${CMAKE_DL_LIBS})
 target_link_options(python_core PRIVATE -Wl,--exclude-libs,ALL)
 add_dependencies(python_core tess_storage tess_base)
 # Python keeps functions and data in the same kind of pointer.

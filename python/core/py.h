@@ -90,6 +90,7 @@ extern PyMethodDef tsi_py_profile_methods[];
 extern PyMethodDef tsi_py_compute_methods[];
 extern PyMethodDef tsi_py_optimize_methods[];
 extern PyMethodDef tsi_py_store_methods[];
+extern PyMethodDef tsi_py_accesses_methods[];
 extern PyMethodDef tsi_py_files_methods[];
 extern PyMethodDef tsi_py_draft_methods[];
 extern PyMethodDef tsi_py_filling_methods[];

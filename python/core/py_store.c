@@ -5,9 +5,11 @@
 
 #include "python/core/py.h"
 
+#include "engine/base/checksum.h"
 #include "engine/storage/backend/bucket.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/dataset.h"
+#include "engine/storage/zarr/storing.h"
 
 #define DATASET "tessera.dataset"
 #define STORING "tessera.storing"
@@ -437,6 +439,27 @@ store_commit(PyObject *module, PyObject *args)
 }
 
 static PyObject *
+store_is_resumed(PyObject *module, PyObject *capsule)
+{
+    const tess_storing *storing = PyCapsule_GetPointer(capsule, STORING);
+    (void)module;
+    return storing != NULL ? PyBool_FromLong(storing->resume.stage != TSI_RESUME_FRESH) : NULL;
+}
+
+static PyObject *
+checksum(PyObject *module, PyObject *args)
+{
+    Py_buffer data;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "y*:checksum", &data)) {
+        return NULL;
+    }
+    const uint64_t sum = tsi_checksum(data.buf, (size_t)data.len);
+    PyBuffer_Release(&data);
+    return PyLong_FromUnsignedLongLong(sum);
+}
+
+static PyObject *
 fingerprint(PyObject *module, PyObject *args)
 {
     struct tsi_py_session *home = NULL;
@@ -535,6 +558,8 @@ PyMethodDef tsi_py_store_methods[] = {
      "store_begin(session, location, name, options, x, dimensions=..., /)\n--\n\n"
      "Returns the write, which is freed with its last reference, and the array to compute."},
     {"store_commit", store_commit, METH_VARARGS, "store_commit(session, storing, /)\n--\n\n"},
+    {"store_is_resumed", store_is_resumed, METH_O, "store_is_resumed(storing, /)\n--\n\n"},
+    {"checksum", checksum, METH_VARARGS, "checksum(data, /)\n--\n\n"},
     {"fingerprint", fingerprint, METH_VARARGS, "fingerprint(session, x, key, /)\n--\n\n"},
     {"store_is_source", store_is_source, METH_VARARGS,
      "store_is_source(session, arrays, location, /)\n--\n\n"},

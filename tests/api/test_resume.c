@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/base/memory.h"
 #include "engine/storage/backend/tree.h"
 #include "tests/support/api.h"
 
@@ -56,9 +57,9 @@ tear_down(void)
 
 TestSuite(resume, .init = set_up, .fini = tear_down);
 
-// Runs the program in a new session, and lets the function succeed `limit` times.
-static tess_status
-run(int limit, const tess_store_options *options)
+// Builds the array in a new session, and lets the function succeed `limit` times.
+static tess_array *
+negated(int limit)
 {
     tess_session_close(session);
     session = open_embedded(1);
@@ -66,8 +67,13 @@ run(int limit, const tess_store_options *options)
     runs_max = limit;
     tess_array *x =
         tess_from_memory(session, values, TESS_F64, TESS_SHAPE(COUNT), NULL, TESS_CHUNKS(STEP));
-    return tess_store(tess_map_blocks(&(tess_apply){.function = "negate"}, &x, 1), room, "a",
-                      options);
+    return tess_map_blocks(&(tess_apply){.function = "negate"}, &x, 1);
+}
+
+static tess_status
+run(int limit, const tess_store_options *options)
+{
+    return tess_store(negated(limit), room, "a", options);
 }
 
 static void
@@ -129,6 +135,53 @@ Test(resume, a_changed_source_key_or_option_is_refused)
     cr_assert_eq(run(CHUNKS, STORING(.format = 3)), TESS_OK);
     cr_assert_not(is_unfinished());
     expect_negated_at(0, COUNT);
+}
+
+Test(resume, an_interrupted_append_gives_way_to_another_one)
+{
+    cr_assert_eq(run(CHUNKS, STORING(.format = 3)), TESS_OK);
+    cr_assert_eq(run(5, RESUMING(.mode = TESS_STORE_APPEND)), TESS_EINVAL);
+    memset(values, 0, sizeof values / 2);
+
+    cr_assert_eq(run(CHUNKS, RESUMING(.mode = TESS_STORE_APPEND)), TESS_OK);
+
+    cr_assert_not(is_unfinished());
+    expect_negated_at(COUNT, 2 * COUNT);
+}
+
+// Lets allocations fail in a run that follows one with `limit` chunks, unless that is negative.
+static tess_status
+run_short_of_memory(const tess_store_options *options, int limit, int64_t successes)
+{
+    tsi_tree_remove(room);
+    values[0]++;
+    if (options->mode != TESS_STORE_CREATE) {
+        tess_array *old = tess_zeros(session, TESS_SHAPE(COUNT), TESS_CHUNKS(COUNT / 2), TESS_F64);
+        cr_assert_eq(tess_store(old, room, "a", NULL), TESS_OK);
+    }
+    if (limit >= 0) {
+        (void)run(limit, options);
+    }
+    tess_array *x = negated(CHUNKS);
+    tsi_memory_fail_after(successes);
+    const tess_status status = tess_store(x, room, "a", options);
+    tsi_memory_fail_after(-1);
+    return status;
+}
+
+Test(resume, a_write_can_be_resumed_wherever_memory_has_run_out)
+{
+    const int limits[] = {-1, CHUNKS, CHUNKS, CHUNKS - 2}; // by mode
+    for (int mode = TESS_STORE_CREATE; mode <= TESS_STORE_APPEND; mode++) {
+        const tess_store_options *options = RESUMING(.mode = (tess_store_mode)mode);
+        const int64_t start = mode == TESS_STORE_APPEND ? COUNT : 0;
+        for (int64_t n = 0; run_short_of_memory(options, limits[mode], n) != TESS_OK; n++) {
+            cr_assert_eq(run(CHUNKS, options), TESS_OK, "mode %d, allocation %d: %s", mode, (int)n,
+                         tess_session_error(session));
+            expect_negated_at(start, start + COUNT);
+        }
+        expect_negated_at(start, start + COUNT);
+    }
 }
 
 Test(resume, a_function_needs_a_key)

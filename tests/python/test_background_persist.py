@@ -111,13 +111,13 @@ def test_functions_that_use_a_result_leave_the_threads_to_the_persist(anywhere, 
     assert_array_equal(USES[name](x, call), np.full(8, DATA.sum()))
 
 
-def test_a_function_cannot_wait_for_a_result_that_is_hidden():
-    class Hidden:
-        call = tessera.delayed((go := threading.Event()).wait)(PATIENCE).persist()
+def test_a_function_cannot_wait_for_a_result_that_is_hidden(monkeypatch):
+    call = tessera.delayed((go := threading.Event()).wait)(PATIENCE).persist()
+    monkeypatch.setattr(np, "hidden", call, raising=False)  # libraries are not searched
 
     with pytest.raises(RuntimeError, match=r"call wait\(\)"):
-        gated(lambda block: block * Hidden.call.compute()).compute()
-    Hidden.go.set()
+        gated(lambda block: block * np.hidden.compute()).compute()
+    go.set()
 
 
 def test_an_interrupt_ends_only_the_wait(gate):

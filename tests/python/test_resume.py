@@ -10,6 +10,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 
 import h5py
@@ -17,6 +18,7 @@ import numpy as np
 import pytest
 import tessera
 import tessera.array as da
+import xarray
 import zarr
 from daemons import PATIENCE
 from numpy.testing import assert_array_equal
@@ -68,6 +70,14 @@ def in_a_room(tmp_path, monkeypatch):
 @pytest.fixture
 def budget():
     return Budget()
+
+
+def as_in_a_new_process():
+    """After a failed write, a process no longer remembers which writes it has made."""
+    budget = Budget()
+    with tempfile.TemporaryDirectory() as folder, tessera.config.set({"array.resume": True}):
+        data = xarray.Dataset({"v": ("t", budget.on(da.ones(1)))})
+        budget.interrupt(lambda: data.to_zarr(f"{folder}/s", consolidated=False), (0,))
 
 
 def contents(folder, with_records=True):
@@ -219,6 +229,7 @@ def test_an_edited_append_does_not_follow_the_one_that_it_replaces(capfd):
             da.full(2, value).to_zarr("a", append_axis=0, resume=True)
 
     program(2.0)
+    as_in_a_new_process()
     with pytest.raises(ValueError, match="has appended other elements"):
         program(3.0)
 

@@ -21,6 +21,11 @@ from test_worker_buckets import options, url  # noqa: F401
 # ruff: noqa: F811
 
 
+@pytest.fixture(autouse=True)
+def own_logs(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+
+
 def objects(url, options):
     system, path = fsspec.url_to_fs(url, **options)
     system.invalidate_cache()

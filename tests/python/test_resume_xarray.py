@@ -11,7 +11,7 @@ import tessera
 import tessera.array as da
 import xarray
 import zarr
-from test_resume import ALL, A, budget, contents, done_in, in_a_room, run  # noqa: F401
+from test_resume import ALL, A, as_in_a_new_process, budget, contents, done_in, in_a_room, run  # noqa: F401
 
 # ruff: noqa: F811
 
@@ -116,9 +116,9 @@ def test_a_program_computes_only_the_missing_chunks(budget, name):
     budget.calls.clear()
     if name == "appended":
         with pytest.raises(ValueError, match="already appended"):
-            program("s", budget)
-    else:
-        program("s", budget)
+            lazy(later(DATA, 2), budget).to_zarr("s", append_dim="t")
+    as_in_a_new_process()
+    program("s", budget)
     assert not budget.calls and contents("s") == contents("whole")
 
 
@@ -155,6 +155,7 @@ def test_an_edited_append_does_not_follow_the_one_that_it_replaces():
         lazy(later(DATA, 1) + shift).to_zarr("s", append_dim="t")
 
     program(1)
+    as_in_a_new_process()
     before = contents("s")
     with pytest.raises(ValueError, match="has written other data"):
         program(2)

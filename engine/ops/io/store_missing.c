@@ -51,6 +51,9 @@ sum_missing(struct tsi_builder *builder, tess_array *bytes, const bool *is_done,
 tess_array *
 tsi_store_missing_sum(tess_array *bytes, const struct tess_storing *storing)
 {
+    if (bytes->status != TESS_OK) {
+        return bytes; // it may have no session
+    }
     struct tsi_builder *builder = bytes->session->builder;
     const struct tsi_resume *resume = &storing->resume;
     if (!tsi_builder_ok(builder, bytes)) {

@@ -217,6 +217,30 @@ tsi_receipts_check(const struct tsi_layout *layout, const struct tsi_zarr_record
 }
 
 static void
+note_existence(void *context, const struct tsi_object_facts *facts)
+{
+    (void)facts;
+    *(bool *)context = true;
+}
+
+tess_status
+tsi_receipts_exist(const struct tsi_layout *layout, const struct tsi_zarr_record *record,
+                   bool *exist, struct tsi_error *error)
+{
+    struct tsi_objects objects = {.location = &layout->location, .prefix = layout->name};
+    char folder[TSI_ZARR_RECORD_KEY_MAX];
+    tsi_zarr_record_key(folder, TSI_ZARR_RECORD_UNFINISHED, record->id, FOLDER);
+    *exist = false;
+    tess_status status = tsi_objects_open(&objects, error);
+    status = status == TESS_OK
+                 ? tsi_survey_folder(&objects, folder, (struct tsi_surveyor){note_existence, exist},
+                                     error)
+                 : status;
+    tsi_objects_close(&objects);
+    return status;
+}
+
+static void
 add_object(void *context, int64_t number, const struct tsi_object_facts *facts)
 {
     struct tsi_object_facts *total = context;

@@ -23,6 +23,11 @@ tess_status tsi_receipts_check(const struct tsi_layout *layout,
                                const struct tsi_zarr_record *record, bool *is_done,
                                struct tsi_error *error);
 
+// Finds whether the write has any receipt.
+tess_status tsi_receipts_exist(const struct tsi_layout *layout,
+                               const struct tsi_zarr_record *record, bool *exist,
+                               struct tsi_error *error);
+
 // Finds the total size of these objects, and the time at which the last one was modified.
 tess_status tsi_receipts_measure(const struct tsi_layout *layout,
                                  const struct tsi_zarr_record *record,

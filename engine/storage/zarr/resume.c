@@ -24,6 +24,7 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
+#include "engine/base/log.h"
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/npy/npy_file.h"
@@ -115,6 +116,41 @@ clear_past(struct tess_storing *storing, struct tsi_error *error)
                                        : TESS_OK;
 }
 
+static tess_status
+discard_record(const struct tess_storing *storing, const struct tsi_zarr_record *record,
+               struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    struct tsi_hold hold = {0};
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    tsi_zarr_record_key(key, TSI_ZARR_RECORD_UNFINISHED, record->id, ".json");
+    tess_status status =
+        is_on_disk(storing) ? tsi_hold_take(&hold, &array, key, false, error) : TESS_OK;
+    status = status == TESS_OK ? tsi_zarr_record_remove(&array, record, error) : status;
+    tsi_hold_give(&hold);
+    if (status == TESS_OK) {
+        tsi_log(TSI_LOG_WARNING, "write rolled back", "an interrupted write to %s/%s is discarded",
+                storing->root, storing->name);
+    }
+    return status;
+}
+
+// Fails if one of the writes that this one discards is still running.
+static tess_status
+discard_interrupted(const struct tess_storing *storing, struct tsi_error *error)
+{
+    const struct tsi_objects array = tsi_storing_array(storing);
+    tsi_zarr_record_list records = {0};
+    tess_status status = tsi_zarr_record_list_unfinished(&array, &records, error);
+    for (size_t i = 0; i < records.count && status == TESS_OK; i++) {
+        if (tsi_resume_discards(storing, &records.items[i])) {
+            status = discard_record(storing, &records.items[i], error);
+        }
+    }
+    tsi_vec_fini(&records);
+    return status;
+}
+
 // Another run may have begun or ended since tsi_resume_find() looked.
 static tess_status
 look_again(struct tess_storing *storing, struct tsi_error *error)
@@ -131,6 +167,9 @@ look_again(struct tess_storing *storing, struct tsi_error *error)
         status = refuse_second_run(storing, "has just finished", error);
     }
     status = status == TESS_OK ? tsi_resume_check_rivals(storing, error) : status;
+    if (status == TESS_OK && storing->mode != TESS_STORE_REGION) {
+        status = discard_interrupted(storing, error);
+    }
     if (status != TESS_OK && (resume->stage == TSI_RESUME_FRESH || finished.id != 0)) {
         (void)tsi_zarr_record_remove(&array, &resume->record, NULL);
     }
@@ -233,21 +272,34 @@ sweep_up(const struct tsi_objects *array, int64_t before_ns)
     }
 }
 
+// A new array that is committed without running its tasks is only defined, and has no stored size.
+static tess_status
+measure_result(const struct tsi_layout *layout, struct tsi_zarr_record *record,
+               struct tsi_error *error)
+{
+    struct tsi_object_facts total;
+    bool has_run = true;
+    tess_status status = tsi_receipts_measure(layout, record, &total, error);
+    if (status == TESS_OK && total.bytes == 0 && record->mode <= TESS_STORE_REPLACE) {
+        status = tsi_receipts_exist(layout, record, &has_run, error);
+    }
+    record->stored_bytes = has_run ? (int64_t)total.bytes : -1;
+    return status;
+}
+
 tess_status
 tsi_resume_seal(struct tess_storing *storing, struct tsi_error *error)
 {
     const struct tsi_objects array = tsi_storing_array(storing);
     const struct tsi_layout *layout = &storing->entry->layout;
     struct tsi_resume *resume = &storing->resume;
-    struct tsi_object_facts total;
     char key[TSI_ZARR_RECORD_KEY_MAX];
     if (resume->expression == 0 || resume->stage > TSI_RESUME_WRITTEN) {
         return TESS_OK;
     }
     tess_status status = check_owner(storing, error);
     if (status == TESS_OK && resume->stage < TSI_RESUME_WRITTEN) {
-        status = tsi_receipts_measure(layout, &resume->record, &total, error);
-        resume->record.stored_bytes = (int64_t)total.bytes;
+        status = measure_result(layout, &resume->record, error);
         status = status == TESS_OK
                      ? tsi_zarr_record_put(&array, own_key(storing, "/written.json", key),
                                            &resume->record, true, error)

@@ -33,9 +33,19 @@ struct tess_storing;
 
 // Finds the stage of a resumable write, whose `node` and `start` are set, or refuses the write. It
 // changes nothing in the store. The record of an append has the start of its first run. This and
-// the next two are in resume_find.c.
+// the decisions below are in resume_find.c.
 tess_status tsi_resume_find(struct tess_storing *storing, const tess_shape *shape,
                             const tess_store_options *options, struct tsi_error *error);
+
+// Sets `is_outdated` if the array no longer has the result of the finished write `record`, which is
+// stored under `key`. An append cannot be repeated, so for one it fails with TESS_EINVAL instead.
+// This is in resume_result.c.
+tess_status tsi_resume_check_result(struct tess_storing *storing,
+                                    const struct tsi_zarr_record *record, const char *key,
+                                    bool has_unfinished, struct tsi_error *error);
+
+// Whether this write discards an interrupted one, instead of being refused because of it.
+bool tsi_resume_discards(const struct tess_storing *storing, const struct tsi_zarr_record *other);
 
 // Fails with TESS_EINVAL if another unfinished write has some of the same elements.
 tess_status tsi_resume_check_rivals(const struct tess_storing *storing, struct tsi_error *error);

@@ -9,13 +9,12 @@
 #include "engine/base/hash.h"
 #include "engine/base/log.h"
 #include "engine/base/map.h"
-#include "engine/storage/backend/survey.h"
 #include "engine/storage/lock.h"
 #include "engine/storage/source_digest.h"
-#include "engine/storage/zarr/receipts.h"
 #include "engine/storage/zarr/storing.h"
 
-// The resumable appends that this process has made or skipped. Under TSI_LOCK_CLAIMS.
+// The resumable appends that this process has made or skipped since its last failure, and the
+// arrays that it has written into, by key_of_array(). Under TSI_LOCK_CLAIMS.
 static struct tsi_map appends;
 
 // The arrays whose creation this process has skipped, each with the number of elements that it has
@@ -28,12 +27,23 @@ add_text(uint64_t digest, const char *text)
     return tsi_hash_add(digest, text != NULL ? tsi_checksum(text, strlen(text)) : 0);
 }
 
+static uint64_t
+key_of_array(const struct tess_storing *storing)
+{
+    return add_text(add_text(1, storing->root), storing->name);
+}
+
+// The attribute "history" usually has the time of the run, so it does not count.
 static tess_status
 add_document(uint64_t *digest, const json_t *document, struct tsi_error *error)
 {
     struct tsi_arena arena = {0};
-    const char *text = document != NULL ? tsi_json_print(&arena, document) : "";
+    json_t *copy = document != NULL ? json_deep_copy(document) : json_object();
+    (void)json_object_del(copy, "history");
+    (void)json_object_del(json_object_get(copy, "attributes"), "history");
+    const char *text = copy != NULL ? tsi_json_print(&arena, copy) : NULL;
     *digest = add_text(*digest, text);
+    json_decref(copy);
     tsi_arena_fini(&arena);
     return text != NULL ? TESS_OK : tsi_entry_no_memory(error);
 }
@@ -83,12 +93,30 @@ is_rival(const struct tsi_zarr_record *own, const struct tsi_zarr_record *other)
            tsi_zarr_record_overlaps(own, other);
 }
 
+// Readers have never seen an interrupted append that starts where this one does. An overwrite that
+// has to be repeated takes the writes that followed it away in any case.
+bool
+tsi_resume_discards(const struct tess_storing *storing, const struct tsi_zarr_record *other)
+{
+    const struct tsi_zarr_record *own = &storing->resume.record;
+    if (!is_rival(own, other)) {
+        return false;
+    }
+    if (storing->mode == TESS_STORE_APPEND) {
+        return other->mode == TESS_STORE_APPEND &&
+               memcmp(own->start, other->start, sizeof own->start) == 0;
+    }
+    return storing->mode == TESS_STORE_REPLACE && storing->resume.is_outdated &&
+           other->mode >= TESS_STORE_REGION;
+}
+
 static tess_status
 check_rivals(const struct tess_storing *storing, const tsi_zarr_record_list *records,
              struct tsi_error *error)
 {
     for (size_t i = 0; i < records->count; i++) {
-        if (is_rival(&storing->resume.record, &records->items[i])) {
+        if (is_rival(&storing->resume.record, &records->items[i]) &&
+            !tsi_resume_discards(storing, &records->items[i])) {
             return refuse(storing,
                           "the expression, a source, an option or the release of Tessera has "
                           "changed since it began",
@@ -106,50 +134,6 @@ tsi_resume_check_rivals(const struct tess_storing *storing, struct tsi_error *er
     tess_status status = tsi_zarr_record_list_unfinished(&array, &records, error);
     status = status == TESS_OK ? check_rivals(storing, &records, error) : status;
     tsi_vec_fini(&records);
-    return status;
-}
-
-struct finished {
-    const char *name; // of the write's own record
-    int64_t modified_ns;
-    bool has_others;
-};
-
-static void
-note_finished(void *context, const struct tsi_object_facts *facts)
-{
-    struct finished *finished = context;
-    if (strcmp(facts->key, finished->name) == 0) {
-        finished->modified_ns = facts->modified_ns;
-    } else {
-        finished->has_others |= facts->key[0] != '.';
-    }
-}
-
-// A finished write whose objects have changed since is repeated, unless the changes are those of
-// the later writes of a program that is being resumed. An append is never repeated.
-static tess_status
-check_result(struct tess_storing *storing, const struct tsi_zarr_record *record, const char *key,
-             bool has_unfinished, struct tsi_error *error)
-{
-    const struct tsi_objects array = tsi_storing_array(storing);
-    struct finished finished = {.name = strchr(key, '/') + 1};
-    struct tsi_object_facts total = {0};
-    storing->resume.is_outdated = !storing->old.is_array && record->mode <= TESS_STORE_REPLACE;
-    if (storing->resume.is_outdated || has_unfinished || record->mode == TESS_STORE_APPEND) {
-        return TESS_OK;
-    }
-    tess_status status = tsi_survey_folder(&array, TSI_ZARR_RECORD_FINISHED,
-                                           (struct tsi_surveyor){note_finished, &finished}, error);
-    if (status != TESS_OK || (finished.has_others && record->mode <= TESS_STORE_REPLACE)) {
-        return status;
-    }
-    status = tsi_zarr_place(&storing->objects, storing->name, storing->entry, error);
-    status = status == TESS_OK
-                 ? tsi_receipts_measure(&storing->entry->layout, record, &total, error)
-                 : status;
-    storing->resume.is_outdated =
-        (int64_t)total.bytes != record->stored_bytes || total.modified_ns > finished.modified_ns;
     return status;
 }
 
@@ -229,7 +213,7 @@ element_count(const tess_shape *shape)
 static tess_status
 follow_replay(const struct tess_storing *storing, struct tsi_error *error)
 {
-    const uint64_t key = add_text(add_text(1, storing->root), storing->name);
+    const uint64_t key = key_of_array(storing);
     const bool is_append = storing->mode == TESS_STORE_APPEND;
     const bool is_skipped = storing->resume.stage == TSI_RESUME_FINISHED;
     tsi_lock_take(TSI_LOCK_CLAIMS);
@@ -264,6 +248,38 @@ tsi_resume_forget_appends(void)
     tsi_lock_give(TSI_LOCK_CLAIMS);
 }
 
+// A process that writes into an array and then overwrites it is not repeating an earlier run.
+static bool
+overwrites_own_changes(const struct tess_storing *storing)
+{
+    tsi_lock_take(TSI_LOCK_CLAIMS);
+    const uint64_t *is_changed = tsi_map_get(&appends, key_of_array(storing));
+    const bool overwrites =
+        storing->mode == TESS_STORE_REPLACE && is_changed != NULL && *is_changed != 0;
+    tsi_lock_give(TSI_LOCK_CLAIMS);
+    return overwrites;
+}
+
+static tess_status
+note_change(const struct tess_storing *storing, struct tsi_error *error)
+{
+    tsi_lock_take(TSI_LOCK_CLAIMS);
+    const bool is_noted =
+        tsi_map_put(&appends, key_of_array(storing), storing->mode >= TESS_STORE_REGION);
+    tsi_lock_give(TSI_LOCK_CLAIMS);
+    return is_noted ? TESS_OK : tsi_entry_no_memory(error);
+}
+
+static bool
+is_result_gone(const struct tess_storing *storing, const struct tsi_zarr_record *finished, int axis)
+{
+    if (finished->mode == TESS_STORE_APPEND) {
+        return !has_size(storing, finished, axis, true);
+    }
+    return finished->mode <= TESS_STORE_REPLACE &&
+           (!storing->old.is_array || overwrites_own_changes(storing));
+}
+
 static tess_status
 decide(struct tess_storing *storing, const tsi_zarr_record_list *unfinished, int axis,
        struct tsi_error *error)
@@ -289,9 +305,10 @@ decide(struct tess_storing *storing, const tsi_zarr_record_list *unfinished, int
                              storing->name);
     }
     if (status == TESS_OK && finished.id != 0) {
-        status = check_result(storing, &finished, key, has_resumable, error);
-        resume->is_outdated |=
-            finished.mode == TESS_STORE_APPEND && !has_size(storing, &finished, axis, true);
+        resume->is_outdated = is_result_gone(storing, &finished, axis);
+        status = resume->is_outdated
+                     ? TESS_OK
+                     : tsi_resume_check_result(storing, &finished, key, has_resumable, error);
     }
     if (status == TESS_OK && finished.id != 0 && !resume->is_outdated) {
         resume->record = finished;
@@ -329,6 +346,7 @@ tsi_resume_find(struct tess_storing *storing, const tess_shape *shape,
         status == TESS_OK ? tsi_zarr_record_list_unfinished(&array, &unfinished, error) : status;
     status = status == TESS_OK ? decide(storing, &unfinished, axis, error) : status;
     tsi_vec_fini(&unfinished);
+    status = status == TESS_OK ? note_change(storing, error) : status;
     if (status == TESS_OK && storing->mode != TESS_STORE_REGION) {
         status = follow_replay(storing, error);
     }

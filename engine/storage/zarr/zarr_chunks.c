@@ -67,6 +67,7 @@ is_litter(const char *name)
     const char *dot = strrchr(name, '.');
     return strcmp(name, ".DS_Store") == 0 || strcmp(name, TSI_ZARR_RECORD_UNFINISHED) == 0 ||
            strcmp(name, TSI_ZARR_RECORD_FINISHED) == 0 ||
+           strcmp(name, TSI_ZARR_RECORD_READS) == 0 ||
            (dot != NULL && strcmp(dot, TSI_DISK_TEMPORARY_END) == 0);
 }
 

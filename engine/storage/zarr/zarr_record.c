@@ -13,6 +13,7 @@
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/zarr/zarr.h"
 
+#define DATASET_PREFIX "dataset-" // of the finished calls of xarray
 #define SUFFIX ".json"
 #define RECORD_BYTES_MAX ((size_t)1 << 20)
 // Another writer removes the folder of records when it finds that empty, perhaps just after this
@@ -160,17 +161,20 @@ tsi_zarr_record_names(const struct tsi_objects *array, const char *folder, struc
     return status;
 }
 
-tess_status
-tsi_zarr_record_list_unfinished(const struct tsi_objects *array, tsi_zarr_record_list *records,
-                                struct tsi_error *error)
+static tess_status
+list_records(const struct tsi_objects *array, const char *folder, tsi_zarr_record_list *records,
+             struct tsi_error *error)
 {
     struct tsi_arena arena = {0};
     struct tsi_names names = {.arena = &arena};
-    tess_status status = tsi_zarr_record_names(array, TSI_ZARR_RECORD_UNFINISHED, &names, error);
+    tess_status status = tsi_zarr_record_names(array, folder, &names, error);
     for (size_t i = 0; i < names.list.count && status == TESS_OK; i++) {
         char key[TSI_PATH_MAX];
         struct tsi_zarr_record record = {0};
-        status = tsi_disk_join(key, TSI_ZARR_RECORD_UNFINISHED, names.list.items[i], error);
+        if (strncmp(names.list.items[i], DATASET_PREFIX, strlen(DATASET_PREFIX)) == 0) {
+            continue;
+        }
+        status = tsi_disk_join(key, folder, names.list.items[i], error);
         status = status == TESS_OK ? tsi_zarr_record_get(array, key, &record, error) : status;
         if (status == TESS_OK && record.id != 0 && !tsi_vec_push(records, record)) {
             status = tsi_entry_no_memory(error);
@@ -179,6 +183,20 @@ tsi_zarr_record_list_unfinished(const struct tsi_objects *array, tsi_zarr_record
     tsi_vec_fini(&names.list);
     tsi_arena_fini(&arena);
     return status;
+}
+
+tess_status
+tsi_zarr_record_list_unfinished(const struct tsi_objects *array, tsi_zarr_record_list *records,
+                                struct tsi_error *error)
+{
+    return list_records(array, TSI_ZARR_RECORD_UNFINISHED, records, error);
+}
+
+tess_status
+tsi_zarr_record_list_finished(const struct tsi_objects *array, tsi_zarr_record_list *records,
+                              struct tsi_error *error)
+{
+    return list_records(array, TSI_ZARR_RECORD_FINISHED, records, error);
 }
 
 // The record goes last, so that an interrupted removal leaves no state without one.

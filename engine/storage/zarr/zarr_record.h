@@ -6,6 +6,7 @@
 //     .tessera-unfinished/ID.json   a write that has begun
 //     .tessera-unfinished/ID/       its receipts (receipts.h) and its other state
 //     .tessera-finished/ID.json     a resumable write that has ended
+//     .tessera-reads/               the files that Python tasks have read; only Python uses it
 
 #ifndef TSI_STORAGE_ZARR_ZARR_RECORD_H
 #define TSI_STORAGE_ZARR_ZARR_RECORD_H
@@ -17,6 +18,7 @@
 #define TSI_ZARR_RECORD_PREFIX ".tessera-"
 #define TSI_ZARR_RECORD_UNFINISHED TSI_ZARR_RECORD_PREFIX "unfinished"
 #define TSI_ZARR_RECORD_FINISHED TSI_ZARR_RECORD_PREFIX "finished"
+#define TSI_ZARR_RECORD_READS TSI_ZARR_RECORD_PREFIX "reads"
 #define TSI_ZARR_RECORD_KEY_MAX 64
 
 struct tsi_zarr_record {
@@ -51,6 +53,10 @@ tess_status tsi_zarr_record_names(const struct tsi_objects *array, const char *f
 // Adds the records of all unfinished writes. Fails as tsi_zarr_record_get() does.
 tess_status tsi_zarr_record_list_unfinished(const struct tsi_objects *array,
                                             tsi_zarr_record_list *records, struct tsi_error *error);
+
+// The same for the finished writes of the array, without those of whole datasets.
+tess_status tsi_zarr_record_list_finished(const struct tsi_objects *array,
+                                          tsi_zarr_record_list *records, struct tsi_error *error);
 
 // Removes the record and the state of an unfinished write.
 tess_status tsi_zarr_record_remove(const struct tsi_objects *array,

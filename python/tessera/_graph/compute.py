@@ -24,8 +24,8 @@ from tessera._graph.layout.order import in_order_of, is_fortran, ordered
 from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.plan import elements, persisted
 from tessera._graph.reuse.attempts import attempted
-from tessera._graph.reuse.freezing import FrozenVariables
 from tessera._graph.reuse.memo import holding
+from tessera._graph.reuse.reach import StartingState
 from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
@@ -207,7 +207,7 @@ def in_background(values: Any, how: Scheduling) -> Any:
         return values
     if calls:  # this marks the annotations as used, since the thread reads them too late for that
         annotated()
-    variables = FrozenVariables([calls, arrays], how.session)
+    variables = StartingState([calls, arrays], how.session)
     work = partial(_results, calls, [copy.copy(in_parts(x)) for x in arrays], variables, how)
     parts = Persist(how.session).start(work, len(calls) + len(arrays))
     made = dict(zip(map(id, (*calls, *arrays)), parts, strict=True))
@@ -217,7 +217,7 @@ def in_background(values: Any, how: Scheduling) -> Any:
 def _results(
     calls: list[Deferred],
     arrays: list[Any],
-    variables: FrozenVariables,
+    variables: StartingState,
     how: Scheduling,
     submitted: Submitted,
 ) -> list[Any]:

@@ -136,6 +136,7 @@ class Discovery:
         self.how, self._choices, self._started = how, choices, started
         self.nodes: dict[Hashable, Node] = {}  # by the keys of deferred calls
         self.requests: list[Request] = []
+        self.writes: list[Write] = []
         self.expressions: dict[Hashable, ChunkedExpression] = {}
         self.stand_ins: dict[int, tuple[Hold, int]] = {}  # by their tokens
         self.arguments: dict[int, dict[int, Node]] = {}  # shared calls, by function and number
@@ -265,6 +266,7 @@ class Discovery:
     def _write(self, args: tuple[Any, ...]) -> Request:
         self.how.memo.has_writes = True
         write = args[0].snapshot.with_arrays(self._corrected)
+        self.writes.append(write)
         arrays = list(filter(is_expression, write.parts()))
         call, inputs = self.with_references((partial(_bound, write), args[1:], {}))
         request = self.add(Request(Kind.WRITE, arrays, inputs))

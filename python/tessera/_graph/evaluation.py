@@ -29,7 +29,7 @@ from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, sched
 from tessera._graph.staging import Staged, staged
 from tessera._graph.task_graph import Awaited, filled
 from tessera._graph.tasks import Task
-from tessera._runtime import background, progress, sessions
+from tessera._runtime import accesses, background, progress, read_logs, sessions
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import scoped
@@ -80,6 +80,9 @@ class Run:
         if (processes := self._how.processes) is not None:
             sent = ProcessTasks(work.tasks, work.graph.requests, self._how)
             self._run_node, self._chained = sent.call, sent.chained
+        if read_logs.active.get():
+            self._note_unobserved_tasks()
+            self._run_node = accesses.observed(self._run_node)
         call = self._run_node if not self._names and self._memo.log is None else self._call
         self._executor = Executor(call, self._tick, processes and processes.abort)
         self._results = Results(work.graph.nodes.keys(), self._memo.log)
@@ -91,6 +94,16 @@ class Run:
         self._start = self._shown = time.monotonic()
         self._programs_done = self._remote_done = 0
         self._total = len(work.tasks) + len(self._programs)
+
+    def _note_unobserved_tasks(self) -> None:
+        """Say in the logs of resumable writes if Python tasks run where they cannot add to them."""
+        for log in read_logs.active.get():
+            if self._how.processes is not None:
+                log.note_doubt('its functions ran with scheduler="processes"')
+            elif (
+                self._queue and not log.is_in_store and self._queue.obstacle_to_writing(log.folder)
+            ):
+                log.note_doubt(f"its workers could not write to {log.folder}")
 
     def _call(self, node: Node) -> Any:
         observer, log = self._how.observer, self._memo.log
@@ -137,7 +150,7 @@ class Run:
     def _run_stages(self) -> list[Any]:
         if background.is_running():  # unlike other threads, this one can be interrupted
             own = (function_of(node) for node in self._work.tasks if not node.is_remote)
-            background.wait_for_parts_in(one.future for one in own if type(one) is Awaited)
+            background.wait_for(one.future for one in own if type(one) is Awaited)
         for tasks, program in self._work.stages:
             self._run_tasks([node for node in tasks if node.state == NEW])
             if program is not None:
@@ -211,6 +224,18 @@ class Run:
         for program in self._programs:
             program.requests = []
         del self._executor, self._boxes
+
+
+def _values(
+    work: Staged, queue: Queue | None, keeps_results: bool, submitted: Submitted | None
+) -> list[Any]:
+    outer_count = len(read_logs.active.get())
+    with contextlib.ExitStack() as stack:
+        for write in work.graph.writes:
+            stack.enter_context(write.surrounding_tasks())
+        if logs := read_logs.active.get()[outer_count:]:
+            stack.callback(accesses.close, logs)
+        return Run(work, queue, keeps_results, submitted).values()
 
 
 def _take_step(how: Scheduling) -> None:
@@ -299,7 +324,9 @@ def _run(
                 and any(node.is_remote for node in work.roots)
                 and choices.avoid_unseen_misfits(work.graph)
             ):
-                return list(run_through(how, Run(work, queue, keeps_results, submitted).values))
+                return list(
+                    run_through(how, partial(_values, work, queue, keeps_results, submitted))
+                )
 
 
 def evaluate(

@@ -17,6 +17,7 @@ from tessera._graph.expressions import handles_of, with_delayed_calls
 from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.results import Results
 from tessera._graph.reuse.attempts import run_with_any_reader
+from tessera._graph.reuse.reach import wait_for_persists_in
 from tessera._graph.reuse.unread import shared_readers
 from tessera._graph.reuse.versions import checking_versions, involves_versions
 from tessera._graph.scheduling import (
@@ -33,7 +34,7 @@ from tessera._graph.scheduling import (
 from tessera._graph.sources import Sources, reader_lines
 from tessera._graph.task_graph import sending_to
 from tessera._graph.writes import Write
-from tessera._runtime import background, memory, sessions, settings
+from tessera._runtime import accesses, background, memory, read_logs, sessions, settings
 from tessera._runtime import progress as _progress
 from tessera._serialize import pickling
 from tessera._util.warnings import warn
@@ -44,7 +45,7 @@ def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     has_log = how.memo is not None and how.memo.log is not None
     return (
         handles_of(arrays, how)
-        if how.limit or how.processes or has_log or with_delayed_calls
+        if how.limit or how.processes or has_log or with_delayed_calls or read_logs.active.get()
         else []
     )
 
@@ -99,7 +100,7 @@ def _attached(
             _warn_of_repeats(sharing, results)
         sharing = []
     place = how.session if _core.is_called_back() else None
-    kernels = {handle.token: handle.watched_by(how.memo) for handle in handles}
+    kernels = {handle.token: accesses.observed(handle.watched_by(how.memo)) for handle in handles}
     try:
         for handle in handles:
             handle.running[place] = kernels[handle.token]
@@ -148,8 +149,9 @@ def _run(
             how.observer.computing({}, has_plan=True) if how.observer else contextlib.nullcontext()
         ):
             return run_through(how, functools.partial(_run, start, arrays, inner, results))
+    accesses.note_compute()
     if background.is_running() and not _core.is_called_back():
-        background.wait_for_parts_in(one.kernel for one in handles_of(arrays, how))
+        wait_for_persists_in([one.kernel for one in handles_of(arrays, how)])
     if how.disabled:
         start = functools.partial(without_passes, how.disabled, how.session, start)
     with checking_versions(arrays, how):
@@ -255,6 +257,7 @@ def _direct_session(x: Any) -> _core.Session | None:
     """Return the session for a compute of `x` without options, if the engine needs no help."""
     if not _core.is_plain(x) or x._is_fortran or (x._alternative is not None and tasks_of(x)):
         return None
+    accesses.note_compute()
     session = default_session()
     # Functions on chunks need help only in loops, with delayed calls, with context variables, and
     # if they could wait for a persist.

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import abc
+import contextlib
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -26,6 +27,10 @@ class Write(abc.ABC):
     @abc.abstractmethod
     def sources(self) -> Sequence[Any]:
         """The arrays that are written."""
+
+    def surrounding_tasks(self) -> contextlib.AbstractContextManager[None]:
+        """Return a context for the whole compute, some of whose tasks may run before `begin`."""
+        return contextlib.nullcontext()
 
     @abc.abstractmethod
     def begin(self) -> Sequence[Any]:

@@ -15,14 +15,12 @@ import concurrent.futures
 import contextlib
 import contextvars
 import functools
-import gc
 import itertools
 import os
 import threading
 import traceback
 import weakref
 from collections.abc import Callable, Iterable, Sequence
-from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
 from tessera import _core
@@ -30,8 +28,6 @@ from tessera._runtime import progress, sessions
 from tessera._runtime.tickets import SLICE_SECONDS, Deadline, Promise
 
 Submitted = Callable[[Sequence[Any]], None]  # takes the first results, which may be futures
-
-SEARCHED_MAX = 20_000  # objects that functions refer to
 
 _numbers = itertools.count()
 _running: set[Persist] = set()
@@ -169,34 +165,12 @@ def is_running() -> bool:
     return bool(_running)
 
 
-def _global_names(code: CodeType) -> list[str]:
-    inner = (one for one in code.co_consts if type(one) is CodeType)
-    return [*code.co_names, *(name for one in inner for name in _global_names(one))]
-
-
-def _referents(value: Any) -> list[Any]:
-    if issubclass(type(value), _core.Array):
-        return [value._origin, value._backing]
-    if type(value) is FunctionType:
-        is_ours = str(value.__globals__.get("__name__")).startswith("tessera.")
-        names = () if is_ours else _global_names(value.__code__)
-        own = [value.__closure__, value.__defaults__, value.__kwdefaults__]
-        return [*own, *map(value.__globals__.get, names)]
-    return [] if issubclass(type(value), (type, ModuleType)) else gc.get_referents(value)
-
-
-def wait_for_parts_in(values: Iterable[Any]) -> None:
-    """Wait for the parts that functions or other objects refer to, as far as a search finds them."""
+def wait_for(values: Iterable[Any]) -> None:
+    """Wait for the parts among some values. A persist waits only for those of earlier ones."""
     own = [one.number for one in list(_running) if one._thread is threading.current_thread()]
-    found = {id(value): value for value in values}
-    waiting, limit = list(found.values()), len(found) + SEARCHED_MAX
-    for value in waiting:
+    for value in values:
         if type(value) is Part and all(value.persist.number < number for number in own):
             value._wait(value.outcome.done)
-        elif type(value) is not Part and len(waiting) < limit:
-            new = {id(x): x for x in _referents(value) if id(x) not in found}
-            found |= new
-            waiting += new.values()
 
 
 def has_parts() -> bool:

@@ -11,6 +11,7 @@ into it. A table of their sizes then stands between the line and the pickle.
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import functools
 import io
 import json
@@ -26,11 +27,13 @@ from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._runtime import clock
-from tessera._serialize import bindings, memory_stores, secrets
+from tessera._serialize import dask_serializers, memory_stores, secrets
 from tessera._util import hooks, mode
+from tessera._util.libraries import package_of
 
 if TYPE_CHECKING:
     from tessera._distributed.cluster.base import Cluster
+    from tessera._serialize.recording import Recording  # noqa: F401
 
 VERSION = f"{sys.implementation.name} {sys.version_info.major}.{sys.version_info.minor}"
 HEADER_BYTES_MAX = 64
@@ -38,6 +41,11 @@ TABLE_MARK = b"T"  # which no pickle starts with
 ALIGNMENT = 64  # of the buffers that follow a pickle
 STDERR_VARIABLE = "_TESSERA_STDERR"  # names a descriptor that the client has passed on
 ANSWER_SECONDS = 1.0  # for which the scheduler's answer about its workers is used
+
+Reductions = dict[int, tuple[Any, tuple[Any, ...]]]  # objects with their reductions, by their ids
+
+# While a compute runs in the background, this has the state of its functions at its start.
+recording = contextvars.ContextVar["Recording | None"]("tessera_recording", default=None)
 
 
 @dataclass
@@ -163,6 +171,27 @@ def _reduced_code(code: types.CodeType) -> tuple[Any, ...]:
     return marshal.loads, (marshal.dumps(code, 2),)
 
 
+def replayed(reduction: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Return a recorded reduction in the form that pickle takes, with iterators over its items."""
+    items = (None if part is None else iter(part) for part in reduction[3:5])
+    return *reduction[:3], *items, *reduction[5:]
+
+
+def _reduced_instance(value: Any, protocol: int) -> Any:
+    """Return the object's own reduction, or else that of a serializer of distributed."""
+    is_registered = dask_serializers.is_registered_by_program(type(value))
+    if is_registered and (reduced := dask_serializers.reduced(value)) is not None:
+        return reduced
+    try:
+        return value.__reduce_ex__(protocol)
+    except Exception:
+        # distributed has no serializers for the locks, sockets and files of the standard library.
+        is_standard = package_of(type(value)) in sys.stdlib_module_names
+        if is_standard or (reduced := dask_serializers.reduced(value)) is None:
+            raise
+        return reduced
+
+
 @functools.cache
 def pickler_class() -> Any:
     """Return the base of our picklers. cloudpickle is imported when it is first needed."""
@@ -178,20 +207,13 @@ def pickler_class() -> Any:
                 return with_contents
             if secrets.has_keys(value) and _may_be_journaled():
                 return secrets.reduced_without_keys(value)
-            reduced = super().reducer_override(value)
-            return self._as_started(value, reduced) if bindings.copies.get() else reduced
-
-        @functools.cached_property
-        def _scopes(self) -> dict[int, Any]:
-            return {}
-
-        def _as_started(self, value: Any, reduced: Any) -> Any:
-            if type(value) is types.FunctionType and reduced is not NotImplemented:
-                return super().reducer_override(bindings.function_as_started(value, self._scopes))
-            copy = bindings.as_started(value)
-            if copy is value or type(value) in self.dispatch_table:
-                return reduced
-            return copy.__reduce_ex__(self.proto)
+            if (recorded := recording.get()) is not None and id(value) in recorded.reductions:
+                return replayed(recorded.reductions[id(value)][1])
+            if issubclass(type(value), (type, types.FunctionType)):
+                return super().reducer_override(value)
+            if (reduce := self.dispatch_table.get(type(value))) is not None:
+                return reduce(value)
+            return _reduced_instance(value, self.proto)
 
     return Pickler
 

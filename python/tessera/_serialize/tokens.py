@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import copyreg
 import functools
 import itertools
 import mmap
@@ -26,6 +25,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core, config
+from tessera._serialize.contents import attributes_of, globals_of, import_path, reduction_of
 from tessera._serialize.identity import Remembered, digest, serial_of, unique_key
 from tessera._util import scoped
 
@@ -34,7 +34,6 @@ DECIMAL_BITS_MAX = 2048  # Python may refuse to print longer integers in decimal
 SLAB_BYTES = 2**24  # of a NumPy array that has to be copied before it is hashed
 # The tokens that these packages define leave something out, such as the encoding of a variable.
 PARTIAL_TOKENS = ("pint", "xarray")
-UNHASHED_ATTRIBUTES = ("__slotnames__", "_abc_impl", "__annotations__", "__dataclass_fields__")
 CLASS_OBJECTS_MAX = 200  # that are taken apart for a class, whose methods may reach a whole library
 STARTED_NS = time.time_ns()
 CLOCK_SLACK_NS = 3600 * 10**9  # since the clock may be set back or ahead while a program runs
@@ -242,28 +241,19 @@ def _of_object(value: Any) -> Any:
     if (counter := _class_objects.get()) is not None and next(counter) >= CLASS_OBJECTS_MAX:
         return unique_key()
     try:
-        reduce = copyreg.dispatch_table.get(kind)
-        parts = reduce(value) if reduce else value.__reduce_ex__(4)
+        parts = reduction_of(value)
         if isinstance(parts, str):
             return getattr(value, "__module__", None), parts
-        return _each([*parts[:3], *(list(items or ()) for items in parts[3:5])])
+        return _each(parts)
     except TokenizationError:
         raise
     except Exception:
         return _identity(value)
 
 
-def _import_path(value: Any) -> str | None:
-    """The name by which any process finds a class or function, if there is one."""
-    found: Any = None if value.__module__ == "__main__" else sys.modules.get(value.__module__)
-    for name in value.__qualname__.split("."):
-        found = getattr(found, name, None)
-    return f"{value.__module__}:{value.__qualname__}" if found is value else None
-
-
 def _of_class(kind: type) -> Any:
     """A class of the program is sent with its attributes, which may change between two calls."""
-    if path := _import_path(kind):
+    if path := import_path(kind):
         return path
     name = kind.__qualname__, serial_of(kind)
     is_of_program = kind.__module__ == "__main__" or "<locals>" in kind.__qualname__
@@ -271,22 +261,16 @@ def _of_class(kind: type) -> Any:
         return name
     if id(kind) not in known:
         known[id(kind)] = kind, name  # its methods may refer to it
-        attributes = {key: one for key, one in vars(kind).items() if key not in UNHASHED_ATTRIBUTES}
+        attributes = attributes_of(kind)
         with scoped.variable(_open, ()), scoped.variable(_class_objects, itertools.count()):
             known[id(kind)] = kind, _key_of_row((name, kind.__bases__, attributes))
     return known[id(kind)][1]
 
 
-def _names_in(code: types.CodeType) -> set[str]:
-    inner = (_names_in(one) for one in code.co_consts if isinstance(one, types.CodeType))
-    return set(code.co_names).union(*inner)
-
-
 def _of_function(function: Any) -> Any:
-    if path := _import_path(function):
+    if path := import_path(function):
         return path
-    known = function.__globals__
-    used = {name: known[name] for name in sorted(_names_in(function.__code__)) if name in known}
+    used = globals_of(function)
     defaults = function.__defaults__, function.__kwdefaults__
     name = function.__name__ if _is_for_key() else None
     return _each((name, function.__code__, function.__closure__, defaults, vars(function), used))
@@ -309,7 +293,7 @@ def file_version(path: Any) -> Any:
     return normalize_token(path)
 
 
-def _owner_of(x: Any) -> Any:
+def owner_of(x: Any) -> Any:
     """Return the NumPy array that `x` is a view of, or else `x`."""
     while isinstance(x.base, np.ndarray):
         x = x.base
@@ -319,7 +303,7 @@ def _owner_of(x: Any) -> Any:
 def _contents(x: Any) -> Any:
     import hashlib
 
-    owner = _owner_of(x)
+    owner = owner_of(x)
     if isinstance(owner.base, mmap.mmap) and getattr(owner, "mode", "c") != "c" and owner.filename:
         # A write through a mapping need not change the time of the file.
         if owner.mode == "r" or not _is_for_key():
@@ -373,20 +357,20 @@ def _of_lender(lender: Any) -> bytes:
 
 def private(copy: Any) -> Any:
     """Declare that the caller of the package cannot change this NumPy array, and return it."""
-    owner = _owner_of(copy)
+    owner = owner_of(copy)
     _private[id(owner)] = owner
     return copy
 
 
 def is_private(x: Any) -> bool:
     """Whether a NumPy array is a view of memory that was given to `private`."""
-    return id(_owner_of(x)) in _private
+    return id(owner_of(x)) in _private
 
 
 def _key_of_lender(lender: Any) -> bytes:
     if not isinstance(lender, np.ndarray) or is_private(lender):
         return _of_lender(lender)
-    owner = _owner_of(lender)
+    owner = owner_of(lender)
     start = lender.ctypes.data - owner.ctypes.data
     return repr((serial_of(owner), start, lender.dtype, lender.shape, lender.strides)).encode()
 

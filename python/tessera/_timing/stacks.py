@@ -4,16 +4,15 @@
 from __future__ import annotations
 
 import functools
-import os
 from collections.abc import Iterator
 from types import FrameType
 
 from tessera._timing.ledger import Account, Kind, Site
+from tessera._util.libraries import STANDARD_LIBRARY, is_installed_file
 from tessera._util.warnings import PACKAGE
 
 USER, PYTHON, IMPORT, TESSERA, CLIENT = "<user>", "<python>", "<import>", "<tessera>", "<client>"
 CLIENT_FILES = tuple(PACKAGE + name for name in ("_distributed", "distributed", "_runtime/tickets"))
-STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 
 
 @functools.cache
@@ -24,7 +23,7 @@ def _owner(path: str, module: str) -> str:
         return CLIENT if path.startswith(CLIENT_FILES) else TESSERA
     if module == "__main__":
         return USER
-    if package == "dask" or "/site-packages/" in path or "/dist-packages/" in path:
+    if package == "dask" or is_installed_file(path):
         return package
     if path.startswith("<frozen importlib"):
         return IMPORT

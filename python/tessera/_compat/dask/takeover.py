@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import gc
 import importlib
-import os
 import sys
 from collections.abc import Iterator, Mapping
 from types import FunctionType, ModuleType
@@ -19,6 +18,7 @@ from typing import Any
 from tessera._compat.dask import modules
 from tessera._compat.dask.installed import PACKAGES
 from tessera._runtime import settings
+from tessera._util.libraries import is_library_file
 from tessera._util.warnings import warn
 
 # These keep nothing of Dask but the names that they import, which can be looked up again.
@@ -54,13 +54,11 @@ def _places(old: Mapping[str, ModuleType]) -> Places:
 
 def _namespaces(own: Namespace) -> Iterator[tuple[str, Namespace, bool]]:
     """Yield the name and the globals of each other module, and whether it is the program's own."""
-    folders = {f"{os.sep}{name}{os.sep}" for name in ("site-packages", "dist-packages")}
-    folders.add(os.path.dirname(os.__file__) + os.sep)
     for name, module in list(sys.modules.items()):
         names = vars(module) if issubclass(type(module), ModuleType) else own
         if names is not own and not _is_dask(name):
             path = "" if name.partition(".")[0] == "tessera" else str(names.get("__file__") or "")
-            yield name, names, bool(path) and not any(folder in path for folder in folders)
+            yield name, names, bool(path) and not is_library_file(path)
 
 
 def _is_closed(value: Any) -> bool:

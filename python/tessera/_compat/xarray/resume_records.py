@@ -12,8 +12,9 @@ import contextlib
 import fcntl
 import json
 import os
-from collections.abc import Mapping
-from typing import Any
+import shutil
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
 
 from tessera._serialize.identity import unique_key
 from tessera.array._ops.io.files import is_url, library
@@ -22,6 +23,11 @@ VERSION = 1
 UNFINISHED, FINISHED = ".tessera-unfinished", ".tessera-finished"
 
 Record = dict[str, Any]
+
+
+class Facts(NamedTuple):
+    size: int
+    modified_ns: int
 
 
 class Objects:
@@ -61,6 +67,30 @@ class Objects:
             return os.listdir(f"{self.root}/{folder}")
         return []
 
+    def remove_tree(self, folder: str) -> None:
+        with contextlib.suppress(FileNotFoundError):
+            shutil.rmtree(f"{self.root}/{folder}")
+
+    def survey(self, folder: str) -> dict[str, Facts]:
+        """Return all objects below a folder, by their keys within it."""
+        top, found = f"{self.root}/{folder}", {}
+        for parent, _, names in os.walk(top):
+            for path in (f"{parent}/{name}" for name in names):
+                with contextlib.suppress(FileNotFoundError):
+                    info = os.stat(path)
+                    found[path[len(top) + 1 :]] = Facts(info.st_size, info.st_mtime_ns)
+        return found
+
+    def modified_ns(self, key: str) -> int:
+        """Return the time of an object, or 0 if there is none."""
+        with contextlib.suppress(FileNotFoundError):
+            return os.stat(f"{self.root}/{key}").st_mtime_ns
+        return 0
+
+    def texts(self, keys: Iterable[str]) -> dict[str, str]:
+        """Return the contents of those objects that exist."""
+        return {key: x.decode() for key in keys if (x := self.get(key)) is not None}
+
     def lock(self, key: str) -> None:
         """Keep other runs from locking an object, until `unlock` or the end of the process."""
         file = self._locks.enter_context(open(f"{self.root}/{key}", "r+b"))  # noqa: SIM115
@@ -98,6 +128,11 @@ class Objects:
         self.put(key, json.dumps(record | fields, indent=2).encode())
 
 
+def _whole_seconds_ns(time: Any) -> int:
+    """A server may report fractions of a second in its listings, but not for a single object."""
+    return int(time.timestamp()) * 10**9
+
+
 class _Bucket(Objects):
     """The objects below a URL. There are no locks; the engine lets the newest run take over."""
 
@@ -123,6 +158,24 @@ class _Bucket(Objects):
             paths = self._system.ls(f"{self._path}/{folder}".rstrip("/"), detail=False)
             return [path.rstrip("/").rpartition("/")[2] for path in paths]
         return []
+
+    def remove_tree(self, folder: str) -> None:
+        for key in self.survey(folder):
+            self.remove(f"{folder}/{key}")
+
+    def survey(self, folder: str) -> dict[str, Facts]:
+        self._system.invalidate_cache()
+        top, found = f"{self._path}/{folder}/", {}
+        for path, info in self._system.find(top, detail=True).items():
+            if path.startswith(top):
+                time = info.get("LastModified") or info.get("mtime") or self._system.modified(path)
+                found[path.removeprefix(top)] = Facts(info["size"], _whole_seconds_ns(time))
+        return found
+
+    def modified_ns(self, key: str) -> int:
+        with contextlib.suppress(FileNotFoundError):
+            return _whole_seconds_ns(self._system.modified(f"{self._path}/{key}"))
+        return 0
 
     def lock(self, key: str) -> None:
         pass

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import inspect
 import warnings
 from collections.abc import Iterator, Mapping
@@ -10,12 +11,21 @@ from importlib import import_module
 from typing import Any
 
 from tessera._compat.patches import Function
+from tessera._compat.xarray import stored_variables
 from tessera._compat.xarray.resume_records import FINISHED, UNFINISHED, Record, objects_at
+from tessera._compat.xarray.stored_variables import (
+    GROUP_DOCUMENTS,
+    OVERWRITER,
+    VOLATILE,
+    StoredVariable,
+    lasting,
+)
 from tessera._graph.collections import ARRAYS
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._graph.scheduling import OPTIONS
 from tessera._graph.sources import Sources
+from tessera._runtime.read_logs import ReadLog
 from tessera._serialize.identity import combined_key
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._ops.io import zarr_region
@@ -26,11 +36,11 @@ from tessera.array._ops.io.store import store
 from tessera.array._ops.io.zarr import to_zarr
 from tessera.array._ops.io.zarr_write import joined
 
-DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
 # These say where and when to write, and not what.
 UNHASHED = ("store", "storage_options", "chunkmanager_store_kwargs", "synchronizer", "mode")
 
 _appends: set[tuple[str, str]] = set()  # that this process has made or skipped, since any failure
+_changed: set[str] = set()  # the groups that it has written into, since any failure
 _replayed: dict[str, set[str]] = {}  # the calls that it has skipped since the creation of a group
 
 
@@ -47,7 +57,7 @@ def _nodes_of(data: Any, inherits: bool) -> Iterator[tuple[str, Any]]:
 def _contents(variable: Any) -> tuple[Any, ...]:
     if variable.chunks is not None and not isinstance(variable.data, ARRAYS):
         raise UnidentifiedError("a variable has chunks, but is not an array of Tessera")
-    return variable.dims, variable.attrs, variable.encoding, variable.data
+    return variable.dims, lasting(variable.attrs), variable.encoding, variable.data
 
 
 def _nothing(*results: Any) -> None:
@@ -86,51 +96,116 @@ class Call:
             for prefix, node in nodes.items()
             for name, variable in node.variables.items()
         }
+        self._nodes, self._fingerprints = nodes, Fingerprints()
+        self._log: ReadLog | None = None
         self._identify(nodes)
         self._before: dict[str, str] = {}  # the documents of its variables before the first run
         self._needs_record = self._has_stored = False
 
     def _identify(self, nodes: Mapping[str, Any]) -> None:
         """Find the fingerprint, and the names of the records. Rival calls have the same names."""
-        given, fingerprints = self._given, Fingerprints(self._root)
+        given, fingerprints = self._given, self._fingerprints
         lazy = [x.data for x in self._variables.values() if isinstance(x._data, ARRAYS)]
         if any(Sources(lazy).include_path(joined(self._group, key)) for key in self._variables):
             raise UnidentifiedError("it reads a variable that it writes")
         settings = [item for item in list(given.items())[1:] if item[0] not in UNHASHED]
-        groups = [(key, node.attrs, sorted(map(str, node.coords))) for key, node in nodes.items()]
+        groups = [
+            (key, lasting(node.attrs), sorted(map(str, node.coords))) for key, node in nodes.items()
+        ]
         variables = sorted((key, _contents(x)) for key, x in self._variables.items())
         kind = "w" if self._mode in ("w", "w-") else self._mode
         self._id = fingerprints.of((kind, settings, groups, variables))
+        first = min(self._variables, default=None)
+        # The engine checks each variable of a region or of a deferred call, even if that is finished.
+        if first and fingerprints.has_functions and not (self._is_region or self._is_deferred):
+            self._log = ReadLog(self._group, joined(self._group, first), self._id)
+            self._id = combined_key(self._id, self._log.generation)
         indexes = [(name, node[name].values) for node in nodes.values() for name in node.xindexes]
         place = fingerprints.of((given["region"], indexes))[:16] if self._is_region else "dataset"
         self._unfinished = f"{UNFINISHED}/{place}.json"
         name = self._id if self._appends else combined_key(kind, *sorted(self._variables))
-        first = min(self._variables, default=None)
         self._finished = first and f"{first}/{FINISHED}/dataset-{name[:16]}.json"
 
     def _refuse(self) -> ValueError:
-        remedy = (
-            f"delete {self._group}/{self._unfinished} and the folders {UNFINISHED} of the variables"
-            if self._is_region
-            else "delete the store, or write it with mode='w' and without resuming"
-        )
+        if self._mode in ("w", "w-"):
+            remedy = "write it with mode='w' and without resuming"
+        else:
+            remedy = (
+                f"delete the folders {UNFINISHED} of {self._group} and of its variables, which keeps "
+                "the data that has been written"
+            )
+        change = f" ({self._log.change})" if self._log and self._log.change else ""
         return ValueError(
             f"to_zarr: cannot resume the unfinished write of {self._group}, because the dataset, a "
-            "source, an argument or the release of Tessera has changed since it began. Nothing was "
-            f"changed. To start again, {remedy}"
+            "source, an argument, the store or the release of Tessera has changed since it began"
+            f"{change}. Nothing was changed. To start again, {remedy}"
         )
 
     def _documents(self) -> dict[str, str]:
-        keys = (f"{name}/{document}" for name in self._variables for document in DOCUMENTS)
-        return {key: x.decode() for key in keys if (x := self._objects.get(key)) is not None}
+        return stored_variables.documents_of(self._objects, self._variables)
 
-    def _is_finished(self) -> bool:
+    def _finished_record(self) -> Record | None:
         """A region is always written again, and the engine then finds what is done."""
-        if self._is_region or not self._finished:
+        record = self._finished and not self._is_region and self._objects.record(self._finished)
+        return record if record and record.get("id") == self._id else None
+
+    def _has_appended(self, record: Record) -> bool:
+        if not stored_variables.has_appended(self._objects, record):
             return False
-        if (self._objects.record(self._finished) or {}).get("id") != self._id:
+        if stored_variables.is_append_changed(self._objects, str(self._finished), record):
+            raise ValueError(
+                f"to_zarr: cannot resume the append to {self._group}, because an earlier run has "
+                "finished it and its elements have changed since. Nothing was changed. Write them "
+                "as a region, or append without resuming"
+            )
+        return True
+
+    def _has_result(self, record: Record) -> bool:
+        """Whether the store still has what an earlier run of this call has written."""
+        if {key.rpartition("/")[0] for key in self._documents()} != self._variables.keys():
             return False
-        return {key.rpartition("/")[0] for key in self._documents()} == self._variables.keys()
+        if self._appends:
+            return self._has_appended(record)
+        # A process that writes into a group and then overwrites it is not repeating an earlier run.
+        if self._mode == "w" and self._group in _changed:
+            return False
+        return stored_variables.has_result(self._objects, str(self._finished), record)
+
+    def _put_finished(self, key: str) -> None:
+        stored = [StoredVariable(self._objects, name) for name in sorted(self._variables)]
+        if self._appends:  # listing all chunks of an archive would cost more than the append
+            shapes = {x.name: x.shape for x in stored}
+            earlier = {name: stored_variables.shape_in(self._before, name) for name in shapes}
+            self._objects.put_record(key, self._id, shapes=shapes, earlier_shapes=earlier)
+            return
+        self._objects.put_record(
+            key,
+            self._id,
+            is_deferred=self._is_deferred,
+            metadata=stored_variables.digest_of_metadata(self._objects, self._variables),
+            variables={x.name: x.summary() for x in stored},
+        )
+
+    def _roll_back_failed_append(self) -> None:
+        record = self._objects.record(self._unfinished)
+        lazy = [name for name, x in self._variables.items() if x.chunks is not None]
+        if record is None or record.get("id") == self._id:
+            return
+        if stored_variables.may_roll_back(self._objects, record, lazy):
+            self._objects.lock(self._unfinished)
+            warn(f"to_zarr: rolling back an interrupted append of other data to {self._group}")
+            stored_variables.roll_back(self._objects, record)
+            self._objects.remove(self._unfinished)
+
+    def _mark_overwritten(self) -> None:
+        """Let the finished calls that wrote these variables see that they no longer hold."""
+        mark = b"region" if self._is_region else self._id.encode()
+        existing = {key.rpartition("/")[0] for key in self._documents()}
+        for prefix, node in self._nodes.items():
+            names = node.variables if self._is_region else node.data_vars
+            for name in existing & {f"{prefix}{x}" for x in names if x not in node.xindexes}:
+                if self._objects.get(key := f"{name}/{OVERWRITER}") != mark:
+                    self._objects.put(key, mark)
 
     def _own_record(self) -> Record | None:
         """Return the record of an interrupted run, or raise if another write is unfinished."""
@@ -166,11 +241,36 @@ class Call:
         return self._usual(data[1], **dict(rest))
 
     def _skip(self) -> Any:
-        """Return what xarray would return, without changing the store."""
+        """Return what xarray would return, without writing any chunk."""
         warn(f"to_zarr: skipping the write to {self._group}, which an earlier run has finished")
+        if self._log is not None:
+            self._log.note_reuse()
+        self._update_history()
         if self._is_deferred:  # the lazy variables, as xarray encodes them, may yet be computed
             scratch = import_module("zarr.storage").MemoryStore()
             return self._write(store=scratch, storage_options=None)
+        return self._opened()
+
+    def _update_history(self) -> None:
+        """Write the attributes that do not count for the fingerprint, if they are new."""
+        given = [
+            (key.rstrip("/"), name, x.attrs[name])
+            for key, x in (self._nodes | self._variables).items()
+            for name in VOLATILE
+            if name in x.attrs
+        ]
+        if not given or self._mode == "r+":  # in which xarray does not write attributes
+            return
+        group, has_changed = self._opened().zarr_group, False
+        encode = import_module("xarray.backends.zarr").encode_zarr_attr_value
+        for path, name, value in given:
+            attributes = (group[path] if path else group).attrs
+            if attributes.get(name) != encode(value):
+                attributes[name], has_changed = encode(value), True
+        if has_changed and self._given.get("consolidated") is not False:
+            import_module("zarr").consolidate_metadata(group.store)
+
+    def _opened(self) -> Any:
         return import_module("xarray.backends").ZarrStore.open_group(
             self._given["store"],
             mode="r+",
@@ -197,7 +297,7 @@ class Call:
             raise ValueError(
                 f"to_zarr: cannot append to {self._group}, because an earlier run has written other "
                 "data after the writes that this one has skipped. Nothing was changed. To start "
-                "again, delete the store, or write it with mode='w' and without resuming"
+                "again, write it with mode='w' and without resuming"
             )
 
     def _begin(self) -> Any:
@@ -207,6 +307,10 @@ class Call:
             _replayed.pop(self._group, None)
         is_new = self._mode in ("w", "w-")
         self._before = {} if is_new or self._is_region else self._documents()
+        if self._appends and self._before:
+            self._before |= self._objects.texts(GROUP_DOCUMENTS)
+        elif not is_new:
+            self._mark_overwritten()
         self._needs_record = True
         try:
             return self._write()
@@ -220,15 +324,38 @@ class Call:
         self._objects.lock(self._unfinished)
         if self._is_region:
             return self._write()
+        if "appended" in record and not stored_variables.is_as_append_left_it(
+            self._objects, record
+        ):
+            raise self._refuse()
         _replayed.pop(self._group, None)
-        self._restore(record["documents"])
+        self._before = record["documents"]
+        self._restore(self._before)
         self._remove_temporary_files()
         return self._write(mode="a" if self._mode in ("w", "w-") else self._mode)
 
+    def _perform(self, is_outdated: bool) -> Any:
+        if is_outdated and self._mode == "w":  # the writes that followed it go too, unless they run
+            for key in self._objects.records(UNFINISHED):
+                self._objects.lock(key)
+            return self._begin()
+        if self._appends:
+            self._roll_back_failed_append()
+        record = self._own_record()
+        if is_outdated and self._mode != "w-":
+            self._objects.remove(str(self._finished))
+        return self._begin() if record is None else self._continue(record)
+
     def _run(self) -> Any:
         if self._is_region and self._is_deferred:
+            self._mark_overwritten()
             return self._write()
-        is_finished = self._is_finished()
+        finished = self._finished_record()
+        is_finished = finished is not None and self._has_result(finished)
+        if self._mode in ("w", "w-"):
+            _changed.discard(self._group)
+        else:
+            _changed.add(self._group)
         if self._appends:
             self._note_append(is_finished)
         if is_finished:
@@ -238,10 +365,9 @@ class Call:
                 _replayed[self._group] = set()
             _replayed.get(self._group, set()).add(self._id)
             return self._skip()
-        record = self._own_record()
-        made = self._begin() if record is None else self._continue(record)
+        made = self._perform(is_outdated=finished is not None)
         if self._finished and not self._is_region:
-            self._objects.put_record(self._finished, self._id)
+            self._put_finished(self._finished)
         self._objects.remove(self._unfinished)
         return made
 
@@ -254,6 +380,7 @@ class Call:
                 return self._run()
         except BaseException:
             _appends.clear()
+            _changed.clear()
             raise
         finally:
             self._objects.unlock()
@@ -264,7 +391,10 @@ class Call:
             return
         if self._objects.record(self._unfinished) is not None:
             raise OSError(f"to_zarr: another write to {self._group} has just begun")
-        fields = {"is_new": self._mode in ("w", "w-"), "documents": self._before}
+        fields: Record = {"is_new": self._mode in ("w", "w-"), "documents": self._before}
+        if self._appends:
+            count = self._nodes[""].sizes.get(self._given["append_dim"], 0)
+            fields |= {"appended": count, "variables": sorted(self._variables)}
         self._objects.put_record(self._unfinished, self._id, **fields)
         self._objects.lock(self._unfinished)
         self._needs_record = False
@@ -286,6 +416,16 @@ class Call:
             target = zarr.open_array(where, path=target.path, storage_options=self._options)
         return store(x, target, lock=False, regions=region, compute=False)
 
+    @contextlib.contextmanager
+    def _logging_reads(self) -> Iterator[None]:
+        if self._log is None:
+            yield
+            return
+        with self._log.recording(self._fingerprints.texts, self._fingerprints.doubts):
+            self._log.note_beginning()
+            yield
+        self._log.merge()
+
     def store(self, writer: Any, options: Mapping[str, Any]) -> Any:
         """Write the lazy variables that xarray has collected, or return that as a delayed value."""
         warn_unknown("to_zarr", options, OPTIONS)
@@ -296,5 +436,6 @@ class Call:
         writer.sources, writer.targets, writer.regions = [], [], []
         if self._is_deferred:
             return Delayed(_nothing, *writes)
-        compute(*writes, **{name: options[name] for name in options.keys() & set(OPTIONS)})
+        with self._logging_reads():
+            compute(*writes, **{name: options[name] for name in options.keys() & set(OPTIONS)})
         return None

@@ -17,7 +17,7 @@ from tessera._graph.annotations import QUEUE_OPTIONS, annotate, annotated
 from tessera._graph.collections import with_arrays_changed
 from tessera._graph.delayed import Delayed
 from tessera._graph.evaluation import evaluate
-from tessera._graph.reuse.freezing import FrozenVariables
+from tessera._graph.reuse.reach import StartingState
 from tessera._graph.scheduling import scheduling_of
 from tessera._graph.task_graph import Deferred
 from tessera._runtime import progress, sessions
@@ -66,7 +66,7 @@ def _begin(
     futures: list[Computed],
 ) -> None:
     annotations = annotated()
-    variables = FrozenVariables([one._wanted for one in futures], dispatcher.home)
+    variables = StartingState([one._wanted for one in futures], dispatcher.home)
 
     def check() -> None:
         if all(one.cancelled() for one in futures):

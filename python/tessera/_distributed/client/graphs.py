@@ -44,7 +44,7 @@ from tessera._graph.snapshots import Captured
 from tessera._graph.staging import Staged, connected
 from tessera._graph.task_graph import Awaited, ResultReference
 from tessera._graph.tasks import _as_array, task
-from tessera._runtime import tickets
+from tessera._runtime import accesses, tickets
 from tessera._serialize import pickling
 from tessera._serialize.identity import unique_key
 from tessera._util.nested import mapped
@@ -163,7 +163,8 @@ class ClientQueue(Queue):
         if (key := repr([queued.get(x) for x in PLACEMENT]) if queued else "") not in self._names:
             self._names[key] = names_of(self._dispatcher.client(), "compute", queued)
         made: TaskState = self._dispatcher.pickled(
-            *call,
+            accesses.observed(call[0]),
+            *call[1:],
             options,
             self._memo,
             name=next(self._names[key]),

@@ -1,312 +1,305 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds the variables that a function on chunks may read, without running any of its code.
+"""Divides the state of a function into named variables, each with a digest (_serialize/capture.py).
 
-The search follows closures, defaults, arguments, the globals and attributes that the code names,
-and the items of containers. It does not read the code of installed libraries. It is bounded, so it
-can show that something has changed, but never that nothing has.
+A program may change parts of an object that its function does not read. If the code uses a variable
+only as in `settings["gain"]` or `self.gain`, just that part counts. In all other cases, the whole
+value does.
 """
 
 from __future__ import annotations
 
-import collections
-import contextlib
-import dis
 import functools
 import inspect
-import itertools
+import mmap
 import os
-import pathlib
-import stat
 import sys
 import types
-import zlib
-from collections.abc import Callable, Hashable, Iterable
+from collections import Counter, deque
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from tessera import _core
-from tessera._graph.collections import variables_of
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Calls
+from tessera._serialize import contents, tokens
+from tessera._serialize.bytecode import Path, Step, imports_of, usage_of
+from tessera._serialize.capture import Capture, UnknownError, check_static
+from tessera._serialize.contents import Contents, OpaqueError
+from tessera._util.libraries import is_library_function, is_library_module, package_of
+from tessera._util.locations import state_of
+from tessera._util.nested import SCALARS
 
-OBJECTS_MAX = 256  # that one search looks into
-ITEMS_MAX = 64  # of one container
-CHECKED_BYTES_MAX = 2**20  # of a larger array, only a sample is checked
-SAMPLE_SIZE = 4093  # a prime, so that the sample rarely falls into few columns
-PLAIN = (types.NoneType, int, float, complex, str, bytes, range, np.generic, pathlib.PurePath)
-SEQUENCES = (list, tuple, set, frozenset, collections.deque)
-OWN_PACKAGES = ("tessera", "dask", "distributed")  # in Dask mode, the last two have no file
-LABELLED = ("Series", "DataFrame", "Variable", "DataArray", "Dataset")
+# A variable is examined twice for each compute of a loop. Beyond these limits, it is unknown.
+OBJECTS_MAX, ARRAY_BYTES_MAX = 50_000, 2**30
+# A function may read these of the loop's own state, which is another array in each iteration.
+ARRAY_METADATA = ("chunks", "chunksize", "dtype", "ndim", "numblocks", "shape", "size")
+COMPILED_PACKAGES = ("ctypes", "_ctypes", "cffi", "_cffi_backend")
+MISSING = object()
 
 
 class Variable(NamedTuple):
-    """A place whose value is `read(owner, key)`. `name` describes it in a message."""
+    """A value that a function reads. `owner` is the namespace or object that leads to it."""
 
-    read: Callable[[Any, Any], Any]
     owner: Any
-    key: Hashable
-    name: str
+    digest: str
+    address: int = 0  # of the value, unless it is an item of a container
+    is_collector: bool = True  # it is a number, container or array, in which outputs are kept
 
-    @property
-    def place(self) -> Hashable:
-        """A key that is equal for the same variable, as long as its owner lives."""
-        return self.read, id(self.owner), self.key
 
-    def value(self) -> Any:
-        """Return the current value, or None if there is none."""
+class State:
+    """The variables of a function, by their names and by how many earlier ones have that name."""
+
+    def __init__(self) -> None:
+        self.variables: dict[tuple[str, int], Variable] = {}
+        self.unknown: dict[str, str] = {}  # why other variables could not be examined
+        self.assigned: set[str] = set()  # the names that the code itself assigns to
+        self._counts = Counter[str]()
+
+    def add(self, name: str, variable: Variable) -> None:
+        self.variables[name, self._counts[name]] = variable
+        self._counts[name] += 1
+
+    def replaced_in(self, later: State) -> list[str]:
+        """Return the names to which other values have been assigned."""
+        triples = ((key[0], x, later.variables.get(key, x)) for key, x in self.variables.items())
+        return [name for name, x, y in triples if x.address != y.address and x.digest != y.digest]
+
+
+def _is_compiled(value: Any) -> bool:
+    """Whether an object is a function or a library in machine code, such as those of ctypes."""
+    kind = type(value)
+    is_function = callable(value) and type(kind.__call__) is types.WrapperDescriptorType
+    return is_function or package_of(kind) in COMPILED_PACKAGES or kind.__name__ == "PyCapsule"
+
+
+class _LocalCapture(Capture):
+    """Digests that are compared only within this process."""
+
+    _count = 0
+
+    def elements(self, array: np.ndarray[Any, Any]) -> Any:
+        owner = tokens.owner_of(array)
+        if isinstance(owner.base, mmap.mmap) and getattr(owner, "mode", None) == "r":
+            return tokens.normalize_token(array)
+        distinct = array[(*(slice(None if step else 1) for step in array.strides), ...)]
+        if distinct.nbytes > ARRAY_BYTES_MAX:
+            raise UnknownError("an array that is too large to be compared")
+        return array.strides, array.nbytes and _core.checksum(distinct.ravel("K").view(np.uint8))
+
+    def contents(self, value: Any) -> Contents:
+        self._count += 1
+        if self._count > OBJECTS_MAX:
+            raise UnknownError("too many objects to be compared")
+        if package_of(type(value)) == "tessera" and type(value) is not contents.ModuleView:
+            return Contents()
+        if issubclass(type(value), _core.Array):
+            return Contents()
         try:
-            return self.read(self.owner, self.key)
-        except (AttributeError, OSError, ValueError):
-            return None
+            return super().contents(value)
+        except OpaqueError:
+            if not _is_compiled(value):
+                raise
+            return Contents(id(value))
 
 
-def _itself(owner: Any, _: None) -> Any:
-    return owner
+def _file_states(texts: Iterable[str]) -> dict[str, Any]:
+    return {text: state_of(text) for text in sorted(filter(os.path.isfile, texts))}
 
 
 def _attribute(owner: Any, name: str) -> Any:
-    found = inspect.getattr_static(owner, name)
-    is_slot = type(found) is types.MemberDescriptorType and not issubclass(type(owner), type)
-    return found.__get__(owner) if is_slot else found
+    """Return an attribute, or MISSING if that would run code. A property becomes a method."""
+    kind = type(owner)
+    if type(kind.__getattribute__) is not types.WrapperDescriptorType:
+        return MISSING
+    found = inspect.getattr_static(owner, name, MISSING)
+    if not hasattr(type(found), "__get__") or found is not inspect.getattr_static(kind, name, None):
+        return MISSING if type(found) is classmethod else found
+    if type(found) is types.MemberDescriptorType:
+        return getattr(owner, name, MISSING)
+    method: Any = found.fget if type(found) is property else found
+    is_users = type(method) is types.FunctionType and not is_library_function(method)
+    return types.MethodType(method, owner) if is_users else MISSING
 
 
-def _file_state(_: None, path: str) -> Hashable:
-    found = os.stat(path)
-    return (found.st_ino, found.st_size, found.st_mtime_ns) if stat.S_ISREG(found.st_mode) else None
+def _part(value: Any, step: Step) -> Any:
+    """Return the part of a value that a step selects, or MISSING if the whole value counts."""
+    if step.is_item:
+        return value.get(step.key, MISSING) if type(value) is dict else MISSING
+    if type(value) is types.ModuleType and not contents.is_users_module(value):
+        return os.environ if value is os and step.key in ("environ", "getenv") else MISSING
+    return MISSING if type(value) is types.MethodType else _attribute(value, str(step.key))
 
 
-def _items(container: Any) -> list[Any]:
-    """Return the first items. The methods of a subclass are not used."""
-    base: Any = next(one for one in (dict, *SEQUENCES) if issubclass(type(container), one))
-    items = dict.items(container) if base is dict else base.__iter__(container)
-    return list(itertools.islice(items, ITEMS_MAX))
-
-
-def _checksum(array: Any) -> int:
-    if array.nbytes > CHECKED_BYTES_MAX:
-        array = array.flat[np.arange(SAMPLE_SIZE) * array.size // SAMPLE_SIZE]
-    return zlib.crc32(array.tobytes())
-
-
-def _is_labelled(kind: type) -> bool:
-    """Whether `kind` is a container of pandas or xarray, which keep their values private."""
-    return (
-        str(kind.__module__).partition(".")[0] in ("pandas", "xarray") and kind.__name__ in LABELLED
-    )
-
-
-def _summary_of_labelled(value: Any) -> Hashable:
-    if not hasattr(type(value), "iloc"):
-        variables = itertools.islice(variables_of(value), ITEMS_MAX)
-        return id(value), *(summary(one._data) for one in variables)
-    rows = value.iloc[:: max(1, value.size * 8 // CHECKED_BYTES_MAX)]
-    try:
-        return value.shape, _checksum(sys.modules["pandas"].util.hash_pandas_object(rows).values)
-    except (TypeError, ValueError):  # it holds objects that cannot be hashed
-        return id(value)
-
-
-def summary(value: Any, depth: int = 2) -> Hashable:
-    """Return a key that differs after most changes of a value, apart from its attributes."""
+def _is_constant(value: Any) -> bool:
     kind = type(value)
-    if kind in (int, str, bytes):
-        return kind, value
-    if issubclass(kind, PLAIN) and is_library(kind.__module__):
-        return repr(value)
-    if issubclass(kind, np.ndarray):
-        array = np.asarray(value)
-        return array.dtype, array.shape, _checksum(array)
-    if issubclass(kind, _core.Array):  # usually the loop's state, of which only the shape is read
-        return None
-    if _is_labelled(kind):
-        return _summary_of_labelled(value)
-    if kind is types.FunctionType:
-        return kind, value.__code__
-    if issubclass(kind, SEQUENCES) and depth > 0:
-        length = len(value) if kind in SEQUENCES else None
-        return length, *(summary(item, depth - 1) for item in _items(value))
-    return id(value)
+    return kind in tokens.PLAIN or issubclass(kind, (np.number, np.bool_, np.dtype, slice))
 
 
-@functools.lru_cache(1024)
-def is_library(module: str | None) -> bool:
-    if not isinstance(module, str) or module == "__main__":
-        return False
-    package = module.partition(".")[0]
-    path = getattr(sys.modules.get(package), "__file__", None) or ""
-    is_installed = "/site-packages/" in path or "/dist-packages/" in path
-    return is_installed or package in OWN_PACKAGES or package in sys.stdlib_module_names
-
-
-class _Names(NamedTuple):
-    """The globals that some code reads, and its strings with the attributes that it reads."""
-
-    globals: frozenset[str]
-    words: frozenset[str]
-    assigned: frozenset[str]  # the globals and variables of closures that it sets
-
-
-@functools.lru_cache(1024)
-def names_in(code: types.CodeType) -> _Names:
-    instructions = list(dis.get_instructions(code))
-    names = {one.argval for one in instructions if one.opname == "LOAD_GLOBAL"}
-    words = {one.argval for one in instructions if one.opname in ("LOAD_ATTR", "LOAD_METHOD")}
-    assigned = {one.argval for one in instructions if one.opname in ("STORE_GLOBAL", "STORE_DEREF")}
-    for constant in code.co_consts:
-        if type(constant) is types.CodeType:
-            names |= names_in(constant).globals
-            words |= names_in(constant).words
-            assigned |= names_in(constant).assigned
-        elif type(constant) is str:
-            words.add(constant)
-    return _Names(frozenset(names), frozenset(words), frozenset(assigned))
-
-
-def _dict_items(owner: Any, _: None) -> Any:
-    return [dict.__len__(owner), *_items(owner)]
-
-
-def _parameters_of(instance: Any) -> list[str]:
-    """Return the attributes on which the methods of a library's object probably depend."""
-    with contextlib.suppress(AttributeError):
-        return [
-            name
-            for name, value in _items(object.__getattribute__(instance, "__dict__"))
-            if not str(name).startswith("_")
-            and (issubclass(type(value), (*PLAIN, np.ndarray)) or callable(value))
-        ]
-    return []
+def _is_library_code(value: Any) -> bool:
+    if type(value) is types.ModuleType:
+        return not contents.is_users_module(value)
+    return issubclass(type(value), type) and is_library_module(value.__module__)
 
 
 class _Search:
-    """Attributes and keys count only if some code names them, and code is found along the way."""
+    """Finds the variables of one kernel or function."""
 
-    def __init__(self) -> None:
-        self.variables: dict[Hashable, Variable] = {}
-        self._seen: dict[int, Any] = {}
-        self._waiting = collections.deque[tuple[Any, str]]()
-        self._words = {"__call__", "__getitem__"}
-        self._owners: list[tuple[Any, str, set[str]]] = []  # with the words that were tried
+    def __init__(self, inspector: Inspector) -> None:
+        self.state, self._inspector = State(), inspector
+        self._seen: dict[Any, Any] = {}
 
-    def _add(self, read: Any, owner: Any, key: Hashable, name: str) -> None:
-        variable = Variable(read, owner, key, name)
-        if variable.place not in self.variables:
-            self.variables[variable.place] = variable
-            self._waiting.append((variable.value(), name))
+    def _is_new(self, *values: Any) -> bool:
+        key = tuple(map(id, values))
+        return self._seen.setdefault(key, values) is values
 
-    def _add_constants(self, values: Iterable[Any], name: str) -> None:
-        """Add values that cannot be replaced, although their contents may change."""
-        for value in values:
-            if type(value) is tuple:
-                self._add_constants(_items(value), name)
-            elif issubclass(type(value), (np.ndarray, *SEQUENCES)) or _is_labelled(type(value)):
-                self._add(_itself, value, None, name)
-            else:
-                self._waiting.append((value, name))
+    def _add_whole(self, name: str, owner: Any, value: Any) -> None:
+        try:
+            digest = self._inspector.digest_of(value)
+        except UnknownError as error:
+            self.state.unknown[name] = str(error)
+            return
+        is_collector = issubclass(type(value), (*SCALARS, list, dict, set, deque, np.ndarray))
+        address = 0 if name.endswith("]") else id(value)
+        self.state.add(name, Variable(owner, digest, address, is_collector))
+
+    def _add_files(self, texts: Iterable[str]) -> None:
+        for path, state in _file_states(texts).items():
+            self.state.add(path, Variable(None, repr(state)))
+
+    def _add_path(self, name: str, owner: Any, value: Any, path: Path) -> None:
+        while path and (part := _part(value, path[0])) is not MISSING:
+            name, value, path = f"{name}{path[0]}", part, path[1:]
+        if issubclass(type(value), _core.Array):
+            if not path or path[0].key not in ARRAY_METADATA:
+                self.state.add(name, Variable(owner, str(value._node), id(value)))
+        elif type(value) is types.FunctionType and not is_library_function(value):
+            self._add_whole(name, owner, value.__code__)
+            self._add_function(value, (), {})
+        elif type(value) is types.MethodType:
+            self._add_call(value, (), {})
+        elif not _is_library_code(value):
+            self._add_whole(name, owner, value)
+
+    def _add_argument(self, name: str, value: Any, paths: Sequence[Path] = ((),)) -> None:
+        """Add a value that cannot be replaced, although its contents may change."""
+        if type(value) is Captured and value.snapshot is value.original:
+            value = value.original
+        if type(value) is tuple:
+            for item in value:
+                self._add_argument(name, item)
+        elif _is_constant(value) or package_of(type(value)) == "tessera":
+            self.add_kernel(value)
+        elif type(value) in (types.FunctionType, functools.partial):
+            self._add_call(value, (), {})
+        else:
+            for path in paths:
+                self._add_path(name, value, value, path)
+
+    def _add_function(
+        self, function: types.FunctionType, args: Sequence[Any], keywords: Mapping[str, Any]
+    ) -> None:
+        if not self._is_new(function, *args, *keywords.values()):
+            return
+        code, usage = function.__code__, usage_of(function.__code__)
+        try:
+            check_static(function)
+        except UnknownError as error:
+            self.state.unknown[function.__name__] = str(error)
+        self.state.assigned |= usage.assigned
+        self._add_files(usage.texts)
+        scope = function.__globals__
+        roots: list[tuple[str, Any, Any]] = [
+            *(
+                (name, cell, cell.cell_contents)
+                for name, cell in contents.cells_of(function).items()
+            ),
+            *((name, scope, value) for name, value in contents.globals_of(function).items()),
+        ]
+        for name, owner, value in roots:
+            for path in usage.paths.get(name, [()]):
+                self._add_path(name, owner, value, path)
+        for name in imports_of(code, scope.get("__package__")):
+            if contents.is_users_module(module := sys.modules.get(name)):
+                self._add_whole(name, module, contents.narrowed(module, usage.words))
+        named = dict(zip(code.co_varnames[: code.co_argcount], args, strict=False))
+        paths = {} if {"super", "locals", "vars"} & usage.words else usage.paths
+        for name, value in (contents.defaults_of(function) | named | dict(keywords)).items():
+            self._add_argument(name, value, paths.get(name, [()]))
+        self._add_argument("argument", tuple(args[code.co_argcount :]))
+
+    def _add_call(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> None:
+        kind = type(function)
+        if kind is Captured:
+            self._add_call(function.snapshot, args, keywords)
+        elif kind is functools.partial:
+            self._add_call(function.func, (*function.args, *args), function.keywords | keywords)
+        elif kind is types.MethodType:
+            self._add_call(function.__func__, (function.__self__, *args), keywords)
+        elif kind is types.FunctionType and not is_library_function(function):
+            self._add_function(function, args, keywords)
+        elif type(method := _attribute(function, "__call__")) is types.MethodType:
+            self._add_call(method, args, keywords)
+        else:
+            self._add_library_call(function, args, keywords)
+
+    def _add_library_call(
+        self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]
+    ) -> None:
+        if type(function) is types.FunctionType:
+            if self._is_new(function):
+                self.add_kernel(contents.contents_of(function).parts)
+        else:
+            self._add_argument("function", function)
+        if package_of(function) == "tessera":
+            self.add_kernel(args)
+        else:
+            self._add_argument("argument", tuple(args))
+        for name, value in keywords.items():
+            self._add_argument(name, value)
 
     def add_kernel(self, value: Any) -> None:
         """Look through the containers and snapshots that belong to the package."""
         kind = type(value)
-        if kind is Captured and value.snapshot is value.original:
-            self._add_constants([value.original], "argument")
-        elif kind is Captured:
-            self.add_kernel(value.snapshot)
-        elif kind is functools.partial and is_library(getattr(value.func, "__module__", None)):
-            self.add_kernel((value.func, value.args))
-            self._add_constants(value.keywords.values(), "argument")
-        elif kind in (tuple, list, dict, Calls) and id(value) not in self._seen:
-            self._seen[id(value)] = value
-            for item in _items(value):
-                self.add_kernel(item)
-        else:
-            self._waiting.append((value, "argument"))
-
-    def _add_file(self, path: str) -> None:
-        variable = Variable(_file_state, None, path, path)
-        if ("." in path or os.sep in path) and variable.value() is not None:
-            self.variables[variable.place] = variable
-
-    def _visit_function(self, function: types.FunctionType) -> None:
-        code = function.__code__
-        cells = zip(code.co_freevars, function.__closure__ or (), strict=True)
-        variables = [Variable(getattr, cell, "cell_contents", name) for name, cell in cells]
-        if is_library(function.__globals__.get("__name__")):  # it may be a decorator's wrapper
-            self._waiting += [(one.value(), one.name) for one in variables if callable(one.value())]
+        if kind is str:
+            self._add_files([value])
+        elif _is_constant(value) or kind is np.ndarray or not self._is_new(value, self):
             return
-        names = names_in(code)
-        self._words |= names.words
-        self._owners.append((function, function.__name__, set()))
-        for variable in variables:
-            self._add(*variable)
-        for name in sorted(names.globals):
-            self._add(dict.get, function.__globals__, name, name)
-        for word in names.words:
-            self._add_file(word)
-        defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
-        self._add_constants(defaults, "default")
-
-    def _visit_object(self, value: Any, name: str) -> None:
-        kind = type(value)
-        if kind is types.ModuleType or issubclass(kind, type):
-            if is_library(value.__name__ if kind is types.ModuleType else value.__module__):
-                return
-        elif is_library(kind.__module__) and not kind.__name__.endswith("Namespace"):
-            for attribute in _parameters_of(value):
-                self._add(_attribute, value, attribute, f"{name}.{attribute}")
-        self._owners.append((value, name, set()))
-
-    def _visit(self, value: Any, name: str) -> None:
-        kind = type(value)
-        if kind is types.FunctionType:
-            self._visit_function(value)
-        elif kind is types.MethodType:
-            self._waiting += [(value.__func__, name), (value.__self__, "self")]
-        elif kind is functools.partial:
-            self._add_constants([value.func, *value.args, *value.keywords.values()], "argument")
-        elif kind in (property, staticmethod, classmethod):
-            self._waiting.append((value.fget if kind is property else value.__func__, name))
-        elif issubclass(kind, SEQUENCES):
-            self._waiting += [(item, f"{name}[...]") for item in _items(value)]
-        elif not str(kind.__module__).startswith("tessera."):
-            self._visit_object(value, name)
-
-    def _add_named_parts(self) -> None:
-        for owner, name, tried in self._owners:
-            for word in sorted(self._words - tried):
-                if issubclass(type(owner), dict) and dict.__contains__(owner, word):
-                    self._add(dict.get, owner, word, f"{name}[{word!r}]")
-                elif type(owner) is types.FunctionType and word not in vars(owner):
-                    continue
-                elif inspect.getattr_static(owner, word, self) is not self:
-                    self._add(_attribute, owner, word, f"{name}.{word}")
-            tried.update(self._words)
-
-    def _add_whole_dicts(self) -> None:
-        """A function that names no key of a dict may read all of them."""
-        for owner, name, _ in self._owners:
-            if issubclass(type(owner), dict) and dict.keys(owner).isdisjoint(self._words):
-                self._add(_dict_items, owner, None, name)
-
-    def run(self) -> None:
-        count = 0
-        while self._waiting and count < OBJECTS_MAX:
-            value, name = self._waiting.popleft()
-            if type(value) in (str, pathlib.PosixPath):
-                self._add_file(str(value))
-            elif not issubclass(type(value), (*PLAIN, np.ndarray)) and id(value) not in self._seen:
-                self._seen[id(value)] = value
-                self._visit(value, name)
-                count += 1
-            if not self._waiting:
-                self._add_named_parts()
-            if not self._waiting:
-                self._add_whole_dicts()
+        elif kind is Calls:
+            for call in value:
+                self._add_call(*call)
+        elif kind is Captured and value.snapshot is not value.original:
+            self.add_kernel(value.snapshot)
+        elif kind in (tuple, list, dict, set, frozenset):
+            for item in value.values() if kind is dict else value:
+                self.add_kernel(item)
+        elif kind is Captured or package_of(kind) != "tessera":
+            self._add_argument("argument", value)
 
 
-def variables_of_kernel(kernel: Any) -> list[Variable]:
-    """Return the variables that the user's functions inside a kernel may read."""
-    search = _Search()
-    search.add_kernel(kernel)
-    search.run()
-    return list(search.variables.values())
+class Inspector:
+    """Examines functions at one moment. An object that several of them hold is hashed once."""
+
+    def __init__(self) -> None:
+        self._digests: dict[int, tuple[Any, str]] = {}
+        self._states: dict[int, tuple[Any, State]] = {}
+
+    def digest_of(self, value: Any) -> str:
+        """Return the digest of a value and of the files that it names, or raise `UnknownError`."""
+        if id(value) not in self._digests:
+            capture = _LocalCapture()
+            digest = capture.digest_of(value)
+            self._digests[id(value)] = value, f"{digest}{_file_states(capture.texts)}"
+        return self._digests[id(value)][1]
+
+    def state_of(self, kernel: Any) -> State:
+        """Return the variables of a function, or of the user's functions inside a kernel."""
+        if id(kernel) not in self._states:
+            search = _Search(self)
+            try:
+                search.add_kernel(kernel)
+            except RecursionError:
+                search.state.unknown["function"] = "calls that are nested too deeply"
+            self._states[id(kernel)] = kernel, search.state
+        return self._states[id(kernel)][1]

@@ -21,8 +21,8 @@ from tessera import _core
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Reference
 from tessera._runtime.sessions import current
+from tessera._serialize.contents import import_path
 from tessera._serialize.identity import Remembered, combined_key, serial_of, unique_key
-from tessera._serialize.tokens import _import_path
 from tessera._util import policy
 from tessera._util.nested import SCALARS
 from tessera.array._functions.origins import Function, Operation
@@ -49,7 +49,7 @@ def _of_argument(value: Any) -> Hashable:
         return _key(value.snapshot, _of_argument)
     if isinstance(value, Reference):
         return "input", value.number
-    is_named = isinstance(value, (types.FunctionType, type)) and _import_path(value) is not None
+    is_named = isinstance(value, (types.FunctionType, type)) and import_path(value) is not None
     is_numbers = type(value) is np.ndarray and not value.dtype.hasobject
     return id(value) if is_named or is_numbers else unique_key()
 

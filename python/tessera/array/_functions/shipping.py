@@ -23,6 +23,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Calls, Stored
+from tessera._runtime import read_logs
 from tessera._serialize import pickling, registry
 from tessera._serialize.identity import serial_of, unique_key
 from tessera._serialize.secrets import for_cluster
@@ -172,6 +173,8 @@ class Packer:
     def pack(self, handle: Any, parts_max: int) -> tuple[bytes, tuple[Any, ...]] | None:
         """Return the argument and the parts of a pickled call, or None for a call by name."""
         if not self._is_open or not hasattr(handle, "kernel"):
+            for log in read_logs.active.get():
+                log.note_doubt("its functions ran on workers that do not allow pickle")
             return None
         try:
             values = [one.value for one in handle.calls.constants.values()]

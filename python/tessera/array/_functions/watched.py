@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 import numpy as np
 
 from tessera._graph.reuse.result_log import ResultLog, check_cancelled, size_of
+from tessera._runtime.accesses import _run_observed
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.registry import registered
 from tessera.array._base.chunk_types import evaluated, is_masked
@@ -25,7 +26,7 @@ from tessera.array._functions.boxes import bytes_of, sole_owner
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
-_wrappers: set[Any] = set()
+_wrappers: set[Any] = {_run_observed}
 _unwatched: set[Any] = set()
 _sliceable: set[Any] = set()
 

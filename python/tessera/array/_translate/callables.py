@@ -9,7 +9,6 @@ from collections.abc import Container, Mapping, Sequence
 from types import FunctionType
 from typing import TYPE_CHECKING, Any
 
-from tessera._serialize.bindings import as_started
 from tessera.array._translate import source
 from tessera.array._translate.declined import Declined, Location, require
 from tessera.array._translate.environment import MISSING, Environment, contents, is_trusted
@@ -115,12 +114,12 @@ def closure_of(function: FunctionType, environment: Environment) -> Closure:
     for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
         if (value := contents(cell)) is not MISSING:
             scope.names[name] = environment.value(value)
-    defaults = environment.values(as_started(function.__defaults__ or ()))
+    defaults = environment.values(function.__defaults__ or ())
     return Closure(
         source.tree_of(code),
         scope,
         defaults,
-        environment.keywords(as_started(function.__kwdefaults__ or {})),
+        environment.keywords(function.__kwdefaults__ or {}),
     )
 
 

@@ -4,18 +4,20 @@
 from __future__ import annotations
 
 import contextlib
+import pickle
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import ArrayReference
+from tessera._serialize.pickling import recording
 from tessera.array._functions.ufunc_calls import run_ufunc
 from tessera.array._functions.watched import _run_watched
 from tessera.array._ops.apply.blockwise import _run_blockwise, _with_own_axes
 from tessera.array._ops.apply.gufunc import _run_gufunc
 from tessera.array._ops.apply.map_blocks import _run_blocks, _run_checking_ndim
-from tessera.array._translate.declined import require
+from tessera.array._translate.declined import Declined, require
 
 if TYPE_CHECKING:
     from tessera.array._translate.environment import Environment
@@ -64,12 +66,22 @@ def _plain(value: Any, loans: contextlib.ExitStack) -> Any:
     """Return an argument as the function would receive it now."""
     kind = type(value)
     if kind is Captured:
-        return loans.enter_context(value.lent())
+        return value.snapshot if recording.get() else loans.enter_context(value.lent())
     if kind is ArrayReference:
         return BLOCK, value.number
     if kind is dict:
         return {key: _plain(item, loans) for key, item in value.items()}
     return kind(_plain(item, loans) for item in value) if kind in (list, tuple) else value
+
+
+def _as_started(value: Any) -> Any:
+    """In the background, return a copy that has the state from the start of the compute."""
+    if (recorded := recording.get()) is None:
+        return value
+    try:
+        return recorded.restored(value)
+    except pickle.UnpicklingError as error:
+        raise Declined(f"holds an object that cannot be copied ({error})") from error
 
 
 @contextlib.contextmanager
@@ -86,12 +98,12 @@ def user_call(kernel: Any) -> Iterator[UserCall | LabelledCall]:
             require(is_plain, "receives or returns masked arrays, times or strings")
             axes, ndim = (detail, ndim) if wrapper is _with_own_axes else (axes, detail)
     if (labelled := CALLERS[kernel.func]) is not None:
-        yield labelled(*kernel.args)
+        yield labelled(*_as_started(kernel).args)
         return
     calls, *details = kernel.args
     require(len(calls) == 1, "has a delayed argument")
     chunk_keywords = tuple(details[0]) if kernel.func is _run_blocks else ()
     borders = details[0] if kernel.func is _run_blockwise else {}
     with contextlib.ExitStack() as loans:
-        function, args, keywords = _plain(calls[0], loans)
+        function, args, keywords = _as_started(_plain(calls[0], loans))
         yield UserCall(function, args, keywords, chunk_keywords, axes, borders, ndim)

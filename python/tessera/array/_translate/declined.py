@@ -7,6 +7,8 @@ import enum
 import sys
 from types import FunctionType
 
+from tessera._util.libraries import is_library_function
+
 
 class Author(enum.IntEnum):
     """Who wrote a function, in the order of a user's interest in its lines."""
@@ -20,8 +22,7 @@ def _author_of(function: FunctionType) -> Author:
     package = str(function.__globals__.get("__name__")).partition(".")[0]
     if package in ("numpy", "scipy", "tessera") or package in sys.stdlib_module_names:
         return Author.PLATFORM
-    folders = function.__code__.co_filename.split("/")
-    return Author.LIBRARY if {"site-packages", "dist-packages"} & {*folders} else Author.USER
+    return Author.LIBRARY if is_library_function(function) else Author.USER
 
 
 class Location:

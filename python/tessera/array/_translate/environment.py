@@ -18,12 +18,11 @@ import itertools
 import sys
 import types
 import weakref
-from collections.abc import Callable, Hashable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, cast
 
 import numpy as np
 
-from tessera._serialize.bindings import as_started
 from tessera.array._base.dtypes import has_native_order
 from tessera.array._translate import nodes, source
 from tessera.array._translate.budget import Budget
@@ -118,7 +117,7 @@ def is_trusted(value: Any) -> bool:
 def contents(cell: types.CellType) -> Any:
     """Return the value of a variable of a closure, or MISSING."""
     try:
-        return as_started(cell).cell_contents
+        return cell.cell_contents
     except ValueError:
         return MISSING
 
@@ -135,14 +134,13 @@ def _parts(value: Any) -> Any:
     if kind is slice:
         return value.start, value.stop, value.step
     if kind is functools.partial:
-        value = as_started(value)
         return value.func, value.args, value.keywords, vars(value)
     if kind in (property, staticmethod, classmethod):
         return (value.fget if kind is property else value.__func__,)
     if kind is types.MethodType:
         return value.__func__, value.__self__
     if kind is types.FunctionType and not is_trusted(value):
-        fields = (as_started(getattr(value, name)) for name in FUNCTION_FIELDS)
+        fields = (getattr(value, name) for name in FUNCTION_FIELDS)
         return *map(contents, value.__closure__ or ()), *fields, vars(value)
     return None
 
@@ -176,9 +174,8 @@ def fingerprint(value: Any, seen: dict[int, Any] | None = None) -> Hashable:
 
 
 def _global(namespace: dict[str, Any], name: str) -> Any:
-    for known in (as_started(namespace), namespace):
-        if name in known:
-            return known[name]
+    if name in namespace:
+        return namespace[name]
     builtins = namespace.get("__builtins__", sys.modules["builtins"])
     return (builtins if type(builtins) is dict else vars(builtins)).get(name, MISSING)
 
@@ -188,7 +185,7 @@ def _attribute(owner: Any, name: str) -> Any:
     if type(owner) is types.ModuleType:
         found = vars(owner).get(name, MISSING)
         return getattr(owner, name, MISSING) if found is MISSING and is_trusted(owner) else found
-    found = inspect.getattr_static(as_started(owner), name, MISSING)
+    found = inspect.getattr_static(owner, name, MISSING)
     is_field = type(found) in FIELDS
     return getattr(owner, name, MISSING) if is_field and not isinstance(owner, type) else found
 
@@ -335,6 +332,15 @@ class Environment:
     def state(self, module: Any, name: str) -> Any:
         """Return the result of a function of NumPy or SciPy that reports a setting."""
         return self.guards.read(_setting, module, name)
+
+    def check_order(self, values: Iterable[Any]) -> None:
+        """Decline if one of the values is a set that a worker may iterate over in another order."""
+        for value in values if self._is_remote else ():
+            if type(value) in (set, frozenset) and len(value) > 1:
+                are_numbers = all(isinstance(item, (int, float, np.number)) for item in value)
+                require(
+                    are_numbers, "depends on the order of a set, which differs between processes"
+                )
 
     def check_own(self, container: Any) -> None:
         """Decline unless the function may change a container or advance an iterator."""

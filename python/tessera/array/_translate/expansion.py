@@ -12,6 +12,7 @@ import math
 import os
 import threading
 import warnings
+import weakref
 from collections.abc import Callable, Hashable, Sequence
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -23,6 +24,7 @@ from tessera._graph.expressions import packed, zeros
 from tessera._graph.labels import label_of
 from tessera._graph.layout.parts import build_parts
 from tessera._runtime import sessions
+from tessera._serialize.pickling import recording
 from tessera._util import policy
 from tessera.array._functions.rereading import rereading_of
 from tessera.array._functions.watched import watch_of, without_watch
@@ -79,6 +81,8 @@ class _Thread(threading.local):
 
 _thread = _Thread()
 _decisions: dict[Hashable, tuple[Guards, Template | Refusal]] = {}
+# A compute in the background translates copies of its functions, which must not outlive it.
+_decisions_by_recording = weakref.WeakKeyDictionary[Any, Any]()
 os.register_at_fork(after_in_child=_decisions.clear)
 
 
@@ -233,14 +237,17 @@ class _Site:
         require(
             max(counts, default=0) <= CHUNKS_MAX, f"has more than {CHUNKS_MAX} chunks on an axis"
         )
+        decisions = _decisions
+        if (recorded := recording.get()) is not None:
+            decisions = _decisions_by_recording.setdefault(recorded, {})
         with user_call(self.parts.handle.kernel) as call:
-            kept = _decisions.pop(key := self._key(call, must_pay), None)
+            kept = decisions.pop(key := self._key(call, must_pay), None)
             if kept is None or not kept[0].hold():
                 kept = (guards := Guards()), build_parts(self._decided, call, guards, must_pay)
         if key is not None and kept[0].are_complete:
-            _decisions[key] = kept
-            for old in list(_decisions)[:-DECISIONS_MAX]:
-                _decisions.pop(old, None)
+            decisions[key] = kept
+            for old in list(decisions)[:-DECISIONS_MAX]:
+                decisions.pop(old, None)
         return kept
 
 

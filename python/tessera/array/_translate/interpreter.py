@@ -17,7 +17,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from tessera._serialize.bindings import as_started
 from tessera.array._translate import batching, folding, nodes, registry, rules
 from tessera.array._translate.arithmetic import BOOL, branch, cast, checked, mapped
 from tessera.array._translate.callables import Bound, Closure, Raised, Scope, closure_of, running
@@ -56,6 +55,21 @@ from tessera.array._translate.values import (
 )
 
 BRANCHES_MAX = 32  # on the elements, along one path
+# The functions and methods whose results depend on the order of a container.
+ITERATING = {
+    "format",
+    "fromiter",
+    "fromkeys",
+    "iadd",
+    "iter",
+    "join",
+    "list",
+    "pop",
+    "repr",
+    "str",
+    "tuple",
+    "dict",
+}
 PATHS_MAX = 1024
 FOLDED_BYTES_MAX = 2**27  # of all arrays that real functions return
 TRUE, FALSE = nodes.constant(True), nodes.constant(False)
@@ -318,6 +332,8 @@ class Interpreter(Syntax):
 
     def call_pure(self, function: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Any:
         """Call a pure function. Its exceptions are the real ones if all arguments are known."""
+        if getattr(function, "__name__", None) in ITERATING:
+            self.environment.check_order([*args, getattr(function, "__self__", None)])
         try:
             return function(*args, **keywords)
         except Exception as error:
@@ -382,8 +398,8 @@ class Interpreter(Syntax):
         if found is not None:
             return self._call_intrinsic(found, args, keywords)
         if type(target) is functools.partial:
-            inner, *first = self.environment.values((target.func, *as_started(target).args))
-            named = self.environment.keywords(as_started(target).keywords)
+            inner, *first = self.environment.values((target.func, *target.args))
+            named = self.environment.keywords(target.keywords)
             return self.call(inner, [*first, *args], {**named, **keywords})
         if type(target) is types.MethodType:
             inner, owner = self.environment.values((target.__func__, target.__self__))

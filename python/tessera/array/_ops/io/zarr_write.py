@@ -3,15 +3,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._graph.sources import Sources
 from tessera._graph.writes import Write
+from tessera._runtime.read_logs import ReadLog
 from tessera._runtime.sessions import current
+from tessera._serialize.identity import combined_key
 from tessera.array._base import encoded
 from tessera.array._ops.creation.basic import zeros_like
 from tessera.array._ops.io.files import is_url
@@ -81,7 +84,7 @@ class ZarrWrite(Write):
             os.path.isabs(location) and location.endswith(".zip") and not os.path.isdir(location)
         )
         self.place = location if self.is_zip else joined(location, name)
-        self._run = threading.local()  # `storing` and `has_turn`, from begin() to close()
+        self._run = threading.local()  # the state of one performance
 
     @property
     def sources(self) -> Sequence[Any]:
@@ -98,17 +101,44 @@ class ZarrWrite(Write):
     def begin_staged(self, persisted: Sequence[Any]) -> None:
         self._run.staged = persisted[0]  # commit() writes it
 
+    @contextlib.contextmanager
+    def surrounding_tasks(self) -> Iterator[None]:
+        """Identify a resumable write before any of its functions runs, and log what they read."""
+        options = self.options
+        if options.resume_key is None:
+            yield
+            return
+        from tessera.array._ops.io.fingerprints import Fingerprints
+
+        fingerprints, stored = Fingerprints(), encoded.stored(self.x)
+        key, log = fingerprints.key_of(stored), None
+        with contextlib.ExitStack() as stack:
+            if fingerprints.has_functions and not self.is_zip:
+                name = combined_key(_core.fingerprint(current(), stored, key), options.start)
+                log = ReadLog(self.place, self.place, name, options.durable)
+                stack.enter_context(log.recording(fingerprints.texts, fingerprints.doubts))
+                key += f"-{log.generation}"
+            self._run.key, self._run.log = key, log
+            stack.callback(vars(self._run).clear)
+            yield
+
     def _start(self, x: Array, options: Options) -> Any:
         where = os.fsencode(self.location), os.fsencode(self.name)
-        stored = encoded.stored(x)
+        log = getattr(self._run, "log", None)
         if options.resume_key is not None:
-            from tessera.array._ops.io.fingerprints import Fingerprints
-
-            key = Fingerprints(self.location).key_of(stored)
-            options = options._replace(resume_key=options.resume_key + key)
-        self._run.storing, written = _core.store_begin(
-            current(), *where, options, stored, *self.dimensions
-        )
+            options = options._replace(resume_key=options.resume_key + self._run.key)
+        try:
+            self._run.storing, written = _core.store_begin(
+                current(), *where, options, encoded.stored(x), *self.dimensions
+            )
+        except ValueError as error:
+            if log is not None and log.change is not None:
+                error.add_note(log.change)
+            raise
+        if log is not None:
+            log.note_beginning()
+            if _core.store_is_resumed(self._run.storing):
+                log.note_reuse()
         return written
 
     def prepare(self) -> None:
@@ -120,6 +150,10 @@ class ZarrWrite(Write):
         if options.resume_key is not None:
             # Every run must take the same steps, and the empty array must not pass for a full one.
             options, is_needed = options._replace(resume_key="empty" if is_new else None), False
+        if options.resume_key is not None:
+            from tessera.array._ops.io.fingerprints import Fingerprints
+
+            self._run.key = Fingerprints().key_of(encoded.stored(self.x))
         try:
             # A region that is computed from its own array would be computed by this step.
             self._start(self.x if is_new else zeros_like(self.x), options)
@@ -142,7 +176,9 @@ class ZarrWrite(Write):
         if not hasattr(self._run, "storing"):
             self._run.has_turn = _turns.take(self.place, waits=True)
             self._start(getattr(self._run, "staged", self.x), self.options).compute()
-        _core.store_commit(current(), self._run.storing)
+        log = getattr(self._run, "log", None)
+        with contextlib.nullcontext() if log is None else log.committing():
+            _core.store_commit(current(), self._run.storing)
         self.close()
         return self.result()
 

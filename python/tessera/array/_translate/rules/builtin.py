@@ -206,6 +206,8 @@ def _sorted(
     def rank(value: Value) -> Any:
         return concrete(value if key is None else interpreter.call(key, [value], {}))
 
+    if key is None and type(values) in (set, frozenset):  # its order does not matter here
+        values = list(values)
     return sorted(interpreter.items(values), key=rank, reverse=reverse)
 
 

@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the code of a function reads, assigns and imports, including the functions inside it."""
+
+from __future__ import annotations
+
+import dis
+import functools
+import importlib.util
+import itertools
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Iterator
+from types import CodeType
+from typing import NamedTuple
+
+GLOBAL_LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS")
+VARIABLE_OPCODES = frozenset({*dis.haslocal, *dis.hasfree})
+ASSIGNMENTS = ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR")
+
+
+class Step(NamedTuple):
+    """An attribute, or an item with a constant key."""
+
+    key: Hashable
+    is_item: bool
+
+    def __str__(self) -> str:
+        return f"[{self.key!r}]" if self.is_item else f".{self.key}"
+
+
+Path = tuple[Step, ...]
+
+
+class Usage(NamedTuple):
+    """How some code uses names.
+
+    `paths` has the steps that follow each load of a variable, such as `.options['gain']`. The code
+    may do anything with the value at the end of a path, so an empty path reads the whole variable.
+    """
+
+    globals: tuple[str, ...]
+    paths: dict[str, list[Path]]
+    words: frozenset[str]  # all names and string constants
+    texts: frozenset[str]  # the string constants
+    assigned: frozenset[str]  # globals, variables of closures and attributes
+    imports: tuple[tuple[str, tuple[str, ...]], ...]  # modules as written, with their members
+
+
+def _codes_in(code: CodeType) -> Iterator[CodeType]:
+    yield code
+    for inner in code.co_consts:
+        if isinstance(inner, CodeType):
+            yield from _codes_in(inner)
+
+
+def _texts_in(constants: Iterable[object]) -> Iterator[str]:
+    for constant in constants:
+        if isinstance(constant, str):
+            yield constant
+        elif isinstance(constant, (tuple, frozenset)):
+            yield from _texts_in(constant)
+
+
+def _path_at(instructions: list[dis.Instruction], start: int) -> Path:
+    path = []
+    while start + 1 < len(instructions):
+        first, second = instructions[start : start + 2]
+        is_subscript = second.opname == "BINARY_SUBSCR" or second.argrepr == "[]"
+        if first.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+            path.append(Step(first.argval, is_item=False))
+            start += 1
+        elif first.opname in ("LOAD_CONST", "LOAD_SMALL_INT") and is_subscript:
+            path.append(Step(first.argval, is_item=True))
+            start += 2
+        else:
+            break
+    return tuple(path)
+
+
+def _loads_in(instructions: list[dis.Instruction]) -> Iterator[tuple[str, Path]]:
+    for position, instruction in enumerate(instructions):
+        operation, names = instruction.opname, instruction.argval
+        is_variable = instruction.opcode in VARIABLE_OPCODES and operation != "LOAD_CLOSURE"
+        if operation in GLOBAL_LOADS or (is_variable and "LOAD" in operation):
+            # Since Python 3.13, one instruction may load two variables.
+            *others, last = names if isinstance(names, tuple) else (names,)
+            yield from ((name, ()) for name in others)
+            yield last, _path_at(instructions, position + 1)
+
+
+@functools.lru_cache(1024)
+def usage_of(code: CodeType) -> Usage:
+    """Analyze some code. Variables of different scopes that have one name are not told apart."""
+    codes = list(_codes_in(code))
+    listed = itertools.chain.from_iterable(map(dis.get_instructions, codes))
+    instructions = [x for x in listed if x.opname != "EXTENDED_ARG"]
+    paths = defaultdict[str, list[Path]](list)
+    for name, path in dict.fromkeys(_loads_in(instructions)):
+        paths[name].append(path)
+    texts = frozenset(text for inner in codes for text in _texts_in(inner.co_consts))
+    triples = zip(instructions, instructions[1:], instructions[2:], strict=False)
+    return Usage(
+        globals=tuple(sorted({x.argval for x in instructions if x.opname in GLOBAL_LOADS})),
+        paths=dict(paths),
+        words=texts.union(*(inner.co_names for inner in codes)),
+        texts=texts,
+        assigned=frozenset(x.argval for x in instructions if x.opname in ASSIGNMENTS),
+        imports=tuple(
+            ("." * level.argval + statement.argval, members.argval or ())
+            for level, members, statement in triples
+            if statement.opname == "IMPORT_NAME"
+        ),
+    )
+
+
+def imports_of(code: CodeType, package: str | None) -> Iterator[str]:
+    """Yield the modules that code in `package` may import, each after its own packages."""
+    for written, members in usage_of(code).imports:
+        if package or not written.startswith("."):
+            name = importlib.util.resolve_name(written, package)
+            yield from itertools.accumulate(name.split("."), "{}.{}".format)
+            yield from (f"{name}.{member}" for member in members)
