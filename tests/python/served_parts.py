@@ -166,6 +166,7 @@ def test_irregular_results_can_be_written(client, change, tmp_path):
     made.to_zarr(tmp_path / "given", encoding={"a": {"chunks": (10, 6)}})
     made.to_netcdf(tmp_path / "a.nc")
     made.data.to_zarr(tmp_path / "bare")
+    assert zarr.open_array(tmp_path / "new/a").chunks[1] == 6
     for name in ("new/a", "given/a", "bare"):
         assert_allclose(zarr.open_array(tmp_path / name)[:], expected)
     assert_allclose(xr.load_dataarray(tmp_path / "a.nc"), expected)

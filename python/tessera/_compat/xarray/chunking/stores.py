@@ -21,12 +21,12 @@ def _is_regular(sizes: Axis) -> bool:
     return sizes == regular(total(sizes), sizes[0])
 
 
-def _for_new_store(sizes: Axis, parts: Axis, stored: Any) -> Axis:
+def _for_new_store(sizes: Axis, stored: Any) -> Axis:
     if not isinstance(stored, int) or stored < 1:
-        return sizes if _is_regular(sizes) else regular(total(parts), largest(parts))
+        return regular(total(sizes), largest(sizes))
     if all(size % stored == 0 for size in sizes[:-1]):
         return sizes
-    return regular(total(parts), max(1, largest(parts) // stored) * stored)
+    return regular(total(sizes), max(1, largest(sizes) // stored) * stored)
 
 
 def _for_existing_store(sizes: Axis, parts: Axis) -> Axis:
@@ -59,9 +59,9 @@ def with_storable_chunks(dataset: Any, options: Mapping[str, Any]) -> Any:
         stored = encoding.get("shards") or encoding.get("chunks")
         if not isinstance(stored, (tuple, list)) or len(stored) != x.ndim:
             stored = [stored] * x.ndim
-        chunks = [
-            _for_existing_store(sizes, parts) if is_existing else _for_new_store(sizes, parts, unit)
-            for sizes, parts, unit in zip(x.chunks, in_parts(x).chunks, stored, strict=True)
-        ]
-        variable._data = x.rechunk(chunks)
+        parts = in_parts(x).chunks
+        if is_existing:
+            variable._data = x.rechunk(tuple(map(_for_existing_store, x.chunks, parts)))
+        elif tuple(map(_for_new_store, x.chunks, stored)) != x.chunks:
+            variable._data = x.rechunk(tuple(map(_for_new_store, parts, stored)))
     return made
