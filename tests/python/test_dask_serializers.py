@@ -13,6 +13,8 @@ from distributed.protocol import dask_deserialize, dask_serialize
 from numpy.testing import assert_array_equal
 from tessera.distributed import Client
 
+pytestmark = pytest.mark.any_dask
+
 VALUES = np.arange(35, dtype="i2").reshape(7, 5)
 
 
