@@ -42,10 +42,20 @@ class S3FileSystem(fsspec.AbstractFileSystem):
     def ls(self, path, detail=True, **unused):
         bucket = self._strip_protocol(path).partition("/")[0]
         page = self._call("list_objects_v2", path, "Prefix", Delimiter="/")
-        rows = [(row["Key"], "file") for row in page.get("Contents", ())]
-        rows += [(row["Prefix"].rstrip("/"), "directory") for row in page.get("CommonPrefixes", ())]
-        found = [{"name": f"{bucket}/{name}", "type": kind, "size": 0} for name, kind in rows]
+        found = [
+            {"name": f"{bucket}/{row['Key']}", "type": "file", "size": row["Size"], **row}
+            for row in page.get("Contents", ())
+        ]
+        found += [
+            {"name": f"{bucket}/{row['Prefix'].rstrip('/')}", "type": "directory", "size": 0}
+            for row in page.get("CommonPrefixes", ())
+        ]
         return found if detail else [row["name"] for row in found]
+
+    def modified(self, path):
+        answer = self._call("get_object", path)
+        answer["Body"].close()
+        return answer["LastModified"]
 
     def info(self, path, **unused):
         name = self._strip_protocol(path)

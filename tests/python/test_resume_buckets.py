@@ -112,3 +112,28 @@ def test_xarray_resumes_an_append(budget, url, options):
     assert sorted(budget.calls) == sorted(ALL - done)
     stored = xarray.load_dataset(url, engine="zarr", storage_options=options)
     xarray.testing.assert_identical(stored, xarray.concat([DATA, later(DATA, 1)], "t"))
+
+
+@pytest.mark.thorough
+@pytest.mark.usefixtures("untranslated")
+def test_xarray_rolls_back_an_append_and_repeats_a_changed_write(budget, url, options):
+    def write(data, **how):
+        data.to_zarr(url, storage_options=options, **how)
+        return xarray.load_dataset(url, engine="zarr", storage_options=options)
+
+    with tessera.config.set({"array.resume": True}):
+        write(lazy(DATA), mode="w")
+        da.ones((3, 5)).to_zarr(url, "a", options, region=(slice(3), slice(5)), resume=False)
+        xarray.testing.assert_identical(write(lazy(DATA), mode="w"), DATA)
+        budget.interrupt(lambda: write(lazy(later(DATA, 1), budget), append_dim="t"), (3, 1))
+        stored = write(lazy(later(DATA, 2)), append_dim="t")
+
+    xarray.testing.assert_identical(stored, xarray.concat([DATA, later(DATA, 2)], "t"))
+
+
+def test_a_changed_file_of_a_function_repeats_the_write(url, options, tmp_path):
+    x = da.zeros(2).map_blocks(lambda b: b + int((tmp_path / "k").read_text()), meta=A[0, :0])
+    for value in 1, 22:
+        (tmp_path / "k").write_text(str(value))
+        x.to_zarr(url, None, options, overwrite=True, resume=True)
+        assert_array_equal(da.from_zarr(url, None, options), [value] * 2)
