@@ -11,6 +11,7 @@
 #include "engine/base/number.h"
 
 enum {
+    STAGE_PARTS = 1 << 21, // if the memory allows
     STAGE_PARTS_MAX = 1 << 24,
     // Parts may be this many times smaller or more numerous, if that saves a stage.
     SHORTAGE = 4,
@@ -121,14 +122,14 @@ cut(struct stages *stages, double bytes)
 
 // Slabs and blocks are equally large, unless the chunks of the source or of the readers are larger.
 static void
-choose_sizes(struct stages *stages, double reader_bytes)
+choose_sizes(struct stages *stages, double reader_bytes, double part_bytes)
 {
     const struct tsi_shuffle *shuffle = stages->shuffle;
     const double room = (double)shuffle->room_bytes;
     const double source_bytes = chunk_bytes(stages);
     const double total = source_bytes * fan_in(stages);
     const double least = total / TSI_SHUFFLE_FAN_OUT;
-    const double product = fmax(total * (double)shuffle->part_bytes, least * least);
+    const double product = fmax(total * part_bytes, least * least);
     const double side = fmin(sqrt(product), room);
     stages->slab_bytes = fmin(fmax(product / fmax(side, reader_bytes), least), room);
     const double block = product / fmax(stages->slab_bytes, source_bytes);
@@ -145,10 +146,10 @@ tsi_shuffle_plan(struct tsi_plan_builder *builder, const struct tsi_shuffle *shu
         stages.lengths[a] = tsi_axis_chunk_size_max(&stages.grid.axis[a]);
         reader_bytes *= (double)shuffle->read_lengths[a];
     }
-    choose_sizes(&stages, reader_bytes);
     const double array_bytes =
         (double)tsi_grid_element_count(shuffle->source) * (double)shuffle->element_bytes;
-    *count = 0;
+    choose_sizes(&stages, reader_bytes,
+                 fmax((double)shuffle->part_bytes, array_bytes / STAGE_PARTS));
     for (bool is_last = false; !is_last && stages.status == TESS_OK;) {
         const double before = chunk_bytes(&stages);
         const bool has_slab = join(&stages, stages.slab_bytes);

@@ -18,6 +18,7 @@ enum {
     // The tasks that share a chunk of a product's factor must together make less than this part of
     // it. Otherwise it is better to hold the factors than the partial products.
     PRODUCT_PART = 4,
+    SIDE_TASKS_MAX = 16,
     // A window has so many reads for each thread, and the inputs of so many tasks for each worker.
     WINDOW_TASKS = 2,
     WINDOW_THREAD_BYTES_MIN = 8 << 20,
@@ -95,6 +96,14 @@ is_repeated(const struct tsi_chunk_op *reader, const struct tsi_index_map *map)
     return false;
 }
 
+// A small array beside a larger input cannot pile up. The row that a scan carries is one.
+static bool
+is_side_input(const struct tsi_chunk_op *source, const struct flow *flow, double main_bytes)
+{
+    return 2 * flow->freed_bytes <= main_bytes &&
+           (double)tsi_chunk_op_array_bytes(source) < SIDE_TASKS_MAX * main_bytes;
+}
+
 static bool
 is_stream(const struct tsi_chunk_op *reader, int input, const struct flow *flow, double most_bytes)
 {
@@ -132,18 +141,21 @@ describe(const struct tsi_wanted *wanted, struct tsi_streams_op *ops, uint32_t o
     const struct tsi_chunk_op *reader = &program->ops[op];
     const int count = reader->input_count;
     struct flow flows[TSI_OP_INPUTS_MAX];
-    double most_bytes = count > 0 ? mean_chunk_bytes(reader) : 0;
     double input_bytes = 0;
+    double main_bytes = 0;
     for (int k = 0; k < count; k++) {
         flows[k] = measure(program, op, k, (ops[op].identities >> k & 1) != 0);
         if (tsi_chunk_op_is_computed(&program->ops[reader->inputs[k].op])) {
-            most_bytes = fmax(most_bytes, flows[k].freed_bytes);
+            main_bytes = fmax(main_bytes, flows[k].freed_bytes);
             input_bytes = fmax(input_bytes, flows[k].read_bytes);
         }
     }
     ops[op].input_bytes = (uint64_t)fmin(input_bytes, 0x1p62);
     for (int k = 0; k < count; k++) {
-        if (!is_stream(reader, k, &flows[k], most_bytes)) {
+        const bool is_joined = reader->call.builtin == TSI_BUILTIN_PASS; // a task reads one input
+        if ((!is_joined &&
+             is_side_input(&program->ops[reader->inputs[k].op], &flows[k], main_bytes)) ||
+            !is_stream(reader, k, &flows[k], fmax(main_bytes, mean_chunk_bytes(reader)))) {
             continue;
         }
         ops[op].streams |= UINT64_C(1) << k;

@@ -33,7 +33,7 @@ struct op_state {
     size_t head;
     int depth; // the longest chain of operations below it
     int deepest_input;
-    bool is_served; // it is in the list `waiting`, or has a frame RESUME
+    size_t backlog; // the length of the queue when it was last offered
     bool is_skipped;
 };
 
@@ -249,8 +249,8 @@ static void
 offer_queue(struct tsi_traversal *traversal, uint16_t op)
 {
     struct op_state *state = &traversal->ops[op];
-    state->is_served = state->head < state->queue.count;
-    if (!state->is_served) {
+    state->backlog = state->queue.count - state->head;
+    if (state->backlog == 0) {
         tsi_vec_clear(&state->queue);
         state->head = 0;
     } else if (!tsi_vec_push(&traversal->waiting, op)) {
@@ -258,12 +258,15 @@ offer_queue(struct tsi_traversal *traversal, uint16_t op)
     }
 }
 
+// The task that is being served may lie deep in the stack, below a chain of other due tasks. So
+// another one is served whenever the backlog doubles.
 static void
 enqueue(struct tsi_traversal *traversal, uint16_t op, uint32_t task)
 {
-    if (!tsi_vec_push(&traversal->ops[op].queue, task)) {
+    struct op_state *state = &traversal->ops[op];
+    if (!tsi_vec_push(&state->queue, task)) {
         traversal->has_failed = true;
-    } else if (!traversal->ops[op].is_served) {
+    } else if (state->queue.count - state->head > 2 * state->backlog) {
         offer_queue(traversal, op);
     }
 }
@@ -273,6 +276,10 @@ serve_queue(struct tsi_traversal *traversal)
 {
     const uint16_t op = tsi_vec_pop(&traversal->waiting);
     struct op_state *state = &traversal->ops[op];
+    if (state->head == state->queue.count) {
+        offer_queue(traversal, op);
+        return;
+    }
     const uint32_t task = state->queue.items[state->head++];
     push(traversal, RESUME, op, task);
     push(traversal, ENTER, op, task);
