@@ -35,6 +35,7 @@ struct tsi_plan_node {
     bool is_idle;                       // only idle targets depend on it
     bool chosen;                        // an array of its own
     int32_t op;                         // its operation in the program once there is one, else −1
+    int32_t layers_op;                  // that makes it for calls which each read a layer, or −1
     uint32_t weight;                    // instructions at most, if it is computed in place
     uint32_t depth;                     // of the nodes that are then computed with it
     uint32_t flops;                     // cost of one element if it is computed in place

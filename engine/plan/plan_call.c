@@ -2,7 +2,8 @@
 //
 // Calls: one operation each. A function needs its inputs in memory, so an operand that is no array
 // of its own, or a file, is made by a tile program for this call alone. Its chunks then go as soon
-// as the call has had them, whoever else wants the same elements later.
+// as the call has had them, whoever else wants the same elements later. Calls that each take
+// one layer of it share that program.
 
 #include <string.h>
 
@@ -11,19 +12,36 @@
 #include "engine/program/builtin.h"
 #include "engine/program/chunk_list.h"
 
+// Whether a call takes one layer of chunks out of several, as each segment of a scan does.
+static bool
+reads_one_layer(const struct tsi_call *call, const struct tsi_call_input *input)
+{
+    for (int a = 0; a < input->array->grid.ndim; a++) {
+        const struct tsi_map_axis *rule = &input->axis[a];
+        if (rule->by_chunks && rule->extent == 1 && rule->axis >= 0 &&
+            call->loop.axis[rule->axis].count == 1 && input->array->grid.axis[a].count > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // Fills input `index` of the operation; those before it are filled.
 static tess_status
 plan_input(struct tsi_plan_builder *builder, const struct tsi_call *call, int index,
            struct tsi_input *inputs)
 {
     const struct tess_array *operand = call->inputs[index].array;
-    int op = tsi_plan_node(builder, operand)->op;
+    struct tsi_plan_node *node = tsi_plan_node(builder, operand);
+    const bool is_layer = reads_one_layer(call, &call->inputs[index]);
+    int op = is_layer && node->layers_op >= 0 ? node->layers_op : node->op;
     tess_status status = TESS_OK;
     for (int i = 0; i < index; i++) {
         op = call->inputs[i].array == operand ? inputs[i].op : op;
     }
     if (op < 0 || builder->ops.items[op].work == TSI_WORK_FILE) {
         status = tsi_plan_region(builder, operand, &operand->grid, &op);
+        node->layers_op = is_layer ? op : node->layers_op;
     }
     inputs[index].op = (uint16_t)op;
     inputs[index].map.ndim = operand->grid.ndim;

@@ -37,8 +37,10 @@ tsi_plan_order(struct tsi_plan_builder *builder, const struct tsi_plan_target *t
     for (size_t n = 0; n < order->entries.count; n++) {
         struct tess_array *array = tsi_order_at(order, n);
         struct tsi_plan_node *node = &builder->nodes.items[builder->nodes.count++];
-        *node = (struct tsi_plan_node){
-            .array = array, .operand_count = tsi_node_input_count(array), .op = -1};
+        *node = (struct tsi_plan_node){.array = array,
+                                       .operand_count = tsi_node_input_count(array),
+                                       .op = -1,
+                                       .layers_op = -1};
         for (int i = 0; i < node->operand_count; i++) {
             node->operand[i] = (int32_t)tsi_order_index(order, array->operand[i]);
         }

@@ -14,7 +14,8 @@
 #include "engine/ops/scan/running_kernel.h"
 
 enum {
-    SEGMENTS_MAX = 64,       // each is an operation of the plan
+    SEGMENTS_MAX = 1024,     // each is an operation of the plan, and is held as a whole
+    CHAINED_MAX = 64,        // chunks along the axis that become a segment each
     SIDE_BY_SIDE_LEAST = 8,  // chunks, for a chain to keep workers busy
     ROWS_TOTALLED_LEAST = 8, // of a chunk, for totals to be much less than the array
 };
@@ -70,9 +71,17 @@ scan_dense(struct scan *scan, tess_array *x)
 {
     const struct tsi_axis *line = &x->grid.axis[scan->axis];
     const int64_t beside = tsi_grid_chunk_count(&x->grid) / line->count;
+    // In a large array, a segment has as many chunks along the axis as fit into one of the usual
+    // size.
+    const int64_t parts = tsi_node_count(x) / tsi_chunking_room(x) + 1;
+    const int64_t each =
+        tsi_number_larger(tsi_chunking_room(x) / tsi_grid_chunk_elements_max(&x->grid), 1);
     const int64_t segments =
-        tsi_number_smaller(tsi_node_count(x) / tsi_chunking_room(x) + 1, SEGMENTS_MAX);
-    if (line->count <= (beside >= SIDE_BY_SIDE_LEAST ? SEGMENTS_MAX : 2)) {
+        parts <= CHAINED_MAX
+            ? parts
+            : tsi_number_smaller(tsi_number_larger((line->count - 1) / each + 1, CHAINED_MAX),
+                                 SEGMENTS_MAX);
+    if (line->count <= (beside >= SIDE_BY_SIDE_LEAST ? CHAINED_MAX : 2)) {
         return chain(scan, x, line->count);
     }
     if (line->size / line->count < ROWS_TOTALLED_LEAST || segments == 1) {

@@ -56,6 +56,27 @@ TSI_BUILD(sliding_window_view, tess_array *x, int64_t window, int axis)
     return tess_moveaxis(tsi_step_make(step, &input, 1), TESS_ORDER(axis + 1), TESS_ORDER(-1));
 }
 
+// A task computes about a window more than it returns, so thin chunks are joined into blocks. Large
+// blocks have only half a window, because several of them are held at once. Returns NULL if
+// the chunks are thick enough.
+static tess_array *
+thicken(struct tsi_builder *builder, tess_array *x, int64_t window, int axis)
+{
+    struct tsi_grid grid = x->grid;
+    struct tsi_axis *line = &grid.axis[axis];
+    const int64_t usual = tsi_number_larger(tsi_axis_chunk_size(line, line->count / 2), 1);
+    if (line->count <= 2 || usual > window / 4 || tsi_node_count(x) == 0) {
+        return NULL;
+    }
+    const int64_t row = tsi_grid_chunk_elements_max(&grid) / tsi_axis_chunk_size_max(line);
+    const int64_t room = (int64_t)(x->session->chunk_bytes / tess_dtype_bytes(x->dtype));
+    const bool is_large = row > room / window;
+    *line = tsi_axis_regular(line->size, ((window - 1) / (is_large ? 2 : 1) / usual + 1) * usual);
+    tsi_chunking_split(builder, &grid, UINT32_C(1) << axis,
+                       tsi_number_larger(room / 4, row * usual));
+    return tsi_array_rechunk(x, &grid);
+}
+
 static tess_array *
 move(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x, int64_t window, int axis,
      tess_dtype dtype)
@@ -64,9 +85,15 @@ move(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x, int64_t
         return tess_cast(x, dtype);
     }
     struct tsi_grid grid;
-    const struct tsi_call_input input = read_windows(builder, x, window, axis, &grid);
-    const struct tsi_step step = {TSI_RUN(moving, axis, (int)op), .dtype = dtype, .grid = &grid};
-    return tsi_step_make(step, &input, 1);
+    struct tsi_call_input input = read_windows(builder, x, window, axis, &grid);
+    struct tsi_step step = {TSI_RUN(moving, axis, (int)op), .dtype = dtype, .grid = &grid};
+    tess_array *blocks = thicken(builder, x, window, axis);
+    if (blocks != NULL) {
+        tess_array *starts = tsi_array_slice(builder, blocks, axis, 0, grid.axis[axis].size, 1);
+        input.array = blocks;
+        step.grid = tsi_builder_ok(builder, starts) ? &starts->grid : &grid;
+    }
+    return tsi_array_rechunk(tsi_step_make(step, &input, 1), &grid);
 }
 
 // `reduce` says which dtypes there are, and that of the result. Floats add up in float64, as its
