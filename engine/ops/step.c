@@ -98,15 +98,20 @@ tsi_step_map(struct tsi_step step, tess_array *x)
 tess_array *
 tsi_step_tree(struct tsi_step step, tess_array *x, int axis, int64_t left)
 {
+    return tsi_step_tree_of(step, x, axis, left, TSI_STEP_FANIN);
+}
+
+tess_array *
+tsi_step_tree_of(struct tsi_step step, tess_array *x, int axis, int64_t left, int64_t fan_in)
+{
     struct tsi_grid grid;
     step.grid = &grid;
     while (x->status == TESS_OK && x->grid.axis[axis].count > left) {
         struct tsi_call_input input = tsi_call_chunks(x);
         const int64_t size = tsi_axis_chunk_size(&x->grid.axis[axis], 0);
         grid = x->grid;
-        grid.axis[axis] =
-            tsi_axis_regular(((grid.axis[axis].count - 1) / TSI_STEP_FANIN + 1) * size, size);
-        input.axis[axis].stride = input.axis[axis].extent = TSI_STEP_FANIN;
+        grid.axis[axis] = tsi_axis_regular(((grid.axis[axis].count - 1) / fan_in + 1) * size, size);
+        input.axis[axis].stride = input.axis[axis].extent = fan_in;
         x = tsi_step_make(step, &input, 1);
     }
     return x;

@@ -44,6 +44,10 @@ tess_array *tsi_step_map(struct tsi_step step, tess_array *x);
 // Merges the chunks along `axis`, which all have one size, until at most `left` remain.
 tess_array *tsi_step_tree(struct tsi_step step, tess_array *x, int axis, int64_t left);
 
+// The same with another number of chunks for each task.
+tess_array *tsi_step_tree_of(struct tsi_step step, tess_array *x, int axis, int64_t left,
+                             int64_t fan_in);
+
 // `list`, which has one axis, read chunk by chunk along `axis` of a loop.
 struct tsi_call_input tsi_step_beside(tess_array *list, int axis);
 

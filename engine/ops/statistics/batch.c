@@ -119,6 +119,7 @@ find_grid(struct tsi_builder *builder, const struct tsi_batch *batch, struct tsi
     return true;
 }
 
+// Reads all of `axis`, which may be −1, and of the axes that are broadcast.
 static struct tsi_call_input
 read_series(tess_array *x, struct tsi_grid grid, int axis)
 {
@@ -149,6 +150,25 @@ tsi_batch_step(struct tsi_builder *builder, const struct tsi_batch *batch, struc
     }
     grid.axis[batch->axis] = tsi_axis_regular(length, tsi_number_larger(length, 1));
     step.grid = &grid;
+    step.dtype = TESS_F64;
+    return tsi_step_make(step, inputs, batch->count);
+}
+
+tess_array *
+tsi_batch_step_parts(struct tsi_builder *builder, const struct tsi_batch *batch,
+                     struct tsi_step step, const struct tsi_grid *grid, int64_t length)
+{
+    struct tsi_call_input *inputs = tsi_builder_alloc(builder, batch->count, sizeof *inputs);
+    if (inputs == NULL) {
+        return builder->failed;
+    }
+    for (int i = 0; i < batch->count; i++) {
+        inputs[i] = read_series(batch->operands[i], *grid, -1);
+        inputs[i].axis[batch->axis].by_chunks = true;
+    }
+    struct tsi_grid result = *grid;
+    result.axis[batch->axis] = tsi_axis_regular(grid->axis[batch->axis].count * length, length);
+    step.grid = &result;
     step.dtype = TESS_F64;
     return tsi_step_make(step, inputs, batch->count);
 }

@@ -32,4 +32,9 @@ bool tsi_batch_is_long(const tess_array *x, int axis);
 tess_array *tsi_batch_step(struct tsi_builder *builder, const struct tsi_batch *batch,
                            struct tsi_step step, int64_t length);
 
+// The same for each part of the series. `grid` has the shape of the batch and a chunk for each
+// task.
+tess_array *tsi_batch_step_parts(struct tsi_builder *builder, const struct tsi_batch *batch,
+                                 struct tsi_step step, const struct tsi_grid *grid, int64_t length);
+
 #endif

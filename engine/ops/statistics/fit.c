@@ -5,7 +5,7 @@
 #include <math.h>
 
 #include "engine/ops/statistics/batch.h"
-#include "engine/ops/statistics/fit_kernel.h"
+#include "engine/ops/statistics/fit_state_kernel.h"
 
 _Static_assert(TSI_FIT_X + TESS_FIT_TERMS_MAX < TESS_INPUTS_MAX,
                "a task reads all columns and the weights");
@@ -18,6 +18,50 @@ find_complete_points(const struct tsi_batch *batch)
         is_missing = tess_logical_or(is_missing, tess_isnan(batch->operands[i]));
     }
     return tess_logical_not(is_missing);
+}
+
+// Finds the chunks in which a large `y` is fitted without a shuffle. Returns false if its series
+// are short, or easily brought together, or if it does not span the result `whole`.
+static bool
+find_parts(struct tsi_builder *builder, const tess_array *y, const tess_array *whole,
+           const tsi_fit_parameters *fit, struct tsi_grid *grid)
+{
+    enum { POINTS_OF_WORD = 7, GATHERED_CHUNKS_MAX = 4 };
+    *grid = y->grid;
+    struct tsi_axis *line = &grid->axis[fit->axis];
+    const int64_t had = tsi_axis_chunk_size_max(line);
+    const int64_t row = tsi_grid_chunk_elements_max(grid) / had;
+    const int64_t points = (POINTS_OF_WORD * tsi_fit_state_words(fit->terms) / had + 1) * had;
+    if (line->size <= 2 * points ||
+        row * line->size / GATHERED_CHUNKS_MAX <= tsi_chunking_room(y) ||
+        tsi_node_count(y) / line->size !=
+            tsi_node_count(whole) / tsi_array_size(whole, fit->axis)) {
+        return false;
+    }
+    *line = points > had ? tsi_axis_regular(line->size, points)
+                         : tsi_chunking_split_axis(builder, line, had);
+    tsi_chunking_split(builder, grid, tsi_chunking_axes(fit->axis, 1),
+                       tsi_number_larger(row * had, tsi_chunking_room(y) / 4));
+    return true;
+}
+
+// States are large, so they are merged in pairs.
+static tess_array *
+fit_in_parts(struct tsi_builder *builder, const struct tsi_batch *batch,
+             const tsi_fit_parameters *fit, const struct tsi_grid *grid)
+{
+    const struct tsi_step part = {&tsi_fit_part_descriptor, .parameters = fit};
+    const struct tsi_step merge = {&tsi_fit_merge_descriptor, .parameters = fit};
+    const struct tsi_step finish = {&tsi_fit_finish_descriptor, .parameters = fit};
+    tess_array *states =
+        tsi_batch_step_parts(builder, batch, part, grid, tsi_fit_state_words(fit->terms));
+    tess_array *like_x = tess_cast(tsi_array_number(batch->operands[TSI_FIT_Y], 0),
+                                   batch->operands[TSI_FIT_X]->dtype);
+    struct tsi_batch last = {
+        batch->axis, 2, {tsi_step_tree_of(merge, states, batch->axis, 1, 2), like_x}};
+    return tsi_batch_align(builder, &last, 0, 1)
+               ? tsi_batch_step(builder, &last, finish, fit->terms + TESS_FIT_FIELDS)
+               : builder->failed;
 }
 
 // `batch` has y and the columns.
@@ -40,7 +84,13 @@ fit_batch(struct tsi_builder *builder, struct tsi_batch *batch, tess_array *weig
     fit.axis = batch->axis;
     fit.has_weights = weights != NULL;
     const struct tsi_step step = {.descriptor = &tsi_fit_descriptor, .parameters = &fit};
-    return tsi_batch_step(builder, batch, step, fit.terms + TESS_FIT_FIELDS);
+    tess_array *whole = tsi_batch_step(builder, batch, step, fit.terms + TESS_FIT_FIELDS);
+    struct tsi_grid parts;
+    if (!tsi_builder_ok(builder, whole) ||
+        !find_parts(builder, batch->operands[TSI_FIT_Y], whole, &fit, &parts)) {
+        return whole;
+    }
+    return tsi_array_rechunk(fit_in_parts(builder, batch, &fit, &parts), &whole->grid);
 }
 
 TSI_BUILD(lstsq_along_axis, tess_array *const *columns, int count, tess_array *y, int axis,

@@ -12,7 +12,7 @@
 
 #include "engine/base/number.h"
 #include "engine/kernel/chosen.h"
-#include "engine/ops/statistics/batch_kernel.h"
+#include "engine/ops/statistics/fit_state_kernel.h"
 #include "tessera/statistics.h"
 
 enum { SWEEPS_MAX = 30, THREADS_MAX = 16, THREAD_ELEMENTS_MIN = 1 << 18 };
@@ -198,23 +198,21 @@ find_rtol(const tess_task *task, double points)
         return fit->rtol;
     }
     if (fit->is_polynomial) {
-        return points * (task->inputs[TSI_FIT_X].dtype == TESS_F32 ? FLT_EPSILON : DBL_EPSILON);
+        const int x = task->input_count > TSI_FIT_X ? TSI_FIT_X : task->input_count - 1;
+        return points * (task->inputs[x].dtype == TESS_F32 ? FLT_EPSILON : DBL_EPSILON);
     }
     return (points > fit->terms ? points : fit->terms) * DBL_EPSILON;
 }
 
-// Writes the results. Returns false if the triangles must be made again with other factors.
-static bool
+static void
 solve_group(const tess_task *task, struct tsi_fit_group *group, struct tsi_batch_group result)
 {
     const int terms = group->terms;
     const int64_t step = result.element_step / (int64_t)sizeof(double);
     double squares[TESS_FIT_TERMS_MAX] = {0};
     double x[TESS_FIT_TERMS_MAX] = {0};
-    bool is_done = true;
     for (int lane = 0; lane < group->count; lane++) {
         const int zeros = measure_columns(group, lane, squares);
-        is_done = !adjust_factors(group, lane, squares) && is_done;
         const double points = group->points[lane];
         const int rank =
             points > 0 ? solve_series(group, lane, squares, find_rtol(task, points), x) : 0;
@@ -228,7 +226,6 @@ solve_group(const tess_task *task, struct tsi_fit_group *group, struct tsi_batch
         out[(terms + TESS_FIT_POINTS) * step] = points;
         out[(terms + TESS_FIT_ZERO_COLUMNS) * step] = zeros;
     }
-    return is_done;
 }
 
 // Loads `rows` points from `first` on, as float64 except for the mask. Unused lanes become 0.
@@ -254,14 +251,20 @@ load_block(struct tsi_fit_group *group, struct tsi_batch_group input, tess_dtype
 }
 
 static void
+clear_triangles(struct tsi_fit_group *group)
+{
+    memset(group->triangle, 0, (size_t)group->terms * sizeof group->triangle[0]);
+    memset(group->residual, 0, sizeof group->residual);
+    memset(group->points, 0, sizeof group->points);
+}
+
+static void
 make_triangles(const tess_task *task, struct tsi_fit_group *group,
                const struct tsi_batch_group *inputs)
 {
     tsi_fit_add *const add = TSI_CHOSEN(tsi_isa_fit);
     const int64_t length = tsi_batch_length(task, task->inputs);
-    memset(group->triangle, 0, (size_t)group->terms * sizeof group->triangle[0]);
-    memset(group->residual, 0, sizeof group->residual);
-    memset(group->points, 0, sizeof group->points);
+    clear_triangles(group);
     for (int64_t first = 0; first < length; first += TSI_FIT_ROWS) {
         const int64_t rows = tsi_number_smaller(length - first, TSI_FIT_ROWS);
         for (int i = 0; i < task->input_count; i++) {
@@ -276,9 +279,8 @@ make_triangles(const tess_task *task, struct tsi_fit_group *group,
     }
 }
 
-static void
-fit_group(const void *task, const struct tsi_batch_group *inputs, struct tsi_batch_group result,
-          int64_t count, void *workspace)
+static struct tsi_fit_group *
+begin_group(const tess_task *task, int64_t count, void *workspace)
 {
     const tsi_fit_parameters *fit = TSI_PARAMETERS(fit, task);
     struct tsi_fit_group *group = workspace;
@@ -291,9 +293,63 @@ fit_group(const void *task, const struct tsi_batch_group *inputs, struct tsi_bat
             group->factors[j][lane] = 1;
         }
     }
-    do {
+    return group;
+}
+
+// Makes the triangles again until the squares of their columns are in range.
+static struct tsi_fit_group *
+reduce_points(const tess_task *task, const struct tsi_batch_group *inputs, int64_t count,
+              void *workspace)
+{
+    struct tsi_fit_group *group = begin_group(task, count, workspace);
+    double squares[TESS_FIT_TERMS_MAX] = {0};
+    for (bool is_done = false; !is_done;) {
         make_triangles(task, group, inputs);
-    } while (!solve_group(task, group, result));
+        is_done = true;
+        for (int lane = 0; lane < count; lane++) {
+            (void)measure_columns(group, lane, squares);
+            is_done = !adjust_factors(group, lane, squares) && is_done;
+        }
+    }
+    return group;
+}
+
+static void
+fit_group(const void *task, const struct tsi_batch_group *inputs, struct tsi_batch_group result,
+          int64_t count, void *workspace)
+{
+    solve_group(task, reduce_points(task, inputs, count, workspace), result);
+}
+
+static void
+fit_part(const void *task, const struct tsi_batch_group *inputs, struct tsi_batch_group result,
+         int64_t count, void *workspace)
+{
+    tsi_fit_state_store(reduce_points(task, inputs, count, workspace), result);
+}
+
+static struct tsi_fit_group *
+merge_states(const tess_task *task, struct tsi_batch_group states, int64_t count, void *workspace)
+{
+    struct tsi_fit_group *group = begin_group(task, count, workspace);
+    clear_triangles(group);
+    tsi_fit_state_merge(group, states,
+                        tsi_batch_length(task, task->inputs) / tsi_fit_state_words(group->terms));
+    return group;
+}
+
+static void
+merge_parts(const void *task, const struct tsi_batch_group *inputs, struct tsi_batch_group result,
+            int64_t count, void *workspace)
+{
+    tsi_fit_state_store(merge_states(task, inputs[0], count, workspace), result);
+}
+
+static void
+finish_parts(const void *task, const struct tsi_batch_group *inputs, struct tsi_batch_group result,
+             int64_t count, void *workspace)
+{
+    solve_group(task, merge_states(task, inputs[0], count, workspace), result);
 }
 
 // The result is small, so the size of y decides how many threads may share a task.
@@ -306,15 +362,48 @@ tsi_resources_fit(const tess_task *largest)
                                       (uint64_t)threads * sizeof(struct tsi_fit_group)};
 }
 
+enum form { POINTS, STATES, SOLUTION };
+
+static tess_status
+run(tess_task *task, enum form from, enum form to, tsi_batch_group_function *function)
+{
+    const tsi_fit_parameters *fit = TSI_PARAMETERS(fit, task);
+    if (fit->terms < 1 || fit->terms > TESS_FIT_TERMS_MAX) {
+        return tsi_function_refuse(task);
+    }
+    const int inputs = TSI_FIT_X + (fit->is_polynomial ? 1 : fit->terms) + fit->has_weights;
+    const int64_t length =
+        to == STATES ? tsi_fit_state_words(fit->terms) : fit->terms + TESS_FIT_FIELDS;
+    const bool has_inputs = from == STATES ? task->inputs->dtype == TESS_F64
+                                           : task->input_count == inputs &&
+                                                 tsi_batch_has_mask(task, TSI_FIT_MASK, 0, inputs);
+    if (!has_inputs || tsi_batch_length(task, task->results) != length) {
+        return tsi_function_refuse(task);
+    }
+    return tsi_batch_run_groups(task, function, task, TSI_FIT_LANES, sizeof(struct tsi_fit_group));
+}
+
 tess_status
 tsi_function_fit(tess_task *task)
 {
-    const tsi_fit_parameters *fit = TSI_PARAMETERS(fit, task);
-    if (fit->terms < 1 || fit->terms > TESS_FIT_TERMS_MAX ||
-        task->input_count != TSI_FIT_X + (fit->is_polynomial ? 1 : fit->terms) + fit->has_weights ||
-        !tsi_batch_has_mask(task, TSI_FIT_MASK, 0, task->input_count) ||
-        tsi_batch_length(task, task->results) != fit->terms + TESS_FIT_FIELDS) {
-        return tsi_function_refuse(task);
-    }
-    return tsi_batch_run_groups(task, fit_group, task, TSI_FIT_LANES, sizeof(struct tsi_fit_group));
+    return run(task, POINTS, SOLUTION, fit_group);
+}
+
+tess_status
+tsi_function_fit_part(tess_task *task)
+{
+    return run(task, POINTS, STATES, fit_part);
+}
+
+tess_status
+tsi_function_fit_merge(tess_task *task)
+{
+    return run(task, STATES, STATES, merge_parts);
+}
+
+// The second input is one element with the dtype of x, on which the default cutoff depends.
+tess_status
+tsi_function_fit_finish(tess_task *task)
+{
+    return run(task, STATES, SOLUTION, finish_parts);
 }

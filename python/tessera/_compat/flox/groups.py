@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 
 import tessera.array as da
+from tessera._graph.layout.parts import this_thread
 from tessera._runtime.chunk_sizes import largest
 from tessera.array._base.calls import make
 from tessera.array._encodings import time_statistics as statistics
@@ -22,6 +23,7 @@ from tessera.array._ops.statistics.quantile import with_infinity_warning
 
 LENGTHS_MAX = 16  # different sizes of groups that get an operation each
 CHUNK_ELEMENTS = 2**24  # of a result, unless the chunks of the operand have more
+PART_ELEMENTS = 2**20  # the same, if the program does not see them
 FOLDED_FIRST = ("sum", "prod", "min", "max", "any", "all", "count", "mean")
 NAT = np.iinfo(np.int64).min
 
@@ -227,7 +229,8 @@ def reduce_groups(
     """
     made = _reduced(x, codes, size, func, axes, options)
     kept = [x.chunks[a] for a in range(x.ndim) if a not in axes]
-    capacity = max(CHUNK_ELEMENTS, math.prod(x.chunksize)) // max(1, math.prod(map(largest, kept)))
+    elements = PART_ELEMENTS if this_thread.builds_parts else CHUNK_ELEMENTS
+    capacity = max(elements, math.prod(x.chunksize)) // max(1, math.prod(map(largest, kept)))
     step = max(1, min(made.chunksize[-1], capacity))
     return made.rechunk((*[-1] * (made.ndim - 1 - len(kept)), *kept, step))
 

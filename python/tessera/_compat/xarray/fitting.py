@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""xarray's `polyfit` and its linear `interp`, as expressions of the engine."""
+"""xarray's `polyfit`, as an expression of the engine."""
 
 from __future__ import annotations
 
 import functools
-import inspect
 from typing import Any
 
 import numpy as np
 
 import tessera.array as da
-from tessera._compat.releases import internal
 from tessera._graph.collections import is_expression
+from tessera.array._base.calls import make
+
+TERMS_MAX = 12  # of the engine's fit
+POINTS_MAX = 2**21  # likewise
+THICK_ROWS_MIN = 16  # of a chunk whose product is much smaller than itself
 
 
 def _of_block(lhs: Any, rcond: float | None, block: Any) -> Any:
@@ -45,18 +48,43 @@ def _is_overdetermined(lhs: Any, cutoff: float) -> bool:
     return len(lhs) > lhs.shape[1] and bool(values[-1] > cutoff * values[0])
 
 
+def _in_one_pass(lhs: Any, rhs: Any, cutoff: float, skipna: bool) -> tuple[Any, Any]:
+    """Fit series that span several chunks, without bringing those together."""
+    terms = lhs.shape[1]
+    is_used = ~da.isnan(rhs) if skipna else True
+    columns = [da.asarray(column) for column in lhs.T.copy()]
+    fields = make.lstsq_along_axis(columns, rhs, 0, None, da.asarray(is_used), cutoff)
+    fields = fields.rechunk((-1, *rhs.chunks[1:]))
+    residuals, rank, points = (fields[terms + i] for i in range(3))
+    is_sound = (rank == terms) | (points == 0)
+    coefficients = make.warn_unless(
+        fields[:terms], is_sound, "polyfit: the fit of a series may be poorly conditioned"
+    )
+    return coefficients, da.where((rank == terms) & (points > terms), residuals, np.nan)
+
+
 def least_squares(lhs: Any, rhs: Any, rcond: float | None, skipna: bool) -> tuple[Any, Any]:
     """Return the coefficients and residuals of a fit along the first axis of `rhs`.
 
-    With `skipna`, each column that lacks values is a problem of its own, which NumPy solves.
+    With `skipna`, each column that lacks values is a problem of its own.
     """
     cutoff = np.finfo(float).eps * len(lhs) if rcond is None else rcond
+    is_regular = is_expression(rhs) and rhs.dtype.kind != "c" and _is_overdetermined(lhs, cutoff)
+    is_thin = rhs.numblocks[0] > 1 and (skipna or rhs.chunksize[0] < THICK_ROWS_MIN)
+    if (
+        is_regular
+        and is_thin
+        and lhs.shape[1] <= TERMS_MAX
+        and len(lhs) <= POINTS_MAX
+        and cutoff >= 0
+    ):
+        return _in_one_pass(lhs, rhs, cutoff, skipna)
     if not skipna:
         return _by_products(lhs, rhs, cutoff)
     others = dict.fromkeys(range(1, rhs.ndim), "auto")
     columns = rhs if rhs.numblocks[0] == 1 else rhs.rechunk({0: -1} | others)
     options: dict[str, Any] = {"dtype": float, "chunks": ((lhs.shape[1] + 1,), *columns.chunks[1:])}
-    if not is_expression(rhs) or rhs.dtype.kind == "c" or not _is_overdetermined(lhs, cutoff):
+    if not is_regular:
         both = columns.map_blocks(functools.partial(_of_block, lhs, rcond), **options)
         return both[:-1], both[-1]
     is_complete = da.isfinite(columns).all(0, keepdims=True)
@@ -67,51 +95,3 @@ def least_squares(lhs: Any, rhs: Any, rcond: float | None, skipna: bool) -> tupl
         da.where(is_complete, coefficients, both[:-1]),
         da.where(is_complete[0], residuals, both[-1]),
     )
-
-
-# Since 2026.12, xarray casts SciPy's result to the dtype of the input.
-KEEPS_DTYPE = "dtype" in inspect.signature(internal("xarray.core.missing:_interpnd")).parameters
-
-
-def _is_plain(labels: Any) -> bool:
-    if labels.ndim != 1 or labels.size == 0 or labels.chunks is not None:
-        return False
-    return labels.dtype.kind in "iuf" and bool(np.isfinite(labels.values).all())
-
-
-def _linear(x: Any, axis: int, old: Any, new: Any) -> Any:
-    """The formula and the dtypes are those of SciPy's `interp1d`."""
-    new = new if new.dtype.kind == "f" else new.astype(float)
-    above = np.searchsorted(old, new).clip(1, old.size - 1)
-    column = (slice(None), *(None,) * (x.ndim - 1 - axis))
-    both = da.take(x, np.concatenate((above - 1, above)), axis=axis)  # in one pass over `x`
-    low, high = da.split(both, 2, axis)
-    slope = (high - low) / (old[above] - old[above - 1])[column]
-    made = slope * (new - old[above - 1])[column] + low
-    is_outside = (new < old[0]) | (new > old[-1])
-    return da.where(is_outside[column], np.nan, made) if is_outside.any() else made
-
-
-def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]]) -> Any:
-    """Return the variable `x` at new labels, or None to leave it to SciPy.
-
-    `labels` has the old and the new labels of some dimensions. Each of those gets one chunk.
-    """
-    if x.dtype.char not in "fd" or x.ndim < 2 or x.size == 0 or not labels:
-        return None
-    for dim, (old, new) in labels.items():
-        if not _is_plain(old) or not _is_plain(new) or new.dims[0] in {*x.dims} - {dim}:
-            return None
-        if old.size < 2 or not (old.values[1:] > old.values[:-1]).all():
-            return None
-    dims = [labels[dim][1].dims[0] if dim in labels else dim for dim in x.dims]
-    if len({*dims}) < len(dims):  # points, not a grid
-        return None
-    data = x.data
-    for dim, (old, new) in labels.items():
-        data = _linear(data, x.get_axis_num(dim), old.values, new.values)
-        data = data.astype(x.dtype, copy=False) if KEEPS_DTYPE else data
-    chunks = tuple(
-        -1 if dim in labels else chunking for dim, chunking in zip(x.dims, x.chunks, strict=True)
-    )
-    return type(x)(dims, data.rechunk(chunks), x.attrs)

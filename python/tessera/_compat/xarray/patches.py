@@ -229,7 +229,7 @@ def _interpolate_linearly(
 ) -> Any:
     """SciPy would transpose each chunk, and run in Python."""
     if is_expression(var._data) and method == "linear" and not keywords and is_unchanged("interp"):
-        from tessera._compat.xarray.fitting import interpolated
+        from tessera._compat.xarray.interpolation import interpolated
 
         if (made := chunk_rules.interpolate(interpolated, var, indexes_coords)) is not None:
             return made

@@ -21,7 +21,7 @@ from tessera.array._chunking.axes import (
 )
 from tessera.array._chunking.calls import Call
 from tessera.array._chunking.joins import padded_axis
-from tessera.array._chunking.windows import window_chunks
+from tessera.array._chunking.windows import window_chunks, with_whole_axes
 
 
 def fitted(call: Call, made: Any) -> Sequence[Axis]:
@@ -45,13 +45,31 @@ def rolled(windows: Any, name: str, call: Call, made: Any) -> Sequence[Axis] | N
     return window_chunks(chunks, windows.window, axes)
 
 
+def _after_interpolation(x: Any, labels: Mapping[Any, Any]) -> dict[Any, Axis]:
+    """xarray calls SciPy for each new dimension in turn, on chunks in which the old ones are whole."""
+    chunks = dict(x.chunksizes)
+    for new_dim, length in {new.dims[0]: new.size for _, new in labels.values()}.items():
+        old_dims = [dim for dim, (_, new) in labels.items() if new.dims[0] == new_dim]
+        others = [dim for dim in chunks if dim not in old_dims]
+        axes = [chunks[dim] for dim in (*others, *old_dims)]
+        if any(len(chunks[dim]) > 1 for dim in old_dims):
+            axes = with_whole_axes(axes, range(len(others), len(axes)))
+        chunks = dict(zip(others, axes, strict=False)) | {new_dim: (length,)}
+    return chunks
+
+
 def interpolate(function: Callable[..., Any], x: Any, labels: Mapping[Any, Any]) -> Any:
     """Return `function(x, labels)`, a variable or None, in which the new dimensions are whole."""
-    if not follows_dask():
-        return function(x, labels)
     made = build_parts(function, x.copy(deep=False, data=in_parts(x.data)), labels)
-    if made is not None:
-        kept = {dim: sizes for dim, sizes in x.chunksizes.items() if dim not in labels}
-        chunks = tuple(kept.get(dim, (length,)) for dim, length in made.sizes.items())
-        made.data = with_chunks(made.data, chunks)
+    if made is None:
+        return None
+    sizes = {dim: sizes for dim, sizes in x.chunksizes.items() if dim not in labels}
+    # The direct import keeps its released chunks: it did not divide the other axes of a plain grid.
+    is_plain_grid = made.ndim == x.ndim and all(
+        old.dtype.kind in "iuf" for old, _ in labels.values()
+    )
+    if follows_dask() or not is_plain_grid:
+        sizes = _after_interpolation(x, labels)
+    chunks = tuple(sizes.get(dim, (length,)) for dim, length in made.sizes.items())
+    made.data = with_chunks(made.data, chunks) if follows_dask() else made.data.rechunk(chunks)
     return made

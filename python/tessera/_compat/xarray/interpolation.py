@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: Apache-2.0
+"""xarray's linear `interp`, as an expression that reads only the neighbours of each new label."""
+
+from __future__ import annotations
+
+import inspect
+import itertools
+from collections.abc import Hashable
+from typing import Any, NamedTuple
+
+import numpy as np
+
+import tessera.array as da
+from tessera._compat.releases import internal
+
+# Since 2026.12, xarray casts SciPy's result to the dtype of the input.
+KEEPS_DTYPE = "dtype" in inspect.signature(internal("xarray.core.missing:_interpnd")).parameters
+
+
+class _Labels(NamedTuple):
+    """The old and new labels of a dimension, as numbers."""
+
+    dim: Hashable
+    old: Any
+    new: Any
+
+    def is_outside(self) -> Any:
+        return (self.new < self.old[0]) | (self.new > self.old[-1])
+
+
+def _labels_of(dim: Hashable, old: Any, new: Any) -> _Labels | None:
+    """Return None unless both are loaded vectors of finite numbers or times, and `old` rises."""
+    if any(x.ndim != 1 or x.size == 0 or x.chunks is not None for x in (old, new)):
+        return None
+    old, new = old.values, new.values
+    if old.dtype.kind == new.dtype.kind and old.dtype.kind in "mM":
+        origin, tick = old[0], np.timedelta64(1, np.datetime_data(old.dtype)[0])
+        old, new = (old - origin) / tick, (new - origin) / tick
+    if not all(x.dtype.kind in "iuf" and np.isfinite(x).all() for x in (old, new)):
+        return None
+    if old.size < 2 or not (old[1:] > old[:-1]).all():
+        return None
+    return _Labels(dim, old, new if new.dtype.kind == "f" else new.astype(float))
+
+
+def _along_axis(x: Any, axis: int, labels: _Labels) -> Any:
+    """The formula and the dtypes are those of SciPy's `interp1d`."""
+    _, old, new = labels
+    above = np.searchsorted(old, new).clip(1, old.size - 1)
+    column = (slice(None), *(None,) * (x.ndim - 1 - axis))
+    if x.numblocks[axis] == 1:  # one task takes both neighbours
+        low, high = da.split(da.take(x, np.concatenate((above - 1, above)), axis=axis), 2, axis)
+    else:
+        low, high = da.take(x, above - 1, axis=axis), da.take(x, above, axis=axis)
+        high = high.rechunk(low.chunks)
+    slope = (high - low) / (old[above] - old[above - 1])[column]
+    made = slope * (new - old[above - 1])[column] + low
+    is_outside = labels.is_outside()
+    return da.where(is_outside[column], np.nan, made) if is_outside.any() else made
+
+
+def _at_points(x: Any, axes: list[int], labels: list[_Labels]) -> Any:
+    """Weigh the corners of the cell around each point, as SciPy's `interpn` does.
+
+    The points take the place of the first of `axes`.
+    """
+    corners = np.array(list(itertools.product((0, 1), repeat=len(axes))))
+    weights = np.ones((len(labels[0].new), len(corners)))
+    key: list[Any] = [slice(None)] * x.ndim
+    for axis, own, is_above in zip(axes, labels, corners.T, strict=True):
+        old, new = own.old.astype(float), own.new[:, None]
+        below = (np.searchsorted(old, new, "right") - 1).clip(0, old.size - 2)
+        share = (new - old[below]) / (old[below + 1] - old[below])
+        weights *= np.where(is_above, share, 1 - share)
+        weights[own.is_outside()] = np.nan
+        key[axis] = (below + is_above).ravel()
+    values = da.moveaxis(x.vindex[tuple(key)], 0, -1)
+    values = values.reshape(*values.shape[:-1], *weights.shape)
+    return da.moveaxis((values * weights).sum(-1), -1, min(axes))
+
+
+def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]]) -> Any:
+    """Return the variable `x` at new labels, or None to leave it to SciPy.
+
+    `labels` has the old and the new labels of some dimensions. Those whose new labels share a
+    dimension are the coordinates of points.
+    """
+    if x.dtype.char not in "fd" or x.ndim < 2 or x.size == 0 or not labels:
+        return None
+    groups: dict[Hashable, list[_Labels]] = {}
+    for dim, (old, new) in labels.items():
+        if (own := _labels_of(dim, old, new)) is None:
+            return None
+        groups.setdefault(new.dims[0], []).append(own)
+    data, dims = x.data, list(x.dims)
+    for new_dim, group in groups.items():
+        axes = [dims.index(own.dim) for own in group]
+        if new_dim in x.dims and all(own.dim != new_dim for own in group):
+            return None
+        if len(group) == 1:
+            data = _along_axis(data, axes[0], group[0])
+        else:
+            data = _at_points(data, axes, group)
+        data = data.astype(x.dtype, copy=False) if KEEPS_DTYPE else data
+        dims = [dim for axis, dim in enumerate(dims) if axis not in axes]
+        dims.insert(min(axes), new_dim)
+    return type(x)(dims, data, x.attrs)

@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Operations on series of maps that need no shuffle, at sizes that select those algorithms."""
+
+import re
+import warnings
+
+import numpy as np
+import pytest
+import xarray as xr
+from numpy.testing import assert_allclose, assert_array_equal
+
+import tessera.array as da
+
+
+def noise(*shape, dtype="f4"):
+    return np.random.default_rng(0).integers(1, 100, shape, "u1").astype(dtype)
+
+
+def computed(values, chunks):
+    """Return an array whose chunks tasks make, unlike those of the caller's memory."""
+    return da.cumsum(da.from_array(values, chunks=chunks)[None], 0)[0].astype(values.dtype)
+
+
+def labelled(data):
+    steps, rows, columns = data.shape
+    days = np.datetime64("2001-01-01", "ns") + np.arange(steps) * np.timedelta64(1, "D")
+    return xr.DataArray(
+        data, {"time": days, "lat": np.arange(rows) * 0.5, "lon": np.arange(columns)}
+    )
+
+
+def predicted_peak(x):
+    number, unit = re.search(r"predicted peak ([\d.]+) (\w)", x.explain()).groups()
+    return float(number) * 1024 ** "BKMGT".index(unit)
+
+
+@pytest.mark.parametrize("dtype", ["u1", "f2", "f4", "c8", "bool"])
+@pytest.mark.parametrize(("axis", "thickness"), [(0, 1), (1, 7)])
+def test_maps_are_taken_in_any_order(dtype, axis, thickness):
+    steps = 300 // np.dtype(dtype).itemsize
+    values = noise(steps, 256, 257, dtype=dtype).swapaxes(0, axis).copy()
+    order = np.random.default_rng(1).integers(-steps, steps, steps + 9)
+    taken = da.take(computed(values, {0: -1, 1: -1, 2: -1, axis: thickness}), order, axis)
+    assert_array_equal(taken.compute(), values.take(order, axis))
+    assert_array_equal(taken[5:20, 3:30, 7].compute(), values.take(order, axis)[5:20, 3:30, 7])
+
+
+@pytest.mark.parametrize("statistic", ["mean", "std", "first", "max"])
+@pytest.mark.parametrize("thickness", [1, 7])
+def test_recurring_groups_of_large_maps(statistic, thickness):
+    values = noise(800, 80, 81)
+    values[values < 5] = np.nan
+    found = getattr(
+        labelled(computed(values, (thickness, -1, -1))).groupby("time.dayofyear"), statistic
+    )()
+    with xr.set_options(use_flox=False), warnings.catch_warnings(action="ignore"):
+        expected = getattr(labelled(values[:, :3]).groupby("time.dayofyear"), statistic)()
+    assert_allclose(found.values[:, :3], expected, rtol=1e-5, atol=1e-5)
+
+
+@pytest.mark.parametrize("window", [4, 13, 90])
+def test_windows_have_the_same_bits_on_thin_chunks(window):
+    values = np.random.default_rng(0).normal(size=(203, 5, 6))
+    thin, whole = (
+        labelled(computed(values, (rows, 3, 4))).rolling(time=window).mean().values
+        for rows in (1, -1)
+    )
+    assert_array_equal(thin, whole)
+    assert_allclose(thin, labelled(values).rolling(time=window).mean(), atol=1e-13)
+
+
+@pytest.mark.parametrize("chunks", [(1, -1, -1), (11, 200, -1), (150, -1, -1)])
+@pytest.mark.parametrize("skipna", [False, True])
+def test_trends_of_series_with_gaps(chunks, skipna):
+    values = noise(703, 201, 130)
+    if skipna:
+        values[:, 0, 0] = values[:400, 0, 1] = values[1:, 0, 2] = values[3:, 0, 3] = np.nan
+        values[::3, 0, 4] = np.nan
+    lazy, eager = (
+        x.drop_vars("time") for x in (labelled(computed(values, chunks)), labelled(values[:, :1]))
+    )
+    with warnings.catch_warnings(action="ignore"):
+        found = lazy.polyfit("time", 2, skipna=skipna, full=True).compute().isel(lat=[0])
+        expected = eager.polyfit("time", 2, skipna=skipna, full=True)
+    xr.testing.assert_allclose(found, expected, rtol=1e-7)
+
+
+@pytest.mark.parametrize("scale", [1, 1e-200, 1e200])
+def test_weighted_fits_in_parts_keep_their_range(scale):
+    values, x = noise(130, 703, 201), np.linspace(0, 1, 703)
+    columns, weights = np.stack([x, x**2 + 1]), np.where(x < 0.3, 0, 1 + x)
+    fit = da.lstsq_along_axis(columns * scale, computed(values, (-1, 5, -1)), 1, w=weights)
+    expected = np.linalg.lstsq((columns * weights).T, values[9] * weights[:, None])
+    coefficients, residual = da.compute(fit.coefficients, fit.residual)
+    assert_allclose(coefficients[9] * scale, expected[0], rtol=1e-9)
+    assert_allclose(residual[9], expected[1], rtol=1e-9)
+
+
+@pytest.mark.parametrize(
+    "dims", [("time",), ("time", "lon"), ("lon", "lat"), ("time", "lat", "lon")]
+)
+@pytest.mark.parametrize("chunks", [(1, -1, -1), (7, 4, 5)])
+def test_interpolation_in_time_and_along_a_track(dims, chunks):
+    values, random = noise(30, 9, 11, dtype="f8"), np.random.default_rng(1)
+    values[values < 3] = np.nan
+    eager = labelled(values)
+    places = {
+        "time": eager.time.values[0] + random.integers(-3, 62, 200) * np.timedelta64(12, "h"),
+        "lat": random.integers(-1, 18, 200) / 4,
+        "lon": random.uniform(0, 10.5, 200),
+    }
+    track = {dim: xr.DataArray(places[dim], dims="point") for dim in dims}
+    found = labelled(computed(values, chunks)).interp(track)
+    assert "map_blocks" not in found.data.explain()
+    xr.testing.assert_allclose(found.compute(), eager.interp(track), rtol=1e-12)
+
+
+@pytest.mark.parametrize(
+    "build",
+    [
+        lambda x: x.cumsum("time"),
+        lambda x: x.bfill("time"),
+        lambda x: x.groupby("time.year").cumsum(),
+        lambda x: x.groupby("time.dayofyear").mean(),
+        lambda x: x.polyfit("time", 1).polyfit_coefficients,
+        lambda x: x.rolling(time=90).mean(),
+    ],
+)
+def test_a_local_operation_holds_a_small_part_of_its_input(build):
+    x = labelled(da.cumsum(da.random.random((20_000, 241, 480), chunks=(1, -1, -1)), 2))
+    assert predicted_peak(build(x).data) < x.nbytes / 8
