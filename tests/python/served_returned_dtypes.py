@@ -148,3 +148,26 @@ def test_a_write_is_corrected_if_its_parts_are_not_its_chunks(tmp_path, chunks):
 def test_sums_and_padding_have_the_declared_dtype(call):
     x = PRODUCERS["map_blocks"](lambda block: block > 7, "f8")
     assert_array_equal(call(x).compute(), call((VALUES > 7).astype("f8")), strict=True)
+
+
+def inverted(x, count):
+    for _ in range(count):
+        x = ~x
+    return x
+
+
+def test_hundreds_of_operations_use_the_returned_dtype(anywhere):
+    x = inverted(PRODUCERS["map_blocks"](lambda block: block > 7, "i2"), 255)
+    assert_array_equal(x.map_blocks(np.copy, **meta("i2")).compute(), VALUES <= 7, strict=True)
+
+
+@pytest.mark.parametrize("translate", ["always", False])
+@pytest.mark.parametrize("producer", ["map_blocks", "delayed", "source", "template"])
+def test_a_chain_that_is_too_long_to_correct_warns(producer, translate):
+    right, wrong = (PRODUCERS[producer](lambda block: block > 7, dtype) for dtype in ("?", "i2"))
+    with dask.config.set({"optimization.translate": translate}):
+        assert_array_equal(inverted(right, 301).compute(), VALUES <= 7, strict=True)
+        x = inverted(wrong, 301)
+        for run in x.compute, (x + wrong).compute, lambda: x.store(np.empty(x.shape)):
+            with pytest.warns(UserWarning, match="returned bool, but .* the declared int16"):
+                run()

@@ -30,6 +30,7 @@ class Handle(bytearray):
     results: Sequence[Any] = ()  # the dtype and the chunks of each
     guards: Any = None  # of what the function has read, if the last plan has translated it
     remark = ""  # whether the last plan has translated the function, or why not
+    warning_checks: Any = None  # which keeps its entry in `uncorrectable` alive
 
     def __init__(self) -> None:
         super().__init__(8)  # the number of its current version (reuse/versions.py)
@@ -68,6 +69,9 @@ class Source(abc.ABC):
 
 live_handles = weakref.WeakValueDictionary[int, Any]()  # by their tokens
 with_delayed_calls = weakref.WeakValueDictionary[int, Handle]()  # by their tokens
+
+# The checks of functions whose dtypes not all readers can adopt, by the keys of those functions.
+uncorrectable = weakref.WeakValueDictionary[str | None, Sequence[Any]]()
 
 
 def handles_of(arrays: Sequence[Any], how: Scheduling) -> list[Any]:

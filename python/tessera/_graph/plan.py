@@ -13,7 +13,7 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph.collections import tasks_of
-from tessera._graph.expressions import handles_of, with_delayed_calls
+from tessera._graph.expressions import handles_of, uncorrectable, with_delayed_calls
 from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.results import Results
 from tessera._graph.reuse.attempts import run_with_any_reader
@@ -42,10 +42,10 @@ from tessera._util.warnings import warn
 
 def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     """Return the Python functions that the arrays call, if the compute has to know them."""
-    has_log = how.memo is not None and how.memo.log is not None
+    is_watched = uncorrectable or (how.memo is not None and how.memo.log is not None)
     return (
         handles_of(arrays, how)
-        if how.limit or how.processes or has_log or with_delayed_calls or read_logs.active.get()
+        if how.limit or how.processes or is_watched or with_delayed_calls or read_logs.active.get()
         else []
     )
 
@@ -260,10 +260,10 @@ def _direct_session(x: Any) -> _core.Session | None:
     accesses.note_compute()
     session = default_session()
     # Functions on chunks need help only in loops, with delayed calls, with context variables, and
-    # if they could wait for a persist.
+    # if they could wait for a persist or have to be checked.
     if session is None or involves_versions(x, session):
         return None
-    if with_delayed_calls or contextvars.copy_context() or background.is_running():
+    if with_delayed_calls or uncorrectable or contextvars.copy_context() or background.is_running():
         return None if handles_of((x,), Scheduling(session)) else session
     return session
 

@@ -55,6 +55,9 @@ class Remembered:
         self._make = make
         self._known: dict[int, tuple[Any, Any]] = {}
 
+    def __contains__(self, value: Any) -> bool:
+        return id(value) in self._known
+
     def __call__(self, value: Any) -> Any:
         key, known = id(value), self._known
         if key not in known:

@@ -13,7 +13,12 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph.delayed import Delayed, delayed
-from tessera._graph.expressions import in_form_of, substituted, substituted_throughout
+from tessera._graph.expressions import (
+    in_form_of,
+    substituted,
+    substituted_throughout,
+    uncorrectable,
+)
 from tessera._graph.reuse.result_log import ResultLog
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
@@ -66,8 +71,8 @@ class Memo:
         A store has the declared dtype, so results that only move there need none.
         """
         if key is None or self.has_written or (self.has_writes and key not in self.operands):
-            return ()
-        return self.checks.get(key, ())
+            return uncorrectable.get(key, ())
+        return self.checks.get(key) or uncorrectable.get(key, ())
 
     def bound(self, arrays: Sequence[Any], how: Scheduling) -> list[Any]:
         """Return expressions that read the corrected and the held results of functions."""

@@ -12,6 +12,7 @@ import numpy as np
 
 from tessera._runtime.errors import UndeclaredTypeError
 from tessera._util import policy
+from tessera._util.warnings import warn
 
 if TYPE_CHECKING:
     from numpy.typing import DTypeLike
@@ -184,6 +185,21 @@ class DtypeCheck:
         """The same for a chunk. Python numbers and empty arrays only have to fit."""
         if getattr(chunk, "size", 0) != 0:
             self.check_dtype(getattr(chunk, "dtype", None))
+
+
+class WarningCheck(DtypeCheck):
+    """The check of a result that is followed by more operations than a compute can repeat."""
+
+    def __init__(self, dtype: np.dtype[Any]) -> None:
+        super().__init__(0, dtype, dtype, ())
+
+    def check_dtype(self, found: Any) -> None:
+        if can_replace(found, self.dtype) and found.newbyteorder("=") != self.dtype:
+            warn(
+                f"compute: a function returned {found}, but a long chain of operations on its result "
+                f"uses the declared {self.dtype}; declare the dtype that it returns with dtype= or "
+                "output_dtypes="
+            )
 
 
 def constant(value: Any, dtype: DTypeLike) -> Any:

@@ -44,6 +44,7 @@ class Step:
     is_final = False  # it is made, and its `arrays` serve only for its token
     token: str | None = None
     depth = 0  # the number of operations since the last function
+    has_unrecorded_readers = False  # a chain of operations on its outputs has become too long
 
     @property
     def calls(self) -> Sequence[Any]:

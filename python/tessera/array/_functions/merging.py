@@ -72,7 +72,22 @@ def _new_step_key(step: Any) -> str:
     return step.key if type(step) is Function else unique_key()
 
 
-_of_step = Remembered(_new_step_key)
+_step_keys = Remembered(_new_step_key)
+
+
+def _of_step(last: Any) -> Any:
+    waiting = [last]
+    while waiting:  # chains of operations are longer than recursion may be
+        if (step := waiting.pop()) in _step_keys:
+            continue
+        inputs = (
+            [x._origin.step for x in step.arrays if x._origin] if type(step) is Operation else []
+        )
+        if missing := [one for one in inputs if one not in _step_keys]:
+            waiting += [step, *missing]
+        else:
+            _step_keys(step)
+    return _step_keys(last)
 
 
 def merged(kernel: Any, inputs: Sequence[tuple[Any, Any]], kind: Any, *details: Any) -> Any:

@@ -9,6 +9,7 @@ on it. If a declaration turns out to be false, `resolver.py` corrects it and rep
 from __future__ import annotations
 
 import math
+from collections import UserList
 from collections.abc import Callable, Sequence
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
@@ -21,13 +22,15 @@ from tessera._graph.collections import (
     tasks_of,
     with_arrays_changed,
 )
-from tessera._graph.expressions import handles_of
+from tessera._graph.expressions import handles_of, live_handles, uncorrectable
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Calls, Deferred
 from tessera._runtime.dry_run import dry_run
 from tessera._runtime.errors import UndeclaredValueError
 from tessera._serialize.identity import serial_of
 from tessera._serialize.tokens import given_name, key_of, with_name
+from tessera._util import policy
+from tessera.array._base.dtypes import WarningCheck
 from tessera.array._base.encoded import with_origin
 from tessera.array._functions.apply import Kernel, Result, bound_arguments
 from tessera.array._functions.layouts import (
@@ -44,7 +47,7 @@ from tessera.array._functions.recorded import postponed
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
-DEPTH_MAX = 32  # of the operations that are recorded after a function
+DEPTH_MAX = 256  # of the operations that are recorded after a function; recording slows loops down
 
 # Applies a kernel to arrays, and returns arrays of the given types and chunks.
 Build = Callable[[Kernel, Sequence[Any], Sequence[Result]], list[Any]]
@@ -212,9 +215,29 @@ def _depth_after(args: Any) -> int:
     return 1 + max((origin.step.depth for origin in origins if origin is not None), default=0)
 
 
+def _give_up_corrections(arrays: Sequence[Any]) -> None:
+    """Let the functions behind some arrays warn if they return other dtypes than were declared."""
+    waiting, checks = list(arrays), {}
+    while waiting:
+        for x in filter(is_recorded, arrays_of(waiting.pop())):
+            if not (step := x._origin.step).has_unrecorded_readers:
+                step.has_unrecorded_readers = True
+                waiting += step.arrays
+                if type(step) is Function:
+                    checks[step.key] = UserList(WarningCheck(one.dtype) for one in step.layouts)
+    uncorrectable.update(checks)
+    for handle in filter(None, (one() for one in live_handles.valuerefs())) if checks else ():
+        key = handle.source.form.key if handle.source else handle.key
+        handle.warning_checks = uncorrectable.get(key)
+
+
 def replayable(made: Any, replay: Callable[..., Any], args: Any, *, moves: bool = False) -> Any:
     """Return `made`, which `replay(*args)` makes again, unless the chain of origins is too long."""
-    if not is_expression(made) or (depth := _depth_after(args)) > DEPTH_MAX:
+    if not is_expression(made):
+        return made
+    if (depth := _depth_after(args)) > DEPTH_MAX:
+        if policy.widens_dtypes:
+            _give_up_corrections(arrays_in(args))
         return made
     return with_origin(made, Output(Operation(replay, args, depth, moves), 0))
 

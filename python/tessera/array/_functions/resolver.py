@@ -26,7 +26,7 @@ from tessera._graph.collections import (
     tasks_of,
     with_arrays_changed,
 )
-from tessera._graph.expressions import handles_of, in_form_of
+from tessera._graph.expressions import handles_of, in_form_of, uncorrectable
 from tessera._graph.reuse.result_log import ResultLog
 from tessera._graph.scheduling import Scheduling, inheriting
 from tessera._runtime import sessions
@@ -227,6 +227,8 @@ class Resolver:
 
     def _in_declared_form(self, function: Function, made: list[Any], how: Scheduling) -> list[Any]:
         """Return the outputs. Expressions without origins get them too, as they were declared."""
+        for check, result in zip(uncorrectable.get(function.key, ()), made, strict=False):
+            check.check_dtype(result.dtype)
         outputs, parts = [], []
         for result, (kind, chunks) in zip(made, function.results, strict=True):
             if isinstance(kind, MaskedType):

@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 
 import numpy as np
 
+from tessera._graph.expressions import uncorrectable
 from tessera._graph.reuse.result_log import ResultLog, check_cancelled, size_of
 from tessera._runtime.accesses import _run_observed
 from tessera._runtime.errors import UndeclaredError
@@ -204,8 +205,9 @@ def kernel_in(memo: Any, handle: Any) -> Kernel:
     A write begins anew in each attempt, so beside one, only sources and the user's functions are logged.
     """
     if memo is None or memo.log is None:
-        return handle.kernel  # type: ignore[no-any-return]
-    is_declared = handle.key in memo.checks
+        checks = uncorrectable.get(handle.key) if uncorrectable else None
+        return watched(handle.kernel, Watch(None, handle.key, checks)) if checks else handle.kernel
+    is_declared = handle.key in memo.checks or handle.key in uncorrectable
     may_write = memo.has_writes and not is_declared and not handle.is_source
     if handle.key is None or handle.source is not None or may_write:
         return handle.kernel  # type: ignore[no-any-return]
