@@ -6,11 +6,14 @@ import sys
 import cloudpickle
 import dask
 import dask.array as da
+import netCDF4
 import numpy as np
 import pytest
 import xarray as xr
 import zarr
 from numpy.testing import assert_array_equal
+from xarray.coding.variables import lazy_elemwise_func
+from xarray.core import indexing
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])
 pytestmark = pytest.mark.filterwarnings("error:compute")
@@ -171,3 +174,33 @@ def test_a_chain_that_is_too_long_to_correct_warns(producer, translate):
         for run in x.compute, (x + wrong).compute, lambda: x.store(np.empty(x.shape)):
             with pytest.warns(UserWarning, match="returned bool, but .* the declared int16"):
                 run()
+
+
+@pytest.mark.parametrize("options", [{}, {"meta": np.ndarray}])
+@pytest.mark.parametrize("is_masked", [True, False])
+@pytest.mark.parametrize(
+    "packing", [{"scale_factor": 0.5}, {"add_offset": 1.0}, {"_Unsigned": "true"}], ids=str
+)
+def test_netcdf4_unpacks_to_another_dtype(tmp_path, packing, is_masked, options):
+    with netCDF4.Dataset(tmp_path / "a.nc", "w") as file:
+        variable = file.createVariable("v", "i1", [file.createDimension("x", len(VALUES))])
+        variable[:] = VALUES
+        variable.setncatts(packing)
+        variable.set_auto_mask(is_masked)
+        x = da.from_array(variable, (SIZES,), lock=True, **options)
+        assert_array_equal((x + x).compute(), variable[:] + variable[:], strict=True)
+
+
+class Misreported(xr.backends.BackendArray):
+    shape, dtype = VALUES.shape, np.dtype("i2")
+
+    def __getitem__(self, key):
+        return VALUES[key.tuple] > 7
+
+
+@pytest.mark.parametrize(
+    "data", [Misreported(), lazy_elemwise_func(VALUES, lambda x: x > 7, np.dtype("i2"))]
+)
+def test_a_backend_of_xarray_may_report_another_dtype(anywhere, data):
+    x = xr.Variable("x", indexing.LazilyIndexedArray(data)).chunk(3)
+    assert_array_equal((~x).values, VALUES <= 7, strict=True)

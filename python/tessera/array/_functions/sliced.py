@@ -58,7 +58,8 @@ UNMASKED_LIBRARIES = ("h5py", "pandas", "xarray", "zarr")  # whose slices need n
 FILE_LIBRARIES, HELD_BYTES_MAX = ("h5netcdf", "h5py", "netCDF4", "xarray", "zarr"), 2**28
 
 # Their slices have the dtype and the shape that they report, so a compute need not check them.
-EXACT_LIBRARIES = ("h5netcdf", "h5py", "netCDF4", "numpy", "rioxarray", "tessera", "xarray", "zarr")
+# netCDF4 is not among them, because it reports the stored dtype of a variable that it unpacks.
+EXACT_LIBRARIES = ("h5netcdf", "h5py", "numpy", "rioxarray", "tessera", "xarray", "zarr")
 
 
 @sliceable
@@ -121,7 +122,20 @@ class _Slices(Grids):
         return [hooks.sliced_grid(*self._arguments)]
 
 
+def _has_foreign_decoder(source: Any) -> bool:
+    """Whether a backend has put a function of its own into one of xarray's lazy wrappers."""
+    while type(source).__module__.startswith("xarray.") and hasattr(source, "array"):
+        decoder = getattr(source, "func", source)
+        decoder = decoder.func if type(decoder) is partial else decoder
+        if str(getattr(decoder, "__module__", "")).partition(".")[0] not in EXACT_LIBRARIES:
+            return True
+        source = source.array
+    return False
+
+
 def _is_exact(source: Any, getitem: Any) -> bool:
+    if _has_foreign_decoder(source):
+        return False
     is_plain = getitem is None or str(getattr(getitem, "__module__", "")).startswith("tessera.")
     return is_plain and type(unwrapped(source)).__module__.partition(".")[0] in EXACT_LIBRARIES
 
