@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Under `python -m tessera`, the calls that Dask accepts work although the direct import refuses them."""
 
+import dask
 import dask.array as da
 import numpy as np
 import pytest
@@ -39,3 +40,13 @@ def test_a_scalar_mask_may_come_from_a_selection():
     x = da.ma.masked_less(da.arange(6.0, chunks=3), 2)
     counts = da.histogram(x[~da.ma.getmaskarray(x)], bins=np.array([0, 3, 6]))[0]
     assert da.ma.masked_array(counts, da.allclose(counts.sum(), 0)).compute().tolist() == [1, 3]
+
+
+@pytest.mark.parametrize("translate", ["always", False])
+def test_a_keyword_that_dask_passes_to_numpy_is_refused_by_the_compute(anywhere, translate):
+    x = da.einsum("ij->i", da.ones((2, 3), chunks=2), foo=1)
+    with (
+        dask.config.set({"optimization.translate": translate}),
+        pytest.raises(TypeError, match="foo"),
+    ):
+        x.compute()
