@@ -58,18 +58,21 @@ def test_a_small_slice_reads_only_its_elements(key):
     assert source.count == data[key].size
 
 
-@pytest.mark.direct
+class Backend(xarray.backends.BackendArray):
+    """Dask's tokenize unpickles it, which would give a local class copies of its closures."""
+
+    def __init__(self, source):
+        self.source, self.shape, self.dtype = source, source.shape, source.dtype
+
+    def __getitem__(self, key):
+        support = indexing.IndexingSupport.BASIC
+        return indexing.explicit_indexing_adapter(key, self.shape, support, self.source.__getitem__)
+
+
 def test_a_selection_of_xarray_reads_only_its_elements():
     source = Source(np.arange(600).reshape(20, 30))
-
-    class Variable(xarray.backends.BackendArray):
-        shape, dtype = source.shape, source.dtype
-
-        def __getitem__(self, key):
-            support = indexing.IndexingSupport.BASIC
-            return indexing.explicit_indexing_adapter(key, self.shape, support, source.__getitem__)
-
-    lazy = xarray.DataArray(xarray.Variable(("t", "x"), indexing.LazilyIndexedArray(Variable())))
+    data = indexing.LazilyIndexedArray(Backend(source))
+    lazy = xarray.DataArray(xarray.Variable(("t", "x"), data))
     column = lazy.chunk({"t": 5}, chunked_array_type="tessera").isel(x=3)
     check(column.data, source.data[:, 3])
     assert source.count == 20
