@@ -33,6 +33,7 @@ def sweep(start):
     plain = {"meta": np.ones(0)}
     x = da.zeros(4, chunks=2).map_blocks(held, **plain).persist()
     bag = db.from_sequence([0, 0]).map(held).persist()
+    series = bag.to_dataframe(meta={0: int})[0]
     model, options, weights, made = Model(), {}, np.zeros(1), []
     settings = types.SimpleNamespace()
     for k in range(3):
@@ -53,6 +54,10 @@ def sweep(start):
             xr.apply_ufunc(lambda b: b + k, xr.DataArray(x), dask="parallelized"),
             dask.delayed(lambda b: b + k)(x),
             bag.map(lambda item: item + k),
+            bag.map(lambda item, o: item + o["shift"], options),
+            bag.map(lambda item, o: item + o[0]["shift"], o=[options]),
+            series.map_partitions(lambda s, o: s + o["shift"], options, meta=(0, int)),
+            series.map_partitions(lambda s, o: s + o["shift"], o=options, meta=(0, int)),
         ]
         made.append([start(one) for one in lazy])
     pathlib.Path(GO).touch()
@@ -72,7 +77,7 @@ with Client(n_workers=1, threads_per_worker=2) as client:
 
 def test_a_loop_may_change_variables_after_it_has_started_a_compute(tmp_path):
     found = served(f"GO = {str(tmp_path / 'go')!r}\n{SWEEP}")
-    assert found.splitlines() == [str([[k] * 15 for k in range(3)])] * 4
+    assert found.splitlines() == [str([[k] * 19 for k in range(3)])] * 4
 
 
 def test_without_a_cluster_an_assignment_causes_a_warning():

@@ -56,6 +56,16 @@ def _prepared(args: Sequence[Any], traverse: bool) -> list[Any]:
     return [x if parts_of(x) is None else Captured(x, by_reference=True) for x in args]
 
 
+def with_foreign_as_delayed(
+    values: Any, options: dict[str, Any], *, is_sent_later: bool = False
+) -> Any:
+    """Replace the collections of other libraries by delayed values, if Tessera runs their graphs."""
+    if not policy.runs_dask_collections:
+        return values
+    optimizes = options.get("optimize_graph", True)
+    return hooks.foreign_as_delayed(values, optimizes, is_sent_later=is_sent_later)
+
+
 def _finished(values: Any, name: str, options: dict[str, Any]) -> tuple[Any, ...]:
     """Let Dask compute or persist its own collections among the values."""
     theirs = [x for x in leaves(values, object) if is_of_dask(x)] if "dask" in sys.modules else []
@@ -106,9 +116,7 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     """
     if _are_plain(args) and not any(map(tasks_of, args)):
         return tuple(elements(args, scheduling_of(options)))
-    values = _prepared(args, traverse)
-    if policy.runs_dask_collections:
-        values = hooks.foreign_as_delayed(values, options.get("optimize_graph", True))
+    values = with_foreign_as_delayed(_prepared(args, traverse), options)
     values = mapped(lambda x: as_deferred(in_order_of(in_parts(x))), values)
     how = scheduling_of(options, may_have_calls=True)
     return _finished(evaluate(values, (), how)[0], "compute", options)

@@ -173,6 +173,27 @@ def _packed(kind: type, *items: Any) -> Any:
     return kind(items)
 
 
+def _with_copied_containers(value: Any, copies: dict[int, Any]) -> Any:
+    """Return a part of a task with new lists, dicts and sets. `copies` has them by the old ids."""
+    if (kind := type(value)) in SCALARS:
+        return value
+    if id(value) in copies:
+        return copies[id(value)]
+    if kind is tuple:
+        return tuple([_with_copied_containers(part, copies) for part in value])
+    if kind not in (list, dict, set, bytearray) and not _is_node(value):
+        return value
+    made = copies[id(value)] = copy.copy(value)
+    if kind is list and not SCALARS.issuperset(map(type, value)):
+        made[:] = [_with_copied_containers(part, copies) for part in value]
+    elif kind is dict:
+        made.update({key: _with_copied_containers(part, copies) for key, part in value.items()})
+    for name in ("args", "kwargs", "value"):  # of a task object
+        if hasattr(value, name):
+            setattr(made, name, _with_copied_containers(getattr(value, name), copies))
+    return made
+
+
 class _Call:
     """A task, or a task or a container inside one."""
 
@@ -204,7 +225,8 @@ class _Call:
 class _Converter:
     """Converts the tasks of one graph, each after those that it reads."""
 
-    def __init__(self) -> None:
+    def __init__(self, is_sent_later: bool) -> None:
+        self._copies: dict[int, Any] | None = {} if is_sent_later else None
         self.made: dict[Hashable, Delayed] = {}
         self._queued = annotated() or None
         self._is_hashed = functools.cache(lambda x: isinstance(x, str) and HASHED.search(x))
@@ -258,7 +280,8 @@ class _Converter:
     def add(self, key: Hashable, task: Any, needs: Sequence[Hashable]) -> None:
         self._inputs = [self.made[one] for one in needs]
         self._computes = self._is_tied = False
-        if isinstance(part := self._part(task), Delayed):
+        own = task if self._copies is None else _with_copied_containers(task, self._copies)
+        if isinstance(part := self._part(own), Delayed):
             if lazy := Lazy.of(task):
                 self.shown.add(lazy.shown)
             self.made[key] = part
@@ -323,9 +346,12 @@ def _warn_of_replaced_inputs(
             return
 
 
-def delayed_of(graph: Any, keys: Any, *, what: str = "get") -> Any:
-    """Return delayed values for a key of a graph, or for nested lists of keys."""
-    graph, converter = tasks_of(graph), _Converter()
+def delayed_of(graph: Any, keys: Any, *, what: str = "get", is_sent_later: bool = False) -> Any:
+    """Return delayed values for a key of a graph, or for nested lists of keys.
+
+    If the graph `is_sent_later` to workers, the containers in its tasks are copied now.
+    """
+    graph, converter = tasks_of(graph), _Converter(is_sent_later)
     made, stack = converter.made, _flattened(keys)[::-1]
     path: dict[Hashable, list[Hashable]] = {}  # the tasks that wait for their inputs, with those
     array_of = functools.cache(_named_array)

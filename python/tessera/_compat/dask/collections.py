@@ -73,34 +73,42 @@ def _finalized(x: Any, results: Any, kind: type[Deferred] = Delayed) -> Deferred
     return kind(finalize, results, *(Captured(one, by_reference=True) for one in arguments))
 
 
-def _optimized_together(collections: Sequence[Any], optimize_graph: bool) -> Sequence[Any]:
+def _optimized_together(
+    collections: Sequence[Any], optimize_graph: bool, is_sent_later: bool
+) -> Sequence[Any]:
+    convert = partial(delayed_of, is_sent_later=is_sent_later)
     if not installed.is_installed():
         graphs = [x.__dask_graph__() for x in collections]
     elif installed.spec_of("dask._expr") and hasattr(
         importlib.import_module("dask._expr"), "FinalizeCompute"
     ):
         compute = installed.own("dask.base", "compute")
-        return list(compute(*collections, scheduler=delayed_of, optimize_graph=optimize_graph))
+        return list(compute(*collections, scheduler=convert, optimize_graph=optimize_graph))
     else:
         graph = installed.own("dask.base", "collections_to_dsk")(collections, optimize_graph)
         graphs = [graph] * len(collections)
     pairs = zip(collections, graphs, strict=True)
-    return [_finalized(x, delayed_of(graph, x.__dask_keys__())) for x, graph in pairs]
+    return [_finalized(x, convert(graph, x.__dask_keys__())) for x, graph in pairs]
 
 
 def _sorted(values: Any) -> tuple[dict[int, Any], list[Any]]:
     """Return the arrays of the wrappers among `values` by their ids, and the other collections."""
     found = {id(x): x for x in leaves(values, object) if is_foreign(x)}
     arrays = {key: array for key, x in found.items() if (array := _wrapped_array(x)) is not None}
-    return arrays, [x for key, x in found.items() if key not in arrays]
+    others = [x for key, x in found.items() if key not in arrays]
+    # Dask groups collections by their optimizers, and may return the results in that order.
+    groups: dict[Any, list[Any]] = {}
+    for x in others:
+        groups.setdefault(getattr(x, "__dask_optimize__", None), []).append(x)
+    return arrays, [x for group in groups.values() for x in group]
 
 
-def as_delayed(values: Any, optimize_graph: bool = True) -> Any:
+def as_delayed(values: Any, optimize_graph: bool = True, *, is_sent_later: bool = False) -> Any:
     """Return `values` with a delayed value in the place of each foreign collection."""
     arrays, others = _sorted(values)
     if not arrays and not others:
         return values
-    lazy = _optimized_together(others, optimize_graph) if others else ()
+    lazy = _optimized_together(others, optimize_graph, is_sent_later) if others else ()
     made = dict(zip(map(id, others), lazy, strict=True))
 
     def converted(x: Any) -> Any:
@@ -122,8 +130,11 @@ def _name(results: Sequence[Any], keys: Sequence[Any]) -> None:
 
 def _persisted_tasks(graph: Any, keys: list[Any], how: Scheduling) -> list[Any]:
     """Compute keys of a graph, and return tasks that give their results."""
-    calls = delayed_of(graph, keys)
-    if not settings.persist_waits() and may_leave(how):
+    is_in_background = not settings.persist_waits() and may_leave(how)
+    client = sessions.dispatchers.get(how.session)
+    is_sent_later = is_in_background and client is not None and client.pickles_calls()
+    calls = delayed_of(graph, keys, is_sent_later=is_sent_later)
+    if is_in_background:
         made = in_background(calls, how)
         _name([next(futures_in(x)) for x in made], keys)
         return [(Lazy(x),) for x in made]

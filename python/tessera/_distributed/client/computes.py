@@ -15,6 +15,7 @@ from tessera._distributed.client import graphs
 from tessera._distributed.client.futures import Computed, Future, OnWorkers
 from tessera._graph.annotations import QUEUE_OPTIONS, annotate, annotated
 from tessera._graph.collections import with_arrays_changed
+from tessera._graph.compute import with_foreign_as_delayed
 from tessera._graph.delayed import Delayed
 from tessera._graph.evaluation import evaluate
 from tessera._graph.reuse.reach import StartingState
@@ -66,7 +67,13 @@ def _begin(
     futures: list[Computed],
 ) -> None:
     annotations = annotated()
-    variables = StartingState([one._wanted for one in futures], dispatcher.home)
+    values = [one._wanted for one in futures]
+    if dispatcher.pickles_calls():
+        with sessions.using(dispatcher.home):
+            values = with_foreign_as_delayed(values, options, is_sent_later=True)
+        for future, value in zip(futures, values, strict=True):
+            future._wanted = value
+    variables = StartingState(values, dispatcher.home)
 
     def check() -> None:
         if all(one.cancelled() for one in futures):
