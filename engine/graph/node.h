@@ -73,6 +73,7 @@ struct tsi_node_lease {
     void (*release)(void *user);
     void *user;
     bool is_own;                 // the library allocated it (copy_to.c)
+    bool is_copy;                // of a lease in another session
     struct tsi_node_lease *next; // of those to be told, in the session
 };
 

@@ -69,6 +69,17 @@ def test_num_workers_limits_python_functions():
     ]
 
 
+@pytest.mark.parametrize("run", [tessera.compute, tessera.persist])
+def test_arrays_of_a_client_share_their_function_on_a_local_scheduler(cluster, run):
+    calls, values = [], np.arange(7.0)
+    with Client(cluster):
+        x = da.from_array(values, 2).map_blocks(lambda b: calls.append(1) or b, meta=values[:0])
+        made = run(x + 1, x.sum(), scheduler="threads")
+        shifted, total = tessera.compute(*made, scheduler="threads")
+    same(shifted, values + 1)
+    assert (total, len(calls)) == (21, 4)
+
+
 def test_a_local_scheduler_is_used_in_spite_of_a_client(cluster):
     with tessera.config.set(scheduler="threads"), Client(cluster, allow_pickle=False) as client:
         x = da.ones(2).map_blocks(lambda block: block * os.getpid())

@@ -94,6 +94,7 @@ copy_lease(const struct copying *copying, const struct tess_array *node, struct 
     struct tsi_node_lease *lease = tsi_alloc(sizeof *lease);
     if (lease != NULL) {
         *lease = *node->memory.lease;
+        lease->is_copy = true;
         (lease->is_own ? keep_share : copying->keep)(lease->user);
         draft->memory.lease = lease;
     }
@@ -122,7 +123,8 @@ copy_node(const struct copying *copying, const struct tess_array *node)
     struct tess_array *copy = copying->only_reads ? tsi_view_folded(&draft) : NULL;
     copy = copy != NULL ? copy : tsi_node_make(session, &draft);
     tess_site_leave(NULL);
-    if (copy->status != TESS_OK && node->kind == TSI_NODE_MEMORY && draft.memory.lease != NULL) {
+    if (node->kind == TSI_NODE_MEMORY && draft.memory.lease != NULL &&
+        (copy->status != TESS_OK || copy->memory.lease != draft.memory.lease)) {
         draft.memory.lease->release(draft.memory.lease->user);
         tsi_free(draft.memory.lease);
     }

@@ -109,6 +109,15 @@ put_file(struct description *row, const char *path, const struct tsi_npy_header 
     put(row, header->state.mark);
 }
 
+// Expressions are copied to another session one by one, and must still share their memory there.
+static void
+put_lease(struct description *row, const struct tsi_node_lease *lease)
+{
+    const bool is_copy = lease != NULL && lease->is_copy;
+    put(row, is_copy);
+    put(row, is_copy ? (uintptr_t)lease->user : (uintptr_t)lease);
+}
+
 static void
 put_reduce(struct description *row, const struct tsi_node_reduce *reduce)
 {
@@ -130,7 +139,7 @@ put_parameters(struct description *row, const struct tess_array *node)
         break;
     case TSI_NODE_MEMORY:
         put(row, (uint64_t)(uintptr_t)node->memory.data);
-        put(row, (uint64_t)(uintptr_t)node->memory.lease);
+        put_lease(row, node->memory.lease);
         put(row, node->epoch);
         put_each(row, node->memory.stride, node->grid.ndim);
         break;
