@@ -33,11 +33,30 @@ advance(struct cursor *cursor, int64_t count)
     }
 }
 
+// A loop of shifts soon gives each element a chunk of its own. Such an axis needs no list.
+static bool
+has_unit_chunks(const struct cursor *cursors, int count)
+{
+    bool has_unit_step = false;
+    for (int i = 0; i < count; i++) {
+        const int64_t step = tess_array_chunk_step(cursors[i].array, cursors[i].axis);
+        if (step == 0) {
+            return false;
+        }
+        has_unit_step = has_unit_step || step == 1;
+    }
+    return has_unit_step;
+}
+
 // Lists an axis of `length` elements whose chunks end wherever that of a cursor does.
 static bool
 list_axis(struct tsi_py_chunking *chunking, int axis, int64_t length, struct cursor *cursors,
           int count)
 {
+    if (has_unit_chunks(cursors, count)) {
+        chunking->chunks.step[axis] = 1;
+        return true;
+    }
     const int first = chunking->used;
     do {
         int64_t size = length;
@@ -96,6 +115,9 @@ tsi_py_chunking_rolled(struct tsi_py_chunking *chunking, tess_array *x, int64_t 
     const int64_t length = tess_array_shape(x).size[axis];
     const int64_t rest = shift % length;
     struct cursor cursor = start_of(x, axis);
+    if (has_unit_chunks(&cursor, 1)) {
+        return true;
+    }
     for (int64_t skipped = rest > 0 ? length - rest : -rest; skipped > 0;) {
         const int64_t step = cursor.left < skipped ? cursor.left : skipped;
         advance(&cursor, step);

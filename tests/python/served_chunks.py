@@ -73,3 +73,14 @@ def test_surplus_arguments_are_dropped():
     x = da.arange(6, chunks=2)
     assert x.rechunk((None, 6)).chunks == x.chunks
     assert_array_equal(da.blockwise(np.negative, "i", x, "i", "i", dtype=int), -np.arange(6))
+
+
+def test_a_loop_of_rolls_ends_with_a_chunk_for_each_row():
+    values = np.arange(60).reshape(12, 5)
+    x = start = da.from_array(values, (4, 3))
+    expected = values
+    for _ in range(6):
+        x, expected = x + da.roll(x, 1, 0) - start, expected + np.roll(expected, 1, 0) - values
+    assert x.chunks == ((1,) * 12, (3, 2))
+    assert da.roll(x, 1, 1)[2:].chunks == ((1,) * 10, (1, 3, 1))
+    np.testing.assert_array_equal(x.compute(), expected)
