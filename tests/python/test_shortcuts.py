@@ -50,7 +50,13 @@ def by_both(call, *args, **options):
         return None
     assert (short.dtype, short.chunks) == (long.dtype, long.chunks)
     if short._node != long._node:
-        np.testing.assert_array_equal(short.compute(), long.compute(), str(args), strict=True)
+        try:
+            expected = long.compute()
+        except (ValueError, IndexError) as error:  # Dask has accepted a call that Tessera refuses
+            with pytest.raises(type(error)):
+                short.compute()
+            return None
+        np.testing.assert_array_equal(short.compute(), expected, str(args), strict=True)
     return short
 
 
@@ -136,10 +142,11 @@ def test_keys_agree():
     unusual += [slice(-(2**63), None, -1), slice(2**70), (), (0,) * 4, (None,) * 14, (None,) * 40]
     x = array("int64")
     for key in [*parts, *unusual, *itertools.product(parts, repeat=3)]:
+        whole = int(key) if type(key) is float else key  # Dask mode accepts whole floats
         if (made := by_both(operator.getitem, x, key)) is not None:
-            np.testing.assert_array_equal(made.compute(), VALUES[key], strict=True)
+            np.testing.assert_array_equal(made.compute(), VALUES[whole], strict=True)
         if (made := by_both(assigned, x, key, 7)) is not None:
-            np.testing.assert_array_equal(made.compute(), assigned(VALUES, key, 7), strict=True)
+            np.testing.assert_array_equal(made.compute(), assigned(VALUES, whole, 7), strict=True)
 
 
 @pytest.mark.parametrize("dtype", DTYPES)
