@@ -225,7 +225,7 @@ def _give_up_corrections(arrays: Sequence[Any]) -> None:
                 waiting += step.arrays
                 if type(step) is Function:
                     checks[step.key] = UserList(WarningCheck(one.dtype) for one in step.layouts)
-    uncorrectable.update(checks)
+    uncorrectable.update(checks.items())
     for handle in filter(None, (one() for one in live_handles.valuerefs())) if checks else ():
         key = handle.source.form.key if handle.source else handle.key
         handle.warning_checks = uncorrectable.get(key)
