@@ -80,6 +80,7 @@ def assigned(x, value):
         lambda x, value: da.ma.masked_equal(x, 1).filled(value),
     ],
 )
+@pytest.mark.direct  # Dask mode leaves some of these calls to Dask
 def test_a_constant_that_an_integer_cannot_hold_is_refused(use, value):
     with pytest.raises((ValueError, OverflowError, TypeError)):
         use(da.arange(4, dtype="u1", chunks=2), value)
@@ -114,6 +115,7 @@ def test_dtypes_and_operands_are_numpys(use):
         lambda x: da.from_array(np.ones(4, ">i2"))[1:].view("u1"),
     ],
 )
+@pytest.mark.direct  # Dask mode leaves some of these calls to Dask
 def test_a_conversion_that_would_change_values_is_refused(use):
     with pytest.raises(TypeError):
         use(da.arange(4) / 3)

@@ -200,6 +200,7 @@ def test_creation():
     assert lazy(DATES)[0, 1].item() == datetime.datetime(1970, 1, 1, 0, 0, 1)
 
 
+@pytest.mark.direct  # Dask mode leaves some of these calls to Dask
 def test_an_operation_without_a_rule_raises():
     x = lazy(DELTAS)
     for refused in (
