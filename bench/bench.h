@@ -28,14 +28,15 @@ struct bench_rival {
     int threads;         // 0: as many as the bench
 };
 
-// The last four are about the row's own side, whatever its rivals did.
+// The last five are about the row's own side, whatever its rivals did.
 enum bench_check {
     BENCH_RATIO = 1, // at least `bound` times as good as the rival
     BENCH_TIMES,     // at most `bound` times the rival's number and `slack` more
     BENCH_AT_LEAST,
     BENCH_AT_MOST,
-    BENCH_PEAK,  // at most `bound` bytes resident in any process
-    BENCH_NOTED, // at most `bound` of the note that `rival` names
+    BENCH_PEAK,   // at most `bound` bytes resident in any process
+    BENCH_NOTED,  // at most `bound` of the note that `rival` names, in bytes
+    BENCH_FACTOR, // the same for a note without a unit
 };
 
 struct bench_target {
@@ -131,6 +132,7 @@ extern const struct bench_suite bench_suite_translation;
 extern const struct bench_suite bench_suite_workflows;
 extern const struct bench_suite bench_suite_jobs;
 extern const struct bench_suite bench_suite_formats;
+extern const struct bench_suite bench_suite_large;
 
 // bench_suites.c: all suites, in the order of the list; ends with NULL.
 extern const struct bench_suite *const bench_suites[];

@@ -40,6 +40,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_workflows,
     &bench_suite_jobs,
     &bench_suite_formats,
+    &bench_suite_large,
 #endif
     NULL,
 };

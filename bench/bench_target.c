@@ -53,6 +53,9 @@ say(const struct bench *bench, const struct bench_target *target, char *out, siz
     case BENCH_NOTED:
         snprintf(out, bytes, "%s ≤ %s", target->rival, bench_text_round(target->bound, "B", bound));
         break;
+    case BENCH_FACTOR:
+        snprintf(out, bytes, "%s ≤ %g", target->rival, target->bound);
+        break;
     default:
         snprintf(out, bytes, "%s %s", target->check == BENCH_AT_LEAST ? "≥" : "≤",
                  bench_text_round(target->bound, bench->unit, bound));
@@ -91,7 +94,8 @@ check(const struct bench *bench, const struct bench_target *target,
     case BENCH_PEAK:
         bench_text_value(facts->peak_bytes, "B", found);
         return facts->peak_bytes <= target->bound;
-    case BENCH_NOTED: {
+    case BENCH_NOTED:
+    case BENCH_FACTOR: {
         const struct bench_note *note = find_note(facts->notes, target->rival);
         bench_text_value(note != NULL ? note->value : 0, note != NULL ? note->unit : "", found);
         return note != NULL && note->value <= target->bound;

@@ -21,6 +21,7 @@ SECTIONS = {
     "workflows": tables.with_memory,
     "jobs": tables.with_memory,
     "formats": tables.with_memory,
+    "large": tables.with_traffic,
     "graphs": tables.with_memory,
 }
 

@@ -150,6 +150,24 @@ def with_memory(rows: list[Json]) -> str:
     return markdown(lines)
 
 
+def with_traffic(rows: list[Json]) -> str:
+    """Return a table with one line for each contestant, and its reads and scratch space."""
+    lines = [
+        {
+            "Row": name if side is row else "",
+            "Library": "Tessera" if side is row else side["name"].capitalize(),
+            "Time, memory": time_and_memory(side),
+            "Reads": note(side, "read"),
+            "Scratch": note(side, "scratch"),
+            "Speed-up of Tessera": ratio(side) if "ratio" in side else "",
+            "Missed targets": missed_targets(row) if side is row else "",
+        }
+        for name, row in zip(name_cells(rows), rows, strict=True)
+        for side in (row, *peers(row))
+    ]
+    return markdown(lines)
+
+
 def summary_group(row: Json) -> str | None:
     if row["name"] == "job-open-files":  # it is not a whole job
         return None

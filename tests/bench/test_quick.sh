@@ -27,7 +27,7 @@ far=$!
 quick python 'python|xarray' &
 python=$!
 code=0
-quick rest -v 'far|graphs|python|xarray|workflows|jobs|formats' || code=$?
+quick rest -v 'far|graphs|python|xarray|workflows|jobs|formats|large' || code=$?
 wait "$far" || code=$?
 wait "$python" || code=$?
 [ "$code" -eq 0 ] || fail "it ended with $code"

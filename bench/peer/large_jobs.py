@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the rows of bench/suite_large.c, which have the form `NAME of FORMAT on PLACE`.
+
+Results are too large to keep. Each contestant compares a sample of its own with that of the first.
+"""
+
+import os
+import shutil
+from pathlib import Path
+
+from peer import JOB, SIZE, THREADS, need
+from two_sides import HERE, PREFIXES, python, serve_suite
+
+LIBRARY = JOB.partition("-")[0]
+SAMPLES = 7  # along each axis
+
+
+def compare_sample(result: Path, earlier: Path) -> None:
+    np, zarr, file_outputs = need("numpy", "zarr", "file_outputs")
+    x = zarr.open(result, mode="r")
+    sample = x.oindex[tuple(np.linspace(0, n - 1, SAMPLES, dtype=int) for n in x.shape)]
+    if earlier.exists():
+        file_outputs.compare_values(earlier.stem, np.load(earlier), sample)
+    else:
+        np.save(earlier, sample)
+
+
+def run_workload(room: Path, _: str, row: str) -> str:
+    name, _, form, _, place = row.replace("-", "_").split()
+    program, out, prefix = HERE / "large_timing.py", room / "out", PREFIXES.get(LIBRARY, [])
+    workers = THREADS if place == "workers" else 0
+    arguments = name, form, workers, SIZE * 10**6, room / "inputs", out
+    if LIBRARY == "tessera":  # which runs first
+        python(*prefix, program, "none", *arguments)
+    os.sync()  # so that the system does not write earlier files to disk during this run
+    try:
+        answer = python(*prefix, program, LIBRARY, *arguments)
+        if (result := out / "result.zarr/x").exists():
+            compare_sample(result, room / f"{name}.npy")
+        return answer
+    finally:
+        shutil.rmtree(out, ignore_errors=True)
+
+
+if __name__ == "__main__":
+    if LIBRARY == "cubed":
+        need("cubed_xarray")
+    serve_suite("jobs", run_workload, compare=lambda room, row: None)
