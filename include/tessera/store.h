@@ -294,11 +294,12 @@ typedef struct tess_store_options {
 //
 // With the option `resume`, a write that fails or is killed keeps the chunks that it has stored,
 // and the same call then computes only the missing ones. Once the write has finished, the same call
-// does nothing, in any mode. It is the same if it has the same options and the same
-// tess_store_fingerprint(). The call fails with TESS_EINVAL, and changes nothing, if a different
-// unfinished write has some of the same elements. It also fails so for a zip file, for a server
-// that is not a bucket, and if `x` reads the array that is written. While another run of the write
-// is in progress in a directory, it fails with TESS_EIO; in a bucket, the older run fails instead.
+// does nothing, in any mode, unless its result has changed. It is the same if it has the same
+// options and the same tess_store_fingerprint(). The call fails with TESS_EINVAL, and changes
+// nothing, if a different unfinished write has some of the same elements. It also fails so for a
+// zip file, for a server that is not a bucket, and if `x` reads the array that is written. While
+// another run of the write is in progress in a directory, it fails with TESS_EIO; in a bucket, the
+// older run fails instead.
 TESS_NODISCARD TESS_API tess_status tess_store(tess_array *x, const char *location,
                                                const char *name, const tess_store_options *options);
 

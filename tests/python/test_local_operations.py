@@ -6,10 +6,9 @@ import warnings
 
 import numpy as np
 import pytest
+import tessera.array as da
 import xarray as xr
 from numpy.testing import assert_allclose, assert_array_equal
-
-import tessera.array as da
 
 
 def noise(*shape, dtype="f4"):

@@ -31,6 +31,7 @@ MODULES = {
     "_computes": "_distributed.client.computes",
     "_coordination": "_distributed.client.coordination",
     "_daemons": "_distributed.cluster.daemons",
+    "_compat.xarray.resume_records": "_compat.xarray.resume.records",
     "_dask": "_compat.dask.protocol",
     "_dask_client": "_compat.dask.distributed",
     "_dask_graphs": "_graph.explicit",

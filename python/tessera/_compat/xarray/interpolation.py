@@ -34,7 +34,7 @@ def _labels_of(dim: Hashable, old: Any, new: Any) -> _Labels | None:
         return None
     old, new = old.values, new.values
     if old.dtype.kind == new.dtype.kind and old.dtype.kind in "mM":
-        origin, tick = old[0], np.timedelta64(1, np.datetime_data(old.dtype)[0])
+        origin, tick = old[0], np.ones((), (old[0] - old[0]).dtype)
         old, new = (old - origin) / tick, (new - origin) / tick
     if not all(x.dtype.kind in "iuf" and np.isfinite(x).all() for x in (old, new)):
         return None
@@ -97,10 +97,11 @@ def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]]) -> Any:
         axes = [dims.index(own.dim) for own in group]
         if new_dim in x.dims and all(own.dim != new_dim for own in group):
             return None
-        if len(group) == 1:
-            data = _along_axis(data, axes[0], group[0])
-        else:
-            data = _at_points(data, axes, group)
+        data = (
+            _along_axis(data, axes[0], group[0])
+            if len(group) == 1
+            else _at_points(data, axes, group)
+        )
         data = data.astype(x.dtype, copy=False) if KEEPS_DTYPE else data
         dims = [dim for axis, dim in enumerate(dims) if axis not in axes]
         dims.insert(min(axes), new_dim)

@@ -11,9 +11,9 @@ from importlib import import_module
 from typing import Any
 
 from tessera._compat.patches import Function
-from tessera._compat.xarray import stored_variables
-from tessera._compat.xarray.resume_records import FINISHED, UNFINISHED, Record, objects_at
-from tessera._compat.xarray.stored_variables import (
+from tessera._compat.xarray.resume import stored_variables
+from tessera._compat.xarray.resume.records import FINISHED, UNFINISHED, Record, objects_at
+from tessera._compat.xarray.resume.stored_variables import (
     GROUP_DOCUMENTS,
     OVERWRITER,
     VOLATILE,

@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Any
 
-from tessera._compat.xarray.resume_records import FINISHED, UNFINISHED, Facts, Objects, Record
+from tessera._compat.xarray.resume.records import FINISHED, UNFINISHED, Facts, Objects, Record
 from tessera._serialize.identity import digest
 
 DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
