@@ -23,12 +23,14 @@
 #define CALLER __builtin_return_address(0)
 
 // As in _runtime/accesses.py.
-enum kind { READ = 'r', UPDATE = 'u', WRITE = 'w', NETWORK = 'n' };
+enum kind { READ = 'r', UPDATE = 'u', WRITE = 'w', NETWORK = 'n', PROBE = 'p' };
 enum { DESCRIPTORS_MAX = 1 << 16 };
 
 struct access {
     enum kind kind;
-    long long state[3]; // the size, or −1 for a missing file, and the two times of change
+    // The size, or −1 for a missing file, and the two times of change. A probe has its thread in
+    // place of the first time.
+    long long state[3];
     char *path;
 };
 
@@ -67,6 +69,8 @@ add_access(enum kind kind, const char *folder, const char *name, const struct st
         access.state[0] = info->st_size;
         access.state[1] = ns_of(info->st_mtim);
         access.state[2] = ns_of(info->st_ctim);
+    } else if (kind == PROBE) {
+        access.state[1] = (long long)pthread_self();
     }
     pthread_mutex_lock(&lock);
     if (!tsi_vec_push(&accesses, access)) {
@@ -207,6 +211,40 @@ observed_fread(void *data, size_t size, size_t count, FILE *file)
     return fread(data, size, count, file);
 }
 
+// Notes that a task has looked for a file in vain. Returns `result`, which is that of its call.
+static int
+note_probe(const char *name, int result)
+{
+    if (result != 0 && errno == ENOENT && task_depth > 0 && name[0] != '\0') {
+        char folder[PATH_MAX] = "";
+        if (name[0] == '/' || find_path(AT_FDCWD, folder)) {
+            add_access(PROBE, folder, name, NULL);
+        }
+        errno = ENOENT;
+    }
+    return result;
+}
+
+static int
+observed_stat(const char *name, struct stat *info)
+{
+    return note_probe(name, stat(name, info));
+}
+
+// Programs that were built before glibc 2.33 call this. 64-bit systems have only one version.
+static int
+observed_versioned_stat(int version, const char *name, struct stat *info)
+{
+    (void)version;
+    return observed_stat(name, info);
+}
+
+static int
+observed_access(const char *name, int mode)
+{
+    return note_probe(name, access(name, mode));
+}
+
 static int
 observed_connect(int descriptor, const struct sockaddr *address, socklen_t length)
 {
@@ -244,6 +282,11 @@ static const struct tsi_py_redirection redirections[] = {
     {"pread", observed_pread},
     {"pread64", observed_pread},
     {"fread", observed_fread},
+    {"stat", observed_stat},
+    {"stat64", observed_stat},
+    {"__xstat", observed_versioned_stat},
+    {"__xstat64", observed_versioned_stat},
+    {"access", observed_access},
     {"connect", observed_connect},
     {"send", observed_send},
     {NULL, NULL},

@@ -74,7 +74,16 @@ def save_link(stem, value):
     os.symlink(f"{stem}{value}.json", f"{stem}.json")
 
 
+def save_unless_default(stem, value):
+    if value != 1:
+        save_text(stem, value)
+
+
 FORMATS = {
+    "optional": (
+        save_unless_default,
+        lambda stem: load_text(stem) if os.path.exists(f"{stem}.json") else 1,
+    ),
     "text": (save_text, load_text),
     "link": (save_link, load_text),
     "mapped": (np.save, lambda stem: int(np.load(f"{stem}.npy", mmap_mode="r"))),

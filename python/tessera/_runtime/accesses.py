@@ -22,7 +22,7 @@ from tessera._runtime import read_logs
 from tessera._runtime.read_logs import MISSING, Entry, Kind, LogAddress
 from tessera._util.libraries import is_library_file
 
-READ, UPDATE, WRITE, NETWORK = "ruwn"  # the kinds of accesses that the extension reports
+READ, UPDATE, WRITE, NETWORK, PROBE = "ruwnp"  # the kinds of accesses that the extension reports
 LOGS_MAX = 256  # whose entries a process remembers, in order not to repeat them
 SYSTEM_FOLDERS = (
     "/proc/",
@@ -79,6 +79,7 @@ class _Observer:
         self._task_counts = Counter[LogAddress]()
         self._written: dict[LogAddress, set[Entry] | None] = {}  # None once a log is closed
         self._pending: list[Entry] = []
+        self._probes: dict[int, set[str]] = {}  # the files that each thread has found missing
 
     def _audit(self, event: str, args: tuple[Any, ...]) -> None:
         if event not in EVENTS or not self._task_counts:
@@ -103,7 +104,11 @@ class _Observer:
         if _core.accesses_redirect() != 0 or not is_complete:
             yield Entry(Kind.DOUBT, UNOBSERVED)
         for access, name, state in set(accesses):
-            if not _is_code_or_system(path := os.fsdecode(name).replace("/./", "/")):
+            if _is_code_or_system(path := os.fsdecode(name).replace("/./", "/")):
+                continue
+            if access == PROBE:
+                self._probes.setdefault(state[1], set()).add(path)
+            else:
                 yield _entry_of(access, path, state)
         for entry in {self._pending.pop() for _ in range(len(self._pending))}:
             if entry.kind is not Kind.LISTED:
@@ -122,16 +127,20 @@ class _Observer:
                     del self._written[old]
         _core.accesses_count_task(1)
 
-    def leave(self, logs: tuple[LogAddress, ...]) -> None:
+    def leave(self, logs: tuple[LogAddress, ...], has_result: bool) -> None:
         _core.accesses_count_task(-1)
         with self._lock:
             try:
-                self._flush()
+                self._flush(has_result)
             finally:
                 self._task_counts -= Counter(logs)
 
-    def _flush(self) -> None:
+    def _flush(self, has_result: bool = False) -> None:
+        """A missing file counts unless the task has failed without it, made it or waited for it."""
         entries = set(self._new_entries())
+        for path in self._probes.pop(threading.get_ident(), ()):
+            if has_result and not os.path.lexists(path):
+                entries.add(_entry_of(READ, path, MISSING))
         for log in self._task_counts:
             if (written := self._written[log]) is not None and (new := entries - written):
                 log.append(new)
@@ -164,9 +173,12 @@ def _run_observed(
     observer = _observer()
     observer.enter(logs)
     try:
-        return function(*args, **keywords)
-    finally:
-        observer.leave(logs)
+        result = function(*args, **keywords)
+    except BaseException:
+        observer.leave(logs, has_result=False)
+        raise
+    observer.leave(logs, has_result=True)
+    return result
 
 
 def close(logs: tuple[LogAddress, ...]) -> None:
