@@ -204,3 +204,16 @@ class Misreported(xr.backends.BackendArray):
 def test_a_backend_of_xarray_may_report_another_dtype(anywhere, data):
     x = xr.Variable("x", indexing.LazilyIndexedArray(data)).chunk(3)
     assert_array_equal((~x).values, VALUES <= 7, strict=True)
+
+
+@pytest.mark.parametrize("stored", ["i2", "f8"])
+def test_the_target_of_a_store_converts_wider_chunks(stored):
+    target = np.zeros(8, stored)
+    da.arange(8, chunks=3).map_blocks(lambda block: block / 3, dtype="i2").store(target)
+    np.testing.assert_array_equal(target, (np.arange(8) / 3).astype(stored))
+
+
+def test_interpolation_of_unsigned_chunks_does_not_wrap_around():
+    values = da.from_array(np.array([[200], [100], [50], [10]], "u2"), 2)
+    x = xr.DataArray(values.map_blocks(np.copy, dtype="f4"), {"t": range(4)}, ("t", "x"))
+    assert x.interp(t=[0.5, 1.5]).values.tolist() == [[150], [75]]

@@ -53,6 +53,7 @@ def _along_axis(x: Any, axis: int, labels: _Labels) -> Any:
     else:
         low, high = da.take(x, above - 1, axis=axis), da.take(x, above, axis=axis)
         high = high.rechunk(low.chunks)
+    high = high * x.dtype.type(1)  # a function may return integers instead of the declared floats
     slope = (high - low) / (old[above] - old[above - 1])[column]
     made = slope * (new - old[above - 1])[column] + low
     is_outside = labels.is_outside()

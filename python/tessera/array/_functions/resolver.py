@@ -262,20 +262,21 @@ class Resolver:
         return None if unheld else made
 
     def for_store(self, x: Any, real: Any, how: Scheduling) -> Any:
-        """Return what a write takes for `x`, whose dtype its target has.
+        """Return what a write takes for `x`. Its target converts a wider dtype.
 
-        If possible, the write keeps `x`, and only its plan reads the real array. A resumable write
-        then has the same fingerprint in all attempts.
+        A write may also keep `x`, so that it has the same fingerprint in all attempts. Its plan
+        then reads the real array in the declared dtype.
         """
-        if np.can_cast(real.dtype, x.dtype) or real.dtype.kind == x.dtype.kind == "f":
+        wider = None if np.can_cast(real.dtype, x.dtype) else real
+        if wider is None or real.dtype.kind == x.dtype.kind == "f":
             real = real.astype(x.dtype, copy=False)
         if not (is_expression(x) and is_expression(real)) or tasks_of(x):
-            return real
+            return real if wider is None else wider
         old = stored(bare(x))
         if old.dtype.char in "?bBhHiIlLqQfd":  # the engine substitutes only these
             new = in_form_of(old, _as_declared(real, x.dtype, x.chunks))
             how.memo.written[x._node] = old, new
-        return x
+        return x if wider is None else wider
 
     def inputs_of(self, x: Any, how: Scheduling) -> list[Any]:
         """Return the real array for `x`, or the lazy values from which later steps will make it."""
