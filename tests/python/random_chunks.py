@@ -139,6 +139,9 @@ def generate(seed: int, scope: dict[str, Any], is_small: bool) -> Chain:
             break
         template = rng.choice(chunk_vocabulary.XARRAY if has_labels else chunk_vocabulary.ARRAY)
         text = template.format(**fields(rng, shape, getattr(scope["a"], "dims", None)))
+        # Dask gives all chunks of a triangle's mask the size of the first, which may be tiny.
+        if "da.tri" in text and math.prod(sum(x) // max(x[0], 1) for x in chunks) > CHUNKS_MAX:
+            continue
         try:
             chain.append((text, observe(text, scope, is_small)))
         except Exception:  # the operation does not apply to this array

@@ -52,6 +52,7 @@ def test_keys_are_numpys(key):
     check(make()[key], DATA[key], exact=True)
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("key", [3, (0, 0, 0, 0), (Ellipsis, Ellipsis), 1.0, "a"])
 def test_a_wrong_key_is_an_index_error(key):
     with pytest.raises(IndexError):
@@ -168,6 +169,7 @@ def test_copies_are_arrays_of_their_own():
     )
 
 
+@pytest.mark.direct
 def test_memory_is_shared_where_it_can_be():
     data = np.zeros(3)
     shared, own = da.asarray(data, copy=False), da.asarray(data, copy=True)

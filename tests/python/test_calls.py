@@ -231,6 +231,7 @@ def test_delayed_calls_take_arrays_and_blocks(either, monkeypatch):
     same(whole, np.flip(data + 1))
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     ("split", "together"), [(lambda x: x.to_delayed(), 1), (lambda x: x.blocks.ravel(), 3)]
 )

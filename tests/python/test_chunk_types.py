@@ -319,6 +319,7 @@ def test_an_undeclared_type_survives_indexing_and_persist(kind):
         assert_same(found, abs(KINDS[kind](VALUES[1:, [7, 0, 3]])))
 
 
+@pytest.mark.direct
 def test_a_quantity_around_a_lazy_array_does_the_work():
     wrapped = UNITS.Quantity(x := da.from_array(VALUES, 3), "m")
     found = da.where(x > 0, wrapped, 2 * wrapped)

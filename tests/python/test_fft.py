@@ -64,6 +64,7 @@ def test_frequencies_are_numpys():
         check(da.fft.rfftfreq(n, d=3), np.fft.rfftfreq(n, 3), 1)
 
 
+@pytest.mark.direct
 def test_wrong_arguments_are_errors():
     x = da.ones((3, 4))
     for call in (

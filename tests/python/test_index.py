@@ -82,6 +82,7 @@ def test_only_chunks_that_listed_indices_name_are_computed():
     same(x[[-1, 5, 10**10, 5]], np.array([10**11 - 1, 5, 10**10, 5]))
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     "key", [[3], [0.5], 1.0, "a", [True], ([0, 1], [0, 1, 2]), (0, 0, 0), 2**70]
 )
@@ -118,6 +119,7 @@ OUT_OF_BOUNDS = [
 ]
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("kind", ["plain", "masked", "M8[s]", "O"])
 def test_an_index_out_of_bounds_is_described_as_by_numpy(kind):
     data = np.arange(60).reshape(3, 4, 5).astype(int if kind in ("plain", "masked") else kind)

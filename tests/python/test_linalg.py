@@ -71,6 +71,7 @@ def test_conditions_are_numpys():
         check(da.linalg.cond(da.from_array(data, chunks=3), p), np.linalg.cond(data, p))
 
 
+@pytest.mark.direct
 def test_wrong_norms_are_errors():
     x = da.ones((2, 3))
     for wrong in ((x, 3), (x[0], "fro"), (x[None], 1), (x, 1, (0, 0)), (x, 1, 2)):

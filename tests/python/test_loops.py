@@ -539,7 +539,7 @@ def test_a_state_that_is_larger_than_memory_is_not_stored_between_two_passes():
             assert "on disk" not in (x + 1).sum().explain()
 
 
-def test_a_large_state_is_stored_if_too_many_operations_would_be_repeated():
+def test_a_large_state_of_many_cheap_operations_is_made_twice():
     with limited(2 << 20):
         x, wanted = da.arange(1 << 18, chunks=1 << 13), np.arange(1 << 18)
         for step in range(1, 73):
@@ -547,7 +547,7 @@ def test_a_large_state_is_stored_if_too_many_operations_would_be_repeated():
             assert x.max() == wanted.max()
             if step in (60, 72):
                 total = (x - x.max()).sum()
-                assert operations(total) // step == (2 if step < 64 else 1)
+                assert operations(total) // step == 2
                 assert total == (wanted - wanted.max()).sum()
 
 

@@ -216,6 +216,7 @@ REFUSED = {
 }
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("name", REFUSED)
 def test_other_operations_are_refused_by_name(name):
     with pytest.raises(TypeError, match=name):

@@ -245,6 +245,7 @@ def test_weighted_means_and_covariances(dtype):
     near(da.corrcoef(x, weights), np.corrcoef(data, weights))
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     ("call", "error", "words"),
     [
