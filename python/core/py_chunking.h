@@ -9,7 +9,7 @@
 
 #include "python/core/py.h"
 
-enum { TSI_PY_CHUNKING_SIZES_MAX = 2048 };
+enum { TSI_PY_CHUNKING_SIZES_MAX = 8192 };
 
 struct tsi_py_chunking {
     tess_chunks chunks; // its lists point into `sizes`
