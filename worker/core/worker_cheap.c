@@ -29,8 +29,8 @@ is_made_from_nothing(const struct tsi_worker_job *job, int op)
            chunk_op->tile.sink != TSI_SINK_WRITE && !job->needs[op].is_target;
 }
 
-static bool
-is_cheap(const struct tsi_worker_chunk *chunk)
+bool
+tsi_worker_is_cheap(const struct tsi_worker_chunk *chunk)
 {
     struct tsi_worker_job *job = chunk->job;
     const uint32_t task = tsi_key_task(chunk->key);
@@ -64,8 +64,8 @@ tsi_worker_cheap_drop(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
     const bool is_free = chunk->pins == 0 && chunk->users == NULL && !chunk->copying &&
                          !chunk->demanded && chunk->extent == NULL;
     const bool is_told = chunk->told && chunk->known && !chunk->doubtful && !chunk->freed;
-    if (!is_free || !is_told || !is_cheap(chunk) || !tsi_vec_reserve(&worker->dropped, 1) ||
-        !note_drop(chunk->job, tsi_key_task(chunk->key))) {
+    if (!is_free || !is_told || !tsi_worker_is_cheap(chunk) ||
+        !tsi_vec_reserve(&worker->dropped, 1) || !note_drop(chunk->job, tsi_key_task(chunk->key))) {
         return false;
     }
     (void)tsi_vec_push(&worker->dropped, chunk->key);

@@ -146,6 +146,13 @@ unload(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
     tsi_worker_chunk_count(worker, chunk);
 }
 
+static bool
+may_write(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
+{
+    return !worker->spill_failed && worker->bytes_spilled <= worker->spill_limit &&
+           chunk->bytes <= worker->spill_limit - worker->bytes_spilled;
+}
+
 // Makes a chunk leave; gives the bytes that are or will be free by that.
 static uint64_t
 evict(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
@@ -158,10 +165,7 @@ evict(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
     if (tsi_worker_cheap_drop(worker, chunk)) {
         return bytes;
     }
-    const bool has_room = worker->bytes_spilled <= worker->spill_limit &&
-                          chunk->bytes <= worker->spill_limit - worker->bytes_spilled;
-    if (!has_room || worker->spill_failed ||
-        !tsi_vec_reserve(&worker->extents, worker->extent_count + 1) ||
+    if (!may_write(worker, chunk) || !tsi_vec_reserve(&worker->extents, worker->extent_count + 1) ||
         !tsi_vec_push(&worker->spills, chunk)) {
         return 0;
     }
@@ -186,10 +190,11 @@ compare_victims(const void *a, const void *b)
 }
 
 static bool
-may_leave(const struct tsi_worker_chunk *chunk)
+may_leave(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
 {
     return chunk->locks == 0 && !chunk->leaving && chunk->io == TSI_WORKER_NO_IO &&
-           !chunk->unclaimed && chunk->mapped;
+           !chunk->unclaimed && chunk->mapped &&
+           (chunk->extent != NULL || may_write(worker, chunk) || tsi_worker_is_cheap(chunk));
 }
 
 // Makes chunks leave that are needed after `priority`, until `bytes` are free by that. If not even
@@ -205,7 +210,7 @@ evict_some(struct tsi_worker *worker, uint64_t bytes, uint64_t least, uint64_t p
     }
     for (size_t i = 0; i < worker->resident.count; i++) {
         struct tsi_worker_chunk *chunk = worker->resident.items[i];
-        if (may_leave(chunk)) {
+        if (may_leave(worker, chunk)) {
             const struct tsi_worker_victim victim = {chunk, tsi_worker_next_use(worker, chunk)};
             if (victim.next_use > priority) {
                 worker->victims.items[worker->victims.count++] = victim;

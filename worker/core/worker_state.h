@@ -244,6 +244,7 @@ struct tsi_worker {
     uint64_t bytes_spilled;
     uint64_t bytes_leaving;
     bool spill_failed; // and was not tried again
+    bool is_disk_full; // a task has failed for that, and none has started since
     tess_status spill_status;
     char spill_text[TSI_WORKER_TEXT_MAX];
     uint64_t spills_done;
@@ -405,6 +406,7 @@ bool tsi_worker_spill_loaded(struct tsi_worker *worker, const struct tsi_worker_
 // Lets a chunk that may leave memory go for good, for it is cheaper to make again than to write,
 // and tells the scheduler. False if it is not such a chunk; nothing changed then.
 bool tsi_worker_cheap_drop(struct tsi_worker *worker, struct tsi_worker_chunk *chunk);
+bool tsi_worker_is_cheap(const struct tsi_worker_chunk *chunk);
 
 // worker_stuck.c
 

@@ -9,6 +9,9 @@
 // Tasks are given back then, those that run last first, since what was fetched for them goes with
 // them. The last one that is left has all of the memory that can be had. If it does not suffice it
 // is refused, or fails with the error of the disk if there was one. The worker lives on.
+//
+// After such a failure, all tasks that get stuck fail at once, until one can start. Refusals would
+// not use up their retries, so the job could go on for minutes.
 
 #include <stdio.h>
 
@@ -42,6 +45,18 @@ last_task(const struct tsi_worker *worker, size_t *count)
 }
 
 static void
+fail_waiting_tasks(struct tsi_worker *worker)
+{
+    size_t count = 0;
+    for (struct tsi_worker_task *task; (task = last_task(worker, &count)) != NULL;) {
+        tsi_worker_task_withdraw(worker, task);
+        tsi_worker_task_end(worker, task, TSI_ATTEMPT_FAILED, TESS_EIO, worker->spill_text);
+    }
+    worker->is_disk_full = true;
+    worker->spill_failed = false; // the next task may try again
+}
+
+static void
 give_back(struct tsi_worker *worker, struct tsi_worker_task *task, bool is_only)
 {
     char text[TSI_WORKER_TEXT_MAX];
@@ -49,11 +64,6 @@ give_back(struct tsi_worker *worker, struct tsi_worker_task *task, bool is_only)
     char limit[TSI_BYTES_TEXT_MAX];
     tsi_worker_task_withdraw(worker, task);
     const bool has_failed = worker->spill_failed;
-    if (is_only && has_failed && worker->spill_status == TESS_EIO) {
-        worker->spill_failed = false; // the next one may try again
-        tsi_worker_task_end(worker, task, TSI_ATTEMPT_FAILED, TESS_EIO, worker->spill_text);
-        return;
-    }
     snprintf(text, sizeof text, "%s are held of at most %s, and %s",
              tsi_text_bytes(held, worker->bytes_held), tsi_text_bytes(limit, worker->memory_bytes),
              has_failed                ? worker->spill_text
@@ -104,10 +114,13 @@ tsi_worker_stuck_relieve(struct tsi_worker *worker)
     }
     size_t count = 0;
     struct tsi_worker_task *last = last_task(worker, &count);
-    if (last != NULL) {
-        give_back(worker, last, count == 1);
-    } else {
+    const bool has_disk_error = worker->spill_failed && worker->spill_status == TESS_EIO;
+    if (last == NULL) {
         give_up_fetch(worker);
+    } else if (has_disk_error && (count == 1 || worker->is_disk_full)) {
+        fail_waiting_tasks(worker);
+    } else {
+        give_back(worker, last, count == 1);
     }
     return true;
 }

@@ -220,6 +220,7 @@ tsi_worker_task_start(struct tsi_worker *worker)
     }
     tsi_worker_queue_remove(&worker->ready, entry);
     tsi_table_remove(&worker->sequences, task->sequence);
+    worker->is_disk_full = false;
     task->state = TSI_WORKER_RUNNING;
     task->output_bytes = output;
     task->reserved = reserved;
