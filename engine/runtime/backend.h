@@ -13,6 +13,13 @@
 // The advice at the end of an error about a persisted array that is lost.
 #define TSI_PERSIST_AGAIN "persist the original array again (in C, after tess_release())"
 
+// The scratch space of all workers together, within their spill limits.
+struct tsi_scratch_space {
+    uint64_t free_bytes;     // that a job can expect
+    uint64_t capacity_bytes; // an upper bound on memory and scratch space together
+    bool is_memory;          // some of it is on a tmpfs
+};
+
 // The first member of each backend's own struct. The calls come from the session's thread; a
 // backend reports from threads of its own through future.h.
 struct tsi_backend {
@@ -51,6 +58,7 @@ struct tsi_backend {
 
     // This process, or the workers as far as they are known.
     struct tsi_estimate_crew (*crew)(struct tsi_backend *backend);
+    struct tsi_scratch_space (*scratch)(struct tsi_backend *backend);
 
     bool is_local; // what is in the caller's memory need not be brought to where it is computed
 

@@ -355,6 +355,7 @@ tsi_local_open(const struct tess_session_options *options, struct tsi_error *err
                                           .pin = local_pin,
                                           .has_thread = local_has_thread,
                                           .crew = local_crew,
+                                          .scratch = tsi_local_scratch,
                                           .is_local = true,
                                           .close = local_close};
     pthread_mutex_init(&local->lock, NULL);

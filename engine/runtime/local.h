@@ -161,7 +161,8 @@ void tsi_local_tally_stalls(struct tsi_local *local);
 
 // local_spill.c: carries chunks to the disk and back.
 bool tsi_local_spill_open(struct tsi_local *local, const struct tess_session_options *options);
-void tsi_local_spill_close(struct tsi_local *local); // the lock is not held
+void tsi_local_spill_close(struct tsi_local *local);                     // the lock is not held
+struct tsi_scratch_space tsi_local_scratch(struct tsi_backend *backend); // takes the lock
 void tsi_local_spill(struct tsi_local *local, const struct tsi_worker_action *action);
 
 // local_recover.c: feeds the worker's core. What it has no memory for is lost; then the worker has

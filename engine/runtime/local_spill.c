@@ -3,6 +3,8 @@
 // The disk of the embedded runtime. The threads of the spill take the lock and pump, as all others
 // do, when something was written or read.
 
+#include "engine/base/number.h"
+#include "engine/base/saturate.h"
 #include "engine/runtime/local.h"
 
 static void
@@ -53,6 +55,21 @@ tsi_local_spill_open(struct tsi_local *local, const struct tess_session_options 
         local->spill = tsi_spill_new(options->spill_directory, local->spill_bytes, &calls, local);
     }
     return limit < 0 || local->spill != NULL;
+}
+
+// An explicit limit is trusted, because a file system may compress its files or grow.
+struct tsi_scratch_space
+tsi_local_scratch(struct tsi_backend *backend)
+{
+    struct tsi_local *local = (struct tsi_local *)backend;
+    pthread_mutex_lock(&local->lock);
+    const struct tsi_volume volume = tsi_spill_volume(local->spill);
+    tsi_local_unlock(local, TSI_LOCAL_LEAVES);
+    const uint64_t most = local->spill_bytes != UINT64_MAX ? local->spill_bytes : volume.free_bytes;
+    return (struct tsi_scratch_space){
+        .free_bytes = tsi_number_smaller_u64(local->spill_bytes, volume.free_bytes),
+        .capacity_bytes = tsi_saturate_add(local->memory_bytes, most),
+        .is_memory = volume.is_memory};
 }
 
 void

@@ -226,6 +226,9 @@ plan_targets(struct tsi_planning *planning)
             (void)tsi_planning_fit(planning);
         }
     }
+    if (status == TESS_OK && planning->plan.program != NULL && tsi_planning_runs(planning)) {
+        status = tsi_planning_check_scratch(planning);
+    }
     if (status == TESS_OK && planning->choice.cut_count > 0) {
         bound_history(planning);
     }

@@ -88,4 +88,11 @@ tess_status tsi_planning_link(struct tsi_planning *planning);
 // planning_passes.c: divides the linked program into passes, and sets `held_bytes`.
 tess_status tsi_planning_divide(struct tsi_planning *planning);
 
+// planning_scratch.c: whether the workers can easily spill that much, and not to a tmpfs.
+bool tsi_planning_has_disk_for(const struct tsi_planning *planning, uint64_t bytes);
+
+// planning_scratch.c: fails with TESS_EMEMLIMIT if the finished plan cannot fit in the memory and
+// the scratch space, and warns if it may not.
+tess_status tsi_planning_check_scratch(const struct tsi_planning *planning);
+
 #endif

@@ -9,9 +9,12 @@
 static bool
 may_read_again(void *context, const struct tsi_chunk_op *read, uint64_t spilled_bytes)
 {
-    (void)context;
-    (void)spilled_bytes;
-    return !read->call.waits;
+    const struct tsi_planning *planning = context;
+    const int64_t choice = planning->session->options.remote_data;
+    if (!read->call.waits || choice == TESS_REMOTE_REREAD) {
+        return true;
+    }
+    return choice == TESS_REMOTE_AUTO && !tsi_planning_has_disk_for(planning, spilled_bytes);
 }
 
 // Replaces the number of a target's operation in the list `before` by its present one.

@@ -154,6 +154,7 @@ remote_free(struct tsi_remote *remote)
     tsi_vec_fini(&remote->kept);
     tsi_stash_room_free(remote->backend.room);
     tsi_vec_fini(&remote->attaches);
+    tsi_vec_fini(&remote->disks);
     tsi_free(remote->place);
     tsi_arena_fini(&remote->scratch);
     tsi_wire_buf_fini(&remote->out);
@@ -192,6 +193,7 @@ remote_new(void)
                                            .why_lost = remote_why_lost,
                                            .attach = remote_attach,
                                            .crew = remote_crew,
+                                           .scratch = tsi_remote_scratch,
                                            .close = remote_close,
                                            .may_look = remote->has_processors};
     remote->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

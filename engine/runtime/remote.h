@@ -102,6 +102,14 @@ enum tsi_remote_loss {
     TSI_REMOTE_SUSPENDED, // the connection did not outlast a pause of this process
 };
 
+// Where a worker spills.
+struct tsi_remote_disk {
+    uint32_t peer;
+    uint64_t id; // equal for workers of one host that share a file system
+    uint64_t limit_bytes;
+    struct tsi_volume volume;
+};
+
 struct tsi_remote {
     struct tsi_backend backend;
     char *place;                       // what the user named, where the scheduler is found again
@@ -124,6 +132,7 @@ struct tsi_remote {
     uint64_t expected_bytes; // in place of the next while it is 0
     uint64_t worker_bytes;   // the least that chunks may take at one that was there; 0: none was
     bool knows_workers;      // that were there when this process joined
+    TSI_VEC(struct tsi_remote_disk) disks; // sorted by id
 
     // The socket thread's own.
     struct tsi_connection connection;
@@ -277,5 +286,10 @@ struct tsi_buf *tsi_remote_foreign(struct tsi_remote *remote, tsi_key key,
 struct tsi_buf *tsi_remote_stashed(struct tsi_remote *remote, tsi_key key, struct tsi_stash *stash,
                                    const char **text);
 void tsi_remote_drop_copies(struct tsi_remote *remote, uint32_t job);
+
+// remote_scratch.c: tracks the scratch space of the workers.
+void tsi_remote_note_disk(struct tsi_remote *remote,
+                          const struct tsi_peer_news *news); // needs the lock
+struct tsi_scratch_space tsi_remote_scratch(struct tsi_backend *backend);
 
 #endif

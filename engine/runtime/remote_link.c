@@ -139,6 +139,7 @@ leave(struct tsi_remote *remote, int64_t patience_ns)
     remote->workers = 0;
     remote->worker_threads = 0;
     remote->worker_bytes = 0;
+    tsi_vec_clear(&remote->disks);
     pthread_mutex_unlock(&remote->lock);
 }
 

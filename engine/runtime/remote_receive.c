@@ -260,6 +260,7 @@ take_news(struct tsi_remote *remote, const struct tsi_peer_news *news)
 {
     pthread_mutex_lock(&remote->lock);
     remote->worker_threads += news->is_there ? news->threads : 0u - news->threads;
+    tsi_remote_note_disk(remote, news);
     if (news->is_there && news->threads > 0) {
         note_memory(remote, news->memory_bytes);
         remote->has_far_worker = remote->has_far_worker || strcmp(news->host, remote->host) != 0;

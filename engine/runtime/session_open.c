@@ -10,6 +10,7 @@
 #include "engine/runtime/compute.h"
 #include "engine/runtime/forked.h"
 #include "engine/runtime/outputs.h"
+#include "engine/runtime/variables.h"
 #include "engine/task/caller.h"
 
 // What tess_session_open() returns when there is no memory for a session.
@@ -57,10 +58,11 @@ open_backend(struct tess_session *session, const char *where)
     if (!is_set(where)) {
         where = getenv("TESSERA_SCHEDULER");
     }
-    if (tsi_kernel_check_processor(&error) == TESS_OK) {
-        session->backend = !is_set(where) || strcmp(where, "embedded") == 0
-                               ? tsi_local_open(&session->options, &error)
-                               : tsi_remote_open(where, &session->options, &error);
+    const bool is_embedded = !is_set(where) || strcmp(where, "embedded") == 0;
+    if (tsi_kernel_check_processor(&error) == TESS_OK &&
+        tsi_variables_apply(&session->options, is_embedded, &error) == TESS_OK) {
+        session->backend = is_embedded ? tsi_local_open(&session->options, &error)
+                                       : tsi_remote_open(where, &session->options, &error);
     }
     if (session->backend != NULL && !tsi_forked_watch(session)) {
         session->backend->close(session->backend);

@@ -33,6 +33,13 @@ typedef struct tess_progress {
     int workers; // 1 in the embedded runtime
 } tess_progress;
 
+// What to do with data from a server that a job needs again and cannot keep in memory.
+typedef enum tess_remote_data {
+    TESS_REMOTE_AUTO = 1,   // spill it if a disk has enough room, and otherwise read it again
+    TESS_REMOTE_SPILL = 2,  // always spill it
+    TESS_REMOTE_REREAD = 3, // read it again, like a local file
+} tess_remote_data;
+
 // Options for tess_session_open_with(). Initialize them with TESS_SESSION_OPTIONS_INIT, which sets
 // `struct_bytes` so that fields added in later releases keep their defaults.
 typedef struct tess_session_options {
@@ -45,9 +52,9 @@ typedef struct tess_session_options {
 
     // The memory limit for chunks in the embedded runtime, including freed memory that is cached
     // for reuse. It does not cover code, stacks, bookkeeping, a workspace of 512 KiB per thread,
-    // the buffers of OpenBLAS, or mapped pages of input files (at most 1/16 of the limit). If it is
-    // 0 or too large, the limit is what the machine, its control groups and its resource limits
-    // allow.
+    // the buffers of OpenBLAS, or mapped pages of input files (at most 1/16 of the limit). 0 means
+    // the size in the environment variable TESSERA_MEMORY_LIMIT, such as "4GB". By default and at
+    // most, the limit is what the machine, its control groups and its resource limits allow.
     //
     // On a cluster, it is the worker memory that plans assume until the first worker has joined.
     uint64_t memory_limit_bytes;
@@ -75,13 +82,13 @@ typedef struct tess_session_options {
 
     // The directory to which the embedded runtime spills chunks that do not fit in memory. They are
     // written to an unnamed file that disappears when the session is closed. NULL means the
-    // directory in TMPDIR, or else /var/tmp. The string need not outlive the call. A cluster client
-    // stores its checkpoints here (see docs/cluster/persist.md).
+    // directory in TESSERA_SPILL_DIRECTORY or TMPDIR, or else /var/tmp. The string need not outlive
+    // the call. A cluster client stores its checkpoints here (see docs/cluster/persist.md).
     const char *spill_directory;
 
-    // The maximum number of bytes in the spill directory. 0 means no limit other than the size of
-    // the disk. A negative value disables spilling, so a computation that does not fit in memory
-    // fails with TESS_EMEMLIMIT.
+    // The maximum number of bytes in the spill directory. 0 means the size in TESSERA_SPILL_LIMIT,
+    // or else no limit other than the size of the disk. A negative value disables spilling, so a
+    // computation that does not fit in memory fails with TESS_EMEMLIMIT.
     int64_t spill_limit_bytes;
 
     // How long computations wait for a scheduler that has stopped responding, or for a lost one
@@ -98,6 +105,10 @@ typedef struct tess_session_options {
     // Setting TESSERA_INSECURE=1 in the environment has the same effect. Neither is needed with a
     // connection file, which either contains the keys or states that there are none.
     int insecure;
+
+    // A tess_remote_data. 0 means the choice in the environment variable TESSERA_REMOTE_DATA
+    // ("auto", "spill" or "reread"), or else TESS_REMOTE_AUTO.
+    int64_t remote_data;
 } tess_session_options;
 
 #define TESS_SEED_DEFAULT 0

@@ -104,20 +104,26 @@ tsi_py_free_array(struct tsi_py_session *home, tess_array *array)
 static PyObject *
 session_new(PyTypeObject *type, PyObject *args, PyObject *keywords)
 {
-    static char *names[] = {"where",      "threads",        "memory_limit",    "seed",
-                            "timeout_ms", "awaits_workers", "spill_directory", NULL};
+    static char *names[] = {
+        "where",          "threads",         "memory_limit", "seed",        "timeout_ms",
+        "awaits_workers", "spill_directory", "spill_limit",  "remote_data", NULL};
     const char *where = NULL;
     long long timeout_ms = 0;
     int awaits_workers = 0;
+    long long spill_limit = 0;
+    int remote_data = 0;
     unsigned long long memory_limit = 0;
     unsigned long long seed = TESS_SEED_DEFAULT;
     tess_session_options options = TESS_SESSION_OPTIONS_INIT;
-    if (!PyArg_ParseTupleAndKeywords(args, keywords, "|ziKKLpz:Session", names, &where,
+    if (!PyArg_ParseTupleAndKeywords(args, keywords, "|ziKKLpzLi:Session", names, &where,
                                      &options.threads, &memory_limit, &seed, &timeout_ms,
-                                     &awaits_workers, &options.spill_directory)) {
+                                     &awaits_workers, &options.spill_directory, &spill_limit,
+                                     &remote_data)) {
         return NULL;
     }
     options.memory_limit_bytes = memory_limit;
+    options.spill_limit_bytes = spill_limit;
+    options.remote_data = remote_data;
     options.seed = seed;
     options.connect_timeout_ms = timeout_ms;
     options.worker_timeout_ms = awaits_workers != 0 ? -1 : timeout_ms;

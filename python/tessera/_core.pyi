@@ -31,6 +31,8 @@ class Session:
         timeout_ms: int = 0,
         awaits_workers: bool = False,
         spill_directory: str | None = None,
+        spill_limit: int = 0,
+        remote_data: int = 0,
     ) -> Session: ...
     @property
     def closed(self) -> bool: ...

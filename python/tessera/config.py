@@ -8,6 +8,10 @@ Settings come from Dask's files, from `DASK_` environment variables, which overr
 - "scheduler" and "num_workers": the defaults of these arguments of `compute`.
 - "tessera.threads": the number of threads that compute in this process, like the variable
   `TESSERA_NUM_THREADS`. Set it before the first array is created, and not in a `with` statement.
+- "tessera.memory-limit" and "tessera.spill-limit": the memory and the scratch space for the chunks
+  of this process, such as "4GB". Set them like the threads.
+- "tessera.remote-data": whether data from a server that is needed twice and does not fit in memory
+  is spilled or read again. It is "auto", "spill" or "reread". Set it like the threads.
 - "delayed_pure": the default of `pure` in `delayed`.
 - "optimization.disable": a list of optimizer passes to turn off.
 - "optimization.translate": whether functions on chunks become expressions. It is True, False,
@@ -79,7 +83,8 @@ def refresh(*, paths: Iterable[str] | None = None, env: Mapping[str, str] | None
     _settings.restore({})
     _settings.origin.update(paths=None if paths is None else list(paths), env=env)
     _settings.load()
-    _settings.check_threads(_settings.assigned.get(_settings.THREADS))
+    for name in _settings.SESSION_OPTIONS:
+        _settings.check_option(name, _settings.assigned.get(name))
 
 
 def has_scheduling() -> bool:
@@ -155,8 +160,9 @@ class set:
             _settings.assigned[_CLIENTS] = _sessions.clients()
 
     def __enter__(self) -> None:
-        name = _settings.THREADS
-        if not _settings.fixed_threads and _settings.assigned.get(name) != self._before.get(name):
+        for name in _settings.SESSION_OPTIONS:
+            if name in _settings.fixed or _settings.assigned.get(name) == self._before.get(name):
+                continue
             _settings.restore(self._before)
             raise RuntimeError(f"{name} cannot be temporary; set it without a with statement")
 

@@ -231,6 +231,7 @@ class Client(Work, Deployment):
             memory_limit=queued_bytes,
             timeout_ms=int(1000 * self._timeout),
             awaits_workers=self._awaits_workers,
+            remote_data=_settings.use(_settings.REMOTE_DATA),
         )
 
     def _connect(self) -> None:

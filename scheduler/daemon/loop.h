@@ -36,6 +36,7 @@ struct tsi_member {
     uint32_t threads; // of a worker
     uint64_t memory_bytes;
     uint64_t spill_bytes;
+    struct tsi_volume volume;
     struct tsi_outbox *outbox;
     struct tsi_later later;
     uint64_t joined_ns;

@@ -66,7 +66,9 @@ send_news(struct tsi_loop *loop, struct tsi_member *to, const struct tsi_member 
                                            .endpoint = is_there ? about->endpoint : "",
                                            .host = is_there ? about->host : "",
                                            .name = is_there ? about->name : "",
-                                           .is_silent = about->is_silent}};
+                                           .is_silent = about->is_silent,
+                                           .spill_bytes = about->spill_bytes,
+                                           .volume = about->volume}};
     tsi_loop_send(loop, to, &message);
 }
 
@@ -116,6 +118,7 @@ new_member(struct tsi_loop *loop, const struct tsi_route *route, const struct ts
     member->peer = loop->next_peer;
     member->memory_bytes = hello->memory_bytes;
     member->spill_bytes = hello->spill_bytes;
+    member->volume = hello->volume;
     member->joined_ns = tsi_clock_ns();
     member->role = hello->role;
     member->threads = hello->role == TSI_ROLE_WORKER ? hello->threads : 0;

@@ -20,13 +20,14 @@
 
 #include "engine/base/arena.h"
 #include "engine/base/error.h"
+#include "engine/base/volume.h"
 #include "engine/program/exchange.h"
 #include "scheduler/wire/amounts.h"
 
 // The version that this library speaks. A peer of another version is refused with a readable text;
 // the layout of the header, HELLO's first fields and REFUSE never change, so that refusals can be
 // read.
-#define TSI_WIRE_VERSION 8
+#define TSI_WIRE_VERSION 9
 
 // Bytes of a control message at most, and of the part of a chunk in one SEGMENT.
 #define TSI_WIRE_MESSAGE_MAX ((size_t)80 << 20)
@@ -159,9 +160,10 @@ struct tsi_hello {
     const char *library; // version of the library
     uint32_t threads;
     uint64_t memory_bytes;
-    uint64_t spill_bytes; // that chunks may take on its disk besides
-    const char *endpoint; // where it serves chunks, as other peers reach it
-    const char *host;     // identity of its host: equal on one host only
+    uint64_t spill_bytes;     // that chunks may take on its disk besides
+    struct tsi_volume volume; // to which it spills
+    const char *endpoint;     // where it serves chunks, as other peers reach it
+    const char *host;         // identity of its host: equal on one host only
     uint32_t pid;
     bool is_watched; // somebody will tell how it died
     bool allows_pickle;
@@ -195,7 +197,9 @@ struct tsi_peer_news {
     const char *endpoint;  // "" if it is gone
     const char *host;
     const char *name;
-    bool is_silent; // a client that the scheduler does not hear, as after Ctrl-Z
+    bool is_silent;       // a client that the scheduler does not hear, as after Ctrl-Z
+    uint64_t spill_bytes; // as in its HELLO, like the next
+    struct tsi_volume volume;
 };
 
 // The most data that one relayed request may ask for, and the most that its answer has besides.

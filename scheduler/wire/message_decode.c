@@ -31,6 +31,15 @@ take_bool(struct tsi_take *take)
 }
 
 static void
+take_volume(struct tsi_take *take, struct tsi_volume *volume)
+{
+    volume->device = tsi_take_u64(take);
+    volume->size_bytes = tsi_take_u64(take);
+    volume->free_bytes = tsi_take_u64(take);
+    volume->is_memory = take_bool(take);
+}
+
+static void
 take_hello(struct tsi_take *take, struct tsi_hello *hello)
 {
     hello->role = tsi_take_u8(take);
@@ -39,6 +48,7 @@ take_hello(struct tsi_take *take, struct tsi_hello *hello)
     hello->threads = tsi_take_u32(take);
     hello->memory_bytes = tsi_take_u64(take);
     hello->spill_bytes = tsi_take_u64(take);
+    take_volume(take, &hello->volume);
     hello->endpoint = tsi_take_text(take, TSI_WIRE_ENDPOINT_MAX - 1);
     hello->host = tsi_take_text(take, TSI_WIRE_NAME_MAX);
     hello->pid = tsi_take_u32(take);
@@ -61,6 +71,8 @@ take_news(struct tsi_take *take, struct tsi_peer_news *news)
     news->host = tsi_take_text(take, TSI_WIRE_NAME_MAX);
     news->name = tsi_take_text(take, TSI_WIRE_NAME_MAX);
     news->is_silent = take_bool(take);
+    news->spill_bytes = tsi_take_u64(take);
+    take_volume(take, &news->volume);
 }
 
 static void

@@ -13,6 +13,15 @@
 #include "scheduler/wire/message.h"
 
 static void
+put_volume(struct tsi_put *put, const struct tsi_volume *volume)
+{
+    tsi_put_u64(put, volume->device);
+    tsi_put_u64(put, volume->size_bytes);
+    tsi_put_u64(put, volume->free_bytes);
+    tsi_put_u8(put, volume->is_memory ? 1 : 0);
+}
+
+static void
 put_hello(struct tsi_put *put, const struct tsi_hello *hello)
 {
     tsi_put_u8(put, hello->role);
@@ -21,6 +30,7 @@ put_hello(struct tsi_put *put, const struct tsi_hello *hello)
     tsi_put_u32(put, hello->threads);
     tsi_put_u64(put, hello->memory_bytes);
     tsi_put_u64(put, hello->spill_bytes);
+    put_volume(put, &hello->volume);
     tsi_put_text(put, hello->endpoint, TSI_WIRE_ENDPOINT_MAX - 1);
     tsi_put_text(put, hello->host, TSI_WIRE_NAME_MAX);
     tsi_put_u32(put, hello->pid);
@@ -40,6 +50,8 @@ put_news(struct tsi_put *put, const struct tsi_peer_news *news)
     tsi_put_text(put, news->host, TSI_WIRE_NAME_MAX);
     tsi_put_text(put, news->name, TSI_WIRE_NAME_MAX);
     tsi_put_u8(put, news->is_silent ? 1 : 0);
+    tsi_put_u64(put, news->spill_bytes);
+    put_volume(put, &news->volume);
 }
 
 static void

@@ -98,6 +98,11 @@ fill_news(struct test_random *random, struct tsi_arena *arena, struct tsi_peer_n
     news->host = any_text(random, arena, TSI_WIRE_NAME_MAX);
     news->name = any_text(random, arena, TSI_WIRE_NAME_MAX);
     news->is_silent = test_random_one_in(random, 2);
+    news->spill_bytes = any(random);
+    news->volume.device = any(random);
+    news->volume.size_bytes = any(random);
+    news->volume.free_bytes = any(random);
+    news->volume.is_memory = test_random_one_in(random, 2);
 }
 
 static const struct tsi_location *

@@ -238,7 +238,10 @@ same_news(const struct tsi_peer_news *a, const struct tsi_peer_news *b)
     return a->peer == b->peer && a->is_there == b->is_there && a->threads == b->threads &&
            a->memory_bytes == b->memory_bytes && strcmp(a->endpoint, b->endpoint) == 0 &&
            strcmp(a->host, b->host) == 0 && strcmp(a->name, b->name) == 0 &&
-           a->is_silent == b->is_silent;
+           a->is_silent == b->is_silent && a->spill_bytes == b->spill_bytes &&
+           a->volume.device == b->volume.device && a->volume.size_bytes == b->volume.size_bytes &&
+           a->volume.free_bytes == b->volume.free_bytes &&
+           a->volume.is_memory == b->volume.is_memory;
 }
 
 static bool

@@ -182,7 +182,7 @@ check_bytes(const struct tsi_message *message, const char *hex)
 Test(message, bytes_of_a_greeting_are_those_of_the_specification)
 {
     struct tsi_message heartbeat = {.type = TSI_MESSAGE_HEARTBEAT, .epoch = 0x01020304, .peer = 9};
-    check_bytes(&heartbeat, "5453080404030201090000000"
+    check_bytes(&heartbeat, "5453090404030201090000000"
                             "0000000");
 
     struct tsi_message hello = {.type = TSI_MESSAGE_HELLO,
@@ -192,20 +192,25 @@ Test(message, bytes_of_a_greeting_are_those_of_the_specification)
                                           .threads = 8,
                                           .memory_bytes = UINT64_C(0x100000000),
                                           .spill_bytes = 0x3000,
+                                          .volume = {7, 0x5000, 0x4000, true},
                                           .endpoint = "ipc://x",
                                           .host = "h",
                                           .pid = 0x4d2,
                                           .is_watched = true,
                                           .resources = "GPU=2"}};
-    check_bytes(&hello, "54530801"
+    check_bytes(&hello, "54530901"
                         "0000000000000000"
-                        "36000000"
+                        "4f000000"
                         "01"
                         "0300312e32"
                         "010077"
                         "08000000"
                         "0000000001000000"
                         "0030000000000000"
+                        "0700000000000000"
+                        "0050000000000000"
+                        "0040000000000000"
+                        "01"
                         "07006970633a2f2f78"
                         "010068"
                         "d2040000"
@@ -215,7 +220,7 @@ Test(message, bytes_of_a_greeting_are_those_of_the_specification)
 
     struct tsi_message refuse = {
         .type = TSI_MESSAGE_REFUSE, .epoch = 1, .refuse = {.status = TESS_EVERSION, .text = "no"}};
-    check_bytes(&refuse, "54530803"
+    check_bytes(&refuse, "54530903"
                          "0100000000000000"
                          "06000000"
                          "1100"
@@ -229,7 +234,7 @@ Test(message, bytes_of_work_are_those_of_the_specification)
                                           {.key = 6, .peer = 0, .bytes = 2, .data = "hi"}};
     struct tsi_message assign = {
         .type = TSI_MESSAGE_ASSIGN, .epoch = 1, .peer = 2, .assign = {&item, 1, places, 2}};
-    check_bytes(&assign, "54530808"
+    check_bytes(&assign, "54530908"
                          "0100000002000000"
                          "46000000"
                          "0100000002000000"
@@ -244,7 +249,7 @@ Test(message, bytes_of_work_are_those_of_the_specification)
     const struct tsi_completion done_item = {1, 2, 3, 1000, 4, 0x60, "\x01\x02\x03\x04", 0x77};
     struct tsi_message done = {
         .type = TSI_MESSAGE_DONE, .epoch = 1, .peer = 2, .done = {&done_item, 1}};
-    check_bytes(&done, "5453080f"
+    check_bytes(&done, "5453090f"
                        "0100000002000000"
                        "3c000000"
                        "01000000"
@@ -257,7 +262,7 @@ Test(message, bytes_of_work_are_those_of_the_specification)
                        "2246ac33907b8b98");
 
     struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {tsi_key_of(1, 2), 4096, 1}};
-    check_bytes(&get, "5453081a"
+    check_bytes(&get, "5453091a"
                       "0000000000000000"
                       "18000000"
                       "0200000001000000"
@@ -276,7 +281,7 @@ Test(message, bytes_of_an_end_are_those_of_the_specification)
                                               .status = TESS_OK,
                                               .text = "",
                                               .costs = {5, 0x100, 0xff, peaks, 2}}};
-    check_bytes(&ended, "54530819"
+    check_bytes(&ended, "54530919"
                         "0100000002000000"
                         "59000000"
                         "03000000"
@@ -298,13 +303,13 @@ Test(message, bytes_of_an_end_are_those_of_the_specification)
 
     struct tsi_message attach = {
         .type = TSI_MESSAGE_ATTACH, .epoch = 1, .peer = 2, .claim = {.token = 0x1122334455667788}};
-    check_bytes(&attach, "54530821"
+    check_bytes(&attach, "54530921"
                          "0100000002000000"
                          "08000000"
                          "8877665544332211");
     const struct tsi_message limited = {
         .type = TSI_MESSAGE_LIMITED, .epoch = 1, .peer = 2, .limited = {0x0102030405060708}};
-    check_bytes(&limited, "54530822"
+    check_bytes(&limited, "54530922"
                           "0100000002000000"
                           "08000000"
                           "0807060504030201");
@@ -392,7 +397,7 @@ Test(message, the_head_of_a_segment_is_its_encoding)
 // A HELLO of another version, whose body goes on in a way that nobody here knows.
 Test(message, another_version_is_named_and_its_hello_readable)
 {
-    static const unsigned char hello[] = {'T', 'S', 9,   TSI_MESSAGE_HELLO,
+    static const unsigned char hello[] = {'T', 'S', 99,  TSI_MESSAGE_HELLO,
                                           0,   0,   0,   0,
                                           0,   0,   0,   0,
                                           11,  0,   0,   0,
@@ -404,34 +409,34 @@ Test(message, another_version_is_named_and_its_hello_readable)
     cr_assert(decode(hello, sizeof hello, &message, &error) == TESS_EVERSION);
     cr_assert(message.type == TSI_MESSAGE_HELLO && message.hello.role == TSI_ROLE_CLIENT);
     cr_assert(strcmp(message.hello.library, "9.0.1") == 0);
-    cr_assert(strcmp(error.text, "protocol version 9 of Tessera 9.0.1, but this side speaks "
-                                 "version 8") == 0,
+    cr_assert(strcmp(error.text, "protocol version 99 of Tessera 9.0.1, but this side speaks "
+                                 "version 9") == 0,
               "%s", error.text);
 
     // One that is too short for even that.
-    static const unsigned char bare[] = {'T', 'S', 9, TSI_MESSAGE_HELLO, 0, 0, 0, 0, 0, 0, 0, 0, 0,
+    static const unsigned char bare[] = {'T', 'S', 99, TSI_MESSAGE_HELLO, 0, 0, 0, 0, 0, 0, 0, 0, 0,
                                          0,   0,   0};
     cr_assert(decode(bare, sizeof bare, &message, &error) == TESS_EVERSION);
-    cr_assert(strcmp(error.text, "protocol version 9, but this side speaks version 8") == 0);
+    cr_assert(strcmp(error.text, "protocol version 99, but this side speaks version 9") == 0);
 }
 
 Test(message, a_refusal_of_another_version_is_readable)
 {
     struct tsi_message refuse = {
         .type = TSI_MESSAGE_REFUSE,
-        .refuse = {.status = TESS_EVERSION, .text = "version 9 is needed"}};
+        .refuse = {.status = TESS_EVERSION, .text = "version 99 is needed"}};
     struct tsi_message message;
     struct tsi_error error;
     cr_assert(tsi_message_encode(&refuse, &out));
-    out.bytes[2] = 9;
+    out.bytes[2] = 99;
     cr_assert(decode(out.bytes, out.count, &message, &error) == TESS_EVERSION);
     cr_assert(message.type == TSI_MESSAGE_REFUSE && message.refuse.status == TESS_EVERSION);
-    cr_assert(strcmp(message.refuse.text, "version 9 is needed") == 0);
+    cr_assert(strcmp(message.refuse.text, "version 99 is needed") == 0);
 
     out.bytes[16] = 200; // a status that only the other side knows
     cr_assert(decode(out.bytes, out.count, &message, &error) == TESS_EVERSION);
     cr_assert(message.refuse.status == TESS_EVERSION);
-    cr_assert(strcmp(message.refuse.text, "version 9 is needed") == 0);
+    cr_assert(strcmp(message.refuse.text, "version 99 is needed") == 0);
 }
 
 Test(message, frames_that_are_none_are_refused)

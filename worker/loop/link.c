@@ -47,6 +47,7 @@ say_hello(struct tsi_worker_loop *loop)
                                           .threads = (uint32_t)loop->threads,
                                           .memory_bytes = tsi_room_promise(&loop->room),
                                           .spill_bytes = loop->options->spill_bytes,
+                                          .volume = tsi_spill_volume(loop->spill),
                                           .endpoint = loop->endpoint,
                                           .host = loop->host,
                                           .pid = (uint32_t)getpid(),

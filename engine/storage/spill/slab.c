@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
@@ -48,6 +49,10 @@ struct tsi_slab {
 const char *
 tsi_slab_directory(void)
 {
+    const char *own = getenv("TESSERA_SPILL_DIRECTORY");
+    if (own != NULL && own[0] != '\0') {
+        return own;
+    }
     const char *named = getenv("TMPDIR");
     return named != NULL && named[0] == '/' ? named : "/var/tmp";
 }
@@ -302,6 +307,13 @@ tsi_slab_read(struct tsi_slab *slab, const struct tsi_extent *extent, void *data
         return fail(slab, "read", extent, "they are not those that were written", error);
     }
     return TESS_OK;
+}
+
+uint64_t
+tsi_slab_disk_bytes(const struct tsi_slab *slab)
+{
+    struct stat file;
+    return fstat(slab->fd, &file) == 0 ? (uint64_t)file.st_blocks * 512 : 0;
 }
 
 uint64_t

@@ -24,7 +24,7 @@ struct tsi_extent {
     uint64_t checksum; // of what was written
 };
 
-// The directory for the slabs of those who name none: TMPDIR, else /var/tmp.
+// The directory for the slabs of those who name none: TESSERA_SPILL_DIRECTORY, TMPDIR or /var/tmp.
 const char *tsi_slab_directory(void);
 
 // Opens a slab of at most `limit_bytes` in `directory`; NULL with an error that names the
@@ -32,6 +32,9 @@ const char *tsi_slab_directory(void);
 struct tsi_slab *tsi_slab_open(const char *directory, uint64_t limit_bytes,
                                struct tsi_error *error);
 void tsi_slab_close(struct tsi_slab *slab);
+
+// The space that the file occupies on its disk.
+uint64_t tsi_slab_disk_bytes(const struct tsi_slab *slab);
 
 // Finds room. Fails with TESS_EMEMLIMIT if that would be more than the limit, and with TESS_ENOMEM.
 tess_status tsi_slab_take(struct tsi_slab *slab, uint64_t bytes, struct tsi_extent *extent,

@@ -16,8 +16,10 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
+#include "engine/base/log.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
+#include "engine/base/saturate.h"
 #include "engine/base/thread.h"
 #include "engine/storage/spill/uncached.h"
 
@@ -190,12 +192,39 @@ tsi_spill_check(struct tsi_spill *spill, struct tsi_error *error)
     return spill->slab != NULL ? TESS_OK : error->status;
 }
 
+struct tsi_volume
+tsi_spill_volume(const struct tsi_spill *spill)
+{
+    if (spill == NULL) {
+        return (struct tsi_volume){0};
+    }
+    // The file may be shrinking. In this order, the space that it frees is not missed.
+    const uint64_t own_bytes = spill->slab != NULL ? tsi_slab_disk_bytes(spill->slab) : 0;
+    struct tsi_volume volume = tsi_volume_measure(spill->directory);
+    volume.free_bytes = tsi_saturate_add(volume.free_bytes, own_bytes);
+    return volume;
+}
+
+static void
+warn_of_tmpfs(const char *directory)
+{
+    char text[PATH_MAX + 128];
+    snprintf(text, sizeof text,
+             "chunks are spilled to %s, which is a tmpfs and so uses memory; choose a directory on "
+             "a disk",
+             directory);
+    tsi_log_for_user(text);
+}
+
 // Makes the file and the threads, if they are not there.
 static tess_status
 prepare(struct tsi_spill *spill, struct tsi_error *error)
 {
     if (tsi_spill_check(spill, error) != TESS_OK) {
         return error->status;
+    }
+    if (spill->thread_count == 0 && tsi_volume_measure(spill->directory).is_memory) {
+        warn_of_tmpfs(spill->directory);
     }
     while (spill->thread_count < TSI_SPILL_THREADS &&
            tsi_thread_create(&spill->threads[spill->thread_count], serve_all, spill) == 0) {

@@ -14,6 +14,7 @@
 
 #include "engine/base/buf.h"
 #include "engine/base/error.h"
+#include "engine/base/volume.h"
 #include "engine/storage/spill/slab.h"
 
 // How many chunks are written or read at once.
@@ -40,6 +41,10 @@ struct tsi_spill;
 // `directory` NULL: tsi_slab_directory(). NULL when memory is out.
 struct tsi_spill *tsi_spill_new(const char *directory, uint64_t limit_bytes,
                                 const struct tsi_spill_calls *calls, void *context);
+
+// Measures the disk. The space that the spill already occupies counts as free. Returns zeros for
+// NULL.
+struct tsi_volume tsi_spill_volume(const struct tsi_spill *spill);
 
 // Makes the file now; fails with TESS_EIO.
 tess_status tsi_spill_check(struct tsi_spill *spill, struct tsi_error *error);

@@ -29,8 +29,7 @@ _opening = threading.Lock()
 
 
 def _open(where: str | None) -> _core.Session:
-    spill = settings.temporary_directory()
-    return _core.Session(where, threads=settings.threads(), spill_directory=spill)
+    return _core.Session(where, threads=settings.threads(), **settings.memory_options())
 
 
 def embedded() -> _core.Session:
@@ -71,10 +70,8 @@ def of_thread() -> _core.Session:
     """Return a session for this thread alone, for work that tasks of other sessions may wait for."""
     key = threading.get_ident(), _core.call_back_depth()
     if key not in _inner:
-        spill = settings.temporary_directory()
-        _inner[key] = _core.run_called_back(
-            lambda: _core.Session("embedded", threads=1, spill_directory=spill)
-        )
+        options = settings.memory_options()
+        _inner[key] = _core.run_called_back(lambda: _core.Session("embedded", threads=1, **options))
     return _inner[key]
 
 
@@ -150,7 +147,7 @@ def _forget() -> None:
     _embedded.clear()
     _own.clear()
     _of_worker.clear()
-    settings.fixed_threads.clear()
+    settings.fixed.clear()
     _inner.clear()
     _clients.clear()
     dispatchers.clear()

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import sys
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
@@ -17,17 +18,22 @@ from tessera._runtime import settings_known as known
 from tessera._runtime import settings_sources as sources
 from tessera._runtime.machine import THREADS_MAX, processors
 from tessera._util.warnings import warn
+from tessera.utils import parse_bytes
 
 # Child processes, such as workers, inherit this variable and do not repeat a warning.
 WARNED_VARIABLE = "TESSERA_SETTINGS_WARNED"
 THREADS, THREADS_VARIABLE = "tessera.threads", "TESSERA_NUM_THREADS"
+MEMORY_LIMIT, SPILL_LIMIT = "tessera.memory-limit", "tessera.spill-limit"
+REMOTE_DATA = "tessera.remote-data"
+SESSION_OPTIONS = THREADS, MEMORY_LIMIT, SPILL_LIMIT, REMOTE_DATA
+_REMOTE_CHOICES = "auto", "spill", "reread"  # in the order of tess_remote_data
 MISSING: Any = object()
 
 assigned: dict[str, Any] = {}
 origin: dict[str, Any] = {}  # the arguments of sources.collect
 is_for_dask = False  # the program imports Dask's names, so no setting is meant for a real Dask
 _loaded: list[dict[Any, Any]] = []
-fixed_threads: list[int] = []  # the result of threads(), once it has been used
+fixed: dict[str, int] = {}  # the session options that are in use
 
 
 def plain(key: str) -> str:
@@ -55,26 +61,72 @@ def _threads_for(value: Any) -> int:
     return int(value)
 
 
+def _size_for(name: str, value: Any) -> int:
+    problem = f"{name} must be a number of bytes or a size such as '4GB', not {value!r}"
+    try:
+        size = parse_bytes(str(value))
+    except ValueError:
+        raise ValueError(problem) from None
+    if size == 0 and str(value) == "0":  # the engine would take 0 as unset
+        return -1 if name == SPILL_LIMIT else sys.maxsize
+    if not 1 < size <= sys.maxsize:  # a fraction up to 1.0 is hardly meant as bytes
+        raise ValueError(problem)
+    return size
+
+
+def _option_for(name: str, value: Any) -> int:
+    """Return a session option if `value` is assigned to it. With 0, the engine reads its variable."""
+    if name == THREADS:
+        return _threads_for(value)
+    if value is None and not os.environ.get(name.upper().replace(".", "_").replace("-", "_")):
+        value = _find_loaded(name)
+    if value is None or value is MISSING:
+        return 0
+    if name != REMOTE_DATA:
+        return _size_for(name, value)
+    if value not in _REMOTE_CHOICES:
+        raise ValueError(f"{name} must be one of {_REMOTE_CHOICES}, not {value!r}")
+    return _REMOTE_CHOICES.index(value) + 1
+
+
+def use(name: str) -> int:
+    """Return a session option, which can then no longer change."""
+    if name not in fixed:
+        fixed[name] = _option_for(name, assigned.get(name))
+    return fixed[name]
+
+
 def threads() -> int:
     """Return the number of threads of this process, or 0 for the default. It is then fixed."""
-    if not fixed_threads:
-        fixed_threads.append(_threads_for(assigned.get(THREADS)))
-    return fixed_threads[0]
+    return use(THREADS)
 
 
-def check_threads(value: Any) -> None:
-    """Raise an error if assigning `value` to the setting could not take effect."""
-    wanted = _threads_for(value) or processors()
-    if fixed_threads and wanted != (fixed_threads[0] or processors()):
+def memory_options() -> dict[str, Any]:
+    """Return the arguments for the memory and scratch space of a session of this process."""
+    return {
+        "memory_limit": use(MEMORY_LIMIT),
+        "spill_directory": temporary_directory(),
+        "spill_limit": use(SPILL_LIMIT),
+        "remote_data": use(REMOTE_DATA),
+    }
+
+
+def check_option(name: str, value: Any) -> None:
+    """Raise an error if assigning `value` to a session option could not take effect."""
+    default = processors() if name == THREADS else 0
+    wanted = _option_for(name, value) or default
+    if name in fixed and wanted != (fixed[name] or default):
         raise RuntimeError(
-            f"{THREADS} cannot change to {wanted}, because the threads have started; "
-            "set it before you create the first array or compute anything"
+            f"{name} cannot change, because the threads have started; "
+            "set it before you create the first array or client, or compute anything"
         )
 
 
 def restore(earlier: Mapping[str, Any]) -> None:
-    """Replace what has been assigned, except for a number of threads that is in use."""
-    lasting = {THREADS: assigned[THREADS]} if fixed_threads and THREADS in assigned else {}
+    """Replace what has been assigned, except for the session options that are in use."""
+    lasting = {
+        name: assigned[name] for name in SESSION_OPTIONS if name in fixed and name in assigned
+    }
     assigned.clear()
     assigned.update(earlier, **lasting)
     _tell_engine()
@@ -138,8 +190,8 @@ def _flat(settings: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
 def assign(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Store the settings, and return them by their full names."""
     given = _flat(settings)
-    if THREADS in given:
-        check_threads(given[THREADS])
+    for name in given.keys() & SESSION_OPTIONS:
+        check_option(name, given[name])
     leaves = ((name, value) for name, value in given.items() if not isinstance(value, dict))
     # A scheduler is checked by compute(), and the settings of clusters when one is used.
     unused = [
