@@ -130,6 +130,7 @@ def test_randomised_svd_finds_a_low_rank():
         assert (vh.real.sum(axis=1) >= 0).all()
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("dtype", ["f4", "c16", "i4"])
 def test_randomised_svd_of_a_large_matrix_can_compute_it_for_each_pass(dtype, monkeypatch):
     rng, runs = np.random.default_rng(0), []
@@ -297,6 +298,7 @@ def test_what_the_elements_show_fails_the_compute():
         assert np.isnan(made.compute()).any()
 
 
+@pytest.mark.direct
 def test_wrong_shapes_are_errors():
     x = da.ones((2, 3))
     for name in ("cholesky", "inv", "det", "slogdet", "eigh", "eigvalsh", "eig", "eigvals"):

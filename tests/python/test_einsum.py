@@ -50,6 +50,7 @@ def test_tensor_products_are_numpys():
         np.testing.assert_array_equal(da.tensordot(x, y, axes).compute(), np.tensordot(a, b, axes))
 
 
+@pytest.mark.direct
 def test_wrong_names_are_errors():
     x = da.ones((3, 4))
     for call in (

@@ -117,6 +117,20 @@ def test_interpolation_in_time_and_along_a_track(dims, chunks):
 @pytest.mark.parametrize(
     "build",
     [
+        lambda x: x.resample(time="9h").interpolate("linear"),
+        lambda x: x.interp(lon=[-3, 0.5, 14], kwargs={"fill_value": "extrapolate"}),
+    ],
+)
+def test_upsampling_and_extrapolation_need_no_whole_axis(build):
+    values = noise(30, 9, 11, dtype="f8")
+    found = build(labelled(computed(values, (4, 9, 3))))
+    assert "map_blocks" not in found.data.explain()
+    xr.testing.assert_allclose(found.compute(), build(labelled(values)), rtol=1e-12)
+
+
+@pytest.mark.parametrize(
+    "build",
+    [
         lambda x: x.cumsum("time"),
         lambda x: x.bfill("time"),
         lambda x: x.groupby("time.year").cumsum(),

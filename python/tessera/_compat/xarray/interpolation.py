@@ -43,7 +43,7 @@ def _labels_of(dim: Hashable, old: Any, new: Any) -> _Labels | None:
     return _Labels(dim, old, new if new.dtype.kind == "f" else new.astype(float))
 
 
-def _along_axis(x: Any, axis: int, labels: _Labels) -> Any:
+def _along_axis(x: Any, axis: int, labels: _Labels, extrapolates: bool) -> Any:
     """The formula and the dtypes are those of SciPy's `interp1d`."""
     _, old, new = labels
     above = np.searchsorted(old, new).clip(1, old.size - 1)
@@ -56,7 +56,7 @@ def _along_axis(x: Any, axis: int, labels: _Labels) -> Any:
     high = high * x.dtype.type(1)  # a function may return integers instead of the declared floats
     slope = (high - low) / (old[above] - old[above - 1])[column]
     made = slope * (new - old[above - 1])[column] + low
-    is_outside = labels.is_outside()
+    is_outside = labels.is_outside() & (not extrapolates)
     return da.where(is_outside[column], np.nan, made) if is_outside.any() else made
 
 
@@ -80,12 +80,21 @@ def _at_points(x: Any, axes: list[int], labels: list[_Labels]) -> Any:
     return da.moveaxis((values * weights).sum(-1), -1, min(axes))
 
 
-def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]]) -> Any:
+def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]], options: dict[str, Any]) -> Any:
     """Return the variable `x` at new labels, or None to leave it to SciPy.
 
     `labels` has the old and the new labels of some dimensions. Those whose new labels share a
-    dimension are the coordinates of points.
+    dimension are the coordinates of points. `options` are those for SciPy.
     """
+    fill = options.get("fill_value", np.nan)
+    extrapolates = isinstance(fill, str) and fill == "extrapolate" and len(labels) == 1
+    if (
+        options.keys() - {"bounds_error", "fill_value"}
+        or options.get("bounds_error", False) is not False
+    ):
+        return None
+    if not extrapolates and not (isinstance(fill, float) and np.isnan(fill)):
+        return None
     if x.dtype.char not in "fd" or x.ndim < 2 or x.size == 0 or not labels:
         return None
     groups: dict[Hashable, list[_Labels]] = {}
@@ -99,7 +108,7 @@ def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]]) -> Any:
         if new_dim in x.dims and all(own.dim != new_dim for own in group):
             return None
         data = (
-            _along_axis(data, axes[0], group[0])
+            _along_axis(data, axes[0], group[0], extrapolates)
             if len(group) == 1
             else _at_points(data, axes, group)
         )

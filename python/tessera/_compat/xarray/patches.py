@@ -228,10 +228,11 @@ def _interpolate_linearly(
     usual: Function, /, var: Any, indexes_coords: Any, method: str, **keywords: Any
 ) -> Any:
     """SciPy would transpose each chunk, and run in Python."""
-    if is_expression(var._data) and method == "linear" and not keywords and is_unchanged("interp"):
+    if is_expression(var._data) and method == "linear" and is_unchanged("interp"):
         from tessera._compat.xarray.interpolation import interpolated
 
-        if (made := chunk_rules.interpolate(interpolated, var, indexes_coords)) is not None:
+        function = functools.partial(interpolated, options=keywords)
+        if (made := chunk_rules.interpolate(function, var, indexes_coords)) is not None:
             return made
     return usual(var, indexes_coords, method, **keywords)
 
