@@ -132,7 +132,7 @@ def _persisted_tasks(graph: Any, keys: list[Any], how: Scheduling) -> list[Any]:
     """Compute keys of a graph, and return tasks that give their results."""
     is_in_background = not settings.persist_waits() and may_leave(how)
     client = sessions.dispatchers.get(how.session)
-    is_sent_later = is_in_background and client is not None and client.pickles_calls()
+    is_sent_later = is_in_background and client is not None and client.may_send_calls()
     calls = delayed_of(graph, keys, is_sent_later=is_sent_later)
     if is_in_background:
         made = in_background(calls, how)

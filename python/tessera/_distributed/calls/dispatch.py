@@ -129,6 +129,14 @@ class Dispatcher(Registry):
         is_wanted = self.cluster is None or self.allow_pickle or self.cluster.pickles_calls
         return bool(is_wanted) and not self.wants_threads and self.may_pickle()
 
+    def knows_place_of_calls(self) -> bool:
+        """Whether `pickles_calls` can answer without waiting for the scheduler."""
+        return self.allow_pickle is not None or self.cluster is not None or self._has_seen_pickle
+
+    def may_send_calls(self) -> bool:
+        """Like `pickles_calls`, but it never waits, and is true if the answer is not known."""
+        return not self.knows_place_of_calls() or self.pickles_calls()
+
     def task_of(self, value: Any) -> TaskState:
         """The run of a future, or of the result of a task."""
         if isinstance(value, Promise):

@@ -68,7 +68,7 @@ def _begin(
 ) -> None:
     annotations = annotated()
     values = [one._wanted for one in futures]
-    if dispatcher.pickles_calls():
+    if dispatcher.may_send_calls():
         with sessions.using(dispatcher.home):
             values = with_foreign_as_delayed(values, options, is_sent_later=True)
         for future, value in zip(futures, values, strict=True):

@@ -114,9 +114,10 @@ class StartingState:
         self._recording = Recording()
         lazy = [[variable._data for variable in lazy_variables(x)] or x for x in values]
         found = _reachable(lazy, self._recording.add)
+        self._client: Any = None
         if not sessions.is_local(session):
-            client = sessions.dispatchers.get(session)
-            sends_calls = client is not None and client.pickles_calls()
+            self._client = client = sessions.dispatchers.get(session)
+            sends_calls = client and client.knows_place_of_calls() and client.pickles_calls()
             found = () if sends_calls else _reachable(lazy, _visible_parts, (_core.Array,))
         inspector = Inspector()
         functions = (x for x in found if type(x) is FunctionType and not is_library_function(x))
@@ -124,6 +125,8 @@ class StartingState:
 
     def _warn_of_assignments(self) -> None:
         """A function that runs in this process reads the variables themselves."""
+        if self._local_states and self._client is not None and self._client.pickles_calls():
+            return
         inspector = Inspector()
         outputs = {name for state in self._local_states.values() for name in state.assigned}
         for function, before in self._local_states.items():
