@@ -85,6 +85,7 @@ struct tsi_local {
     uint64_t beside_steps; // likewise, what blocks take beside chunks: tsi_local_fit()
     bool joined;           // the scheduler's core knows the worker
     uint64_t spill_bytes;  // that they may take on disk besides
+    bool has_chosen_disk;  // the spill directory is not the system's temporary one
     bool worker_failed;    // the worker's core had no memory for an event
     struct tsi_sched *sched;
     struct tsi_worker *worker;

@@ -51,13 +51,16 @@ tsi_local_spill_open(struct tsi_local *local, const struct tess_session_options 
     static const struct tsi_spill_calls calls = {wake, tell};
     const int64_t limit = options->spill_limit_bytes;
     local->spill_bytes = limit < 0 ? 0 : limit == 0 ? UINT64_MAX : (uint64_t)limit;
+    local->has_chosen_disk =
+        options->spill_directory != NULL || tsi_slab_chosen_directory() != NULL;
     if (local->spill_bytes > 0) {
         local->spill = tsi_spill_new(options->spill_directory, local->spill_bytes, &calls, local);
     }
     return limit < 0 || local->spill != NULL;
 }
 
-// An explicit limit is trusted, because a file system may compress its files or grow.
+// A disk or a limit that the user has chosen is trusted, because a file system for scratch space
+// may compress its files or grow.
 struct tsi_scratch_space
 tsi_local_scratch(struct tsi_backend *backend)
 {
@@ -65,7 +68,9 @@ tsi_local_scratch(struct tsi_backend *backend)
     pthread_mutex_lock(&local->lock);
     const struct tsi_volume volume = tsi_spill_volume(local->spill);
     tsi_local_unlock(local, TSI_LOCAL_LEAVES);
-    const uint64_t most = local->spill_bytes != UINT64_MAX ? local->spill_bytes : volume.free_bytes;
+    const bool is_trusted =
+        local->spill_bytes != UINT64_MAX || (local->has_chosen_disk && !volume.is_memory);
+    const uint64_t most = is_trusted ? local->spill_bytes : volume.free_bytes;
     return (struct tsi_scratch_space){
         .free_bytes = tsi_number_smaller_u64(local->spill_bytes, volume.free_bytes),
         .capacity_bytes = tsi_saturate_add(local->memory_bytes, most),

@@ -67,6 +67,17 @@ def test_a_job_far_beyond_the_disk_is_refused(place):
     assert "TiB of scratch space" in lines[0]
 
 
+def test_a_job_far_beyond_a_chosen_disk_starts_with_a_warning():
+    code = """
+def fail(block):
+    raise OSError("started")
+
+attempt(spread(noise(10**6, 2**22).map_blocks(fail, meta=np.empty((0, 0)))))"""
+    lines, warnings = outputs(code, TESSERA_MEMORY_LIMIT="1GB", TESSERA_SPILL_DIRECTORY="/var/tmp")
+    assert lines == ["started"]
+    assert "TiB of scratch space" in warnings
+
+
 @pytest.mark.parametrize(("place", "count"), list(zip(PLACES, [20, 400], strict=True)))
 def test_a_job_that_may_not_fit_starts_with_a_warning(place, count):
     lines, warnings = outputs(

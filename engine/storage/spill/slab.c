@@ -47,10 +47,17 @@ struct tsi_slab {
 };
 
 const char *
-tsi_slab_directory(void)
+tsi_slab_chosen_directory(void)
 {
     const char *own = getenv("TESSERA_SPILL_DIRECTORY");
-    if (own != NULL && own[0] != '\0') {
+    return own != NULL && own[0] != '\0' ? own : NULL;
+}
+
+const char *
+tsi_slab_directory(void)
+{
+    const char *own = tsi_slab_chosen_directory();
+    if (own != NULL) {
         return own;
     }
     const char *named = getenv("TMPDIR");

@@ -26,6 +26,7 @@ struct tsi_extent {
 
 // The directory for the slabs of those who name none: TESSERA_SPILL_DIRECTORY, TMPDIR or /var/tmp.
 const char *tsi_slab_directory(void);
+const char *tsi_slab_chosen_directory(void); // the first of these, or NULL
 
 // Opens a slab of at most `limit_bytes` in `directory`; NULL with an error that names the
 // directory.
