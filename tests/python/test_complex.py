@@ -70,6 +70,7 @@ def test_operation_is_numpys_or_refuses(name):
         check(getattr(da, name)(*arrays), want)
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("name", _core.REDUCTIONS)
 def test_reduction_is_numpys_or_refuses(name):
     rng = np.random.default_rng(zlib.crc32(name.encode()))

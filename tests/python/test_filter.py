@@ -101,6 +101,7 @@ def test_interpolation_is_numpys():
     same(da.interp(a + 0.1, *table), np.interp(a + 0.1, *table))
 
 
+@pytest.mark.direct
 def test_wrong_arguments_are_errors():
     x = da.ones((3, 4))
     for message, call in (

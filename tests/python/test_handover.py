@@ -143,6 +143,7 @@ def test_a_function_may_return_a_buffer_that_it_reuses(scheduler, wrap):
     check(x, DATA + 1, exact=True)
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     "function",
     [

@@ -117,6 +117,7 @@ def test_every_mode_pads_as_numpys(mode, options):
         np.testing.assert_allclose(got.compute(), want, rtol=3e-3 if a.dtype == "f2" else 1e-6)
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize(
     ("text", "make"),
     [

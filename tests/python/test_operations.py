@@ -60,6 +60,7 @@ def folds(shape):
     return [None, *range(len(shape)), *([(0, 1)] if len(shape) > 1 else [])]
 
 
+@pytest.mark.direct
 @pytest.mark.parametrize("name", _core.REDUCTIONS)
 def test_reduction_is_numpys(name):
     rng = np.random.default_rng(zlib.crc32(name.encode()))

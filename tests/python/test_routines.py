@@ -19,6 +19,7 @@ def test_covariances_are_numpys(dtype):
         np.testing.assert_allclose(da.corrcoef(x).compute(), np.corrcoef(a), rtol=1e-10, atol=1e-10)
 
 
+@pytest.mark.direct
 def test_a_function_runs_over_axes_in_turn():
     data = np.arange(24.0).reshape(2, 3, 4)
     x = da.from_array(data, chunks=2)

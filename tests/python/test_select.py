@@ -54,6 +54,7 @@ def test_unravel_index_is_exact_for_every_integer_dtype(dtype, shape):
                 same(got, want)
 
 
+@pytest.mark.direct
 def test_errors_of_unravel_index_name_it():
     for indices, kind in (
         ([4], IndexError),

@@ -61,6 +61,7 @@ def test_tails_have_their_closed_forms(t):
     close(tails.fisher(t, 2, 1e6), math.exp(-5e5 * math.log1p(t / 5e5)), 1e-9)
 
 
+@pytest.mark.direct
 def test_samples_that_say_nothing_and_mistakes():
     for test in (stats.ttest_1samp([1], 0), stats.skewtest(COUNTS), stats.chisquare([1, np.nan])):
         assert np.isnan(test.pvalue.compute())
