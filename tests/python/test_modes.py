@@ -79,7 +79,9 @@ def test_no_more_files_read_the_mode():
 
 def test_only_warnings_and_reports_look_at_callers():
     found = files_with(r"\b_getframe\b|\bf_back\b|inspect\.(stack|currentframe)|extract_stack")
-    assert {path for path in found if not path.startswith("_timing/")} == {"_util/warnings.py"}
+    # The log of reads does not warn of the directories that an import lists.
+    allowed = {"_util/warnings.py", "_runtime/accesses.py"}
+    assert {path for path in found if not path.startswith("_timing/")} == allowed
 
 
 def test_dask_mode_reverses_every_policy():
