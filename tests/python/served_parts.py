@@ -191,3 +191,13 @@ def test_an_operand_with_empty_chunks_is_broadcast():
 def test_an_insertion_keeps_the_other_axes_whole():
     x = da.insert(da.zeros((3000, 1, 3000)), [0], 1.0, axis=1)
     assert x.chunks == ((3000,), (1, 1), (3000,))
+
+
+def test_a_rechunk_does_not_splinter_thin_parts_and_a_write_explains_its_chunks(tmp_path):
+    x = xr.DataArray(
+        da.random.random((500, 64, 64), chunks=(1, -1, -1)), {"t": range(500)}, tuple("tyx")
+    )
+    series = x.interp(t=np.arange(0.5, 499)).data.rechunk({1: 4, 2: 4})
+    assert series.chunksize == (499, 4, 4)
+    assert "(1, 4, 4)" not in series.explain()
+    assert "(499, 4, 4)" in series.to_zarr(tmp_path / "out", compute=False).explain()

@@ -172,7 +172,10 @@ def explain_writes(value: Any) -> str:
             begun.callback(bound.close)
             routes.update(bound.routes(read))
     lines = [f"write: {route}\n" for route in +routes]
-    return Plan(list(filter(is_expression, parts)))._explained(TEXT) + "".join(lines)
+    written = [_core.alias(x) for x in parts if is_expression(x)]
+    for x in written:
+        x._in_parts = None  # a store receives the chunks
+    return Plan(written)._explained(TEXT) + "".join(lines)
 
 
 class Graph(Plan):

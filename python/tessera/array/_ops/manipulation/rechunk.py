@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from tessera.array._base.chunks import Chunks, Sizes
     from tessera.array._classes.array import Array
 
+PART_BYTES_MIN = 2**18
+
 __all__ = ["rechunk"]
 
 
@@ -46,8 +48,12 @@ def _with_own_parts(x: Array, chunks: Sizes) -> Array:
             return new.parts
         return own if new == old and largest(own) <= largest(new) else new
 
-    if source is x or chunks != current:
-        chosen = tuple(map(parts, chunks, current, source.chunks))
+    chosen = tuple(map(parts, chunks, current, source.chunks))
+    # Thin parts that are also divided along other axes would be splinters.
+    are_splinters = (
+        chosen != chunks and math.prod(map(largest, chosen)) * x.itemsize < PART_BYTES_MIN
+    )
+    if source is x or (chunks != current and not are_splinters):
         source = make.rechunk(source, normalize(chosen, x.shape, x.itemsize))
     made: Array = with_chunks(source, chunks)
     return made
