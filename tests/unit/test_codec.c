@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/program/chunk_list.h"
 #include "engine/program/codec.h"
 #include "tests/support/program_build.h"
 #include "tests/support/program_walk.h"
@@ -33,7 +34,8 @@ same_input(const struct tsi_input *a, const struct tsi_input *b)
         const struct tsi_map_axis *x = &a->map.axis[i];
         const struct tsi_map_axis *y = &b->map.axis[i];
         if (x->axis != y->axis || x->offset != y->offset || x->stride != y->stride ||
-            x->extent != y->extent || x->by_chunks != y->by_chunks) {
+            x->extent != y->extent || x->by_chunks != y->by_chunks ||
+            !tsi_chunk_list_equal(x->list, y->list)) {
             return false;
         }
     }
@@ -130,6 +132,9 @@ op_difference(const struct tsi_chunk_op *a, const struct tsi_chunk_op *b)
     }
     if (a->task_base != b->task_base || a->task_count != b->task_count) {
         return "tasks";
+    }
+    if (a->is_deferred != b->is_deferred || a->source_id != b->source_id) {
+        return "marks";
     }
     if (!same_text(a->label, b->label) || !same_text(a->site, b->site)) {
         return "texts";
@@ -295,6 +300,36 @@ Test(codec, a_rich_program_comes_back)
 {
     struct tsi_program *program = make_rich_program();
     check_round_trip(program, "rich");
+    tsi_program_free(program);
+}
+
+Test(codec, listed_chunks_come_back_and_must_exist)
+{
+    uint32_t chunks[] = {3, 0, 3, 1};
+    uint64_t pairs[4];
+    struct tsi_chunk_list list = {.count = 4, .chunks = chunks, .pairs = pairs};
+    tsi_chunk_list_index(&list, 5);
+    const struct tsi_index_map map = {.ndim = 1, .axis = {{0, true, 0, 0, 1, &list}}};
+    const struct tsi_grid source = {1, {tsi_axis_regular(10, 2)}};
+    const struct tsi_grid loop = {1, {tsi_axis_regular(8, 2)}};
+    struct test_build build = test_build_start();
+    const int normal = test_build_normal(&build, &source);
+    const int op = test_build_op(&build, TSI_WORK_CALL, TESS_F64, &loop, NULL);
+    struct tsi_call_source box = {0};
+    test_build_at(&build, op)->call = (struct tsi_work_call){.function = "copy", .sources = &box};
+    test_build_at(&build, op)->is_deferred = true;
+    test_build_input(&build, op, normal, &map);
+    test_build_target(&build, op, TSI_TARGET_DELIVER);
+    struct tsi_program *program = test_build_finish(&build);
+    check_round_trip(program, "listed");
+
+    struct tsi_error error = {0};
+    list.count = 3;
+    cr_assert_eq(tsi_program_validate(program, &error), TESS_EPROTOCOL);
+    list.count = 4;
+    chunks[2] = 5;
+    tsi_chunk_list_index(&list, 5);
+    cr_assert_eq(tsi_program_validate(program, &error), TESS_EPROTOCOL);
     tsi_program_free(program);
 }
 
