@@ -201,3 +201,9 @@ def test_a_rechunk_does_not_splinter_thin_parts_and_a_write_explains_its_chunks(
     assert series.chunksize == (499, 4, 4)
     assert "(1, 4, 4)" not in series.explain()
     assert "(499, 4, 4)" in series.to_zarr(tmp_path / "out", compute=False).explain()
+
+
+def test_a_long_window_does_not_splinter_maps():
+    x = xr.DataArray(da.ones((1000, 200, 256), chunks=(1, -1, -1)), dims=tuple("tyx"))
+    with xr.set_options(use_bottleneck=False):
+        assert x.rolling(t=365).mean().chunks == x.chunks

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -21,12 +22,25 @@ from tessera.array._chunking.axes import (
 )
 from tessera.array._chunking.calls import Call
 from tessera.array._chunking.joins import padded_axis
+from tessera.array._chunking.selections import MANY_CHUNKS
 from tessera.array._chunking.windows import window_chunks, with_whole_axes
+
+# Dask divides chunks by the length of the window, which would give a store millions of tiny files.
+GROWTH_MAX, CHUNK_BYTES_MIN = 8, 2**18
 
 
 def fitted(call: Call, made: Any) -> Sequence[Axis]:
     """Coefficients and residuals have the chunks of the series that were fitted."""
     return common([whole(made.shape), chunks_of(call[1])[1:]])
+
+
+def _are_splinters(found: Sequence[Axis], given: Sequence[Axis], size: int) -> bool:
+    """Whether `given` should replace `found`, which has many tiny chunks and no other whole axis."""
+    count = math.prod(map(len, found))
+    most = max(MANY_CHUNKS, GROWTH_MAX * math.prod(map(len, given)), size // CHUNK_BYTES_MIN)
+    return count > most and all(
+        len(x) > 1 or len(y) == 1 for x, y in zip(found, given, strict=True)
+    )
 
 
 def rolled(windows: Any, name: str, call: Call, made: Any) -> Sequence[Axis] | None:
@@ -42,7 +56,8 @@ def rolled(windows: Any, name: str, call: Call, made: Any) -> Sequence[Axis] | N
     for axis, size, is_centered in zip(axes, windows.window, windows.center, strict=True):
         before = size // 2 if is_centered else size - 1
         chunks[axis] = padded_axis(chunks[axis], before, size - 1 - before)
-    return window_chunks(chunks, windows.window, axes)
+    found, given = window_chunks(chunks, windows.window, axes), chunks_of(call[0])
+    return given if _are_splinters(found, given, made.nbytes) else found
 
 
 def _after_interpolation(x: Any, labels: Mapping[Any, Any]) -> dict[Any, Axis]:
