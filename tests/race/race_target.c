@@ -53,7 +53,7 @@ add_save(struct exec_case *c, const char *path, const char *temporary)
 {
     const struct tsi_grid one = {1, {tsi_axis_regular(1, 1)}};
     const struct tsi_index_map map = tsi_index_map_identity(&one);
-    const struct tsi_index_map all = {.ndim = 1, .axis = {{-1, false, 0, 1, 1}}};
+    const struct tsi_index_map all = {.ndim = 1, .axis = {{-1, false, 0, 1, 1, NULL}}};
     const int array = exec_case_held(c, TESS_F64, &one, EXEC_CASE_SMALL);
     const int op = exec_case_op(c, TSI_WORK_TILE, TESS_F64, &one, NULL);
     exec_case_input(c, op, array, &map);

@@ -277,8 +277,8 @@ make_rich_program(void)
     const int join = test_build_join(&build, add_writer(&build, &grid, leaves));
     test_build_as_join(test_build_at(&build, join), "/data/out.npy");
 
-    const struct tsi_index_map turned = {.ndim = 2,
-                                         .axis = {{1, false, 10, -1, 1}, {0, false, 1, 2, 1}}};
+    const struct tsi_index_map turned = {
+        .ndim = 2, .axis = {{1, false, 10, -1, 1, NULL}, {0, false, 1, 2, 1, NULL}}};
     const struct tsi_grid part = {2, {tsi_axis_regular(3, 2), tsi_axis_regular(11, 5)}};
     const int normal = test_build_normal(&build, &grid);
     int variance = test_build_reduce(&build, &part, normal, &turned, TSI_REDUCE_VAR, 3, false);

@@ -56,7 +56,7 @@ begin_program(struct trial *t, const struct tsi_grid *loop, const tess_dtype *dt
     struct tsi_input *const inputs = tsi_arena_alloc(arena, INPUTS * sizeof *inputs);
     for (int k = 0; k < INPUTS; k++) {
         struct tsi_grid source = *loop;
-        inputs[k].map = (struct tsi_index_map){.ndim = 1, .axis = {{0, false, 0, 1, 1}}};
+        inputs[k].map = (struct tsi_index_map){.ndim = 1, .axis = {{0, false, 0, 1, 1, NULL}}};
         if (!is_plain) {
             exec_case_map(&t->c, loop, &inputs[k].map, &source);
         }

@@ -511,8 +511,8 @@ Test(exec_file, products_of_files)
             3, {tsi_axis_regular(ROWS, 4), tsi_axis_regular(ROWS, 5), tsi_axis_regular(INNER, 0)}};
         const struct tsi_grid array = {2, {loop.axis[0], loop.axis[1]}};
         const struct tsi_index_map maps[2] = {
-            {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {2, false, 0, 1, 1}}},
-            {.ndim = 2, .axis = {{1, false, 0, 1, 1}, {2, false, 0, 1, 1}}}};
+            {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {2, false, 0, 1, 1, NULL}}},
+            {.ndim = 2, .axis = {{1, false, 0, 1, 1, NULL}, {2, false, 0, 1, 1, NULL}}}};
         const int from = exec_case_held(&c, dtype, &grid, EXEC_CASE_SMALL);
         make_file(&c, from, path, random_layout(&c));
         const int op = exec_case_op(&c, TSI_WORK_MATMUL, dtype, &loop, &array);

@@ -339,7 +339,7 @@ Test(index_map, point)
     check_map(&none, &grid, &point, 0);
     cr_assert_str_eq(tsi_index_map_name(&none, &point, &point), "identity");
     cr_assert_str_eq(tsi_index_map_name(&none, &grid, &point), "broadcast");
-    const struct tsi_index_map pick = {.ndim = 1, .axis = {{-1, false, 3, 0, 1}}};
+    const struct tsi_index_map pick = {.ndim = 1, .axis = {{-1, false, 3, 0, 1, NULL}}};
     check_map(&pick, &point, &grid, 0);
     cr_assert(nth(tsi_index_map_deps(&pick, &point, &grid, 0), 0) == 1);
     cr_assert_str_eq(tsi_index_map_name(&pick, &point, &grid), "slice");
@@ -351,14 +351,14 @@ Test(index_map, permute_and_broadcast)
     const struct tsi_axis b = tsi_axis_regular(4, 1);
     const struct tsi_grid loop = {2, {a, b}};
     const struct tsi_grid turned = {2, {b, a}};
-    const struct tsi_index_map transpose = {.ndim = 2,
-                                            .axis = {{1, false, 0, 1, 1}, {0, false, 0, 1, 1}}};
+    const struct tsi_index_map transpose = {
+        .ndim = 2, .axis = {{1, false, 0, 1, 1, NULL}, {0, false, 0, 1, 1, NULL}}};
     check_map(&transpose, &loop, &turned, 0);
     cr_assert(nth(tsi_index_map_deps(&transpose, &loop, &turned, 6), 0) == 2 * 3 + 1);
     cr_assert_str_eq(tsi_index_map_name(&transpose, &loop, &turned), "permute");
 
     const struct tsi_grid row = {1, {b}};
-    const struct tsi_index_map broadcast = {.ndim = 1, .axis = {{1, false, 0, 1, 1}}};
+    const struct tsi_index_map broadcast = {.ndim = 1, .axis = {{1, false, 0, 1, 1, NULL}}};
     check_map(&broadcast, &loop, &row, 0);
     const struct tsi_chunk_set users = tsi_index_map_users(&broadcast, &loop, &row, 2);
     cr_assert(tsi_chunk_set_count(&users) == 3);
@@ -371,7 +371,7 @@ Test(index_map, slices_with_gaps)
     // Every 10th element of chunks of 3: chunks in between are not read.
     const struct tsi_grid source = {1, {tsi_axis_regular(100, 3)}};
     const struct tsi_grid loop = {1, {tsi_axis_regular(10, 5)}};
-    const struct tsi_index_map map = {.ndim = 1, .axis = {{0, false, 0, 10, 1}}};
+    const struct tsi_index_map map = {.ndim = 1, .axis = {{0, false, 0, 10, 1, NULL}}};
     check_map(&map, &loop, &source, 0);
     const struct tsi_chunk_set set = tsi_index_map_deps(&map, &loop, &source, 0);
     cr_assert(tsi_chunk_set_count(&set) == 5);
@@ -380,7 +380,7 @@ Test(index_map, slices_with_gaps)
     cr_assert(tsi_chunk_set_count(&unread) == 0 && nth(unread, 0) == -1);
     cr_assert_str_eq(tsi_index_map_name(&map, &loop, &source), "slice");
 
-    const struct tsi_index_map back = {.ndim = 1, .axis = {{0, false, 99, -10, 1}}};
+    const struct tsi_index_map back = {.ndim = 1, .axis = {{0, false, 99, -10, 1, NULL}}};
     check_map(&back, &loop, &source, 0);
     cr_assert(nth(tsi_index_map_deps(&back, &loop, &source, 0), 0) == 59 / 3);
 }
@@ -390,7 +390,7 @@ Test(index_map, long_gaps_are_not_stepped_through, .timeout = 10)
     const int64_t size = INT64_C(1) << 40;
     const struct tsi_grid source = {1, {tsi_axis_regular(size, 1)}};
     const struct tsi_grid loop = {1, {tsi_axis_regular(1000, 1000)}};
-    const struct tsi_index_map map = {.ndim = 1, .axis = {{0, false, 7, size / 1000, 1}}};
+    const struct tsi_index_map map = {.ndim = 1, .axis = {{0, false, 7, size / 1000, 1, NULL}}};
     struct tsi_chunk_set set = tsi_index_map_deps(&map, &loop, &source, 0);
     int64_t chunk = -1;
     cr_assert(tsi_chunk_set_count(&set) == 1000);
@@ -404,8 +404,8 @@ Test(index_map, trees)
 {
     const struct tsi_grid source = {2, {tsi_axis_regular(20, 1), tsi_axis_regular(6, 4)}};
     const struct tsi_grid loop = {2, {tsi_axis_regular(7, 1), tsi_axis_regular(6, 4)}};
-    const struct tsi_index_map map = {.ndim = 2,
-                                      .axis = {{0, false, 0, 3, 3}, {1, false, 0, 1, 1}}};
+    const struct tsi_index_map map = {
+        .ndim = 2, .axis = {{0, false, 0, 3, 3, NULL}, {1, false, 0, 1, 1, NULL}}};
     check_map(&map, &loop, &source, 0);
     const struct tsi_chunk_set last = tsi_index_map_deps(&map, &loop, &source, 13);
     cr_assert(tsi_chunk_set_count(&last) == 2);
@@ -416,7 +416,7 @@ Test(index_map, trees)
 Test(index_map, overlaps)
 {
     const struct tsi_grid grid = {1, {tsi_axis_regular(20, 5)}};
-    const struct tsi_index_map map = {.ndim = 1, .axis = {{0, false, -2, 1, 5}}};
+    const struct tsi_index_map map = {.ndim = 1, .axis = {{0, false, -2, 1, 5, NULL}}};
     check_map(&map, &grid, &grid, 0);
     const struct tsi_chunk_set middle = tsi_index_map_deps(&map, &grid, &grid, 1);
     cr_assert(tsi_chunk_set_count(&middle) == 3 && nth(middle, 0) == 0);
@@ -443,10 +443,10 @@ Test(index_map, contraction)
     const struct tsi_grid loop = {3, {i, j, k}};
     const struct tsi_grid left = {2, {i, k}};
     const struct tsi_grid right = {2, {k, j}};
-    const struct tsi_index_map rows = {.ndim = 2,
-                                       .axis = {{0, false, 0, 1, 1}, {2, false, 0, 1, 1}}};
-    const struct tsi_index_map columns = {.ndim = 2,
-                                          .axis = {{2, false, 0, 1, 1}, {1, false, 0, 1, 1}}};
+    const struct tsi_index_map rows = {
+        .ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {2, false, 0, 1, 1, NULL}}};
+    const struct tsi_index_map columns = {
+        .ndim = 2, .axis = {{2, false, 0, 1, 1, NULL}, {1, false, 0, 1, 1, NULL}}};
     check_map(&rows, &loop, &left, 0);
     check_map(&columns, &loop, &right, 0);
     const struct tsi_chunk_set users = tsi_index_map_users(&rows, &loop, &left, 0);
@@ -514,22 +514,22 @@ Test(index_map, wrong_maps)
     const struct tsi_grid loop = {2, {tsi_axis_regular(4, 2), tsi_axis_regular(5, 2)}};
     const struct tsi_grid source = {2, {tsi_axis_regular(4, 2), tsi_axis_regular(5, 2)}};
     const struct tsi_index_map wrong[] = {
-        {.ndim = 1, .axis = {{0, false, 0, 1, 1}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {0, false, 0, 1, 1}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {2, false, 0, 1, 1}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {-2, false, 0, 1, 1}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {1, false, 0, 1, 0}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {1, false, 0, 1, -1}}},
-        {.ndim = 2, .axis = {{0, false, 1, 1, 1}, {1, false, 0, 1, 1}}},
-        {.ndim = 2, .axis = {{0, false, -1, 1, 1}, {1, false, 0, 1, 1}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {1, false, 0, 2, 1}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {1, false, 3, -1, 1}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {-1, false, 5, 0, 1}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {-1, false, -1, 0, 1}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {1, false, 0, INT64_MAX, 2}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {1, false, 0, INT64_MIN, 2}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {1, false, INT64_MIN, 1, 2}}},
-        {.ndim = 2, .axis = {{0, false, 0, 1, 1}, {1, false, 0, 1, INT64_MAX}}},
+        {.ndim = 1, .axis = {{0, false, 0, 1, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {0, false, 0, 1, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {2, false, 0, 1, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {-2, false, 0, 1, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {1, false, 0, 1, 0, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {1, false, 0, 1, -1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 1, 1, 1, NULL}, {1, false, 0, 1, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, -1, 1, 1, NULL}, {1, false, 0, 1, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {1, false, 0, 2, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {1, false, 3, -1, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {-1, false, 5, 0, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {-1, false, -1, 0, 1, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {1, false, 0, INT64_MAX, 2, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {1, false, 0, INT64_MIN, 2, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {1, false, INT64_MIN, 1, 2, NULL}}},
+        {.ndim = 2, .axis = {{0, false, 0, 1, 1, NULL}, {1, false, 0, 1, INT64_MAX, NULL}}},
     };
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         struct tsi_error error = {0};
