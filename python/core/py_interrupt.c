@@ -93,13 +93,14 @@ raise_in_due(void)
     PyGILState_Release(gil);
 }
 
-// False if no function runs any more.
+// False if no function runs any more. Python's exit ends the threads of those that still run, and
+// their entries in the list are on their stacks.
 static bool
 look(void)
 {
     bool any = false;
     pthread_mutex_lock(&lock);
-    for (struct tsi_py_interruptible *one = LIST_FIRST(&running); one != NULL;
+    for (struct tsi_py_interruptible *one = LIST_FIRST(&running); one != NULL && Py_IsInitialized();
          one = LIST_NEXT(one, link)) {
         one->looks += one->must_stop(one->task) ? 1 : 0;
         any = any || is_due(one);
