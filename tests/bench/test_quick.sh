@@ -12,7 +12,7 @@ cd "$room"
 [ -z "${TESSERA_SANITIZED:-}" ] || exit 77
 
 # The suite `far` mostly waits, and Python mostly starts processes, so they run beside the rest.
-# The suites `workflows` and `jobs` need libraries that the tests do not install.
+# The suites `workflows`, `jobs` and `large` need libraries that the tests do not install.
 suites=$("$bin/tessera-bench" list | sed -n 's/^\([a-z]*\): .*/\1/p')
 quick()
 {
@@ -32,7 +32,7 @@ wait "$far" || code=$?
 wait "$python" || code=$?
 [ "$code" -eq 0 ] || fail "it ended with $code"
 ran=$(cat far.json python.json rest.json | grep -c '"suite"')
-listed=$("$bin/tessera-bench" list | grep -Ev '^  (workflow|job)-' | grep -c '^  ')
+listed=$("$bin/tessera-bench" list | grep -Ev '^  (workflow|job|large)-' | grep -c '^  ')
 [ "$ran" -eq "$listed" ] || fail "$ran of $listed benches ran"
 if grep -E 'FAILED|failed:' far.log python.log rest.log; then
     fail "a bench or a limit failed"
