@@ -161,6 +161,24 @@ count_window_bytes(const struct tsi_program *program, const struct tsi_rehearsal
                                             (uint64_t)crew->threads, to_bytes(memory));
 }
 
+// Threads also read ahead of a long chain of operations, such as the segments of a scan.
+static bool
+has_long_chain(const struct tsi_program *program)
+{
+    enum { CHAIN_MIN = 32 };
+    uint8_t *depths = tsi_calloc((size_t)program->op_count, sizeof *depths);
+    bool has = depths == NULL;
+    for (int i = 0; i < program->op_count && !has; i++) {
+        const struct tsi_chunk_op *op = &program->ops[i];
+        for (int k = 0; k < op->input_count; k++) {
+            depths[i] = (uint8_t)tsi_number_larger(depths[i], depths[op->inputs[k].op] + 1);
+        }
+        has = depths[i] >= CHAIN_MIN;
+    }
+    tsi_free(depths);
+    return has;
+}
+
 // Threads wait for memory instead of spilling, so only what one thread holds goes to the disk.
 static void
 find_peak(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal,
@@ -170,11 +188,13 @@ find_peak(const struct tsi_program *program, const struct tsi_rehearsal *rehears
         crew->memory_bytes != 0 ? (double)crew->memory_bytes * crew->workers : 0x1p63;
     const double window =
         crew->threads > 1 ? count_window_bytes(program, rehearsal, crew, memory) : 0;
+    const bool is_chain = has_long_chain(program);
     double peak = 0;
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
         const struct tsi_rehearsal_op *seen = &rehearsal->ops[i];
-        const double ahead = op->source_id != 0 && passes[i] > 0 ? window : 0;
+        const bool is_later_read = op->source_id != 0 && passes[i] > 0;
+        const double ahead = is_later_read || (is_chain && passes[i] >= 0) ? window : 0;
         const double resident =
             fmin(seen->peak_bytes + ahead + count_parallel_bytes(program, op, seen, crew), memory);
         peak = fmax(peak, fmax(resident / crew->workers, seen->task_bytes));
