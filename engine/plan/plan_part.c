@@ -509,14 +509,16 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
                : tsi_plan_nomem(parting->builder);
 }
 
-// Whether no task can touch more than `most` bytes, even if it read whole arrays.
+// Whether no task can touch more than `most` bytes or many chunks, even if it read whole arrays.
 static bool
 are_all_small(const struct tsi_plan_builder *builder, uint64_t most)
 {
     bool are = true;
     for (size_t i = 0; i < builder->ops.count && are; i++) {
-        const uint64_t elements = (uint64_t)tsi_grid_element_count(&builder->ops.items[i].array);
-        are = elements <= most / TSI_OP_INPUTS_MAX / sizeof(double);
+        const struct tsi_grid *array = &builder->ops.items[i].array;
+        const uint64_t elements = (uint64_t)tsi_grid_element_count(array);
+        are = elements <= most / TSI_OP_INPUTS_MAX / sizeof(double) &&
+              tsi_grid_chunk_count(array) < PIECES_MIN;
     }
     return are;
 }

@@ -142,3 +142,10 @@ def test_upsampling_and_extrapolation_need_no_whole_axis(build):
 def test_a_local_operation_holds_a_small_part_of_its_input(build):
     x = labelled(da.cumsum(da.random.random((20_000, 241, 480), chunks=(1, -1, -1)), 2))
     assert predicted_peak(build(x).data) < x.nbytes / 8
+
+
+def test_a_small_array_of_many_chunks_is_shuffled_in_stages():
+    values = noise(600, 20, 20, dtype="f8")
+    series = computed(values, (1, -1, -1)).rechunk((-1, 1, 1))
+    assert " move " in series.explain()
+    np.testing.assert_array_equal(series, values)
