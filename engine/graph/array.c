@@ -14,11 +14,15 @@ is_sound(const struct tess_array *x)
     return x != NULL && x->status == TESS_OK;
 }
 
-// To settle a selection does not change what it means.
+// To settle a selection does not change what it means. Other arrays avoid the call, because callers
+// ask for the size of each chunk in turn.
 static bool
 has_shape(const struct tess_array *x)
 {
-    return (tess_settle)((struct tess_array *)x) == TESS_OK;
+    if (x != NULL && __atomic_load_n(&x->kind, __ATOMIC_ACQUIRE) == TSI_NODE_SELECTION) {
+        return (tess_settle)((struct tess_array *)x) == TESS_OK;
+    }
+    return is_sound(x);
 }
 
 tess_status
@@ -94,7 +98,7 @@ tess_array_chunks_total(const tess_array *x)
 
 int64_t(tess_array_chunk_size)(const tess_array *x, int axis, int64_t index)
 {
-    if (index < 0 || index >= tess_array_chunk_count(x, axis)) {
+    if (!has_axis(x, axis) || index < 0 || index >= x->grid.axis[axis].count) {
         return 0;
     }
     return tsi_axis_chunk_size(&x->grid.axis[axis], index);

@@ -10,6 +10,7 @@
 struct cursor {
     const tess_array *array;
     int axis;
+    int64_t chunk_count;
     int64_t chunk;
     int64_t left; // elements of that chunk
 };
@@ -17,7 +18,10 @@ struct cursor {
 static struct cursor
 start_of(const tess_array *array, int axis)
 {
-    return (struct cursor){array, axis, 0, tess_array_chunk_size(array, axis, 0)};
+    return (struct cursor){.array = array,
+                           .axis = axis,
+                           .chunk_count = tess_array_chunk_count(array, axis),
+                           .left = tess_array_chunk_size(array, axis, 0)};
 }
 
 // `count` must not go beyond the current chunk.
@@ -26,8 +30,7 @@ advance(struct cursor *cursor, int64_t count)
 {
     cursor->left -= count;
     if (cursor->left == 0) {
-        const bool is_last =
-            cursor->chunk + 1 == tess_array_chunk_count(cursor->array, cursor->axis);
+        const bool is_last = cursor->chunk + 1 == cursor->chunk_count;
         cursor->chunk = is_last ? 0 : cursor->chunk + 1;
         cursor->left = tess_array_chunk_size(cursor->array, cursor->axis, cursor->chunk);
     }

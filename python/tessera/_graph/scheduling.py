@@ -129,7 +129,8 @@ def default_session() -> _core.Session | None:
     check_may_compute()
     if _thread.inherited or config.has_scheduling():
         return None
-    if policy.reports_to_callbacks and scheduling_of({}).observer is not None:
+    may_report = policy.reports_to_callbacks and "dask.callbacks" in sys.modules
+    if may_report and scheduling_of({}).observer is not None:
         return None
     return sessions.current()
 

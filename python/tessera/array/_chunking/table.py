@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+import numpy as np
+
 from tessera import _core
 from tessera.array._chunking import general, joins, reshapes, selections, windows
 from tessera.array._chunking.calls import Call, Rule
@@ -84,12 +86,23 @@ def _has_lazy_mask(key: Any) -> bool:
     return any(isinstance(x, _core.Array) and x.dtype_name == "bool" for x in entries)
 
 
+def _has_given_chunks(name: str, args: Any, options: Any) -> bool:
+    """Whether a call creates an array with explicit chunks, which are then also its parts."""
+    if name == "from_array" and args and type(args[0]) is np.ndarray:
+        chunks = args[1] if len(args) > 1 else options.get("chunks")
+    else:
+        chunks = options.get("chunks") if name in ("arange", "empty", "ones", "zeros") else None
+    return type(chunks) is int or (type(chunks) is tuple and all(type(x) is int for x in chunks))
+
+
 def rule_of(name: str, function: Callable[..., Any], args: Any, options: Any) -> Rule | None:
     """Return the rule for a call of the public function `name`, which `function` implements."""
     if name not in _rules:
         module = str(getattr(function, "__globals__", {}).get("__name__"))
         matches = (key for key in FAMILIES if module.startswith(f"tessera.array.{key}"))
         _rules[name] = FAMILIES.get(next(matches, ""))
+    if _has_given_chunks(name, args, options):
+        return None
     if name == "unique" and Call(function, args, options)["return_inverse"]:
         return None
     return None if name == "__getitem__" and _has_lazy_mask(args[1]) else _rules[name]
