@@ -13,6 +13,7 @@ from typing import Any
 from tessera import _core
 from tessera._runtime.errors import SizeError, UndeclaredError
 from tessera._util import hooks, policy, scoped
+from tessera._util.nested import leaves
 
 REFUSALS = (TypeError, ValueError, IndexError, NotImplementedError)
 
@@ -43,15 +44,28 @@ def _is_final(name: str, refusal: Exception) -> bool:
     return accesses_files or plain == "view" or isinstance(refusal, (SizeError, UndeclaredError))
 
 
+def _has_empty_array(value: Any) -> bool:
+    return any(x._is_counted and x.size == 0 for x in leaves(value, _core.Array))
+
+
+def _hides_error(refusal: Exception, args: Any, made: Any) -> bool:
+    """Dask leaves a length of zero for its tasks to refuse, but those of an empty array never run."""
+    is_emptied = _has_empty_array(made) and not _has_empty_array(args)
+    return isinstance(refusal, ValueError) and is_emptied and bool(leaves(args, _core.Array))
+
+
 def after_refusal(refusal: Exception, name: str, args: Any, options: dict[str, Any]) -> Any:
     """Return Dask's result for a refused call, or NotImplemented if the refusal stands."""
     if _is_final(name, refusal) or _core.is_called_back():  # a translation needs expressions
         return NotImplemented
+    if name in ("asarray", "asanyarray") and options.get("copy") is False:  # Dask would copy
+        return NotImplemented
     if (function := function_of_dask(name, args, options)) is None:
         return NotImplemented
     try:
-        return delegate(name, function, args, options)
+        made = delegate(name, function, args, options)
     except Exception as error:
         error.__context__ = None  # it is the refusal, and the two must not form a cycle
         refusal.__context__ = refusal.__context__ or error.with_traceback(None)
         return NotImplemented
+    return NotImplemented if _hides_error(refusal, args, made) else made
