@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The operations of random_chunks.py, as templates that `fields` there fills in.
 
-`x` is the current array and `a` the current DataArray. `like` makes another operand. Two dtypes
-differ on purpose, and are avoided: `insert` keeps that of its array, as in NumPy, and `interp` of
-float32 declares the float64 that it computes.
+`x` is the current array and `a` the current DataArray. `like` makes another operand.
 """
 
 SOURCES = """
@@ -61,7 +59,7 @@ assigned(x, x > 1.37, 0)
 da.take(x, rows({n}, {m}), axis={i})
 da.compress(np.arange({n}) % {w} > 0, x, axis={i})
 da.delete(x, [{k}], {i})
-da.insert(x, [{k}], x.dtype.type(1), {i})
+da.insert(x, [{k}], 1, {i})
 x.T
 da.moveaxis(x, {i}, {j})
 da.rot90(x)
@@ -168,8 +166,8 @@ a.cumsum('{d}')
 a.ffill('{d}')
 a.bfill('{d}', limit={w})
 a.chunk({d}=-1).interpolate_na('{d}', limit={w})
-a.astype(float).interp(x=np.linspace(0, 3, {w}))
-a.astype(float).interp(y=np.linspace(0, 3, {w}), method='nearest')
+a.interp(x=np.linspace(0, 3, {w}))
+a.interp(y=np.linspace(0, 3, {w}), method='nearest')
 a.mean('{d}')
 a - a.std('{d}')
 a.count('{d}')

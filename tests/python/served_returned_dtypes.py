@@ -153,6 +153,12 @@ def test_sums_and_padding_have_the_declared_dtype(call):
     assert_array_equal(call(x).compute(), call((VALUES > 7).astype("f8")), strict=True)
 
 
+def test_a_constant_boundary_has_the_declared_dtype():
+    x = PRODUCERS["map_blocks"](lambda block: block.astype("i1"), "f8")
+    found = x.map_overlap(lambda block: block + block, 1, boundary=np.nan)
+    assert_array_equal(found.compute(), VALUES * 2.0, strict=True)
+
+
 def inverted(x, count):
     for _ in range(count):
         x = ~x
@@ -217,3 +223,104 @@ def test_interpolation_of_unsigned_chunks_does_not_wrap_around():
     values = da.from_array(np.array([[200], [100], [50], [10]], "u2"), 2)
     x = xr.DataArray(values.map_blocks(np.copy, dtype="f4"), {"t": range(4)}, ("t", "x"))
     assert x.interp(t=[0.5, 1.5]).values.tolist() == [[150], [75]]
+
+
+@pytest.mark.parametrize("producer", ["map_blocks", "delayed", "source"])
+@pytest.mark.parametrize(
+    "call",
+    [np.modf, np.frexp, lambda x: np.nonzero(x != x.astype("f4")), lambda x: [x.view("i8")[...]]],
+)
+def test_all_results_of_an_operation_are_corrected(anywhere, log, producer, call):
+    x = PRODUCERS[producer](lambda block: log(block / 7, block.size > 0), "i8")
+    for found, expected in zip(dask.compute(*call(x)), call(VALUES / 7), strict=True):
+        assert_array_equal(found, expected, strict=True)
+    assert log.count("True") == len(SIZES)
+
+
+def sevenths(producer="map_blocks"):
+    return PRODUCERS[producer](lambda block: block / 7, "f4")
+
+
+def test_factorizations_and_distributions_use_the_returned_dtype(anywhere):
+    q, r = da.linalg.qr(sevenths()[:, None])
+    np.testing.assert_allclose((q @ r).compute()[:, 0], VALUES / 7, atol=1e-13, rtol=0)
+    found, expected = (da.random.default_rng(1).normal(x) for x in (sevenths(), VALUES / 7))
+    assert_array_equal(found.compute(), expected.compute())
+
+
+@pytest.mark.parametrize("producer", ["map_blocks", "delayed", "source", "template"])
+def test_an_unpickled_array_warns_of_another_dtype(producer):
+    right, wrong = PRODUCERS[producer](lambda block: block / 7, "f8") + 1, sevenths(producer) + 1
+    for _ in range(2):
+        right, wrong = cloudpickle.loads(cloudpickle.dumps((right, wrong)))
+        assert_array_equal(right.compute(), VALUES / 7 + 1)
+        with pytest.warns(UserWarning, match="returned float64, but .* the declared float32"):
+            wrong.compute()
+
+
+@pytest.mark.sample(6)
+@pytest.mark.parametrize("declared", ["U1", "U3", "U9"])
+@pytest.mark.parametrize("producer", ["map_blocks", "delayed", "source"])
+def test_strings_have_the_returned_width(anywhere, producer, declared):
+    for convert in lambda x: x.astype("U4"), lambda x: np.array(list(map(str, x)), str):
+        found = PRODUCERS[producer](convert, declared)[::-1].compute()
+        assert_array_equal(found, convert(VALUES)[::-1], strict=True)
+
+
+@pytest.mark.parametrize("producer", ["map_blocks", "delayed", "source"])
+def test_a_store_keeps_the_digits_that_its_target_holds(anywhere, tmp_path, producer):
+    for target in np.zeros(7), zarr.create_array(tmp_path, shape=(7,), chunks=(2,), dtype="f8"):
+        sevenths(producer)[::-1].store(target)
+        assert_array_equal(target[:], VALUES[::-1] / 7)
+
+
+def test_a_store_that_returns_its_chunks_keeps_their_digits():
+    found = sevenths().store(target := np.zeros(7), compute=False, return_stored=True).compute()
+    assert_array_equal([found, target], [VALUES / 7] * 2)
+
+
+@pytest.mark.parametrize("producer", ["map_blocks", "delayed"])
+def test_an_undeclared_mask_is_ignored_where_dask_ignores_it(anywhere, tmp_path, producer):
+    x = PRODUCERS[producer](lambda block: np.ma.masked_greater(block * 1.0, 50), "f8")
+    found, plain = xr.DataArray(x, dims="x"), xr.DataArray(VALUES * 1.0, dims="x")
+    assert da.where(x > 3, x, -1).compute().tolist() == [-1, -1, 100, 7, -1, 120, 9]
+    assert da.ma.where(x > 3, x, -1).compute().tolist() == [-1, -1, None, 7, -1, None, 9]
+    for name in "mean", "std", "count":
+        rolled = (getattr(one.rolling(x=3), name)().values for one in (found, plain))
+        np.testing.assert_allclose(*rolled)
+    (shifted,) = dask.compute(found.shift(x=1))
+    assert_array_equal(shifted.values, plain.where(plain < 50).shift(x=1).values)
+    found.to_netcdf(tmp_path / "a.nc")
+    assert_array_equal(xr.load_dataarray(tmp_path / "a.nc").values, VALUES)
+
+
+@pytest.mark.parametrize("method", ["linear", "cubic"])
+def test_interpolation_declares_single_precision(anywhere, tmp_path, method):
+    data = xr.DataArray(np.outer(VALUES, [1, 2, 3]).astype("f4"), {"t": range(7)}, ("t", "x"), "v")
+    found, expected = (x.interp(t=[0.1, 4.7], method=method) for x in (data.chunk(t=3, x=2), data))
+    assert found.dtype == "f4"
+    for one in found, found.persist(), found.map_blocks(lambda x: x, template=found):
+        np.testing.assert_allclose(one.values, expected.values, rtol=1e-13, strict=True)
+    found.to_netcdf(tmp_path / "a.nc")
+    found.to_zarr(tmp_path / "a.zarr", consolidated=False)
+    for stored in xr.load_dataarray(tmp_path / "a.nc").values, zarr.open(tmp_path / "a.zarr/v")[:]:
+        assert_array_equal(stored, expected.values.astype("f4"), strict=True)
+
+
+def test_insert_gives_the_common_dtype():
+    for value in 1.5, da.full(1, 1.5):
+        found = da.insert(lazy(), [2], value, 0).compute()
+        assert_array_equal(found, np.insert(VALUES * 1.0, 2, 1.5), strict=True)
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda: da.asarray([1, 2], copy=False),
+        lambda: da.fft.fft(da.ones(4), 0),
+        lambda: da.histogram(lazy(), 0, (0, 1)),
+    ],
+)
+def test_a_mistake_that_dask_refuses_too_gives_no_result(call):
+    with pytest.raises(ValueError):
+        call()

@@ -363,13 +363,13 @@ def test_doubles_are_rounded_to_a_declared_float32_unless_dask_keeps_them(place,
     same((y - 1e8).sum().compute(), np.float32((expected - 1e8).sum()))
 
 
-def test_other_operations_and_writes_get_the_declared_dtype(log):
+def test_a_write_and_an_operation_with_two_results_run_a_function_once(log):
     y = in_blocks(log).map_blocks(precise, meta=SINGLE)
     target, rounded = np.zeros(12, "f4"), precise(VALUES).astype("f4")
     y.store(target)
     same(target, rounded)
     whole, integral = tessera.compute(y, da.modf(y)[1])
-    same(integral, np.modf(rounded)[1])
+    same(integral, np.modf(precise(VALUES) if mode.is_dask else rounded)[1])
     same(whole, precise(VALUES) if mode.is_dask else rounded)
     assert log.count() == 6
 

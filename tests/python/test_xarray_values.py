@@ -12,6 +12,7 @@ import tessera.array as da
 import xarray as xr
 from tessera import _core
 from tessera._compat.xarray import native
+from tessera._util import mode
 from tessera.distributed import Client
 from tessera.xarray import TesseraManager
 
@@ -271,7 +272,7 @@ def test_interp_has_the_dtype_that_it_has_in_memory(dtype, labels, method, dims)
     points = dict.fromkeys(dims, np.float32([0.3, 2.6]))
     found = x.chunk(3, chunked_array_type="tessera").interp(points, method)
     expected = x.interp(points, method)
-    assert found.dtype == expected.dtype
+    assert found.dtype == (dtype if mode.is_dask else expected.dtype)
     assert found.values.dtype == expected.dtype
     np.testing.assert_allclose(found, expected, 4 * np.finfo(dtype).eps)  # SciPy's formula varies
 

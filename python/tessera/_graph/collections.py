@@ -144,7 +144,12 @@ def with_arrays_changed(change: Callable[[Any], Any], value: Any) -> Any:
 def _loaded(value: Any, *data: Any) -> Any:
     import numpy as np
 
-    return _with_data(value, [np.asanyarray(x) if np.isscalar(x) else x for x in data])
+    def as_data(variable: Any, x: Any) -> Any:
+        if policy.passes_for_dask and isinstance(x, np.ma.MaskedArray):
+            return type(variable)(variable.dims, x).data  # xarray replaces masked elements by NaN
+        return np.asanyarray(x) if np.isscalar(x) else x
+
+    return _with_data(value, list(map(as_data, lazy_variables(value), data)))
 
 
 def is_of_dask(value: Any) -> bool:

@@ -26,6 +26,7 @@ from tessera._graph.reuse.memo import Memo
 from tessera._graph.reuse.result_log import SMALL_BYTES
 from tessera._graph.reuse.unread import Unread, shared_readers, unread_inputs
 from tessera._graph.scheduling import Scheduling
+from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Awaited, Calls, Deferred, ResultReference
 from tessera._graph.tasks import ChunkTask, Task, _as_array, postponed
 from tessera._graph.writes import Write, perform
@@ -266,6 +267,9 @@ class Discovery:
     def _write(self, args: tuple[Any, ...]) -> Request:
         self.how.memo.has_writes = True
         write = args[0].snapshot.with_arrays(self._corrected)
+        if (resolver := self.how.memo.resolver) is not None:
+            targets = [x.snapshot if type(x) is Captured else None for x in args[1:]]
+            resolver.check_producers(args[0].snapshot.less_precise_than(targets), self.how)
         self.writes.append(write)
         arrays = list(filter(is_expression, write.parts()))
         call, inputs = self.with_references((partial(_bound, write), args[1:], {}))

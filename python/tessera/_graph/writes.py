@@ -60,6 +60,10 @@ class Write(abc.ABC):
         self.with_arrays(note)
         return found
 
+    def less_precise_than(self, targets: Sequence[Any]) -> list[Any]:
+        """Return the arrays whose targets may hold more digits. An unknown target is None."""
+        return []
+
     def bound(self, *targets: Any) -> Write:
         """Return the write for the values of the delayed targets that `deferred` was given."""
         return self

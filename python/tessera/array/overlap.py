@@ -151,11 +151,20 @@ def _widened(x: Any, halos: Sequence[Halo]) -> Any:
     return x
 
 
+def _widened_as_declared(x: Any, halos: Sequence[Halo], declared: np.dtype[Any]) -> Any:
+    """A constant boundary has the declared dtype, even if a function has returned a narrower one."""
+    has_constant = any(kind == CONSTANT and before + after > 0 for before, after, kind, _ in halos)
+    if has_constant and x.dtype != declared and np.can_cast(x.dtype, declared):
+        x = x.astype(declared)
+    return _widened(x, halos)
+
+
 def _passed(x: Any, halos: Sequence[Halo]) -> Any:
     if not any(before or after for before, after, *_ in halos):
         return x
     if is_recorded(x) and x._is_counted:
-        return derived_by_shape("overlap", partial(_widened, halos=halos), (x,), moves=True)
+        widen = partial(_widened_as_declared, halos=halos, declared=x.dtype)
+        return derived_by_shape("overlap", widen, (x,), moves=True)
     for before, after, boundary, value in halos:
         if boundary == CONSTANT and before + after > 0:
             constant(value, x.dtype)  # which refuses NaN for integers

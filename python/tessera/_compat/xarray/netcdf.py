@@ -10,10 +10,11 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import itertools
 import os
 import sys
 import weakref
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import numpy as np
@@ -34,6 +35,7 @@ from tessera.array._base.chunks import is_unknown
 from tessera.array._base.dtypes import has_native_order
 from tessera.array._base.encoded import from_stored, stored
 from tessera.array._functions.apply import Task
+from tessera.array._functions.unsized import without_undeclared_mask
 from tessera.array._ops.io import store as objects
 from tessera.array._ops.io.destination import FETCH_BYTES, Destination
 
@@ -65,6 +67,17 @@ class _FileWrite(objects.ObjectWrite):
         files = deferred_files.get({})
         paths = {one.opened.path for one in variables if one.opened} or files.keys()
         self._deferred = [Incomplete(files[path], variables) for path in paths if path in files]
+
+    def with_arrays(self, change: Callable[[Any], Any]) -> objects.ObjectWrite:
+        """The engine needs the dtype of the variable, so wider floats are rounded here."""
+        made = super().with_arrays(change)
+        arrays = list(made.arrays)
+        for number in itertools.compress(itertools.count(), self._suited):
+            x, dtype = arrays[number], self.arrays[number].dtype
+            if x.dtype.kind == dtype.kind == "f":
+                arrays[number] = x.astype(dtype, copy=False)
+        made.arrays = arrays
+        return made
 
     def _hand_over(self) -> None:
         opened = self._variables[0].opened if self._suits_engine else None
@@ -169,6 +182,7 @@ def store(sources: Any, targets: Any, *args: Any, **options: Any) -> Any:
     warn_unknown("to_netcdf", options, tuple(OPTIONS))
     for variable in variables:
         variable.use_stored_names()
-    write = _FileWrite(list(map(in_parts, sources)), variables, options.get("lock", True), regions)
+    arrays = [without_undeclared_mask(in_parts(x)) for x in sources]
+    write = _FileWrite(arrays, variables, options.get("lock", True), regions)
     later = deferred(write, *(Captured(target, by_reference=True) for target in targets))
     return later.compute() if options.get("compute", True) else later

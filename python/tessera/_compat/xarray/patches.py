@@ -44,6 +44,7 @@ from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._chunking.calls import by_rule
 from tessera.array._chunking.general import elementwise
 from tessera.array._chunking.selections import listed
+from tessera.array._functions.origins import redeclared
 from tessera.array._grid.dask_arrays import to_dask, warn_of_shared_work
 from tessera.array._ops.convert import chunked_alike
 
@@ -228,13 +229,18 @@ def _interpolate_linearly(
     usual: Function, /, var: Any, indexes_coords: Any, method: str, **keywords: Any
 ) -> Any:
     """SciPy would transpose each chunk, and run in Python."""
+    made = None
     if is_expression(var._data) and method == "linear" and is_unchanged("interp"):
         from tessera._compat.xarray.interpolation import interpolated
 
         function = functools.partial(interpolated, options=keywords)
-        if (made := chunk_rules.interpolate(function, var, indexes_coords)) is not None:
-            return made
-    return usual(var, indexes_coords, method, **keywords)
+        made = chunk_rules.interpolate(function, var, indexes_coords)
+    if made is None:
+        made = usual(var, indexes_coords, method, **keywords)
+    is_widened = var.dtype.char in "efF" and made.dtype != var.dtype
+    if policy.widens_dtypes and is_widened and is_expression(made._data):
+        made.data = redeclared(made.data, var.dtype)  # as xarray declares it for Dask
+    return made
 
 
 @wraps("xarray.core.missing:interp_func", optional=True)

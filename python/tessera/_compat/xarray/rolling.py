@@ -19,7 +19,12 @@ from tessera._compat.xarray.chunking import rules as chunk_rules
 from tessera._compat.xarray.internals.meanings import is_unchanged
 from tessera.array._base.calls import make
 from tessera.array._chunking.calls import by_rule
+from tessera.array._functions.unsized import without_undeclared_mask
 from tessera.array._ops.reduction.table import STATISTICS
+
+
+def _rolling_axes(x: Any, *args: Any) -> Any:
+    return make.rolling_axes(without_undeclared_mask(x), *args)
 
 
 def _rolled(windows: Any, x: Any, name: str, min_count: int) -> Any:
@@ -27,9 +32,7 @@ def _rolled(windows: Any, x: Any, name: str, min_count: int) -> Any:
     centered = tuple(itertools.compress(axes, windows.center))
     sizes = tuple(windows.window)
     rule = partial(chunk_rules.rolled, windows, name)
-    return by_rule(
-        rule, make.rolling_axes, x, STATISTICS.index(name), sizes, axes, centered, min_count
-    )
+    return by_rule(rule, _rolling_axes, x, STATISTICS.index(name), sizes, axes, centered, min_count)
 
 
 def _labelled(windows: Any, data: Any, keep_attrs: Any) -> Any:

@@ -147,10 +147,12 @@ def is_wider(value: Any, dtype: np.dtype[Any]) -> bool:
 
 
 def can_replace(found: Any, declared: np.dtype[Any]) -> bool:
-    """Whether a compute can adopt the dtype `found`: both are numbers, or times of one kind."""
+    """Whether a compute can adopt `found`: both are numbers, or times or strings of one kind."""
     if not isinstance(found, np.dtype) or found.char in "gG":
         return False
     kinds = {found.kind, kind_of(declared)}
+    if kinds in ({"S"}, {"U"}):
+        return found.itemsize > 0 and declared.itemsize > 0
     return kinds <= set("biufc") or kinds in ({"m"}, {"M"})
 
 
@@ -178,7 +180,7 @@ class DtypeCheck:
             self._seen.add(found)
         elif not self._seen or found == self._original or not np.can_cast(found, self.dtype):
             error = UndeclaredTypeError(_misfit_message(found, self.dtype))
-            error.part, error.found, error.is_mixed = self.part, found.name, bool(self._seen)
+            error.part, error.found, error.is_mixed = self.part, found.str, bool(self._seen)
             raise error
 
     def check(self, chunk: Any) -> None:
@@ -188,7 +190,7 @@ class DtypeCheck:
 
 
 class WarningCheck(DtypeCheck):
-    """The check of a result that is followed by more operations than a compute can repeat."""
+    """The check of a result that is followed by operations that a compute cannot repeat."""
 
     def __init__(self, dtype: np.dtype[Any]) -> None:
         super().__init__(0, dtype, dtype, ())
@@ -196,9 +198,9 @@ class WarningCheck(DtypeCheck):
     def check_dtype(self, found: Any) -> None:
         if can_replace(found, self.dtype) and found.newbyteorder("=") != self.dtype:
             warn(
-                f"compute: a function returned {found}, but a long chain of operations on its result "
-                f"uses the declared {self.dtype}; declare the dtype that it returns with dtype= or "
-                "output_dtypes="
+                f"compute: a function returned {found}, but an unpickled array or a long chain of "
+                f"operations uses the declared {self.dtype}; declare the dtype that it returns "
+                "with dtype= or output_dtypes="
             )
 
 

@@ -34,6 +34,8 @@ from tessera.array._chunking.calls import Call, apply_rule
 from tessera.array._chunking.table import rule_of
 from tessera.array._classes.frames import ELEMENTWISE, apply_to_frames
 from tessera.array._functions import recorded
+from tessera.array._functions.unsized import without_undeclared_mask
+from tessera.array._ops.elementwise.table import where
 from tessera.array._ops.sort.producers import RULES
 
 JOINING = ("column_stack", "concat", "concatenate", "dstack", "hstack", "stack", "vstack")
@@ -169,7 +171,16 @@ def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[s
     return _by_need(name, function, args, options)
 
 
-def _where_of_masked(function: Callable[..., Any], args: Any) -> Any:
+def _where_of_data(*args: Any) -> Any:
+    return where(*map(without_undeclared_mask, args))
+
+
+def where_with_masks(*args: Any) -> Any:
+    """Unlike the public `where`, this keeps in both modes a mask that a function has not declared."""
+    return dispatch("where", where, args, {})
+
+
+def _where_of_masked(args: Any) -> Any:
     """NumPy's `where` ignores masks. Only `ma.where` keeps them."""
     if policy.drops_masks_in_where:
         args = [x.data if isinstance(x, Masked) else x for x in args]
@@ -179,7 +190,7 @@ def _where_of_masked(function: Callable[..., Any], args: Any) -> Any:
             "where: the result keeps the masks of the arguments, whereas NumPy and Dask drop them; "
             "call ma.where to keep them, or pass ma.getdata(x) to drop them"
         )
-    return dispatch("where", function, args, {})
+    return dispatch("where", _where_of_data, args, {})
 
 
 def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
@@ -200,10 +211,11 @@ def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
         may_take_frames = policy.keeps_frames and name in ELEMENTWISE
         if may_take_frames and (made := apply_to_frames(name, args, options)) is not NotImplemented:
             return made
-        if name == "where" and len(args) == 3 and not options and any(map(has_mask, args)):
-            return _where_of_masked(function, args)
+        is_choice = name == "where" and len(args) == 3 and not options
+        if is_choice and any(map(has_mask, args)):
+            return _where_of_masked(args)
         try:
-            return dispatch(name, function, args, options)
+            return dispatch(name, _where_of_data if is_choice else function, args, options)
         except REFUSALS as refusal:
             if (made := after_refusal(refusal, name, args, options)) is NotImplemented:
                 raise

@@ -26,7 +26,7 @@ from tessera.array._base.dtypes import cast_exactly, constant
 from tessera.array._base.encoded import cast
 from tessera.array._base.mask_flags import CLEAR, clearness
 from tessera.array._classes.array import Array
-from tessera.array._classes.dispatch import dispatch
+from tessera.array._classes.dispatch import dispatch, where_with_masks
 from tessera.array._classes.display import known_axes
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
@@ -247,7 +247,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         value = self.fill_value if fill_value is None else fill_value
         if fill_value is not None and np.isscalar(value):
             value = MaskedArray(self.data, False, value).fill_value  # which checks it
-        made: Array = da.where(self.mask, asarray(value).astype(self.dtype), self.data)
+        made: Array = where_with_masks(self.mask, asarray(value).astype(self.dtype), self.data)
         return made
 
     def compressed(self) -> Array:
@@ -413,7 +413,7 @@ def as_index(x: Any) -> Any:
 def _protected(old: MaskedArray, new: MaskedArray) -> MaskedArray:
     """Undo an assignment where the mask is hard, and the element was or has become missing."""
     is_kept = old._hardness & (old.mask | new.mask)
-    made = old._view(da.where(is_kept, old.data, new.data), new.mask | is_kept)
+    made = old._view(where_with_masks(is_kept, old.data, new.data), new.mask | is_kept)
     made._was_clear = new._was_clear
     return made
 
@@ -514,7 +514,8 @@ def _chosen(condition: Any, x: Any = None, y: Any = None) -> Any:
         return da.where(holds.filled(0), data_of(x), data_of(y))
     masks = (False if type(one) in WEAK else masked(one).mask for one in (x, y))
     return MaskedArray(
-        da.where(holds.data, data_of(x), data_of(y)), da.where(holds.data, *masks) | holds.mask
+        where_with_masks(holds.data, data_of(x), data_of(y)),
+        da.where(holds.data, *masks) | holds.mask,
     )
 
 
@@ -561,4 +562,4 @@ def operate(name: str, *operands: Any) -> Any:
     if name not in PRESERVING or made._was_clear == CLEAR:
         return made
     before = asarray(data_of(operands[0])).astype(made.dtype)
-    return made._view(da.where(made.mask, before, made.data), made.mask)
+    return made._view(where_with_masks(made.mask, before, made.data), made.mask)

@@ -18,11 +18,13 @@ from tessera._graph.layout.parts import in_parts
 from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
 from tessera._graph.scheduling import scheduling_of
 from tessera._serialize.tokens import given_name, with_name
+from tessera._util import policy
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of, has_native_order
 from tessera.array._base.encoded import cast
 from tessera.array._classes import display
 from tessera.array._functions.marshal import reinterpreted
+from tessera.array._functions.origins import is_recorded, replayable
 from tessera.array._ops import convert
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.elementwise.table import FUNCTIONS
@@ -185,6 +187,9 @@ def view(self: Array, dtype: DTypeLike | None = None, order: str = "C") -> Array
     elif kind != (self := expression_of(self, "view")).dtype:
         convert.refuse_swapped(self)
     made = reinterpreted(self, native) if order == "C" else reinterpreted(self.T, native).T
+    are_numbers = self._encoded is None and made._encoded is None
+    if policy.widens_dtypes and is_recorded(self) and are_numbers:
+        made = replayable(made, view, (self, native, order))
     return made if has_native_order(kind) else _viewed(made, kind)
 
 

@@ -10,15 +10,18 @@ from __future__ import annotations
 import contextvars
 import weakref
 import zlib
+from collections.abc import Sequence
 from typing import Any
 
 from tessera import _core
+from tessera._graph.expressions import live_handles
 from tessera._graph.plan import elements
 from tessera._graph.scheduling import Scheduling
 from tessera._runtime import sessions
 from tessera._serialize import pickling
-from tessera._util import scoped
+from tessera._util import policy, scoped
 from tessera.array._base.encoded import encoded, stored
+from tessera.array._functions.origins import declared_dtypes, warn_of_other_dtypes
 from tessera.array._ops.convert import from_array
 
 FETCHED_BYTES_MAX = 2**28  # of the arrays that are persisted on a cluster
@@ -67,8 +70,15 @@ def _values(values: Any, chunks: Any) -> tuple[Any, int]:
     return from_array(values, chunks), 0
 
 
-def _rebuilt(packed: bytes, sources: list[Any], dtype: Any, is_fortran: bool) -> Any:
+def _rebuilt(
+    packed: bytes, sources: list[Any], dtype: Any, is_fortran: bool, declared: Sequence[Any] = ()
+) -> Any:
+    """`declared` is empty, or has the dtypes of each function among the sources."""
     made = [one if isinstance(one[0], _core.Array) else one[0](*one[1:]) for one in sources]
+    handles = [live_handles[token] for _, token in made if token]
+    for handle, dtypes in zip(handles, declared, strict=False):
+        if dtypes:
+            warn_of_other_dtypes(handle, dtypes)
     words = memoryview(zlib.decompress(packed)).cast("q").tolist()
     try:
         raw = _core.routines.expression_read(words, [x for x, _ in made], [tag for _, tag in made])
@@ -107,4 +117,6 @@ def reduced(x: Any, by_token: Any = None) -> tuple[Any, ...]:
         return _sources.setdefault(one._node, _Source(one, lender))
 
     parts = [part(*source) for source in sources]
-    return _rebuilt, (zlib.compress(words, 1), parts, x.dtype, x._is_fortran)
+    handles = [lender for _, lender in sources if hasattr(lender, "kernel")]
+    declared = declared_dtypes(x, handles) if policy.widens_dtypes else []
+    return _rebuilt, (zlib.compress(words, 1), parts, x.dtype, x._is_fortran, declared)

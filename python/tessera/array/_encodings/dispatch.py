@@ -22,6 +22,7 @@ from tessera._serialize.registry import registered
 from tessera.array._base.adapt import MASKS, has_mask, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._base.encoded import cast, storage_of, stored
+from tessera.array._classes.dispatch import where_with_masks
 from tessera.array._encodings import moves, strings, times
 from tessera.array._encodings.time_units import cast_time
 from tessera.array._functions.apply import Task
@@ -59,12 +60,12 @@ IN_DECLARED_DTYPE = (
 
 def _is_repeatable(name: str) -> bool:
     """Whether a routine is replayed if chunks have the declared sizes, but another type."""
-    return name not in (*IMMEDIATE, *REPLAYED) and not name.startswith("random_")
+    return name not in (*IMMEDIATE, *REPLAYED)
 
 
 def _where(*operands: Any) -> Any:
     """Unlike the public `where`, this keeps masks in both modes."""
-    return (da.ma.where if any(map(has_mask, operands)) else da.where)(*operands)
+    return (da.ma.where if any(map(has_mask, operands)) else where_with_masks)(*operands)
 
 
 def _public(name: str) -> Any:

@@ -82,10 +82,9 @@ def _joined_with(function: Function, steps: Iterable[Step], roots: Collection[St
     return found
 
 
-def operand_keys(step: Step) -> set[str]:
-    """Return the keys of the functions with whose results, or moves of them, a step computes."""
-    keys, seen = set(), set()
-    stack = [] if getattr(step, "moves", False) else _inputs(step)
+def producer_keys(steps: Iterable[Step]) -> set[str]:
+    """Return the keys of the functions that are among `steps`, or whose results those only move."""
+    keys, seen, stack = set(), set(), list(steps)
     while stack:
         if type(one := stack.pop()) is Function:
             keys.add(one.key)
@@ -93,6 +92,11 @@ def operand_keys(step: Step) -> set[str]:
             seen.add(one)
             stack += _inputs(one)
     return keys
+
+
+def operand_keys(step: Step) -> set[str]:
+    """Return the keys of the functions with whose results, or moves of them, a step computes."""
+    return set() if getattr(step, "moves", False) else producer_keys(_inputs(step))
 
 
 class Corrections:

@@ -23,6 +23,7 @@ from tessera._graph.collections import (
     with_arrays_changed,
 )
 from tessera._graph.expressions import handles_of, live_handles, uncorrectable
+from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Calls, Deferred
 from tessera._runtime.dry_run import dry_run
@@ -204,15 +205,48 @@ class Operation(Step):
             self.arrays = arrays_in(self._args)
 
     def replay(self, arrays: Sequence[Any], *, may_compute: bool) -> list[Any]:
-        """Return the result for other arrays in a list, or raise ComputeNeeded."""
+        """Return the results for other arrays, or raise ComputeNeeded."""
         rest = iter(arrays)
         call = partial(self._replay, *changed_arrays(lambda _: next(rest), self._args))
-        return [call() if may_compute else dry_run(call)]
+        made = call() if may_compute else dry_run(call)
+        return list(made) if type(made) in (list, tuple) else [made]
+
+
+class Redeclaration(Step):
+    """Its output is declared with another dtype than that of `real`, which every compute takes."""
+
+    def __init__(self, real: Any) -> None:
+        self.arrays = self.made = [_core.alias(real)]
+        self.depth = _depth_after([real])
 
 
 def _depth_after(args: Any) -> int:
     origins = (x._origin for x in arrays_in(args))
     return 1 + max((origin.step.depth for origin in origins if origin is not None), default=0)
+
+
+def _key_of_handle(handle: Any) -> Any:
+    return handle.source.form.key if handle.source else handle.key
+
+
+def declared_dtypes(x: Any, handles: Sequence[Any]) -> list[list[Any]]:
+    """Return the dtypes that a compute of `x` checks, for each of some functions that it calls."""
+    waiting, seen, layouts = [x], set(), {}
+    while waiting:
+        for part in filter(is_recorded, arrays_of(waiting.pop())):
+            if (step := part._origin.step) not in seen:
+                seen.add(step)
+                waiting += step.arrays
+                if type(step) is Function:
+                    layouts[step.key] = step.layouts
+    keys = map(_key_of_handle, handles)
+    return [[one.dtype for one in layouts.get(key) or uncorrectable.get(key, ())] for key in keys]
+
+
+def warn_of_other_dtypes(handle: Any, dtypes: Sequence[Any]) -> None:
+    """Let a function whose results have no origins warn if they do not have these dtypes."""
+    checks = UserList(map(WarningCheck, dtypes))
+    handle.warning_checks = uncorrectable.setdefault(_key_of_handle(handle), checks)
 
 
 def _give_up_corrections(arrays: Sequence[Any]) -> None:
@@ -227,19 +261,29 @@ def _give_up_corrections(arrays: Sequence[Any]) -> None:
                     checks[step.key] = UserList(WarningCheck(one.dtype) for one in step.layouts)
     uncorrectable.update(checks.items())
     for handle in filter(None, (one() for one in live_handles.valuerefs())) if checks else ():
-        key = handle.source.form.key if handle.source else handle.key
-        handle.warning_checks = uncorrectable.get(key)
+        handle.warning_checks = uncorrectable.get(_key_of_handle(handle))
 
 
 def replayable(made: Any, replay: Callable[..., Any], args: Any, *, moves: bool = False) -> Any:
     """Return `made`, which `replay(*args)` makes again, unless the chain of origins is too long."""
-    if not is_expression(made):
+    has_several = type(made) in (list, tuple)
+    results = made if has_several else [made]
+    if not all(map(is_expression, results)):
         return made
     if (depth := _depth_after(args)) > DEPTH_MAX:
         if policy.widens_dtypes:
             _give_up_corrections(arrays_in(args))
         return made
-    return with_origin(made, Output(Operation(replay, args, depth, moves), 0))
+    step = Operation(replay, args, depth, moves)
+    outputs = [with_origin(x, Output(step, number)) for number, x in enumerate(results)]
+    return type(made)(outputs) if has_several else outputs[0]
+
+
+def redeclared(x: Any, dtype: Any) -> Any:
+    """Return an array that shows `dtype` and computes to `x`, like a falsely declared function."""
+    parts = in_parts(x)
+    made = with_origin(bare(parts).astype(dtype), Output(Redeclaration(parts), 0))
+    return with_chunks_of(x, made)
 
 
 def _for_same_shapes(name: str, function: Callable[..., Any], shapes: Any, *args: Any) -> Any:

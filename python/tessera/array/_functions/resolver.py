@@ -40,7 +40,7 @@ from tessera.array._base.adapt import has_mask
 from tessera.array._base.encoded import stored
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
-from tessera.array._functions.corrections import Corrections, operand_keys
+from tessera.array._functions.corrections import Corrections, operand_keys, producer_keys
 from tessera.array._functions.layouts import Step
 from tessera.array._functions.marshal import MaskedType, needs_grid, plain_type
 from tessera.array._functions.origins import Function, Operation, bare
@@ -260,6 +260,10 @@ class Resolver:
         unheld = {node: one for node, one in conditions.items() if node not in self._held}
         self._unheld |= unheld
         return None if unheld else made
+
+    def check_producers(self, arrays: Sequence[Any], how: Scheduling) -> None:
+        """Check the dtypes of the functions behind these arrays, even if they are only written."""
+        how.memo.operands |= producer_keys(_steps_of(arrays))
 
     def for_store(self, x: Any, real: Any, how: Scheduling) -> Any:
         """Return what a write takes for `x`. Its target converts a wider dtype.

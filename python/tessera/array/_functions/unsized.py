@@ -14,10 +14,12 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
-from tessera._graph.collections import is_expression
+from tessera import _core
+from tessera._graph.collections import Masked, is_expression
 from tessera._graph.evaluation import lasting
 from tessera._graph.evaluation import resolve as resolve
 from tessera._runtime.dry_run import ComputeNeeded
+from tessera._util import policy
 from tessera.array._functions.apply import Kernel, Result
 from tessera.array._functions.layouts import Layout, Output, axes_of_chunks, is_pending, placeholder
 from tessera.array._functions.marshal import MaskedType, plain_type
@@ -57,6 +59,17 @@ def derived(
     elif replay and any(map(is_recorded, arrays)):
         return replayable(function(*bare(args)), replay, args, moves=moves)
     return function(*bare(args))
+
+
+def _data_of(x: Any) -> Any:
+    return x.data if isinstance(x, Masked) else x
+
+
+def without_undeclared_mask(x: Any) -> Any:
+    """Return `x` for an operation that ignores masks in Dask. A function may yet return one."""
+    if not policy.drops_masks_in_where or not is_recorded(x):
+        return x
+    return derived("positive", _core.alias, (x,), _data_of, moves=True)
 
 
 def _applied_to(

@@ -12,6 +12,7 @@ from tessera import _core
 from tessera._util import policy
 from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
+from tessera.array._base.dtypes import can_replace
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.elementwise.table import FUNCTIONS
 from tessera.array._ops.manipulation.shape import axis_of, moveaxis, ravel, reshape
@@ -223,6 +224,17 @@ def shuffle(x: Array, indexer: Sequence[Sequence[int]], axis: int, chunks: str =
     return taken.rechunk({axis: tuple(size for size in sizes if size > 0) or (0,)})
 
 
+def _promoted(x: Array, values: Any) -> Array:
+    """Dask concatenates the values with `x`. It accepts only a scalar or a lazy array."""
+    if not isinstance(values, _core.Array):
+        if isinstance(values, (list, tuple)) or np.ndim(values) > 0:
+            return x
+        values = np.asarray(values)
+    if not can_replace(values.dtype, x.dtype):
+        return x
+    return x.astype(np.promote_types(x.dtype, values.dtype), copy=False)
+
+
 def insert(arr: Any, obj: Any, values: Any, axis: int | None = None) -> Array:
     """Insert values before the given indices along an axis.
 
@@ -244,8 +256,11 @@ def insert(arr: Any, obj: Any, values: Any, axis: int | None = None) -> Array:
 
     Notes
     -----
-    Dask requires `axis`, and indices in increasing order.
+    Dask requires `axis`, and indices in increasing order. Under `python -m tessera`, a scalar or a
+    lazy array that is inserted along an axis gives the common dtype of both, as in Dask.
     """
+    if policy.promotes_in_insert and axis is not None:
+        arr = _promoted(asarray(arr), values)
     x, axis = along(arr, axis, "insert")
     indices = index_array(range(x.shape[axis])[obj] if isinstance(obj, slice) else obj)
     if indices.dtype == bool:

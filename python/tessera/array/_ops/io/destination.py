@@ -20,6 +20,7 @@ from tessera._graph.collections import ARRAYS, Masked, has_grid
 from tessera._graph.compute import compute
 from tessera._graph.sources import unwrapped
 from tessera._runtime.chunk_sizes import closed_form
+from tessera._util import policy
 from tessera._util.gate import Gate
 from tessera._util.locations import is_zarr_array
 from tessera.array._base.adapt import MaskError
@@ -27,6 +28,7 @@ from tessera.array._base.chunk_types import ChunkType
 from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task, chunk_index
 from tessera.array._functions.marshal import apply, type_of
+from tessera.array._functions.origins import is_recorded, replayable
 from tessera.array._ops.io.region import Region
 
 if TYPE_CHECKING:
@@ -219,7 +221,11 @@ class Destination:
     def passed(self, obstacle: str | None) -> Any:
         """Return the array, whose tasks write it too. Workers refuse that if there is an obstacle."""
         kernel = partial(_write_and_pass, self.for_tasks(), os.urandom(16), _process(), obstacle)
-        return self._like_source(kernel, self.parts)
+        made = self._like_source(kernel, self.parts)
+        if not policy.widens_dtypes or not is_recorded(self.x):
+            return made
+        whole = [slice(0, size) for size in self.x.shape]
+        return replayable(made, lambda x: self._for(x, whole).passed(obstacle), (self.x,))
 
     def targets(self, is_for_workers: bool) -> Any:
         """Return an array whose tasks write a chunk and give the target, which may record that."""

@@ -58,6 +58,14 @@ def _router_for(read: Sources) -> Router | None:
     return _routers.get(read)
 
 
+def _is_less_precise(x: Any, target: Any) -> bool:
+    """Whether rounding doubles to the dtype of `x` may change what the target stores."""
+    if x.dtype.char not in "efF":
+        return False
+    dtype = getattr(target, "dtype", None)
+    return not isinstance(dtype, np.dtype) or dtype.char != x.dtype.char
+
+
 class ObjectWrite(Write):
     """A write to objects of this process.
 
@@ -104,6 +112,9 @@ class ObjectWrite(Write):
         made = copy.copy(self)
         made.arrays = [with_arrays_changed(change, x) for x in self.arrays]
         return made
+
+    def less_precise_than(self, targets: Sequence[Any]) -> list[Any]:
+        return [x for x, one in zip(self.arrays, targets, strict=False) if _is_less_precise(x, one)]
 
     def bound(self, *targets: Any) -> ObjectWrite:
         made = copy.copy(self)

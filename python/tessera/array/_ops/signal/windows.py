@@ -12,6 +12,7 @@ import numpy as np
 from tessera import _core
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import shape_of
+from tessera.array._functions.unsized import without_undeclared_mask
 from tessera.array._ops.apply.map_blocks import map_blocks
 from tessera.array._ops.convert import asarray, from_array
 from tessera.array._ops.manipulation.shape import axis_of, reshape
@@ -61,7 +62,7 @@ def sliding_window_view(
     array([[0, 1, 2],
            [1, 2, 3]])
     """
-    made = asarray(x)[...]
+    made: Array = without_undeclared_mask(asarray(x))[...]
     windows = shape_of(window_shape)
     named = range(made.ndim) if axis is None else shape_of(axis)
     axes = [axis_of(one, made.ndim, "sliding_window_view") for one in named]
