@@ -11,6 +11,7 @@ import shutil
 import time
 import warnings
 
+import h5py
 import netCDF4
 import numpy as np
 import pytest
@@ -330,6 +331,35 @@ def test_open_files_are_protected_from_writers(files, tmp_path, engine):
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         xr.testing.assert_identical(ds.t.compute(), expected)
     expected.to_netcdf(paths[3], engine=engine)
+
+
+@pytest.mark.parametrize("mode", ["w", "a"])
+@pytest.mark.parametrize(
+    ("engine", "writer"), [("netcdf4", netCDF4.Dataset), ("h5netcdf", h5py.File)]
+)
+def test_the_engines_libraries_cannot_write_open_files(files, tmp_path, engine, writer, mode):
+    paths = [shutil.copy(path, tmp_path) for path in files("plain")]
+    os.link(paths[3], link := tmp_path / "link")
+    content = link.read_bytes()
+    first, second = (xr.open_mfdataset(paths, engine=engine, **OURS) for _ in range(2))
+    for ds in first, second:
+        writer(link).close()
+        for path in paths[2], link:
+            with pytest.raises(OSError, match=r"denied|already open|HDF error"):
+                writer(path, mode)
+        ds.close()
+    assert link.read_bytes() == content
+    assert open_paths(tmp_path) == set()
+    writer(link, mode).close()
+
+
+@pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf"])
+def test_hdf5_does_not_keep_the_files_of_a_series_open(files, tmp_path, engine):
+    """It would need half a megabyte and a second descriptor for each."""
+    paths = [shutil.copy(path, tmp_path) for path in files("plain")]
+    with xr.open_mfdataset(paths, engine=engine, **MINIMAL, **OURS):
+        held = [os.path.realpath(f"/proc/self/fd/{name}") for name in os.listdir("/proc/self/fd")]
+        assert held.count(paths[3]) == 1
 
 
 def test_preprocess_gets_separate_labels_for_each_file(files):

@@ -15,7 +15,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tessera._compat.xarray.internals import managers
-from tessera._compat.xarray.many_files.held import unlock_file
+from tessera._compat.xarray.many_files.locks import unlock_file
 from tessera._graph.collections import lazy_variables, variables_of
 from tessera._util.warnings import warn
 from tessera.array._ops.io.drafts import Draft, draft_of

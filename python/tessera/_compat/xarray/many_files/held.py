@@ -17,7 +17,6 @@ import xarray
 
 from tessera._compat.xarray.many_files import locks
 from tessera._graph.expressions import lent
-from tessera._util.locations import state_of
 from tessera.array._ops.io.files import HDF5_SIGNATURE
 
 
@@ -28,18 +27,13 @@ class _File:
 
 
 _files: dict[_File, bool] = {}  # the oldest first
-_locks: dict[_File, locks.Unlock] = {}
-
-
-def _unlock(files: Sequence[_File], *, waits: bool = True) -> None:
-    locks.unlock(*filter(None, [_locks.pop(file, None) for file in files]), waits=waits)
 
 
 def _release(files: Sequence[_File], *, waits: bool = True) -> None:
-    _unlock(files, waits=waits)
-    for file in files:
-        if _files.pop(file, False):
-            os.close(file.descriptor)
+    descriptors = [file.descriptor for file in files if _files.pop(file, False)]
+    locks.forget(descriptors, waits=waits)
+    for descriptor in descriptors:
+        os.close(descriptor)
 
 
 class _Reference(bytearray):
@@ -66,9 +60,8 @@ class Holder:
             with contextlib.suppress(OSError):  # the file can be read without being held
                 self._files.append(file := _File(path))
                 _files[file] = True
-                is_hdf5 = os.pread(file.descriptor, len(HDF5_SIGNATURE), 0) == HDF5_SIGNATURE
-                if is_hdf5 and (unlock := locks.lock(path, engine)) is not None:
-                    _locks[file] = unlock
+                if os.pread(file.descriptor, len(HDF5_SIGNATURE), 0) == HDF5_SIGNATURE:
+                    locks.lock(file.descriptor, path, engine)
 
     def as_array(self) -> Any:
         """Return an array that keeps this holder alive."""
@@ -78,12 +71,6 @@ class Holder:
 
     def release(self) -> None:
         _release(getattr(self, "_files", ()))  # the pickles of earlier releases have no state
-
-
-def unlock_file(path: str) -> None:
-    """Allow a write that leaves the variables of a file as they are."""
-    state = state_of(path)
-    _unlock([file for file in list(_locks) if state and file.inode == state[0]])
 
 
 def descriptor_of(path: str, inode: int) -> int | None:
