@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "engine/base/saturate.h"
+#include "engine/storage/codec/irregular.h"
 #include "engine/storage/flat.h"
 #include "engine/storage/ranges.h"
 
@@ -266,7 +267,7 @@ tsi_layout_look_up(const struct tsi_layout *layout, const unsigned char *index, 
         *extent = (struct tsi_layout_extent){0};
         return TESS_OK;
     }
-    if (extent->bytes == 0 || extent->bytes > layout->codecs.bytes[layout->codecs.count] ||
+    if (extent->bytes == 0 || extent->bytes > tsi_irregular_bytes_max(&layout->codecs) ||
         tsi_saturate_add(extent->offset, extent->bytes) > end) {
         return tsi_error_set(error, TESS_EFORMAT,
                              "damaged: the index has %" PRIu64 " bytes at %" PRIu64

@@ -106,7 +106,7 @@ struct tsi_blocks_request tsi_layout_request(const struct tsi_layout *layout,
 bool tsi_layout_grain(const struct tsi_layout *layout, int64_t *grain);
 
 // Looks chunk `inner` up in a decoded index; `*extent` has no bytes if it is not there. Fails with
-// TESS_EFORMAT if it cannot be one, or ends beyond `end`.
+// TESS_EFORMAT if it cannot be one, or ends beyond `end`. It may be irregular (codec/irregular.h).
 tess_status tsi_layout_look_up(const struct tsi_layout *layout, const unsigned char *index,
                                int64_t inner, uint64_t end, struct tsi_layout_extent *extent,
                                struct tsi_error *error);

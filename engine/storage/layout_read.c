@@ -11,7 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/memory.h"
 #include "engine/base/saturate.h"
+#include "engine/storage/codec/irregular.h"
 #include "engine/storage/hdf5/hdf5_read.h"
 #include "engine/storage/layout.h"
 #include "engine/storage/parallel_io.h"
@@ -225,6 +227,20 @@ ask_for_ranges(const struct reader *reader, struct tsi_get *gets)
 }
 
 static tess_status
+decode_irregular(const struct wanted *wanted, struct tsi_span chunk, struct tsi_error *error)
+{
+    const int64_t *stride = wanted->layout->stride;
+    unsigned char *memory = NULL;
+    const tess_status status =
+        tsi_irregular_decode(&wanted->layout->codecs, &chunk, &memory, error);
+    if (status == TESS_OK) {
+        tsi_part_load(&wanted->part, chunk.data + tsi_part_offset(&wanted->part, stride), stride);
+    }
+    tsi_free(memory);
+    return status;
+}
+
+static tess_status
 deliver(struct reader *reader, const struct wanted *wanted)
 {
     const struct tsi_get *get = wanted->get;
@@ -247,11 +263,30 @@ deliver(struct reader *reader, const struct wanted *wanted)
         request = (struct tsi_blocks_request){{0, codecs->bytes[0]}, codecs->bytes[0]};
     }
     struct tsi_blocks blocks;
-    return in_object(reader, wanted->key, get->origin,
-                     tsi_blocks_find(chunk, request, &blocks)
-                         ? decode_blocks(reader, &blocks, wanted)
-                         : tsi_layout_decode(wanted->layout, codecs, chunk, reader->spare,
-                                             &wanted->part, reader->error));
+    if (tsi_blocks_find(chunk, request, &blocks)) {
+        return in_object(reader, wanted->key, get->origin, decode_blocks(reader, &blocks, wanted));
+    }
+    tess_status status = tsi_layout_decode(wanted->layout, codecs, chunk, reader->spare,
+                                           &wanted->part, reader->error);
+    status = status == TESS_EFORMAT ? decode_irregular(wanted, chunk, reader->error) : status;
+    return in_object(reader, wanted->key, get->origin, status);
+}
+
+// Reads a chunk that may be too large for the pool.
+static tess_status
+fetch_alone(struct reader *reader, struct wanted wanted)
+{
+    const struct tsi_layout *layout = wanted.layout;
+    struct tsi_get get = {.key = wanted.key,
+                          .is_range = layout->is_sharded,
+                          .offset = (int64_t)wanted.extent.offset,
+                          .bytes = layout->is_sharded ? wanted.extent.bytes
+                                                      : tsi_irregular_bytes_max(&layout->codecs)};
+    wanted.get = &get;
+    tess_status status = tsi_objects_get(reader->objects, &get, 1, reader->error);
+    status = status == TESS_OK ? deliver(reader, &wanted) : status;
+    tsi_free(get.into);
+    return status;
 }
 
 static void
@@ -295,8 +330,12 @@ fetch_wanted(struct reader *reader)
     const int count =
         reader->layout->is_sharded ? ask_for_ranges(reader, gets) : ask_for_objects(reader, gets);
     tess_status status = get_and_look_ahead(reader, gets, count);
+    // The size of an object is not known in advance, and one that is too large fails its batch.
+    const bool is_refused = status == TESS_EFORMAT && !reader->layout->is_sharded;
+    status = is_refused ? TESS_OK : status;
     for (int i = 0; i < reader->count && status == TESS_OK; i++) {
-        status = deliver(reader, &reader->wanted[i]);
+        status = is_refused ? fetch_alone(reader, reader->wanted[i])
+                            : deliver(reader, &reader->wanted[i]);
     }
     reader->count = 0;
     return status;
@@ -306,11 +345,15 @@ static tess_status
 want(struct reader *reader, const struct tsi_layout *layout, const char *key,
      const struct tsi_part *part, struct tsi_layout_extent extent)
 {
-    struct wanted *wanted = &reader->wanted[reader->count++];
+    struct wanted *wanted = &reader->wanted[reader->count];
     wanted->layout = layout;
     wanted->part = *part;
     wanted->extent = extent;
     memcpy(wanted->key, key, strlen(key) + 1);
+    if (extent.bytes > layout->codecs.room_bytes) {
+        return fetch_alone(reader, *wanted);
+    }
+    reader->count++;
     return reader->count == reader->count_max ? fetch_wanted(reader) : TESS_OK;
 }
 

@@ -10,7 +10,9 @@
 
 #include <string.h>
 
+#include "engine/base/memory.h"
 #include "engine/storage/backend/hold.h"
+#include "engine/storage/codec/irregular.h"
 #include "engine/storage/layout.h"
 #include "engine/storage/parallel_io.h"
 #include "engine/storage/zarr/receipts.h"
@@ -64,6 +66,40 @@ is_all_fill(const struct tsi_layout *layout, struct tsi_span chunk)
                0;
 }
 
+// Decodes a stored chunk into `writer->plain`.
+static tess_status
+decode_old(const struct writer *writer, struct tsi_span stored)
+{
+    const struct tsi_codecs *codecs = &writer->layout->codecs;
+    struct tsi_span chunk = stored;
+    tess_status status =
+        tsi_codecs_decode(codecs, &chunk, writer->spare, writer->plain, writer->error);
+    if (status != TESS_EFORMAT) {
+        return status;
+    }
+    unsigned char *memory = NULL;
+    status = tsi_irregular_decode(codecs, &stored, &memory, writer->error);
+    if (status == TESS_OK) {
+        memcpy(writer->plain, stored.data, stored.bytes);
+    }
+    tsi_free(memory);
+    return status;
+}
+
+// Encodes a stored chunk again if it is too large for its place in a new shard.
+static tess_status
+shrink_chunk(const struct writer *writer, struct tsi_span *chunk)
+{
+    const struct tsi_codecs *codecs = &writer->layout->codecs;
+    if (chunk->bytes <= codecs->bytes[codecs->count]) {
+        return TESS_OK;
+    }
+    const tess_status status = decode_old(writer, *chunk);
+    *chunk = (struct tsi_span){writer->plain, codecs->bytes[0]};
+    return status == TESS_OK ? tsi_codecs_encode(codecs, chunk, writer->spare, NULL, writer->error)
+                             : status;
+}
+
 // Turns the stored `*chunk` into that with `part` in it. Without data there is none.
 static tess_status
 make_chunk(const struct writer *writer, const struct tsi_part *part, struct tsi_span *chunk)
@@ -72,8 +108,7 @@ make_chunk(const struct writer *writer, const struct tsi_part *part, struct tsi_
     const bool is_all =
         memcmp(part->size, layout->chunk, (size_t)part->ndim * sizeof part->size[0]) == 0;
     if (!is_all && chunk->data != NULL) {
-        const tess_status status =
-            tsi_codecs_decode(&layout->codecs, chunk, writer->spare, writer->plain, writer->error);
+        const tess_status status = decode_old(writer, *chunk);
         if (status != TESS_OK) {
             return status;
         }
@@ -123,7 +158,7 @@ add_chunk(const struct writer *writer, int64_t inner, const struct tsi_part *par
     }
     struct tsi_span chunk = {extent.bytes > 0 ? writer->old.data + extent.offset : NULL,
                              extent.bytes};
-    status = part != NULL ? make_chunk(writer, part, &chunk) : TESS_OK;
+    status = part != NULL ? make_chunk(writer, part, &chunk) : shrink_chunk(writer, &chunk);
     extent = (struct tsi_layout_extent){UINT64_MAX, UINT64_MAX};
     if (status == TESS_OK && chunk.data != NULL) {
         extent = (struct tsi_layout_extent){*end, chunk.bytes};
@@ -249,6 +284,21 @@ make_object(const struct writer *writer, const struct tsi_part_walk *walk, const
     return status;
 }
 
+// An object that is too large for `old_room` gets memory of its own, which the caller frees.
+static tess_status
+get_old(const struct writer *writer, const struct tsi_objects *objects, struct tsi_get *get)
+{
+    const struct tsi_layout *layout = writer->layout;
+    const tess_status status = tsi_objects_get(objects, get, 1, writer->error);
+    if (status != TESS_EFORMAT) {
+        return status;
+    }
+    *get = (struct tsi_get){.key = get->key,
+                            .bytes = object_bytes_max(layout) +
+                                     tsi_irregular_bytes_max(&layout->codecs)};
+    return tsi_objects_get(objects, get, 1, writer->error);
+}
+
 static tess_status
 merge_object(struct writer *writer, const struct tsi_objects *objects,
              const struct tsi_part_walk *walk, const char *key, struct tsi_span *object)
@@ -262,9 +312,7 @@ merge_object(struct writer *writer, const struct tsi_objects *objects,
                               .into = writer->old_room,
                               .is_missing = true};
         status = tsi_hold_take(&hold, objects, key, true, writer->error);
-        status = status == TESS_OK && !hold.is_missing
-                     ? tsi_objects_get(objects, &get, 1, writer->error)
-                     : status;
+        status = status == TESS_OK && !hold.is_missing ? get_old(writer, objects, &get) : status;
         writer->old =
             get.is_missing ? (struct tsi_span){0} : (struct tsi_span){get.into, get.bytes};
         // Servers have no conditional removal.
@@ -273,6 +321,9 @@ merge_object(struct writer *writer, const struct tsi_objects *objects,
         status = status == TESS_OK ? make_object(writer, walk, key, object) : status;
         status = status == TESS_OK ? tsi_hold_put(&hold, *object, writer->error) : status;
         tsi_hold_give(&hold);
+        if (get.into != writer->old_room) {
+            tsi_free(get.into);
+        }
     }
     return status;
 }

@@ -111,6 +111,15 @@ sum_of(const struct tsi_codec_step *step, struct tsi_span span, uint32_t *sum)
     return status;
 }
 
+// Before release 1.6.3, HDF5 swapped the bytes in each half of its checksum. It still accepts that.
+static bool
+matches(enum tsi_codec_kind kind, const unsigned char *stored, uint32_t sum)
+{
+    const uint32_t swapped = (sum & 0x00FF00FFU) << 8 | (sum >> 8 & 0x00FF00FFU);
+    return memcmp(stored, &sum, sizeof sum) == 0 ||
+           (kind == TSI_CODEC_FLETCHER32 && memcmp(stored, &swapped, sizeof swapped) == 0);
+}
+
 tess_status
 tsi_codec_checksum(struct tsi_codec_step *step)
 {
@@ -129,5 +138,5 @@ tsi_codec_checksum(struct tsi_codec_step *step)
     step->result = (struct tsi_span){step->in.data + before, step->in.bytes - sizeof sum};
     const tess_status status = sum_of(step, step->result, &sum);
     const unsigned char *stored = step->in.data + (before > 0 ? 0 : step->result.bytes);
-    return status == TESS_OK && memcmp(stored, &sum, sizeof sum) != 0 ? TESS_EFORMAT : status;
+    return status == TESS_OK && !matches(step->codec->kind, stored, sum) ? TESS_EFORMAT : status;
 }

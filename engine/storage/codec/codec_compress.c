@@ -48,8 +48,8 @@ TSI_LIBRARY(xz, "liblzma.so.5", XZ_SYMBOLS);
 #define LZF_SYMBOLS(ROW) ROW(lzf_decompress)
 TSI_LIBRARY(lzf, "liblzf.so.1", LZF_SYMBOLS);
 
-// Twice what the strongest preset of xz needs to be decoded.
-#define XZ_MEMORY_BYTES ((uint64_t)130 << 20)
+// Enough for the largest dictionary of xz. A decoder touches no more of it than the chunk's size.
+#define XZ_MEMORY_BYTES ((uint64_t)1540 << 20)
 
 #define DEFLATE_BYTE_NS 5
 
@@ -258,6 +258,10 @@ decode_bz2(struct tsi_codec_step *step)
         if (result == BZ_OK) {
             result = bz2.BZ2_bzDecompress(&stream);
             bz2.BZ2_bzDecompressEnd(&stream);
+        }
+        if (bytes == step->room_bytes &&
+            (result == BZ_DATA_ERROR || result == BZ_DATA_ERROR_MAGIC)) {
+            return made(step, true, bytes); // what follows the chunk only began like a member
         }
         at = step->in.bytes - stream.avail_in;
         bytes = step->room_bytes - stream.avail_out;

@@ -11,6 +11,7 @@
 #include "engine/base/dtype.h"
 #include "engine/base/saturate.h"
 #include "engine/kernel/kernel.h"
+#include "engine/storage/codec/irregular.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
 
 // To count chunks the library goes through all of their index.
@@ -233,7 +234,10 @@ tsi_hdf5_locate(struct tsi_hdf5_array *array, struct tsi_hdf5_chunk *chunk, stru
         return status;
     }
     skipped = slab.is_edge && array->has_plain_edges ? UINT32_MAX : skipped;
-    if (is_found && found.bytes <= array->layout->codecs.room_bytes) {
+    const struct tsi_codecs *codecs = &array->layout->codecs;
+    const size_t bytes_max =
+        slab.is_for_library ? codecs->room_bytes : tsi_irregular_bytes_max(codecs);
+    if (is_found && found.bytes <= bytes_max) {
         if (slab.is_for_library) {
             tsi_ranges_want(&array->ranges, found.offset, found.bytes);
         } else if (found.offset <= TSI_RECIPE_SIZE_MAX) {

@@ -13,6 +13,7 @@
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 #include "engine/base/saturate.h"
+#include "engine/storage/codec/irregular.h"
 #include "engine/storage/lock.h"
 
 #define PAGE_CHUNKS 64
@@ -113,9 +114,9 @@ find_chunk(uint64_t key, const struct tsi_layout *layout, struct tsi_hdf5_chunk 
     const uint64_t number = number_of(layout, chunk->place);
     const struct page *page = slot_of(key, number);
     const struct tsi_hdf5_address *address = &page->addresses[number % PAGE_CHUNKS];
-    // A task with other codecs, and therefore a larger buffer, may have added the address.
+    // A task with other codecs, and therefore a larger limit, may have added the address.
     if (is_page_of(page, key, number) && (page->known >> number % PAGE_CHUNKS & 1) != 0 &&
-        address->bytes <= layout->codecs.room_bytes) {
+        address->bytes <= tsi_irregular_bytes_max(&layout->codecs)) {
         chunk->address = *address;
         chunk->is_located = true;
     }

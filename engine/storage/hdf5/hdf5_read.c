@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/memory.h"
+#include "engine/storage/codec/irregular.h"
 #include "engine/storage/hdf5/hdf5_index.h"
 #include "engine/storage/parallel_io.h"
 
@@ -125,6 +127,14 @@ compare_offsets(const void *first, const void *second)
     return (a->address.offset > b->address.offset) - (a->address.offset < b->address.offset);
 }
 
+// Whether the chunk is stored, and fits in its share of the pool.
+static bool
+fits(const struct batch *batch, const struct tsi_hdf5_chunk *chunk)
+{
+    return chunk->address.bytes > 0 &&
+           chunk->address.bytes <= batch->array.layout->codecs.room_bytes;
+}
+
 static tess_status
 fetch_stored(struct batch *batch)
 {
@@ -134,7 +144,7 @@ fetch_stored(struct batch *batch)
     qsort(batch->chunks, (size_t)batch->count, sizeof *batch->chunks, compare_offsets);
     for (int i = 0; i < batch->count; i++) {
         struct tsi_hdf5_chunk *chunk = &batch->chunks[i];
-        if (chunk->address.bytes == 0) {
+        if (!fits(batch, chunk)) {
             continue;
         }
         if (last == NULL || last->bytes >= TSI_RANGES_RUN_BYTES ||
@@ -150,6 +160,56 @@ fetch_stored(struct batch *batch)
             first + chunk->address.bytes > last->bytes ? first + chunk->address.bytes : last->bytes;
     }
     return tsi_ranges_get(&batch->array.ranges, gets, count, batch->error);
+}
+
+// Returns the end of the last element of a decoded chunk that is inside of the array.
+static size_t
+used_bytes(const struct tsi_layout *layout, const int64_t *place)
+{
+    size_t end = layout->item_bytes;
+    for (int a = 0; a < layout->shape.ndim; a++) {
+        const int64_t left = layout->shape.size[a] - place[a] * layout->chunk[a];
+        const int64_t inside = left < layout->chunk[a] ? left : layout->chunk[a];
+        end += (size_t)((inside - 1) * layout->stride[a]);
+    }
+    return end;
+}
+
+static tess_status
+decode_irregular(const struct tsi_layout *layout, const struct tsi_hdf5_chunk *chunk,
+                 struct tsi_span stored, struct tsi_error *error)
+{
+    struct tsi_codecs codecs;
+    unsigned char *memory = NULL;
+    tess_status status = tsi_hdf5_codecs(layout, chunk->address.skipped, &codecs, error);
+    if (status == TESS_OK) {
+        status = tsi_irregular_decode_hdf5(&codecs, used_bytes(layout, chunk->place), &stored,
+                                           &memory, error);
+    }
+    if (status == TESS_OK) {
+        tsi_part_load(&chunk->part, stored.data + tsi_part_offset(&chunk->part, layout->stride),
+                      layout->stride);
+    }
+    tsi_free(memory);
+    return status;
+}
+
+// Reads a chunk that is too large for the pool.
+static tess_status
+fetch_alone(struct batch *batch, const struct tsi_hdf5_chunk *chunk)
+{
+    const size_t bytes = chunk->address.bytes;
+    struct tsi_get get = {
+        .offset = (int64_t)chunk->address.offset, .bytes = bytes, .into = tsi_alloc(bytes)};
+    tess_status status = get.into != NULL
+                             ? tsi_ranges_get(&batch->array.ranges, &get, 1, batch->error)
+                             : tsi_error_set(batch->error, TESS_ENOMEM, "no memory to read it");
+    if (status == TESS_OK) {
+        status = decode_irregular(batch->array.layout, chunk, (struct tsi_span){get.into, bytes},
+                                  batch->error);
+    }
+    tsi_free(get.into);
+    return in_chunk(batch, chunk, status, batch->error);
 }
 
 // `workspace` has the spare bytes of the codecs, and then room for the stored chunk.
@@ -170,9 +230,11 @@ decode_chunk(struct batch *batch, const struct tsi_hdf5_chunk *chunk, unsigned c
         status =
             tsi_ranges_peek(&batch->array.ranges, chunk->address.offset, stored.bytes, into, error);
     }
-    return status == TESS_OK
-               ? tsi_layout_decode(layout, &codecs, stored, workspace, &chunk->part, error)
-               : status;
+    if (status != TESS_OK) {
+        return status;
+    }
+    status = tsi_layout_decode(layout, &codecs, stored, workspace, &chunk->part, error);
+    return status == TESS_EFORMAT ? decode_irregular(layout, chunk, stored, error) : status;
 }
 
 static tess_status
@@ -183,7 +245,7 @@ decode_chunks(void *context, int64_t first, int64_t end, unsigned char *workspac
     tess_status status = TESS_OK;
     for (int64_t i = first; i < end && status == TESS_OK; i++) {
         const struct tsi_hdf5_chunk *chunk = &batch->chunks[i];
-        if (chunk->address.bytes > 0) {
+        if (fits(batch, chunk)) {
             status = in_chunk(batch, chunk, decode_chunk(batch, chunk, workspace, error), error);
         }
     }
@@ -220,6 +282,8 @@ read_batch(struct batch *batch)
     for (int i = 0; i < batch->count && status == TESS_OK; i++) {
         if (batch->chunks[i].address.bytes == 0) {
             status = decode_in_library(batch, &batch->chunks[i]);
+        } else if (!fits(batch, &batch->chunks[i])) {
+            status = fetch_alone(batch, &batch->chunks[i]);
         }
     }
     batch->count = 0;
