@@ -105,6 +105,7 @@ def test_a_full_disk_ends_the_job_and_the_next_one_works(place):
     jobs += "for job in spread(x), da.median(x, axis=0), spread(noise(12)): attempt(job)"
     lines, _ = outputs(limit + place + jobs)
     assert [line[:19] for line in lines] == ["spill: cannot write"] * 2 + ["done"]
+    assert "the scratch space is full" in lines[0]
 
 
 @pytest.mark.parametrize(

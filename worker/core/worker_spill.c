@@ -31,6 +31,9 @@
 // pays.
 #define PART_AT_ONCE 64
 
+// The disk counts as full if it has room for less than this part of the memory.
+#define PART_ON_FULL_DISK 1024
+
 struct tsi_worker_event
 tsi_worker_disk_event(bool is_write, uint32_t request, void *what, const struct tsi_error *error)
 {
@@ -62,6 +65,26 @@ fits(const struct tsi_worker *worker, uint64_t bytes)
     return bytes == 0 || (taken <= worker->memory_bytes && bytes <= worker->memory_bytes - taken);
 }
 
+static void
+move_resident(struct tsi_worker *worker, struct tsi_worker_chunk *chunk, size_t place)
+{
+    struct tsi_worker_chunk *other = worker->resident.items[place];
+    other->resident_at = chunk->resident_at;
+    worker->resident.items[other->resident_at] = other;
+    chunk->resident_at = place;
+    worker->resident.items[place] = chunk;
+}
+
+// Chunks that can leave without a write come first in the list of residents. While the disk is
+// full, every poll searches for room, and must not visit all the others.
+static void
+mark_clean(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
+{
+    if (chunk->resident_at != SIZE_MAX && chunk->resident_at >= worker->clean_count) {
+        move_resident(worker, chunk, worker->clean_count++);
+    }
+}
+
 void
 tsi_worker_spill_enter(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
 {
@@ -71,6 +94,9 @@ tsi_worker_spill_enter(struct tsi_worker *worker, struct tsi_worker_chunk *chunk
     if (chunk->bytes > 0) {
         chunk->resident_at = worker->resident.count;
         (void)tsi_vec_push(&worker->resident, chunk); // reserved with the room for the handle
+        if (chunk->extent != NULL || tsi_worker_is_cheap(chunk)) {
+            mark_clean(worker, chunk);
+        }
     }
 }
 
@@ -82,11 +108,11 @@ tsi_worker_spill_leave(struct tsi_worker *worker, struct tsi_worker_chunk *chunk
     worker->held_count--;
     worker->bytes_held -= chunk->bytes;
     if (chunk->resident_at != SIZE_MAX) {
-        struct tsi_worker_chunk *last = tsi_vec_pop(&worker->resident);
-        if (last != chunk) {
-            worker->resident.items[chunk->resident_at] = last;
-            last->resident_at = chunk->resident_at;
+        if (chunk->resident_at < worker->clean_count) {
+            move_resident(worker, chunk, --worker->clean_count);
         }
+        move_resident(worker, chunk, worker->resident.count - 1);
+        (void)tsi_vec_pop(&worker->resident);
         chunk->resident_at = SIZE_MAX;
     }
 }
@@ -147,10 +173,10 @@ unload(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
 }
 
 static bool
-may_write(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
+may_write(const struct tsi_worker *worker, uint64_t bytes)
 {
     return !worker->spill_failed && worker->bytes_spilled <= worker->spill_limit &&
-           chunk->bytes <= worker->spill_limit - worker->bytes_spilled;
+           bytes <= worker->spill_limit - worker->bytes_spilled;
 }
 
 // Makes a chunk leave; gives the bytes that are or will be free by that.
@@ -165,7 +191,7 @@ evict(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
     if (tsi_worker_cheap_drop(worker, chunk)) {
         return bytes;
     }
-    if (!may_write(worker, chunk) || !tsi_vec_reserve(&worker->extents, worker->extent_count + 1) ||
+    if (!may_write(worker, bytes) || !tsi_vec_reserve(&worker->extents, worker->extent_count + 1) ||
         !tsi_vec_push(&worker->spills, chunk)) {
         return 0;
     }
@@ -194,7 +220,7 @@ may_leave(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
 {
     return chunk->locks == 0 && !chunk->leaving && chunk->io == TSI_WORKER_NO_IO &&
            !chunk->unclaimed && chunk->mapped &&
-           (chunk->extent != NULL || may_write(worker, chunk) || tsi_worker_is_cheap(chunk));
+           (chunk->extent != NULL || may_write(worker, chunk->bytes) || tsi_worker_is_cheap(chunk));
 }
 
 // Makes chunks leave that are needed after `priority`, until `bytes` are free by that. If not even
@@ -208,7 +234,9 @@ evict_some(struct tsi_worker *worker, uint64_t bytes, uint64_t least, uint64_t p
     if (!tsi_vec_reserve(&worker->victims, worker->resident.count)) {
         return;
     }
-    for (size_t i = 0; i < worker->resident.count; i++) {
+    const bool has_disk = may_write(worker, worker->memory_bytes / PART_ON_FULL_DISK);
+    const size_t count = has_disk ? worker->resident.count : worker->clean_count;
+    for (size_t i = 0; i < count; i++) {
         struct tsi_worker_chunk *chunk = worker->resident.items[i];
         if (may_leave(worker, chunk)) {
             const struct tsi_worker_victim victim = {chunk, tsi_worker_next_use(worker, chunk)};
@@ -329,6 +357,7 @@ tsi_worker_spill_written(struct tsi_worker *worker, const struct tsi_worker_even
         snprintf(worker->spill_text, sizeof worker->spill_text, "%s", text != NULL ? text : "");
     } else {
         chunk->extent = event->spilled.extent;
+        mark_clean(worker, chunk);
         worker->spills_done++;
         if (chunk->locks == 0 && chunk->mapped && !chunk->freed) {
             unload(worker, chunk);

@@ -235,10 +235,11 @@ struct tsi_worker {
     struct tsi_worker_chunk **spill_requests;    // by request; NULL: free
     size_t spill_request_count;                  // that are busy
     TSI_VEC(struct tsi_worker_chunk *) resident; // chunks in memory that take some
-    TSI_VEC(struct tsi_worker_chunk *) spills;   // to be written
-    TSI_VEC(struct tsi_worker_victim) victims;   // scratch
-    TSI_VEC(void *) extents;                     // to give back
-    TSI_VEC(tsi_key) dropped;                    // to tell
+    size_t clean_count;                        // the first of them, which may leave without a write
+    TSI_VEC(struct tsi_worker_chunk *) spills; // to be written
+    TSI_VEC(struct tsi_worker_victim) victims; // scratch
+    TSI_VEC(void *) extents;                   // to give back
+    TSI_VEC(tsi_key) dropped;                  // to tell
     bool dropped_told;
     size_t extent_count; // that chunks have, or will have
     uint64_t bytes_spilled;

@@ -141,7 +141,8 @@ tsi_slab_take(struct tsi_slab *slab, uint64_t bytes, struct tsi_extent *extent,
     }
     uint64_t offset = 0;
     if (bytes > slab->room_bytes || !tsi_extents_take(&slab->free, blocks_of(bytes), &offset)) {
-        return tsi_error_set(error, TESS_EMEMLIMIT, "spill: no more than %s may be in %s",
+        return tsi_error_set(error, TESS_EMEMLIMIT,
+                             "spill: no more than %s may be in %s; raise the spill limit",
                              tsi_text_bytes(limit, slab->limit_bytes), slab->directory);
     }
     *extent = (struct tsi_extent){.offset = offset, .bytes = bytes};
@@ -294,6 +295,12 @@ tsi_slab_write(struct tsi_slab *slab, struct tsi_extent *extent, const void *dat
     tsi_file_limit_begin(&limit);
     const int failed = move_extent(slab, (struct side){.from = data}, extent);
     tsi_file_limit_end(&limit);
+    if (failed == ENOSPC || failed == EDQUOT || failed == EFBIG) {
+        return tsi_error_set(error, TESS_EIO,
+                             "spill: cannot write to %s: %s; the scratch space is full, so choose "
+                             "a spill directory with more room, or raise the memory limit",
+                             slab->directory, strerror(failed));
+    }
     if (failed != 0) {
         return fail(slab, "write", extent, strerror(failed), error);
     }
