@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""xarray's linear `interp`, as an expression that reads only the neighbours of each new label."""
+"""xarray's linear and nearest `interp`, as expressions that read only the neighbours of new labels."""
 
 from __future__ import annotations
 
@@ -27,6 +27,12 @@ class _Labels(NamedTuple):
     def is_outside(self) -> Any:
         return (self.new < self.old[0]) | (self.new > self.old[-1])
 
+    def cells(self) -> tuple[Any, Any]:
+        """Return the index below each new label, and its share of the way to the next one."""
+        old = self.old.astype(float)
+        below = (np.searchsorted(old, self.new, "right") - 1).clip(0, old.size - 2)
+        return below, (self.new - old[below]) / (old[below + 1] - old[below])
+
 
 def _labels_of(dim: Hashable, old: Any, new: Any) -> _Labels | None:
     """Return None unless both are loaded vectors of finite numbers or times, and `old` rises."""
@@ -43,7 +49,7 @@ def _labels_of(dim: Hashable, old: Any, new: Any) -> _Labels | None:
     return _Labels(dim, old, new if new.dtype.kind == "f" else new.astype(float))
 
 
-def _along_axis(x: Any, axis: int, labels: _Labels, extrapolates: bool) -> Any:
+def _along_axis(x: Any, axis: int, labels: _Labels) -> Any:
     """The formula and the dtypes are those of SciPy's `interp1d`."""
     _, old, new = labels
     above = np.searchsorted(old, new).clip(1, old.size - 1)
@@ -55,9 +61,7 @@ def _along_axis(x: Any, axis: int, labels: _Labels, extrapolates: bool) -> Any:
         high = high.rechunk(low.chunks)
     high = high * x.dtype.type(1)  # a function may return integers instead of the declared floats
     slope = (high - low) / (old[above] - old[above - 1])[column]
-    made = slope * (new - old[above - 1])[column] + low
-    is_outside = labels.is_outside() & (not extrapolates)
-    return da.where(is_outside[column], np.nan, made) if is_outside.any() else made
+    return slope * (new - old[above - 1])[column] + low
 
 
 def _at_points(x: Any, axes: list[int], labels: list[_Labels]) -> Any:
@@ -69,18 +73,37 @@ def _at_points(x: Any, axes: list[int], labels: list[_Labels]) -> Any:
     weights = np.ones((len(labels[0].new), len(corners)))
     key: list[Any] = [slice(None)] * x.ndim
     for axis, own, is_above in zip(axes, labels, corners.T, strict=True):
-        old, new = own.old.astype(float), own.new[:, None]
-        below = (np.searchsorted(old, new, "right") - 1).clip(0, old.size - 2)
-        share = (new - old[below]) / (old[below + 1] - old[below])
+        below, share = (vector[:, None] for vector in own.cells())
         weights *= np.where(is_above, share, 1 - share)
-        weights[own.is_outside()] = np.nan
         key[axis] = (below + is_above).ravel()
     values = da.moveaxis(x.vindex[tuple(key)], 0, -1)
     values = values.reshape(*values.shape[:-1], *weights.shape)
     return da.moveaxis((values * weights).sum(-1), -1, min(axes))
 
 
-def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]], options: dict[str, Any]) -> Any:
+def _linear(x: Any, axes: list[int], labels: list[_Labels]) -> Any:
+    return _along_axis(x, axes[0], labels[0]) if len(axes) == 1 else _at_points(x, axes, labels)
+
+
+def _nearest(x: Any, axes: list[int], labels: list[_Labels]) -> Any:
+    """A tie goes to the lower label. SciPy rounds differently for one axis and for several."""
+    if len(axes) == 1:
+        halves = labels[0].old / 2.0
+        return da.take(x, np.searchsorted(halves[1:] + halves[:-1], labels[0].new), axis=axes[0])
+    key: list[Any] = [slice(None)] * x.ndim
+    for axis, own in zip(axes, labels, strict=True):
+        below, share = own.cells()
+        key[axis] = below + (share > 0.5)
+    return da.moveaxis(x.vindex[tuple(key)], 0, min(axes))
+
+
+def _mask_outside(x: Any, axis: int, labels: list[_Labels]) -> Any:
+    is_outside = np.any([own.is_outside() for own in labels], axis=0)
+    column = is_outside.reshape(-1, *(1,) * (x.ndim - 1 - axis))
+    return da.where(column, np.nan, x) if is_outside.any() else x
+
+
+def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]], method: str, options: dict[str, Any]) -> Any:
     """Return the variable `x` at new labels, or None to leave it to SciPy.
 
     `labels` has the old and the new labels of some dimensions. Those whose new labels share a
@@ -95,6 +118,8 @@ def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]], options: dict[str, 
         return None
     if not extrapolates and not (isinstance(fill, float) and np.isnan(fill)):
         return None
+    if method == "nearest" and x.dtype.kind in "iu":
+        x = x.astype(float)
     if x.dtype.char not in "fd" or x.ndim < 2 or x.size == 0 or not labels:
         return None
     groups: dict[Hashable, list[_Labels]] = {}
@@ -107,11 +132,8 @@ def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]], options: dict[str, 
         axes = [dims.index(own.dim) for own in group]
         if new_dim in x.dims and all(own.dim != new_dim for own in group):
             return None
-        data = (
-            _along_axis(data, axes[0], group[0], extrapolates)
-            if len(group) == 1
-            else _at_points(data, axes, group)
-        )
+        data = (_nearest if method == "nearest" else _linear)(data, axes, group)
+        data = data if extrapolates else _mask_outside(data, min(axes), group)
         data = data.astype(x.dtype, copy=False) if KEEPS_DTYPE else data
         dims = [dim for axis, dim in enumerate(dims) if axis not in axes]
         dims.insert(min(axes), new_dim)

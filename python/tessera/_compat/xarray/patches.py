@@ -225,15 +225,16 @@ def _keep_labels_loaded(usual: Function, /, ds: Any, *args: Any, **keywords: Any
 
 
 @wraps("xarray.core.missing:interp")
-def _interpolate_linearly(
+def _interpolate_from_neighbours(
     usual: Function, /, var: Any, indexes_coords: Any, method: str, **keywords: Any
 ) -> Any:
     """SciPy would transpose each chunk, and run in Python."""
     made = None
-    if is_expression(var._data) and method == "linear" and is_unchanged("interp"):
+    probe = {"linear": "interp", "nearest": "interp nearest"}.get(method)
+    if is_expression(var._data) and probe is not None and is_unchanged(probe):
         from tessera._compat.xarray.interpolation import interpolated
 
-        function = functools.partial(interpolated, options=keywords)
+        function = functools.partial(interpolated, method=method, options=keywords)
         made = chunk_rules.interpolate(function, var, indexes_coords)
     if made is None:
         made = usual(var, indexes_coords, method, **keywords)
