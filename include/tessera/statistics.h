@@ -116,6 +116,16 @@ TESS_API tess_array *tess_groupby_list(tess_array *x, const int64_t *labels, int
                                        int64_t groups, tess_statistic statistic, bool skip_nan,
                                        double ddof);
 
+// Returns for each element a statistic of the members of its group up to and including itself.
+// `labels` has the groups of the `count` indices of `axis`, and is copied into the plan. The
+// statistic is TESS_STATISTIC_SUM, TESS_STATISTIC_PROD, or TESS_STATISTIC_LAST, which fills forward
+// if `skip_nan` is true. Dtypes and chunks are as in tess_cumsum() and tess_fill_forward().
+//
+// Fails with TESS_EINVAL for another statistic or a negative label, and with TESS_ESHAPE unless
+// `count` is the size of the axis.
+TESS_API tess_array *tess_groupby_scan(tess_array *x, const int64_t *labels, int64_t count,
+                                       int axis, tess_statistic statistic, bool skip_nan);
+
 // Returns the linearly interpolated quantile `q` of each group, with groups as in tess_groupby().
 // Fails with TESS_EINVAL unless 0 ≤ q ≤ 1, and with TESS_EDTYPE for complex numbers.
 TESS_API tess_array *tess_groupby_quantile(tess_array *x, tess_array *labels, int axis,
@@ -221,6 +231,8 @@ TESS_END
     TESS_SITED_ARRAY((tess_groupby)(TESS_ARGS_7(_, _, AXIS, _, _, _, REAL, __VA_ARGS__)))
 #define tess_groupby_list(...)                                                                     \
     TESS_SITED_ARRAY((tess_groupby_list)(TESS_ARGS_7(_, _, AXIS, _, _, _, REAL, __VA_ARGS__)))
+#define tess_groupby_scan(...)                                                                     \
+    TESS_SITED_ARRAY((tess_groupby_scan)(TESS_ARGS_6(_, _, _, AXIS, _, _, __VA_ARGS__)))
 #define tess_groupby_quantile(...)                                                                 \
     TESS_SITED_ARRAY((tess_groupby_quantile)(TESS_ARGS_6(_, _, AXIS, _, REAL, _, __VA_ARGS__)))
 #define tess_reduction_with(...)                                                                   \

@@ -9,6 +9,9 @@ import pytest
 import tessera.array as da
 import xarray as xr
 from numpy.testing import assert_allclose, assert_array_equal
+from tessera._compat.flox.functions import groupby_scan
+from tessera.array._base.calls import make
+from tessera.array._ops.reduction.table import STATISTICS
 
 
 def noise(*shape, dtype="f4"):
@@ -57,6 +60,78 @@ def test_recurring_groups_of_large_maps(statistic, thickness):
     assert_allclose(found.values[:, :3], expected, rtol=1e-5, atol=1e-5)
 
 
+def scan_each_group(scan, values, labels):
+    expected = np.empty(values.shape, scan(values[:1], axis=0).dtype)
+    for label in np.unique(labels):
+        expected[labels == label] = scan(values[labels == label], axis=0)
+    return expected
+
+
+STEPS = np.arange(700)
+GROUPS = {
+    "runs": STEPS // 365,
+    "recurring runs": STEPS // 30 % 12,
+    "short cycle": STEPS % 7,
+    "long cycle": STEPS % 365,
+    "single": STEPS,
+    "random": np.random.default_rng(0).integers(0, 150, 700),
+}
+
+
+@pytest.mark.parametrize("name", GROUPS)
+@pytest.mark.parametrize("chunks", [(1, -1, -1), ((3, 0, 297, *[40] * 10), 60, 70)])
+def test_grouped_scans_of_maps_have_the_bits_of_numpy(name, chunks):
+    values = noise(700, 100, 101) / 7
+    values[values < 1] = np.nan
+    x = da.moveaxis(computed(values, chunks), 0, -1)
+    found = da.moveaxis(groupby_scan(x, GROUPS[name], func="nancumsum"), -1, 0)
+    expected = scan_each_group(np.nancumsum, values[:, ::33], GROUPS[name])
+    assert_array_equal(found.compute()[:, ::33], expected)
+    assert_array_equal(found[400::3, 66, 5:80], expected[400::3, 2, 5:80])
+
+
+@pytest.mark.parametrize("dtype", ["bool", "u1", "i4", "f2", "f8", "c8"])
+@pytest.mark.parametrize("func", ["cumsum", "nancumprod"])
+def test_grouped_scans_of_series(dtype, func):
+    values = (noise(11, 700) // 50 * 2 - 1).astype("i1").astype(dtype)
+    for labels in GROUPS.values():
+        found = groupby_scan(da.from_array(values, (9, 33)), labels, func=func)
+        expected = scan_each_group(getattr(np, func), values.T, labels).T
+        assert_array_equal(found.compute(), expected, strict=True)
+
+
+def test_a_scan_of_scattered_groups_has_a_bounded_plan():
+    labels = np.random.default_rng(0).integers(0, 3000, 20_000)
+    x = da.ones((20_000, 500, 500), chunks=(1, -1, -1))
+    found = groupby_scan(x.T, labels, func="cumsum")[7, 9]
+    assert len(found.explain().splitlines()) < 3000
+    assert_array_equal(found, scan_each_group(np.cumsum, np.ones(20_000), labels))
+
+
+@pytest.mark.parametrize(
+    ("labels", "statistic", "text"),
+    [([0], "sum", "one label"), ([0, -1], "sum", "negative"), ([0, 1], "mean", "statistic")],
+)
+def test_a_grouped_scan_refuses_bad_arguments(labels, statistic, text):
+    with pytest.raises(ValueError, match=text):
+        make.groupby_scan(da.ones(2), labels, 0, STATISTICS.index(statistic), False)
+
+
+@pytest.mark.parametrize("statistic", ["sum", "mean", "min", "max"])
+@pytest.mark.parametrize(("dim", "window"), [("time", 3), ("time", 70), ("lon", 14), ("lat", 2)])
+def test_windows_with_gaps(statistic, dim, window):
+    values = noise(303, 3, 47) / 7
+    values[values < 4] = values[100:190, 0] = np.nan
+    values[5, 1, 2] = np.inf
+    with xr.set_options(use_bottleneck=False, use_numbagg=False):
+        thin, whole, expected = (
+            getattr(labelled(x).rolling({dim: window}, 2, center=True), statistic)().values
+            for x in (computed(values, (1, 2, -1)), computed(values, -1), values)
+        )
+    assert_array_equal(thin, whole)
+    assert_allclose(thin, expected, rtol=1e-5)
+
+
 @pytest.mark.parametrize("window", [4, 13, 90])
 def test_windows_have_the_same_bits_on_thin_chunks(window):
     values = np.random.default_rng(0).normal(size=(203, 5, 6))
@@ -99,9 +174,10 @@ def test_weighted_fits_in_parts_keep_their_range(scale):
     "dims", [("time",), ("time", "lon"), ("lon", "lat"), ("time", "lat", "lon")]
 )
 @pytest.mark.parametrize("chunks", [(1, -1, -1), (7, 4, 5)])
-def test_interpolation_in_time_and_along_a_track(dims, chunks):
-    values, random = noise(30, 9, 11, dtype="f8"), np.random.default_rng(1)
-    values[values < 3] = np.nan
+@pytest.mark.parametrize(("method", "dtype"), [("linear", "f8"), ("nearest", "f4"), ("nearest", "i2")])
+def test_interpolation_in_time_and_along_a_track(dims, chunks, method, dtype):
+    values, random = noise(30, 9, 11, dtype=dtype), np.random.default_rng(1)
+    values[values < 3] = 0 if dtype == "i2" else np.nan
     eager = labelled(values)
     places = {
         "time": eager.time.values[0] + random.integers(-3, 62, 200) * np.timedelta64(12, "h"),
@@ -109,15 +185,19 @@ def test_interpolation_in_time_and_along_a_track(dims, chunks):
         "lon": random.uniform(0, 10.5, 200),
     }
     track = {dim: xr.DataArray(places[dim], dims="point") for dim in dims}
-    found = labelled(computed(values, chunks)).interp(track)
+    found = labelled(computed(values, chunks)).interp(track, method)
+    expected = eager.interp(track, method)
+    assert found.dtype == expected.dtype
     assert "map_blocks" not in found.data.explain()
-    xr.testing.assert_allclose(found.compute(), eager.interp(track), rtol=1e-12)
+    xr.testing.assert_allclose(found.compute(), expected, rtol=1e-12)
 
 
 @pytest.mark.parametrize(
     "build",
     [
         lambda x: x.resample(time="9h").interpolate("linear"),
+        lambda x: x.interp(lon=[-3, 0.5, 14], method="nearest", kwargs={"fill_value": "extrapolate"}),
+        lambda x: x.interp(lon=[7, 0.5, 14], lat=[0.3], method="nearest"),
         lambda x: x.interp(lon=[-3, 0.5, 14], kwargs={"fill_value": "extrapolate"}),
     ],
 )
@@ -134,6 +214,8 @@ def test_upsampling_and_extrapolation_need_no_whole_axis(build):
         lambda x: x.cumsum("time"),
         lambda x: x.bfill("time"),
         lambda x: x.groupby("time.year").cumsum(),
+        lambda x: x.groupby("time.month").cumsum(),
+        lambda x: x.groupby("time.dayofyear").cumsum(),
         lambda x: x.groupby("time.dayofyear").mean(),
         lambda x: x.polyfit("time", 1).polyfit_coefficients,
         lambda x: x.rolling(time=90).mean(),

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Rolling windows are moving windows over a padded array, one axis after the other. NaN and the
-// padding become the identity of the statistic, and a moving sum counts the other elements.
+// padding become the identity of the statistic, and a moving sum counts the other elements. Along a
+// single axis one kernel does both, so that only one window of the input is held.
 
 #include <inttypes.h>
 #include <math.h>
 
 #include "engine/base/saturate.h"
 #include "engine/graph/arguments/axes.h"
-#include "engine/ops/builder.h"
+#include "engine/ops/scan/window.h"
 
 typedef tess_array *moving_function(tess_array *x, int64_t window, int axis);
 
@@ -21,9 +22,11 @@ struct rolling {
 
 // Only the last chunk grows, so that the starts of the windows have the chunks of `x`.
 static tess_array *
-pad(struct tsi_builder *builder, tess_array *x, int axis, int64_t before, int64_t after,
-    double outside)
+pad(const struct rolling *rolling, tess_array *x, int axis, int64_t window, double outside)
 {
+    struct tsi_builder *builder = rolling->builder;
+    const int64_t before = (rolling->centered >> axis & 1) != 0 ? window / 2 : window - 1;
+    const int64_t after = window - 1 - before;
     tess_array *value = tess_cast(tsi_array_number(x, outside), x->dtype);
     tess_array *padded =
         tess_pad_values(x, TESS_AXIS(axis), before, after, TESS_PAD_CONSTANT, value, value);
@@ -39,6 +42,14 @@ pad(struct tsi_builder *builder, tess_array *x, int axis, int64_t before, int64_
     return tsi_array_rechunk_axis(builder, padded, axis, tsi_builder_chunks(builder, sizes, count));
 }
 
+// From twice the size of the axis on, every window gives the same result.
+static int64_t
+window_size(const struct rolling *rolling, const tess_array *x, int i)
+{
+    return tsi_number_smaller(rolling->window.size[i],
+                              tsi_saturate_multiply_i64(tsi_array_size(x, rolling->axis[i]), 2));
+}
+
 static tess_array *
 roll(const struct rolling *rolling, tess_array *x, moving_function *move, double outside)
 {
@@ -46,14 +57,25 @@ roll(const struct rolling *rolling, tess_array *x, moving_function *move, double
     for (int i = 0; i < rolling->window.ndim && tsi_builder_ok(builder, x) && tsi_node_count(x) > 0;
          i++) {
         const int axis = rolling->axis[i];
-        // From twice the size of the axis on, every window gives the same result.
-        const int64_t window = tsi_number_smaller(
-            rolling->window.size[i], tsi_saturate_multiply_i64(tsi_array_size(x, axis), 2));
-        const int64_t before = (rolling->centered >> axis & 1) != 0 ? window / 2 : window - 1;
-        tess_array *padded = pad(builder, x, axis, before, window - 1 - before, outside);
+        const int64_t window = window_size(rolling, x, i);
+        tess_array *padded = pad(rolling, x, axis, window, outside);
         x = tsi_array_rechunk(move(padded, window, axis), &x->grid);
     }
     return x;
+}
+
+static tess_array *
+roll_one_axis(const struct rolling *rolling, tess_array *x, enum tsi_running_op op,
+              int64_t min_count)
+{
+    if (!tsi_builder_ok(rolling->builder, x) || tsi_node_count(x) == 0) {
+        return x;
+    }
+    const int axis = rolling->axis[0];
+    const int64_t window = window_size(rolling, x, 0);
+    tess_array *padded = pad(rolling, tess_cast(x, tsi_dtype_wide(x->dtype)), axis, window, NAN);
+    tess_array *made = tsi_window_skip_nan(rolling->builder, op, padded, window, axis, min_count);
+    return tess_cast(tsi_array_rechunk(made, &x->grid), x->dtype);
 }
 
 static tess_array *
@@ -90,6 +112,14 @@ reduce(const struct rolling *rolling, tess_array *x, tess_statistic statistic, i
     tess_array *floats = tess_cast(x, dtype);
     if (needs_all) {
         return roll(rolling, floats, is_mean ? tess_moving_mean : move, NAN);
+    }
+    if (rolling->window.ndim == 1 && rolling->window.size[0] > 1 &&
+        tsi_dtype_part(dtype) == dtype) {
+        const enum tsi_running_op op = is_min    ? TSI_RUNNING_MIN
+                                       : is_max  ? TSI_RUNNING_MAX
+                                       : is_mean ? TSI_RUNNING_MEAN
+                                                 : TSI_RUNNING_SUM;
+        return roll_one_axis(rolling, floats, op, min_count);
     }
     const double identity = is_min ? INFINITY : is_max ? -INFINITY : 0;
     tess_array *made = roll(rolling, tsi_array_replace_nan(floats, x, identity), move, identity);

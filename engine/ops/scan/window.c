@@ -3,11 +3,11 @@
 // Windows. A task reads its own elements and a window more; chunks that are shorter than a window
 // are put together, so that nothing is read more than about twice.
 
+#include "engine/ops/scan/window.h"
+
 #include <inttypes.h>
 
 #include "engine/base/saturate.h"
-#include "engine/ops/builder.h"
-#include "engine/ops/scan/running_kernel.h"
 
 static bool
 check_window(struct tsi_builder *builder, tess_array *x, int64_t window, int axis, bool fits)
@@ -78,15 +78,15 @@ thicken(struct tsi_builder *builder, tess_array *x, int64_t window, int axis)
 }
 
 static tess_array *
-move(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x, int64_t window, int axis,
-     tess_dtype dtype)
+run_windows(struct tsi_builder *builder, struct tsi_step step, tess_array *x, int64_t window,
+            int axis)
 {
-    if (!tsi_builder_ok(builder, x) || window == 1) {
-        return tess_cast(x, dtype);
+    if (!tsi_builder_ok(builder, x)) {
+        return builder->failed;
     }
     struct tsi_grid grid;
     struct tsi_call_input input = read_windows(builder, x, window, axis, &grid);
-    struct tsi_step step = {TSI_RUN(moving, axis, (int)op), .dtype = dtype, .grid = &grid};
+    step.grid = &grid;
     tess_array *blocks = thicken(builder, x, window, axis);
     if (blocks != NULL) {
         tess_array *starts = tsi_array_slice(builder, blocks, axis, 0, grid.axis[axis].size, 1);
@@ -94,6 +94,22 @@ move(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x, int64_t
         step.grid = tsi_builder_ok(builder, starts) ? &starts->grid : &grid;
     }
     return tsi_array_rechunk(tsi_step_make(step, &input, 1), &grid);
+}
+
+static tess_array *
+move(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x, int64_t window, int axis,
+     tess_dtype dtype)
+{
+    const struct tsi_step step = {TSI_RUN(moving, axis, (int)op), .dtype = dtype};
+    return window == 1 ? tess_cast(x, dtype) : run_windows(builder, step, x, window, axis);
+}
+
+tess_array *
+tsi_window_skip_nan(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x,
+                    int64_t window, int axis, int64_t min_count)
+{
+    const struct tsi_step step = {TSI_RUN(moving_numbers, axis, (int)op, min_count)};
+    return run_windows(builder, step, x, window, axis);
 }
 
 // `reduce` says which dtypes there are, and that of the result. Floats add up in float64, as its

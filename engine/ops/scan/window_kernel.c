@@ -2,6 +2,7 @@
 //
 // Moving windows along the lines of a box.
 
+#include <math.h>
 #include <string.h>
 
 #include "engine/base/dtype.h"
@@ -19,6 +20,7 @@ struct lines {
     struct tsi_running running;
     struct tsi_rows in;
     struct tsi_rows out;
+    double *counts; // if NaN is skipped: row k has the count of numbers before row k of `in`
 };
 
 // Shifted copies of the line are combined, a part that fits the first cache at a time.
@@ -115,7 +117,8 @@ finish_sums(double *sums, int64_t count, double divisor)
 
 struct moving {
     int op;
-    tess_dtype dtype; // in which it computes
+    int64_t min_count; // of numbers in a window; 0 if NaN is not skipped
+    tess_dtype dtype;  // in which it computes
     bool converts;
     int64_t window;
     int64_t width;
@@ -124,17 +127,17 @@ struct moving {
 };
 
 static struct moving
-plan_moving(const tess_task *task)
+plan_moving(const tess_task *task, int op, int64_t min_count)
 {
     const tess_box *in = task->inputs;
     const tess_box *out = task->results;
     const int axis = tsi_function_axis(task);
-    struct moving moving = {TSI_PARAMETERS(moving, task)->op, out->dtype, false, 1, 1, 1, 1};
-    if (moving.op == TSI_RUNNING_MEAN || (moving.op == TSI_RUNNING_SUM && out->dtype == TESS_F32)) {
+    struct moving moving = {op, min_count, out->dtype, false, 1, 1, 1, 1};
+    const bool is_finished_wide = op == TSI_RUNNING_MEAN || min_count > 0;
+    if (is_finished_wide || (moving.op == TSI_RUNNING_SUM && out->dtype == TESS_F32)) {
         moving.dtype = TESS_F64;
     }
-    moving.converts =
-        in->dtype != moving.dtype || out->dtype != moving.dtype || moving.op == TSI_RUNNING_MEAN;
+    moving.converts = in->dtype != moving.dtype || out->dtype != moving.dtype || is_finished_wide;
     moving.window = tsi_number_larger(in->size[axis] - out->size[axis] + 1, 1);
     for (int a = axis + 1; a < in->ndim; a++) {
         moving.width = tsi_saturate_multiply_i64(moving.width, in->size[a]);
@@ -146,17 +149,71 @@ plan_moving(const tess_task *task)
 }
 
 // The bound for converted rows holds for narrower boxes too, which take more rows at a time.
+static struct tsi_resources
+find_resources(struct moving moving)
+{
+    const bool counts = moving.min_count > 0;
+    const uint64_t row = (uint64_t)(moving.converts ? moving.strip : moving.width);
+    const uint64_t window = tsi_saturate_multiply((uint64_t)moving.window, row);
+    const uint64_t elements = moving.converts
+                                  ? tsi_saturate_add(tsi_saturate_multiply(window, counts ? 10 : 7),
+                                                     (uint64_t)(counts ? 3 : 2) * CONVERTED)
+                                  : tsi_saturate_multiply(window, 2);
+    return (struct tsi_resources){
+        .workspace_bytes = tsi_saturate_multiply(elements, tess_dtype_bytes(moving.dtype))};
+}
+
 struct tsi_resources
 tsi_resources_moving(const tess_task *task)
 {
-    const struct moving moving = plan_moving(task);
-    const uint64_t row = (uint64_t)(moving.converts ? moving.strip : moving.width);
-    const uint64_t window = tsi_saturate_multiply((uint64_t)moving.window, row);
-    const uint64_t elements = moving.converts ? tsi_saturate_add(tsi_saturate_multiply(window, 7),
-                                                                 UINT64_C(2) * CONVERTED)
-                                              : tsi_saturate_multiply(window, 2);
-    return (struct tsi_resources){
-        .workspace_bytes = tsi_saturate_multiply(elements, tess_dtype_bytes(moving.dtype))};
+    return find_resources(plan_moving(task, TSI_PARAMETERS(moving, task)->op, 0));
+}
+
+struct tsi_resources
+tsi_resources_moving_numbers(const tess_task *task)
+{
+    return find_resources(plan_moving(task, TSI_PARAMETERS(moving_numbers, task)->op, 1));
+}
+
+// Counts the numbers of a converted line, and replaces NaN by the identity of the operation.
+static void
+count_numbers(const struct moving *moving, const struct lines *lines)
+{
+    const double identity = moving->op == TSI_RUNNING_MIN   ? INFINITY
+                            : moving->op == TSI_RUNNING_MAX ? -INFINITY
+                                                            : 0;
+    const int64_t width = lines->running.width;
+    const int64_t count = lines->in.length * width;
+    double *values = (void *)lines->in.data;
+    double *counts = memset(lines->counts, 0, (size_t)lines->in.bytes);
+    for (int64_t i = 0; i < count; i++) {
+        const double value = values[i];
+        counts[width + i] = isnan(value) ? 0 : 1;
+        values[i] = isnan(value) ? identity : value;
+    }
+    struct tsi_running sum;
+    unsigned char *rows = (void *)(counts + width);
+    (void)tsi_running_find(TSI_RUNNING_SUM, TESS_F64, width, &sum);
+    tsi_running_scan(&sum, rows, lines->in.bytes, rows, lines->in.bytes, lines->in.length,
+                     (void *)counts);
+}
+
+// Divides means by their counts, and makes results of too few numbers NaN. Overwrites the input.
+static void
+apply_counts(const struct moving *moving, const struct lines *lines)
+{
+    const int64_t count = lines->out.length * lines->running.width;
+    const double least = (double)moving->min_count;
+    const double *ends = lines->counts + moving->window * lines->running.width;
+    double *numbers = (void *)lines->in.data;
+    double *out = (void *)lines->out.data;
+    tsi_kernel()->map[TSI_OP_SUBTRACT][TESS_F64](count, numbers, ends, lines->counts, NULL);
+    if (moving->op == TSI_RUNNING_MEAN) {
+        tsi_kernel()->map[TSI_OP_DIVIDE][TESS_F64](count, out, out, numbers, NULL);
+    }
+    for (int64_t i = 0; i < count; i++) {
+        out[i] = numbers[i] < least ? (double)NAN : out[i];
+    }
 }
 
 // Makes line `line`, whose first result has the index `start` in the array.
@@ -166,6 +223,10 @@ move_line(const struct moving *moving, const struct lines *lines, int64_t line, 
 {
     enum { SHORT_MAX = 12 };
     const struct tsi_rows work = {memory, 2, moving->window, lines->in.bytes};
+    const bool skips_nan = lines->counts != NULL;
+    if (skips_nan) {
+        count_numbers(moving, lines);
+    }
     if (moving->window <= SHORT_MAX) {
         move_short(lines, line, moving->window);
     } else {
@@ -174,7 +235,10 @@ move_line(const struct moving *moving, const struct lines *lines, int64_t line, 
     if (lines->rounds && moving->dtype == TESS_F64) {
         finish_sums((void *)tsi_rows_at(&lines->out, line, 0),
                     lines->out.length * lines->running.width,
-                    moving->op == TSI_RUNNING_MEAN ? (double)moving->window : 1);
+                    moving->op == TSI_RUNNING_MEAN && !skips_nan ? (double)moving->window : 1);
+    }
+    if (skips_nan) {
+        apply_counts(moving, lines);
     }
 }
 
@@ -244,17 +308,17 @@ has_windows(const tess_task *task, struct tsi_function_lines *out)
 
 // The input is longer than the result by a window less one, and may have another real dtype. Blocks
 // lie where they do in the array, so sums have the same bits for any chunking.
-tess_status
-tsi_function_moving(tess_task *task)
+static tess_status
+move_box(tess_task *task, int op, int64_t min_count)
 {
     const tess_box *in = task->inputs;
     const tess_box *out = task->results;
     struct tsi_function_lines box;
-    struct lines lines;
+    struct lines lines = {0};
     if (!has_windows(task, &box)) {
         return tsi_function_refuse(task);
     }
-    const struct moving moving = plan_moving(task);
+    const struct moving moving = plan_moving(task, op, min_count);
     if (!open_lines(&moving, moving.converts ? moving.strip : moving.width, &lines) ||
         (moving.converts &&
          !(tsi_dtype_is_real((int)in->dtype) && tsi_dtype_is_real((int)out->dtype)))) {
@@ -268,8 +332,12 @@ tsi_function_moving(tess_task *task)
         lines.in.data = task->take(task, (size_t)((moving.rows + moving.window) * row));
         lines.out.data = task->take(task, (size_t)(moving.rows * row));
     }
-    for (int64_t o = 0;
-         o < box.outer && work != NULL && lines.in.data != NULL && lines.out.data != NULL; o++) {
+    if (min_count > 0) {
+        lines.counts = task->take(task, (size_t)((moving.rows + moving.window) * row));
+    }
+    const bool has_memory = work != NULL && lines.in.data != NULL && lines.out.data != NULL &&
+                            (min_count == 0 || lines.counts != NULL);
+    for (int64_t o = 0; o < box.outer && has_memory; o++) {
         if (!moving.converts) {
             move_line(&moving, &lines, o, (uint64_t)out->start[tsi_function_axis(task)], work);
         }
@@ -279,6 +347,20 @@ tsi_function_moving(tess_task *task)
         }
     }
     return TESS_OK;
+}
+
+tess_status
+tsi_function_moving(tess_task *task)
+{
+    return move_box(task, TSI_PARAMETERS(moving, task)->op, 0);
+}
+
+tess_status
+tsi_function_moving_numbers(tess_task *task)
+{
+    const tsi_moving_numbers_parameters *given = TSI_PARAMETERS(moving_numbers, task);
+    return given->min_count > 0 ? move_box(task, given->op, given->min_count)
+                                : tsi_function_refuse(task);
 }
 
 // The result has one more axis behind `axis`, along which each window of the input lies.

@@ -15,7 +15,7 @@ import pandas as pd  # type: ignore[import-untyped]
 
 import tessera.array as da
 from tessera._compat.flox.chunk_rules import grouped
-from tessera._compat.flox.groups import reduce_groups, scan_groups
+from tessera._compat.flox.groups import SCANS, reduce_groups, scan_groups
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._base.chunks import axes_of
 from tessera.array._base.encoded import has_fixed_size
@@ -26,14 +26,6 @@ NAMES = (*STATISTICS, "quantile")
 SELECTING = ("min", "max", "first", "last")
 AVERAGING = ("mean", "var", "std", "median")
 COUNTING = ("all", "any", "argmax", "argmin", "count")
-SCANS: dict[str, Any] = {
-    "cumsum": da.cumsum,
-    "nancumsum": da.nancumsum,
-    "cumprod": da.cumprod,
-    "nancumprod": da.nancumprod,
-    "ffill": da.push,
-    "bfill": da.push,
-}
 
 
 def _index(expected: Any, is_binned: bool, sort: bool) -> Any:
@@ -288,7 +280,7 @@ def groupby_scan(
     codes = np.broadcast_to(codes + lines * (math.prod(map(len, indexes)) + 1), shape).ravel()
     line = da.asarray(x, dtype).reshape(*x.shape[: -len(shape)], codes.size)
     step = -1 if name == "bfill" else 1
-    made = scan_groups(line[..., ::step], codes[::step], SCANS[name])[..., ::step]
+    made = scan_groups(line[..., ::step], codes[::step], name)[..., ::step]
     return made.reshape(x.shape).rechunk(x.chunks)
 
 

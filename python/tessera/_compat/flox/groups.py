@@ -18,14 +18,24 @@ from tessera._graph.layout.parts import this_thread
 from tessera._runtime.chunk_sizes import largest
 from tessera.array._base.calls import make
 from tessera.array._encodings import time_statistics as statistics
-from tessera.array._ops.reduction.table import grouped
+from tessera.array._ops.reduction.table import STATISTICS, grouped
 from tessera.array._ops.statistics.quantile import with_infinity_warning
 
 LENGTHS_MAX = 16  # different sizes of groups that get an operation each
 CHUNK_ELEMENTS = 2**24  # of a result, unless the chunks of the operand have more
 PART_ELEMENTS = 2**20  # the same, if the program does not see them
+SCAN_LABELS_MAX = 2**20  # that are copied into a plan
 FOLDED_FIRST = ("sum", "prod", "min", "max", "any", "all", "count", "mean")
 NAT = np.iinfo(np.int64).min
+# For each scan: its function without groups, its statistic, and whether it skips NaN.
+SCANS: dict[str, tuple[Callable[..., Any], str, bool]] = {
+    "cumsum": (da.cumsum, "sum", False),
+    "nancumsum": (da.nancumsum, "sum", True),
+    "cumprod": (da.cumprod, "prod", False),
+    "nancumprod": (da.nancumprod, "prod", True),
+    "ffill": (da.push, "last", True),
+    "bfill": (da.push, "last", True),
+}
 
 
 def is_missing(x: Any) -> Any:
@@ -235,12 +245,16 @@ def reduce_groups(
     return made.rechunk((*[-1] * (made.ndim - 1 - len(kept)), *kept, step))
 
 
-def scan_groups(x: Any, codes: Any, scan: Callable[..., Any]) -> Any:
-    """Apply `scan(array, axis=-1)` to each group along the last axis. `codes` has one axis."""
+def scan_groups(x: Any, codes: Any, name: str) -> Any:
+    """Apply one of `SCANS` forward to each group along the last axis. `codes` has one axis."""
+    scan, statistic, skips = SCANS[name]
     if x.size == 0:
         return scan(x, axis=-1)
-    parts, indices, done = [], np.zeros(codes.size, np.int64), 0
     distinct, codes = np.unique(codes, return_inverse=True)
+    if x.dtype.kind in "biufc" and x._backing is None and codes.size <= SCAN_LABELS_MAX:
+        return make.groupby_scan(x, codes.tolist(), -1, STATISTICS.index(statistic), skips)
+    # Other kinds of arrays, and those with too many labels for a plan, are sorted by group.
+    parts, indices, done = [], np.zeros(codes.size, np.int64), 0
     for _, table in _members(codes, len(distinct), is_exact=False):
         members, firsts = np.unique(table, return_index=True)
         indices[members], done = done + firsts, done + table.size
