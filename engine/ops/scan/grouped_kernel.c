@@ -14,7 +14,10 @@
 #include "engine/ops/scan/running_kernel.h"
 
 // The lines that share one walk through the links.
-enum { BATCH_LINES = 8 };
+enum { BATCH_LINES = 16 };
+
+// Shorter runs of single elements are computed across those lines.
+enum { RUN_MIN = 4 };
 
 struct linked {
     struct tsi_running running;
@@ -91,6 +94,17 @@ scan_run(const struct linked *scan, int64_t line, int64_t row, int64_t count)
     }
 }
 
+// Computes one row of single elements in `count` lines, with one call.
+static void
+scan_across(const struct linked *scan, int64_t line, int64_t row, int64_t count)
+{
+    const int64_t link = scan->links[row];
+    const struct tsi_rows *source = &scan->sources[link % TSI_LINK_ROW];
+    tsi_running_pair_strided(&scan->running, tsi_rows_at(&scan->sources[TSI_LINK_OWN], line, row),
+                             tsi_rows_at(source, line, link / TSI_LINK_ROW), source->length,
+                             tsi_rows_at(&scan->in, line, row), scan->in.length, count);
+}
+
 // An item is a line.
 static void
 scan_lines(const void *context, struct tsi_part *part)
@@ -100,6 +114,10 @@ scan_lines(const void *context, struct tsi_part *part)
         const int64_t end = tsi_number_smaller(first + BATCH_LINES, part->end);
         for (int64_t row = 0; row < scan->in.length;) {
             const int64_t count = count_run(scan, row);
+            if (scan->running.width == 1 && count < RUN_MIN && scan->links[row] != TSI_LINK_NONE) {
+                scan_across(scan, first, row++, end - first);
+                continue;
+            }
             for (int64_t line = first; line < end; line++) {
                 scan_run(scan, line, row, count);
             }

@@ -178,6 +178,13 @@ tsi_running_pair(const struct tsi_running *running, void *out, const void *a, co
 }
 
 void
+tsi_running_pair_strided(const struct tsi_running *running, void *out, const void *a,
+                         int64_t a_step, const void *b, int64_t step, int64_t count)
+{
+    running->loops->pair(out, a, a_step, b, step, count);
+}
+
+void
 tsi_running_scan(const struct tsi_running *running, unsigned char *out, int64_t out_step,
                  const unsigned char *in, int64_t in_step, int64_t count, const unsigned char *seed)
 {

@@ -43,6 +43,10 @@ bool tsi_running_find(int64_t op, tess_dtype dtype, int64_t width, struct tsi_ru
 void tsi_running_pair(const struct tsi_running *running, void *out, const void *a, const void *b,
                       int64_t count);
 
+// The same for elements that are `a_step` elements apart in `a`, and `step` in `out` and `b`.
+void tsi_running_pair_strided(const struct tsi_running *running, void *out, const void *a,
+                              int64_t a_step, const void *b, int64_t step, int64_t count);
+
 // Row k of `out` becomes `seed`, a row or NULL, combined with rows 0 to k of `in`, for k below
 // `count`, which is positive. Steps are the distances of rows in bytes, of any sign.
 void tsi_running_scan(const struct tsi_running *running, unsigned char *out, int64_t out_step,
