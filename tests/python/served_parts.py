@@ -207,3 +207,26 @@ def test_a_long_window_does_not_splinter_maps():
     x = xr.DataArray(da.ones((1000, 200, 256), chunks=(1, -1, -1)), dims=tuple("tyx"))
     with xr.set_options(use_bottleneck=False):
         assert x.rolling(t=365).mean().chunks == x.chunks
+
+
+@pytest.mark.parametrize("take", [lambda x, order: x[order], lambda x, order: da.take(x, order)])
+def test_reordered_chunks_are_not_shuffled_for_the_next_operation(client, take):
+    x = da.arange(400 * 128 * 128).reshape(400, 128, 128).rechunk((10, -1, -1)).persist()
+    order = np.random.default_rng(0).permutation(np.arange(-400, 0).reshape(40, 10)).ravel()
+    taken = take(x, order)
+    assert taken.chunks == in_parts(taken).chunks == x.chunks
+    assert_array_equal(taken.max(2), x.compute().max(2)[order])
+
+
+def test_grouped_scans_gaps_and_nearest_labels_of_maps(client):
+    values = np.random.default_rng(0).random((200, 100, 100))
+    values[values < 0.1] = np.nan
+    steps = np.arange(200)
+    eager = xr.DataArray(values, {"t": steps, "group": ("t", steps // 9 % 5)}, tuple("tyx"), "v")
+    lazy = eager.copy(data=da.from_array(values, (1, -1, -1)))
+    for build in (
+        lambda x: x.groupby("group").cumsum(),
+        lambda x: x.rolling(t=30, min_periods=27).mean(),
+        lambda x: x.interp(t=steps * 1.25, method="nearest"),
+    ):
+        assert_allclose(build(lazy).compute().isel(y=7), build(eager.isel(y=7)), atol=1e-9)

@@ -174,7 +174,9 @@ def test_weighted_fits_in_parts_keep_their_range(scale):
     "dims", [("time",), ("time", "lon"), ("lon", "lat"), ("time", "lat", "lon")]
 )
 @pytest.mark.parametrize("chunks", [(1, -1, -1), (7, 4, 5)])
-@pytest.mark.parametrize(("method", "dtype"), [("linear", "f8"), ("nearest", "f4"), ("nearest", "i2")])
+@pytest.mark.parametrize(
+    ("method", "dtype"), [("linear", "f8"), ("nearest", "f4"), ("nearest", "i2")]
+)
 def test_interpolation_in_time_and_along_a_track(dims, chunks, method, dtype):
     values, random = noise(30, 9, 11, dtype=dtype), np.random.default_rng(1)
     values[values < 3] = 0 if dtype == "i2" else np.nan
@@ -196,7 +198,9 @@ def test_interpolation_in_time_and_along_a_track(dims, chunks, method, dtype):
     "build",
     [
         lambda x: x.resample(time="9h").interpolate("linear"),
-        lambda x: x.interp(lon=[-3, 0.5, 14], method="nearest", kwargs={"fill_value": "extrapolate"}),
+        lambda x: x.interp(
+            lon=[-3, 0.5, 14], method="nearest", kwargs={"fill_value": "extrapolate"}
+        ),
         lambda x: x.interp(lon=[7, 0.5, 14], lat=[0.3], method="nearest"),
         lambda x: x.interp(lon=[-3, 0.5, 14], kwargs={"fill_value": "extrapolate"}),
     ],

@@ -297,9 +297,10 @@ tsi_slab_write(struct tsi_slab *slab, struct tsi_extent *extent, const void *dat
     tsi_file_limit_end(&limit);
     if (failed == ENOSPC || failed == EDQUOT || failed == EFBIG) {
         return tsi_error_set(error, TESS_EIO,
-                             "spill: cannot write to %s: %s; the scratch space is full, so choose "
+                             "spill: cannot write %" PRIu64
+                             " bytes in %s: %s; the scratch space is full, so choose "
                              "a spill directory with more room, or raise the memory limit",
-                             slab->directory, strerror(failed));
+                             extent->bytes, slab->directory, strerror(failed));
     }
     if (failed != 0) {
         return fail(slab, "write", extent, strerror(failed), error);

@@ -103,7 +103,9 @@ def _mask_outside(x: Any, axis: int, labels: list[_Labels]) -> Any:
     return da.where(column, np.nan, x) if is_outside.any() else x
 
 
-def interpolated(x: Any, labels: dict[Any, tuple[Any, Any]], method: str, options: dict[str, Any]) -> Any:
+def interpolated(
+    x: Any, labels: dict[Any, tuple[Any, Any]], method: str, options: dict[str, Any]
+) -> Any:
     """Return the variable `x` at new labels, or None to leave it to SciPy.
 
     `labels` has the old and the new labels of some dimensions. Those whose new labels share a

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.layout.parts import this_thread
 from tessera._runtime.chunk_sizes import largest, total
 from tessera._util import policy
 from tessera.array._base.auto_chunks import Axis, regular, tolerance
@@ -100,6 +101,38 @@ def _of_points(chunks: Sequence[Axis], axes: list[int], place: int, made: Any) -
     shape = made.shape[place : place + made.ndim - len(others)]
     line = regular(math.prod(shape), math.prod(largest(chunks[axis]) for axis in axes))
     return [*others[:place], *reshaped_chunks([line], shape), *others[place:]]
+
+
+def in_local_parts(x: Any, key: Any, made: Any) -> Any:
+    """Give `made`, which is `x[key]`, parts like those of `x` if a list has moved large runs of rows.
+
+    The engine takes such runs without a shuffle, but then divides the other axes. That rechunk is
+    a shuffle, and the next operation would run it. It is undone where programs do not see parts.
+    """
+    if not (this_thread.builds_parts and policy.shows_dask_chunks):
+        return made
+    key = _entries(key)
+    lists = [entry for entry in key if not _is_basic(entry)]
+    if (
+        len(lists) != 1
+        or not isinstance(lists[0], (list, np.ndarray))
+        or any(map(_is_unusual, key))
+    ):
+        return made
+    index = np.asarray(lists[0])
+    if index.ndim != 1 or index.dtype.kind not in "iu" or not made.size:
+        return made
+    chunks, (axis,) = _sliced(x, key)
+    parts = replaced(chunks, axis, regular(index.size, largest(chunks[axis])))
+    beside = math.prod(map(len, chunks)) // len(chunks[axis])
+    if tuple(map(total, parts)) != made.shape or made.npartitions <= beside * made.numblocks[axis]:
+        return made
+    ends = np.cumsum(chunks[axis])
+    runs = 1 + np.count_nonzero(np.diff(np.searchsorted(ends, index % ends[-1], "right")))
+    is_local = max(runs, len(parts[axis])) <= max(
+        len(ends), made.nbytes // beside // SMALL_CHUNK_BYTES
+    )
+    return made.rechunk(tuple(parts)) if is_local else made
 
 
 def indexed(call: Call, made: Any) -> Sequence[Axis] | None:

@@ -24,7 +24,10 @@ LABELS = [1, 1, 0, 1, 0, 0, 1]
 PROBES: dict[str, tuple[Callable[[Any], Any], list[float]]] = {
     "ffill": (lambda x: x.ffill("t", limit=1), [NAN, 1, 4, 4, NAN, 2, 8]),
     "interp": (lambda x: x.interp(t=[1.25, 2.5, 5.5, 7]), [1.75, NAN, 5, NAN]),
-    "interp nearest": (lambda x: x.interp(t=[1.5, 1.75, 3, 6.25], method="nearest"), [1, 4, NAN, NAN]),
+    "interp nearest": (
+        lambda x: x.interp(t=[1.5, 1.75, 3, 6.25], method="nearest"),
+        [1, 4, NAN, NAN],
+    ),
     "polyfit": (lambda x: x.polyfit("t", 1).polyfit_coefficients, [29 / 34, 13 / 17]),
 }
 ROLLING = {

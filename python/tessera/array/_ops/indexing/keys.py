@@ -145,7 +145,9 @@ def _read(x: Array, key: Any, order: int) -> Array:
     masks = [one for one in entries if isinstance(one, np.ndarray)]
     needs_sizes = policy.shows_dask_chunks and order == NUMPY
     lists = all(mask.ndim == 1 and (needs_sizes or mask.size <= MASK_LISTED_MAX) for mask in masks)
-    return make.getitem(x, *_advanced(x, entries, taken, order, lists))
+    made = make.getitem(x, *_advanced(x, entries, taken, order, lists))
+    local: Array = selections.in_local_parts(x, key, made)
+    return local
 
 
 def _values(x: Array, value: Any) -> Any:

@@ -13,6 +13,7 @@ from tessera._util import policy
 from tessera.array._base.adapt import become
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import can_replace
+from tessera.array._chunking.selections import in_local_parts
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.elementwise.table import FUNCTIONS
 from tessera.array._ops.manipulation.shape import axis_of, moveaxis, ravel, reshape
@@ -90,10 +91,12 @@ def take(a: Any, indices: Any, axis: int | None = 0, *, mode: str = "raise") -> 
     array([40,  0,  0])
     """
     x, axis = along(a, axis, "take")
+    key = (*[slice(None)] * axis, indices)
     if _is_key(a, indices) and mode == "raise":
-        return x[(*[slice(None)] * axis, indices)]
+        return x[key]
     index = bounded(indices, x.shape[axis], mode)
-    return make.take(x, index, axis)
+    made: Array = in_local_parts(x, key, make.take(x, index, axis))
+    return made
 
 
 def take_along_axis(arr: Any, indices: Any, axis: int | None = -1) -> Array:
