@@ -381,11 +381,16 @@ def _close(writes: Any, store: Any) -> None:
     close_store(store)
 
 
+vars(_close)["_needs_this_process"] = True  # which has the open file, even if no variable is lazy
+
+
 @wraps(f"{WRITERS}:delayed_close_after_writes", everywhere=True, optional=True)
 def _close_after_writes(usual: Function, /, writes: Any, store: Any) -> Any:
     """xarray needs Dask for `compute=False`, and Dask would run each write as a plan of its own."""
     if not isinstance(writes, Delayed) and (writes is not None or module_available("dask")):
-        return usual(writes, store)
+        closing = usual(writes, store)
+        if not isinstance(closing, Delayed):  # it is of the real Dask
+            return closing
     return Delayed(_close, writes, Captured(store, by_reference=True))
 
 
