@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,6 +40,8 @@ struct tsi_slab {
     int fd;
     int direct_fd; // −1: none
     atomic_bool is_uncached;
+    // The kernel runs cached writes to a file one at a time, and a thread that waits there spins.
+    pthread_mutex_t write_lock;
     char directory[PATH_MAX];
     uint64_t limit_bytes;
     uint64_t room_bytes; // whole blocks within the limit
@@ -107,6 +110,7 @@ tsi_slab_open(const char *directory, uint64_t limit_bytes, struct tsi_error *err
         return NULL;
     }
     atomic_init(&slab->is_uncached, false);
+    pthread_mutex_init(&slab->write_lock, NULL);
     slab->direct_fd = tsi_uncached_open(slab->fd);
     return slab;
 }
@@ -119,6 +123,7 @@ tsi_slab_close(struct tsi_slab *slab)
             close(slab->direct_fd);
         }
         close(slab->fd);
+        pthread_mutex_destroy(&slab->write_lock);
         tsi_extents_fini(&slab->free);
         tsi_free(slab);
     }
@@ -268,10 +273,22 @@ move_in_pieces(int fd, struct side side, uint64_t bytes, uint64_t offset)
 }
 
 static int
-move_extent(const struct tsi_slab *slab, struct side side, const struct tsi_extent *extent)
+move_cached(struct tsi_slab *slab, struct side side, const struct tsi_extent *extent)
+{
+    if (side.from == NULL) {
+        return move(slab->fd, side, extent->bytes, extent->offset);
+    }
+    pthread_mutex_lock(&slab->write_lock);
+    const int failed = move(slab->fd, side, extent->bytes, extent->offset);
+    pthread_mutex_unlock(&slab->write_lock);
+    return failed;
+}
+
+static int
+move_extent(struct tsi_slab *slab, struct side side, const struct tsi_extent *extent)
 {
     if (!atomic_load_explicit(&slab->is_uncached, memory_order_relaxed)) {
-        return move(slab->fd, side, extent->bytes, extent->offset);
+        return move_cached(slab, side, extent);
     }
     const int failed = slab->direct_fd >= 0
                            ? move_direct(slab->direct_fd, side, extent->bytes, extent->offset)
