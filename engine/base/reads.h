@@ -96,10 +96,10 @@ tsi_function_is_python(const char *name)
 // The function that takes one result, whose number is its argument, of a task that has several.
 #define TSI_FUNCTION_PICK "tessera.pick"
 
-// The function that merges the accumulators of a window of chunks, in their order. Loop axis a is
-// source axis a. On folded axes both have one element a chunk, and windows lie side by side from 0
-// on; on the others they are cut alike. Where it makes results and not accumulators, its two reals
-// are the number of elements in each, and ddof.
+// The function that merges the accumulators of a window of chunks of each input, in their order.
+// Loop axis a is source axis a. On folded axes both have one element a chunk, and windows do not
+// overlap; on the others they are cut alike. Where it makes results and not accumulators, its two
+// reals are the number of elements in each, and ddof.
 #define TSI_FUNCTION_FOLD "tessera.fold"
 
 // The function that cuts accumulators: each of its chunks is a part of one chunk of its input.

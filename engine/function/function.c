@@ -77,6 +77,26 @@ tsi_function_refuse(tess_task *task)
     return task->fail(task, TESS_EPROTOCOL, "its regions or arguments do not match its function");
 }
 
+bool
+tsi_function_is_like_result(const tess_task *task, const tess_box *input)
+{
+    const tess_box *result = task->results;
+    return input->dtype == result->dtype && input->ndim == result->ndim &&
+           memcmp(input->size, result->size, (size_t)input->ndim * sizeof *input->size) == 0;
+}
+
+tess_status
+tsi_function_keep_last(tess_task *task)
+{
+    const tess_box *carried = &task->inputs[task->input_count - 1];
+    if (!tsi_function_is_like_result(task, carried)) {
+        return tsi_function_refuse(task);
+    }
+    memcpy(task->results->data, carried->data,
+           (size_t)carried->count * tess_dtype_bytes(carried->dtype));
+    return TESS_OK;
+}
+
 static tess_status
 run_primitive(const struct tsi_descriptor *descriptor, struct tsi_function_task *own)
 {

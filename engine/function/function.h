@@ -44,6 +44,13 @@ int tsi_function_axis(const tess_task *task);
 // Fails the task with TESS_EPROTOCOL: its boxes or arguments are none that the library makes.
 tess_status tsi_function_refuse(tess_task *task);
 
+// Whether an input has the dtype and the sizes of the first result.
+bool tsi_function_is_like_result(const tess_task *task, const tess_box *input);
+
+// Copies the last input to the result, as a step of a chain does if it has nothing to merge. The
+// primitive must not take strides.
+tess_status tsi_function_keep_last(tess_task *task);
+
 // A box as lines along one axis: element k of line (o, i) is number (o·length + k)·inner + i.
 struct tsi_function_lines {
     int64_t outer;

@@ -95,24 +95,68 @@ tsi_step_map(struct tsi_step step, tess_array *x)
     return tsi_step_make(step, &input, 1);
 }
 
-tess_array *
-tsi_step_tree(struct tsi_step step, tess_array *x, int axis, int64_t left)
+// Reads `fan_in` chunks of `x` for each chunk of `grid`, which it sets.
+static struct tsi_call_input
+read_windows(tess_array *x, int axis, int64_t fan_in, struct tsi_grid *grid)
 {
-    return tsi_step_tree_of(step, x, axis, left, TSI_STEP_FANIN);
+    struct tsi_call_input input = tsi_call_chunks(x);
+    const int64_t size = tsi_axis_chunk_size(&x->grid.axis[axis], 0);
+    *grid = x->grid;
+    grid->axis[axis] = tsi_axis_regular(((grid->axis[axis].count - 1) / fan_in + 1) * size, size);
+    input.axis[axis].stride = input.axis[axis].extent = fan_in;
+    return input;
 }
 
 tess_array *
-tsi_step_tree_of(struct tsi_step step, tess_array *x, int axis, int64_t left, int64_t fan_in)
+tsi_step_tree(struct tsi_step step, tess_array *x, int axis, int64_t left)
 {
     struct tsi_grid grid;
     step.grid = &grid;
     while (x->status == TESS_OK && x->grid.axis[axis].count > left) {
-        struct tsi_call_input input = tsi_call_chunks(x);
-        const int64_t size = tsi_axis_chunk_size(&x->grid.axis[axis], 0);
-        grid = x->grid;
-        grid.axis[axis] = tsi_axis_regular(((grid.axis[axis].count - 1) / fan_in + 1) * size, size);
-        input.axis[axis].stride = input.axis[axis].extent = fan_in;
+        const struct tsi_call_input input = read_windows(x, axis, TSI_STEP_FANIN, &grid);
         x = tsi_step_make(step, &input, 1);
+    }
+    return x;
+}
+
+// Returns whether any chunks of the window lie behind those that `input` now reads.
+static bool
+narrow_window(struct tsi_call_input *input, int axis, int64_t offset, int64_t width)
+{
+    for (int a = 0; a < input->array->grid.ndim; a++) {
+        struct tsi_map_axis *rule = &input->axis[a];
+        if (rule->axis == axis) {
+            rule->offset = offset;
+            rule->extent = tsi_number_smaller(width, rule->stride - offset);
+            return offset + width <
+                   tsi_number_smaller(rule->stride, input->array->grid.axis[a].count);
+        }
+    }
+    return false;
+}
+
+tess_array *
+tsi_step_chain(struct tsi_step step, struct tsi_call_input *inputs, int count, int axis,
+               int64_t width)
+{
+    bool goes_on = true;
+    for (int64_t offset = 0; goes_on; offset += width) {
+        for (int i = 0; i < count; i++) {
+            goes_on = narrow_window(&inputs[i], axis, offset, width);
+        }
+        inputs[count].array = tsi_step_make(step, inputs, offset == 0 ? count : count + 1);
+    }
+    return inputs[count].array;
+}
+
+tess_array *
+tsi_step_chained_tree(struct tsi_step step, tess_array *x, int axis, int64_t fan_in)
+{
+    struct tsi_grid grid;
+    step.grid = &grid;
+    while (x->status == TESS_OK && x->grid.axis[axis].count > 1) {
+        struct tsi_call_input inputs[] = {read_windows(x, axis, fan_in, &grid), tsi_call_chunks(x)};
+        x = tsi_step_chain(step, inputs, 1, axis, 1);
     }
     return x;
 }

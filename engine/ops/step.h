@@ -15,6 +15,9 @@
 // Chunks that one task of a tree merges. They are copied side by side for it.
 #define TSI_STEP_FANIN 8
 
+// The usual length of a chain. Each of its steps is an operation of the plan.
+#define TSI_STEP_CHAIN 32
+
 // The first fields of a step: a primitive, and its parameters or 0.
 // clang-format off
 #define TSI_RUN(name, ...) \
@@ -44,9 +47,15 @@ tess_array *tsi_step_map(struct tsi_step step, tess_array *x);
 // Merges the chunks along `axis`, which all have one size, until at most `left` remain.
 tess_array *tsi_step_tree(struct tsi_step step, tess_array *x, int axis, int64_t left);
 
-// The same with another number of chunks for each task.
-tess_array *tsi_step_tree_of(struct tsi_step step, tess_array *x, int axis, int64_t left,
-                             int64_t fan_in);
+// Runs a step whose inputs read windows of chunks along loop axis `axis` as a *chain* of steps,
+// each of which takes `width` chunks of the window. All but the first get the result of the one
+// before as a further input, so a window is never held as a whole. A short window leaves some boxes
+// empty. `inputs` is changed. It has `count` windows, followed by the rules for that further input.
+tess_array *tsi_step_chain(struct tsi_step step, struct tsi_call_input *inputs, int count, int axis,
+                           int64_t width);
+
+// Merges all chunks along `axis` as tsi_step_tree() does, but each level is a chain.
+tess_array *tsi_step_chained_tree(struct tsi_step step, tess_array *x, int axis, int64_t fan_in);
 
 // `list`, which has one axis, read chunk by chunk along `axis` of a loop.
 struct tsi_call_input tsi_step_beside(tess_array *list, int axis);

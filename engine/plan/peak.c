@@ -76,7 +76,7 @@ count_parallel_bytes(const struct tsi_program *program, const struct tsi_chunk_o
                      const struct tsi_rehearsal_op *seen, const struct tsi_estimate_crew *crew)
 {
     const double foreign = count_foreign_bytes(program, op);
-    const double task = seen->task_bytes + foreign;
+    const double task = seen->mean_task_bytes + foreign;
     const double others = fmin(op->task_count, crew->threads + crew->workers) - 1;
     const double waits = fmin(fmin(op->task_count, (double)TSI_WAITS_MAX * crew->workers),
                               (double)tsi_chunk_op_waits(program, op) * crew->threads);
@@ -161,9 +161,10 @@ count_window_bytes(const struct tsi_program *program, const struct tsi_rehearsal
                                             (uint64_t)crew->threads, to_bytes(memory));
 }
 
-// Threads also read ahead of a long chain of operations, such as the segments of a scan.
+// Threads also read ahead of a long chain of operations, such as the segments of a scan. Merges
+// keep up with the reads, so they do not count.
 static bool
-has_long_chain(const struct tsi_program *program)
+has_long_chain(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal)
 {
     enum { CHAIN_MIN = 32 };
     uint8_t *depths = tsi_calloc((size_t)program->op_count, sizeof *depths);
@@ -171,7 +172,8 @@ has_long_chain(const struct tsi_program *program)
     for (int i = 0; i < program->op_count && !has; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
         for (int k = 0; k < op->input_count; k++) {
-            depths[i] = (uint8_t)tsi_number_larger(depths[i], depths[op->inputs[k].op] + 1);
+            const int step = (rehearsal->ops[i].inputs.carried >> k & 1) == 0;
+            depths[i] = (uint8_t)tsi_number_larger(depths[i], depths[op->inputs[k].op] + step);
         }
         has = depths[i] >= CHAIN_MIN;
     }
@@ -188,7 +190,7 @@ find_peak(const struct tsi_program *program, const struct tsi_rehearsal *rehears
         crew->memory_bytes != 0 ? (double)crew->memory_bytes * crew->workers : 0x1p63;
     const double window =
         crew->threads > 1 ? count_window_bytes(program, rehearsal, crew, memory) : 0;
-    const bool is_chain = has_long_chain(program);
+    const bool is_chain = has_long_chain(program, rehearsal);
     double peak = 0;
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];

@@ -6,7 +6,9 @@
 // The accumulators of a first-level chunk are an array with one element a chunk on the folded axes.
 // Each level of the tree takes windows of it, at most TSI_FOLD_FANIN chunks each, the last folded
 // axis first, so that what is merged follows in chunk order. The tree depends on the chunks alone.
-// Each level holds a window until it is full, so large accumulators have smaller windows.
+// Large accumulators are merged by a *chain* of folds, each of which adds a few chunks of the
+// window to the result of the one before. A level then holds about one chunk instead of a whole
+// window.
 //
 // A fold needs its window whole. Where that would be too much for a worker, as with long columns
 // that are added up, the axes that stay are cut finer, and a move restores the user's cut. The
@@ -122,13 +124,12 @@ split_axis(struct tsi_plan_builder *builder, struct tsi_axis *axis, int64_t piec
     return status;
 }
 
-// The most chunks that one fold of `array` merges, if each stands for `rows` folded elements. The
-// first TSI_FOLD_FANIN of those are merged at once, as take_thin_chunks_together() does. So are
-// the partial products of a few blocks.
+// The most chunks of a window that one fold of `array` takes, if each stands for `rows` folded
+// elements. The partial products of a few blocks are merged at once.
 static int64_t
-choose_window(const struct tess_array *array, int64_t rows)
+choose_width(const struct tess_array *array, int64_t rows)
 {
-    enum { LARGE_ELEMENTS = 1 << 16, HUGE_ELEMENTS = 1 << 19 };
+    enum { LARGE_ELEMENTS = 1 << 16, HUGE_ELEMENTS = 1 << 19, THIN_ROWS = 4 };
     const int64_t elements = tsi_grid_chunk_elements_max(&array->grid);
     const struct tsi_grid *left = &array->operand[0]->grid;
     if (elements < LARGE_ELEMENTS || rows == 0 ||
@@ -136,7 +137,7 @@ choose_window(const struct tess_array *array, int64_t rows)
          left->axis[left->ndim - 1].size / rows <= TSI_FOLD_FANIN)) {
         return TSI_FOLD_FANIN;
     }
-    return tsi_number_larger(elements < HUGE_ELEMENTS ? 4 : 2, TSI_FOLD_FANIN / rows);
+    return elements < HUGE_ELEMENTS || rows < THIN_ROWS ? 4 : 2;
 }
 
 // The elements of the largest chunk of `grid` along `axes`.
@@ -162,7 +163,8 @@ static bool
 does_fold_fit(const struct tess_array *array, const struct tsi_chunk_op *op, uint32_t axes,
               uint64_t room_bytes)
 {
-    const int64_t most = choose_window(array, count_rows(&op->loop, axes));
+    const int64_t width = choose_width(array, count_rows(&op->loop, axes));
+    const int64_t most = tsi_number_smaller(width + 1, TSI_FOLD_FANIN);
     return tsi_saturate_multiply(tsi_chunk_op_bytes_max(op), window_of(op, axes, most)) <=
            room_bytes;
 }
@@ -320,24 +322,27 @@ tsi_plan_reduce(struct tsi_plan_builder *builder, const struct tess_array *array
                              : tsi_plan_fold(builder, *op, reduce->axes, folded, ddof, array, op);
 }
 
-// The fan-in of each folded axis for one level: as much as possible of the last axis first.
+// The fan-in of each folded axis for one level: as much as possible of the last axis first. A
+// chain goes along one axis only.
 static void
-choose_fanin(const struct tsi_grid *grid, uint32_t axes, int64_t budget,
+choose_fanin(const struct tsi_grid *grid, uint32_t axes, int64_t width,
              int64_t fanin[TESS_NDIM_MAX])
 {
+    int64_t budget = TSI_FOLD_FANIN;
     for (int a = TESS_NDIM_MAX - 1; a >= 0; a--) {
         fanin[a] = 1;
         if (a < grid->ndim && (axes >> a & 1) != 0) {
             fanin[a] = grid->axis[a].count < budget ? grid->axis[a].count : budget;
-            budget /= fanin[a];
+            budget = width < TSI_FOLD_FANIN && fanin[a] > 1 ? 1 : budget / fanin[a];
         }
     }
 }
 
 // A call of `builtin` over `loop` that makes accumulators like those that it reads.
 static tess_status
-add_level(struct tsi_plan_builder *builder, enum tsi_builtin builtin, const struct tsi_input *input,
-          const struct tsi_grid *loop, const struct tess_array *origin, int *op)
+add_level(struct tsi_plan_builder *builder, enum tsi_builtin builtin,
+          const struct tsi_input *inputs, int count, const struct tsi_grid *loop,
+          const struct tess_array *origin, int *op)
 {
     const tess_status status = tsi_plan_add_op(builder, TSI_WORK_CALL, origin, loop, loop, op);
     if (status != TESS_OK) {
@@ -345,10 +350,10 @@ add_level(struct tsi_plan_builder *builder, enum tsi_builtin builtin, const stru
     }
     struct tsi_chunk_op *level = &builder->ops.items[*op];
     tsi_builtin_set(level, builtin, (tess_arguments){0});
-    level->dtype = builder->ops.items[input->op].dtype;
+    level->dtype = builder->ops.items[inputs->op].dtype;
     level->is_planes = true;
-    level->plane_reduction = builder->ops.items[input->op].plane_reduction;
-    return tsi_plan_set_inputs(builder, *op, input, 1);
+    level->plane_reduction = builder->ops.items[inputs->op].plane_reduction;
+    return tsi_plan_set_inputs(builder, *op, inputs, count);
 }
 
 // Cuts the accumulators of operation `*op` into parts.
@@ -362,26 +367,47 @@ part_level(struct tsi_plan_builder *builder, uint32_t axes, const struct tess_ar
     const tess_status status = narrow(builder, &parts, axes, 0, origin->session->whole_bytes);
     return status != TESS_OK || tsi_grid_equal(&parts.array, &builder->ops.items[*op].array)
                ? status
-               : add_level(builder, TSI_BUILTIN_PART, &input, &parts.array, origin, op);
+               : add_level(builder, TSI_BUILTIN_PART, &input, 1, &parts.array, origin, op);
+}
+
+// Merges the windows that `input` has along `axis`, `width` chunks at a time.
+static tess_status
+add_chain(struct tsi_plan_builder *builder, struct tsi_input input, int axis, int64_t width,
+          const struct tsi_grid *loop, const struct tess_array *origin, int *op)
+{
+    struct tsi_map_axis *rule = &input.map.axis[axis];
+    rule->by_chunks = true;
+    rule->extent = width;
+    tess_status status = add_level(builder, TSI_BUILTIN_FOLD, &input, 1, loop, origin, op);
+    for (rule->offset = width; rule->offset < rule->stride && status == TESS_OK;
+         rule->offset += width) {
+        rule->extent = tsi_number_smaller(width, rule->stride - rule->offset);
+        const struct tsi_input inputs[] = {{(uint16_t)*op, tsi_index_map_identity(loop)}, input};
+        status = add_level(builder, TSI_BUILTIN_FOLD, inputs, 2, loop, origin, op);
+    }
+    return status;
 }
 
 // One level of the tree over operation `*op`.
 static tess_status
-fold_level(struct tsi_plan_builder *builder, uint32_t axes, int64_t rows,
+fold_level(struct tsi_plan_builder *builder, uint32_t axes, int64_t width,
            const struct tess_array *origin, int *op)
 {
     struct tsi_grid loop = builder->ops.items[*op].array;
     struct tsi_input input = {(uint16_t)*op, tsi_index_map_identity(&loop)};
     int64_t fanin[TESS_NDIM_MAX];
-    choose_fanin(&loop, axes, choose_window(origin, rows), fanin);
+    int chained = -1;
+    choose_fanin(&loop, axes, width, fanin);
     for (int a = 0; a < loop.ndim; a++) {
         if ((axes >> a & 1) != 0) {
             loop.axis[a] = tsi_axis_regular((loop.axis[a].count + fanin[a] - 1) / fanin[a], 1);
             input.map.axis[a].stride = fanin[a];
             input.map.axis[a].extent = fanin[a];
+            chained = fanin[a] > width + 1 ? a : chained;
         }
     }
-    return add_level(builder, TSI_BUILTIN_FOLD, &input, &loop, origin, op);
+    return chained >= 0 ? add_chain(builder, input, chained, width, &loop, origin, op)
+                        : add_level(builder, TSI_BUILTIN_FOLD, &input, 1, &loop, origin, op);
 }
 
 // Gives the results of the last fold `*op` the cut of its loop, whose axes are theirs but for those
@@ -413,10 +439,10 @@ tsi_plan_fold(struct tsi_plan_builder *builder, int partial, uint32_t axes, doub
     tess_status status = does_fold_fit(array, &builder->ops.items[partial], axes, room_bytes)
                              ? TESS_OK
                              : part_level(builder, axes, array, op);
-    int64_t rows = count_rows(&builder->ops.items[partial].loop, axes);
+    int64_t width = choose_width(array, count_rows(&builder->ops.items[partial].loop, axes));
     while (status == TESS_OK && !is_one_chunk(&builder->ops.items[*op].array, axes)) {
-        status = fold_level(builder, axes, rows, array, op);
-        rows = TSI_FOLD_FANIN;
+        status = fold_level(builder, axes, width, array, op);
+        width = width < TSI_FOLD_FANIN ? 1 : width; // later levels have few tasks
     }
     if (status != TESS_OK) {
         return status;

@@ -183,8 +183,9 @@ play_task(struct stage *stage, uint32_t op, uint32_t task)
     for (int k = 0; k < maker->input_count; k++) {
         read_input(stage, op, chunk, k, stage->now - bytes);
     }
-    result->task_bytes = fmax(result->task_bytes,
-                              before - stage->held_bytes + bytes + stage->ops[op].workspace_bytes);
+    const double task_bytes = before - stage->held_bytes + bytes + stage->ops[op].workspace_bytes;
+    result->task_bytes = fmax(result->task_bytes, task_bytes);
+    result->mean_task_bytes += (task_bytes - result->mean_task_bytes) / stage->ops[op].made;
     if (stage->ops[op].is_kept) {
         return true;
     }
@@ -234,7 +235,9 @@ extrapolate_pile(struct stage *stage, uint32_t op, double all_bytes)
     }
     for (uint32_t i = 0; i < stage->readers.ranges[op].count; i++) {
         const struct tsi_edge *edge = &stage->readers.edges[stage->readers.ranges[op].first + i];
-        const double progress = find_progress(stage, edge, op, state->first_chunk);
+        const bool is_carried =
+            (stage->result->ops[edge->op].inputs.carried >> edge->input & 1) != 0;
+        const double progress = is_carried ? 0 : find_progress(stage, edge, op, state->first_chunk);
         if (progress == 1 && state->made >= PILE_CHUNKS_MIN) {
             stage->ops[edge->op].waits[edge->input] = (struct wait){all_bytes, 1};
             bytes = all_bytes;

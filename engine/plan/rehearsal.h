@@ -13,11 +13,12 @@ struct tsi_rehearsal_op {
     // The streams that are complete long before the task that reads them, one bit each.
     uint64_t late_inputs;
     double made_bytes;
-    double held_bytes; // the most of its chunks at one time
-    double peak_bytes; // the most of all chunks and the workspace, while one of its tasks runs
-    double task_bytes; // the most for one task: inputs that it frees, output and workspace
-    double wait_bytes; // that are made while one of its chunks waits for its latest reader
-    bool overflows;    // one of its chunks is held while the memory is exceeded
+    double held_bytes;      // the most of its chunks at one time
+    double peak_bytes;      // the most of all chunks and the workspace, while one of its tasks runs
+    double task_bytes;      // the most for one task: inputs that it frees, output and workspace
+    double mean_task_bytes; // less, if tasks share their inputs
+    double wait_bytes;      // that are made while one of its chunks waits for its latest reader
+    bool overflows;         // one of its chunks is held while the memory is exceeded
 };
 
 struct tsi_rehearsal {

@@ -30,20 +30,21 @@ is_pick_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
 }
 
 // A folded axis takes windows side by side that cover the source, which has one element a chunk.
+// In a chain it takes a part of each window.
 static bool
 is_folded_axis(const struct tsi_map_axis *rule, const struct tsi_axis *loop,
                const struct tsi_axis *source)
 {
-    return rule->offset == 0 && rule->stride == rule->extent &&
+    return rule->offset >= 0 && rule->offset + rule->extent <= rule->stride &&
            tsi_axis_is_unit(source, source->size) &&
-           tsi_axis_is_unit(loop, (source->size - 1) / rule->extent + 1);
+           tsi_axis_is_unit(loop, (source->size - 1) / rule->stride + 1);
 }
 
 static bool
 is_carried_axis(const struct tsi_map_axis *rule, const struct tsi_axis *loop,
                 const struct tsi_axis *source)
 {
-    return rule->offset == 0 && rule->stride == 1 && rule->extent == 1 &&
+    return !rule->by_chunks && rule->offset == 0 && rule->stride == 1 && rule->extent == 1 &&
            tsi_axis_equal(loop, source);
 }
 
@@ -71,18 +72,31 @@ is_part_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
 }
 
 static bool
+is_fold_input(const struct tsi_chunk_op *op, const struct tsi_index_map *map,
+              const struct tsi_chunk_op *source)
+{
+    bool is_valid = source->is_planes && source->array.ndim == op->loop.ndim;
+    for (int a = 0; a < op->loop.ndim && is_valid; a++) {
+        const struct tsi_map_axis *rule = &map->axis[a];
+        is_valid =
+            rule->axis == a && (is_folded_axis(rule, &op->loop.axis[a], &source->array.axis[a]) ||
+                                is_carried_axis(rule, &op->loop.axis[a], &source->array.axis[a]));
+    }
+    return is_valid;
+}
+
+static bool
 is_fold_valid(const struct tsi_program *program, const struct tsi_chunk_op *op)
 {
-    if (op->input_count != 1) {
+    if (op->input_count < 1) {
         return false;
     }
     const struct tsi_chunk_op *source = &program->ops[op->inputs[0].op];
-    bool is_valid = source->is_planes && source->array.ndim == op->loop.ndim;
-    for (int a = 0; a < op->loop.ndim && is_valid; a++) {
-        const struct tsi_map_axis *rule = &op->inputs[0].map.axis[a];
-        is_valid = rule->axis == a && !rule->by_chunks &&
-                   (is_folded_axis(rule, &op->loop.axis[a], &source->array.axis[a]) ||
-                    is_carried_axis(rule, &op->loop.axis[a], &source->array.axis[a]));
+    bool is_valid = true;
+    for (int k = 0; k < op->input_count && is_valid; k++) {
+        const struct tsi_chunk_op *other = &program->ops[op->inputs[k].op];
+        is_valid = is_fold_input(op, &op->inputs[k].map, other) && other->dtype == source->dtype &&
+                   other->plane_reduction == source->plane_reduction;
     }
     if (op->is_planes) {
         return is_valid && has_planes_of(op, source);

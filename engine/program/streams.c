@@ -104,6 +104,37 @@ is_side_input(const struct tsi_chunk_op *source, const struct flow *flow, double
            (double)tsi_chunk_op_array_bytes(source) < SIDE_TASKS_MAX * main_bytes;
 }
 
+// Whether `next` reads the chunks that follow those of `first` within the same windows.
+static bool
+continues_window(const struct tsi_input *first, const struct tsi_input *next)
+{
+    for (int a = 0; a < next->map.ndim && first->op == next->op; a++) {
+        const struct tsi_map_axis *before = &first->map.axis[a];
+        const struct tsi_map_axis *rule = &next->map.axis[a];
+        if (rule->by_chunks && rule->offset < rule->stride &&
+            rule->offset == before->offset + before->extent) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// The partial result that a chain of merges carries must wait for the next chunk. If it asked for
+// that chunk, one chain would run ahead of all others that depend on the same source.
+static bool
+is_carried(const struct tsi_chunk_op *reader, const struct tsi_chunk_op *source)
+{
+    enum { INPUTS_MAX = 3 };
+    for (int k = 0; k < reader->input_count && reader->input_count <= INPUTS_MAX; k++) {
+        for (int i = 0; i < source->input_count; i++) {
+            if (continues_window(&source->inputs[i], &reader->inputs[k])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static bool
 is_stream(const struct tsi_chunk_op *reader, int input, const struct flow *flow, double most_bytes)
 {
@@ -145,7 +176,10 @@ describe(const struct tsi_wanted *wanted, struct tsi_streams_op *ops, uint32_t o
     double main_bytes = 0;
     for (int k = 0; k < count; k++) {
         flows[k] = measure(program, op, k, (ops[op].identities >> k & 1) != 0);
-        if (tsi_chunk_op_is_computed(&program->ops[reader->inputs[k].op])) {
+        const struct tsi_chunk_op *source = &program->ops[reader->inputs[k].op];
+        if (is_carried(reader, source)) {
+            ops[op].carried |= UINT64_C(1) << k;
+        } else if (tsi_chunk_op_is_computed(source)) {
             main_bytes = fmax(main_bytes, flows[k].freed_bytes);
             input_bytes = fmax(input_bytes, flows[k].read_bytes);
         }
@@ -153,8 +187,9 @@ describe(const struct tsi_wanted *wanted, struct tsi_streams_op *ops, uint32_t o
     ops[op].input_bytes = (uint64_t)fmin(input_bytes, 0x1p62);
     for (int k = 0; k < count; k++) {
         const bool is_joined = reader->call.builtin == TSI_BUILTIN_PASS; // a task reads one input
-        if ((!is_joined &&
-             is_side_input(&program->ops[reader->inputs[k].op], &flows[k], main_bytes)) ||
+        const struct tsi_chunk_op *source = &program->ops[reader->inputs[k].op];
+        if ((ops[op].carried >> k & 1) != 0 ||
+            (!is_joined && is_side_input(source, &flows[k], main_bytes)) ||
             !is_stream(reader, k, &flows[k], fmax(main_bytes, mean_chunk_bytes(reader)))) {
             continue;
         }

@@ -18,6 +18,7 @@ struct tsi_streams_op {
     uint64_t streams;
     uint64_t drivers;
     uint64_t identities;  // chunk c reads chunk c alone
+    uint64_t carried;     // the partial result of a chain of merges
     bool drives;          // one of its readers
     uint64_t input_bytes; // that a typical task reads of its largest computed input
 };

@@ -136,6 +136,18 @@ above_median(tess_array *x)
     return tess_sum(tess_greater(x, median(x)), TESS_AXIS(0));
 }
 
+static tess_array *
+smoothed_months(tess_array *x)
+{
+    return months(tess_rolling(x, TESS_STATISTIC_MEAN, 5, 0, true, 5));
+}
+
+static tess_array *
+years(tess_array *x)
+{
+    return group_means(x, 365, count_steps(x) / 365 + 1);
+}
+
 const struct sim_workload sim_workloads[] = {
     {"mean", mean, 1, 0},
     {"deviation", deviation, 1, 0},
@@ -151,6 +163,8 @@ const struct sim_workload sim_workloads[] = {
     {"rolling", rolling, 1, 0},
     {"reordered", reordered, 1, 0},
     {"thinned", thinned, 1, 0},
+    {"smoothed_months", smoothed_months, 1, 0},
+    {"years", years, 1, 0},
     {"median", median, 1, 1},
     {"above_median", above_median, 2, 1},
 };

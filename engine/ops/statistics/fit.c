@@ -23,29 +23,27 @@ find_complete_points(const struct tsi_batch *batch)
 // Finds the chunks in which a large `y` is fitted without a shuffle. Returns false if its series
 // are short, or easily brought together, or if it does not span the result `whole`.
 static bool
-find_parts(struct tsi_builder *builder, const tess_array *y, const tess_array *whole,
-           const tsi_fit_parameters *fit, struct tsi_grid *grid)
+find_parts(struct tsi_builder *builder, const tess_array *y, const tess_array *whole, int axis,
+           int64_t state_words, struct tsi_grid *grid)
 {
     enum { POINTS_OF_WORD = 7, GATHERED_CHUNKS_MAX = 4 };
     *grid = y->grid;
-    struct tsi_axis *line = &grid->axis[fit->axis];
+    struct tsi_axis *line = &grid->axis[axis];
     const int64_t had = tsi_axis_chunk_size_max(line);
     const int64_t row = tsi_grid_chunk_elements_max(grid) / had;
-    const int64_t points = (POINTS_OF_WORD * tsi_fit_state_words(fit->terms) / had + 1) * had;
+    const int64_t points = (POINTS_OF_WORD * state_words / had + 1) * had;
     if (line->size <= 2 * points ||
         row * line->size / GATHERED_CHUNKS_MAX <= tsi_chunking_room(y) ||
-        tsi_node_count(y) / line->size !=
-            tsi_node_count(whole) / tsi_array_size(whole, fit->axis)) {
+        tsi_node_count(y) / line->size != tsi_node_count(whole) / tsi_array_size(whole, axis)) {
         return false;
     }
     *line = points > had ? tsi_axis_regular(line->size, points)
                          : tsi_chunking_split_axis(builder, line, had);
-    tsi_chunking_split(builder, grid, tsi_chunking_axes(fit->axis, 1),
+    tsi_chunking_split(builder, grid, tsi_chunking_axes(axis, 1),
                        tsi_number_larger(row * had, tsi_chunking_room(y) / 4));
     return true;
 }
 
-// States are large, so they are merged in pairs.
 static tess_array *
 fit_in_parts(struct tsi_builder *builder, const struct tsi_batch *batch,
              const tsi_fit_parameters *fit, const struct tsi_grid *grid)
@@ -58,7 +56,9 @@ fit_in_parts(struct tsi_builder *builder, const struct tsi_batch *batch,
     tess_array *like_x = tess_cast(tsi_array_number(batch->operands[TSI_FIT_Y], 0),
                                    batch->operands[TSI_FIT_X]->dtype);
     struct tsi_batch last = {
-        batch->axis, 2, {tsi_step_tree_of(merge, states, batch->axis, 1, 2), like_x}};
+        batch->axis,
+        2,
+        {tsi_step_chained_tree(merge, states, batch->axis, TSI_STEP_CHAIN), like_x}};
     return tsi_batch_align(builder, &last, 0, 1)
                ? tsi_batch_step(builder, &last, finish, fit->terms + TESS_FIT_FIELDS)
                : builder->failed;
@@ -87,7 +87,8 @@ fit_batch(struct tsi_builder *builder, struct tsi_batch *batch, tess_array *weig
     tess_array *whole = tsi_batch_step(builder, batch, step, fit.terms + TESS_FIT_FIELDS);
     struct tsi_grid parts;
     if (!tsi_builder_ok(builder, whole) ||
-        !find_parts(builder, batch->operands[TSI_FIT_Y], whole, &fit, &parts)) {
+        !find_parts(builder, batch->operands[TSI_FIT_Y], whole, fit.axis,
+                    tsi_fit_state_words(fit.terms), &parts)) {
         return whole;
     }
     return tsi_array_rechunk(fit_in_parts(builder, batch, &fit, &parts), &whole->grid);
@@ -120,6 +121,20 @@ TSI_BUILD(polyfit_along_axis, tess_array *x, tess_array *y, int degree, int axis
     return fit_batch(builder, &batch, weights, where, fit);
 }
 
+static tess_array *
+regress_in_parts(struct tsi_builder *builder, const struct tsi_batch *batch,
+                 const tsi_linregress_parameters *parameters, const struct tsi_grid *grid)
+{
+    const struct tsi_step part = {&tsi_linregress_part_descriptor, .parameters = parameters};
+    const struct tsi_step merge = {&tsi_linregress_merge_descriptor, .parameters = parameters};
+    const struct tsi_step finish = {&tsi_linregress_finish_descriptor, .parameters = parameters};
+    tess_array *states =
+        tsi_batch_step_parts(builder, batch, part, grid, TSI_LINREGRESS_STATE_WORDS);
+    const struct tsi_batch last = {
+        batch->axis, 1, {tsi_step_chained_tree(merge, states, batch->axis, TSI_STEP_CHAIN)}};
+    return tsi_batch_step(builder, &last, finish, TESS_LINREGRESS_FIELDS);
+}
+
 TSI_BUILD(linregress, tess_array *x, tess_array *y, int axis, tess_array *where,
           tess_alternative alternative)
 {
@@ -132,7 +147,16 @@ TSI_BUILD(linregress, tess_array *x, tess_array *y, int axis, tess_array *where,
         return builder->failed;
     }
     const struct tsi_step step = {TSI_RUN(linregress, batch.axis, (int)alternative)};
-    return tsi_batch_step(builder, &batch, step, TESS_LINREGRESS_FIELDS);
+    tess_array *whole = tsi_batch_step(builder, &batch, step, TESS_LINREGRESS_FIELDS);
+    const tess_array *larger =
+        batch.operands[tsi_node_count(x) > tsi_node_count(y) ? TSI_FIT_X : TSI_FIT_Y];
+    struct tsi_grid parts;
+    if (!tsi_builder_ok(builder, whole) ||
+        !find_parts(builder, larger, whole, batch.axis, TSI_LINREGRESS_STATE_WORDS, &parts)) {
+        return whole;
+    }
+    return tsi_array_rechunk(regress_in_parts(builder, &batch, step.parameters, &parts),
+                             &whole->grid);
 }
 
 static tess_array *

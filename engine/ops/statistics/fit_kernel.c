@@ -329,12 +329,12 @@ fit_part(const void *task, const struct tsi_batch_group *inputs, struct tsi_batc
 }
 
 static struct tsi_fit_group *
-merge_states(const tess_task *task, struct tsi_batch_group states, int64_t count, void *workspace)
+merge_states(const tess_task *task, const struct tsi_batch_group *states, int state_count,
+             int64_t count, void *workspace)
 {
     struct tsi_fit_group *group = begin_group(task, count, workspace);
     clear_triangles(group);
-    tsi_fit_state_merge(group, states,
-                        tsi_batch_length(task, task->inputs) / tsi_fit_state_words(group->terms));
+    tsi_fit_state_merge(group, states, state_count);
     return group;
 }
 
@@ -342,14 +342,14 @@ static void
 merge_parts(const void *task, const struct tsi_batch_group *inputs, struct tsi_batch_group result,
             int64_t count, void *workspace)
 {
-    tsi_fit_state_store(merge_states(task, inputs[0], count, workspace), result);
+    tsi_fit_state_store(merge_states(task, inputs, 2, count, workspace), result);
 }
 
 static void
 finish_parts(const void *task, const struct tsi_batch_group *inputs, struct tsi_batch_group result,
              int64_t count, void *workspace)
 {
-    solve_group(task, merge_states(task, inputs[0], count, workspace), result);
+    solve_group(task, merge_states(task, inputs, 1, count, workspace), result);
 }
 
 // The result is small, so the size of y decides how many threads may share a task.
@@ -374,9 +374,11 @@ run(tess_task *task, enum form from, enum form to, tsi_batch_group_function *fun
     const int inputs = TSI_FIT_X + (fit->is_polynomial ? 1 : fit->terms) + fit->has_weights;
     const int64_t length =
         to == STATES ? tsi_fit_state_words(fit->terms) : fit->terms + TESS_FIT_FIELDS;
-    const bool has_inputs = from == STATES ? task->inputs->dtype == TESS_F64
-                                           : task->input_count == inputs &&
-                                                 tsi_batch_has_mask(task, TSI_FIT_MASK, 0, inputs);
+    const bool has_inputs =
+        from == STATES
+            ? task->inputs->dtype == TESS_F64 &&
+                  tsi_batch_length(task, task->inputs) == tsi_fit_state_words(fit->terms)
+            : task->input_count == inputs && tsi_batch_has_mask(task, TSI_FIT_MASK, 0, inputs);
     if (!has_inputs || tsi_batch_length(task, task->results) != length) {
         return tsi_function_refuse(task);
     }
@@ -398,7 +400,12 @@ tsi_function_fit_part(tess_task *task)
 tess_status
 tsi_function_fit_merge(tess_task *task)
 {
-    return run(task, STATES, STATES, merge_parts);
+    if (task->input_count == 1 || task->inputs->count == 0) {
+        return tsi_function_keep_last(task);
+    }
+    return tsi_function_is_like_result(task, &task->inputs[1])
+               ? run(task, STATES, STATES, merge_parts)
+               : tsi_function_refuse(task);
 }
 
 // The second input is one element with the dtype of x, on which the default cutoff depends.

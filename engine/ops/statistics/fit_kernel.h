@@ -10,6 +10,9 @@
 // The inputs. A general fit has all its columns in place of x. Weights, if any, come last.
 enum { TSI_FIT_Y, TSI_FIT_MASK, TSI_FIT_X };
 
+// The doubles that sum up a part of a series for linregress.
+enum { TSI_LINREGRESS_STATE_WORDS = 10 };
+
 // A block has this many series and points, so a few columns of it fit the first-level cache.
 enum { TSI_FIT_LANES = 32, TSI_FIT_ROWS = 32 };
 

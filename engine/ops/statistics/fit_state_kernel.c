@@ -16,6 +16,10 @@ store_word(const struct tsi_fit_group *group, struct tsi_batch_group state, int6
            const double *lanes)
 {
     char *to = state.data + word * state.element_step;
+    if (group->count == TSI_FIT_LANES && state.series_step == sizeof *lanes) {
+        memcpy(to, lanes, sizeof(tsi_fit_lanes));
+        return;
+    }
     for (int64_t lane = 0; lane < group->count; lane++) {
         memcpy(to + lane * state.series_step, &lanes[lane], sizeof *lanes);
     }
@@ -53,21 +57,21 @@ tsi_fit_state_store(const struct tsi_fit_group *group, struct tsi_batch_group st
 
 // Adds up the points and residuals, and finds the least factors of the states that have points.
 static void
-merge_totals(struct tsi_fit_group *group, struct tsi_batch_group states, int64_t first,
-             double *points, tsi_fit_lanes *factors)
+merge_totals(struct tsi_fit_group *group, struct tsi_batch_group states, double *points,
+             tsi_fit_lanes *factors)
 {
     tsi_fit_lanes own_points;
     tsi_fit_lanes values;
-    load_word(group, states, first + POINTS, own_points);
+    load_word(group, states, POINTS, own_points);
     for (int j = 0; j < group->terms; j++) {
-        load_word(group, states, first + FACTORS + j, values);
+        load_word(group, states, FACTORS + j, values);
         for (int lane = 0; lane < TSI_FIT_LANES; lane++) {
             const bool is_least =
                 points[lane] == 0 || (own_points[lane] > 0 && values[lane] < factors[j][lane]);
             factors[j][lane] = is_least ? values[lane] : factors[j][lane];
         }
     }
-    load_word(group, states, first + RESIDUAL, values);
+    load_word(group, states, RESIDUAL, values);
     for (int lane = 0; lane < TSI_FIT_LANES; lane++) {
         points[lane] += own_points[lane];
         group->residual[lane] += values[lane];
@@ -76,13 +80,12 @@ merge_totals(struct tsi_fit_group *group, struct tsi_batch_group states, int64_t
 
 // Makes the rows of one triangle the block of the group, to be scaled to `factors`.
 static void
-load_triangle(struct tsi_fit_group *group, struct tsi_batch_group states, int64_t first,
-              tsi_fit_lanes *factors)
+load_triangle(struct tsi_fit_group *group, struct tsi_batch_group states, tsi_fit_lanes *factors)
 {
-    int64_t word = first + FACTORS + group->terms;
+    int64_t word = FACTORS + group->terms;
     for (int i = 0; i < group->terms; i++) {
         double *ratios = group->factors[i];
-        load_word(group, states, first + FACTORS + i, ratios);
+        load_word(group, states, FACTORS + i, ratios);
         for (int lane = 0; lane < TSI_FIT_LANES; lane++) {
             ratios[lane] = factors[i][lane] < ratios[lane] ? factors[i][lane] / ratios[lane] : 1;
         }
@@ -96,21 +99,20 @@ load_triangle(struct tsi_fit_group *group, struct tsi_batch_group states, int64_
 }
 
 void
-tsi_fit_state_merge(struct tsi_fit_group *group, struct tsi_batch_group states, int64_t count)
+tsi_fit_state_merge(struct tsi_fit_group *group, const struct tsi_batch_group *states, int count)
 {
-    const int64_t words = tsi_fit_state_words(group->terms);
     const size_t factors_bytes = (size_t)group->terms * sizeof(tsi_fit_lanes);
     const bool is_polynomial = group->is_polynomial;
     tsi_fit_lanes points = {0};
     tsi_fit_lanes factors[TESS_FIT_TERMS_MAX] = {{0}};
-    for (int64_t k = 0; k < count; k++) {
-        merge_totals(group, states, k * words, points, factors);
+    for (int k = 0; k < count; k++) {
+        merge_totals(group, states[k], points, factors);
     }
     group->is_polynomial = false;
     group->has_weights = false;
     memset(group->mask, 1, (size_t)group->terms * sizeof group->mask[0]);
-    for (int64_t k = 0; k < count; k++) {
-        load_triangle(group, states, k * words, factors);
+    for (int k = 0; k < count; k++) {
+        load_triangle(group, states[k], factors);
         TSI_CHOSEN(tsi_isa_fit)(group, group->terms);
     }
     group->is_polynomial = is_polynomial;

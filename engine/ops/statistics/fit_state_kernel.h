@@ -19,7 +19,8 @@ tsi_fit_state_words(int terms)
 
 void tsi_fit_state_store(const struct tsi_fit_group *group, struct tsi_batch_group state);
 
-// Merges `count` consecutive states into a group whose triangle, residual and points are zero.
-void tsi_fit_state_merge(struct tsi_fit_group *group, struct tsi_batch_group states, int64_t count);
+// Merges `count` states into a group whose triangle, residual and points are zero.
+void tsi_fit_state_merge(struct tsi_fit_group *group, const struct tsi_batch_group *states,
+                         int count);
 
 #endif

@@ -124,21 +124,24 @@ by_states(tess_array *x, const struct grouping *by, tess_statistic statistic)
                                                              by->groups, &parameters)
                                           : NULL;
     if (states == NULL) {
-        states = tsi_step_tree(merge, sweep(x, by, planes, &parameters), by->axis, 1);
+        states = sweep(x, by, planes, &parameters);
+        states = tsi_group_is_large(x, by->axis, by->labels->grid.ndim, by->groups)
+                     ? tsi_step_chained_tree(merge, states, by->axis, TSI_STEP_FANIN)
+                     : tsi_step_tree(merge, states, by->axis, 1);
     }
     struct tsi_step finish = {&tsi_group_finish_descriptor, &parameters,
                               .dtype = result_dtype(x, statistic), .loop = &states->grid};
     tess_array *made = tsi_step_map(finish, states);
-    tess_array *sorted =
+    tess_array *streamed =
         by->list != NULL && made->status == TESS_OK
-            ? tsi_group_sorted(by->builder, x, by->axis, by->list, by->groups, &parameters)
+            ? tsi_group_streamed(by->builder, x, by->axis, by->list, by->groups, &parameters)
             : NULL;
-    if (sorted == NULL) {
+    if (streamed == NULL) {
         return made;
     }
-    // Sorting does not show in the chunks of the result.
-    finish.loop = &sorted->grid;
-    return tsi_array_rechunk(tsi_step_map(finish, sorted), &made->grid);
+    // The result has the same chunks either way.
+    finish.loop = &streamed->grid;
+    return tsi_array_rechunk(tsi_step_map(finish, streamed), &made->grid);
 }
 
 static tess_array *

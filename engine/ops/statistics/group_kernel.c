@@ -4,6 +4,7 @@
 // into statistics.
 
 #include <math.h>
+#include <string.h>
 
 #include "engine/base/dtype.h"
 #include "engine/base/number.h"
@@ -14,7 +15,32 @@ struct work {
     struct tsi_group_rule rule;
     struct tsi_function_lines in;
     struct tsi_function_lines made;
+    const tess_box *carried; // the states that a step of a chain starts from, or NULL
 };
+
+// Returns the states of the result at `outer`, after setting the block's columns of all groups.
+static struct states
+start_states(const struct work *work, int64_t outer, int64_t inner, struct tsi_group_block block)
+{
+    const struct states into = planes_at(work->task->results, work->made, outer, 0);
+    if (work->carried == NULL) {
+        clear_groups(&work->rule, into, inner, block);
+        return into;
+    }
+    const struct states from = planes_at(work->carried, work->made, outer, 0);
+    for (int64_t at = block.column; at < work->rule.planes * into.step; at += inner) {
+        memcpy(into.first + at, from.first + at, (size_t)(block.columns * WORD));
+    }
+    return into;
+}
+
+// Finds the carried states, which follow `count` other inputs. Returns false if they are not valid.
+static bool
+find_carried(struct work *work, int count)
+{
+    work->carried = work->task->input_count > count ? &work->task->inputs[count] : NULL;
+    return work->carried == NULL || tsi_function_is_like_result(work->task, work->carried);
+}
 
 static void
 merge_block(const void *context, struct tsi_group_block block)
@@ -22,8 +48,7 @@ merge_block(const void *context, struct tsi_group_block block)
     const struct work *work = context;
     for (int64_t outer = block.outer; outer < block.outer_end; outer++) {
         const struct states into =
-            states_at(planes_at(&work->task->results[0], work->made, outer, 0), block.column);
-        clear(&work->rule, into, block.columns);
+            states_at(start_states(work, outer, work->made.inner, block), block.column);
         for (int64_t plane = 0; plane < work->in.length; plane += work->rule.planes) {
             const struct states from = planes_at(&work->task->inputs[0], work->in, outer, plane);
             merge_row(work->rule.merge, block.columns, into, states_at(from, block.column));
@@ -34,6 +59,9 @@ merge_block(const void *context, struct tsi_group_block block)
 tess_status
 tsi_function_group_merge(tess_task *task)
 {
+    if (task->inputs->count == 0) {
+        return tsi_function_keep_last(task);
+    }
     struct tsi_group_rule rule;
     struct tsi_function_lines in;
     struct tsi_function_lines made;
@@ -42,8 +70,9 @@ tsi_function_group_merge(tess_task *task)
         made.inner != in.inner || made.length != rule.planes || in.length % rule.planes != 0) {
         return tsi_function_refuse(task);
     }
-    const struct work work = {task, rule, in, made};
-    return tsi_group_blocks_run(in, merge_block, &work);
+    struct work work = {task, rule, in, made, NULL};
+    return find_carried(&work, 1) ? tsi_group_blocks_run(in, merge_block, &work)
+                                  : tsi_function_refuse(task);
 }
 
 static void
@@ -56,8 +85,7 @@ regroup_block(const void *context, struct tsi_group_block block)
     const int64_t inner = work->in.inner / labels->count;
     for (int64_t outer = block.outer; outer < block.outer_end; outer++) {
         const struct states from = planes_at(&work->task->inputs[0], work->in, outer, 0);
-        const struct states into = planes_at(out, work->made, outer, 0);
-        clear_groups(&work->rule, into, inner, block);
+        const struct states into = start_states(work, outer, inner, block);
         for (int64_t row = 0; row < labels->count; row++) {
             const uint64_t slot =
                 ((const uint64_t *)labels->data)[row] - (uint64_t)out->start[axis + 1];
@@ -74,6 +102,9 @@ regroup_block(const void *context, struct tsi_group_block block)
 tess_status
 tsi_function_group_regroup(tess_task *task)
 {
+    if (task->inputs->count == 0) {
+        return tsi_function_keep_last(task);
+    }
     const int64_t axis = tsi_function_axis(task);
     const tess_box *from = &task->inputs[0];
     const tess_box *out = &task->results[0];
@@ -88,10 +119,11 @@ tsi_function_group_regroup(tess_task *task)
         made.inner / out->size[axis + 1] != in.inner / labels->count) {
         return tsi_function_refuse(task);
     }
-    const struct work work = {task, rule, in, made};
+    struct work work = {task, rule, in, made, NULL};
     const struct tsi_function_lines rows = {
         .outer = in.outer, .length = in.length * labels->count, .inner = in.inner / labels->count};
-    return tsi_group_blocks_run(rows, regroup_block, &work);
+    return find_carried(&work, 2) ? tsi_group_blocks_run(rows, regroup_block, &work)
+                                  : tsi_function_refuse(task);
 }
 
 // The statistic of a state: a float64, an integer of 64 bits, or a key.

@@ -2,6 +2,7 @@
 //
 // How a group-by reads its operand without making a second copy of it.
 
+#include "engine/graph/calls/call_words.h"
 #include "engine/ops/statistics/group.h"
 
 struct tsi_call_input
@@ -46,4 +47,46 @@ tsi_group_stored_order(const tess_array *x)
         }
     }
     return order;
+}
+
+// The rows that are tied by the chunks of `x` and by `rules`, which may be NULL. An axis counts if
+// it is chunked and has about `length` rows.
+static int64_t
+count_tied_rows(const tess_array *x, const struct tsi_map_axis *rules, int64_t length)
+{
+    int64_t tied = 0;
+    for (int a = 0; a < x->grid.ndim; a++) {
+        const struct tsi_axis *line = &x->grid.axis[a];
+        if (line->count > 1 && line->size >= length && line->size - length <= length / 2) {
+            const int64_t halo = rules != NULL && rules[a].stride == 1 ? rules[a].extent - 1 : 0;
+            tied = tsi_number_larger(tied, tsi_axis_chunk_size_max(line) - 1 + 2 * halo);
+        }
+    }
+    return tied;
+}
+
+int64_t
+tsi_group_tied_rows(struct tsi_builder *builder, const tess_array *x, int axis)
+{
+    enum { NODES_MAX = 128 };
+    const int64_t length = x->grid.axis[axis].size;
+    const tess_array *nodes[NODES_MAX] = {x};
+    struct tsi_call_words *words = tsi_builder_alloc(builder, 1, sizeof *words);
+    int64_t tied = count_tied_rows(x, NULL, length);
+    for (int i = 0, count = 1; i < count && words != NULL; i++) {
+        const tess_array *node = nodes[i];
+        words->call.input_count = 0;
+        if (node->kind == TSI_NODE_CALL && !node->kept) {
+            tsi_call_words_take(node, words);
+        }
+        for (int k = 0; k < node->operand_count && count < NODES_MAX && !node->kept; k++) {
+            if (tsi_node_count(node->operand[k]) >= tsi_node_count(x) / 2) {
+                const struct tsi_map_axis *rules =
+                    k < words->call.input_count ? words->inputs[k].axis : NULL;
+                tied = tsi_number_larger(tied, count_tied_rows(node->operand[k], rules, length));
+                nodes[count++] = node->operand[k];
+            }
+        }
+    }
+    return tied;
 }

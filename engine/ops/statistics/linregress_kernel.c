@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The statistics of a straight line through each series. Once x and y are centred, three sums of
-// products give all results.
+// products give all results. The sums of two parts of a series can be merged.
 
 #include <float.h>
 #include <math.h>
+#include <string.h>
 
 #include "engine/kernel/isa.h"
 #include "engine/kernel/one.h"
@@ -118,7 +119,18 @@ struct sample {
     double mean;
     double scale;   // by which the deviations were divided
     double squares; // their sum of squares after that
+    double rest;    // what rounding has taken from the mean; only parts of a series have it
 };
+
+struct state {
+    struct sample x;
+    struct sample y;
+    double product; // the sum of the products of their deviations
+    double count;
+};
+
+_Static_assert(sizeof(struct state) == TSI_LINREGRESS_STATE_WORDS * sizeof(double),
+               "a state is a series of doubles");
 
 // Replaces `x` by its deviations, which are exactly 0 if it is constant.
 static struct sample
@@ -135,7 +147,7 @@ centre(double *x, const double *ones, int64_t count)
     }
     double squares = 0;
     const double scale = is_constant ? 1 : rescale(x, count, &squares);
-    return (struct sample){mean, scale, squares};
+    return (struct sample){mean, scale, squares, 0};
 }
 
 // Adds `count` copies of `value` in the order of NumPy's pairwise summation.
@@ -195,9 +207,9 @@ describe_line(struct sample x, struct sample y, double product, double count, in
     result[TESS_LINREGRESS_Y_STD] = y_std;
 }
 
-static void
-regress_series(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
-               void *workspace)
+// Leaves the deviations of x, those of y, and as many ones in the workspace.
+static struct state
+sum_series(const struct tsi_batch_series *inputs, void *workspace)
 {
     double *x = workspace;
     const int64_t count = tsi_batch_read(&inputs[TSI_FIT_X], inputs[TSI_FIT_MASK].data, x);
@@ -208,8 +220,105 @@ regress_series(const tess_task *task, const struct tsi_batch_series *inputs, dou
     }
     const struct sample of_x = centre(x, ones, count);
     const struct sample of_y = centre(y, ones, count);
-    describe_line(of_x, of_y, sum_products(x, y, count), (double)count,
+    return (struct state){of_x, of_y, sum_products(x, y, count), (double)count};
+}
+
+static void
+describe_state(const tess_task *task, struct state state, double *result)
+{
+    describe_line(state.x, state.y, state.product, state.count,
                   TSI_PARAMETERS(linregress, task)->alternative, result);
+}
+
+static void
+regress_series(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
+               void *workspace)
+{
+    describe_state(task, sum_series(inputs, workspace), result);
+}
+
+static void
+sum_part(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
+         void *workspace)
+{
+    (void)task;
+    struct state state = sum_series(inputs, workspace);
+    const int64_t count = (int64_t)state.count;
+    const double *x = workspace;
+    state.x.rest = sum_products(x, x + 2 * count, count) / state.count * state.x.scale;
+    state.y.rest = sum_products(x + count, x + 2 * count, count) / state.count * state.y.scale;
+    memcpy(result, &state, sizeof state);
+}
+
+// The deviations of two parts and the distance of their means, in the scale of the merged sample.
+struct merged {
+    struct sample sample;
+    double factors[2];
+    double distance;
+};
+
+static struct merged
+merge_samples(struct sample a, struct sample b, double share, double weight)
+{
+    const double distance = (b.mean - a.mean) + (b.rest - a.rest);
+    const double scales[] = {a.squares > 0 ? a.scale : 0, b.squares > 0 ? b.scale : 0};
+    double scaled = distance;
+    double square = 0;
+    const double scale = fmax(fmax(scales[0], scales[1]), rescale(&scaled, 1, &square));
+    const double step = a.rest + distance * share;
+    const double mean = isfinite(step) ? a.mean + step : a.mean * (1 - share) + b.mean * share;
+    struct merged made = {.sample = {.mean = mean, .scale = scale, .rest = (a.mean - mean) + step},
+                          .factors = {scales[0] / scale, scales[1] / scale},
+                          .distance = distance / scale};
+    made.sample.squares = a.squares * made.factors[0] * made.factors[0] +
+                          b.squares * made.factors[1] * made.factors[1] +
+                          made.distance * made.distance * weight;
+    return made;
+}
+
+static struct state
+merge_states(struct state a, struct state b)
+{
+    if (a.count == 0 || b.count == 0) {
+        return a.count == 0 ? b : a;
+    }
+    const double share = b.count / (a.count + b.count);
+    const double weight = a.count * share;
+    const struct merged x = merge_samples(a.x, b.x, share, weight);
+    const struct merged y = merge_samples(a.y, b.y, share, weight);
+    const double product = a.product * x.factors[0] * y.factors[0] +
+                           b.product * x.factors[1] * y.factors[1] +
+                           x.distance * y.distance * weight;
+    return (struct state){x.sample, y.sample, product, a.count + b.count};
+}
+
+static struct state
+read_state(const struct tsi_batch_series *series)
+{
+    struct state state;
+    memcpy(&state, series->data, sizeof state);
+    return state;
+}
+
+static void
+merge_parts(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
+            void *workspace)
+{
+    (void)task;
+    (void)workspace;
+    const struct state state = merge_states(read_state(&inputs[1]), read_state(&inputs[0]));
+    memcpy(result, &state, sizeof state);
+}
+
+static void
+finish_parts(const tess_task *task, const struct tsi_batch_series *inputs, double *result,
+             void *workspace)
+{
+    (void)workspace;
+    struct state state = read_state(inputs);
+    state.count =
+        fmin(fmax(state.count, 0), UINT32_MAX); // it bounds loops, and a peer may have forged it
+    describe_state(task, state, result);
 }
 
 struct tsi_resources
@@ -218,13 +327,46 @@ tsi_resources_linregress(const tess_task *largest)
     return tsi_batch_resources(largest, INPUTS, WORKSPACE_WORDS);
 }
 
+// The inputs are either points or states. The result has `length` numbers for each series.
+static tess_status
+run(tess_task *task, tsi_batch_function *function, int64_t length)
+{
+    const bool has_points = task->input_count == INPUTS;
+    bool is_valid = !has_points || tsi_batch_has_mask(task, TSI_FIT_MASK, 0, INPUTS);
+    for (int i = 0; i < task->input_count && !has_points && is_valid; i++) {
+        is_valid = task->inputs[i].dtype == TESS_F64 &&
+                   tsi_batch_length(task, &task->inputs[i]) == TSI_LINREGRESS_STATE_WORDS;
+    }
+    if ((unsigned)TSI_PARAMETERS(linregress, task)->alternative > TESS_ALTERNATIVE_GREATER ||
+        !is_valid || tsi_batch_length(task, task->results) != length) {
+        return tsi_function_refuse(task);
+    }
+    return tsi_batch_run(task, function, WORKSPACE_WORDS);
+}
+
 tess_status
 tsi_function_linregress(tess_task *task)
 {
-    if ((unsigned)TSI_PARAMETERS(linregress, task)->alternative > TESS_ALTERNATIVE_GREATER ||
-        !tsi_batch_has_mask(task, TSI_FIT_MASK, 0, INPUTS) ||
-        tsi_batch_length(task, task->results) != TESS_LINREGRESS_FIELDS) {
-        return tsi_function_refuse(task);
+    return run(task, regress_series, TESS_LINREGRESS_FIELDS);
+}
+
+tess_status
+tsi_function_linregress_part(tess_task *task)
+{
+    return run(task, sum_part, TSI_LINREGRESS_STATE_WORDS);
+}
+
+tess_status
+tsi_function_linregress_merge(tess_task *task)
+{
+    if (task->input_count == 1 || task->inputs->count == 0) {
+        return tsi_function_keep_last(task);
     }
-    return tsi_batch_run(task, regress_series, WORKSPACE_WORDS);
+    return run(task, merge_parts, TSI_LINREGRESS_STATE_WORDS);
+}
+
+tess_status
+tsi_function_linregress_finish(tess_task *task)
+{
+    return run(task, finish_parts, TESS_LINREGRESS_FIELDS);
 }
