@@ -213,8 +213,7 @@ append_versions(struct round *round, int i, struct tsi_program *next)
 {
     struct tsi_chunk_op op = round->program->ops[i];
     struct op_choice *choice = &round->choices[i];
-    if (choice->is_used[0] && choice->is_used[1] && op.source_id == 0 &&
-        tsi_chunk_op_reads_store(&op)) {
+    if (choice->is_used[0] && choice->is_used[1] && op.source_id == 0) {
         op.source_id = ++round->source_count;
     }
     const struct tsi_input *inputs = op.inputs;

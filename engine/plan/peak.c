@@ -109,7 +109,8 @@ number_passes(const struct tsi_program *program, const struct tsi_rehearsal *reh
     }
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
-        const bool is_copy = i > 0 && op->source_id != 0 && op->source_id == op[-1].source_id;
+        const bool is_copy =
+            i > 0 && tsi_chunk_op_is_read_again(op) && op->source_id == op[-1].source_id;
         const bool is_small =
             op->work != TSI_WORK_FILE && rehearsal->ops[i].made_bytes * LARGE_PART < largest_bytes;
         passes[i] = is_copy                                     ? passes[i - 1] + 1
@@ -195,7 +196,7 @@ find_peak(const struct tsi_program *program, const struct tsi_rehearsal *rehears
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
         const struct tsi_rehearsal_op *seen = &rehearsal->ops[i];
-        const bool is_later_read = op->source_id != 0 && passes[i] > 0;
+        const bool is_later_read = tsi_chunk_op_is_read_again(op) && passes[i] > 0;
         const double ahead = is_later_read || (is_chain && passes[i] >= 0) ? window : 0;
         const double resident =
             fmin(seen->peak_bytes + ahead + count_parallel_bytes(program, op, seen, crew), memory);

@@ -229,3 +229,21 @@ tsi_program_keeps(const struct tsi_program *program)
     }
     return false;
 }
+
+// Programs are not trusted, so the layouts are compared too.
+bool
+tsi_chunk_op_has_same_chunks(const struct tsi_chunk_op *op, const struct tsi_chunk_op *other)
+{
+    if (op == other || op->source_id == 0 || op->source_id != other->source_id) {
+        return op == other;
+    }
+    bool has = op->work == other->work && op->dtype == other->dtype && !op->is_planes &&
+               !other->is_planes && tsi_chunk_op_has_output(other) &&
+               op->result_count == other->result_count && tsi_grid_equal(&op->array, &other->array);
+    for (int i = 0; i < op->result_count && has; i++) {
+        has = op->results[i].dtype == other->results[i].dtype &&
+              tsi_chunk_op_result_planes(op, i) == tsi_chunk_op_result_planes(other, i) &&
+              tsi_grid_equal(&op->results[i].grid, &other->results[i].grid);
+    }
+    return has;
+}

@@ -144,7 +144,8 @@ struct tsi_chunk_op {
     uint8_t dtype;    // of the array's elements; of the folded elements where `planes` is set
     bool is_planes;   // the output is accumulators: array grid × planes of acc.h
     bool is_deferred; // its tasks run only when a reader needs them (traversal.h)
-    // Calls with the same number read the same source, and must give the same chunks. 0: none.
+    // Operations with the same number are copies for several passes, and give the same chunks. 0:
+    // none.
     uint16_t source_id;
     struct tsi_grid loop;
     struct tsi_grid array;
@@ -238,6 +239,17 @@ tsi_chunk_op_is_computed(const struct tsi_chunk_op *op)
 // Whether `op` is a call that reads a store, and whether it is a call of a user's function.
 bool tsi_chunk_op_reads_store(const struct tsi_chunk_op *op);
 bool tsi_chunk_op_calls_user(const struct tsi_chunk_op *op);
+
+// Whether several passes read the store of `op`, so that its chunks must be compared.
+static inline bool
+tsi_chunk_op_is_read_again(const struct tsi_chunk_op *op)
+{
+    return op->source_id != 0 && tsi_chunk_op_reads_store(op);
+}
+
+// Whether a chunk of `other` can stand for that of `op`, because it is the same operation or a
+// copy.
+bool tsi_chunk_op_has_same_chunks(const struct tsi_chunk_op *op, const struct tsi_chunk_op *other);
 
 // The bytes of all chunks of `op`.
 uint64_t tsi_chunk_op_array_bytes(const struct tsi_chunk_op *op);

@@ -326,7 +326,7 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
     slot->chunk = action->execute.chunk;
     slot->output_bytes = (size_t)action->execute.output_bytes;
     // Only reads are checked here, because an embedded session does not lose its worker.
-    slot->is_checked = slot->program->ops[slot->op].source_id != 0;
+    slot->is_checked = tsi_chunk_op_is_read_again(&slot->program->ops[slot->op]);
     if (!slot->is_checked) {
         tsi_local_place(job, slot,
                         action->execute.input_count == 1 ? action->execute.inputs[0] : NULL);

@@ -77,7 +77,7 @@ describe_op(struct tsi_sched_job *job, uint32_t i)
     info->base = op->task_base;
     info->count = op->task_count;
     info->work = op->work;
-    info->is_read_again = op->source_id != 0;
+    info->is_read_again = tsi_chunk_op_is_read_again(op);
     info->target_mode = TSI_SCHED_NO_TARGET;
     info->waits = (uint8_t)tsi_chunk_op_waits(job->program, op);
     info->is_even = is_even(op);

@@ -188,7 +188,7 @@ take_program(struct tsi_worker *worker, uint32_t number, uint64_t token,
     }
     for (int i = 0; i < program->op_count; i++) {
         needs[i].workspace = UINT64_MAX;
-        needs[i].is_checked = program->ops[i].source_id != 0;
+        needs[i].is_checked = tsi_chunk_op_is_read_again(&program->ops[i]);
         job->reads_kept = job->reads_kept || program->ops[i].work == TSI_WORK_KEPT;
     }
     worker->kept_readers += job->reads_kept ? 1 : 0;

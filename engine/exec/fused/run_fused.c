@@ -39,13 +39,14 @@ list_chunks(const struct tsi_run *run, struct tsi_fused_source source, struct ts
     for (int k = 0; k < run->op->input_count; k++) {
         const struct tsi_input *input = &run->op->inputs[k];
         const struct tsi_chunk_op *from = &task->program->ops[input->op];
+        const bool is_own = tsi_chunk_op_has_same_chunks(
+            &task->program->ops[run->op->inputs[source.input].op], from);
         struct tsi_chunk_set set =
             tsi_index_map_deps(&input->map, &run->op->loop, &from->array, task->chunk);
         for (int64_t chunk = 0; tsi_chunk_set_next(&set, &chunk); next++) {
             if (next == task->chunk_count) {
                 return false;
             }
-            const bool is_own = input->op == run->op->inputs[source.input].op;
             if (is_own && list->chunks != NULL) {
                 list->chunks[list->count] = (struct tsi_band_chunk){
                     chunk, tsi_bundle_find(&task->chunks[next], from, chunk, source.result),
