@@ -58,7 +58,7 @@ tess_layer(function engine/function KERNELS engine/ops DEPENDS base kernel stora
 tess_layer(exec engine/exec DEPENDS base kernel codegen program storage function)
 tess_layer(graph engine/graph DEPENDS base storage function)
 tess_layer(optimize engine/optimize DEPENDS base kernel function graph)
-tess_layer(plan engine/plan DEPENDS base program graph optimize)
+tess_layer(plan engine/plan DEPENDS base program function graph optimize)
 tess_layer(scheduler_core scheduler/core WHOLE DEPENDS base program)
 tess_layer(worker_core worker/core WHOLE DEPENDS base program)
 tess_layer(wire scheduler/wire DEPENDS base program)

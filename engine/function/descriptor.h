@@ -61,6 +61,9 @@ struct tsi_descriptor {
     const char *form;             // of a primitive on matrices (engine/ops/linalg/dense_kernel.h)
     tsi_resource_rule *resources; // NULL: no workspace
     enum tsi_crossing crossing;
+    // If it is not 0, the planner may split tasks on all axes of the result but so many, from the
+    // parameter of kind AXIS on. A primitive that slices cross has 1 by default.
+    int tied_axes;
     bool moves;      // it does not compute with elements, so 16-bit floats are not widened for it
     bool strided;    // it takes boxes with strides (function.h)
     bool by_chunk;   // its loop has one element for each task, so tasks of empty chunks run too

@@ -78,6 +78,7 @@ struct tess_session {
     uint64_t whole_bytes;
     uint64_t whole_bytes_max;
     uint64_t fetched_bytes;   // the same for the sake of the network
+    uint64_t task_bytes_max;  // beyond which the planner splits a task; 0: no limit is known
     uint64_t part_bytes;      // that a part of a chunk then has at least, where it can
     uint64_t chunk_bytes;     // up to which operations let chunks grow; the same on every machine
     int threads;              // of the backend, when a compute is planned

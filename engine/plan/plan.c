@@ -402,7 +402,8 @@ add_moves(struct tsi_plan_builder *builder, const struct tess_session *session,
                                      : session->fetched_bytes;
     const struct tsi_plan_parts parts = {whole_bytes, session->part_bytes, session->whole_bytes / 2,
                                          session->is_local};
-    return tsi_plan_part(builder, &parts, target_ops, count);
+    const tess_status status = tsi_plan_split(builder, session->task_bytes_max, target_ops, count);
+    return status == TESS_OK ? tsi_plan_part(builder, &parts, target_ops, count) : status;
 }
 
 static tess_status

@@ -8,8 +8,9 @@
 // operations for the chosen nodes in order: regions (plan_region.c), reductions (plan_reduce.c),
 // matrix products (plan_matmul.c), calls (plan_call.c), files (plan_write.c, plan_cut.c). At last
 // plan_sweep.c joins reductions of the same elements, plan_chains.c and plan_bands.c fuse
-// operations, and plan_part.c puts moves where chunks would be read in part. A long expression
-// goes through all but the last of these in segments (plan_segments.c).
+// operations, plan_split.c divides tasks that would not fit, and plan_part.c puts moves where
+// chunks would be read in part. A long expression goes through all but the last two in segments
+// (plan_segments.c).
 
 #ifndef TSI_PLAN_BUILD_H
 #define TSI_PLAN_BUILD_H
@@ -168,6 +169,11 @@ tess_status tsi_plan_cut_result(struct tsi_plan_builder *builder, const struct t
 tess_status tsi_plan_coarsen(struct tsi_plan_builder *builder, const struct tsi_axis *axis,
                              int64_t every, struct tsi_axis *coarse);
 
+// plan_cut.c: cuts each chunk into `pieces` even ones, or into fewer so that each has `least`
+// elements.
+tess_status tsi_plan_split_axis(struct tsi_plan_builder *builder, struct tsi_axis *axis,
+                                int64_t pieces, int64_t least);
+
 // plan_cut.c: the chunks of `own` for tasks that write them, without empty ones; an array without
 // elements is one chunk.
 tess_status tsi_plan_cut(struct tsi_plan_builder *builder, const struct tsi_grid *own,
@@ -193,7 +199,7 @@ struct tsi_plan_parts {
     bool is_local;        // the caller's memory is read where it is
 };
 
-// plan_part.c: makes `*move` give the array of ops[source] the chunks of `grid`. False when memory
+// moves.c: makes `*move` give the array of ops[source] the chunks of `grid`. False when memory
 // is out.
 bool tsi_plan_move(struct tsi_arena *arena, const struct tsi_chunk_op *ops, int source,
                    const struct tsi_grid *grid, struct tsi_chunk_op *move);
@@ -202,6 +208,11 @@ bool tsi_plan_move(struct tsi_arena *arena, const struct tsi_chunk_op *ops, int 
 // that; those of the targets and the `count` in `ops` follow.
 tess_status tsi_plan_part(struct tsi_plan_builder *builder, const struct tsi_plan_parts *parts,
                           uint16_t *ops, int count);
+
+// plan_split.c: divides the tasks that need more than `limit_bytes`, where no bit depends on that.
+// Operations are renumbered as by tsi_plan_part().
+tess_status tsi_plan_split(struct tsi_plan_builder *builder, uint64_t limit_bytes, uint16_t *ops,
+                           int count);
 
 // plan_write.c: writes `array` to the file of `target`; `*op` is the operation that commits it.
 tess_status tsi_plan_write(struct tsi_plan_builder *builder, const struct tsi_plan_target *target,

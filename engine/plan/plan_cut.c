@@ -310,3 +310,25 @@ tsi_plan_cut_result(struct tsi_plan_builder *builder, const struct tess_array *a
     }
     return join_small_inputs(builder, number);
 }
+
+tess_status
+tsi_plan_split_axis(struct tsi_plan_builder *builder, struct tsi_axis *axis, int64_t pieces,
+                    int64_t least)
+{
+    int64_t *sizes = tsi_calloc((size_t)(axis->count * pieces), sizeof *sizes);
+    int64_t count = 0;
+    if (sizes == NULL) {
+        return tsi_plan_nomem(builder);
+    }
+    for (int64_t i = 0; i < axis->count; i++) {
+        const int64_t size = tsi_axis_chunk_size(axis, i);
+        const int64_t own = tsi_number_larger(tsi_number_smaller(pieces, size / least), 1);
+        for (int64_t k = 0; k < own; k++) {
+            sizes[count++] = size / own + (k < size % own);
+        }
+    }
+    const tess_status status = tsi_axis_from_sizes(&builder->program->arena, axis->size, sizes,
+                                                   count, axis, builder->error);
+    tsi_free(sizes);
+    return status;
+}

@@ -16,7 +16,6 @@
 // Moves are put in when all operations are there, so the others know nothing of them.
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "engine/base/check.h"
 #include "engine/base/compare.h"
@@ -24,8 +23,8 @@
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/graph/constructors/slice.h"
+#include "engine/plan/moves.h"
 #include "engine/plan/shuffle.h"
-#include "engine/program/move.h"
 
 // A task that takes less than so many bytes of each of so many chunks is served by a shuffle, even
 // if it could have them all.
@@ -41,13 +40,9 @@
 // Boundaries of one axis.
 #define BOUNDS_LOOKED_AT_MAX (INT64_C(1) << 20)
 
-// The operations with the moves between them, and where each of the old ones is.
 struct parting {
-    struct tsi_plan_builder *builder;
+    struct tsi_moves moves;
     const struct tsi_plan_parts *given;
-    uint64_t whole_bytes; // that a task may have of chunks that it uses in part
-    TSI_VEC(struct tsi_chunk_op) ops;
-    uint16_t *place;
 };
 
 // Where loop index `at` stands on a source axis, as a boundary between elements: what the loop
@@ -187,79 +182,12 @@ are_parts_small(const struct parting *parting, const struct tsi_grid *parts,
            (part > 0 && whole / part > INT64_C(4) * TSI_SHUFFLE_FAN_OUT);
 }
 
-bool
-tsi_plan_move(struct tsi_arena *arena, const struct tsi_chunk_op *ops, int source,
-              const struct tsi_grid *grid, struct tsi_chunk_op *move)
-{
-    const struct tsi_input input = {.op = (uint16_t)source, .map = tsi_index_map_identity(grid)};
-    const struct tsi_tile_instruction load = {.code = TSI_TILE_LOAD, .dtype = ops[source].dtype};
-    *move = (struct tsi_chunk_op){
-        .work = TSI_WORK_TILE,
-        .dtype = ops[source].dtype,
-        .input_count = 1,
-        .inputs = tsi_arena_copy(arena, &input, sizeof input),
-        .label = "move",
-        .site = ops[source].site,
-        .tile = {.instruction_count = 1,
-                 .register_count = 1,
-                 .instructions = tsi_arena_copy(arena, &load, sizeof load),
-                 .sink = TSI_SINK_STORE},
-    };
-    return move->inputs != NULL && move->tile.instructions != NULL &&
-           tsi_grid_copy(arena, grid, &move->loop) && tsi_grid_copy(arena, grid, &move->array);
-}
-
-// Replaces `*op`, an operation of the new list, by a move that reads it through `map`. An equal
-// move that is there already is taken.
-static tess_status
-add_mapped_move(struct parting *parting, const struct tsi_grid *grid,
-                const struct tsi_index_map *map, int *op)
-{
-    const int source = *op;
-    struct tsi_plan_builder *const builder = parting->builder;
-    struct tsi_arena *const arena = &builder->program->arena;
-    for (size_t i = (size_t)source + 1; i < parting->ops.count; i++) {
-        const struct tsi_chunk_op *const other = &parting->ops.items[i];
-        if (tsi_chunk_op_is_move(other) && other->inputs[0].op == source &&
-            tsi_index_map_equal(&other->inputs[0].map, map) &&
-            tsi_grid_equal(&other->array, grid)) {
-            *op = (int)i;
-            return TESS_OK;
-        }
-    }
-    const struct tsi_chunk_op from = parting->ops.items[source];
-    struct tsi_chunk_op move;
-    if (parting->ops.count >= TSI_PROGRAM_OPS_MAX) {
-        return tsi_error_set(builder->error, TESS_ELIMIT,
-                             "%s: the expression needs more than %d chunk operations", from.label,
-                             TSI_PROGRAM_OPS_MAX);
-    }
-    if (!tsi_plan_move(arena, parting->ops.items, source, grid, &move) ||
-        !tsi_vec_push(&parting->ops, move)) {
-        return tsi_plan_nomem(builder);
-    }
-    move.inputs[0].map = *map;
-    *op = (int)parting->ops.count - 1;
-    return TESS_OK;
-}
-
-// Lets `input` read the same elements in the chunks of `grid`.
-static tess_status
-add_move(struct parting *parting, const struct tsi_grid *grid, struct tsi_input *input)
-{
-    const struct tsi_index_map identity = tsi_index_map_identity(grid);
-    int op = input->op;
-    const tess_status status = add_mapped_move(parting, grid, &identity, &op);
-    input->op = (uint16_t)op;
-    return status;
-}
-
 // Lets a tile program read an array of only the elements that it uses, if these are few.
 static tess_status
 add_selection(struct parting *parting, const struct tsi_chunk_op *reader, struct tsi_input *input)
 {
-    struct tsi_plan_builder *builder = parting->builder;
-    const struct tsi_grid *source = &parting->ops.items[input->op].array;
+    struct tsi_plan_builder *builder = parting->moves.builder;
+    const struct tsi_grid *source = &parting->moves.ops.items[input->op].array;
     struct tsi_grid grid = *source;
     struct tsi_index_map selection = tsi_index_map_identity(source);
     struct tsi_index_map rest = input->map;
@@ -285,10 +213,8 @@ add_selection(struct parting *parting, const struct tsi_chunk_op *reader, struct
         tsi_grid_chunk_elements_max(&grid) > tsi_grid_chunk_elements_max(source) / 3 * 2) {
         return status;
     }
-    int op = input->op;
-    status = add_mapped_move(parting, &grid, &selection, &op);
-    *input = (struct tsi_input){(uint16_t)op, rest};
-    return status;
+    input->map = rest;
+    return tsi_moves_add_mapped(&parting->moves, &grid, &selection, &input->op);
 }
 
 // The source of `input` with one chunk for what each task of the reader takes.
@@ -296,11 +222,11 @@ static tess_status
 cut_as_read(const struct parting *parting, const struct tsi_chunk_op *reader,
             const struct tsi_input *input, struct tsi_grid *grid)
 {
-    struct tsi_grid whole = parting->ops.items[input->op].array;
+    struct tsi_grid whole = parting->moves.ops.items[input->op].array;
     for (int a = 0; a < whole.ndim; a++) {
         whole.axis[a] = tsi_axis_regular(whole.axis[a].size, TESS_WHOLE_AXIS);
     }
-    return cut_for_reader(parting->builder, &whole, &input->map, &reader->loop, grid);
+    return cut_for_reader(parting->moves.builder, &whole, &input->map, &reader->loop, grid);
 }
 
 // Joins many small chunks once, if many tasks would each read them all, as after a shuffle.
@@ -308,7 +234,7 @@ static tess_status
 join_broadcast(struct parting *parting, const struct tsi_chunk_op *reader, struct tsi_input *input)
 {
     enum { MANY = 16 };
-    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
+    const struct tsi_chunk_op *source = &parting->moves.ops.items[input->op];
     const int64_t chunk = chunk_bytes(&source->array, source->dtype);
     bool in_part = false;
     const int64_t touched = measure_input(&reader->loop, source, &input->map, &in_part);
@@ -320,7 +246,7 @@ join_broadcast(struct parting *parting, const struct tsi_chunk_op *reader, struc
     struct tsi_grid joined;
     const tess_status status = cut_as_read(parting, reader, input, &joined);
     return status == TESS_OK && chunk_bytes(&joined, source->dtype) <= touched
-               ? add_move(parting, &joined, input)
+               ? tsi_moves_add(&parting->moves, &joined, &input->op)
                : status;
 }
 
@@ -328,7 +254,7 @@ static tess_status
 add_shuffle(struct parting *parting, const struct tsi_chunk_op *reader,
             const struct tsi_grid *pieces, struct tsi_input *input)
 {
-    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
+    const struct tsi_chunk_op *source = &parting->moves.ops.items[input->op];
     struct tsi_grid readers;
     struct tsi_shuffle shuffle = {&source->array,
                                   &readers,
@@ -344,10 +270,10 @@ add_shuffle(struct parting *parting, const struct tsi_chunk_op *reader,
     }
     struct tsi_grid grids[TSI_SHUFFLE_GRIDS_MAX];
     int count = 0;
-    status =
-        status == TESS_OK ? tsi_shuffle_plan(parting->builder, &shuffle, grids, &count) : status;
+    status = status == TESS_OK ? tsi_shuffle_plan(parting->moves.builder, &shuffle, grids, &count)
+                               : status;
     for (int i = 0; i < count && status == TESS_OK; i++) {
-        status = add_move(parting, &grids[i], input);
+        status = tsi_moves_add(&parting->moves, &grids[i], &input->op);
     }
     return status;
 }
@@ -356,15 +282,15 @@ add_shuffle(struct parting *parting, const struct tsi_chunk_op *reader,
 static tess_status
 part_input(struct parting *parting, const struct tsi_chunk_op *reader, struct tsi_input *input)
 {
-    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
+    const struct tsi_chunk_op *source = &parting->moves.ops.items[input->op];
     struct tsi_grid parts;
     const tess_status status =
-        cut_for_reader(parting->builder, &source->array, &input->map, &reader->loop, &parts);
+        cut_for_reader(parting->moves.builder, &source->array, &input->map, &reader->loop, &parts);
     if (status != TESS_OK || tsi_grid_equal(&parts, &source->array)) {
         return status;
     }
     if (!are_parts_small(parting, &parts, source)) {
-        return add_move(parting, &parts, input);
+        return tsi_moves_add(&parting->moves, &parts, &input->op);
     }
     // A product adds up chunk by chunk along its inner axis, so there no other chunks may do.
     return reader->work != TSI_WORK_MATMUL ? add_shuffle(parting, reader, &parts, input) : TESS_OK;
@@ -375,7 +301,7 @@ part_input(struct parting *parting, const struct tsi_chunk_op *reader, struct ts
 static tess_status
 part_halos(struct parting *parting, const struct tsi_chunk_op *reader, struct tsi_input *input)
 {
-    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
+    const struct tsi_chunk_op *source = &parting->moves.ops.items[input->op];
     struct tsi_grid parts = source->array;
     int axis = 0;
     while (axis < parts.ndim && !(has_halo(&input->map.axis[axis]) && parts.axis[axis].count > 2)) {
@@ -392,9 +318,9 @@ part_halos(struct parting *parting, const struct tsi_chunk_op *reader, struct ts
     if (layer_bytes / 2 <= parting->given->room_bytes) {
         return TESS_OK;
     }
-    const tess_status status = cut_axis(parting->builder, &source->array.axis[axis],
+    const tess_status status = cut_axis(parting->moves.builder, &source->array.axis[axis],
                                         &input->map.axis[axis], &reader->loop, &parts.axis[axis]);
-    return status == TESS_OK ? add_move(parting, &parts, input) : status;
+    return status == TESS_OK ? tsi_moves_add(&parting->moves, &parts, &input->op) : status;
 }
 
 // Whether the chunks of an input may be cut otherwise than they are, to some use. Not so where a
@@ -426,14 +352,15 @@ fits_in_place(const struct parting *parting, const struct tsi_chunk_op *reader)
     uint64_t bytes = 0;
     for (int i = 0; i < reader->input_count; i++) {
         const struct tsi_input *const input = &reader->inputs[i];
-        const struct tsi_chunk_op *const source = &parting->ops.items[parting->place[input->op]];
+        const struct tsi_chunk_op *const source =
+            &parting->moves.ops.items[parting->moves.place[input->op]];
         bool in_part = false;
         if (source->work == TSI_WORK_FOREIGN && reads_elements(reader, &input->map)) {
             bytes = tsi_saturate_add(
                 bytes, (uint64_t)measure_input(&reader->loop, source, &input->map, &in_part));
         }
     }
-    return bytes / IN_PLACE_FACTOR <= parting->whole_bytes;
+    return bytes / IN_PLACE_FACTOR <= parting->given->whole_bytes;
 }
 
 // Whether a task holds several computed chunks for a strided slice, or more than it may for any.
@@ -441,7 +368,7 @@ static bool
 needs_selection(const struct parting *parting, const struct tsi_chunk_op *reader,
                 const struct tsi_input *input)
 {
-    const struct tsi_chunk_op *source = &parting->ops.items[input->op];
+    const struct tsi_chunk_op *source = &parting->moves.ops.items[input->op];
     bool in_part = false;
     const int64_t touched = measure_input(&reader->loop, source, &input->map, &in_part);
     bool is_strided = false;
@@ -453,7 +380,7 @@ needs_selection(const struct parting *parting, const struct tsi_chunk_op *reader
         tsi_chunk_op_is_computed(source) && touched > STRIDED_BYTES_MAX &&
         tsi_grid_chunk_count(&reader->loop) <= tsi_grid_chunk_count(&source->array) / 4;
     return source->work != TSI_WORK_FILE && touched > chunk_bytes(&source->array, source->dtype) &&
-           ((is_strided && is_large) || (uint64_t)touched > parting->whole_bytes);
+           ((is_strided && is_large) || (uint64_t)touched > parting->given->whole_bytes);
 }
 
 static bool
@@ -480,9 +407,9 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
     tess_status status = TESS_OK;
     for (int i = 0; i < copy.input_count && status == TESS_OK; i++) {
         struct tsi_input *const input = &copy.inputs[i];
-        input->op = parting->place[input->op];
-        TSI_CHECK(input->op < parting->ops.count && parting->ops.items != NULL);
-        if (parting->ops.items[input->op].work == TSI_WORK_FOREIGN && is_in_place) {
+        input->op = parting->moves.place[input->op];
+        TSI_CHECK(input->op < parting->moves.ops.count && parting->moves.ops.items != NULL);
+        if (parting->moves.ops.items[input->op].work == TSI_WORK_FOREIGN && is_in_place) {
             continue;
         }
         if (!reads_elements(&copy, &input->map)) {
@@ -491,7 +418,7 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
         }
         status = needs_selection(parting, &copy, input) ? add_selection(parting, &copy, input)
                                                         : join_broadcast(parting, &copy, input);
-        const struct tsi_chunk_op *const source = &parting->ops.items[input->op];
+        const struct tsi_chunk_op *const source = &parting->moves.ops.items[input->op];
         const int64_t touched = measure_input(&copy.loop, source, &input->map, &in_part[i]);
         bytes = bytes > INT64_MAX - touched ? INT64_MAX : bytes + touched;
         is_scattered = is_scattered || (in_part[i] && has_tiny_pieces(&copy, source, touched));
@@ -501,12 +428,7 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
             status = part_input(parting, &copy, &copy.inputs[i]);
         }
     }
-    if (status == TESS_OK && parting->ops.count >= TSI_PROGRAM_OPS_MAX) {
-        return tsi_plan_too_long(parting->builder, &copy);
-    }
-    return status != TESS_OK || tsi_vec_push(&parting->ops, copy)
-               ? status
-               : tsi_plan_nomem(parting->builder);
+    return status == TESS_OK ? tsi_moves_append(&parting->moves, &copy) : status;
 }
 
 // Whether no task can touch more than `most` bytes or many chunks, even if it read whole arrays.
@@ -527,29 +449,14 @@ tess_status
 tsi_plan_part(struct tsi_plan_builder *builder, const struct tsi_plan_parts *parts, uint16_t *ops,
               int count)
 {
-    struct parting parting = {
-        .builder = builder, .given = parts, .whole_bytes = parts->whole_bytes};
-    tess_status status = TESS_OK;
     if (parts->whole_bytes == UINT64_MAX || are_all_small(builder, parts->whole_bytes)) {
         return TESS_OK;
     }
-    parting.place = tsi_calloc(builder->ops.count, sizeof *parting.place);
-    if (parting.place == NULL) {
-        return tsi_plan_nomem(builder);
-    }
+    struct parting parting = {.given = parts};
+    tess_status status = tsi_moves_begin(&parting.moves, builder);
     for (size_t i = 0; i < builder->ops.count && status == TESS_OK; i++) {
         status = part_reader(&parting, &builder->ops.items[i], parts);
-        parting.place[i] = (uint16_t)(parting.ops.count - 1);
+        parting.moves.place[i] = (uint16_t)(parting.moves.ops.count - 1);
     }
-    for (int i = 0; i < count && status == TESS_OK; i++) {
-        ops[i] = parting.place[ops[i]];
-    }
-    for (int i = 0; i < builder->program->target_count && status == TESS_OK; i++) {
-        struct tsi_target *const target = &builder->program->targets[i];
-        target->op = parting.place[target->op];
-    }
-    tsi_free(parting.place);
-    tsi_vec_fini(&builder->ops);
-    memcpy(&builder->ops, &parting.ops, sizeof builder->ops);
-    return status;
+    return tsi_moves_end(&parting.moves, status, ops, count);
 }

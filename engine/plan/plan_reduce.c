@@ -102,28 +102,6 @@ first_axis_to_narrow(const struct tsi_plan_builder *builder, const struct tsi_ch
     return 0;
 }
 
-// Cuts each chunk into `pieces` even ones, or into fewer so that each has `least` elements.
-static tess_status
-split_axis(struct tsi_plan_builder *builder, struct tsi_axis *axis, int64_t pieces, int64_t least)
-{
-    int64_t *sizes = tsi_calloc((size_t)(axis->count * pieces), sizeof *sizes);
-    int64_t count = 0;
-    if (sizes == NULL) {
-        return tsi_plan_nomem(builder);
-    }
-    for (int64_t i = 0; i < axis->count; i++) {
-        const int64_t size = tsi_axis_chunk_size(axis, i);
-        const int64_t own = tsi_number_larger(tsi_number_smaller(pieces, size / least), 1);
-        for (int64_t k = 0; k < own; k++) {
-            sizes[count++] = size / own + (k < size % own);
-        }
-    }
-    const tess_status status = tsi_axis_from_sizes(&builder->program->arena, axis->size, sizes,
-                                                   count, axis, builder->error);
-    tsi_free(sizes);
-    return status;
-}
-
 // The most chunks of a window that one fold of `array` takes, if each stands for `rows` folded
 // elements. The partial products of a few blocks are merged at once.
 static int64_t
@@ -185,7 +163,7 @@ narrow(struct tsi_plan_builder *builder, struct tsi_chunk_op *op, uint32_t axes,
             tsi_number_smaller(((int64_t)tsi_chunk_op_bytes_max(op) - 1) / most + 1,
                                NARROW_CHUNKS_MAX / op->loop.axis[a].count);
         if ((axes >> a & 1) == 0 && pieces > 1) {
-            status = split_axis(builder, &op->loop.axis[a], pieces, least);
+            status = tsi_plan_split_axis(builder, &op->loop.axis[a], pieces, least);
             op->array.axis[a] = op->loop.axis[a];
         }
     }

@@ -118,6 +118,7 @@ tsi_compute_note_crew(struct tess_session *session, struct tsi_estimate_crew cre
     const uint64_t part = memory / GATHER_PART;
     session->gather_bytes = part < session->gather_bytes_max ? part : session->gather_bytes_max;
     session->threads = crew.threads;
+    session->task_bytes_max = memory - memory / WHOLE_PART;
     if (memory == 0) { // of workers that are not there yet
         session->whole_bytes = session->whole_bytes_max;
         return;
