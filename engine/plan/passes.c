@@ -16,6 +16,8 @@ enum {
     REPEAT_NS_PER_BYTE_MAX = 16,
     // A pass costs time, so it must save this part of the memory.
     GAIN_PART = 4,
+    // An array that holds less than this part of the largest one may fit once that is read again.
+    MINOR_PART = 8,
     ROUNDS_MAX = 256,
     STEPS_MAX = 1 << 25, // of all rehearsals: a few seconds
     // A job that surely fits is rehearsed only if that takes no noticeable part of its time.
@@ -176,6 +178,23 @@ weigh_repeat(const struct round *round, int i)
     choice->is_relieved = choice->is_repeatable && is_burden(round, i);
 }
 
+static void
+postpone_minor_copies(const struct round *round)
+{
+    const struct tsi_rehearsal_op *seen = round->rehearsal.ops;
+    double most_bytes = 0;
+    for (int i = 0; i < round->program->op_count; i++) {
+        const struct op_choice *choice = &round->choices[i];
+        if (choice->is_relieved && choice->has_late_reader && choice->has_timely_reader) {
+            most_bytes = fmax(most_bytes, seen[i].held_bytes);
+        }
+    }
+    for (int i = 0; i < round->program->op_count; i++) {
+        round->choices[i].is_relieved &=
+            seen[i].held_bytes >= fmin(most_bytes / MINOR_PART, round->room_bytes);
+    }
+}
+
 // Which version of an input a version of operation `op` reads: 0 is the original, 1 the copy.
 static int
 find_version(const struct round *round, int op, int version, int input)
@@ -194,6 +213,7 @@ choose_copies(const struct round *round)
     for (int i = 0; i < program->op_count; i++) {
         weigh_repeat(round, i);
     }
+    postpone_minor_copies(round);
     for (int i = program->op_count - 1; i >= 0; i--) {
         struct op_choice *choice = &round->choices[i];
         choice->is_used[0] = choice->is_used[0] || !choice->is_used[1];

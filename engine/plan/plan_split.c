@@ -9,6 +9,7 @@
 #include "engine/function/descriptor.h"
 #include "engine/plan/moves.h"
 #include "engine/plan/plan_flow.h"
+#include "engine/program/validate.h"
 
 enum {
     LIMIT_PART = 4, // of the limit, which a split task should take

@@ -6,6 +6,7 @@ import tempfile
 import numpy as np
 import pytest
 import tessera.array as da
+import xarray as xr
 import zarr
 from object_server import Server
 from tessera import config
@@ -155,3 +156,33 @@ def test_an_invalid_late_or_temporary_setting_raises(name):
     da.ones(3).compute()
     with pytest.raises(RuntimeError, match="cannot change"):
         config.set(valid)
+
+
+MAPS = """
+import hashlib, xarray as xr
+x = xr.open_zarr({path!r}, consolidated=False, chunks={{}}, chunked_array_type="tessera").t
+months, gaps = x.groupby("time.month"), x.where(x > 0.1)
+for y in [
+    months - months.mean(),
+    gaps.std("time"),
+    gaps.groupby("time.season").first(),
+    x.cumsum("time"),
+    gaps.bfill("time"),
+    x.rolling(time=40).mean(),
+    x.polyfit("time", 3).polyfit_coefficients,
+    x - x.shift(time=150),
+]:
+    print(hashlib.sha1(y.values.tobytes()).hexdigest())
+assert "fused" in y.data.explain()
+"""
+
+
+def test_parts_shrink_with_the_limit_and_keep_their_bits(tmp_path):
+    values = np.random.default_rng(0).random((301, 257, 480), "f4")
+    times = {"time": xr.date_range("2001-01-01", periods=len(values))}
+    encoding = {"t": {"chunks": (1, 257, 480), "compressors": None}}
+    data = xr.Dataset({"t": (("time", "y", "x"), values)}, times)
+    data.to_zarr(tmp_path, encoding=encoding, consolidated=False)
+    code = MAPS.format(path=str(tmp_path))
+    tight, ample = (outputs(code, TESSERA_MEMORY_LIMIT=size)[0] for size in ("20MB", "2GB"))
+    assert tight == ample and len(set(tight)) == 8

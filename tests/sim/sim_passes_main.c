@@ -115,6 +115,9 @@ keeps_bounds(const struct trial *trial, const char *path, bool is_verbose)
                trial->threads, peak, predicted, reads, spills);
     }
     tsi_planning_fini(&planning);
+    if (!does && is_verbose) {
+        puts(tess_explain(target.array));
+    }
     tess_session_close(session);
     return does;
 }

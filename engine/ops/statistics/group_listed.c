@@ -255,8 +255,6 @@ reduce_levels(struct level level)
     tess_array *x = level.rows;
     const int axis = level.axis;
     struct batches batches;
-    level.is_tiled = tsi_grid_chunk_count(&x->grid) > x->grid.axis[axis].count &&
-                     tsi_node_count(x) / LARGE_CHUNKS > tsi_chunking_room(x);
     level.rows = tsi_array_rechunk_axis(
         builder, x, axis, tsi_chunking_split_axis(builder, &x->grid.axis[axis], INT64_MAX));
     while (tsi_builder_ok(builder, level.rows)) {
@@ -371,5 +369,7 @@ tsi_group_streamed(struct tsi_builder *builder, tess_array *x, int axis, const i
         builder, x, axis, .list = list, .groups = groups, .parameters = parameters};
     const bool is_sorted = is_worth_sorting(&level) && sort_rows(&level);
     level.is_chained = tsi_group_is_large(x, axis, 1, longest_run(&level) > 0 ? 1 : groups);
-    return is_sorted || level.is_chained ? reduce_levels(level) : builder->failed;
+    level.is_tiled = tsi_grid_chunk_count(&x->grid) > x->grid.axis[axis].count &&
+                     tsi_node_count(x) / LARGE_CHUNKS > tsi_chunking_room(x);
+    return is_sorted || level.is_chained || level.is_tiled ? reduce_levels(level) : builder->failed;
 }
