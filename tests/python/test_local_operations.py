@@ -235,3 +235,11 @@ def test_a_small_array_of_many_chunks_is_shuffled_in_stages():
     series = computed(values, (1, -1, -1)).rechunk((-1, 1, 1))
     assert " move " in series.explain()
     np.testing.assert_array_equal(series, values)
+
+
+def test_long_groups_of_thick_chunks_are_summed_in_blocks():
+    values = np.random.default_rng(0).random((10_000, 1000), "f4") + 280
+    found = groupby_scan(
+        da.from_array(values, (100, -1)).T, np.arange(10_000) // 5000, func="cumsum"
+    )
+    assert_allclose(found.compute()[:, -1], values[5000:].sum(0, dtype="f8"), rtol=1e-6)

@@ -25,6 +25,7 @@ LENGTHS_MAX = 16  # different sizes of groups that get an operation each
 CHUNK_ELEMENTS = 2**24  # of a result, unless the chunks of the operand have more
 PART_ELEMENTS = 2**20  # the same, if the program does not see them
 SCAN_LABELS_MAX = 2**20  # that are copied into a plan
+BLOCK_ROWS_MIN = 8  # of the chunks that a scan adds up separately
 FOLDED_FIRST = ("sum", "prod", "min", "max", "any", "all", "count", "mean")
 NAT = np.iinfo(np.int64).min
 # For each scan: its function without groups, its statistic, and whether it skips NaN.
@@ -245,15 +246,24 @@ def reduce_groups(
     return made.rechunk((*[-1] * (made.ndim - 1 - len(kept)), *kept, step))
 
 
+def _is_summed_in_blocks(x: Any, codes: Any) -> bool:
+    """Whether groups of floats follow each other, and span several thick chunks."""
+    rows = x.chunksize[-1]
+    is_thick = x.dtype.kind in "fc" and rows >= BLOCK_ROWS_MIN
+    return bool(is_thick and np.bincount(codes).max() > 2 * rows and (np.diff(codes) >= 0).all())
+
+
 def scan_groups(x: Any, codes: Any, name: str) -> Any:
     """Apply one of `SCANS` forward to each group along the last axis. `codes` has one axis."""
     scan, statistic, skips = SCANS[name]
     if x.size == 0:
         return scan(x, axis=-1)
     distinct, codes = np.unique(codes, return_inverse=True)
-    if x.dtype.kind in "biufc" and x._backing is None and codes.size <= SCAN_LABELS_MAX:
+    is_plain = x.dtype.kind in "biufc" and x._backing is None and codes.size <= SCAN_LABELS_MAX
+    if is_plain and not (statistic == "sum" and _is_summed_in_blocks(x, codes)):
         return make.groupby_scan(x, codes.tolist(), -1, STATISTICS.index(statistic), skips)
-    # Other kinds of arrays, and those with too many labels for a plan, are sorted by group.
+    # Other kinds of arrays, and those with too many labels for a plan, are sorted by group. So are
+    # sums that a scan without groups adds in blocks, which is more accurate.
     parts, indices, done = [], np.zeros(codes.size, np.int64), 0
     for _, table in _members(codes, len(distinct), is_exact=False):
         members, firsts = np.unique(table, return_index=True)
