@@ -206,7 +206,8 @@ has_free_axis(const struct tsi_chunk_op *ops, const struct tsi_chunk_op *op)
     return has;
 }
 
-// A target gets a move of its own, since an equal one might be another target.
+// Only the chunks of a persisted target are seen. It gets a move of its own, since an equal one
+// might be another target.
 static tess_status
 restore_target(struct tsi_moves *moves, int op)
 {
@@ -245,8 +246,8 @@ tsi_plan_split(struct tsi_plan_builder *builder, uint64_t limit_bytes, uint16_t 
         moves.place[i] = (uint16_t)(moves.ops.count - 1);
     }
     for (int i = 0; i < builder->program->target_count && status == TESS_OK; i++) {
-        const int op = builder->program->targets[i].op;
-        status = restore_target(&moves, op);
+        const struct tsi_target *target = &builder->program->targets[i];
+        status = target->mode == TSI_TARGET_KEEP ? restore_target(&moves, target->op) : TESS_OK;
     }
     return tsi_moves_end(&moves, status, ops, count);
 }

@@ -172,8 +172,8 @@ Test(sweep, variances_and_products_whose_folds_exceed_the_memory_have_the_same_b
     for (uint64_t kind = 0; kind < 3; kind++) {
         tess_array *y[2];
         for (int i = 0; i < 2; i++) {
-            tess_array *x = tess_random_normal(sessions[i], TESS_SHAPE(36, 3, 1, 30001),
-                                               TESS_CHUNKS(2, 3, 1, 30000), 0, 1);
+            tess_array *x = tess_random_normal(sessions[i], TESS_SHAPE(36, 5, 1, 30001),
+                                               TESS_CHUNKS(2, 5, 1, 30000), 0, 1);
             tess_array *a = tess_random_normal(sessions[i], TESS_SHAPE(1, 501, 130),
                                                TESS_CHUNKS(1, 500, 2), 0, 1);
             a = kind == 2 ? tess_cast(a, TESS_I32) : a;
