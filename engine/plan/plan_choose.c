@@ -3,13 +3,16 @@
 // Decides which nodes become arrays of their own.
 //
 // Targets, reductions, matrix products, calls and leaves do, and the operands of matrix products.
-// Everything else is computed in place, in the tile program of whoever reads it, for two
+// Everything else is computed in place, in the tile program of whoever reads it, with these
 // exceptions:
 //
 // - a tile program has a bounded number of instructions (plan_weigh.c);
+// - what is shuffled is computed first, if its operands would take more space;
 // - a node whose elements would be computed several times is computed once if that costs more than
 //   writing it to memory and reading it back. What costs less is computed again: in x − mean(x)
 //   with x random, x is made twice and never stored.
+
+#include <math.h>
 
 #include "engine/plan/plan_build.h"
 
@@ -261,6 +264,71 @@ is_shared_mask(const struct tsi_plan_builder *builder, int32_t place, const stru
            builder->order.entries.items[place].uses > 1 && tsi_node_count(x) <= SHARED_MASK_MAX;
 }
 
+// Whether each chunk of a large view takes a small part of many chunks of its operand.
+static bool
+is_shuffle(const struct tess_array *view)
+{
+    enum { ELEMENTS_MIN = 1 << 25, FAN_IN_MIN = 16, FAN_OUT_MIN = 4 };
+    if (view->kind != TSI_NODE_VIEW || tsi_node_count(view) < ELEMENTS_MIN) {
+        return false;
+    }
+    const struct tsi_grid *source = &view->operand[0]->grid;
+    double fan_in = 1;
+    double fan_out = 1;
+    for (int a = 0; a < source->ndim; a++) {
+        const int axis = view->view.axis[a];
+        const double ratio =
+            axis < 0 ? 1 : (double)source->axis[a].count / (double)view->grid.axis[axis].count;
+        fan_in *= fmax(ratio, 1);
+        fan_out /= fmin(ratio, 1);
+    }
+    return fan_in >= FAN_IN_MIN && fan_out >= FAN_OUT_MIN;
+}
+
+// Whether the large arrays that an element-wise node loads, each of which would be shuffled, are
+// several or wider than it is. A slice counts as an array of its own.
+static bool
+shrinks_its_operands(const struct tsi_plan_builder *builder, const struct tsi_plan_node *top)
+{
+    enum { NODES_MAX = 64 };
+    const struct tsi_plan_node *nodes[NODES_MAX] = {top};
+    size_t bytes = 0;
+    size_t loads = 0;
+    for (int i = 0, count = 1; i < count; i++) {
+        const struct tsi_plan_node *node = nodes[i];
+        const bool is_view = node->array->kind == TSI_NODE_VIEW && !node->chosen;
+        const struct tsi_plan_node *base = is_view ? &builder->nodes.items[node->operand[0]] : node;
+        if (is_shuffle(node->array)) {
+            return false;
+        }
+        if (base->chosen && base->array->kind != TSI_NODE_MEMORY &&
+            tsi_node_count(base->array) >= tsi_node_count(top->array)) {
+            bytes += tess_dtype_bytes(base->array->dtype);
+            loads++;
+        }
+        for (int k = 0; k < node->operand_count && !base->chosen && count < NODES_MAX; k++) {
+            int found = 0;
+            nodes[count] = &builder->nodes.items[node->operand[k]];
+            while (nodes[found] != nodes[count]) {
+                found++;
+            }
+            count += found == count;
+        }
+    }
+    const size_t own_bytes = tess_dtype_bytes(top->array->dtype);
+    return bytes > own_bytes || (bytes == own_bytes && loads > 1);
+}
+
+// A mask is left out, because the data that it is made of is usually shuffled too.
+static bool
+is_smaller_to_shuffle(const struct tsi_plan_builder *builder, const struct tsi_plan_node *node)
+{
+    const struct tess_array *view = tsi_order_sole_user(&builder->order, node->array);
+    return view != NULL && node->array->dtype != TESS_BOOL && is_shuffle(view) &&
+           tsi_node_count(view) == tsi_node_count(node->array) &&
+           shrinks_its_operands(builder, node);
+}
+
 tess_status
 tsi_plan_choose(struct tsi_plan_builder *builder)
 {
@@ -278,9 +346,10 @@ tsi_plan_choose(struct tsi_plan_builder *builder)
         if (node->is_written) {
             add_instance(builder, &sets[i], (struct instance){(int32_t)i, -1});
         }
-        if (!node->chosen && (is_cheaper_kept(builder, node, &sets[i]) ||
-                              is_shared_by_calls(builder, (int32_t)i, &sets[i]) ||
-                              is_shared_mask(builder, (int32_t)i, &sets[i]))) {
+        if (!node->chosen &&
+            (is_cheaper_kept(builder, node, &sets[i]) || is_smaller_to_shuffle(builder, node) ||
+             is_shared_by_calls(builder, (int32_t)i, &sets[i]) ||
+             is_shared_mask(builder, (int32_t)i, &sets[i]))) {
             node->chosen = true;
         }
         hand_down(builder, node, (int32_t)i, sets);

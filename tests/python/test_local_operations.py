@@ -243,3 +243,14 @@ def test_long_groups_of_thick_chunks_are_summed_in_blocks():
         da.from_array(values, (100, -1)).T, np.arange(10_000) // 5000, func="cumsum"
     )
     assert_allclose(found.compute()[:, -1], values[5000:].sum(0, dtype="f8"), rtol=1e-6)
+
+
+@pytest.mark.parametrize(
+    "combine", [np.hypot, lambda u, v: u.astype("i2"), lambda u, v: u[1:] - u[:-1]]
+)
+def test_a_result_is_shuffled_instead_of_its_operands(combine):
+    maps = da.zeros((10_000, 721, 1440), dtype="f4", chunks=(1, -1, -1))
+    u, v = (maps.map_blocks(opaque, meta=maps._meta) for opaque in (memoryview, bytearray))
+    series = combine(u, v).rechunk((-1, 20, 20))
+    held = max(map(float, re.findall(r"holds up to ([\d.]+) GiB", series.explain())))
+    assert held * 2**30 < 1.2 * series.nbytes

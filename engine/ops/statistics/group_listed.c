@@ -68,8 +68,14 @@ choose_width(const struct level *level, int64_t chunks, const struct tsi_axis *s
     if (!level->is_chained || !level->has_states) {
         return chunks;
     }
-    const int64_t width = states->size * chunks / level->rows->grid.axis[level->axis].size;
-    return tsi_number_smaller(tsi_number_larger(width, (chunks - 1) / TSI_STEP_CHAIN + 1), chunks);
+    // A program may list only so many uneven chunks, and those of the rows count for each step.
+    enum { LISTED_MAX = 1 << 15 };
+    const struct tsi_axis *cut = &level->rows->grid.axis[level->axis];
+    const int64_t steps = cut->bounds != NULL
+                              ? tsi_number_smaller(LISTED_MAX / cut->count + 1, TSI_STEP_CHAIN)
+                              : TSI_STEP_CHAIN;
+    const int64_t width = states->size * chunks / cut->size;
+    return tsi_number_smaller(tsi_number_larger(width, (chunks - 1) / steps + 1), chunks);
 }
 
 // Row i goes into state slots[i]. A batch of `chunks` chunks of rows makes one of `states`.
