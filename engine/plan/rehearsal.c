@@ -238,7 +238,10 @@ extrapolate_pile(struct stage *stage, uint32_t op, double all_bytes)
         const bool is_carried =
             (stage->result->ops[edge->op].inputs.carried >> edge->input & 1) != 0;
         const double progress = is_carried ? 0 : find_progress(stage, edge, op, state->first_chunk);
-        if (progress == 1 && state->made >= PILE_CHUNKS_MIN) {
+        // A sample may end among the many tasks that share the same chunks.
+        const bool has_begun =
+            stage->ops[edge->op].made > 0 && stage->program->ops[edge->op].input_count == 1;
+        if (progress == 1 && !has_begun && state->made >= PILE_CHUNKS_MIN) {
             stage->ops[edge->op].waits[edge->input] = (struct wait){all_bytes, 1};
             bytes = all_bytes;
         } else if (progress > 0) {

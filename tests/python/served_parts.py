@@ -230,3 +230,9 @@ def test_grouped_scans_gaps_and_nearest_labels_of_maps(client):
         lambda x: x.interp(t=steps * 1.25, method="nearest"),
     ):
         assert_allclose(build(lazy).compute().isel(y=7), build(eager.isel(y=7)), atol=1e-9)
+
+
+def test_the_days_of_a_long_series_are_not_one_chunk():
+    hours = {"time": xr.date_range("2001-01-01", periods=24 * 700, freq="h")}
+    x = xr.DataArray(da.ones((24 * 700, 200, 256), chunks=(1, -1, -1)), hours, ("time", "y", "x"))
+    assert x.resample(time="D").mean().chunks[0] == (1,) * 700

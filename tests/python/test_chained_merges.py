@@ -78,6 +78,7 @@ def test_regressions_of_long_series(scale, offset):
         lambda x: x.std("time"),
         lambda x: x.groupby("time.month").mean(),
         lambda x: x.resample(time="YS").max(),
+        lambda x: x.resample(time="YS").median(),
         lambda x: x.polyfit("time", 1).polyfit_coefficients,
     ],
 )

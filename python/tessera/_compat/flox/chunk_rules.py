@@ -20,10 +20,12 @@ from tessera.array._chunking.axes import (
     whole,
 )
 from tessera.array._chunking.calls import Call
-from tessera.array._chunking.selections import selected
+from tessera.array._chunking.selections import SMALL_CHUNK_BYTES, selected
 from tessera.array._ops.creation.filled import zeros
 
-# flox takes time for each chunk and each group to choose a method. With more, the groups are whole.
+# flox takes time for each chunk and each group to choose a method. With more, the groups are whole,
+# unless the result is large.
+LARGE_BYTES = 2**27
 PLANNED_MAX = 2**14
 PLANNED_LABELS_MAX = 2**22
 
@@ -36,11 +38,22 @@ def _at_group_borders(codes: Any, chunks: Sequence[Axis], is_forced: bool) -> Se
     return tuple(move(zeros(codes.shape, chunks=chunks), -1, codes, force=is_forced)[1].chunks)
 
 
-def _cohorts(codes: Any, chunks: Sequence[Axis], count: int, method: str | None) -> list[Any]:
+def _has_one_group_in_each(codes: Any, chunks: Sequence[Axis]) -> bool:
+    if codes.shape != (total(chunks[0]),):
+        return False
+    return bool(np.isin(np.flatnonzero(np.diff(codes)) + 1, np.cumsum(chunks[0])).all())
+
+
+def _cohorts(
+    codes: Any, chunks: Sequence[Axis], count: int, method: str | None, is_large: bool
+) -> list[Any]:
     """Return the groups that flox computes together, or no list if that is all of them."""
     find = getattr(sys.modules.get("flox.core"), "find_group_cohorts", None)
     if find is None or max(count, math.prod(map(len, chunks))) > PLANNED_MAX:
-        return []
+        if not is_large:
+            return []
+        if find is None or _has_one_group_in_each(codes, chunks):
+            return [[group] for group in range(count)]
     if not 0 < math.prod(map(total, chunks)) <= PLANNED_LABELS_MAX or codes.max() < 0:
         return []
     if codes.shape == (total(chunks[0]),) and method != "cohorts" and (np.diff(codes) >= 0).all():
@@ -63,6 +76,7 @@ def grouped(method: str | None, call: Call, made: Any) -> Sequence[Axis]:
     is_lazy = isinstance(codes, _core.Array)
     chunks = common([x.chunks, codes.chunks]) if is_lazy else x.chunks
     is_planned = not is_lazy and len(axes) == codes.ndim > 0 and method != "map-reduce"
-    cohorts = _cohorts(codes, chunks[-codes.ndim :], count, method) if is_planned else []
+    is_large = made.nbytes > max(LARGE_BYTES, count * SMALL_CHUNK_BYTES)
+    cohorts = _cohorts(codes, chunks[-codes.ndim :], count, method, is_large) if is_planned else []
     kept = [sizes for axis, sizes in enumerate(chunks) if axis not in axes]
     return common([whole(made.shape), [*kept, _of_groups(cohorts, count)]])

@@ -153,7 +153,8 @@ def push(array: Any, n: int | None = None, axis: int = -1) -> Array:
     filled = make.fill_forward(x, axis)
     if n is None or n >= x.shape[axis] - 1:
         return filled
-    indices = arange(x.shape[axis])[(..., *(None,) * (x.ndim - 1 - axis))]
+    dtype = "i4" if x.shape[axis] + abs(n) < 2**31 else "i8"
+    indices = arange(x.shape[axis], dtype=dtype)[(..., *(None,) * (x.ndim - 1 - axis))]
     last = make.cummax(where(FUNCTIONS["isnan"](x), 0, indices), axis)
     return where(last >= indices - n, filled, x)
 
