@@ -12,8 +12,7 @@
 //   writing it to memory and reading it back. What costs less is computed again: in x − mean(x)
 //   with x random, x is made twice and never stored.
 
-#include <math.h>
-
+#include "engine/optimize/shuffles.h"
 #include "engine/plan/plan_build.h"
 
 // What it may cost to compute an element again, in additions, before it is kept instead. Keeping
@@ -264,27 +263,6 @@ is_shared_mask(const struct tsi_plan_builder *builder, int32_t place, const stru
            builder->order.entries.items[place].uses > 1 && tsi_node_count(x) <= SHARED_MASK_MAX;
 }
 
-// Whether each chunk of a large view takes a small part of many chunks of its operand.
-static bool
-is_shuffle(const struct tess_array *view)
-{
-    enum { ELEMENTS_MIN = 1 << 25, FAN_IN_MIN = 16, FAN_OUT_MIN = 4 };
-    if (view->kind != TSI_NODE_VIEW || tsi_node_count(view) < ELEMENTS_MIN) {
-        return false;
-    }
-    const struct tsi_grid *source = &view->operand[0]->grid;
-    double fan_in = 1;
-    double fan_out = 1;
-    for (int a = 0; a < source->ndim; a++) {
-        const int axis = view->view.axis[a];
-        const double ratio =
-            axis < 0 ? 1 : (double)source->axis[a].count / (double)view->grid.axis[axis].count;
-        fan_in *= fmax(ratio, 1);
-        fan_out /= fmin(ratio, 1);
-    }
-    return fan_in >= FAN_IN_MIN && fan_out >= FAN_OUT_MIN;
-}
-
 // Whether the large arrays that an element-wise node loads, each of which would be shuffled, are
 // several or wider than it is. A slice counts as an array of its own.
 static bool
@@ -298,7 +276,7 @@ shrinks_its_operands(const struct tsi_plan_builder *builder, const struct tsi_pl
         const struct tsi_plan_node *node = nodes[i];
         const bool is_view = node->array->kind == TSI_NODE_VIEW && !node->chosen;
         const struct tsi_plan_node *base = is_view ? &builder->nodes.items[node->operand[0]] : node;
-        if (is_shuffle(node->array)) {
+        if (tsi_shuffles_is_needed(node->array)) {
             return false;
         }
         if (base->chosen && base->array->kind != TSI_NODE_MEMORY &&
@@ -324,7 +302,7 @@ static bool
 is_smaller_to_shuffle(const struct tsi_plan_builder *builder, const struct tsi_plan_node *node)
 {
     const struct tess_array *view = tsi_order_sole_user(&builder->order, node->array);
-    return view != NULL && node->array->dtype != TESS_BOOL && is_shuffle(view) &&
+    return view != NULL && node->array->dtype != TESS_BOOL && tsi_shuffles_is_needed(view) &&
            tsi_node_count(view) == tsi_node_count(node->array) &&
            shrinks_its_operands(builder, node);
 }

@@ -254,3 +254,10 @@ def test_a_result_is_shuffled_instead_of_its_operands(combine):
     series = combine(u, v).rechunk((-1, 20, 20))
     held = max(map(float, re.findall(r"holds up to ([\d.]+) GiB", series.explain())))
     assert held * 2**30 < 1.2 * series.nbytes
+
+
+def test_a_cast_moves_before_a_shuffle():
+    values = noise(520, 256, 257, dtype="i2")
+    series = (computed(values, (1, -1, -1)) * 3).T.rechunk((20, 20, -1)).astype("u1")
+    assert "shuffles" in series.explain()
+    assert_array_equal(series.compute(), (values * 3).T.astype("u1"), strict=True)
