@@ -37,6 +37,9 @@ TESS_API tess_array *tess_nancummax(tess_array *x, int axis);
 // extremes of 8-bit and 16-bit integers are float32. A count is int64, and is given for every
 // window, so its `min_count` must be 0.
 //
+// VAR and STD are available for a window of at least 2 real numbers along one axis. They divide by
+// the count, and their cost does grow with the window.
+//
 // Fails with TESS_EINVAL for another statistic, a window smaller than 1, or a `min_count` smaller
 // than 1 (other than 0 for a count).
 TESS_API tess_array *tess_rolling(tess_array *x, tess_statistic statistic, int64_t window, int axis,

@@ -117,7 +117,7 @@ def test_a_grouped_scan_refuses_bad_arguments(labels, statistic, text):
         make.groupby_scan(da.ones(2), labels, 0, STATISTICS.index(statistic), False)
 
 
-@pytest.mark.parametrize("statistic", ["sum", "mean", "min", "max"])
+@pytest.mark.parametrize("statistic", ["sum", "mean", "min", "max", "var", "std"])
 @pytest.mark.parametrize(("dim", "window"), [("time", 3), ("time", 70), ("lon", 14), ("lat", 2)])
 def test_windows_with_gaps(statistic, dim, window):
     values = noise(303, 3, 47) / 7
@@ -129,7 +129,7 @@ def test_windows_with_gaps(statistic, dim, window):
             for x in (computed(values, (1, 2, -1)), computed(values, -1), values)
         )
     assert_array_equal(thin, whole)
-    assert_allclose(thin, expected, rtol=1e-5)
+    assert_allclose(thin, expected, rtol=1e-5, atol=1e-6 * (statistic in ("var", "std")))
 
 
 @pytest.mark.parametrize("window", [4, 13, 90])

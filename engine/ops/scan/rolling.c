@@ -65,8 +65,7 @@ roll(const struct rolling *rolling, tess_array *x, moving_function *move, double
 }
 
 static tess_array *
-roll_one_axis(const struct rolling *rolling, tess_array *x, enum tsi_running_op op,
-              int64_t min_count)
+roll_one_axis(const struct rolling *rolling, tess_array *x, struct tsi_step step)
 {
     if (!tsi_builder_ok(rolling->builder, x) || tsi_node_count(x) == 0) {
         return x;
@@ -74,7 +73,7 @@ roll_one_axis(const struct rolling *rolling, tess_array *x, enum tsi_running_op 
     const int axis = rolling->axis[0];
     const int64_t window = window_size(rolling, x, 0);
     tess_array *padded = pad(rolling, tess_cast(x, tsi_dtype_wide(x->dtype)), axis, window, NAN);
-    tess_array *made = tsi_window_skip_nan(rolling->builder, op, padded, window, axis, min_count);
+    tess_array *made = tsi_window_run(rolling->builder, step, padded, window, axis);
     return tess_cast(tsi_array_rechunk(made, &x->grid), x->dtype);
 }
 
@@ -104,8 +103,9 @@ reduce(const struct rolling *rolling, tess_array *x, tess_statistic statistic, i
     const bool is_max = statistic == TESS_STATISTIC_MAX;
     const bool is_mean = statistic == TESS_STATISTIC_MEAN;
     if (!is_min && !is_max && !is_mean && statistic != TESS_STATISTIC_SUM) {
-        return tsi_builder_fail(rolling->builder, x, TESS_EINVAL,
-                                "the statistic must be a sum, mean, minimum, maximum or count");
+        return tsi_builder_fail(
+            rolling->builder, x, TESS_EINVAL,
+            "the statistic must be a sum, mean, variance, deviation, minimum, maximum or count");
     }
     moving_function *move = is_min ? tess_moving_min : is_max ? tess_moving_max : tess_moving_sum;
     const tess_dtype dtype = result_dtype(x->dtype, is_min || is_max);
@@ -119,7 +119,9 @@ reduce(const struct rolling *rolling, tess_array *x, tess_statistic statistic, i
                                        : is_max  ? TSI_RUNNING_MAX
                                        : is_mean ? TSI_RUNNING_MEAN
                                                  : TSI_RUNNING_SUM;
-        return roll_one_axis(rolling, floats, op, min_count);
+        const struct tsi_step step = {
+            TSI_RUN(moving_numbers, rolling->axis[0], (int)op, min_count)};
+        return roll_one_axis(rolling, floats, step);
     }
     const double identity = is_min ? INFINITY : is_max ? -INFINITY : 0;
     tess_array *made = roll(rolling, tsi_array_replace_nan(floats, x, identity), move, identity);
@@ -127,6 +129,19 @@ reduce(const struct rolling *rolling, tess_array *x, tess_statistic statistic, i
     return tess_where(tess_greater_equal(counts, tess_scalar_int(x->session, min_count)),
                       is_mean ? tess_cast(tess_divide(made, counts), dtype) : made,
                       tsi_array_number(x, NAN));
+}
+
+static tess_array *
+spread(const struct rolling *rolling, tess_array *x, bool is_root, int64_t min_count)
+{
+    if (rolling->window.ndim != 1 || rolling->window.size[0] < 2 ||
+        tsi_dtype_part(x->dtype) != x->dtype) {
+        return tsi_builder_fail(
+            rolling->builder, x, TESS_EINVAL,
+            "a variance needs a window of at least 2 real numbers along one axis");
+    }
+    const struct tsi_step step = {TSI_RUN(moving_variance, rolling->axis[0], is_root, min_count)};
+    return roll_one_axis(rolling, tess_cast(x, result_dtype(x->dtype, false)), step);
 }
 
 TSI_BUILD(rolling_axes, tess_array *x, tess_statistic statistic, tess_shape window, tess_order axes,
@@ -154,6 +169,9 @@ TSI_BUILD(rolling_axes, tess_array *x, tess_statistic statistic, tess_shape wind
     if (is_count ? min_count != 0 : min_count < 1) {
         return tsi_builder_fail(builder, x, TESS_EINVAL, "min_count must be %s, not %" PRId64,
                                 is_count ? "0 for a count" : "at least 1", min_count);
+    }
+    if (statistic == TESS_STATISTIC_VAR || statistic == TESS_STATISTIC_STD) {
+        return spread(&rolling, x, statistic == TESS_STATISTIC_STD, min_count);
     }
     return is_count ? count_numbers(&rolling, x)
                     : reduce(&rolling, x, statistic, min_count, min_count == elements);

@@ -77,9 +77,9 @@ thicken(struct tsi_builder *builder, tess_array *x, int64_t window, int axis)
     return tsi_array_rechunk(x, &grid);
 }
 
-static tess_array *
-run_windows(struct tsi_builder *builder, struct tsi_step step, tess_array *x, int64_t window,
-            int axis)
+tess_array *
+tsi_window_run(struct tsi_builder *builder, struct tsi_step step, tess_array *x, int64_t window,
+               int axis)
 {
     if (!tsi_builder_ok(builder, x)) {
         return builder->failed;
@@ -101,15 +101,7 @@ move(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x, int64_t
      tess_dtype dtype)
 {
     const struct tsi_step step = {TSI_RUN(moving, axis, (int)op), .dtype = dtype};
-    return window == 1 ? tess_cast(x, dtype) : run_windows(builder, step, x, window, axis);
-}
-
-tess_array *
-tsi_window_skip_nan(struct tsi_builder *builder, enum tsi_running_op op, tess_array *x,
-                    int64_t window, int axis, int64_t min_count)
-{
-    const struct tsi_step step = {TSI_RUN(moving_numbers, axis, (int)op, min_count)};
-    return run_windows(builder, step, x, window, axis);
+    return window == 1 ? tess_cast(x, dtype) : tsi_window_run(builder, step, x, window, axis);
 }
 
 // `reduce` says which dtypes there are, and that of the result. Floats add up in float64, as its

@@ -15,7 +15,11 @@
 // Elements are converted in strips of this many columns, and about this many at a time.
 enum { STRIP = 128, CONVERTED = 8192 };
 
+// What is made of the windows of a moving mean.
+enum spread { NO_SPREAD, VARIANCE, DEVIATION };
+
 struct lines {
+    enum spread spread;
     bool rounds; // it adds floats
     struct tsi_running running;
     struct tsi_rows in;
@@ -175,6 +179,12 @@ tsi_resources_moving_numbers(const tess_task *task)
     return find_resources(plan_moving(task, TSI_PARAMETERS(moving_numbers, task)->op, 1));
 }
 
+struct tsi_resources
+tsi_resources_moving_variance(const tess_task *task)
+{
+    return find_resources(plan_moving(task, TSI_RUNNING_MEAN, 1));
+}
+
 // Counts the numbers of a converted line, and replaces NaN by the identity of the operation.
 static void
 count_numbers(const struct moving *moving, const struct lines *lines)
@@ -198,6 +208,44 @@ count_numbers(const struct moving *moving, const struct lines *lines)
                      (void *)counts);
 }
 
+enum { SPREAD_LANES = 8 };
+
+// Replaces up to SPREAD_LANES sums by the sums of the squared deviations from their means.
+static inline __attribute__((always_inline)) void
+sum_deviations(const struct lines *lines, int64_t window, int64_t first, int lanes)
+{
+    const int64_t width = lines->running.width;
+    const double *values = (const double *)(void *)lines->in.data + first;
+    const double *counts = lines->counts + first;
+    double *out = (double *)(void *)lines->out.data + first;
+    double means[SPREAD_LANES];
+    double sums[SPREAD_LANES] = {0};
+    for (int i = 0; i < lanes; i++) {
+        means[i] = out[i] / (counts[window * width + i] - counts[i]);
+    }
+    for (int64_t t = 0; t < window; t++, values += width, counts += width) {
+        for (int i = 0; i < lanes; i++) {
+            const double deviation = (values[i] - means[i]) * (counts[width + i] - counts[i]);
+            sums[i] += deviation * deviation;
+        }
+    }
+    memcpy(out, sums, (size_t)lanes * sizeof *sums);
+}
+
+// Each window is read again, because a running sum of squares would lose digits.
+static void
+sum_all_deviations(const struct lines *lines, int64_t window)
+{
+    const int64_t count = lines->out.length * lines->running.width;
+    int64_t first = 0;
+    for (; first + SPREAD_LANES <= count; first += SPREAD_LANES) {
+        sum_deviations(lines, window, first, SPREAD_LANES);
+    }
+    for (; first < count; first++) {
+        sum_deviations(lines, window, first, 1);
+    }
+}
+
 // Divides means by their counts, and makes results of too few numbers NaN. Overwrites the input.
 static void
 apply_counts(const struct moving *moving, const struct lines *lines)
@@ -210,6 +258,9 @@ apply_counts(const struct moving *moving, const struct lines *lines)
     tsi_kernel()->map[TSI_OP_SUBTRACT][TESS_F64](count, numbers, ends, lines->counts, NULL);
     if (moving->op == TSI_RUNNING_MEAN) {
         tsi_kernel()->map[TSI_OP_DIVIDE][TESS_F64](count, out, out, numbers, NULL);
+    }
+    if (lines->spread == DEVIATION) {
+        tsi_kernel()->map[TSI_OP_SQRT][TESS_F64](count, out, out, NULL, NULL);
     }
     for (int64_t i = 0; i < count; i++) {
         out[i] = numbers[i] < least ? (double)NAN : out[i];
@@ -236,6 +287,9 @@ move_line(const struct moving *moving, const struct lines *lines, int64_t line, 
         finish_sums((void *)tsi_rows_at(&lines->out, line, 0),
                     lines->out.length * lines->running.width,
                     moving->op == TSI_RUNNING_MEAN && !skips_nan ? (double)moving->window : 1);
+    }
+    if (skips_nan && lines->spread != NO_SPREAD) {
+        sum_all_deviations(lines, moving->window);
     }
     if (skips_nan) {
         apply_counts(moving, lines);
@@ -309,12 +363,12 @@ has_windows(const tess_task *task, struct tsi_function_lines *out)
 // The input is longer than the result by a window less one, and may have another real dtype. Blocks
 // lie where they do in the array, so sums have the same bits for any chunking.
 static tess_status
-move_box(tess_task *task, int op, int64_t min_count)
+move_box(tess_task *task, int op, int64_t min_count, enum spread spread)
 {
     const tess_box *in = task->inputs;
     const tess_box *out = task->results;
     struct tsi_function_lines box;
-    struct lines lines = {0};
+    struct lines lines = {.spread = spread};
     if (!has_windows(task, &box)) {
         return tsi_function_refuse(task);
     }
@@ -352,14 +406,23 @@ move_box(tess_task *task, int op, int64_t min_count)
 tess_status
 tsi_function_moving(tess_task *task)
 {
-    return move_box(task, TSI_PARAMETERS(moving, task)->op, 0);
+    return move_box(task, TSI_PARAMETERS(moving, task)->op, 0, NO_SPREAD);
 }
 
 tess_status
 tsi_function_moving_numbers(tess_task *task)
 {
     const tsi_moving_numbers_parameters *given = TSI_PARAMETERS(moving_numbers, task);
-    return given->min_count > 0 ? move_box(task, given->op, given->min_count)
+    return given->min_count > 0 ? move_box(task, given->op, given->min_count, NO_SPREAD)
+                                : tsi_function_refuse(task);
+}
+
+tess_status
+tsi_function_moving_variance(tess_task *task)
+{
+    const tsi_moving_variance_parameters *given = TSI_PARAMETERS(moving_variance, task);
+    return given->min_count > 0 ? move_box(task, TSI_RUNNING_MEAN, given->min_count,
+                                           given->is_root ? DEVIATION : VARIANCE)
                                 : tsi_function_refuse(task);
 }
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""xarray's rolling reductions, at a cost that does not grow with the window."""
+"""xarray's rolling reductions, without an array of all windows."""
 
 from __future__ import annotations
 
@@ -47,6 +47,18 @@ def count(windows: Any, keep_attrs: Any) -> Any:
     return _labelled(windows, _rolled(windows, numbers, "count", 0), keep_attrs)
 
 
+def _spread(windows: Any, name: str, options: dict[str, Any], keep_attrs: Any) -> Any:
+    x = windows.obj.data
+    is_plain = (
+        x.dtype.char in "fd" and x._backing is None and windows.ndim == 1 and windows.window[0] > 1
+    )
+    if not is_plain or options.keys() - {"skipna", "ddof"} or options.get("ddof", 0) != 0:
+        return None
+    if not is_unchanged("rolling var"):
+        return None
+    return _labelled(windows, _rolled(windows, x, name, math.ceil(windows.min_periods)), keep_attrs)
+
+
 def reduce(windows: Any, given: Any) -> Any:
     """Return the result of `DataArrayRolling._array_reduce`, or None to leave it to xarray."""
     x, keep_attrs = windows.obj.data, given["keep_attrs"]
@@ -64,7 +76,9 @@ def reduce(windows: Any, given: Any) -> Any:
             and runs_python()
         )
         function = given["bottleneck_move_func"] if is_quick and not options else None
-        return function and windows._bottleneck_reduce(function, keep_attrs)
+        if function:
+            return windows._bottleneck_reduce(function, keep_attrs)
+        return _spread(windows, name, options, keep_attrs) if name in ("var", "std") else None
     if options.keys() - {"skipna"} or not is_unchanged(f"rolling {name}"):
         return None
     return _labelled(windows, _rolled(windows, x, name, math.ceil(windows.min_periods)), keep_attrs)

@@ -36,6 +36,7 @@ ROLLING = {
     "mean": [NAN, 2.5, 2.5, 2.5, 3, 5, 5],
     "min": [NAN, 1, 1, 1, 2, 2, 2],
     "sum": [NAN, 5, 5, 5, 6, 10, 10],
+    "var": [NAN, 2.25, 2.25, 2.25, 1, 9, 9],
 }
 GROUPED: dict[str, list[float]] = {
     "all": [1, 1],
