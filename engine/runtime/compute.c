@@ -288,9 +288,10 @@ start_compute(const char *call, struct tess_array *const *arrays, void *const *o
         return tsi_compute_fail(session, TESS_ENOMEM, call, "out of memory");
     }
     for (int i = 0; i < count && status == TESS_OK; i++) {
-        targets[i] = (struct tsi_plan_target){.array = without_last_rechunk(arrays[i]),
-                                              .mode = TSI_TARGET_DELIVER};
         outputs[i] = (struct tsi_future_output){outs[i], bytes[i], sinks != NULL ? sinks[i] : NULL};
+        targets[i] = (struct tsi_plan_target){
+            .array = outputs[i].sink != NULL ? arrays[i] : without_last_rechunk(arrays[i]),
+            .mode = TSI_TARGET_DELIVER};
         if (outputs[i].sink == NULL || outs[i] != NULL) {
             status = check_output(call, arrays[i], outs[i], bytes[i]);
         }

@@ -6,6 +6,7 @@ import pickle
 import dask
 import dask.array as da
 import numpy as np
+import psutil
 import pytest
 import xarray as xr
 import zarr
@@ -236,3 +237,12 @@ def test_the_days_of_a_long_series_are_not_one_chunk():
     hours = {"time": xr.date_range("2001-01-01", periods=24 * 700, freq="h")}
     x = xr.DataArray(da.ones((24 * 700, 200, 256), chunks=(1, -1, -1)), hours, ("time", "y", "x"))
     assert x.resample(time="D").mean().chunks[0] == (1,) * 700
+
+
+@pytest.mark.parametrize("chunks", [(-1, -1, 1), (-1, 3, 7)])
+def test_thin_parts_are_written_to_netcdf_in_long_runs(chunks, tmp_path):
+    values = np.random.default_rng(0).random((61, 50, 101))
+    before = psutil.Process().io_counters().write_chars
+    xr.DataArray(da.from_array(values, chunks).cumsum(0)).to_netcdf(tmp_path / "a.nc")
+    assert psutil.Process().io_counters().write_chars - before < 4 * values.nbytes
+    assert_allclose(xr.load_dataarray(tmp_path / "a.nc"), values.cumsum(0))

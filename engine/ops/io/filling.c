@@ -183,6 +183,35 @@ encode(struct tsi_builder *builder, tess_array *x, struct tsi_hdf5_coding *codin
                                : tsi_builder_fail(builder, NULL, TESS_ENOMEM, "out of memory");
 }
 
+// For each run of a contiguous variable, HDF5 reads and writes a whole buffer. Chunks whose runs
+// are a small part of that are therefore joined along the last axes, and split along the first.
+static tess_array *
+lengthen_runs(struct tsi_builder *builder, tess_array *x)
+{
+    enum { BUFFER_BYTES = 64 << 10, WASTE_MAX = 8 };
+    struct tsi_grid grid = x->grid;
+    int64_t bytes = (int64_t)tess_dtype_bytes(x->dtype);
+    uint32_t joined = 0;
+    for (int a = grid.ndim - 1; a > 0; a--) {
+        struct tsi_axis *axis = &grid.axis[a];
+        const int64_t length = tsi_axis_chunk_size_max(axis);
+        const int64_t times = BUFFER_BYTES / bytes / length;
+        if (tsi_number_smaller(times, axis->count) > WASTE_MAX) {
+            *axis = tsi_axis_regular(axis->size, times * length);
+            joined = tsi_chunking_axes(a, grid.ndim - a);
+        }
+        if (axis->count > 1) {
+            break;
+        }
+        bytes *= axis->size;
+    }
+    if (joined == 0) {
+        return x;
+    }
+    tsi_chunking_split(builder, &grid, joined, tsi_chunking_room(x) / 4);
+    return tsi_array_rechunk(x, &grid);
+}
+
 static tess_array *
 add(struct tsi_builder *builder, tess_filling *filling, const char *name, tess_array *x,
     tess_sink **sink)
@@ -208,8 +237,11 @@ add(struct tsi_builder *builder, tess_filling *filling, const char *name, tess_a
     if (status != TESS_OK) {
         return tsi_store_fail(x->session, status, &error);
     }
-    return coding.chunk.ndim > 0 && tess_array_count(x) > 0 ? encode(builder, x, &coding, variable)
-                                                            : x;
+    if (tess_array_count(x) == 0) {
+        return x;
+    }
+    return coding.chunk.ndim > 0 ? encode(builder, x, &coding, variable)
+                                 : lengthen_runs(builder, x);
 }
 
 tess_status
