@@ -289,3 +289,12 @@ tsi_array_replace_nan(tess_array *x, tess_array *like, double value)
                ? tess_where(tess_isnan(like), tsi_array_number(like, value), x)
                : x;
 }
+
+bool
+tsi_array_is_in_memory(const tess_array *x)
+{
+    while (x->kind == TSI_NODE_VIEW) {
+        x = x->operand[0];
+    }
+    return x->kind == TSI_NODE_MEMORY;
+}

@@ -43,6 +43,9 @@ tess_array *tsi_array_number(const tess_array *x, double value);
 // `x` with `value` where `like` is NaN.
 tess_array *tsi_array_replace_nan(tess_array *x, tess_array *like, double value);
 
+// Whether `x` is the caller's memory or a view of it, which tasks can read in any order.
+bool tsi_array_is_in_memory(const tess_array *x);
+
 // The size of an axis, which may count from the last; 0 if there is none.
 int64_t tsi_array_size(const tess_array *x, int axis);
 

@@ -189,8 +189,7 @@ find_peak(const struct tsi_program *program, const struct tsi_rehearsal *rehears
 {
     const double memory =
         crew->memory_bytes != 0 ? (double)crew->memory_bytes * crew->workers : 0x1p63;
-    const double window =
-        crew->threads > 1 ? count_window_bytes(program, rehearsal, crew, memory) : 0;
+    const double window = count_window_bytes(program, rehearsal, crew, memory);
     const bool is_chain = has_long_chain(program, rehearsal);
     double peak = 0;
     for (int i = 0; i < program->op_count; i++) {

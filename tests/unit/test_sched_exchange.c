@@ -9,7 +9,7 @@
 #include "tests/support/graph.h"
 #include "tests/support/sched_case.h"
 
-enum { SIDE = 8192, WIDTH = 256, CHUNKS = SIDE / WIDTH, OPS_MAX = 8 };
+enum { SIDE = 8192, WIDTH = 256, CHUNKS = SIDE / WIDTH, OPS_MAX = 64 };
 
 static struct tess_session session;
 static struct sched_case c;
@@ -63,6 +63,7 @@ play(tess_array *x, enum tsi_target_mode mode)
     struct seen seen = {.given = {0}};
     cr_assert_eq(tsi_plan_make(&(struct tsi_plan_target){.array = x, .mode = mode}, 1, &plan, NULL),
                  TESS_OK);
+    cr_assert_leq(plan.program->op_count, OPS_MAX);
     const uint32_t job = sched_case_submit(&c, c.client, plan.program);
     for (int quiet = 0; quiet < 3;) {
         quiet = sched_case_work(&c, 1, true) ? 0 : quiet + 1;

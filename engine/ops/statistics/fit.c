@@ -32,7 +32,7 @@ find_parts(struct tsi_builder *builder, const tess_array *y, const tess_array *w
     const int64_t had = tsi_axis_chunk_size_max(line);
     const int64_t row = tsi_grid_chunk_elements_max(grid) / had;
     const int64_t points = (POINTS_OF_WORD * state_words / had + 1) * had;
-    if (line->size <= 2 * points ||
+    if (tsi_array_is_in_memory(y) || line->size <= 2 * points ||
         row * line->size / GATHERED_CHUNKS_MAX <= tsi_chunking_room(y) ||
         tsi_node_count(y) / line->size != tsi_node_count(whole) / tsi_array_size(whole, axis)) {
         return false;

@@ -306,7 +306,7 @@ tsi_group_is_large(const tess_array *x, int axis, int axes, int64_t groups)
     enum { CHUNKS_MIN = 8, STATES_PART = 32 };
     const struct tsi_grid others = tsi_chunking_part(&x->grid, ~tsi_chunking_axes(axis, axes));
     const int64_t states = (int64_t)(x->session->chunk_bytes / sizeof(uint64_t)) / STATES_PART;
-    return tsi_grid_chunk_elements_max(&others) > states / groups &&
+    return !tsi_array_is_in_memory(x) && tsi_grid_chunk_elements_max(&others) > states / groups &&
            tsi_node_count(x) / CHUNKS_MIN > tsi_chunking_room(x);
 }
 
