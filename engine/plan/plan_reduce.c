@@ -115,7 +115,10 @@ choose_width(const struct tess_array *array, int64_t rows)
          left->axis[left->ndim - 1].size / rows <= TSI_FOLD_FANIN)) {
         return TSI_FOLD_FANIN;
     }
-    return elements < HUGE_ELEMENTS || rows < THIN_ROWS ? 4 : 2;
+    if (elements < HUGE_ELEMENTS) {
+        return tsi_number_larger(4, TSI_FOLD_FANIN / rows);
+    }
+    return rows < THIN_ROWS ? 4 : 2;
 }
 
 // The elements of the largest chunk of `grid` along `axes`.
@@ -420,7 +423,8 @@ tsi_plan_fold(struct tsi_plan_builder *builder, int partial, uint32_t axes, doub
     int64_t width = choose_width(array, count_rows(&builder->ops.items[partial].loop, axes));
     while (status == TESS_OK && !is_one_chunk(&builder->ops.items[*op].array, axes)) {
         status = fold_level(builder, axes, width, array, op);
-        width = width < TSI_FOLD_FANIN ? 1 : width; // later levels have few tasks
+        // Later levels have few tasks, so their steps may be small.
+        width = choose_width(array, TSI_FOLD_FANIN) < TSI_FOLD_FANIN ? 1 : TSI_FOLD_FANIN;
     }
     if (status != TESS_OK) {
         return status;

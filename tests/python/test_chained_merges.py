@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reductions whose partial results are so large that they are merged in chains."""
 
+import re
+
 import numpy as np
 import pytest
 import tessera.array as da
@@ -62,9 +64,11 @@ def test_groups(maps, name, rows, labels):
 def test_regressions_of_long_series(scale, offset):
     values, x = noise(2500, 4301, dtype="f8"), np.arange(2500.0) ** 1.1
     values[:, 0], values[:1000, 1], values[700, 2] = 7, 7, np.nan
-    line = da.stats.linregress(x[:, None], computed(values * scale + offset, (3, -1)), axis=0)
-    assert predicted_peak(line.slope) < values.nbytes
-    found = np.array(da.compute(line.slope / scale, line.rvalue, line.pvalue, line.stderr / scale))
+    y = da.stack([computed(values * scale + offset, (3, -1))] * 13)
+    line = da.stats.linregress(x[None, :, None], y, axis=1)
+    assert re.search(r"linregress.* chunks of \(1, 10, ", line.slope.explain()), "it has states"
+    fields = line.slope / scale, line.rvalue, line.pvalue, line.stderr / scale
+    found = da.stack([field[0] for field in fields]).compute()
     assert found[0, 0] == 0 and np.isnan(found[:, 2]).all()
     for column in 1, 3, -1:
         slope, _, *rest = stats.linregress(x, values[:, column])

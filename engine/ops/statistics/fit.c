@@ -151,7 +151,9 @@ TSI_BUILD(linregress, tess_array *x, tess_array *y, int axis, tess_array *where,
     const tess_array *larger =
         batch.operands[tsi_node_count(x) > tsi_node_count(y) ? TSI_FIT_X : TSI_FIT_Y];
     struct tsi_grid parts;
+    enum { SHUFFLED_CHUNKS_MAX = 64 }; // a shuffle is faster as long as it fits in memory
     if (!tsi_builder_ok(builder, whole) ||
+        tsi_node_count(larger) / SHUFFLED_CHUNKS_MAX <= tsi_chunking_room(larger) ||
         !find_parts(builder, larger, whole, batch.axis, TSI_LINREGRESS_STATE_WORDS, &parts)) {
         return whole;
     }
