@@ -19,6 +19,7 @@ def compare_sample(result: Path, earlier: Path) -> None:
     np, zarr, file_outputs = need("numpy", "zarr", "file_outputs")
     x = zarr.open(result, mode="r")
     sample = x.oindex[tuple(np.linspace(0, n - 1, SAMPLES, dtype=int) for n in x.shape)]
+    sample = sample.astype(float)  # with numbagg, Dask's median of float32 is float64
     if earlier.exists():
         file_outputs.compare_values(earlier.stem, np.load(earlier), sample)
     else:
