@@ -265,11 +265,22 @@ def test_a_chunk_inside_a_task_waits_for_the_inputs_of_that_task(anywhere, any_s
 def test_undeclared_chunks_are_refused_or_made_in_another_way(anywhere, make):
     x = da.ones((4, 2), chunks=2).map_blocks(make, meta=np.empty((0, 0)))
     with pytest.raises(UndeclaredTypeError, match="where a NumPy array was declared"):
-        chunk_task(da.modf(x)[0], (1, 0)).compute()
+        chunk_task(cloudpickle.loads(cloudpickle.dumps(x)) + 1, (1, 0)).compute()
     with pytest.raises(TypeError, match=r"sort: .* (of type csr_matrix|not ordinary NumPy arrays)"):
         da.sort(x).compute()
     chunk = x.to_delayed()[1, 0]
     assert repr(chunk.compute()) == repr(chunk.persist().compute()) == repr(make(np.ones((2, 2))))
+
+
+@pytest.mark.parametrize("name", ["modf", "frexp"])
+@pytest.mark.parametrize("make", [scipy.sparse.csc_matrix, scipy.sparse.coo_array])
+def test_undeclared_sparse_chunks_give_both_results_of_a_ufunc(make, name):
+    values = np.arange(8).reshape(4, 2) % 3 * 1.25
+    x = da.from_array(values, chunks=2).map_blocks(make, meta=np.empty((0, 0)))
+    for found, expected in zip(getattr(da, name)(x), getattr(np, name)(values[2:]), strict=True):
+        chunk = chunk_task(found, (1, 0)).compute()
+        assert type(chunk) is make
+        same(chunk.toarray(), expected, strict=True)
 
 
 def test_the_failure_of_a_task_reaches_the_caller(anywhere, any_size):

@@ -49,14 +49,17 @@ def _of_stored_values(name: str, matrix: Any, operands: Any, options: Any) -> An
         return _function(name)(*(values if x is matrix else x for x in operands), **options)
 
     are_numbers = all(x is matrix or not np.ndim(x) for x in operands)
-    if not are_numbers or call(np.zeros(1, matrix.dtype)).any():
+    if not are_numbers or np.any(call(np.zeros(1, matrix.dtype))):
         raise TypeError(
             f"{name}: the result would not be sparse; convert SciPy's chunks first with "
             "x.map_blocks(lambda chunk: chunk.toarray())"
         )
     made = matrix.copy() if matrix.format in ("csr", "csc") else matrix.tocsr(copy=True)
     made.sum_duplicates()
-    made.data = call(made.data)
+    if type(values := call(made.data)) is tuple:
+        layout = made.indices, made.indptr
+        return tuple(type(made)((one, *layout), made.shape, copy=True) for one in values)
+    made.data = values
     return made
 
 
@@ -69,6 +72,8 @@ def _of_scipy(name: str, matrix: Any, operands: Any, options: Any) -> Any:
         made = FUNCTIONS[name](*operands)
     else:
         made = _of_stored_values(name, matrix, operands, options)
+    if type(made) is tuple:
+        return tuple(one.asformat(matrix.format) for one in made)
     return made.asformat(matrix.format) if is_scipy(made) else np.asarray(made)
 
 
