@@ -392,7 +392,11 @@ def test_content_encoding(server, name, encode):
 
 def test_encoded_bodies_that_are_damaged_or_too_large(server):
     x = da.from_zarr(server.url, "plain")
-    for body, words in ((gzip.compress(bytes(1 << 24)), "too many"), (b"no gzip", "Encoding")):
+    for body, words in (
+        (gzip.compress(bytes(1 << 25)), "too many"),
+        (gzip.compress(bytes(1 << 20)), "1048576 bytes instead of 60"),
+        (b"no gzip", "Encoding"),
+    ):
         server.hook = lambda request, body=body: (200, body, {"Content-Encoding": "gzip"})
         with pytest.raises(ValueError, match=words):
             x.compute()
