@@ -19,7 +19,6 @@ def compare_sample(result: Path, earlier: Path) -> None:
     np, zarr, file_outputs = need("numpy", "zarr", "file_outputs")
     x = zarr.open(result, mode="r")
     sample = x.oindex[tuple(np.linspace(0, n - 1, SAMPLES, dtype=int) for n in x.shape)]
-    sample = sample.astype(float)  # with numbagg, Dask's median of float32 is float64
     if earlier.exists():
         file_outputs.compare_values(earlier.stem, np.load(earlier), sample)
     else:
@@ -33,6 +32,7 @@ def run_workload(room: Path, _: str, row: str) -> str:
     arguments = name, form, workers, SIZE * 10**6, room / "inputs", out
     if LIBRARY == "tessera":  # which runs first
         python(*prefix, program, "none", *arguments)
+    shutil.rmtree(out, ignore_errors=True)  # a contestant that has timed out leaves its files
     os.sync()  # so that the system does not write earlier files to disk during this run
     try:
         answer = python(*prefix, program, LIBRARY, *arguments)

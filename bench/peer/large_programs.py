@@ -61,6 +61,11 @@ def median(inputs: Inputs) -> Any:
     return inputs.maps().median("time")
 
 
+def median_on_dask(inputs: Inputs) -> Any:
+    """With numbagg, Dask's median of float32 is float64."""
+    return median(inputs).astype("f4")
+
+
 def narrow_median(inputs: Inputs) -> Any:
     return inputs.maps().chunk(time=-1, lat=1, lon=2).median("time").chunk(-1)
 
