@@ -225,7 +225,7 @@ restore_target(struct tsi_moves *moves, int op)
     return tsi_moves_append(moves, &move);
 }
 
-// Tile programs are split only in a plan that has such a call, for which they gather large parts.
+// A plan changes only if one of its calls is too large. Its large tile programs are then split too.
 tess_status
 tsi_plan_split(struct tsi_plan_builder *builder, uint64_t limit_bytes, uint16_t *ops, int count)
 {
