@@ -41,15 +41,23 @@ tsi_batch_length(const tess_task *task, const tess_box *box)
 }
 
 bool
-tsi_batch_has_mask(const tess_task *task, int mask, int first, int end)
+tsi_batch_has_one_length(const tess_task *task, int first, int end)
 {
-    for (int i = first; i < end; i++) {
+    for (int i = first + 1; i < end; i++) {
         if (tsi_batch_length(task, &task->inputs[i]) !=
-            tsi_batch_length(task, &task->inputs[mask])) {
+            tsi_batch_length(task, &task->inputs[first])) {
             return false;
         }
     }
-    return task->inputs[mask].dtype == TESS_BOOL;
+    return true;
+}
+
+bool
+tsi_batch_has_mask(const tess_task *task, int mask, int first, int end)
+{
+    return task->inputs[mask].dtype == TESS_BOOL && tsi_batch_has_one_length(task, first, end) &&
+           tsi_batch_length(task, &task->inputs[mask]) ==
+               tsi_batch_length(task, &task->inputs[first]);
 }
 
 static int64_t
@@ -166,8 +174,8 @@ run_groups(const void *context, struct tsi_part *part)
     const tess_box *result = loop->task->results;
     int64_t index[TESS_NDIM_MAX] = {0};
     struct tsi_batch_group inputs[TESS_INPUTS_MAX];
-    for (int64_t g = part->first; g < part->end; g++) {
-        const int64_t first = g % loop->groups * loop->size;
+    for (int64_t g = part->first; g < part->end;) {
+        int64_t first = g % loop->groups * loop->size;
         int64_t rest = g / loop->groups;
         for (int a = result->ndim - 1; a >= 0; a--) {
             if (a == loop->across) {
@@ -180,8 +188,15 @@ run_groups(const void *context, struct tsi_part *part)
         for (int i = 0; i < loop->task->input_count; i++) {
             inputs[i] = find_group(loop, &loop->task->inputs[i], index);
         }
-        loop->function(loop->context, inputs, find_group(loop, result, index),
-                       tsi_number_smaller(loop->size, loop->width - first), part->workspace);
+        struct tsi_batch_group out = find_group(loop, result, index);
+        for (; first < loop->width && g < part->end; first += loop->size, g++) {
+            const int64_t count = tsi_number_smaller(loop->size, loop->width - first);
+            loop->function(loop->context, inputs, out, count, part->workspace);
+            for (int i = 0; i < loop->task->input_count; i++) {
+                inputs[i].data += count * inputs[i].series_step;
+            }
+            out.data += count * out.series_step;
+        }
     }
 }
 

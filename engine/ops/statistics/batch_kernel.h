@@ -32,6 +32,9 @@ typedef void tsi_batch_group_function(const void *context, const struct tsi_batc
 // Returns the length of the series of a box, or 0 if it lacks the task's axis.
 int64_t tsi_batch_length(const tess_task *task, const tess_box *box);
 
+// Whether the inputs from `first` to below `end` have the same length.
+bool tsi_batch_has_one_length(const tess_task *task, int first, int end);
+
 // Whether input `mask` is bool, and the inputs from `first` to below `end` have its length.
 bool tsi_batch_has_mask(const tess_task *task, int mask, int first, int end);
 

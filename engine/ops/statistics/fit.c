@@ -10,16 +10,6 @@
 _Static_assert(TSI_FIT_X + TESS_FIT_TERMS_MAX < TESS_INPUTS_MAX,
                "a task reads all columns and the weights");
 
-static tess_array *
-find_complete_points(const struct tsi_batch *batch)
-{
-    tess_array *is_missing = tess_isnan(batch->operands[TSI_FIT_Y]);
-    for (int i = TSI_FIT_X; i < batch->count; i++) {
-        is_missing = tess_logical_or(is_missing, tess_isnan(batch->operands[i]));
-    }
-    return tess_logical_not(is_missing);
-}
-
 // Finds the chunks in which a large `y` is fitted without a shuffle. Returns false if its series
 // are short, or easily brought together, or if it does not span the result `whole`.
 static bool
@@ -73,13 +63,11 @@ fit_batch(struct tsi_builder *builder, struct tsi_batch *batch, tess_array *weig
         return tsi_builder_fail(builder, NULL, TESS_EINVAL,
                                 "the cutoff for singular values must be less than 1");
     }
-    batch->operands[TSI_FIT_MASK] = tsi_batch_mask(builder, where);
+    batch->operands[TSI_FIT_MASK] =
+        where != NULL ? tsi_batch_mask(builder, where) : tess_scalar(builder->session, NAN);
     tsi_batch_add(batch, weights);
     if (!tsi_batch_align(builder, batch, 0, batch->count)) {
         return builder->failed;
-    }
-    if (where == NULL) {
-        batch->operands[TSI_FIT_MASK] = find_complete_points(batch);
     }
     fit.axis = batch->axis;
     fit.has_weights = weights != NULL;

@@ -228,18 +228,23 @@ solve_group(const tess_task *task, struct tsi_fit_group *group, struct tsi_batch
     }
 }
 
-// Loads `rows` points from `first` on, as float64 except for the mask. Unused lanes become 0.
+// Loads a block of points from `first` on, as float64 except for the mask. Unused lanes become 0.
 static void
 load_block(struct tsi_fit_group *group, struct tsi_batch_group input, tess_dtype dtype,
-           int64_t first, int64_t rows, void *block)
+           int64_t first, int64_t length, void *block)
 {
+    const int64_t rows = tsi_number_smaller(length - first, TSI_FIT_ROWS);
     const size_t bytes = tess_dtype_bytes(dtype);
     const int64_t pitch = TSI_FIT_LANES * (int64_t)bytes;
     const char *from = input.data + first * input.element_step;
     void *to = dtype == TESS_F64 || block == group->mask ? block : group->staging;
     if (group->count == TSI_FIT_LANES || input.series_step == 0) {
+        // The last block is followed by the first one of the next group.
+        const int64_t ahead = first + rows < length
+                                  ? rows * input.element_step
+                                  : TSI_FIT_LANES * input.series_step - first * input.element_step;
         tsi_kernel_load(rows, TSI_FIT_LANES, bytes, to, from, input.element_step, input.series_step,
-                        rows * input.element_step);
+                        ahead);
     } else {
         memset(to, 0, (size_t)(rows * pitch));
         tsi_kernel_copy(rows, group->count, bytes, to, pitch, (int64_t)bytes, from,
@@ -266,16 +271,17 @@ make_triangles(const tess_task *task, struct tsi_fit_group *group,
     const int64_t length = tsi_batch_length(task, task->inputs);
     clear_triangles(group);
     for (int64_t first = 0; first < length; first += TSI_FIT_ROWS) {
-        const int64_t rows = tsi_number_smaller(length - first, TSI_FIT_ROWS);
         for (int i = 0; i < task->input_count; i++) {
             const bool is_weights = group->has_weights && i == task->input_count - 1;
             void *block = is_weights ? group->weights
                           : i == TSI_FIT_MASK
                               ? (void *)group->mask
                               : group->columns[i == TSI_FIT_Y ? group->terms : i - TSI_FIT_X];
-            load_block(group, inputs[i], task->inputs[i].dtype, first, rows, block);
+            if (i != TSI_FIT_MASK || group->has_mask) {
+                load_block(group, inputs[i], task->inputs[i].dtype, first, length, block);
+            }
         }
-        add(group, rows);
+        add(group, tsi_number_smaller(length - first, TSI_FIT_ROWS));
     }
 }
 
@@ -303,6 +309,7 @@ reduce_points(const tess_task *task, const struct tsi_batch_group *inputs, int64
 {
     struct tsi_fit_group *group = begin_group(task, count, workspace);
     double squares[TESS_FIT_TERMS_MAX] = {0};
+    group->has_mask = task->inputs[TSI_FIT_MASK].dtype == TESS_BOOL;
     for (bool is_done = false; !is_done;) {
         make_triangles(task, group, inputs);
         is_done = true;
@@ -378,7 +385,7 @@ run(tess_task *task, enum form from, enum form to, tsi_batch_group_function *fun
         from == STATES
             ? task->inputs->dtype == TESS_F64 &&
                   tsi_batch_length(task, task->inputs) == tsi_fit_state_words(fit->terms)
-            : task->input_count == inputs && tsi_batch_has_mask(task, TSI_FIT_MASK, 0, inputs);
+            : task->input_count == inputs && tsi_batch_has_one_length(task, 0, inputs);
     if (!has_inputs || tsi_batch_length(task, task->results) != length) {
         return tsi_function_refuse(task);
     }

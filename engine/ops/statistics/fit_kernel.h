@@ -8,6 +8,7 @@
 #include "tessera/statistics.h"
 
 // The inputs. A general fit has all its columns in place of x. Weights, if any, come last.
+// If the mask of a fit is not bool, the fit leaves out the points at which any input is NaN.
 enum { TSI_FIT_Y, TSI_FIT_MASK, TSI_FIT_X };
 
 // The doubles that sum up a part of a series for linregress.
@@ -34,6 +35,7 @@ struct tsi_fit_group {
     int terms;
     bool is_polynomial; // if so, only column 0 is given, and holds x
     bool has_weights;
+    bool has_mask;
 };
 
 // Adds the first `rows` points of the block to the triangle, the residual and the points.

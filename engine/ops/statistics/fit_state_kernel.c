@@ -110,6 +110,7 @@ tsi_fit_state_merge(struct tsi_fit_group *group, const struct tsi_batch_group *s
     }
     group->is_polynomial = false;
     group->has_weights = false;
+    group->has_mask = true;
     memset(group->mask, 1, (size_t)group->terms * sizeof group->mask[0]);
     for (int k = 0; k < count; k++) {
         load_triangle(group, states[k], factors);

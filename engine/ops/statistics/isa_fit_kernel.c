@@ -4,6 +4,7 @@
 // is left out becomes a row of zeros. Lanes never mix, so the bits do not depend on their number.
 
 #include <float.h>
+#include <math.h>
 
 #include "engine/kernel/isa_lanes.h"
 #include "engine/ops/statistics/fit_kernel.h"
@@ -36,18 +37,32 @@ read_mask(const uint64_t *words, unsigned lane)
     return (words[lane / 8] & (bytes << 8 * (lane % 8))) != 0;
 }
 
+// The lanes of a row in which no input is NaN.
+TSI_LANES_INLINE tsi_vector_i64
+find_complete(struct tsi_fit_group *group, int64_t row, int lane, int terms, lanes weight)
+{
+    const lanes y = *vectors_at(group->columns[terms][row], lane);
+    tsi_vector_i64 mask = (y <= INFINITY) & (weight <= INFINITY);
+    for (int j = 0; j < (group->is_polynomial ? 1 : terms); j++) {
+        mask &= *vectors_at(group->columns[j][row], lane) <= INFINITY;
+    }
+    return mask;
+}
+
 // Forms the powers, and applies the weights, the factors and the mask.
 TSI_LANES_INLINE void
 prepare_columns(struct tsi_fit_group *group, int64_t rows, int lane, int terms)
 {
     const bool is_polynomial = group->is_polynomial;
     const bool has_weights = group->has_weights;
+    const bool has_mask = group->has_mask;
     const lanes one = (lanes){0} + 1;
     for (int end = lane + VECTORS * TSI_VECTOR_F64; lane < end; lane += TSI_VECTOR_F64) {
         lanes points = {0};
         for (int64_t r = 0; r < rows; r++) {
-            const tsi_vector_i64 mask = read_mask(group->mask[r], (unsigned)lane);
             const lanes weight = has_weights ? *vectors_at(group->weights[r], lane) : one;
+            const tsi_vector_i64 mask = has_mask ? read_mask(group->mask[r], (unsigned)lane)
+                                                 : find_complete(group, r, lane, terms, weight);
             const lanes x = *vectors_at(group->columns[0][r], lane);
             points += keep_where(mask, one);
             lanes *y = vectors_at(group->columns[terms][r], lane);

@@ -51,9 +51,9 @@ def _is_overdetermined(lhs: Any, cutoff: float) -> bool:
 def _in_one_pass(lhs: Any, rhs: Any, cutoff: float, skipna: bool) -> tuple[Any, Any]:
     """Fit series that span several chunks, without bringing those together."""
     terms = lhs.shape[1]
-    is_used = ~da.isnan(rhs) if skipna else True
+    is_used = None if skipna else da.asarray(True)
     columns = [da.asarray(column) for column in lhs.T.copy()]
-    fields = make.lstsq_along_axis(columns, rhs, 0, None, da.asarray(is_used), cutoff)
+    fields = make.lstsq_along_axis(columns, rhs, 0, None, is_used, cutoff)
     fields = fields.rechunk((-1, *rhs.chunks[1:]))
     residuals, rank, points = (fields[terms + i] for i in range(3))
     is_sound = (rank == terms) | (points == 0)
