@@ -90,6 +90,9 @@ add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, st
     if (tsi_chunk_op_reads_store(op)) {
         tsi_text_add(text, "; native reader");
     }
+    if (op->leads) {
+        tsi_text_add(text, "; leads its readers, slowest along axis %d", op->slowest_axis);
+    }
     add_inputs(program, op, text);
     const uint64_t moved = tsi_estimate_moved(program, i, tasks, workers);
     if (moved > 0) {

@@ -9,7 +9,7 @@
 #include <math.h>
 
 #include "engine/base/memory.h"
-#include "engine/plan/rehearsal.h"
+#include "engine/plan/leaders.h"
 
 enum {
     // Writing a byte and reading it back takes a few nanoseconds, and needs a disk.
@@ -20,6 +20,7 @@ enum {
     MINOR_PART = 8,
     ROUNDS_MAX = 256,
     STEPS_MAX = 1 << 25, // of all rehearsals: a few seconds
+    LEADER_STEPS_MAX = STEPS_MAX / 4, // after which no other orders are tried
     // A job that surely fits is rehearsed only if that takes no noticeable part of its time.
     JOB_BYTES_MIN = 256 << 20,
     TASK_BYTES_MIN = 256 << 10,
@@ -302,7 +303,9 @@ begin_round(struct round *round, uint64_t *steps)
         end_round(round);
         round->choices = tsi_calloc((size_t)round->program->op_count, sizeof *round->choices);
         if (round->choices == NULL ||
-            !tsi_rehearse(round->program, round->room_bytes, &round->rehearsal)) {
+            !tsi_rehearse(round->program, round->room_bytes, &round->rehearsal) ||
+            (*steps < LEADER_STEPS_MAX &&
+             !tsi_leaders_choose(round->program, round->room_bytes, &round->rehearsal))) {
             return false;
         }
         *steps += round->rehearsal.steps;

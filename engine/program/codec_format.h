@@ -17,7 +17,8 @@ enum {
     TSI_MARK_ARRAY_IS_LOOP = 1,
     TSI_MARK_DEFERRED = 2,
     TSI_MARK_SOURCE_ID = 4, // which follows
-    TSI_MARKS_ALL = 7,
+    TSI_MARK_LEADS = 8,     // the slowest axis follows
+    TSI_MARKS_ALL = 15,
 };
 
 #endif

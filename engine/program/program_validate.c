@@ -228,6 +228,9 @@ validate_op(const struct tsi_program *program, const struct tsi_chunk_op *op,
     if (op->is_planes && (int)op->plane_reduction >= TSI_REDUCE_COUNT) {
         return broken(error, "its reduction is unknown");
     }
+    if (op->leads && (op->slowest_axis >= op->loop.ndim || !tsi_chunk_op_is_computed(op))) {
+        return broken(error, "its tasks cannot come in the order that it names");
+    }
     tess_status status = validate_texts(op, error);
     if (status == TESS_OK) {
         status = validate_grid(&op->loop, error);

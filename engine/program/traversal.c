@@ -12,12 +12,14 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
+#include "engine/program/needed.h"
 
 enum action {
     ENTER,  // push the inputs that the task lacks
     YIELD,  // give it to the caller
     FOLLOW, // look for readers that have become due
     RESUME, // let the queue of its operation go on
+    LEAD,   // enter the task, and go on to the next one in the order of its operation
 };
 
 struct frame {
@@ -35,6 +37,7 @@ struct op_state {
     int deepest_input;
     size_t backlog; // the length of the queue when it was last offered
     bool is_skipped;
+    bool has_led;
 };
 
 struct tsi_traversal {
@@ -44,6 +47,7 @@ struct tsi_traversal {
     void *context;
     struct tsi_streams_op *streams;
     struct op_state *ops;
+    struct tsi_needed *hulls; // once an operation leads
     uint64_t *passed; // one bit for each task
     size_t passed_bytes;
     TSI_VEC(struct frame) stack;
@@ -100,6 +104,7 @@ tsi_traversal_free(struct tsi_traversal *traversal)
     }
     tsi_free(traversal->streams);
     tsi_free(traversal->ops);
+    tsi_free(traversal->hulls);
     tsi_free_pages(traversal->passed, traversal->passed_bytes);
     tsi_vec_fini(&traversal->stack);
     tsi_vec_fini(&traversal->waiting);
@@ -330,6 +335,59 @@ follow(struct tsi_traversal *traversal, struct frame *frame)
     }
 }
 
+// Returns the chunk that follows `chunk` in the order of a leading operation, or −1.
+static int64_t
+find_successor(const struct tsi_chunk_op *op, const struct tsi_needed *hull, int64_t chunk)
+{
+    int64_t first[TESS_NDIM_MAX];
+    int64_t last[TESS_NDIM_MAX];
+    int64_t place[TESS_NDIM_MAX];
+    tsi_grid_coords(&op->loop, hull->first, first);
+    tsi_grid_coords(&op->loop, hull->last, last);
+    tsi_grid_coords(&op->loop, chunk, place);
+    for (int i = op->loop.ndim - 1; i >= 0; i--) {
+        const int a = (op->slowest_axis + i) % op->loop.ndim;
+        if (place[a] < last[a]) {
+            place[a]++;
+            return tsi_grid_chunk_at(&op->loop, place);
+        }
+        place[a] = first[a];
+    }
+    return -1;
+}
+
+static void
+lead(struct tsi_traversal *traversal, struct frame *frame)
+{
+    const uint32_t op = frame->op;
+    const uint32_t task = frame->task;
+    const struct tsi_chunk_op *leader = &traversal->program->ops[op];
+    const int64_t next = find_successor(leader, &traversal->hulls[op], task - leader->task_base);
+    if (next < 0 || traversal->ops[op].is_skipped) {
+        traversal->stack.count--;
+    } else {
+        frame->task = leader->task_base + (uint32_t)next;
+    }
+    if (tsi_wanted_has(traversal->wanted, op, task)) {
+        push(traversal, ENTER, op, task);
+    }
+}
+
+static void
+begin_to_lead(struct tsi_traversal *traversal, uint32_t op)
+{
+    if (traversal->hulls == NULL) {
+        traversal->hulls = tsi_needed_hulls_new(traversal->program);
+    }
+    if (traversal->hulls == NULL) {
+        traversal->has_failed = true;
+        return;
+    }
+    traversal->ops[op].has_led = true;
+    push(traversal, LEAD, op,
+         traversal->program->ops[op].task_base + (uint32_t)traversal->hulls[op].first);
+}
+
 // Works on the top frame, and returns true if its task is the next one.
 static bool
 run_frame(struct tsi_traversal *traversal)
@@ -340,6 +398,8 @@ run_frame(struct tsi_traversal *traversal)
         serve_queue(traversal);
     } else if (frame->action == FOLLOW) {
         follow(traversal, frame);
+    } else if (frame->action == LEAD) {
+        lead(traversal, frame);
     } else if (frame->action == RESUME) {
         traversal->stack.count--;
         offer_queue(traversal, frame->op);
@@ -347,6 +407,8 @@ run_frame(struct tsi_traversal *traversal)
         traversal->stack.count--;
     } else if (frame->action == YIELD) {
         return true;
+    } else if (traversal->program->ops[frame->op].leads && !traversal->ops[frame->op].has_led) {
+        begin_to_lead(traversal, frame->op);
     } else {
         frame->action = YIELD;
         if (traversal->is_leaf == NULL ||

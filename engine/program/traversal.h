@@ -7,6 +7,9 @@
 // caller opens. But as soon as a task has all its chunks of an array that drives it (streams.h), it
 // is *due*: it comes next, after any other inputs that it lacks. All readers of an array therefore
 // advance together, and a chunk is freed soon after it is made.
+//
+// An operation that *leads* does not wait to be asked. After its first task, all others that are
+// wanted follow in the order that it names, and the readers that they make due come between them.
 
 #ifndef TSI_PROGRAM_TRAVERSAL_H
 #define TSI_PROGRAM_TRAVERSAL_H

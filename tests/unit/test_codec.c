@@ -133,7 +133,8 @@ op_difference(const struct tsi_chunk_op *a, const struct tsi_chunk_op *b)
     if (a->task_base != b->task_base || a->task_count != b->task_count) {
         return "tasks";
     }
-    if (a->is_deferred != b->is_deferred || a->source_id != b->source_id) {
+    if (a->is_deferred != b->is_deferred || a->source_id != b->source_id ||
+        a->leads != b->leads || a->slowest_axis != b->slowest_axis) {
         return "marks";
     }
     if (!same_text(a->label, b->label) || !same_text(a->site, b->site)) {
