@@ -1,25 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Each axis that has several chunks is tried as the slowest one, and a rehearsal judges the result.
-// All candidates are tried together, so many variables take no more rehearsals than one.
+// All piles are tried together, so many variables take no more rehearsals than one.
+//
+// A leader asks for its inputs, but reaches its readers only as far as they become due. The nearest
+// possible leader of a pile is therefore tried first. The earliest one is needed for scans, whose
+// segments are operations of their own.
 
 #include "engine/plan/leaders.h"
 
 #include <math.h>
 
 #include "engine/base/memory.h"
-#include "engine/base/number.h"
 
 enum {
     // A pile matters if it has this many bytes, or this part of the memory.
     PILE_BYTES_MIN = 256 << 20,
     PILE_ROOM_PART = 8,
-    // Candidates hold at least this part of the largest pile.
+    // It must also have this part of the bytes of the largest one.
     MINOR_PART = 4,
 };
 
 // Another order must leave at most this share of all piles.
 static const double left_share = 0.6;
+
+// What an operation may lead as, one bit each.
+enum role { NEAREST = 1, EARLIEST = 2 };
+
+struct search {
+    struct tsi_program *program;
+    struct tsi_rehearsal *best;
+    double room_bytes;
+    uint8_t *roles;
+    int order_count;
+    bool has_earliest; // that is not also the nearest
+};
 
 // Returns the number of axes with several chunks, and lists them in `axes`.
 static int
@@ -44,76 +59,136 @@ sum_piles(const struct tsi_program *program, const struct tsi_rehearsal *rehears
     return bytes;
 }
 
-// Fills `is_candidate`, and returns the number of orders to try. `is_candidate` begins as true for
-// the operations that are persisted, whose piles no order can shrink.
-static int
-find_candidates(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal,
-                double room_bytes, bool *is_candidate)
+static bool
+is_persisted(const struct tsi_program *program, int op)
 {
-    double least_bytes = fmin(PILE_BYTES_MIN, room_bytes / PILE_ROOM_PART);
-    for (int i = 0; i < program->op_count; i++) {
-        is_candidate[i] = !is_candidate[i] && tsi_chunk_op_is_computed(&program->ops[i]);
-        if (is_candidate[i]) {
-            least_bytes = fmax(least_bytes, rehearsal->ops[i].held_bytes / MINOR_PART);
+    for (int i = 0; i < program->target_count; i++) {
+        if (program->targets[i].op == op) {
+            return program->targets[i].mode == TSI_TARGET_KEEP;
         }
     }
-    int orders = 0;
-    for (int i = 0; i < program->op_count; i++) {
-        int axes[TESS_NDIM_MAX];
-        const int count = list_chunked_axes(&program->ops[i].loop, axes);
-        is_candidate[i] = is_candidate[i] && count > 1 && !program->ops[i].leads &&
-                          rehearsal->ops[i].inputs.drives &&
-                          rehearsal->ops[i].held_bytes >= least_bytes;
-        orders = is_candidate[i] ? (int)tsi_number_larger(orders, count) : orders;
-    }
-    return orders;
+    return program->ops[op].work == TSI_WORK_KEPT;
 }
 
-// `order` counts the axes that have several chunks. With −1, no candidate leads.
-static void
-set_order(struct tsi_program *program, const bool *is_candidate, int order)
+// Returns the largest stream of an operation, or −1 if it has none.
+static int
+find_main_stream(const struct search *search, int op)
 {
+    const struct tsi_rehearsal_op *seen = search->best->ops;
+    int found = -1;
+    for (int k = 0; k < search->program->ops[op].input_count; k++) {
+        const int source = search->program->ops[op].inputs[k].op;
+        if ((seen[op].inputs.streams >> k & 1) != 0 &&
+            (found < 0 || seen[source].made_bytes > seen[found].made_bytes)) {
+            found = source;
+        }
+    }
+    return found;
+}
+
+// Goes from a pile towards its sources. It stops at an array that is mostly held at once, as in a
+// shuffle, since the order before that decides nothing.
+static void
+mark_leaders(struct search *search, int pile)
+{
+    int nearest = -1;
+    int earliest = -1;
+    for (int at = pile; at >= 0; at = find_main_stream(search, at)) {
+        const struct tsi_chunk_op *op = &search->program->ops[at];
+        const struct tsi_rehearsal_op *seen = &search->best->ops[at];
+        if (op->leads) {
+            return;
+        }
+        if (nearest >= 0 && 2 * seen->held_bytes > seen->made_bytes) {
+            break;
+        }
+        int axes[TESS_NDIM_MAX];
+        const int count = list_chunked_axes(&op->loop, axes);
+        if (seen->inputs.drives && tsi_chunk_op_is_computed(op) && count > 1) {
+            nearest = nearest < 0 ? at : nearest;
+            earliest = at;
+            search->order_count = count > search->order_count ? count : search->order_count;
+        }
+    }
+    if (nearest >= 0) {
+        search->roles[nearest] |= NEAREST;
+        search->roles[earliest] |= EARLIEST;
+        search->has_earliest = search->has_earliest || earliest != nearest;
+    }
+}
+
+static void
+mark_candidates(struct search *search)
+{
+    const struct tsi_program *program = search->program;
+    const struct tsi_rehearsal_op *seen = search->best->ops;
+    double least_bytes = fmin(PILE_BYTES_MIN, search->room_bytes / PILE_ROOM_PART);
     for (int i = 0; i < program->op_count; i++) {
-        struct tsi_chunk_op *op = &program->ops[i];
-        if (is_candidate[i]) {
+        if (seen[i].held_bytes / MINOR_PART > least_bytes && !is_persisted(program, i)) {
+            least_bytes = seen[i].held_bytes / MINOR_PART;
+        }
+    }
+    for (int i = 0; i < program->op_count; i++) {
+        if (seen[i].held_bytes >= least_bytes && !is_persisted(program, i)) {
+            mark_leaders(search, i);
+        }
+    }
+}
+
+// Lets the candidates with any of `roles` lead. `order` counts the axes that have several chunks.
+static void
+set_order(const struct search *search, int roles, int order)
+{
+    for (int i = 0; i < search->program->op_count; i++) {
+        struct tsi_chunk_op *op = &search->program->ops[i];
+        if (search->roles[i] != 0) {
             int axes[TESS_NDIM_MAX];
-            const int count = list_chunked_axes(&op->loop, axes);
-            op->leads = order >= 0 && order < count;
+            op->leads = (search->roles[i] & roles) != 0 && order < list_chunked_axes(&op->loop, axes);
             op->slowest_axis = op->leads ? (uint8_t)axes[order] : 0;
         }
     }
 }
 
+// Leaves the best order in the program. Returns false when memory is out.
+static bool
+try_orders(const struct search *search)
+{
+    struct tsi_rehearsal *best = search->best;
+    const double most_bytes = left_share * sum_piles(search->program, best);
+    int best_role = 0;
+    int best_order = 0;
+    bool has_memory = true;
+    for (int i = 0; i < (1 + search->has_earliest) * search->order_count && has_memory; i++) {
+        const int role = i < search->order_count ? NEAREST : EARLIEST;
+        struct tsi_rehearsal attempt;
+        set_order(search, role, i % search->order_count);
+        has_memory = tsi_rehearse(search->program, search->room_bytes, &attempt);
+        const uint64_t steps = best->steps + attempt.steps;
+        if (has_memory && attempt.peak_bytes < best->peak_bytes &&
+            sum_piles(search->program, &attempt) <= most_bytes) {
+            const struct tsi_rehearsal worse = *best;
+            *best = attempt;
+            attempt = worse;
+            best_role = role;
+            best_order = i % search->order_count;
+        }
+        best->steps = steps;
+        tsi_free(attempt.ops);
+    }
+    set_order(search, best_role, best_order);
+    return has_memory;
+}
+
 bool
 tsi_leaders_choose(struct tsi_program *program, double room_bytes, struct tsi_rehearsal *rehearsal)
 {
-    bool *is_candidate = tsi_calloc((size_t)program->op_count, sizeof *is_candidate);
-    if (is_candidate == NULL) {
+    struct search search = {program, rehearsal, room_bytes,
+                            .roles = tsi_calloc((size_t)program->op_count, sizeof *search.roles)};
+    if (search.roles == NULL) {
         return false;
     }
-    for (int i = 0; i < program->target_count; i++) {
-        is_candidate[program->targets[i].op] = program->targets[i].mode == TSI_TARGET_KEEP;
-    }
-    const int orders = find_candidates(program, rehearsal, room_bytes, is_candidate);
-    const double most_bytes = left_share * sum_piles(program, rehearsal);
-    int best = -1;
-    bool has_memory = true;
-    for (int order = 0; order < orders && has_memory; order++) {
-        struct tsi_rehearsal attempt;
-        set_order(program, is_candidate, order);
-        has_memory = tsi_rehearse(program, room_bytes, &attempt);
-        const uint64_t steps = rehearsal->steps + attempt.steps;
-        if (has_memory && attempt.peak_bytes < rehearsal->peak_bytes &&
-            sum_piles(program, &attempt) <= most_bytes) {
-            const struct tsi_rehearsal worse = *rehearsal;
-            *rehearsal = attempt;
-            attempt = worse;
-            best = order;
-        }
-        rehearsal->steps = steps;
-        tsi_free(attempt.ops);
-    }
-    set_order(program, is_candidate, best);
-    tsi_free(is_candidate);
+    mark_candidates(&search);
+    const bool has_memory = try_orders(&search);
+    tsi_free(search.roles);
     return has_memory;
 }

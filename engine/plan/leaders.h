@@ -9,7 +9,7 @@
 
 #include "engine/plan/rehearsal.h"
 
-// Lets the operations that pile up the most chunks lead (engine/program/traversal.h), if that saves
+// Lets the sources of the largest piles of chunks lead (engine/program/traversal.h), if that saves
 // much memory. `rehearsal` must be that of `program`, and is so afterwards too. Its steps then
 // include those of all attempts. Returns false when memory is out.
 bool tsi_leaders_choose(struct tsi_program *program, double room_bytes,

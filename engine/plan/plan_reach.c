@@ -39,6 +39,16 @@ reach_axis(const struct tsi_stages *stages, int stage, const struct tsi_map_axis
     return size == 1 || llabs(rule->stride) <= chunk;
 }
 
+// Whether several tasks each read a different part of the only chunk of an axis. The map must show
+// that, or the input would look like one that is broadcast (engine/program/streams.h).
+static bool
+is_divided(const struct tsi_stages *stages, const struct tsi_map_axis *reach,
+           const struct tsi_axis *source)
+{
+    return reach->axis >= 0 && (stages->bands.periodic >> reach->axis & 1) == 0 &&
+           tsi_axis_chunk_size_max(&stages->loop.axis[reach->axis]) < source->size;
+}
+
 bool
 tsi_stages_reach(const struct tsi_stages *stages, int stage, int k, const struct tsi_grid *source,
                  struct tsi_index_map *reach)
@@ -47,9 +57,12 @@ tsi_stages_reach(const struct tsi_stages *stages, int stage, int k, const struct
     bool fits = true;
     reach->ndim = map->ndim;
     for (int a = 0; a < map->ndim && fits; a++) {
-        reach->axis[a] = only_chunk;
-        fits = source->axis[a].count == 1 ||
-               reach_axis(stages, stage, &map->axis[a], &source->axis[a], &reach->axis[a]);
+        const struct tsi_axis *axis = &source->axis[a];
+        fits = reach_axis(stages, stage, &map->axis[a], axis, &reach->axis[a]);
+        if (axis->count == 1 && !(fits && is_divided(stages, &reach->axis[a], axis))) {
+            reach->axis[a] = only_chunk;
+            fits = true;
+        }
     }
     return fits;
 }

@@ -26,6 +26,8 @@ enum {
     LATE_PART = 4,
     // For more readers of a chunk, all are assumed to be wanted.
     READERS_ASKED_MAX = 4096,
+    // The traversal checks whether each reader of a chunk is due. So many checks count as a step.
+    READERS_OF_STEP = 4,
 };
 
 // A value of the map of held chunks.
@@ -190,6 +192,7 @@ play_task(struct stage *stage, uint32_t op, uint32_t task)
         return true;
     }
     const struct held held = {(float)stage->now, count_readers(stage, op, chunk)};
+    stage->result->steps += result->inputs.drives ? held.readers / READERS_OF_STEP : 0;
     if (held.readers == 0) {
         hold(stage, op, -bytes);
         return true;
@@ -224,6 +227,20 @@ find_progress(const struct stage *stage, const struct tsi_edge *edge, uint32_t o
     return passed / all;
 }
 
+// Whether a chunk is made only when its one reader asks for it. It may then wait long for other
+// inputs of that reader, but no further chunks pile up meanwhile.
+static bool
+is_made_on_demand(const struct stage *stage, uint32_t op, uint32_t chunk)
+{
+    if (stage->result->ops[op].inputs.drives || stage->readers.ranges[op].count != 1) {
+        return false;
+    }
+    const struct tsi_edge *edge = &stage->readers.edges[stage->readers.ranges[op].first];
+    const struct tsi_chunk_set users =
+        tsi_program_users(stage->program, edge->op, edge->input, chunk);
+    return !stage->program->ops[edge->op].is_deferred && tsi_chunk_set_count(&users) == 1;
+}
+
 // The bytes that an operation will hold, out of the `all_bytes` that it makes.
 static double
 extrapolate_pile(struct stage *stage, uint32_t op, double all_bytes)
@@ -241,7 +258,8 @@ extrapolate_pile(struct stage *stage, uint32_t op, double all_bytes)
         // A sample may end among the many tasks that share the same chunks.
         const bool has_begun =
             stage->ops[edge->op].made > 0 && stage->program->ops[edge->op].input_count == 1;
-        if (progress == 1 && !has_begun && state->made >= PILE_CHUNKS_MIN) {
+        if (progress == 1 && !has_begun && state->made >= PILE_CHUNKS_MIN &&
+            !is_made_on_demand(stage, op, state->first_chunk)) {
             stage->ops[edge->op].waits[edge->input] = (struct wait){all_bytes, 1};
             bytes = all_bytes;
         } else if (progress > 0) {
