@@ -143,7 +143,8 @@ set_order(const struct search *search, int roles, int order)
         struct tsi_chunk_op *op = &search->program->ops[i];
         if (search->roles[i] != 0) {
             int axes[TESS_NDIM_MAX];
-            op->leads = (search->roles[i] & roles) != 0 && order < list_chunked_axes(&op->loop, axes);
+            op->leads =
+                (search->roles[i] & roles) != 0 && order < list_chunked_axes(&op->loop, axes);
             op->slowest_axis = op->leads ? (uint8_t)axes[order] : 0;
         }
     }

@@ -19,7 +19,7 @@ enum {
     // An array that holds less than this part of the largest one may fit once that is read again.
     MINOR_PART = 8,
     ROUNDS_MAX = 256,
-    STEPS_MAX = 1 << 25, // of all rehearsals: a few seconds
+    STEPS_MAX = 1 << 25,              // of all rehearsals: a few seconds
     LEADER_STEPS_MAX = STEPS_MAX / 4, // after which no other orders are tried
     // A job that surely fits is rehearsed only if that takes no noticeable part of its time.
     JOB_BYTES_MIN = 256 << 20,

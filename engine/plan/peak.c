@@ -182,6 +182,19 @@ has_long_chain(const struct tsi_program *program, const struct tsi_rehearsal *re
     return has;
 }
 
+// A leading operation does not wait for its readers, so each thread may have one more of its
+// chunks.
+static double
+count_leading_bytes(const struct tsi_program *program, const struct tsi_estimate_crew *crew)
+{
+    double bytes = 0;
+    for (int i = 0; i < program->op_count; i++) {
+        const struct tsi_chunk_op *op = &program->ops[i];
+        bytes = fmax(bytes, op->leads ? (double)tsi_chunk_op_bytes_max(op) : 0);
+    }
+    return bytes * crew->threads;
+}
+
 // Threads wait for memory instead of spilling, so only what one thread holds goes to the disk.
 static void
 find_peak(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal,
@@ -191,12 +204,13 @@ find_peak(const struct tsi_program *program, const struct tsi_rehearsal *rehears
         crew->memory_bytes != 0 ? (double)crew->memory_bytes * crew->workers : 0x1p63;
     const double window = count_window_bytes(program, rehearsal, crew, memory);
     const bool is_chain = has_long_chain(program, rehearsal);
+    const double leading = count_leading_bytes(program, crew);
     double peak = 0;
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
         const struct tsi_rehearsal_op *seen = &rehearsal->ops[i];
         const bool is_later_read = tsi_chunk_op_is_read_again(op) && passes[i] > 0;
-        const double ahead = is_later_read || (is_chain && passes[i] >= 0) ? window : 0;
+        const double ahead = is_later_read || (is_chain && passes[i] >= 0) ? window : leading;
         const double resident =
             fmin(seen->peak_bytes + ahead + count_parallel_bytes(program, op, seen, crew), memory);
         peak = fmax(peak, fmax(resident / crew->workers, seen->task_bytes));

@@ -140,11 +140,11 @@ struct tsi_result {
 };
 
 struct tsi_chunk_op {
-    uint8_t work;     // enum tsi_work
-    uint8_t dtype;    // of the array's elements; of the folded elements where `planes` is set
-    bool is_planes;   // the output is accumulators: array grid × planes of acc.h
-    bool is_deferred; // its tasks run only when a reader needs them (traversal.h)
-    bool leads;       // once begun, all its tasks come in an order of their own (traversal.h)
+    uint8_t work;         // enum tsi_work
+    uint8_t dtype;        // of the array's elements; of the folded elements where `planes` is set
+    bool is_planes;       // the output is accumulators: array grid × planes of acc.h
+    bool is_deferred;     // its tasks run only when a reader needs them (traversal.h)
+    bool leads;           // once begun, all its tasks come in an order of their own (traversal.h)
     uint8_t slowest_axis; // of its loop in that order. Later axes follow, and then earlier ones.
     // Operations with the same number are copies for several passes, and give the same chunks. 0:
     // none.

@@ -48,7 +48,7 @@ struct tsi_traversal {
     struct tsi_streams_op *streams;
     struct op_state *ops;
     struct tsi_needed *hulls; // once an operation leads
-    uint64_t *passed; // one bit for each task
+    uint64_t *passed;         // one bit for each task
     size_t passed_bytes;
     TSI_VEC(struct frame) stack;
     TSI_VEC(uint16_t) waiting; // operations whose queues have tasks

@@ -104,6 +104,31 @@ Test(api_passes, a_store_that_fits_is_kept)
     expect_anomalies(x);
 }
 
+Test(api_passes, a_difference_goes_down_the_columns_if_a_row_of_chunks_does_not_fit)
+{
+    enum { ROWS = 3, LENGTH = 1 << 20 };
+    (void)open_input(LIMIT, false);
+    tess_array *rising = tess_arange(session, 0, LENGTH, 1, TESS_CHUNKS(WIDTH), TESS_F64);
+    tess_array *rows[] = {rising, tess_add(rising, rising), tess_negative(rising)};
+    cr_assert_eq(tess_store(tess_stack(rows, ROWS, 0), test_root, "wide", NULL), TESS_OK, "%s",
+                 tess_session_error(session));
+    tess_array *x =
+        tess_open(session, test_root, "wide",
+                  &(tess_open_options){sizeof(tess_open_options), .chunks = TESS_CHUNKS(1, WIDTH)});
+    tess_array *later = tess_slice(x, TESS_INDEX(TESS_RANGE(1, ROWS, 1)));
+    x = tess_subtract(later, tess_slice(x, TESS_INDEX(TESS_RANGE(0, -1, 1))));
+
+    cr_assert(strstr(tess_explain(x), "slowest along axis 1") != NULL, "%s", tess_explain(x));
+    cr_assert(strstr(tess_explain(x), "pass 1 of 1 reads 24.0") != NULL, "%s", tess_explain(x));
+    double *values = compute(x);
+    int wrong = 0;
+    for (int i = 0; i < LENGTH; i++) {
+        wrong += values[i] != i || values[LENGTH + i] != -3.0 * i;
+    }
+    cr_assert_eq(wrong, 0);
+    free(values);
+}
+
 Test(api_passes, a_function_runs_once_for_each_chunk)
 {
     tess_array *x = open_input(LIMIT, true);

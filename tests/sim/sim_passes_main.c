@@ -68,6 +68,10 @@ draw_trial(struct test_random *random, uint64_t seed, int64_t steps_max, int64_t
                           TESS_SHAPE(steps, rows, columns),
                           TESS_CHUNKS(thickness, (rows - 1) / bands + 1, columns),
                           .threads = 1 << test_random_between(random, 0, 4)};
+    if (trial.workload->is_tiled) {
+        const int64_t layers = test_random_between(random, 2, 4);
+        trial.chunks = TESS_CHUNKS(steps / layers + 1, rows / 24 + 1, columns / 16 + 1);
+    }
     trial.memory_bytes =
         (uint64_t)input_bytes(&trial) / (uint64_t)test_random_between(random, 4, 8);
     return trial;

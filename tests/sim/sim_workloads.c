@@ -92,6 +92,19 @@ lagged(tess_array *x)
 }
 
 static tess_array *
+changes(tess_array *x)
+{
+    return tess_subtract(tess_slice(x, TESS_INDEX(TESS_RANGE(1, TESS_OPEN, 1))),
+                         tess_slice(x, TESS_INDEX(TESS_RANGE(0, -1, 1))));
+}
+
+static tess_array *
+largest_changes(tess_array *x)
+{
+    return tess_max(changes(x), TESS_AXIS(1) | TESS_AXIS(2));
+}
+
+static tess_array *
 scan(tess_array *x)
 {
     return tess_add(tess_cumsum(x, 0), x);
@@ -149,24 +162,27 @@ years(tess_array *x)
 }
 
 const struct sim_workload sim_workloads[] = {
-    {"mean", mean, 1, 0},
-    {"deviation", deviation, 1, 0},
-    {"moments", moments, 1, 0},
-    {"months", months, 1, 0},
-    {"days", days, 1, 0},
-    {"anomaly", anomaly, 2, 0},
-    {"three_passes", three_passes, 3, 0},
-    {"monthly_anomaly", monthly_anomaly, 2, 0},
-    {"lagged", lagged, 2, 0},
-    {"scan", scan, 2, 0},
-    {"backward_scan", backward_scan, 2, 0},
-    {"rolling", rolling, 1, 0},
-    {"reordered", reordered, 1, 0},
-    {"thinned", thinned, 1, 0},
-    {"smoothed_months", smoothed_months, 1, 0},
-    {"years", years, 1, 0},
-    {"median", median, 1, 1},
-    {"above_median", above_median, 2, 1},
+    {"mean", mean, 1, 0, false},
+    {"deviation", deviation, 1, 0, false},
+    {"moments", moments, 1, 0, false},
+    {"months", months, 1, 0, false},
+    {"days", days, 1, 0, false},
+    {"anomaly", anomaly, 2, 0, false},
+    {"three_passes", three_passes, 3, 0, false},
+    {"monthly_anomaly", monthly_anomaly, 2, 0, false},
+    {"lagged", lagged, 2, 0, false},
+    {"scan", scan, 2, 0, false},
+    {"backward_scan", backward_scan, 2, 0, false},
+    {"rolling", rolling, 1, 0, false},
+    {"reordered", reordered, 1, 0, false},
+    {"thinned", thinned, 1, 0, false},
+    {"smoothed_months", smoothed_months, 1, 0, false},
+    {"years", years, 1, 0, false},
+    {"median", median, 1, 1, false},
+    {"above_median", above_median, 2, 1, false},
+    {"tiled_changes", changes, 1, 0, true},
+    {"tiled_largest_changes", largest_changes, 1, 0, true},
+    {"tiled_anomaly", anomaly, 1, 0, true},
 };
 
 const size_t sim_workload_count = sizeof sim_workloads / sizeof *sim_workloads;

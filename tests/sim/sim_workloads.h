@@ -14,6 +14,7 @@ struct sim_workload {
     tess_array *(*build)(tess_array *maps); // whose axes are time, latitude and longitude
     int reads;                              // of the whole input, at most
     int shuffles;                           // how often it has to go through the disk
+    bool is_tiled; // the input has a few layers of many chunks, which do not fit in memory
 };
 
 extern const struct sim_workload sim_workloads[];

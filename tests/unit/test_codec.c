@@ -133,8 +133,8 @@ op_difference(const struct tsi_chunk_op *a, const struct tsi_chunk_op *b)
     if (a->task_base != b->task_base || a->task_count != b->task_count) {
         return "tasks";
     }
-    if (a->is_deferred != b->is_deferred || a->source_id != b->source_id ||
-        a->leads != b->leads || a->slowest_axis != b->slowest_axis) {
+    if (a->is_deferred != b->is_deferred || a->source_id != b->source_id || a->leads != b->leads ||
+        a->slowest_axis != b->slowest_axis) {
         return "marks";
     }
     if (!same_text(a->label, b->label) || !same_text(a->site, b->site)) {
@@ -319,12 +319,16 @@ Test(codec, listed_chunks_come_back_and_must_exist)
     struct tsi_call_source box = {0};
     test_build_at(&build, op)->call = (struct tsi_work_call){.function = "copy", .sources = &box};
     test_build_at(&build, op)->is_deferred = true;
+    test_build_at(&build, op)->leads = true;
     test_build_input(&build, op, normal, &map);
     test_build_target(&build, op, TSI_TARGET_DELIVER);
     struct tsi_program *program = test_build_finish(&build);
     check_round_trip(program, "listed");
 
     struct tsi_error error = {0};
+    program->ops[op].slowest_axis = 1;
+    cr_assert_eq(tsi_program_validate(program, &error), TESS_EPROTOCOL);
+    program->ops[op].slowest_axis = 0;
     list.count = 3;
     cr_assert_eq(tsi_program_validate(program, &error), TESS_EPROTOCOL);
     list.count = 4;

@@ -382,10 +382,9 @@ run(tess_task *task, enum form from, enum form to, tsi_batch_group_function *fun
     const int64_t length =
         to == STATES ? tsi_fit_state_words(fit->terms) : fit->terms + TESS_FIT_FIELDS;
     const bool has_inputs =
-        from == STATES
-            ? task->inputs->dtype == TESS_F64 &&
-                  tsi_batch_length(task, task->inputs) == tsi_fit_state_words(fit->terms)
-            : task->input_count == inputs && tsi_batch_has_one_length(task, 0, inputs);
+        from == STATES ? task->inputs->dtype == TESS_F64 &&
+                             tsi_batch_length(task, task->inputs) == tsi_fit_state_words(fit->terms)
+                       : task->input_count == inputs && tsi_batch_has_one_length(task, 0, inputs);
     if (!has_inputs || tsi_batch_length(task, task->results) != length) {
         return tsi_function_refuse(task);
     }
