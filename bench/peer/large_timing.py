@@ -40,6 +40,16 @@ def read_bytes() -> int:
     return sum(process.io_counters().read_chars for process in processes())
 
 
+def status_within(folder: Path, path: Path) -> os.stat_result | None:
+    """The file is opened first, because a link in /proc may come to mean another file."""
+    handle = os.open(path, os.O_PATH)
+    try:
+        is_within = Path(f"/proc/self/fd/{handle}").readlink().is_relative_to(folder)
+        return os.fstat(handle) if is_within else None
+    finally:
+        os.close(handle)
+
+
 def scratch_bytes(folder: Path) -> int:
     """Return the size of the files in a folder, including open files that have no name."""
     sizes = {}
@@ -47,8 +57,7 @@ def scratch_bytes(folder: Path) -> int:
     named = (Path(parent, name) for parent, _, names in os.walk(folder) for name in names)
     for path in (*links, *named):
         with contextlib.suppress(OSError):
-            if not path.is_symlink() or path.readlink().is_relative_to(folder):
-                info = path.stat()
+            if info := status_within(folder, path):
                 sizes[info.st_ino] = info.st_blocks * 512
     return sum(sizes.values())
 
@@ -118,10 +127,11 @@ def main(
     for module in ("flox.xarray", "netCDF4", "scipy.interpolate"):
         importlib.import_module(module)
     xr.backends.list_engines()
-    memory, scratch = max(size // MEMORY_PART, MEMORY_BYTES_MIN), out / "scratch"
+    memory, scratch = max(size // MEMORY_PART, MEMORY_BYTES_MIN), out.resolve() / "scratch"
     scratch.mkdir(parents=True)
-    settings = {"array.chunk-size": memory // CHUNKS_IN_MEMORY, "temporary-directory": str(scratch)}
-    dask.config.set(settings | {"tessera.memory-limit": memory})
+    dask.config.set({"tessera.memory-limit": memory, "temporary-directory": str(scratch)})
+    if library != "dask" or name not in SHUFFLES:  # Dask shuffles faster with its default
+        dask.config.set({"array.chunk-size": memory // CHUNKS_IN_MEMORY})
     options = cubed_options(memory, scratch) if library == "cubed" else {}
     inputs = Inputs(folder, size, form, **options)
     with cluster(library, name, workers, memory), watching(scratch) as sizes:
