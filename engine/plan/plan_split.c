@@ -40,6 +40,23 @@ is_join(const struct tsi_chunk_op *ops, const struct tsi_chunk_op *op)
     return is;
 }
 
+// Whether a call gives each chunk another shape, and leaves the axes up to `axis` as they are.
+static bool
+is_reshaped_after(const struct tsi_chunk_op *ops, const struct tsi_chunk_op *op, int axis)
+{
+    if (op->call.builtin != TSI_BUILTIN_PASS || op->input_count != 1) {
+        return false;
+    }
+    const struct tsi_chunk_op *source = &ops[op->inputs[0].op];
+    bool is = source->dtype == op->dtype && axis < source->array.ndim;
+    for (int a = 0; a <= axis && is; a++) {
+        const struct tsi_map_axis *rule = &op->inputs[0].map.axis[a];
+        is = rule->axis == a && rule->by_chunks && rule->extent == 1 &&
+             tsi_axis_equal(&source->array.axis[a], &op->array.axis[a]);
+    }
+    return is;
+}
+
 // Returns the loop axis of an axis of a primitive's result, or −1 if that is tied.
 static int
 find_primitive_axis(const struct tsi_chunk_op *op, int axis)
@@ -84,7 +101,8 @@ find_free_axis(const struct tsi_chunk_op *ops, const struct tsi_chunk_op *op, in
         return axis;
     }
     const struct tsi_axis *made = &op->array.axis[axis];
-    const int found = is_join(ops, op) ? axis : find_primitive_axis(op, axis);
+    const bool is_kept = is_join(ops, op) || is_reshaped_after(ops, op, axis);
+    const int found = is_kept ? axis : find_primitive_axis(op, axis);
     if (found < 0 || found >= op->loop.ndim || op->loop.axis[found].count != made->count) {
         return -1;
     }
@@ -154,6 +172,19 @@ split_loop(struct tsi_plan_builder *builder, struct tsi_chunk_op *op, int64_t pi
     return status;
 }
 
+// Whether a function gets the same boxes from any chunks, because it names only elements.
+static bool
+reads_boxes(const struct tsi_chunk_op *reader, const struct tsi_axis *const *split,
+            const struct tsi_index_map *map)
+{
+    bool does = reader->work == TSI_WORK_CALL && reader->call.builtin == TSI_BUILTIN_NONE;
+    for (int a = 0; a < map->ndim && does; a++) {
+        const struct tsi_map_axis *rule = &map->axis[a];
+        does = !rule->by_chunks && (rule->axis < 0 || split[rule->axis] == NULL);
+    }
+    return does;
+}
+
 // Gives an input the chunks that its reader expects. A tile program that stores takes any.
 static tess_status
 match_input(struct tsi_moves *moves, const struct tsi_chunk_op *reader,
@@ -161,7 +192,7 @@ match_input(struct tsi_moves *moves, const struct tsi_chunk_op *reader,
 {
     struct tsi_grid grid = moves->builder->ops.items[input->op].array;
     input->op = moves->place[input->op];
-    if (is_storing_tile(reader)) {
+    if (is_storing_tile(reader) || reads_boxes(reader, split, &input->map)) {
         return TESS_OK;
     }
     for (int a = 0; a < grid.ndim; a++) {

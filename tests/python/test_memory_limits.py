@@ -170,6 +170,7 @@ for y in [
     gaps.bfill("time"),
     x.rolling(time=40).mean(),
     x.polyfit("time", 3).polyfit_coefficients,
+    x.resample(time="MS").median(),
     x - x.shift(time=150),
 ]:
     print(hashlib.sha1(y.values.tobytes()).hexdigest())
@@ -185,4 +186,4 @@ def test_parts_shrink_with_the_limit_and_keep_their_bits(tmp_path):
     data.to_zarr(tmp_path, encoding=encoding, consolidated=False)
     code = MAPS.format(path=str(tmp_path))
     tight, ample = (outputs(code, TESSERA_MEMORY_LIMIT=size)[0] for size in ("20MB", "2GB"))
-    assert tight == ample and len(set(tight)) == 8
+    assert tight == ample and len(set(tight)) == 9
