@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import inspect
-import itertools
 from collections.abc import Hashable
 from typing import Any, NamedTuple
 
@@ -67,17 +66,20 @@ def _along_axis(x: Any, axis: int, labels: _Labels) -> Any:
 def _at_points(x: Any, axes: list[int], labels: list[_Labels]) -> Any:
     """Weigh the corners of the cell around each point, as SciPy's `interpn` does.
 
-    The points take the place of the first of `axes`.
+    The points take the place of the first of `axes`. The two sides of a cell get an axis for each
+    of `axes`, so the indices of all corners are broadcast and never stored.
     """
-    corners = np.array(list(itertools.product((0, 1), repeat=len(axes))))
-    weights = np.ones((len(labels[0].new), len(corners)))
+    weights = np.ones(())
     key: list[Any] = [slice(None)] * x.ndim
-    for axis, own, is_above in zip(axes, labels, corners.T, strict=True):
-        below, share = (vector[:, None] for vector in own.cells())
-        weights *= np.where(is_above, share, 1 - share)
-        key[axis] = (below + is_above).ravel()
-    values = da.moveaxis(x.vindex[tuple(key)], 0, -1)
-    values = values.reshape(*values.shape[:-1], *weights.shape)
+    for axis, own in zip(axes, labels, strict=True):
+        below, share = own.cells()
+        shape = (-1, *(2 if other == axis else 1 for other in axes))
+        weights = weights * np.stack((1 - share, share), -1).reshape(shape)
+        key[axis] = np.stack((below, below + 1), -1).reshape(shape)
+    values = x.vindex[tuple(key)]
+    weights = weights.reshape(len(weights), -1)
+    values = values.reshape(*weights.shape, *values.shape[1 + len(axes) :])
+    values = da.moveaxis(values, (0, 1), (-2, -1))
     return da.moveaxis((values * weights).sum(-1), -1, min(axes))
 
 
