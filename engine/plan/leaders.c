@@ -4,8 +4,8 @@
 // All piles are tried together, so many variables take no more rehearsals than one.
 //
 // A leader asks for its inputs, but reaches its readers only as far as they become due. The nearest
-// possible leader of a pile is therefore tried first. The earliest one is needed for scans, whose
-// segments are operations of their own.
+// possible leader of the last pile in a stream is therefore tried first. The earliest one is needed
+// for scans, whose segments are operations of their own.
 
 #include "engine/plan/leaders.h"
 
@@ -24,8 +24,8 @@ enum {
 // Another order must leave at most this share of all piles.
 static const double left_share = 0.6;
 
-// What an operation may lead as, one bit each.
-enum role { NEAREST = 1, EARLIEST = 2 };
+// The bits of an operation's roles: the two kinds of leaders, and an input of a later pile.
+enum role { NEAREST = 1, EARLIEST = 2, FEEDER = 4 };
 
 struct search {
     struct tsi_program *program;
@@ -86,8 +86,7 @@ find_main_stream(const struct search *search, int op)
     return found;
 }
 
-// Goes from a pile towards its sources. It stops at an array that is mostly held at once, as in a
-// shuffle, since the order before that decides nothing.
+// Goes from a pile to its source.
 static void
 mark_leaders(struct search *search, int pile)
 {
@@ -95,25 +94,21 @@ mark_leaders(struct search *search, int pile)
     int earliest = -1;
     for (int at = pile; at >= 0; at = find_main_stream(search, at)) {
         const struct tsi_chunk_op *op = &search->program->ops[at];
-        const struct tsi_rehearsal_op *seen = &search->best->ops[at];
         if (op->leads) {
             return;
         }
-        if (nearest >= 0 && 2 * seen->held_bytes > seen->made_bytes) {
-            break;
-        }
         int axes[TESS_NDIM_MAX];
         const int count = list_chunked_axes(&op->loop, axes);
-        if (seen->inputs.drives && tsi_chunk_op_is_computed(op) && count > 1) {
+        if (search->best->ops[at].inputs.drives && tsi_chunk_op_is_computed(op) && count > 1) {
             nearest = nearest < 0 ? at : nearest;
             earliest = at;
             search->order_count = count > search->order_count ? count : search->order_count;
         }
     }
     if (nearest >= 0) {
-        search->roles[nearest] |= NEAREST;
+        search->roles[nearest] |= (search->roles[pile] & FEEDER) == 0 ? NEAREST : 0;
         search->roles[earliest] |= EARLIEST;
-        search->has_earliest = search->has_earliest || earliest != nearest;
+        search->has_earliest = search->has_earliest || (search->roles[earliest] & NEAREST) == 0;
     }
 }
 
@@ -128,9 +123,13 @@ mark_candidates(struct search *search)
             least_bytes = seen[i].held_bytes / MINOR_PART;
         }
     }
-    for (int i = 0; i < program->op_count; i++) {
+    for (int i = program->op_count - 1; i >= 0; i--) {
         if (seen[i].held_bytes >= least_bytes && !is_persisted(program, i)) {
             mark_leaders(search, i);
+        }
+        const bool feeds = (search->roles[i] & (NEAREST | FEEDER)) != 0;
+        for (int k = 0; k < program->ops[i].input_count && feeds; k++) {
+            search->roles[program->ops[i].inputs[k].op] |= FEEDER;
         }
     }
 }
@@ -141,7 +140,7 @@ set_order(const struct search *search, int roles, int order)
 {
     for (int i = 0; i < search->program->op_count; i++) {
         struct tsi_chunk_op *op = &search->program->ops[i];
-        if (search->roles[i] != 0) {
+        if ((search->roles[i] & (NEAREST | EARLIEST)) != 0) {
             int axes[TESS_NDIM_MAX];
             op->leads =
                 (search->roles[i] & roles) != 0 && order < list_chunked_axes(&op->loop, axes);
