@@ -7,11 +7,13 @@
 
 #include "engine/base/log.h"
 #include "engine/base/number.h"
+#include "engine/base/saturate.h"
 #include "engine/runtime/backend.h"
 #include "engine/runtime/planning.h"
 
 enum {
     REFUSAL_FACTOR = 2,
+    AHEAD_PART = 4, // of the memory, which threads may fill by running ahead of the rehearsal
     SPARE_PART = 4, // of the free space, which is left for results and for errors of the estimate
 };
 
@@ -56,12 +58,14 @@ has_oversized_chunk(const struct tsi_planning *planning)
 tess_status
 tsi_planning_check_scratch(const struct tsi_planning *planning)
 {
-    if (planning->held_bytes <= planning->room_bytes || has_oversized_chunk(planning)) {
+    const uint64_t held_bytes =
+        tsi_saturate_add(planning->held_bytes, planning->room_bytes / AHEAD_PART);
+    if (held_bytes <= planning->room_bytes || has_oversized_chunk(planning)) {
         return TESS_OK;
     }
     struct tsi_backend *backend = planning->session->backend;
     const struct tsi_scratch_space scratch = backend->scratch(backend);
-    const uint64_t spilled_bytes = planning->held_bytes - planning->room_bytes;
+    const uint64_t spilled_bytes = held_bytes - planning->room_bytes;
     if (spilled_bytes <= scratch.free_bytes) {
         return TESS_OK;
     }
@@ -74,7 +78,7 @@ tsi_planning_check_scratch(const struct tsi_planning *planning)
     snprintf(
         text, sizeof text,
         "the job %s about %s of scratch space besides %s of memory, but %s is available; "
-        "choose a spill directory with more room, or raise the spill limit or the memory limit",
+        "raise the memory limit or the spill limit, or choose a spill directory with more room",
         is_refused ? "needs" : "may need", tsi_text_bytes(needed, spilled_bytes),
         tsi_text_bytes(memory, planning->room_bytes),
         tsi_text_bytes(available, scratch.free_bytes));

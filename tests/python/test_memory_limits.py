@@ -187,3 +187,32 @@ def test_parts_shrink_with_the_limit_and_keep_their_bits(tmp_path):
     code = MAPS.format(path=str(tmp_path))
     tight, ample = (outputs(code, TESSERA_MEMORY_LIMIT=size)[0] for size in ("20MB", "2GB"))
     assert tight == ample and len(set(tight)) == 9
+
+
+CUBE = """
+import os
+x = da.from_zarr({path!r})
+def subtract_neighbours(block):
+    os.getpid()  # which cannot be translated
+    return np.roll(block, -1, 0) - np.roll(block, 1, 0)
+y = x.map_overlap(subtract_neighbours, depth={{0: 1}}, boundary={boundary!r}, dtype=x.dtype)
+y.to_zarr({path!r} + "-result")
+"""
+
+
+@pytest.mark.parametrize(("boundary", "mode"), [("reflect", "symmetric"), ("periodic", "wrap")])
+def test_an_overlap_goes_down_the_columns_of_a_cube_whose_layers_do_not_fit(
+    tmp_path, boundary, mode
+):
+    values = np.random.default_rng(0).integers(1000, size=(5, 1530, 1610), dtype="i4")
+    path = str(tmp_path / "cube")
+    zarr.create_array(path, data=values, chunks=(2, 150, 200), compressors=None)
+    _, warnings = outputs(CUBE.format(path=path, boundary=boundary), TESSERA_SPILL_LIMIT="0")
+    padded = np.pad(values, ((1, 1), (0, 0), (0, 0)), mode)
+    assert np.array_equal(zarr.open(f"{path}-result")[...], padded[2:] - padded[:-2])
+    assert "scratch space" not in warnings
+
+
+def test_a_job_that_nearly_fills_the_memory_gets_a_warning_if_it_cannot_spill():
+    _, warnings = outputs("attempt(spread(noise(11)))", TESSERA_SPILL_LIMIT="0")
+    assert "may need about" in warnings

@@ -67,7 +67,7 @@ give_back(struct tsi_worker *worker, struct tsi_worker_task *task, bool is_only)
     snprintf(text, sizeof text, "%s are held of at most %s, and %s",
              tsi_text_bytes(held, worker->bytes_held), tsi_text_bytes(limit, worker->memory_bytes),
              has_failed                ? worker->spill_text
-             : worker->spills_max == 0 ? "spilling is off"
+             : worker->spills_max == 0 ? "spilling is off; turn it on, or raise the memory limit"
                                        : "no more may be spilled; raise the spill limit");
     worker->spill_failed = has_failed && !is_only;
     tsi_worker_task_end(worker, task, TSI_ATTEMPT_REFUSED, TESS_EMEMLIMIT, text);
