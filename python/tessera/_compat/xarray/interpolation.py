@@ -69,7 +69,7 @@ def _at_points(x: Any, axes: list[int], labels: list[_Labels]) -> Any:
     The points take the place of the first of `axes`. The two sides of a cell get an axis for each
     of `axes`, so the indices of all corners are broadcast and never stored.
     """
-    weights = np.ones(())
+    weights: Any = np.ones(())
     key: list[Any] = [slice(None)] * x.ndim
     for axis, own in zip(axes, labels, strict=True):
         below, share = own.cells()
