@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/program/user.h"
 #include "engine/runtime/local.h"
 #include "engine/runtime/scatter.h"
 
@@ -331,6 +332,7 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
         tsi_local_place(job, slot,
                         action->execute.input_count == 1 ? action->execute.inputs[0] : NULL);
     }
+    slot->may_block = tsi_user_is_called(&slot->program->ops[slot->op]);
     slot->is_long = action->execute.cost_ns > LONG_NS;
     local->long_runs += slot->is_long ? 1 : 0;
     note_cost(local, slot->is_long, action->execute.cost_ns);

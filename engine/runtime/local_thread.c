@@ -149,9 +149,10 @@ report_inbox(struct tsi_local *local)
 
 // Adds the runs to the inbox, and drives the cores unless another thread does.
 static void
-hand_in(struct tsi_local *local, const struct tsi_attempt_batch *batch)
+hand_in(struct tsi_local *local, struct tsi_attempt_batch *batch, enum tsi_local_next next)
 {
     struct tsi_local_inbox *inbox = &local->inbox;
+    tsi_attempt_batch_end(batch, &local->attempts);
     pthread_mutex_lock(&inbox->lock);
     memcpy(inbox->runs + inbox->count, batch->runs, batch->count * sizeof *batch->runs);
     inbox->count += batch->count;
@@ -166,7 +167,7 @@ hand_in(struct tsi_local *local, const struct tsi_attempt_batch *batch)
         pthread_mutex_lock(&inbox->lock);
         drives = inbox->has_driver = inbox->count > 0;
         pthread_mutex_unlock(&inbox->lock);
-        tsi_local_unlock(local, drives ? TSI_LOCAL_IS_BUSY : TSI_LOCAL_WORKS);
+        tsi_local_unlock(local, drives ? TSI_LOCAL_IS_BUSY : next);
     }
 }
 
@@ -177,6 +178,23 @@ is_waited_for(struct tsi_local *local, const struct tsi_attempt_batch *batch)
     return (batch->last_ns - batch->first_ns >= ENDS_OLD_NS ||
             local->shown_each_ns == UINT64_MAX) &&
            tsi_team_is_waiting(local->team);
+}
+
+// Executes the next task, if there is one. A user's function may take any time, so the finished runs
+// are reported first: other threads may need the tasks that follow from them.
+static bool
+execute_next(struct tsi_local *local, struct tsi_attempt_batch *batch)
+{
+    uint32_t run = 0;
+    if (!tsi_attempt_batch_take(batch, &local->attempts, &run)) {
+        return false;
+    }
+    if (local->attempts.slots[run].may_block && batch->count > 0) {
+        hand_in(local, batch, TSI_LOCAL_IS_BUSY);
+        tsi_attempt_batch_begin(batch);
+    }
+    tsi_attempt_batch_execute(batch, &local->attempts, run);
+    return true;
 }
 
 // Delivers some chunks or executes some tasks; false if there were none.
@@ -195,11 +213,10 @@ do_some(struct tsi_local *local)
     struct tsi_attempt_batch batch;
     tsi_discards_free(&local->attempts.discards);
     tsi_attempt_batch_begin(&batch);
-    while (tsi_attempt_batch_next(&batch, &local->attempts) && !is_waited_for(local, &batch)) {
+    while (execute_next(local, &batch) && !is_waited_for(local, &batch)) {
     }
-    tsi_attempt_batch_end(&batch, &local->attempts);
     if (batch.count > 0) {
-        hand_in(local, &batch);
+        hand_in(local, &batch, TSI_LOCAL_WORKS);
     }
     return batch.count > 0;
 }

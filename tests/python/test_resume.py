@@ -319,15 +319,15 @@ SOURCES = {
 def test_a_changed_source_is_refused_and_an_unchanged_one_is_not(budget, kind):
     save, source = SOURCES[kind]
 
-    def write():
-        return budget.on(source().rechunk((3, 5))).to_zarr("a", overwrite=True, resume=True)
+    def write(function=budget):
+        return function.on(source().rechunk((3, 5))).to_zarr("a", overwrite=True, resume=True)
 
     save(A)
-    budget.refused = ALL
+    refusing = Budget()  # its calls may outlast the writes that they fail
+    refusing.refused = ALL
     for _ in range(2):
         with pytest.raises(Interruption):
-            write()
-    budget.refused = ()
+            write(refusing)
     before = contents("a")
     save(A + 1)
 

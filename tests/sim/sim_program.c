@@ -415,7 +415,7 @@ sim_program_random(struct sim_random *random, const struct sim_program_shape *sh
     for (int i = 0; i < b.program->op_count && b.program->task_count % 5 == 1; i += 2) {
         struct tsi_chunk_op *op = &b.program->ops[i];
         op->leads = tsi_chunk_op_is_computed(op) && op->loop.ndim > 0;
-        op->slowest_axis = op->leads ? (uint8_t)(op->task_count % (uint32_t)op->loop.ndim) : 0;
+        op->slowest_axis = (uint8_t)(op->leads ? op->task_count % (uint32_t)op->loop.ndim : 0);
     }
     return b.program;
 }

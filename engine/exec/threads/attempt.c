@@ -261,14 +261,3 @@ tsi_attempt_batch_execute(struct tsi_attempt_batch *batch, struct tsi_attempts *
         tsi_attempt_batch_end(batch, attempts);
     }
 }
-
-bool
-tsi_attempt_batch_next(struct tsi_attempt_batch *batch, struct tsi_attempts *attempts)
-{
-    uint32_t run = 0;
-    if (!tsi_attempt_batch_take(batch, attempts, &run)) {
-        return false;
-    }
-    tsi_attempt_batch_execute(batch, attempts, run);
-    return true;
-}

@@ -98,9 +98,7 @@ struct tsi_attempt_batch {
 };
 
 void tsi_attempt_batch_begin(struct tsi_attempt_batch *batch);
-// Executes the next task, if there is one and the batch is neither full nor old.
-bool tsi_attempt_batch_next(struct tsi_attempt_batch *batch, struct tsi_attempts *attempts);
-// The same in two steps.
+// Takes the next run, if there is one and the batch is neither full nor old.
 bool tsi_attempt_batch_take(const struct tsi_attempt_batch *batch, struct tsi_attempts *attempts,
                             uint32_t *run);
 void tsi_attempt_batch_execute(struct tsi_attempt_batch *batch, struct tsi_attempts *attempts,
