@@ -18,7 +18,8 @@ enum {
     TSI_MARK_DEFERRED = 2,
     TSI_MARK_SOURCE_ID = 4, // which follows
     TSI_MARK_LEADS = 8,     // the slowest axis follows
-    TSI_MARKS_ALL = 15,
+    TSI_MARK_NEAR = 16,
+    TSI_MARKS_ALL = 31,
 };
 
 #endif

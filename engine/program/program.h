@@ -146,6 +146,7 @@ struct tsi_chunk_op {
     bool is_deferred;     // its tasks run only when a reader needs them (traversal.h)
     bool leads;           // once begun, all its tasks come in an order of their own (traversal.h)
     uint8_t slowest_axis; // of its loop in that order. Later axes follow, and then earlier ones.
+    bool is_near;         // its inputs will probably be on the same host (excerpt.h)
     // Operations with the same number are copies for several passes, and give the same chunks. 0:
     // none.
     uint16_t source_id;
@@ -196,6 +197,7 @@ struct tsi_program {
     // A call whose function this process has not, and the name of its worker. These do not travel.
     const struct tsi_chunk_op *lacking;
     const char *lacking_worker;
+    bool is_embedded; // tasks read FOREIGN chunks where they are. This does not travel either.
 };
 
 struct tsi_program *tsi_program_new(void);          // NULL when memory is out

@@ -351,6 +351,7 @@ take_op(struct decoder *decoder, int index)
     if ((marks & TSI_MARK_SOURCE_ID) != 0) {
         op->source_id = (uint16_t)tsi_unpacker_take_up_to(in, UINT16_MAX);
     }
+    op->is_near = (marks & TSI_MARK_NEAR) != 0;
     op->leads = (marks & TSI_MARK_LEADS) != 0;
     op->slowest_axis = op->leads ? tsi_unpacker_take_byte(in) : 0;
     if ((marks & TSI_MARK_ARRAY_IS_LOOP) != 0) {

@@ -180,8 +180,8 @@ is_waited_for(struct tsi_local *local, const struct tsi_attempt_batch *batch)
            tsi_team_is_waiting(local->team);
 }
 
-// Executes the next task, if there is one. A user's function may take any time, so the finished runs
-// are reported first: other threads may need the tasks that follow from them.
+// Executes the next task, if there is one. A user's function may take any time, so the finished
+// runs are reported first: other threads may need the tasks that follow from them.
 static bool
 execute_next(struct tsi_local *local, struct tsi_attempt_batch *batch)
 {

@@ -12,10 +12,10 @@
 // Tasks that wait for a server take no thread and count for no time, so a worker gets many of them
 // as part of what it has ready. Their number and their memory are limited instead.
 
-#include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
+#include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_link.h"
 #include "scheduler/core/sched_pickle.h"
 #include "scheduler/core/sched_place.h"
@@ -36,8 +36,6 @@ enum {
     // The same for one that goes far away: so many times what the cost model says.
     UNKNOWN_TIMES = 4,
     FILLED_BYTES_PER_US = 500,
-    // Locations of one task among which doubles are looked for.
-    DOUBLES_LOOKED_FOR = 32,
     // Tasks shorter than this are not taken back from a worker.
     BALANCE_US_MIN = 2000,
 };
@@ -47,100 +45,6 @@ static const uint64_t balance_pause_min_ns = 5000000;
 static const uint64_t balance_pause_of_worker_ns = 25000;
 
 enum outcome { GIVEN, NOTHING, NO_ROOM };
-
-static bool
-is_listed(const struct tsi_sched_worker *worker, size_t first, tsi_key key)
-{
-    if (worker->locations.count - first > DOUBLES_LOOKED_FOR) {
-        first = worker->locations.count - DOUBLES_LOOKED_FOR;
-    }
-    for (size_t i = first; i < worker->locations.count; i++) {
-        if (worker->locations.items[i].key == key) {
-            return true;
-        }
-    }
-    return false;
-}
-
-// The first holder from `from` on that is not suspect and that `reader` can ask.
-static uint32_t
-find_holder(const struct tsi_sched *sched, const struct tsi_sched_task *record, uint32_t reader,
-            uint32_t from)
-{
-    uint32_t holder = tsi_sched_chunk_holder(sched, record, from);
-    for (; holder != TSI_SLOT_NONE; holder = tsi_sched_chunk_holder(sched, record, holder + 1)) {
-        const struct tsi_sched_worker *worker = sched->workers.items[holder];
-        if (!worker->suspect && !tsi_sched_link_is_cut(sched, reader, worker->peer)) {
-            break;
-        }
-    }
-    return holder;
-}
-
-// Such a holder from `slot` on, around the end; if there is none, the first one.
-static uint32_t
-next_holder(const struct tsi_sched *sched, const struct tsi_sched_task *record, uint32_t slot)
-{
-    if (record->link == 0) {
-        return record->where;
-    }
-    const uint32_t reader = sched->workers.items[slot]->peer;
-    uint32_t holder = find_holder(sched, record, reader, slot);
-    holder = holder != TSI_SLOT_NONE ? holder : find_holder(sched, record, reader, 0);
-    return holder != TSI_SLOT_NONE ? holder : tsi_sched_chunk_holder(sched, record, 0);
-}
-
-// A peer that has a chunk; which of several depends on who asks, so that they share the load.
-static uint32_t
-source_of(const struct tsi_sched *sched, const struct tsi_sched_chunk *chunk, uint32_t slot)
-{
-    const uint32_t holder = next_holder(sched, chunk->record, slot);
-    if (holder != TSI_SLOT_NONE) {
-        return sched->workers.items[holder]->peer;
-    }
-    return tsi_sched_op_is_served(&chunk->job->ops[chunk->op])
-               ? tsi_sched_job_server(sched, chunk->job)
-               : TSI_PEER_NONE;
-}
-
-// Bytes of inputs that a worker does not have, and of those of them that the assignment brings.
-struct missing {
-    uint64_t bytes;
-    uint64_t inlined;
-};
-
-// Appends the locations of the inputs that the worker does not have, and adds up their bytes; false
-// when memory is out.
-static bool
-list_locations(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct tsi_sched_job *job,
-               uint32_t op, uint32_t task, struct missing *missing)
-{
-    const size_t first = worker->locations.count;
-    struct tsi_sched_walk walk;
-    uint32_t dep = 0;
-    tsi_sched_walk_deps(&walk, job, op, task);
-    while (tsi_sched_walk_next_dep(&walk, &dep)) {
-        const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        TSI_CHECK(tsi_sched_task_is_there(chunk.record));
-        const tsi_key key = tsi_key_of(chunk.job->id, chunk.task);
-        if (tsi_sched_chunk_is_at(sched, chunk.record, worker->slot) ||
-            is_listed(worker, first, key)) {
-            continue;
-        }
-        struct tsi_location location = {.key = key};
-        location.data = tsi_sched_chunk_data(sched, chunk.record, &location.bytes);
-        missing->inlined += location.data != NULL ? location.bytes : 0;
-        location.peer = source_of(sched, &chunk, worker->slot);
-        TSI_CHECK(location.peer != TSI_PEER_NONE || location.data != NULL);
-        missing->bytes += tsi_sched_job_bytes(chunk.job, chunk.op, chunk.task);
-        // What is fetched from another job's chunks is dropped with that job.
-        if (!tsi_sched_worker_know(worker, chunk.job) ||
-            !tsi_vec_push(&worker->locations, location)) {
-            return false;
-        }
-    }
-    return true;
-}
 
 static bool
 has_room(uint64_t whole, uint64_t taken, uint64_t bytes)
@@ -315,9 +219,9 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
         return leave_to_others(sched, worker, &pick);
     }
     const size_t location_first = worker->locations.count;
-    struct missing missing = {0};
+    struct tsi_sched_missing missing = {0};
     const bool listed = !tsi_sched_walk_has_deps(job, op) ||
-                        list_locations(sched, worker, job, op, pick.task, &missing);
+                        tsi_sched_inputs_locate(sched, worker, job, op, pick.task, &missing);
     const uint64_t bytes =
         missing.bytes + tsi_sched_job_bytes(job, op, pick.task) + job->ops[op].workspace;
     if (listed && is_early(sched, worker, &job->ops[op], bytes, missing.bytes)) {

@@ -11,6 +11,7 @@
 #include "engine/base/check.h"
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
+#include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_order.h"
 #include "scheduler/core/sched_state.h"
@@ -41,29 +42,6 @@ find_attempt(const struct tsi_sched_worker *worker, const struct tsi_sched_job *
         return TSI_ATTEMPT_NONE;
     }
     return record->link;
-}
-
-// A worker has the inputs of a task that it finished. The claims of the task on them are not
-// dropped yet, so they are there, unless they were lost since: then the copy is of no use.
-static void
-adopt_inputs(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct tsi_sched_job *job,
-             uint32_t op, uint32_t task)
-{
-    struct tsi_sched_walk walk;
-    uint32_t dep = 0;
-    tsi_sched_walk_deps(&walk, job, op, task);
-    while (tsi_sched_walk_next_dep(&walk, &dep)) {
-        const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        if (tsi_sched_task_is_there(chunk.record)) {
-            if (!tsi_sched_chunk_is_at(sched, chunk.record, worker->slot) &&
-                (!tsi_sched_worker_know(worker, chunk.job) ||
-                 !tsi_sched_chunk_add(sched, &chunk, worker->slot))) {
-                tsi_sched_job_doom_memory(sched, job);
-            }
-        } else {
-            tsi_sched_chunk_stray(sched, &chunk, worker->slot);
-        }
-    }
 }
 
 // A completion about the past.
@@ -170,7 +148,7 @@ on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     }
     store_output(sched, worker, job, op, completion);
     if (tsi_sched_walk_has_deps(job, op)) {
-        adopt_inputs(sched, worker, job, op, task);
+        tsi_sched_inputs_adopt(sched, worker, job, op, task);
         tsi_sched_hold_drop_inputs(sched, job, op, task);
     }
     if (record->users_left == 0) {

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a worker must fetch for a task, and what it holds afterwards.
+
+#ifndef TSI_SCHED_INPUTS_H
+#define TSI_SCHED_INPUTS_H
+
+#include "scheduler/core/sched_state.h"
+
+// Bytes of inputs that a worker does not have, and of those of them that the assignment brings.
+struct tsi_sched_missing {
+    uint64_t bytes;
+    uint64_t inlined;
+};
+
+// Appends the locations of the inputs that the worker does not have, and adds up their bytes.
+// Returns false when memory is out.
+bool tsi_sched_inputs_locate(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+                             struct tsi_sched_job *job, uint32_t op, uint32_t task,
+                             struct tsi_sched_missing *missing);
+
+// Notes that a worker holds the inputs of a task that it has finished.
+void tsi_sched_inputs_adopt(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+                            struct tsi_sched_job *job, uint32_t op, uint32_t task);
+
+#endif
