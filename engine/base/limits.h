@@ -43,6 +43,8 @@ enum {
     TSI_ERROR_TEXT_MAX = 1024,
     // A result chunk of at most this many bytes travels inside the message that reports it.
     TSI_INLINE_BYTES_MAX = 256,
+    // A part of a spilled chunk is read in sections of this size, each of which has a checksum.
+    TSI_SPILL_SECTION_BYTES = 64 << 10,
     // Bytes of a file name that travels in a program.
     TSI_PATH_MAX = 4096,
 };

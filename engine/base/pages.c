@@ -536,11 +536,17 @@ tsi_pages_has_room(size_t bytes)
 }
 
 bool
+tsi_pages_may_share(void)
+{
+    const char *wish = getenv("TESSERA_SHARE_MEMORY");
+    return wish == NULL || strcmp(wish, "0") != 0;
+}
+
+bool
 tsi_pages_share(uint64_t wanted)
 {
     pthread_mutex_lock(&mutex);
-    const char *wish = getenv("TESSERA_SHARE_MEMORY");
-    has_tried = has_tried || (wish != NULL && strcmp(wish, "0") == 0);
+    has_tried = has_tried || !tsi_pages_may_share();
     if (!has_tried) {
         has_tried = true;
         if (tsi_pages_file_open(wanted)) {

@@ -29,6 +29,9 @@
 // first call counts, later ones only tell its result.
 bool tsi_pages_share(uint64_t bytes_max);
 
+// False if the user has turned sharing off.
+bool tsi_pages_may_share(void);
+
 // Pages for `bytes` with any contents; NULL when memory is out. They are given back with the same
 // number.
 void *tsi_pages_take(size_t bytes);

@@ -154,6 +154,19 @@ name_place(const struct tsi_run *run)
                      tsi_text_shape(at, array->ndim, coords));
 }
 
+void
+tsi_exec_see_excerpt(struct tsi_exec_chunk *input, const struct tsi_excerpt *excerpt,
+                     const struct tsi_chunk_op *source, int64_t chunk,
+                     int64_t strides[TESS_NDIM_MAX])
+{
+    struct tsi_excerpt_layout layout;
+    *input = (struct tsi_exec_chunk){.excerpt = excerpt, .excerpt_data = input->data};
+    if (source->result_count == 0 && tsi_excerpt_layout(excerpt, source, chunk, 0, &layout)) {
+        input->data = (const void *)((uintptr_t)input->excerpt_data - (uintptr_t)layout.shift);
+        input->strides = memcpy(strides, layout.strides, sizeof layout.strides);
+    }
+}
+
 // Whether the loop reads a box of the source once, in its order. Axes of one element may be added,
 // dropped or moved.
 static bool

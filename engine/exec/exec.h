@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "engine/program/excerpt.h"
 #include "engine/program/program.h"
 
 struct tsi_buf;
@@ -24,7 +25,17 @@ struct tsi_exec_chunk {
     // No other task reads it, and this one does not run again with it. A Python function may take
     // it.
     bool is_spare;
+    // If the task has only an excerpt: that, and its bytes. For a chunk with one result, `data` and
+    // `strides` then address the excerpt's elements as they would those of the chunk.
+    const struct tsi_excerpt *excerpt;
+    const unsigned char *excerpt_data;
 };
+
+// Makes `input`, whose `data` is an excerpt of chunk `chunk` of `source`, stand for that chunk.
+// `strides` is room for the task to use.
+void tsi_exec_see_excerpt(struct tsi_exec_chunk *input, const struct tsi_excerpt *excerpt,
+                          const struct tsi_chunk_op *source, int64_t chunk,
+                          int64_t strides[TESS_NDIM_MAX]);
 
 struct tsi_files; // mapped input files of one process, shared by its threads
 

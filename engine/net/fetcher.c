@@ -258,20 +258,19 @@ tsi_fetcher_peer_gone(struct tsi_fetcher *fetcher, uint32_t peer)
     tsi_source_free(source);
 }
 
-bool
-tsi_fetcher_start(struct tsi_fetcher *fetcher, tsi_key key, uint32_t peer, uint64_t bytes,
-                  void *place)
+static bool
+start(struct tsi_fetcher *fetcher, const struct tsi_fetch *wanted)
 {
-    struct tsi_source *source = tsi_fetcher_source(fetcher, peer);
+    struct tsi_source *source = tsi_fetcher_source(fetcher, wanted->peer);
     struct tsi_fetch *fetch = tsi_calloc(1, sizeof *fetch);
     if (fetch == NULL) {
         return false;
     }
-    *fetch = (struct tsi_fetch){.key = key, .peer = peer, .bytes = bytes, .place = place};
+    *fetch = *wanted;
     if (source != NULL) {
         activate(fetcher, source);
     }
-    if (source == NULL || tsi_source_find(source, key) != NULL) {
+    if (source == NULL || tsi_source_find(source, fetch->key) != NULL) {
         tsi_fetcher_fail(fetcher, fetch,
                          source == NULL ? "the peer is not known" : "is being fetched already");
         return true;
@@ -281,6 +280,27 @@ tsi_fetcher_start(struct tsi_fetcher *fetcher, tsi_key key, uint32_t peer, uint6
         return true;
     }
     tsi_free(fetch);
+    return false;
+}
+
+bool
+tsi_fetcher_start(struct tsi_fetcher *fetcher, tsi_key key, uint32_t peer, uint64_t bytes,
+                  void *place)
+{
+    return start(fetcher,
+                 &(struct tsi_fetch){.key = key, .peer = peer, .bytes = bytes, .place = place});
+}
+
+bool
+tsi_fetcher_start_excerpt(struct tsi_fetcher *fetcher, tsi_key key, uint32_t peer, uint64_t bytes,
+                          const struct tsi_excerpt_request *excerpt)
+{
+    const struct tsi_fetch wanted = {
+        .key = key, .peer = peer, .bytes = bytes, .excerpt = tsi_excerpt_request_copy(excerpt)};
+    if (wanted.excerpt != NULL && start(fetcher, &wanted)) {
+        return true;
+    }
+    tsi_free(wanted.excerpt);
     return false;
 }
 
@@ -304,6 +324,7 @@ tsi_fetcher_report(struct tsi_fetcher *fetcher, struct tsi_fetch *fetch, const c
     fetcher->done(fetcher->context, fetch->key, fetch->peer, fetch->chunk, text);
     fetcher->is_cut = false;
     tsi_free(fetch->failed_text);
+    tsi_free(fetch->excerpt);
     tsi_free(fetch);
 }
 

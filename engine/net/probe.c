@@ -14,7 +14,7 @@
 void
 tsi_probe_send(struct tsi_source *source, uint64_t now_ns)
 {
-    if (tsi_route_ask(&source->route, TSI_TRANSFER_PROBE, 0, 0)) {
+    if (tsi_route_ask(&source->route, TSI_TRANSFER_PROBE, NULL, 0, 0)) {
         source->probe.is_sent = true;
         source->probe.asked_ns = now_ns;
     }

@@ -30,17 +30,16 @@ tsi_route_fini(struct tsi_route_to *route)
 }
 
 static bool
-ask_stream(struct tsi_route_to *route, tsi_key key, uint64_t offset, uint64_t length)
+ask_stream(struct tsi_route_to *route, const struct tsi_message *get)
 {
     struct tsi_wire_buf *out = &route->routes->out;
-    const struct tsi_message message = {.type = TSI_MESSAGE_GET, .get = {key, offset, length}};
     if (route->stream == NULL) {
         return false;
     }
     if (!tsi_stream_has_room(route->stream)) {
         (void)tsi_stream_flush(route->stream);
     }
-    if (!tsi_stream_has_room(route->stream) || !tsi_message_encode(&message, out)) {
+    if (!tsi_stream_has_room(route->stream) || !tsi_message_encode(get, out)) {
         return false;
     }
     tsi_stream_send(route->stream,
@@ -69,7 +68,7 @@ tsi_route_connect(struct tsi_route_to *route, uint64_t now_ns)
     route->routes->streams++;
     route->is_greeted = false;
     route->opened_ns = now_ns;
-    if (!ask_stream(route, TSI_TRANSFER_PROBE, 0, 0)) {
+    if (!ask_stream(route, &(struct tsi_message){.type = TSI_MESSAGE_GET, .get.key = TSI_TRANSFER_PROBE})) {
         tsi_stream_end(route->stream, ENOMEM);
     }
     return true;
@@ -106,10 +105,10 @@ tsi_route_is_broken(const struct tsi_route_to *route)
 }
 
 bool
-tsi_route_ask(struct tsi_route_to *route, tsi_key key, uint64_t offset, uint64_t length)
+tsi_route_ask(struct tsi_route_to *route, tsi_key key, const struct tsi_excerpt_request *excerpt, uint64_t offset, uint64_t length)
 {
     if (!route->is_relayed) {
-        return ask_stream(route, key, offset, length);
+        return ask_stream(route, &(struct tsi_message){.type = TSI_MESSAGE_GET, .get = {key, offset, length, excerpt}});
     }
     struct tsi_relay_link *link = tsi_net_relay_link(route->routes->net);
     if (!tsi_relay_link_open(link)) {
@@ -122,7 +121,8 @@ tsi_route_ask(struct tsi_route_to *route, tsi_key key, uint64_t offset, uint64_t
                                     .circuit = route->circuit,
                                     .key = key,
                                     .offset = offset,
-                                    .length = (uint32_t)length};
+                                    .length = (uint32_t)length,
+.excerpt = excerpt};
     return tsi_relay_link_send(link, &ask);
 }
 

@@ -124,7 +124,7 @@ remove_reader(struct tsi_server *server, size_t index)
     server->readers.count--;
     server->streams -= reader->stream != NULL ? 1 : 0;
     tsi_stream_close(reader->stream);
-    tsi_vec_fini(&reader->line);
+    tsi_server_drop_line(reader);
     tsi_free(reader);
 }
 
@@ -190,7 +190,7 @@ tsi_server_relayed(struct tsi_server *server, const struct tsi_relayed *relayed)
         reader->circuit = relayed->circuit;
         reader->due_ns = 0;
         tsi_server_ask(server, reader,
-                       (struct tsi_request){relayed->key, relayed->offset, relayed->length});
+                       (struct tsi_request){relayed->key, relayed->offset, relayed->length, relayed->excerpt});
     }
 }
 

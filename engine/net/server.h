@@ -14,6 +14,7 @@ struct tsi_request {
     tsi_key key;
     uint64_t offset;
     uint64_t length; // 0: to the end
+    const struct tsi_excerpt_request *excerpt; // NULL for a whole chunk; a copy once it is in a line
 };
 
 // One connection that asks, or one circuit of the relay.
@@ -51,6 +52,9 @@ struct tsi_server {
 // Puts a request at the end of the reader's line, or notes a probe.
 void tsi_server_ask(struct tsi_server *server, struct tsi_reader *reader,
                     struct tsi_request request);
+
+// Frees the reader's line.
+void tsi_server_drop_line(struct tsi_reader *reader);
 
 // Takes in the reader's requests and answers them, as far as its connection has room and until
 // about `bytes` are sent. Returns the bytes that it has sent.

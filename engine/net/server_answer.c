@@ -21,15 +21,35 @@ enum {
 // Neither a chunk that is on its way nor room in the relay's queue has a descriptor to poll.
 #define RETRY_NS (2 * TSI_MILLISECOND)
 
+static void
+free_excerpt(const struct tsi_request *request)
+{
+    tsi_free((void *)(uintptr_t)request->excerpt);
+}
+
 void
 tsi_server_ask(struct tsi_server *server, struct tsi_reader *reader, struct tsi_request request)
 {
+    const bool is_whole = request.excerpt == NULL;
     if (request.key == TSI_TRANSFER_PROBE) {
         reader->is_probing = true;
-    } else if (reader->line.count - reader->served == TSI_TRANSFER_REQUESTS_MAX ||
-               !tsi_vec_push(&reader->line, request)) {
+        return;
+    }
+    request.excerpt = tsi_excerpt_request_copy(request.excerpt);
+    if (reader->line.count - reader->served == TSI_TRANSFER_REQUESTS_MAX ||
+        (!is_whole && request.excerpt == NULL) || !tsi_vec_push(&reader->line, request)) {
+        free_excerpt(&request);
         server->bad_frames++;
     }
+}
+
+void
+tsi_server_drop_line(struct tsi_reader *reader)
+{
+    while (reader->line.count > reader->served) {
+        free_excerpt(&reader->line.items[--reader->line.count]);
+    }
+    tsi_vec_fini(&reader->line);
 }
 
 static void
@@ -50,7 +70,7 @@ receive(struct tsi_server *server, struct tsi_reader *reader, uint64_t now_ns)
         reader->touched_ns = now_ns;
         tsi_server_ask(
             server, reader,
-            (struct tsi_request){message.get.key, message.get.offset, message.get.length});
+            (struct tsi_request){message.get.key, message.get.offset, message.get.length, message.get.excerpt});
     }
 }
 
@@ -87,37 +107,72 @@ send_missing(struct tsi_server *server, struct tsi_reader *reader,
     }
 }
 
-// Sends the next segment, and returns its size. The request is advanced if more must follow, and
-// otherwise leaves the line.
+static void
+finish_request(struct tsi_reader *reader)
+{
+    free_excerpt(&reader->line.items[reader->served++]);
+}
+
+static void
+refuse(struct tsi_server *server, struct tsi_reader *reader, const char *text)
+{
+    send_missing(server, reader, &reader->line.items[reader->served], text);
+    finish_request(reader);
+}
+
+// Returns a copy of the excerpt's next bytes, or NULL when memory is out.
+static struct tsi_buf *
+pack(const struct tsi_request *request, const struct tsi_buf *chunk, size_t count)
+{
+    struct tsi_buf *packed = tsi_buf_new(count);
+    if (packed != NULL) {
+        tsi_pattern_copy(&request->excerpt->pattern, chunk->data, request->offset, count,
+                         packed->data);
+    }
+    return packed;
+}
+
+// Sends the next segment of the `total` bytes that the request is about, and returns its size. The
+// request is advanced if more must follow, and otherwise leaves the line.
 static size_t
-send_segment(struct tsi_server *server, struct tsi_reader *reader, struct tsi_request *request,
-             struct tsi_buf *chunk)
+send_segment(struct tsi_server *server, struct tsi_reader *reader, struct tsi_buf *chunk,
+             uint64_t total)
 {
     unsigned char head[TSI_WIRE_SEGMENT_HEAD];
+    struct tsi_request *request = &reader->line.items[reader->served];
+    const bool is_whole = request->excerpt == NULL;
     const bool is_open = request->length == 0 && reader->stream != NULL;
-    const uint64_t there = chunk->bytes - request->offset;
+    const uint64_t there = total - request->offset;
     const uint64_t left = is_open ? there : tsi_number_smaller_u64(request->length, there);
     const size_t count = (size_t)tsi_number_smaller_u64(left, TSI_WIRE_SEGMENT_MAX);
+    const uint64_t offset = is_whole ? request->offset : 0;
+    struct tsi_buf *data = is_whole ? tsi_buf_ref(chunk) : pack(request, chunk, count);
+    if (data == NULL) {
+        refuse(server, reader, "the peer has no memory for a part of the chunk");
+        return 0;
+    }
     const struct tsi_message message = {
         .type = TSI_MESSAGE_SEGMENT,
         .segment = {.key = request->key,
                     .offset = request->offset,
-                    .total = chunk->bytes,
+                    .total = total,
                     .count = count,
-                    .checksum = tsi_checksum(chunk->data + request->offset, count)}};
+                    .checksum = tsi_checksum(data->data + offset, count)}};
     // The checksum is that of the chunk, or of what nobody shall have.
     if (!tsi_buf_is_sound(chunk)) {
-        send_missing(server, reader, request,
-                     "the process that shared this chunk has withdrawn it");
-        reader->served++;
+        tsi_buf_unref(data);
+        refuse(server, reader, "the process that shared this chunk has withdrawn it");
         return 0;
     }
-    const struct tsi_frame frame = {head, tsi_message_segment_head(&message, head), chunk,
-                                    request->offset, count};
+    const struct tsi_frame frame = {head, tsi_message_segment_head(&message, head), data, offset,
+                                    count};
     send_frame(server, reader, request, &frame);
+    tsi_buf_unref(data);
     request->offset += count;
     request->length -= is_open ? 0 : count;
-    reader->served += count == left ? 1 : 0;
+    if (count == left) {
+        finish_request(reader);
+    }
     return count;
 }
 
@@ -126,19 +181,23 @@ send_segment(struct tsi_server *server, struct tsi_reader *reader, struct tsi_re
 static uint64_t
 serve(struct tsi_server *server, struct tsi_reader *reader)
 {
-    struct tsi_request *request = &reader->line.items[reader->served];
+    const struct tsi_request *request = &reader->line.items[reader->served];
+    const struct tsi_excerpt_request *excerpt = request->excerpt;
     const char *text = NULL;
     size_t count = 0;
-    struct tsi_buf *chunk = server->lookup(server->context, request->key, &text);
+    struct tsi_buf *chunk =
+        server->lookup(server->context, excerpt != NULL ? excerpt->whole : request->key, &text);
     if (chunk == NULL && text == tsi_server_later) {
         return 0;
     }
-    if (chunk != NULL && request->offset <= chunk->bytes) {
-        count = send_segment(server, reader, request, chunk);
+    uint64_t total = chunk != NULL ? chunk->bytes : 0;
+    if (chunk == NULL) {
+        refuse(server, reader, text != NULL ? text : "no such chunk");
+    } else if ((excerpt != NULL && !tsi_pattern_measure(&excerpt->pattern, chunk->bytes, &total)) ||
+               request->offset > total) {
+        refuse(server, reader, "the chunk ends before that");
     } else {
-        text = text != NULL ? text : "no such chunk";
-        send_missing(server, reader, request, chunk != NULL ? "the chunk ends before that" : text);
-        reader->served++;
+        count = send_segment(server, reader, chunk, total);
     }
     tsi_buf_unref(chunk);
     return ANSWER_COST + count;

@@ -84,6 +84,7 @@ tsi_source_free_fetches(struct tsi_fetch *fetch)
         tsi_buf_unref(tsi_maker_end(fetch->maker));
         tsi_buf_unref(fetch->chunk);
         tsi_free(fetch->failed_text);
+        tsi_free(fetch->excerpt);
         tsi_free(fetch);
         fetch = next;
     }
@@ -234,7 +235,7 @@ static bool
 send_get(struct tsi_source *source, struct tsi_fetch *fetch)
 {
     const uint64_t length = segment_bytes(source, fetch, fetch->asked);
-    if (!tsi_route_ask(&source->route, fetch->key, fetch->asked, length)) {
+    if (!tsi_route_ask(&source->route, fetch->key, fetch->excerpt, fetch->asked, length)) {
         return false;
     }
     if (fetch->gets == 0) {

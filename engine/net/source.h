@@ -19,6 +19,7 @@ struct tsi_fetch {
     struct tsi_fetch *next; // in the list of its source, or of those that failed
     struct tsi_fetch *before;
     uint64_t bytes;
+    struct tsi_excerpt_request *excerpt; // NULL for a whole chunk
     void *place;             // for what comes in segments; NULL: memory of its own
     bool is_wanted;          // it is to be borrowed
     struct tsi_buf *chunk;   // NULL while it is, and until it is asked for

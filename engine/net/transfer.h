@@ -98,6 +98,10 @@ void tsi_fetcher_relayed(struct tsi_fetcher *fetcher, const struct tsi_relayed *
 bool tsi_fetcher_start(struct tsi_fetcher *fetcher, tsi_key key, uint32_t peer, uint64_t bytes,
                        void *place);
 
+// The same for an excerpt, which is reported under `key`. It always comes in segments.
+bool tsi_fetcher_start_excerpt(struct tsi_fetcher *fetcher, tsi_key key, uint32_t peer,
+                               uint64_t bytes, const struct tsi_excerpt_request *excerpt);
+
 // Gives up the fetches of `job` that are under way: they are not reported, and nothing is written
 // to their places any more. Returns how many there were, and their bytes in `*bytes`.
 size_t tsi_fetcher_give_up(struct tsi_fetcher *fetcher, uint32_t job, uint64_t *bytes);

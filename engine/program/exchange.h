@@ -15,6 +15,8 @@
 #include <stdint.h>
 
 #include "engine/base/limits.h"
+#include "engine/base/memory.h"
+#include "engine/base/pattern.h"
 #include "tessera/status.h"
 
 #define TSI_PEER_NONE UINT32_C(0)
@@ -39,6 +41,24 @@ static inline uint32_t
 tsi_key_task(tsi_key key)
 {
     return (uint32_t)key;
+}
+
+// Some bytes of the chunk `whole` (excerpt.h). Whoever asks for them gives them a key of its own,
+// whose job is TSI_JOB_NONE.
+struct tsi_excerpt_request {
+    tsi_key whole;
+    struct tsi_pattern pattern;
+};
+
+// Returns a copy for tsi_free(), or NULL if `request` is NULL or memory is out.
+static inline struct tsi_excerpt_request *
+tsi_excerpt_request_copy(const struct tsi_excerpt_request *request)
+{
+    struct tsi_excerpt_request *copy = request != NULL ? tsi_calloc(1, sizeof *copy) : NULL;
+    if (copy != NULL) {
+        *copy = *request;
+    }
+    return copy;
 }
 
 // Tasks that follow each other.

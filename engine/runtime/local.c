@@ -84,6 +84,7 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
     job->future = future;
     job->refs = 1;
     job->plan = future->plan;
+    job->plan.program->is_embedded = true;
     future->plan_taken = true;
     job->used_by_sched = true;
     future->backend_data = job;

@@ -275,8 +275,9 @@ fetch(struct tsi_local *local, tsi_key key)
 // whether there are such.
 static bool
 fill_inputs(const struct tsi_local_job *job, const struct tsi_worker_action *action,
-            struct tsi_exec_chunk *inputs)
+            struct tsi_attempt_slot *slot)
 {
+    struct tsi_exec_chunk *inputs = slot->inputs;
     bool any = false;
     const struct tsi_program *program = job->plan.program;
     for (size_t i = 0; i < action->execute.input_count; i++) {
@@ -292,6 +293,11 @@ fill_inputs(const struct tsi_local_job *job, const struct tsi_worker_action *act
                 any = true;
             }
         }
+    }
+    for (size_t i = 0; i < action->execute.excerpt_count; i++) {
+        const struct tsi_worker_excerpt_input *part = &action->execute.excerpts[i];
+        tsi_exec_see_excerpt(&slot->inputs[part->at], part->excerpt, &program->ops[part->op],
+                             part->chunk, slot->excerpt_strides[i]);
     }
     return any;
 }
@@ -313,7 +319,7 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
     const uint32_t run = action->execute.run;
     struct tsi_local_job *job = tsi_local_job(local, action->execute.job);
     struct tsi_attempt_slot *slot =
-        tsi_attempts_prepare(&local->attempts, run, action->execute.input_count);
+        tsi_attempts_prepare(&local->attempts, run, action->execute.input_count, action->execute.excerpt_count);
     if (job == NULL || slot == NULL) {
         struct tsi_worker_event event = {.kind = TSI_WORKER_EXECUTED};
         event.executed.run = run;
@@ -329,15 +335,15 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
     // Only reads are checked here, because an embedded session does not lose its worker.
     slot->is_checked = tsi_chunk_op_is_read_again(&slot->program->ops[slot->op]);
     if (!slot->is_checked) {
-        tsi_local_place(job, slot,
-                        action->execute.input_count == 1 ? action->execute.inputs[0] : NULL);
+        const bool has_one = action->execute.input_count == 1 && action->execute.excerpt_count == 0;
+        tsi_local_place(job, slot, has_one ? action->execute.inputs[0] : NULL);
     }
     slot->may_block = tsi_user_is_called(&slot->program->ops[slot->op]);
     slot->is_long = action->execute.cost_ns > LONG_NS;
     local->long_runs += slot->is_long ? 1 : 0;
     note_cost(local, slot->is_long, action->execute.cost_ns);
     // A job also outlasts its requests to servers, so that none arrives after the caller cleans up.
-    slot->reader = fill_inputs(job, action, slot->inputs) || action->execute.waits ? job : NULL;
+    slot->reader = fill_inputs(job, action, slot) || action->execute.waits ? job : NULL;
     job->pins += slot->reader != NULL ? 1 : 0;
     tsi_local_hand_over(job, slot, action->execute.input_keys);
     if (action->execute.waits && tsi_waiters_start(local->waiters, run)) {
@@ -400,7 +406,7 @@ take_worker_action(struct tsi_local *local, const struct tsi_worker_action *acti
         tsi_local_spill(local, action);
         break;
     case TSI_WORKER_LOAD:
-        tsi_spill_read(local->spill, action->load.request, action->load.extent);
+        tsi_spill_read(local->spill, action->load.request, action->load.extent, action->load.offset, action->load.bytes);
         break;
     case TSI_WORKER_RELEASE_EXTENT:
         tsi_spill_release(local->spill, action->release_extent.extent);

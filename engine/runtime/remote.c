@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/machine.h"
 #include "engine/base/memory.h"
+#include "engine/base/pages.h"
 #include "engine/base/thread.h"
 #include "engine/net/diagnose.h"
 #include "engine/program/codec.h"
@@ -48,6 +49,19 @@ fail_future(struct tess_future *future, const struct tsi_error *error)
     tsi_future_unref(future);
 }
 
+// Workers that may still join could be anywhere.
+static void
+mark_near(struct tsi_remote *remote, struct tsi_program *program)
+{
+    pthread_mutex_lock(&remote->lock);
+    const bool is_near = remote->workers > 0 && !remote->has_far_worker &&
+                         remote->expected_bytes == 0 && tsi_pages_may_share();
+    pthread_mutex_unlock(&remote->lock);
+    for (int i = 0; i < program->op_count; i++) {
+        program->ops[i].is_near = is_near;
+    }
+}
+
 static void
 remote_submit(struct tsi_backend *backend, struct tess_future *future)
 {
@@ -58,6 +72,7 @@ remote_submit(struct tsi_backend *backend, struct tess_future *future)
         fail_future(future, tsi_remote_kept_lost(remote));
         return;
     }
+    mark_near(remote, future->plan.program);
     if (tsi_program_encode(future->plan.program, &command.bytes, &command.count, &error) !=
         TESS_OK) {
         fail_future(future, &error);

@@ -11,18 +11,19 @@
 // Locations of one task among which doubles are looked for.
 enum { DOUBLES_LOOKED_FOR = 32 };
 
-static bool
-is_listed(const struct tsi_sched_worker *worker, size_t first, tsi_key key)
+// The index of the key among the last locations from `first` on, or SIZE_MAX.
+static size_t
+find_listed(const struct tsi_sched_worker *worker, size_t first, tsi_key key)
 {
     if (worker->locations.count - first > DOUBLES_LOOKED_FOR) {
         first = worker->locations.count - DOUBLES_LOOKED_FOR;
     }
     for (size_t i = first; i < worker->locations.count; i++) {
         if (worker->locations.items[i].key == key) {
-            return true;
+            return i;
         }
     }
-    return false;
+    return SIZE_MAX;
 }
 
 // The first holder from `from` on that is not suspect and that `reader` can ask.
@@ -66,12 +67,24 @@ source_of(const struct tsi_sched *sched, const struct tsi_sched_chunk *chunk, ui
                : TSI_PEER_NONE;
 }
 
+// The bytes of the excerpt that the walk's task reads of `dep`, or 0 if it needs the whole chunk.
+static uint64_t
+measure_excerpt(const struct tsi_sched_walk *walk, uint32_t dep)
+{
+    const struct tsi_chunk_use use = tsi_sched_walk_use(walk, dep);
+    struct tsi_excerpt excerpt;
+    return walk->job->ops[walk->from].reads_parts && tsi_excerpt_find(&use, &excerpt)
+               ? excerpt.bytes
+               : 0;
+}
+
 bool
 tsi_sched_inputs_locate(struct tsi_sched *sched, struct tsi_sched_worker *worker,
                         struct tsi_sched_job *job, uint32_t op, uint32_t task,
                         struct tsi_sched_missing *missing)
 {
     const size_t first = worker->locations.count;
+    bool is_part[DOUBLES_LOOKED_FOR]; // of the last locations: only excerpts of it were counted
     struct tsi_sched_walk walk;
     uint32_t dep = 0;
     tsi_sched_walk_deps(&walk, job, op, task);
@@ -79,16 +92,26 @@ tsi_sched_inputs_locate(struct tsi_sched *sched, struct tsi_sched_worker *worker
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
         TSI_CHECK(tsi_sched_task_is_there(chunk.record));
         const tsi_key key = tsi_key_of(chunk.job->id, chunk.task);
-        if (tsi_sched_chunk_is_at(sched, chunk.record, worker->slot) ||
-            is_listed(worker, first, key)) {
+        if (tsi_sched_chunk_is_at(sched, chunk.record, worker->slot)) {
             continue;
         }
+        const uint64_t excerpt_bytes = measure_excerpt(&walk, dep);
+        const size_t listed = find_listed(worker, first, key);
+        if (excerpt_bytes > 0) {
+            missing->bytes += excerpt_bytes;
+        } else if (listed == SIZE_MAX || is_part[listed % DOUBLES_LOOKED_FOR]) {
+            missing->bytes += tsi_sched_job_bytes(chunk.job, chunk.op, chunk.task);
+        }
+        if (listed != SIZE_MAX) {
+            is_part[listed % DOUBLES_LOOKED_FOR] &= excerpt_bytes > 0;
+            continue;
+        }
+        is_part[worker->locations.count % DOUBLES_LOOKED_FOR] = excerpt_bytes > 0;
         struct tsi_location location = {.key = key};
         location.data = tsi_sched_chunk_data(sched, chunk.record, &location.bytes);
         missing->inlined += location.data != NULL ? location.bytes : 0;
         location.peer = source_of(sched, &chunk, worker->slot);
         TSI_CHECK(location.peer != TSI_PEER_NONE || location.data != NULL);
-        missing->bytes += tsi_sched_job_bytes(chunk.job, chunk.op, chunk.task);
         // What is fetched from another job's chunks is dropped with that job.
         if (!tsi_sched_worker_know(worker, chunk.job) ||
             !tsi_vec_push(&worker->locations, location)) {
@@ -109,14 +132,16 @@ tsi_sched_inputs_adopt(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     tsi_sched_walk_deps(&walk, job, op, task);
     while (tsi_sched_walk_next_dep(&walk, &dep)) {
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        if (tsi_sched_task_is_there(chunk.record)) {
-            if (!tsi_sched_chunk_is_at(sched, chunk.record, worker->slot) &&
-                (!tsi_sched_worker_know(worker, chunk.job) ||
-                 !tsi_sched_chunk_add(sched, &chunk, worker->slot))) {
-                tsi_sched_job_doom_memory(sched, job);
-            }
-        } else {
+        const bool is_there = tsi_sched_task_is_there(chunk.record);
+        if ((is_there && tsi_sched_chunk_is_at(sched, chunk.record, worker->slot)) ||
+            measure_excerpt(&walk, dep) > 0) {
+            continue;
+        }
+        if (!is_there) {
             tsi_sched_chunk_stray(sched, &chunk, worker->slot);
+        } else if (!tsi_sched_worker_know(worker, chunk.job) ||
+                   !tsi_sched_chunk_add(sched, &chunk, worker->slot)) {
+            tsi_sched_job_doom_memory(sched, job);
         }
     }
 }

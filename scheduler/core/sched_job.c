@@ -100,7 +100,10 @@ describe_edges(struct tsi_sched_job *job)
     }
     for (uint32_t i = 0; i < inputs; i++) {
         const struct tsi_edge *edge = &job->readers.edges[i];
-        job->identity_inputs[job->ops[edge->op].input_first + edge->input] = edge->is_identity;
+        struct tsi_sched_op *reader = &job->ops[edge->op];
+        job->identity_inputs[reader->input_first + edge->input] = edge->is_identity;
+        reader->reads_parts = reader->reads_parts ||
+                              (!edge->is_identity && tsi_excerpt_is_possible(program, edge->op, edge->input));
     }
 }
 

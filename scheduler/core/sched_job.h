@@ -35,6 +35,7 @@ struct tsi_sched_op {
     bool is_even;         // all chunks are taken to have bytes_max
     bool cuts;            // a task makes a part of its chunks, and does nothing else (move.h)
     bool gathers;         // several such parts
+    bool reads_parts;     // some of its inputs may be excerpts
     bool is_source;       // it has no streams as inputs (streams.h)
     bool is_read_again;   // another pass reads the same store
     uint8_t waits;        // tasks that may wait for a server for each thread; 0: they do not wait

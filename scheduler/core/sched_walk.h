@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "engine/program/excerpt.h"
 #include "scheduler/core/sched_job.h"
 
 struct tsi_sched_walk {
@@ -68,6 +69,14 @@ tsi_sched_walk_next_dep(struct tsi_sched_walk *walk, uint32_t *task)
         return true;
     }
     return !tsi_sched_walk_is_over(walk) && tsi_sched_walk_step_dep(walk, task);
+}
+
+// The use of `dep`, which the walk has just given.
+static inline struct tsi_chunk_use
+tsi_sched_walk_use(const struct tsi_sched_walk *walk, uint32_t dep)
+{
+    return (struct tsi_chunk_use){walk->job->program, walk->from, (int)walk->at - 1, walk->chunk,
+                                  dep - walk->job->ops[walk->op].base};
 }
 
 // Whether the tasks of an operation read none, or are read by none; what would walk need not begin.

@@ -21,6 +21,7 @@ struct request {
     tsi_key key;
     uint64_t offset;
     uint32_t length;
+    struct tsi_excerpt_request *excerpt; // a copy, or NULL
 };
 
 struct circuit {
@@ -58,6 +59,15 @@ tsi_relay_new(const struct tsi_relay_config *config)
     return relay;
 }
 
+static void
+drop_requests(struct circuit *circuit)
+{
+    for (size_t i = circuit->passed; i < circuit->waiting.count; i++) {
+        tsi_free(circuit->waiting.items[i].excerpt);
+    }
+    tsi_vec_fini(&circuit->waiting);
+}
+
 void
 tsi_relay_free(struct tsi_relay *relay)
 {
@@ -67,7 +77,7 @@ tsi_relay_free(struct tsi_relay *relay)
     for (size_t i = 0; i < relay->readers.count; i++) {
         struct reader *reader = &relay->readers.items[i];
         for (size_t k = 0; k < reader->circuits.count; k++) {
-            tsi_vec_fini(&reader->circuits.items[k].waiting);
+            drop_requests(&reader->circuits.items[k]);
         }
         tsi_vec_fini(&reader->circuits);
     }
@@ -112,7 +122,7 @@ close_circuit(struct tsi_relay *relay, struct reader *reader, struct circuit *ci
     relay->stats.granted_bytes -= circuit->granted_bytes;
     relay->stats.waiting -= circuit->waiting.count - circuit->passed;
     relay->stats.circuits--;
-    tsi_vec_fini(&circuit->waiting);
+    drop_requests(circuit);
     *circuit = tsi_vec_pop(&reader->circuits);
 }
 
@@ -151,7 +161,8 @@ pass_on(const struct tsi_relay *relay, const struct reader *reader, const struct
                                     .circuit = circuit->number,
                                     .key = request.key,
                                     .offset = request.offset,
-                                    .length = request.length};
+                                    .length = request.length,
+.excerpt = request.excerpt};
     relay->config.send(relay->config.context, circuit->server, &ask);
 }
 
@@ -166,10 +177,22 @@ probe(const struct tsi_relay *relay, const struct reader *reader, struct circuit
     }
 }
 
+static bool
+enqueue(struct circuit *circuit, const struct tsi_relayed *ask)
+{
+    const struct request request = {ask->key, ask->offset, ask->length,
+                                    tsi_excerpt_request_copy(ask->excerpt)};
+    if ((ask->excerpt == NULL || request.excerpt != NULL) &&
+        tsi_vec_push(&circuit->waiting, request)) {
+        return true;
+    }
+    tsi_free(request.excerpt);
+    return false;
+}
+
 static void
 take_ask(struct tsi_relay *relay, uint32_t peer, const struct tsi_relayed *ask)
 {
-    const struct request request = {ask->key, ask->offset, ask->length};
     struct reader *reader = find_reader(relay, peer);
     if (reader == NULL && tsi_vec_push(&relay->readers, (struct reader){.peer = peer})) {
         reader = &tsi_vec_last(&relay->readers);
@@ -180,7 +203,7 @@ take_ask(struct tsi_relay *relay, uint32_t peer, const struct tsi_relayed *ask)
     } else if (ask->key == 0) {
         probe(relay, reader, circuit);
     } else if (circuit->waiting.count - circuit->passed < relay->config.waiting_max &&
-               tsi_vec_push(&circuit->waiting, request)) {
+               enqueue(circuit, ask)) {
         relay->stats.waiting++;
     } else {
         break_circuit(relay, reader, circuit);
@@ -292,6 +315,7 @@ grant(struct tsi_relay *relay, struct reader *reader, uint64_t used)
             relay->stats.granted_bytes += bytes;
             relay->stats.waiting--;
             pass_on(relay, reader, circuit, request);
+            tsi_free(request.excerpt);
             return bytes;
         }
     }

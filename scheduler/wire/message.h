@@ -224,6 +224,7 @@ struct tsi_relayed {
     uint32_t length;            // ASK, and the ANSWER to it
     const unsigned char *bytes; // ANSWER
     size_t count;
+    const struct tsi_excerpt_request *excerpt; // ASK; NULL for a whole chunk
 };
 
 struct tsi_ready_item {
@@ -319,6 +320,7 @@ struct tsi_message {
             tsi_key key;
             uint64_t offset;
             uint64_t length; // 0: to the end
+            const struct tsi_excerpt_request *excerpt; // that `key` stands for, or NULL
         } get;
         struct {
             tsi_key key;

@@ -7,6 +7,7 @@
 #include "engine/base/checksum.h"
 #include "engine/base/limits.h"
 #include "scheduler/wire/cursor.h"
+#include "scheduler/wire/excerpt_codec.h"
 #include "scheduler/wire/format.h"
 #include "scheduler/wire/message.h"
 
@@ -85,6 +86,7 @@ take_relayed(struct tsi_take *take, struct tsi_relayed *relayed)
     relayed->offset = tsi_take_u64(take);
     relayed->length = tsi_take_u32(take);
     relayed->bytes = tsi_take_blob(take, &relayed->count);
+    relayed->excerpt = relayed->kind == TSI_RELAYED_ASK ? tsi_wire_take_excerpt(take) : NULL;
     tsi_take_check(take, relayed->kind < TSI_RELAYED_KIND_COUNT &&
                              relayed->length <= TSI_WIRE_RELAYED_MAX &&
                              relayed->count <= relayed->length + TSI_WIRE_RELAYED_HEAD);
@@ -388,6 +390,7 @@ take_get(struct tsi_take *take, struct tsi_message *message)
     message->get.key = tsi_take_u64(take);
     message->get.offset = tsi_take_u64(take);
     message->get.length = tsi_take_u64(take);
+    message->get.excerpt = tsi_wire_take_excerpt(take);
     tsi_take_check(take, message->get.length <= UINT64_MAX - message->get.offset);
 }
 

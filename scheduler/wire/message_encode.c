@@ -9,6 +9,7 @@
 #include "engine/base/limits.h"
 #include "engine/base/memory.h"
 #include "scheduler/wire/cursor.h"
+#include "scheduler/wire/excerpt_codec.h"
 #include "scheduler/wire/format.h"
 #include "scheduler/wire/message.h"
 
@@ -64,6 +65,7 @@ put_relayed(struct tsi_put *put, const struct tsi_relayed *relayed)
     tsi_put_u64(put, relayed->offset);
     tsi_put_u32(put, relayed->length);
     tsi_put_blob(put, relayed->bytes, relayed->count);
+    tsi_wire_put_excerpt(put, relayed->excerpt);
 }
 
 // The bytes of a chunk, and their checksum.
@@ -335,6 +337,7 @@ put_client_body(struct tsi_put *put, const struct tsi_message *message)
         tsi_put_u64(put, message->get.key);
         tsi_put_u64(put, message->get.offset);
         tsi_put_u64(put, message->get.length);
+        tsi_wire_put_excerpt(put, message->get.excerpt);
         break;
     case TSI_MESSAGE_SEGMENT: // its bytes are a frame of their own
         put_segment(put, message);

@@ -209,7 +209,7 @@ send_garbage(const char *endpoint)
 static void
 send_get(struct test_end *end, tsi_key key, uint64_t offset, uint64_t length)
 {
-    const struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {key, offset, length}};
+    const struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {key, offset, length, NULL}};
     require(test_end_send(end, &get, NULL), "a GET");
 }
 

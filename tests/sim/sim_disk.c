@@ -14,7 +14,7 @@ struct sim_extent {
     uint64_t bytes;
 };
 
-static void
+static struct sim_event *
 end_later(struct sim_worker *worker, uint32_t run, const struct sim_extent *extent, bool is_write)
 {
     struct sim_world *world = worker->world;
@@ -25,6 +25,7 @@ end_later(struct sim_worker *worker, uint32_t run, const struct sim_extent *exte
     end->life = worker->life;
     end->is_write = is_write;
     end->extent = extent;
+    return end;
 }
 
 void
@@ -47,12 +48,12 @@ void
 sim_disk_load(struct sim_worker *worker, const struct tsi_worker_action *action)
 {
     const struct sim_extent *extent = action->load.extent;
-    if (extent->bytes != action->load.bytes) {
+    if (action->load.offset + action->load.bytes > extent->bytes) {
         sim_fail(worker->world, "worker %d reads another chunk", worker->id);
     }
-    sim_trace(worker->world, "worker %d reads %u:%u", worker->id, tsi_key_job(extent->key),
+    sim_trace(worker->world, "worker %d reads %s%u:%u", worker->id, action->load.bytes < extent->bytes ? "an excerpt of " : "", tsi_key_job(extent->key),
               tsi_key_task(extent->key));
-    end_later(worker, action->load.request, extent, false);
+    end_later(worker, action->load.request, extent, false)->read_bytes = action->load.bytes;
 }
 
 void
@@ -100,7 +101,7 @@ sim_disk_end(const struct sim_event *event)
         if (ended.loaded.status == TESS_OK) {
             struct sim_handle *handle = sim_alloc(sizeof *handle);
             *handle = (struct sim_handle){worker, event->extent->key, event->extent->value,
-                                          event->extent->bytes};
+event->read_bytes};
             ended.loaded.handle = handle;
             world->handles++;
         }

@@ -40,11 +40,15 @@ answer_later(struct sim_world *world, const struct sim_fetch *fetch, bool found,
 }
 
 void
-sim_fetch_start(struct sim_worker *worker, tsi_key key, uint32_t peer)
+sim_fetch_start(struct sim_worker *worker, const struct tsi_worker_action *action)
 {
     struct sim_world *world = worker->world;
-    const struct sim_fetch fetch = {worker, worker->epoch, key, peer, false, false};
-    sim_trace(world, "worker %d: fetch %u:%u from %u", worker->id, tsi_key_job(key),
+    const struct tsi_excerpt_request *excerpt = action->fetch.excerpt;
+    const tsi_key key = excerpt != NULL ? excerpt->whole : action->fetch.key;
+    const uint32_t peer = action->fetch.peer;
+    const struct sim_fetch fetch = {worker, worker->epoch, key, peer, .label = action->fetch.key,
+                                    .excerpt_bytes = excerpt != NULL ? action->fetch.bytes : 0};
+    sim_trace(world, "worker %d: fetch %s%u:%u from %u", worker->id, excerpt != NULL ? "an excerpt of " : "", tsi_key_job(key),
               tsi_key_task(key), peer);
     if (peer == TSI_SCHED_COMMONS) {
         answer_later(world, &fetch, false, 0);
@@ -135,7 +139,7 @@ sim_fetch_answer(struct sim_world *world, const struct sim_event *event)
     if (!fetch->found) {
         sim_trace(world, "worker %d: cannot have %u:%u from %u", worker->id,
                   tsi_key_job(fetch->key), tsi_key_task(fetch->key), fetch->peer);
-        answer.fetch_failed.key = fetch->key;
+        answer.fetch_failed.key = fetch->label;
         answer.fetch_failed.peer = fetch->peer;
         answer.fetch_failed.is_cut = fetch->is_cut;
         answer.fetch_failed.text = "as drawn";
@@ -150,11 +154,11 @@ sim_fetch_answer(struct sim_world *world, const struct sim_event *event)
         .owner = worker,
         .key = fetch->key,
         .value = job->values[task],
-        .bytes = tsi_chunk_op_bytes(op, (int64_t)(task - op->task_base)),
+        .bytes = fetch->excerpt_bytes > 0 ? fetch->excerpt_bytes : tsi_chunk_op_bytes(op, (int64_t)(task - op->task_base)),
     };
     world->handles++;
     answer.kind = TSI_WORKER_FETCHED;
-    answer.fetched.key = fetch->key;
+    answer.fetched.key = fetch->label;
     answer.fetched.peer = fetch->peer;
     answer.fetched.handle = handle;
     answer.fetched.bytes = handle->bytes;

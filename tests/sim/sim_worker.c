@@ -100,6 +100,7 @@ sim_worker_join(struct sim_worker *worker)
             .memory_bytes = worker->memory_bytes,
             .spills_max = worker->spills_max,
             .spill_bytes = worker->spill_bytes,
+            .section_bytes = 8,
             .fetches_max = (int)sim_between(&world->random, 0, 4),
         };
         worker->core = tsi_worker_new(&config);
@@ -435,7 +436,7 @@ act(struct sim_worker *worker, const struct tsi_worker_action *action)
         cancel_run(worker, action->cancel_run.run);
         break;
     case TSI_WORKER_FETCH:
-        sim_fetch_start(worker, action->fetch.key, action->fetch.peer);
+        sim_fetch_start(worker, action);
         break;
     case TSI_WORKER_RELEASE_CHUNK:
         free_handle(worker->world, action->release_chunk.handle);

@@ -180,6 +180,8 @@ struct sim_fetch {
     uint32_t peer;
     bool found;
     bool is_cut; // nothing came for so long that it was given up
+    tsi_key label; // under which the worker expects it
+    uint64_t excerpt_bytes; // 0 for a whole chunk
 };
 
 // Member `from` gets no answer from `to` before `until`.
@@ -204,6 +206,7 @@ struct sim_event {
     uint32_t life;                   // of the worker
     bool is_write;                   // of a chunk to disk
     const struct sim_extent *extent; // on disk
+    uint64_t read_bytes; // of it
 };
 
 // A place in the heap, with what it is ordered by, so that sifting reads nothing else.
@@ -457,7 +460,7 @@ void sim_disk_end(const struct sim_event *event);
 #define SIM_SILENCE_NS (8 * TSI_SECOND)
 
 bool sim_is_blocked(const struct sim_world *world, uint32_t from, uint32_t to);
-void sim_fetch_start(struct sim_worker *worker, tsi_key key, uint32_t peer);
+void sim_fetch_start(struct sim_worker *worker, const struct tsi_worker_action *action);
 void sim_fetch_serve(struct sim_world *world, struct sim_event *event);
 void sim_fetch_answer(struct sim_world *world, const struct sim_event *event);
 

@@ -261,7 +261,7 @@ Test(message, bytes_of_work_are_those_of_the_specification)
                        "01020304"
                        "2246ac33907b8b98");
 
-    struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {tsi_key_of(1, 2), 4096, 1}};
+    struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {tsi_key_of(1, 2), 4096, 1, NULL}};
     check_bytes(&get, "5453091a"
                       "0000000000000000"
                       "18000000"
@@ -500,7 +500,7 @@ Test(message, fields_outside_their_range_are_refused)
         {.type = TSI_MESSAGE_ENDED, .ended = {.end = TSI_ATTEMPT_FAILED, .status = TESS_OK}},
         {.type = TSI_MESSAGE_ENDED, .ended = {.end = (enum tsi_attempt_end)9}},
         {.type = TSI_MESSAGE_JOB_ENDED, .job_ended = {.status = TESS_RUNNING}},
-        {.type = TSI_MESSAGE_GET, .get = {0, UINT64_MAX, 2}},
+        {.type = TSI_MESSAGE_GET, .get = {0, UINT64_MAX, 2, NULL}},
         {.type = TSI_MESSAGE_SEGMENT, .segment = {.offset = 2, .total = 1}},
         {.type = TSI_MESSAGE_SEGMENT, .segment = {.offset = 1, .total = 2, .count = 2}},
         {.type = TSI_MESSAGE_SEGMENT,

@@ -201,8 +201,8 @@ Test(record_worker, another_action_has_another_hash)
     const struct tsi_worker_action actions[] = {
         {.kind = TSI_WORKER_CANCEL_RUN, .cancel_run = {1}},
         {.kind = TSI_WORKER_CANCEL_RUN, .cancel_run = {2}},
-        {.kind = TSI_WORKER_FETCH, .fetch = {1, 2, 3}},
-        {.kind = TSI_WORKER_FETCH, .fetch = {1, 3, 2}},
+        {.kind = TSI_WORKER_FETCH, .fetch = {1, 2, 3, NULL}},
+        {.kind = TSI_WORKER_FETCH, .fetch = {1, 3, 2, NULL}},
         {.kind = TSI_WORKER_RELEASE_CHUNK, .release_chunk = {pointer(1)}},
         {.kind = TSI_WORKER_RELEASE_CHUNK, .release_chunk = {pointer(2)}},
         {.kind = TSI_WORKER_REPORT_COPIED, .copied = {keys, 1}},

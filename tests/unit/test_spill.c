@@ -78,7 +78,7 @@ Test(spill, what_was_written_is_read)
     }
     cr_assert_eq(tsi_buf_bytes_now(), before, "what was written is kept in memory");
     for (uint32_t i = 0; i < CHUNKS; i++) {
-        tsi_spill_read(spill, i, extents[i]);
+        tsi_spill_read(spill, i, extents[i], 0, extents[i]->bytes);
     }
     await_ends(spill, CHUNKS);
     for (uint32_t i = 0; i < CHUNKS; i++) {
@@ -152,7 +152,7 @@ Test(spill, the_disk_behind_the_last_chunk_is_given_back, .timeout = 60)
         nanosleep(&(struct timespec){0, 10000000}, NULL);
     }
 
-    tsi_spill_read(spill, 2, ends[0].extent);
+    tsi_spill_read(spill, 2, ends[0].extent, 0, ends[0].extent->bytes);
     await_ends(spill, 1);
     cr_assert(ends[2].buf != NULL && memcmp(ends[2].buf->data, chunk->data, BYTES) == 0);
     tsi_buf_unref(ends[2].buf);

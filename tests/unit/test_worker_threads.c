@@ -17,7 +17,7 @@ static void
 start(struct tsi_pool *pool, uint32_t run, uint64_t cost_ns)
 {
     static const struct tsi_program program;
-    struct tsi_attempt_slot *slot = tsi_attempts_prepare(tsi_pool_attempts(pool), run, 0);
+    struct tsi_attempt_slot *slot = tsi_attempts_prepare(tsi_pool_attempts(pool), run, 0, 0);
     slot->program = &program;
     slot->is_made = true;
     slot->place = tsi_buf_new(8);

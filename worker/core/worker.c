@@ -34,6 +34,7 @@ free_records(struct tsi_worker *worker)
     }
     tsi_worker_pool_fini(&worker->task_pool);
     tsi_worker_pool_fini(&worker->chunk_pool);
+    tsi_worker_pool_fini(&worker->excerpt_pool);
     tsi_worker_pool_fini(&worker->job_pool);
 }
 
@@ -101,6 +102,7 @@ tsi_worker_free(struct tsi_worker *worker, void (*release_chunk)(void *context, 
     tsi_vec_fini(&worker->late);
     tsi_vec_fini(&worker->input_handles);
     tsi_vec_fini(&worker->input_keys);
+    tsi_vec_fini(&worker->input_excerpts);
     tsi_vec_fini(&worker->scratch);
     tsi_vec_fini(&worker->resident);
     tsi_vec_fini(&worker->spills);
@@ -130,12 +132,14 @@ tsi_worker_new(const struct tsi_worker_config *config)
     worker->job_pool.record_bytes = sizeof(struct tsi_worker_job);
     worker->chunk_pool.record_bytes = sizeof(struct tsi_worker_chunk);
     worker->task_pool.record_bytes = sizeof(struct tsi_worker_task);
+    worker->excerpt_pool.record_bytes = sizeof(struct tsi_worker_excerpt);
     worker->runs = (struct tsi_worker_task **)tsi_calloc(runs, sizeof *worker->runs);
     worker->free_runs = tsi_calloc(runs, sizeof *worker->free_runs);
     worker->cancels = tsi_calloc(runs, sizeof *worker->cancels);
     worker->gather_us = config->gather_us;
     worker->spills_max = config->spills_max > 0 ? (size_t)config->spills_max : 0;
     worker->spill_limit = config->spill_bytes;
+    worker->section_bytes = config->section_bytes > 0 ? config->section_bytes : TSI_SPILL_SECTION_BYTES;
     worker->spill_requests = (struct tsi_worker_chunk **)tsi_calloc(worker->spills_max + 1,
                                                                     sizeof *worker->spill_requests);
     if (worker->spill_requests == NULL || worker->runs == NULL || worker->free_runs == NULL ||

@@ -20,6 +20,7 @@
 // done, inputs of those tasks, and copies reported. It holds them until FREE or DROP_JOB. What came
 // for tasks that did not come to be done goes when no task uses it any more. FREE of a chunk that
 // tasks use takes effect after them, unless a later assignment or COPY asks for the chunk again.
+// An input that is only read in part (excerpt.h) is not held on behalf of its task.
 
 #ifndef TSI_WORKER_H
 #define TSI_WORKER_H
@@ -28,6 +29,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "engine/program/excerpt.h"
 #include "engine/program/exchange.h"
 #include "engine/program/program.h"
 
@@ -45,6 +47,7 @@ struct tsi_worker_config {
     uint64_t spill_bytes;  // that chunks may take on disk
     // Completions of this much work may be held back to share one report; 0: none is.
     uint32_t gather_us;
+    uint64_t section_bytes; // the least that the disk reads; 0: TSI_SPILL_SECTION_BYTES
 };
 
 enum tsi_worker_event_kind {
@@ -154,6 +157,14 @@ struct tsi_worker_done {
     void *handle;
 };
 
+// An input whose handle is not the whole chunk.
+struct tsi_worker_excerpt_input {
+    size_t at;      // among the inputs of the run
+    int op;         // that has the chunk
+    int64_t chunk;
+    const struct tsi_excerpt *excerpt; // stays until the run has ended
+};
+
 // What a worker holds, job by job; the ranges of the first one first.
 struct tsi_worker_offer {
     const struct tsi_holding *holdings;
@@ -176,6 +187,8 @@ struct tsi_worker_action {
             void *const *inputs;
             const tsi_key *input_keys;
             size_t input_count;
+            const struct tsi_worker_excerpt_input *excerpts;
+            size_t excerpt_count;
             uint64_t output_bytes;
             uint64_t cost_ns; // how long it is expected to take
             bool is_checked;  // the scheduler wants the checksum of the output
@@ -188,6 +201,7 @@ struct tsi_worker_action {
             tsi_key key;
             uint32_t peer;
             uint64_t bytes; // of the chunk; 0 if that is not known
+            const struct tsi_excerpt_request *excerpt; // that `key` stands for, or NULL
         } fetch;
         struct {
             void *handle;
@@ -204,6 +218,7 @@ struct tsi_worker_action {
             uint32_t request;
             void *extent;
             uint64_t bytes;
+            uint64_t offset; // of those bytes in the extent
         } load;
         struct {
             void *extent;

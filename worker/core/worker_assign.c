@@ -39,28 +39,35 @@ key_of(uint32_t job, const struct tsi_chunk_op *source, int64_t chunk)
 
 enum added { ADDED, NO_MEMORY, NO_PLACE };
 
-// Pins the chunk and sees to it that it comes.
+// Pins the chunk or its excerpt, and sees to it that it comes.
 static enum added
-add_input(struct tsi_worker *worker, struct tsi_worker_task *task,
-          const struct tsi_chunk_op *source, int64_t index, struct places *places)
+add_input(struct tsi_worker *worker, struct tsi_worker_task *task, struct tsi_worker_input input,
+          const struct tsi_chunk_op *source, struct places *places)
 {
-    const tsi_key key = key_of(task->job->number, source, index);
+    const tsi_key key = key_of(task->job->number, source, input.source);
     if (!tsi_vec_reserve(&task->inputs, 1)) {
         return NO_MEMORY;
     }
-    struct tsi_worker_chunk *chunk = tsi_worker_chunk_add(worker, key);
+    struct tsi_worker_chunk *chunk = tsi_worker_chunk_find(worker, key);
+    const bool is_kept = chunk != NULL && chunk->state == TSI_WORKER_HELD && chunk->known;
+    const struct tsi_location *place = is_kept ? NULL : find_place(places, key);
+    struct tsi_excerpt box;
+    if (place != NULL && tsi_worker_excerpt_find(task, &input, &box)) {
+        chunk = tsi_worker_excerpt_add(worker, task, &input, key, &box);
+    } else if (chunk == NULL) {
+        chunk = tsi_worker_chunk_add(worker, key);
+    }
     if (chunk == NULL) {
         return NO_MEMORY;
     }
+    if (chunk->state == TSI_WORKER_NOWHERE && chunk->excerpt == NULL) {
+        chunk->bytes = tsi_chunk_op_bytes(source, input.source);
+    }
     chunk->pins++;
     chunk->unclaimed = false;
-    (void)tsi_vec_push(&task->inputs, (struct tsi_worker_input){.chunk = chunk});
-    const bool is_held = chunk->state == TSI_WORKER_HELD;
-    if (chunk->state == TSI_WORKER_NOWHERE) {
-        chunk->bytes = tsi_chunk_op_bytes(source, index);
-    }
+    input.chunk = chunk;
+    (void)tsi_vec_push(&task->inputs, input);
     const uint64_t priority = tsi_worker_task_priority(task);
-    const struct tsi_location *place = is_held ? NULL : find_place(places, key);
     return tsi_worker_chunk_want(worker, chunk, priority, place) ? ADDED : NO_PLACE;
 }
 
@@ -82,7 +89,8 @@ add_inputs(struct tsi_worker *worker, struct tsi_worker_task *task, struct place
         int64_t step = 0;
         for (int64_t left = 0; left > 0 || (left = tsi_chunk_set_next_run(&set, &chunk, &step)) > 0;
              left--, chunk += step) {
-            const enum added added = add_input(worker, task, source, chunk, places);
+            const struct tsi_worker_input use = {.index = i, .source = (uint32_t)chunk};
+            const enum added added = add_input(worker, task, use, source, places);
             if (added != ADDED) {
                 return added;
             }
@@ -90,7 +98,8 @@ add_inputs(struct tsi_worker *worker, struct tsi_worker_task *task, struct place
     }
     const size_t count = task->inputs.count;
     return tsi_vec_reserve(&worker->input_handles, count) &&
-                   tsi_vec_reserve(&worker->input_keys, count)
+                   tsi_vec_reserve(&worker->input_keys, count) &&
+ tsi_vec_reserve(&worker->input_excerpts, count)
                ? ADDED
                : NO_MEMORY;
 }
@@ -101,14 +110,8 @@ await_inputs(struct tsi_worker *worker, struct tsi_worker_task *task)
 {
     for (size_t i = 0; i < task->inputs.count; i++) {
         struct tsi_worker_input *input = &task->inputs.items[i];
-        struct tsi_worker_chunk *chunk = input->chunk;
-        input->task = task;
-        input->next = chunk->users;
-        if (input->next != NULL) {
-            input->next->previous = input;
-        }
-        chunk->users = input;
-        task->missing += chunk->state == TSI_WORKER_HELD ? 0 : 1;
+        tsi_worker_input_link(input, task);
+        task->missing += input->chunk->state == TSI_WORKER_HELD ? 0 : 1;
     }
     task->state = TSI_WORKER_NEEDS_INPUTS;
     if (task->missing == 0) {
@@ -179,7 +182,7 @@ assign(struct tsi_worker *worker, const struct tsi_assignment *item, struct plac
         added = NO_MEMORY;
     }
     if (added == NO_PLACE) {
-        const tsi_key key = tsi_vec_last(&task->inputs).chunk->key;
+        const tsi_key key = tsi_worker_chunk_name(tsi_vec_last(&task->inputs).chunk);
         tsi_worker_task_input_lost(worker, task, key, TSI_PEER_NONE, TESS_ELOST,
                                    "no worker has it");
     } else if (added == NO_MEMORY) {

@@ -34,7 +34,7 @@ tsi_worker_is_cheap(const struct tsi_worker_chunk *chunk)
 {
     struct tsi_worker_job *job = chunk->job;
     const uint32_t task = tsi_key_task(chunk->key);
-    if (job->program == NULL || task >= job->program->task_count) {
+    if (job->program == NULL || chunk->excerpt != NULL || task >= job->program->task_count) {
         return false;
     }
     const int op = tsi_program_op_of(job->program, task);

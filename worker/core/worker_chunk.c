@@ -42,9 +42,8 @@ tsi_worker_chunk_count(struct tsi_worker *worker, struct tsi_worker_chunk *chunk
     chunk->counted = counted;
 }
 
-// A record under `key` in the lists, with its job; NULL when memory is out.
-static struct tsi_worker_chunk *
-new_record(struct tsi_worker *worker, tsi_key key, struct tsi_worker_job *job)
+struct tsi_worker_chunk *
+tsi_worker_chunk_new(struct tsi_worker *worker, tsi_key key, struct tsi_worker_job *job)
 {
     if (!tsi_worker_pool_reserve(&worker->chunk_pool, 1) ||
         !tsi_worker_queue_reserve(&worker->fetches, worker->chunk_pool.used_count + 1)) {
@@ -79,7 +78,7 @@ tsi_worker_chunk_add(struct tsi_worker *worker, tsi_key key)
     if (job == NULL) {
         return NULL;
     }
-    chunk = new_record(worker, key, job);
+    chunk = tsi_worker_chunk_new(worker, key, job);
     if (chunk == NULL) {
         tsi_worker_job_settle(worker, job);
     }
@@ -101,6 +100,9 @@ remove_record(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
         chunk->previous->next = chunk->next;
     } else {
         job->chunks = chunk->next;
+    }
+    if (chunk->excerpt != NULL) {
+        tsi_worker_pool_give(&worker->excerpt_pool, chunk->excerpt);
     }
     tsi_worker_pool_give(&worker->chunk_pool, chunk);
     tsi_worker_job_settle(worker, job);
@@ -282,7 +284,7 @@ tsi_worker_chunk_lost(struct tsi_worker *worker, struct tsi_worker_chunk *chunk,
     tsi_worker_chunk_stop(worker, chunk);
     chunk->pins++; // keeps the record while those who wait let it go
     while (chunk->users != NULL) {
-        tsi_worker_task_input_lost(worker, chunk->users->task, chunk->key, peer, status, text);
+        tsi_worker_task_input_lost(worker, chunk->users->task, tsi_worker_chunk_name(chunk), peer, status, text);
     }
     if (chunk->copying) {
         chunk->copying = false;
@@ -355,14 +357,25 @@ tsi_worker_chunk_next_fetch(struct tsi_worker *worker)
     // Reading does not wait for peers, who may wait for what is read.
     const bool may_start =
         is_on_disk ? worker->spill_request_count < worker->spills_max : may_fetch(worker, chunk);
-    if (!may_start || !tsi_worker_spill_room(worker, chunk->bytes, entry->priority) ||
+    if (!may_start) {
+        return NULL;
+    }
+    struct tsi_excerpt box;
+    const struct tsi_worker_input *use =
+        is_on_disk ? tsi_worker_excerpt_choose(worker, chunk, &box) : NULL;
+    if ((use == NULL && chunk->excerpt_reads > 0) ||
+        !tsi_worker_spill_room(worker, use != NULL ? box.bytes : chunk->bytes, entry->priority) ||
         worker->releases.count > 0) {
+        return NULL;
+    }
+    chunk = use != NULL ? tsi_worker_excerpt_split(worker, chunk, use, &box) : chunk;
+    if (chunk == NULL) {
         return NULL;
     }
     if (is_on_disk) {
         tsi_worker_spill_read(worker, chunk);
     }
-    tsi_worker_queue_remove(&worker->fetches, entry);
+    tsi_worker_queue_remove(&worker->fetches, &chunk->entry);
     chunk->state = TSI_WORKER_FETCHING;
     worker->fetching_count++;
     worker->bytes_fetching += chunk->bytes;

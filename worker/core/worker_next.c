@@ -91,7 +91,7 @@ later(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
     uint32_t least = UINT32_MAX;
     const struct tsi_program *program = chunk->job->program;
     const uint32_t task = tsi_key_task(chunk->key);
-    if (find_readers(chunk->job) && task < program->task_count) {
+    if (chunk->excerpt == NULL && find_readers(chunk->job) && task < program->task_count) {
         const int op = tsi_program_op_of(program, task);
         if (chunk->job->needs[op].is_delivered) {
             return LATER; // the client takes it as soon as it can

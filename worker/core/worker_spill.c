@@ -392,6 +392,10 @@ tsi_worker_spill_loaded(struct tsi_worker *worker, const struct tsi_worker_event
         return false;
     }
     (void)end_request(worker, event->loaded.request);
+    chunk->excerpts_cost = 0;
+    if (tsi_worker_chunk_read_from(chunk) != NULL) {
+        tsi_worker_excerpt_end_read(worker, chunk);
+    }
     if (chunk->state != TSI_WORKER_FETCHING) { // it came from elsewhere
         if (event->loaded.status == TESS_OK) {
             (void)tsi_vec_push(&worker->releases, event->loaded.handle);

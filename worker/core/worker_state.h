@@ -84,6 +84,14 @@ struct tsi_worker_input {
     struct tsi_worker_task *task;
     struct tsi_worker_input *next;
     struct tsi_worker_input *previous;
+    int index;       // of the operation's input
+    uint32_t source; // the chunk of that input
+};
+
+struct tsi_worker_excerpt {
+    struct tsi_excerpt_request request;
+    struct tsi_excerpt box;
+    struct tsi_worker_chunk *read_from; // pinned while the disk reads the excerpt from its extent
 };
 
 struct tsi_worker_chunk {
@@ -93,6 +101,9 @@ struct tsi_worker_chunk {
     struct tsi_worker_chunk *next; // of the job
     struct tsi_worker_chunk *previous;
     struct tsi_worker_input *users; // by tasks that have not started
+    struct tsi_worker_excerpt *excerpt; // NULL if the record is that of a whole chunk
+    uint64_t excerpts_cost; // bytes that the disk has read for excerpts since it read all
+    uint32_t excerpt_reads; // under way; the whole chunk is not read meanwhile
     void *handle;
     void *extent;       // what is on disk of it; NULL: nothing
     size_t resident_at; // its place in the list of those that take memory
@@ -185,6 +196,8 @@ struct tsi_worker {
     struct tsi_worker_pool job_pool;
     struct tsi_worker_pool chunk_pool;
     struct tsi_worker_pool task_pool;
+    struct tsi_worker_pool excerpt_pool;
+    uint32_t excerpt_number;         // in the key of the last one
     struct tsi_map jobs;             // by number
     struct tsi_worker_job *last_job; // the one that was looked up last, or NULL
     struct tsi_table chunks;         // by key
@@ -227,11 +240,13 @@ struct tsi_worker {
     bool copied_told;
     TSI_VEC(void *) input_handles;
     TSI_VEC(tsi_key) input_keys;
+    TSI_VEC(struct tsi_worker_excerpt_input) input_excerpts;
     TSI_VEC(tsi_key) scratch;
 
     // Spilling.
     size_t spills_max;
     uint64_t spill_limit;
+    uint64_t section_bytes;
     struct tsi_worker_chunk **spill_requests;    // by request; NULL: free
     size_t spill_request_count;                  // that are busy
     TSI_VEC(struct tsi_worker_chunk *) resident; // chunks in memory that take some
@@ -281,6 +296,8 @@ const struct tsi_worker_needs *tsi_worker_job_needs(struct tsi_worker_job *job, 
 // worker_chunk.c
 
 struct tsi_worker_chunk *tsi_worker_chunk_find(const struct tsi_worker *worker, tsi_key key);
+// Makes a record that is dropped with `job`; NULL when memory is out.
+struct tsi_worker_chunk *tsi_worker_chunk_new(struct tsi_worker *worker, tsi_key key, struct tsi_worker_job *job);
 // Finds or makes the record; NULL when memory is out.
 struct tsi_worker_chunk *tsi_worker_chunk_add(struct tsi_worker *worker, tsi_key key);
 // Takes the record away if nothing needs it, with its handle if it is held.
@@ -298,6 +315,20 @@ static inline bool
 tsi_worker_chunk_is_here(const struct tsi_worker_chunk *chunk)
 {
     return chunk->state == TSI_WORKER_HELD || chunk->extent != NULL;
+}
+
+// The key that the scheduler has for the chunk, or for the one that it is an excerpt of.
+static inline tsi_key
+tsi_worker_chunk_name(const struct tsi_worker_chunk *chunk)
+{
+    return chunk->excerpt != NULL ? chunk->excerpt->request.whole : chunk->key;
+}
+
+// The chunk from whose extent the disk is reading this excerpt, or NULL.
+static inline struct tsi_worker_chunk *
+tsi_worker_chunk_read_from(const struct tsi_worker_chunk *chunk)
+{
+    return chunk->excerpt != NULL ? chunk->excerpt->read_from : NULL;
 }
 
 // Counts the chunk's bytes, or not any more, after something of it changed.
@@ -329,6 +360,28 @@ void tsi_worker_chunk_load(struct tsi_worker *worker, struct tsi_worker_chunk *c
 // The next chunk to fetch or to read, started; NULL if none may be now.
 struct tsi_worker_chunk *tsi_worker_chunk_next_fetch(struct tsi_worker *worker);
 
+// worker_excerpt.c
+
+// Whether the program says that a task needs only an excerpt of an input, and which.
+bool tsi_worker_excerpt_find(const struct tsi_worker_task *task,
+                             const struct tsi_worker_input *input, struct tsi_excerpt *excerpt);
+// Finds the record among the task's inputs, or makes it; NULL when memory is out.
+struct tsi_worker_chunk *tsi_worker_excerpt_add(struct tsi_worker *worker,
+                                                const struct tsi_worker_task *task,
+                                                const struct tsi_worker_input *input, tsi_key whole,
+                                                const struct tsi_excerpt *box);
+// The use of a chunk on disk for which `box` should be read next; NULL if all of it should be.
+struct tsi_worker_input *tsi_worker_excerpt_choose(const struct tsi_worker *worker,
+                                                   const struct tsi_worker_chunk *chunk,
+                                                   struct tsi_excerpt *box);
+// Lets that use wait for a queued excerpt instead, whose read must begin at once. Returns NULL when
+// memory is out.
+struct tsi_worker_chunk *tsi_worker_excerpt_split(struct tsi_worker *worker,
+                                                  struct tsi_worker_chunk *whole,
+                                                  const struct tsi_worker_input *use,
+                                                  const struct tsi_excerpt *box);
+void tsi_worker_excerpt_end_read(struct tsi_worker *worker, struct tsi_worker_chunk *part);
+
 // worker_assign.c
 
 // Takes a batch of assignments in; false when memory is out, and none was taken.
@@ -338,6 +391,9 @@ bool tsi_worker_assign_batch(struct tsi_worker *worker, const struct tsi_assignm
 
 // worker_task.c
 
+// Puts a use into the list of its chunk, or takes it out.
+void tsi_worker_input_link(struct tsi_worker_input *input, struct tsi_worker_task *task);
+void tsi_worker_input_unlink(struct tsi_worker_input *input);
 // All inputs are there.
 void tsi_worker_task_make_ready(struct tsi_worker *worker, struct tsi_worker_task *task);
 // Takes a task that has not started out of everything but its job.

@@ -58,9 +58,19 @@ tsi_worker_task_recycle(struct tsi_worker *worker, struct tsi_worker_task *task)
     }
 }
 
-// Takes the use out of the list of its chunk.
-static void
-unlink_use(struct tsi_worker_input *input)
+void
+tsi_worker_input_link(struct tsi_worker_input *input, struct tsi_worker_task *task)
+{
+    input->task = task;
+    input->next = input->chunk->users;
+    if (input->next != NULL) {
+        input->next->previous = input;
+    }
+    input->chunk->users = input;
+}
+
+void
+tsi_worker_input_unlink(struct tsi_worker_input *input)
 {
     if (input->next != NULL) {
         input->next->previous = input->previous;
@@ -75,6 +85,14 @@ unlink_use(struct tsi_worker_input *input)
     input->previous = NULL;
 }
 
+// Whether the scheduler concludes from the task's completion that this input is here.
+static bool
+is_told(const struct tsi_worker_task *task, const struct tsi_worker_input *input)
+{
+    struct tsi_excerpt excerpt;
+    return input->chunk->excerpt == NULL && !tsi_worker_excerpt_find(task, input, &excerpt);
+}
+
 // Lets go of all inputs; with `known`, those that were fetched stay.
 static void
 release_inputs(struct tsi_worker *worker, struct tsi_worker_task *task, bool known)
@@ -84,9 +102,9 @@ release_inputs(struct tsi_worker *worker, struct tsi_worker_task *task, bool kno
         struct tsi_worker_input *input = &task->inputs.items[i];
         struct tsi_worker_chunk *chunk = input->chunk;
         if (input->task != NULL) {
-            unlink_use(input);
+            tsi_worker_input_unlink(input);
         }
-        if (known && !chunk->freed) {
+        if (known && !chunk->freed && !chunk->known && is_told(task, input)) {
             tsi_worker_chunk_know(chunk, task->job);
         }
         chunk->locks -= ran ? 1 : 0;
@@ -215,7 +233,7 @@ tsi_worker_task_start(struct tsi_worker *worker)
         return NULL;
     }
     for (size_t i = 0; i < task->inputs.count; i++) {
-        unlink_use(&task->inputs.items[i]);
+        tsi_worker_input_unlink(&task->inputs.items[i]);
         task->inputs.items[i].chunk->locks++;
     }
     tsi_worker_queue_remove(&worker->ready, entry);

@@ -121,6 +121,30 @@ tell_ended(struct tsi_worker *worker, struct tsi_worker_action *action)
     return false;
 }
 
+static void
+list_inputs(struct tsi_worker *worker, const struct tsi_worker_task *task,
+            struct tsi_worker_action *action)
+{
+    const size_t count = task->inputs.count;
+    size_t excerpts = 0;
+    for (size_t i = 0; i < count; i++) {
+        const size_t from = TSI_PLANTED(worker_swapped_inputs) ? count - 1 - i : i;
+        const struct tsi_worker_input *input = &task->inputs.items[from];
+        worker->input_handles.items[i] = input->chunk->handle;
+        worker->input_keys.items[i] = tsi_worker_chunk_name(input->chunk);
+        if (input->chunk->excerpt != NULL) {
+            worker->input_excerpts.items[excerpts++] = (struct tsi_worker_excerpt_input){
+                i, task->job->program->ops[task->op].inputs[input->index].op, input->source,
+                &input->chunk->excerpt->box};
+        }
+    }
+    action->execute.inputs = worker->input_handles.items;
+    action->execute.input_keys = worker->input_keys.items;
+    action->execute.input_count = count;
+    action->execute.excerpts = worker->input_excerpts.items;
+    action->execute.excerpt_count = excerpts;
+}
+
 static bool
 tell_execute(struct tsi_worker *worker, struct tsi_worker_action *action)
 {
@@ -129,12 +153,7 @@ tell_execute(struct tsi_worker *worker, struct tsi_worker_action *action)
         return false;
     }
     tsi_worker_tell_peak(worker);
-    const size_t count = task->inputs.count;
-    for (size_t i = 0; i < count; i++) {
-        const size_t from = TSI_PLANTED(worker_swapped_inputs) ? count - 1 - i : i;
-        worker->input_handles.items[i] = task->inputs.items[from].chunk->handle;
-        worker->input_keys.items[i] = task->inputs.items[from].chunk->key;
-    }
+    list_inputs(worker, task, action);
     action->kind = TSI_WORKER_EXECUTE;
     action->execute.run = task->run;
     action->execute.job = task->job->number;
@@ -142,9 +161,6 @@ tell_execute(struct tsi_worker *worker, struct tsi_worker_action *action)
     action->execute.program = task->job->program;
     action->execute.op = task->op;
     action->execute.chunk = task->chunk;
-    action->execute.inputs = worker->input_handles.items;
-    action->execute.input_keys = worker->input_keys.items;
-    action->execute.input_count = count;
     action->execute.output_bytes = task->output_bytes;
     const struct tsi_worker_needs *needs = tsi_worker_job_needs(task->job, task->op);
     action->execute.cost_ns = needs->cost_ns;
@@ -162,9 +178,11 @@ tell_fetch(struct tsi_worker *worker, struct tsi_worker_action *action)
     }
     tsi_worker_tell_peak(worker);
     if (chunk->io == TSI_WORKER_READING) {
+        const struct tsi_worker_chunk *whole = tsi_worker_chunk_read_from(chunk);
         action->kind = TSI_WORKER_LOAD;
         action->load.request = chunk->spill_request;
-        action->load.extent = chunk->extent;
+        action->load.extent = whole != NULL ? whole->extent : chunk->extent;
+        action->load.offset = whole != NULL ? chunk->excerpt->request.pattern.boxes[0].offset : 0;
         action->load.bytes = chunk->bytes;
         return true;
     }
@@ -172,6 +190,7 @@ tell_fetch(struct tsi_worker *worker, struct tsi_worker_action *action)
     action->fetch.key = chunk->key;
     action->fetch.peer = chunk->peer;
     action->fetch.bytes = chunk->bytes;
+    action->fetch.excerpt = chunk->excerpt != NULL ? &chunk->excerpt->request : NULL;
     return true;
 }
 

@@ -79,7 +79,13 @@ check_spill(const struct tsi_worker *worker, const struct tsi_worker_chunk *chun
     if (chunk->state == TSI_WORKER_ON_DISK && (chunk->users != NULL || chunk->extent == NULL)) {
         return "W8: a chunk that is on disk alone is not there, or tasks wait for it";
     }
-    return is_read && chunk->extent == NULL ? "W8: a chunk is read and is not there" : NULL;
+    const struct tsi_worker_chunk *whole = tsi_worker_chunk_read_from(chunk);
+    count->uses += whole != NULL ? hash_of(whole) : 0;
+    if (whole != NULL && (!is_read || whole->excerpt_reads == 0)) {
+        return "W8: an excerpt pins a chunk that it is not read from";
+    }
+    const void *extent = whole != NULL ? whole->extent : chunk->extent;
+    return is_read && extent == NULL ? "W8: a chunk is read and is not there" : NULL;
 }
 
 static const char *
@@ -106,7 +112,7 @@ check_chunk(const struct tsi_worker *worker, const struct tsi_worker_chunk *chun
                             chunk->state == TSI_WORKER_FETCHING || chunk->io != TSI_WORKER_NO_IO ||
                             ((chunk->state == TSI_WORKER_HELD || chunk->extent != NULL) &&
                              (chunk->known || chunk->unclaimed));
-    if (!has_reason) {
+    if (!has_reason || (chunk->excerpt != NULL && chunk->known)) {
         return "W4: a chunk that nobody needs";
     }
     if (chunk->state == TSI_WORKER_NOWHERE && chunk->pins > 0) {

@@ -54,7 +54,7 @@ execute(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
     const uint32_t run = action->execute.run;
     const size_t count = action->execute.input_count;
     struct tsi_attempts *attempts = tsi_pool_attempts(loop->pool);
-    struct tsi_attempt_slot *slot = tsi_attempts_prepare(attempts, run, count);
+    struct tsi_attempt_slot *slot = tsi_attempts_prepare(attempts, run, count, action->execute.excerpt_count);
     if (slot == NULL) {
         end_run(loop, run, TESS_ENOMEM, "out of memory before the task could start");
         return;
@@ -67,6 +67,11 @@ execute(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
                                                   .own = tsi_buf_is_own(chunk) ? chunk : NULL};
     }
     slot->program = action->execute.program;
+    for (size_t i = 0; i < action->execute.excerpt_count; i++) {
+        const struct tsi_worker_excerpt_input *part = &action->execute.excerpts[i];
+        tsi_exec_see_excerpt(&slot->inputs[part->at], part->excerpt, &slot->program->ops[part->op],
+                             part->chunk, slot->excerpt_strides[i]);
+    }
     slot->op = action->execute.op;
     slot->chunk = action->execute.chunk;
     slot->output_bytes = (size_t)action->execute.output_bytes;
@@ -153,11 +158,16 @@ tsi_worker_loop_collect(struct tsi_worker_loop *loop)
 static void
 fetch(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
 {
-    if (loop->fetcher == NULL ||
-        !tsi_fetcher_start(loop->fetcher, action->fetch.key, action->fetch.peer,
-                           action->fetch.bytes, NULL)) {
-        tsi_worker_loop_fetched(loop, action->fetch.key, action->fetch.peer, NULL,
-                                "out of memory for the chunk");
+    const tsi_key key = action->fetch.key;
+    const uint32_t peer = action->fetch.peer;
+    const uint64_t bytes = action->fetch.bytes;
+    const bool has_started =
+        loop->fetcher != NULL &&
+        (action->fetch.excerpt != NULL
+             ? tsi_fetcher_start_excerpt(loop->fetcher, key, peer, bytes, action->fetch.excerpt)
+             : tsi_fetcher_start(loop->fetcher, key, peer, bytes, NULL));
+    if (!has_started) {
+        tsi_worker_loop_fetched(loop, key, peer, NULL, "out of memory for the chunk");
     }
 }
 
@@ -223,7 +233,7 @@ act(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
         tsi_spill_write(loop->spill, action->spill.request, action->spill.handle);
         break;
     case TSI_WORKER_LOAD:
-        tsi_spill_read(loop->spill, action->load.request, action->load.extent);
+        tsi_spill_read(loop->spill, action->load.request, action->load.extent, action->load.offset, action->load.bytes);
         break;
     case TSI_WORKER_RELEASE_EXTENT:
         tsi_spill_release(loop->spill, action->release_extent.extent);

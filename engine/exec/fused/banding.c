@@ -32,6 +32,26 @@ first_index(const struct tsi_run *run, const struct tsi_map_axis *rule)
     return rule->offset + (rule->axis < 0 ? 0 : rule->stride * run->start[rule->axis]);
 }
 
+// The first element that the box reads of an excerpt, or NULL if that lacks some of the box.
+static const unsigned char *
+find_in_excerpt(const struct tsi_run *run, const struct tsi_index_map *map,
+                const struct tsi_band_chunk *chunk, int64_t *stride)
+{
+    const struct tsi_excerpt_layout *layout = chunk->excerpt;
+    int64_t offset = 0;
+    for (int a = 0; a < map->ndim; a++) {
+        const struct tsi_map_axis *rule = &map->axis[a];
+        const int64_t first = first_index(run, rule) - layout->first[a];
+        const int64_t last = first + (rule->axis < 0 ? 0 : rule->stride * (run->size[rule->axis] - 1));
+        if (first < 0 || last < 0 || first >= layout->size[a] || last >= layout->size[a]) {
+            return NULL;
+        }
+        offset += first * layout->strides[a];
+    }
+    memcpy(stride, layout->strides, (size_t)map->ndim * sizeof *stride);
+    return chunk->data + offset;
+}
+
 // The first element that the box reads of a source, or NULL if the task lacks its chunk.
 static const unsigned char *
 find_in_source(const struct tsi_banding *banding, const struct tsi_input *input, int64_t bytes,
@@ -52,7 +72,12 @@ find_in_source(const struct tsi_banding *banding, const struct tsi_input *input,
     }
     for (size_t i = 0; i < source->count; i++) {
         const struct tsi_band_chunk *chunk = &source->chunks[i];
-        if (chunk->index == index) {
+        if (chunk->index == index && chunk->excerpt != NULL) {
+            const unsigned char *found = find_in_excerpt(&banding->run, &input->map, chunk, stride);
+            if (found != NULL) {
+                return found;
+            }
+        } else if (chunk->index == index) {
             int64_t offset = 0;
             for (int a = 0; a < grid->ndim; a++) {
                 stride[a] = chunk->strides != NULL ? chunk->strides[a] : stride[a];

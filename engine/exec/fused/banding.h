@@ -13,6 +13,7 @@ struct tsi_band_chunk {
     int64_t index;
     const unsigned char *data;
     const int64_t *strides; // NULL: C order
+    const struct tsi_excerpt_layout *excerpt; // if `data` has only that box of the chunk
 };
 
 struct tsi_banding {
@@ -27,6 +28,8 @@ struct tsi_banding {
     struct tsi_band_source {
         struct tsi_band_chunk *chunks;
         size_t count;
+        struct tsi_excerpt_layout *excerpts; // that those point to
+        size_t excerpt_count;
     } sources[TSI_OP_INPUTS_MAX];
     unsigned char *memory[TSI_FUSED_STAGES_MAX]; // of each buffer
     unsigned char *front[TSI_FUSED_STAGES_MAX];

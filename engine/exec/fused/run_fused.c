@@ -29,13 +29,30 @@ struct output {
     bool has_tile;
 };
 
+// Appends one result of a chunk, unless the task has nothing of it.
+static void
+add_chunk(const struct tsi_exec_chunk *given, const struct tsi_chunk_op *from, int64_t chunk,
+          int result, struct tsi_band_source *list)
+{
+    if (given->excerpt == NULL) {
+        list->chunks[list->count++] = (struct tsi_band_chunk){
+            chunk, tsi_bundle_find(given, from, chunk, result), given->strides, NULL};
+        return;
+    }
+    struct tsi_excerpt_layout *layout = &list->excerpts[list->excerpt_count++];
+    if (tsi_excerpt_layout(given->excerpt, from, chunk, result, layout)) {
+        list->chunks[list->count++] =
+            (struct tsi_band_chunk){chunk, given->excerpt_data + layout->offset, NULL, layout};
+    }
+}
+
 // Lists the task's chunks of one source, or only counts them if the list is NULL.
 static bool
 list_chunks(const struct tsi_run *run, struct tsi_fused_source source, struct tsi_band_source *list)
 {
     const struct tsi_exec_task *task = run->task;
     size_t next = 0;
-    list->count = 0;
+    list->count = list->excerpt_count = 0;
     for (int k = 0; k < run->op->input_count; k++) {
         const struct tsi_input *input = &run->op->inputs[k];
         const struct tsi_chunk_op *from = &task->program->ops[input->op];
@@ -48,11 +65,11 @@ list_chunks(const struct tsi_run *run, struct tsi_fused_source source, struct ts
                 return false;
             }
             if (is_own && list->chunks != NULL) {
-                list->chunks[list->count] = (struct tsi_band_chunk){
-                    chunk, tsi_bundle_find(&task->chunks[next], from, chunk, source.result),
-                    task->chunks[next].strides};
+                add_chunk(&task->chunks[next], from, chunk, source.result, list);
+            } else if (is_own) {
+                list->count++;
+                list->excerpt_count += task->chunks[next].excerpt != NULL;
             }
-            list->count += is_own;
         }
     }
     return true;
@@ -69,9 +86,13 @@ take_memory(struct tsi_run *run, struct tsi_banding *banding)
         if (!list_chunks(run, fused->sources[i], list)) {
             return tsi_run_internal(run, "a chunk that it reads is missing");
         }
-        status = tsi_run_take(run, (list->count + 1) * sizeof *list->chunks, &memory);
-        list->chunks = memory;
-        (void)list_chunks(run, fused->sources[i], list);
+        const size_t bytes = (list->count + 1) * sizeof *list->chunks;
+        status = tsi_run_take(run, bytes + list->excerpt_count * sizeof *list->excerpts, &memory);
+        if (status == TESS_OK) {
+            list->chunks = memory;
+            list->excerpts = (struct tsi_excerpt_layout *)(list->chunks + list->count + 1);
+            (void)list_chunks(run, fused->sources[i], list);
+        }
     }
     for (int i = 0; i < fused->bands->buffer_count && status == TESS_OK; i++) {
         const struct tsi_band_buffer *buffer = &fused->bands->buffers[i];

@@ -33,12 +33,13 @@ tsi_attempts_fini(struct tsi_attempts *attempts)
     tsi_discards_fini(&attempts->discards);
     for (uint32_t i = 0; i < attempts->used_count; i++) {
         tsi_free(attempts->slots[i].inputs);
+        tsi_free(attempts->slots[i].excerpt_strides);
         tsi_buf_unref(attempts->slots[i].place); // of a run that was never begun
     }
 }
 
 struct tsi_attempt_slot *
-tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_count)
+tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_count, size_t excerpt_count)
 {
     struct tsi_attempt_slot *slot = &attempts->slots[run];
     tsi_discards_publish(&attempts->discards);
@@ -52,6 +53,14 @@ tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_c
         }
         slot->inputs = inputs;
         slot->input_capacity = input_count;
+    }
+    if (excerpt_count > slot->excerpt_capacity) {
+        void *strides = tsi_realloc(slot->excerpt_strides, excerpt_count, sizeof *slot->excerpt_strides);
+        if (strides == NULL) {
+            return NULL;
+        }
+        slot->excerpt_strides = strides;
+        slot->excerpt_capacity = excerpt_count;
     }
     slot->input_count = input_count;
     slot->output = NULL;

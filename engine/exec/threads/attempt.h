@@ -39,6 +39,8 @@ struct tsi_attempt_slot {
     struct tsi_exec_chunk *inputs;
     size_t input_count;
     size_t input_capacity;
+    int64_t (*excerpt_strides)[TESS_NDIM_MAX];
+    size_t excerpt_capacity;
     struct tsi_buf *output; // how it ended: this, the duration, the error
     uint64_t checksum;      // of the output if `is_checked` is set, and otherwise 0
     uint32_t duration_us;
@@ -72,9 +74,10 @@ void tsi_attempts_init(struct tsi_attempts *attempts, struct tsi_files *files);
 // Frees what the slots have of their own; nothing is executed any more.
 void tsi_attempts_fini(struct tsi_attempts *attempts);
 
-// The slot of a run, with room for inputs, for the caller to fill in; NULL when memory is out.
+// The slot of a run, with room for inputs and for the strides of those that are excerpts, for the
+// caller to fill in; NULL when memory is out.
 struct tsi_attempt_slot *tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run,
-                                              size_t input_count);
+                                              size_t input_count, size_t excerpt_count);
 // Gives it to the threads. One caller at a time.
 void tsi_attempts_start(struct tsi_attempts *attempts, uint32_t run);
 // Makes all that is executed, or was given to the threads, end soon.

@@ -26,7 +26,9 @@
 #include "engine/base/checksum.h"
 #include "engine/base/extents.h"
 #include "engine/base/file_limit.h"
+#include "engine/base/limits.h"
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 #include "engine/base/text.h"
 #include "engine/storage/spill/uncached.h"
 
@@ -35,6 +37,8 @@
 // What may be in the page cache at once, and what goes through memory of its own at once.
 #define PIECE_BYTES ((uint64_t)1 << 20)
 #define BOUNCE_BYTES ((uint64_t)64 << 10)
+
+_Static_assert(PIECE_BYTES % TSI_SPILL_SECTION_BYTES == 0, "a piece consists of whole sections");
 
 struct tsi_slab {
     int fd;
@@ -304,6 +308,12 @@ tsi_slab_pass_cache(struct tsi_slab *slab, bool is_uncached)
     atomic_store_explicit(&slab->is_uncached, is_uncached, memory_order_relaxed);
 }
 
+static uint64_t
+section_bytes(const struct tsi_extent *extent)
+{
+    return extent->sections != NULL ? TSI_SPILL_SECTION_BYTES : extent->bytes;
+}
+
 tess_status
 tsi_slab_write(struct tsi_slab *slab, struct tsi_extent *extent, const void *data,
                struct tsi_error *error)
@@ -322,7 +332,34 @@ tsi_slab_write(struct tsi_slab *slab, struct tsi_extent *extent, const void *dat
     if (failed != 0) {
         return fail(slab, "write", extent, strerror(failed), error);
     }
-    extent->checksum = tsi_checksum(data, (size_t)extent->bytes);
+    const uint64_t step = section_bytes(extent);
+    uint64_t *checksums = extent->sections != NULL ? extent->sections : &extent->checksum;
+    for (uint64_t at = 0; at < extent->bytes; at += step) {
+        checksums[at / step] = tsi_checksum((const unsigned char *)data + at,
+                                            tsi_number_smaller_u64(step, extent->bytes - at));
+    }
+    return TESS_OK;
+}
+
+// Reads whole sections, and checks them.
+static tess_status
+read_sections(struct tsi_slab *slab, const struct tsi_extent *extent, uint64_t offset,
+              uint64_t bytes, unsigned char *data, struct tsi_error *error)
+{
+    const struct tsi_extent part = {.offset = extent->offset + offset, .bytes = bytes};
+    const int failed = move_extent(slab, (struct side){.to = data}, &part);
+    if (failed != 0) {
+        return fail(slab, "read", &part,
+                    failed == FILE_ENDS ? "the file ends before that" : strerror(failed), error);
+    }
+    const uint64_t step = section_bytes(extent);
+    const uint64_t *checksums = extent->sections != NULL ? extent->sections : &extent->checksum;
+    for (uint64_t at = 0; at < bytes; at += step) {
+        if (tsi_checksum(data + at, tsi_number_smaller_u64(step, bytes - at)) !=
+            checksums[(offset + at) / step]) {
+            return fail(slab, "read", &part, "they are not those that were written", error);
+        }
+    }
     return TESS_OK;
 }
 
@@ -330,15 +367,32 @@ tess_status
 tsi_slab_read(struct tsi_slab *slab, const struct tsi_extent *extent, void *data,
               struct tsi_error *error)
 {
-    const int failed = move_extent(slab, (struct side){.to = data}, extent);
-    if (failed != 0) {
-        return fail(slab, "read", extent,
-                    failed == FILE_ENDS ? "the file ends before that" : strerror(failed), error);
+    return read_sections(slab, extent, 0, extent->bytes, data, error);
+}
+
+tess_status
+tsi_slab_read_part(struct tsi_slab *slab, const struct tsi_extent *extent, uint64_t offset,
+                   uint64_t bytes, void *data, struct tsi_error *error)
+{
+    if (bytes == extent->bytes) {
+        return tsi_slab_read(slab, extent, data, error);
     }
-    if (tsi_checksum(data, (size_t)extent->bytes) != extent->checksum) {
-        return fail(slab, "read", extent, "they are not those that were written", error);
+    const uint64_t step = section_bytes(extent);
+    const uint64_t end = offset + bytes;
+    const uint64_t last = tsi_number_smaller_u64((end + step - 1) / step * step, extent->bytes);
+    unsigned char *piece = tsi_alloc_aligned((size_t)BLOCK_BYTES, (size_t)PIECE_BYTES);
+    tess_status status =
+        piece != NULL ? TESS_OK : tsi_error_set(error, TESS_ENOMEM, "spill: out of memory");
+    for (uint64_t at = offset / step * step; at < end && piece != NULL && status == TESS_OK;
+         at += PIECE_BYTES) {
+        const uint64_t first = tsi_number_larger_u64(at, offset);
+        status = read_sections(slab, extent, at, tsi_number_smaller_u64(PIECE_BYTES, last - at),
+                               piece, error);
+        memcpy((unsigned char *)data + (first - offset), piece + (first - at),
+               tsi_number_smaller_u64(at + PIECE_BYTES, end) - first);
     }
-    return TESS_OK;
+    tsi_free(piece);
+    return status;
 }
 
 uint64_t

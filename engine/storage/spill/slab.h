@@ -22,6 +22,8 @@ struct tsi_extent {
     uint64_t offset;
     uint64_t bytes;
     uint64_t checksum; // of what was written
+    // If it is set before the write, this gets a checksum for each TSI_SPILL_SECTION_BYTES instead.
+    uint64_t *sections;
 };
 
 // The directory for the slabs of those who name none: TESSERA_SPILL_DIRECTORY, TMPDIR or /var/tmp.
@@ -54,6 +56,11 @@ tess_status tsi_slab_write(struct tsi_slab *slab, struct tsi_extent *extent, con
 // Reads them. Fails with TESS_EIO, also if they are not what was written.
 tess_status tsi_slab_read(struct tsi_slab *slab, const struct tsi_extent *extent, void *data,
                           struct tsi_error *error);
+
+// Reads `bytes` of them from `offset` on. Unless that is all, the extent must have sections.
+tess_status tsi_slab_read_part(struct tsi_slab *slab, const struct tsi_extent *extent,
+                               uint64_t offset, uint64_t bytes, void *data,
+                               struct tsi_error *error);
 
 // Bytes that are taken, whole blocks, and bytes that the file needs for them.
 uint64_t tsi_slab_taken_bytes(const struct tsi_slab *slab);

@@ -16,6 +16,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
+#include "engine/base/limits.h"
 #include "engine/base/log.h"
 #include "engine/base/memory.h"
 #include "engine/base/pages.h"
@@ -111,10 +112,10 @@ do_request(struct tsi_spill *spill, struct tsi_spill_request *request)
         tsi_slab_write(spill->slab, request->extent, request->buf->data, &request->error);
         return;
     }
-    request->buf = tsi_buf_new((size_t)request->extent->bytes);
+    request->buf = tsi_buf_new((size_t)request->bytes);
     if (request->buf == NULL) {
         tsi_error_set(&request->error, TESS_ENOMEM, "spill: out of memory for a chunk to read");
-    } else if (tsi_slab_read(spill->slab, request->extent, request->buf->data, &request->error) !=
+    } else if (tsi_slab_read_part(spill->slab, request->extent, request->offset, request->bytes, request->buf->data, &request->error) !=
                TESS_OK) {
         tsi_buf_unref(request->buf);
         request->buf = NULL;
@@ -292,10 +293,13 @@ new_write(struct tsi_spill *spill, uint32_t number, struct tsi_buf *chunk, struc
         return NULL;
     }
     struct tsi_spill_request *request = tsi_calloc(1, sizeof *request);
-    struct tsi_extent *extent = tsi_calloc(1, sizeof *extent);
+    // The checksums of its sections follow the extent in the same allocation.
+    const size_t sections = chunk->bytes / TSI_SPILL_SECTION_BYTES + 1;
+    struct tsi_extent *extent = tsi_calloc(1, sizeof *extent + sections * sizeof(uint64_t));
     if (request == NULL || extent == NULL) {
         tsi_error_set(error, TESS_ENOMEM, "spill: out of memory");
     } else if (tsi_slab_take(spill->slab, chunk->bytes, extent, error) == TESS_OK) {
+        extent->sections = (uint64_t *)(extent + 1);
         *request = (struct tsi_spill_request){
             .request = number, .is_write = true, .buf = tsi_buf_ref(chunk), .extent = extent};
         return request;
@@ -313,12 +317,12 @@ tsi_spill_write(struct tsi_spill *spill, uint32_t request, struct tsi_buf *chunk
 }
 
 void
-tsi_spill_read(struct tsi_spill *spill, uint32_t request, struct tsi_extent *extent)
+tsi_spill_read(struct tsi_spill *spill, uint32_t request, struct tsi_extent *extent, uint64_t offset, uint64_t bytes)
 {
     struct tsi_spill_request refused = {.request = request};
     struct tsi_spill_request *fresh = tsi_calloc(1, sizeof *fresh);
     if (fresh != NULL) {
-        *fresh = (struct tsi_spill_request){.request = request, .extent = extent};
+        *fresh = (struct tsi_spill_request){.request = request, .offset = offset, .bytes = bytes, .extent = extent};
     } else {
         tsi_error_set(&refused.error, TESS_ENOMEM, "spill: out of memory");
     }

@@ -24,6 +24,8 @@ enum { TSI_SPILL_THREADS = 2, TSI_SPILL_REQUESTS = 4 };
 struct tsi_spill_request {
     uint32_t request; // the core's number
     bool is_write;
+    uint64_t offset; // in the extent, of the bytes to read
+    uint64_t bytes;
     struct tsi_buf *buf;       // that was read; NULL on failure
     struct tsi_extent *extent; // that was written; NULL on failure
     struct tsi_error error;    // TESS_OK if it went well
@@ -57,7 +59,7 @@ void tsi_spill_free(struct tsi_spill *spill);
 // fails with TESS_EMEMLIMIT beyond the limit, TESS_EIO where no file can be made, TESS_ENOMEM;
 // reading with TESS_ENOMEM.
 void tsi_spill_write(struct tsi_spill *spill, uint32_t request, struct tsi_buf *chunk);
-void tsi_spill_read(struct tsi_spill *spill, uint32_t request, struct tsi_extent *extent);
+void tsi_spill_read(struct tsi_spill *spill, uint32_t request, struct tsi_extent *extent, uint64_t offset, uint64_t bytes);
 
 // Tells of all that has ended.
 void tsi_spill_turn(struct tsi_spill *spill);
