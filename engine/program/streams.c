@@ -19,6 +19,7 @@ enum {
     // it. Otherwise it is better to hold the factors than the partial products.
     PRODUCT_PART = 4,
     SIDE_TASKS_MAX = 16,
+    ROOT_INPUT_PART = 16,
     // A window has so many reads for each thread, and the inputs of so many tasks for each worker.
     WINDOW_TASKS = 2,
     WINDOW_THREAD_BYTES_MIN = 8 << 20,
@@ -165,6 +166,66 @@ may_come_early(const struct tsi_wanted *wanted, const struct tsi_streams_op *ops
            wanted->ops[source].is_target || ops[source].drivers != 0;
 }
 
+static uint64_t
+to_bytes(double bytes)
+{
+    return (uint64_t)fmin(bytes, 0x1p56);
+}
+
+// A product is placed by its factors, however large its partial results are.
+static bool
+is_root(const struct tsi_program *program, const struct tsi_chunk_op *op, uint64_t streams)
+{
+    double bytes = 0;
+    for (int k = 0; k < op->input_count; k++) {
+        const struct tsi_chunk_op *source = &program->ops[op->inputs[k].op];
+        if (source->work == TSI_WORK_FILE || source->work == TSI_WORK_FOREIGN) {
+            continue;
+        }
+        if ((streams >> k & 1) != 0 || op->work == TSI_WORK_MATMUL) {
+            return false;
+        }
+        bytes += (double)tsi_chunk_op_array_bytes(source);
+    }
+    return tsi_chunk_op_is_computed(op) && op->task_count > 0 &&
+           (bytes == 0 || bytes * ROOT_INPUT_PART <= (double)tsi_chunk_op_array_bytes(op));
+}
+
+static void
+describe_group(const struct tsi_program *program, struct tsi_streams_op *ops, uint32_t op,
+               const struct flow *flows)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    struct tsi_streams_op *own = &ops[op];
+    own->is_root = is_root(program, reader, own->streams);
+    double root_bytes = own->is_root ? mean_chunk_bytes(reader) : 0;
+    double read_bytes = 0;
+    double chunks = 0;
+    for (int k = 0; k < reader->input_count; k++) {
+        const int source = reader->inputs[k].op;
+        if ((own->streams >> k & 1) != 0 && ops[source].root_bytes > 0) {
+            const double chunk_bytes = mean_chunk_bytes(&program->ops[source]);
+            root_bytes += flows[k].freed_bytes / chunk_bytes * (double)ops[source].root_bytes;
+            read_bytes += flows[k].read_bytes;
+            chunks += flows[k].read_bytes / chunk_bytes;
+        }
+    }
+    own->root_bytes = to_bytes(root_bytes);
+    if (chunks < 1.5) {
+        return;
+    }
+    own->joined_bytes = to_bytes(read_bytes);
+    own->group_bytes = own->root_bytes;
+    for (int k = 0; k < reader->input_count; k++) {
+        struct tsi_streams_op *source = &ops[reader->inputs[k].op];
+        if ((own->streams >> k & 1) != 0 && source->is_root &&
+            (double)source->root_bytes > 2 * flows[k].freed_bytes) {
+            source->group_bytes =
+                to_bytes(root_bytes * (double)source->root_bytes / flows[k].freed_bytes);
+        }
+    }
+}
+
 static void
 describe(const struct tsi_wanted *wanted, struct tsi_streams_op *ops, uint32_t op)
 {
@@ -199,6 +260,7 @@ describe(const struct tsi_wanted *wanted, struct tsi_streams_op *ops, uint32_t o
             ops[reader->inputs[k].op].drives = true;
         }
     }
+    describe_group(program, ops, op, flows);
 }
 
 struct tsi_streams_op *
@@ -229,6 +291,8 @@ tsi_streams_widen(struct tsi_streams_window *window, const struct tsi_program *p
     }
     window->worker_bytes =
         tsi_number_larger_u64(window->worker_bytes, inputs->input_bytes * WINDOW_TASKS);
+    window->stripe_bytes = tsi_number_larger_u64(
+        window->stripe_bytes, inputs->joined_bytes * TSI_STREAMS_BORDERS_IN_STRIPE);
 }
 
 uint64_t
@@ -239,5 +303,6 @@ tsi_streams_window_bytes(const struct tsi_streams_window *window, uint64_t worke
         tsi_number_larger_u64(window->thread_bytes, WINDOW_THREAD_BYTES_MIN);
     const uint64_t bytes = tsi_saturate_add(tsi_saturate_multiply(thread_bytes, threads),
                                             tsi_saturate_multiply(window->worker_bytes, workers));
-    return tsi_number_smaller_u64(bytes, memory_bytes / WINDOW_MEMORY_PART);
+    const uint64_t stripes = workers > 1 ? tsi_saturate_multiply(window->stripe_bytes, workers) : 0;
+    return tsi_number_smaller_u64(tsi_number_larger_u64(bytes, stripes), memory_bytes / WINDOW_MEMORY_PART);
 }

@@ -21,7 +21,19 @@ struct tsi_streams_op {
     uint64_t carried;     // the partial result of a chain of merges
     bool drives;          // one of its readers
     uint64_t input_bytes; // that a typical task reads of its largest computed input
+
+    // A *root* can run anywhere: it reads no chunks of workers, or only an array much smaller than
+    // its own.
+    bool is_root;
+    uint64_t root_bytes;   // of the roots that a typical task uses up, through all streams
+    uint64_t joined_bytes; // that it reads of those streams, if that is from several chunks
+    // Of the roots whose tasks should run together, because this task joins their chunks or is
+    // joined with all of them. 0 if it is neither.
+    uint64_t group_bytes;
 };
+
+// On a cluster, a worker should make so many times a job's largest `joined_bytes` in a row.
+enum { TSI_STREAMS_BORDERS_IN_STRIPE = 16 };
 
 // Returns an entry for each operation, or NULL when memory is out. Free it with tsi_free().
 struct tsi_streams_op *tsi_streams_new(const struct tsi_wanted *wanted);
@@ -30,6 +42,7 @@ struct tsi_streams_op *tsi_streams_new(const struct tsi_wanted *wanted);
 struct tsi_streams_window {
     uint64_t thread_bytes; // for each thread
     uint64_t worker_bytes; // and in addition for each worker
+    uint64_t stripe_bytes; // or this for each, if there are several and it is more
 };
 
 // Widens a window, which begins as zeros, for one operation of its job.

@@ -74,6 +74,7 @@ tsi_sched_free(struct tsi_sched *sched)
     tsi_vec_fini(&sched->jobs);
     tsi_vec_fini(&sched->active);
     tsi_vec_fini(&sched->scores);
+    tsi_vec_fini(&sched->scored);
     tsi_vec_fini(&sched->hungry);
     for (int need = 0; need < TSI_NEEDS; need++) {
         tsi_vec_fini(&sched->starving[need]);

@@ -63,6 +63,22 @@ find_home(const struct tsi_sched *sched, const struct tsi_sched_job *job)
                : TSI_SLOT_NONE;
 }
 
+// A root goes to the chunks that it will be joined with, or else with its neighbours into a stripe.
+static uint32_t
+choose_worker(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
+              bool is_new)
+{
+    const bool has_grain = job->grain.stripe_bytes > 0;
+    if (job->ops[op].is_root && (has_grain || (job->grain.reads_kept && job->grain.workers > 1))) {
+        const uint32_t slot = tsi_sched_place_ahead(sched, job, op, task);
+        if (slot != TSI_SLOT_NONE || (is_new && has_grain)) {
+            return slot;
+        }
+    }
+    return tsi_sched_walk_has_deps(job, op) ? tsi_sched_place_best(sched, job, op, task)
+                                            : TSI_SLOT_NONE;
+}
+
 // A task of which all inputs are there finds its place. With `is_new` it may go into a stripe,
 // which is in order of ranks as long as those are new.
 static void
@@ -82,9 +98,7 @@ find_place(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
         }
         return;
     }
-    const bool reads = job->program->ops[op].input_count > 0;
-    const uint32_t slot =
-        reads && !is_loose ? tsi_sched_place_best(sched, job, op, task) : TSI_SLOT_NONE;
+    const uint32_t slot = is_loose ? TSI_SLOT_NONE : choose_worker(sched, job, op, task, is_new);
     const bool in_stripe = slot == TSI_SLOT_NONE && !is_loose && is_new;
     const bool pushed = in_stripe ? tsi_sched_ready_push_stripe(sched, job, op, task)
                                   : tsi_sched_ready_push(sched, job, task, slot);
@@ -346,6 +360,9 @@ visit(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_sched
     if (job->ops[op].is_saved) {
         visit_saved(sched, job, op, task);
         return;
+    }
+    if (job->grain.stripe_bytes > 0 && !item->is_ranked) {
+        tsi_sched_grain_visit(job, op);
     }
     const uint64_t missing =
         tsi_sched_walk_has_deps(job, op) ? visit_inputs(sched, job, op, item, record->where) : 0;

@@ -14,6 +14,7 @@
 #include "engine/base/vec.h"
 #include "engine/program/program.h"
 #include "engine/program/traversal.h"
+#include "scheduler/core/sched_grain.h"
 #include "scheduler/core/sched_task.h"
 
 struct tsi_sched;
@@ -37,6 +38,7 @@ struct tsi_sched_op {
     bool gathers;         // several such parts
     bool reads_parts;     // some of its inputs may be excerpts
     bool is_source;       // it has no streams as inputs (streams.h)
+    bool is_root; // likewise from streams.h
     bool is_read_again;   // another pass reads the same store
     uint8_t waits;        // tasks that may wait for a server for each thread; 0: they do not wait
     bool is_measured;     // duration_us is not only from the cost model
@@ -52,6 +54,8 @@ struct tsi_sched_op {
     uint64_t needed_at; // the last look at which one of those was at work
     uint64_t bytes_max;
     uint64_t workspace;
+    uint64_t streams; // of streams.h, like the next
+    uint64_t group_bytes;
 };
 
 // A task to be visited. Rank TSI_SCHED_RANK_NEW: it gets the next one; otherwise it, and what it
@@ -115,6 +119,7 @@ struct tsi_sched_job {
     uint32_t last_op;     // the operation that was looked up last
     uint32_t open_stripe; // takes more tasks, or TSI_STRIPE_NONE; it may have an owner already
     struct tsi_sched_stripe_length stripe_length; // that was asked for last
+    struct tsi_sched_grain grain;
     uint32_t next_rank;                           // of the next task that is opened
 
     struct tsi_sched_task *tasks;

@@ -14,7 +14,7 @@
 #include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_order.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_steal.h"
 #include "scheduler/core/sched_trouble.h"
 
 enum {
@@ -135,6 +135,7 @@ on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     sched->tasks_done++;
     job->tasks_done++;
     job->tasks_run++;
+    tsi_sched_steal_note_duration(worker, &job->ops[op], completion->duration_us);
     note_duration(sched, &job->ops[op], completion->duration_us);
     if (completion->sequence == worker->delay_sequence) {
         note_delay(sched, worker, completion->duration_us);

@@ -57,6 +57,7 @@ tsi_sched_order_init(struct tsi_sched_job *job)
         return false;
     }
     const struct tsi_streams_op *streams = tsi_traversal_streams(job->traversal);
+    tsi_sched_grain_init(job, streams);
     if (is_tree(program, streams)) {
         tsi_traversal_free(job->traversal);
         job->traversal = NULL;

@@ -14,17 +14,25 @@ enum {
     HOLDERS_MAX = 8,
     // Among as many workers a task that finds no room goes around.
     ROOMIEST = 8,
+    // How far a root looks ahead: through operations, and among readers or their inputs.
+    TRANSFORMS_MAX = 8,
+    LOOKS_MAX = 64,
 };
 
-// A guess of what the network moves, and of what a fetch takes besides.
-static const uint64_t bytes_per_us = 1000;
-static const uint64_t fetch_us = 200;
-
+// The bytes that the walk's task would have to fetch of `chunk`, which the walk has given as `dep`.
 static uint64_t
-chunk_bytes(const struct tsi_sched_chunk *chunk)
+count_needed(const struct tsi_sched_walk *walk, uint32_t dep, const struct tsi_sched_chunk *chunk)
 {
-    const uint64_t bytes = tsi_sched_job_bytes(chunk->job, chunk->op, chunk->task);
-    return bytes > 0 ? bytes : 1;
+    const struct tsi_chunk_use use = tsi_sched_walk_use(walk, dep);
+    return walk->job->ops[walk->from].reads_parts
+               ? tsi_excerpt_estimate(&use)
+               : tsi_sched_job_bytes(chunk->job, chunk->op, chunk->task);
+}
+
+static bool
+is_stream(const struct tsi_sched_walk *walk)
+{
+    return (walk->job->ops[walk->from].streams >> (walk->at - 1) & 1) != 0;
 }
 
 // Whether worker `a` with `score` bytes is better than `b` with `best`.
@@ -54,64 +62,128 @@ first_of_few(const struct tsi_sched *sched, const struct tsi_sched_task *record)
                : tsi_sched_chunk_holder(sched, record, 0);
 }
 
-uint32_t
-tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
+static void
+add_score(struct tsi_sched *sched, uint32_t slot, uint64_t bytes)
 {
-    uint64_t *scores = sched->scores.items;
-    // With a single worker, the first input that it holds decides.
-    const bool has_choice = sched->workers.count != 1;
-    uint32_t scored = 0;
-    struct tsi_sched_walk walk;
-    uint32_t dep = 0;
-    tsi_sched_walk_deps(&walk, job, op, task);
-    while ((has_choice || scored == 0) && tsi_sched_walk_next_dep(&walk, &dep)) {
-        const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        const uint64_t bytes = chunk_bytes(&chunk);
-        uint32_t slot = first_of_few(sched, chunk.record);
-        for (; slot != TSI_SLOT_NONE;
-             slot = tsi_sched_chunk_holder(sched, chunk.record, slot + 1)) {
-            scored += scores[slot] == 0;
-            scores[slot] += bytes;
-        }
+    if (sched->scores.items[slot] == 0) {
+        sched->scored.items[sched->scored.count++] = slot;
     }
+    sched->scores.items[slot] += bytes > 0 ? bytes : 1;
+}
+
+static void
+score_holders(struct tsi_sched *sched, const struct tsi_sched_task *record, uint64_t bytes)
+{
+    for (uint32_t slot = first_of_few(sched, record); slot != TSI_SLOT_NONE;
+         slot = tsi_sched_chunk_holder(sched, record, slot + 1)) {
+        add_score(sched, slot, bytes);
+    }
+}
+
+// Returns the best of the workers that have a score, and clears the scores.
+static uint32_t
+take_best(struct tsi_sched *sched, const struct tsi_sched_job *job)
+{
     const struct tsi_sched_worker *best = NULL;
     uint64_t most = 0;
-    tsi_sched_walk_deps(&walk, job, op, task);
-    while (scored > 0 && tsi_sched_walk_next_dep(&walk, &dep)) {
-        const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        uint32_t slot = first_of_few(sched, chunk.record);
-        for (; slot != TSI_SLOT_NONE;
-             slot = tsi_sched_chunk_holder(sched, chunk.record, slot + 1)) {
-            const struct tsi_sched_worker *worker = sched->workers.items[slot];
-            const uint64_t score = scores[slot];
-            scores[slot] = 0;
-            scored -= score > 0;
-            if (score > 0 && tsi_sched_worker_is_open(sched, worker) &&
-                tsi_sched_pickle_admits(worker, job) &&
-                (best == NULL || is_better(worker, score, best, most))) {
-                best = worker;
-                most = score;
-            }
+    while (sched->scored.count > 0) {
+        const struct tsi_sched_worker *worker = sched->workers.items[tsi_vec_pop(&sched->scored)];
+        const uint64_t score = sched->scores.items[worker->slot];
+        sched->scores.items[worker->slot] = 0;
+        if (tsi_sched_worker_is_open(sched, worker) && tsi_sched_pickle_admits(worker, job) &&
+            (best == NULL || is_better(worker, score, best, most))) {
+            best = worker;
+            most = score;
         }
     }
     return best == NULL ? TSI_SLOT_NONE : best->slot;
 }
 
-uint64_t
-tsi_sched_place_missing(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
-                        uint32_t task, uint32_t slot)
+uint32_t
+tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task)
+{
+    // With a single worker, the first input that it holds decides.
+    const bool has_choice = sched->workers.count != 1;
+    struct tsi_sched_walk walk;
+    uint32_t dep = 0;
+    tsi_sched_walk_deps(&walk, job, op, task);
+    while ((has_choice || sched->scored.count == 0) && tsi_sched_walk_next_dep(&walk, &dep)) {
+        const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
+        score_holders(sched, chunk.record, has_choice ? count_needed(&walk, dep, &chunk) : 1);
+    }
+    return take_best(sched, job);
+}
+
+// Scores the workers that have or are making the streams of a task, except for those of `own`.
+static void
+score_partners(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
+               uint32_t own)
 {
     struct tsi_sched_walk walk;
     uint32_t dep = 0;
-    uint64_t missing = 0;
+    tsi_sched_walk_deps(&walk, job, op, task);
+    for (int i = 0; i < LOOKS_MAX && tsi_sched_walk_next_dep(&walk, &dep); i++) {
+        if (walk.op == own || !is_stream(&walk)) {
+            continue;
+        }
+        const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
+        if (tsi_sched_task_is_there(chunk.record)) {
+            score_holders(sched, chunk.record, count_needed(&walk, dep, &chunk));
+        } else if (tsi_sched_task_state(chunk.record) == TSI_TASK_ASSIGNED) {
+            add_score(sched, chunk.record->where, count_needed(&walk, dep, &chunk));
+        }
+    }
+}
+
+// Follows the operations that only transform the chunk, and returns the last one.
+static uint32_t
+skip_transforms(const struct tsi_sched_job *job, uint32_t op)
+{
+    for (int i = 0; i < TRANSFORMS_MAX && job->ops[op].edge_count == 1; i++) {
+        const struct tsi_edge *edge = &job->readers.edges[job->ops[op].edge_first];
+        if (!edge->is_identity || job->ops[edge->op].streams != UINT64_C(1) << edge->input) {
+            break;
+        }
+        op = edge->op;
+    }
+    return op;
+}
+
+uint32_t
+tsi_sched_place_ahead(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
+                      uint32_t task)
+{
+    const uint32_t last = skip_transforms(job, op);
+    struct tsi_sched_walk walk;
+    uint32_t user = 0;
+    tsi_sched_walk_users(&walk, job, last, task - job->ops[op].base + job->ops[last].base);
+    for (int i = 0; i < LOOKS_MAX && tsi_sched_walk_next_user(&walk, &user); i++) {
+        const uint64_t streams = job->ops[walk.op].streams;
+        if ((streams & (streams - 1)) != 0) {
+            score_partners(sched, job, walk.op, user, last);
+        }
+    }
+    return take_best(sched, job);
+}
+
+struct tsi_sched_lack
+tsi_sched_place_lack(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
+                     uint32_t slot)
+{
+    struct tsi_sched_walk walk;
+    uint32_t dep = 0;
+    struct tsi_sched_lack lack = {0};
     tsi_sched_walk_deps(&walk, job, op, task);
     while (tsi_sched_walk_next_dep(&walk, &dep)) {
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        if (!tsi_sched_chunk_is_at(sched, chunk.record, slot)) {
-            missing += tsi_sched_job_bytes(chunk.job, chunk.op, chunk.task);
+        if (!tsi_sched_task_is_there(chunk.record) ||
+            !tsi_sched_chunk_is_at(sched, chunk.record, slot)) {
+            const uint64_t bytes = count_needed(&walk, dep, &chunk);
+            lack.bytes += bytes;
+            lack.stream_bytes += is_stream(&walk) ? bytes : 0;
         }
     }
-    return missing;
+    return lack;
 }
 
 // How far `whole` goes beyond `taken`, in order from least to most, and never 0.
@@ -158,7 +230,7 @@ score_room(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
         if (worker->peer != TSI_PEER_NONE && !worker->suspect && !worker->draining &&
             tsi_sched_pickle_admits(worker, job) &&
             (is_any || tsi_sched_link_reaches(sched, job, op, task, worker))) {
-            const uint64_t missing = tsi_sched_place_missing(sched, job, op, task, slot);
+            const uint64_t missing = tsi_sched_place_lack(sched, job, op, task, slot).bytes;
             // One that is blocked is the last choice among those that have room.
             const uint64_t room =
                 tsi_number_smaller_u64(room_for(worker, bytes, tsi_saturate_add(own, missing)),
@@ -192,22 +264,4 @@ tsi_sched_place_roomiest(struct tsi_sched *sched, struct tsi_sched_job *job, uin
         sched->scores.items[slot] = 0;
     }
     return best;
-}
-
-bool
-tsi_sched_place_pays(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
-                     const struct tsi_sched_worker *thief, const struct tsi_sched_worker *victim)
-{
-    if (!tsi_sched_worker_is_open(sched, victim)) {
-        return true;
-    }
-    const uint32_t op = tsi_sched_job_op(job, task);
-    // Who took a part would have to have the chunk, which is what cutting it spares.
-    if (job->ops[op].cuts) {
-        return false;
-    }
-    const uint64_t missing = tsi_sched_place_missing(sched, job, op, task, thief->slot);
-    const uint64_t there_us =
-        victim->queued_us + (uint64_t)victim->heap.places.count * job->ops[op].duration_us;
-    return fetch_us + missing / bytes_per_us < there_us / (uint64_t)victim->threads;
 }

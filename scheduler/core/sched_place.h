@@ -13,7 +13,7 @@ struct tsi_sched;
 struct tsi_sched_job;
 struct tsi_sched_worker;
 
-// The worker that holds most bytes of the task's inputs, the one with less to do if several do,
+// The worker that holds most of the bytes that a task reads, the one with less to do if several do,
 // then the one in the lowest slot; TSI_SLOT_NONE if no worker that may get tasks holds any of them.
 uint32_t tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
                               uint32_t task);
@@ -25,15 +25,18 @@ uint32_t tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job
 uint32_t tsi_sched_place_roomiest(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
                                   uint32_t task, uint32_t squeezes);
 
-// Whether a worker with nothing to do should take a task from the heap of `victim`: it does if
-// fetching the inputs takes less time than the task would wait there. Chunks are cut where they
-// are.
-bool tsi_sched_place_pays(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
-                          const struct tsi_sched_worker *thief,
-                          const struct tsi_sched_worker *victim);
+// For a root (streams.h): the worker that has most of what its readers will join it with, or
+// TSI_SLOT_NONE if none of that has a place yet.
+uint32_t tsi_sched_place_ahead(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
+                               uint32_t task);
 
-// Bytes of the inputs of a task that the worker does not have.
-uint64_t tsi_sched_place_missing(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
-                                 uint32_t task, uint32_t slot);
+// What a worker would have to fetch for a task.
+struct tsi_sched_lack {
+    uint64_t bytes;
+    uint64_t stream_bytes; // those of them that would serve no other task
+};
+
+struct tsi_sched_lack tsi_sched_place_lack(struct tsi_sched *sched, struct tsi_sched_job *job,
+                                           uint32_t op, uint32_t task, uint32_t slot);
 
 #endif

@@ -16,8 +16,7 @@
 #include <string.h>
 
 #include "engine/base/check.h"
-#include "scheduler/core/sched_place.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_steal.h"
 
 enum { STRIPE_TASKS_MAX = 1024, CUTS_SKIPPED_MAX = 256 };
 
@@ -183,18 +182,25 @@ free_stripe(struct tsi_sched *sched, uint32_t at)
     stripes->unused = at;
 }
 
+static bool
+needs_stripe(const struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op)
+{
+    const bool has_stripe = job->open_stripe != TSI_STRIPE_NONE;
+    if (job->grain.stripe_bytes > 0) {
+        return tsi_sched_grain_add(job, op, has_stripe);
+    }
+    const size_t length = stripe_length(sched, job, op);
+    const bool alone = job->ops[op].target_mode != TSI_SCHED_NO_TARGET;
+    return !has_stripe || sched->stripes.items.items[job->open_stripe].tasks.count >=
+                              (alone ? length : 2 * length);
+}
+
 bool
 tsi_sched_ready_push_stripe(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
                             uint32_t task)
 {
     struct tsi_sched_stripes *stripes = &sched->stripes;
-    const size_t length = stripe_length(sched, job, op);
-    const bool alone = job->ops[op].target_mode != TSI_SCHED_NO_TARGET;
-    if (job->open_stripe != TSI_STRIPE_NONE &&
-        stripes->items.items[job->open_stripe].tasks.count >= (alone ? length : 2 * length)) {
-        job->open_stripe = TSI_STRIPE_NONE;
-    }
-    if (job->open_stripe == TSI_STRIPE_NONE) {
+    if (needs_stripe(sched, job, op)) {
         const uint32_t made = new_stripe(sched, job->slot);
         if (made == TSI_STRIPE_NONE) {
             return false;
@@ -222,7 +228,7 @@ tsi_sched_ready_push_stripe(struct tsi_sched *sched, struct tsi_sched_job *job, 
 void
 tsi_sched_ready_cut(struct tsi_sched *sched, struct tsi_sched_job *job)
 {
-    if (job->open_stripe == TSI_STRIPE_NONE) {
+    if (job->open_stripe == TSI_STRIPE_NONE || job->grain.stripe_bytes > 0) {
         return;
     }
     const struct tsi_sched_stripe *open = &sched->stripes.items.items[job->open_stripe];
@@ -309,6 +315,22 @@ tsi_sched_ready_has_stripes(struct tsi_sched *sched)
            tsi_sched_maxima_find(&sched->longest, measure_stripes, sched) != TSI_SLOT_NONE;
 }
 
+// The task with the largest chunk among some of the last `count` of a stripe.
+static uint32_t
+find_largest(const struct tsi_sched *sched, const struct tsi_sched_stripe *stripe, size_t count)
+{
+    struct tsi_sched_job *job = sched->jobs.items[stripe->job_slot];
+    uint32_t largest = tsi_vec_last(&stripe->tasks);
+    for (size_t i = 1; i < count && i < 2 * (size_t)TSI_FOLD_FANIN; i++) {
+        const uint32_t task = stripe->tasks.items[stripe->tasks.count - 1 - i];
+        if (job->ops[tsi_sched_job_op(job, task)].bytes_max >
+            job->ops[tsi_sched_job_op(job, largest)].bytes_max) {
+            largest = task;
+        }
+    }
+    return largest;
+}
+
 // Moves the second half of the longest stripe of another worker, or all of it if that one has all
 // the tasks that it can run.
 static bool
@@ -321,7 +343,11 @@ split_stripe(struct tsi_sched *sched, struct tsi_sched_worker *worker)
     size_t most = 0;
     const uint32_t longest = find_longest(sched, owner, &most);
     const size_t moved = second_half(sched, &sched->stripes.items.items[longest]);
-    const uint32_t made = new_stripe(sched, sched->stripes.items.items[longest].job_slot);
+    const struct tsi_sched_stripe *found = &sched->stripes.items.items[longest];
+    sched->splits_pay = tsi_sched_steal_splits(sched, sched->jobs.items[found->job_slot],
+                                               find_largest(sched, found, moved), moved,
+                                               sched->workers.items[owner]);
+    const uint32_t made = sched->splits_pay ? new_stripe(sched, found->job_slot) : TSI_STRIPE_NONE;
     if (made == TSI_STRIPE_NONE) {
         return false;
     }
@@ -360,6 +386,15 @@ rank_of(const struct tsi_sched_pick *pick)
     return pick->job->tasks[pick->task].where;
 }
 
+// Whether an empty stripe stays with its owner, because the neighbours of its tasks are to come.
+static bool
+awaits_more(const struct tsi_sched *sched, uint32_t at)
+{
+    const struct tsi_sched_job *job = sched->jobs.items[sched->stripes.items.items[at].job_slot];
+    return job != NULL && job->open_stripe == at && job->grain.stripe_bytes > 0 &&
+           tsi_sched_job_has_demands(job);
+}
+
 // Skips what is stale at the front of the worker's stripes; the best task there, if any.
 static bool
 peek_stripes(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
@@ -380,7 +415,9 @@ peek_stripes(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
             }
         }
         if (found.job == NULL) {
-            free_stripe(sched, at);
+            if (!awaits_more(sched, at)) {
+                free_stripe(sched, at);
+            }
             continue;
         }
         stripe->rank = rank_of(&found);
@@ -451,7 +488,7 @@ peek_stolen(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
             continue;
         }
         *pick = (struct tsi_sched_pick){TSI_PICK_STOLEN, victim->slot, job, last->task};
-        sched->steals_pay = tsi_sched_place_pays(sched, job, last->task, worker, victim);
+        sched->steals_pay = tsi_sched_steal_pays(sched, job, last->task, worker, victim);
         return sched->steals_pay;
     }
 }
@@ -524,7 +561,7 @@ tsi_sched_ready_peek(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     while (wants_stripe(sched, any ? pick : NULL) && take_free_stripe(sched, worker)) {
         any = peek_own(sched, worker, pick);
     }
-    while (!any && steal != TSI_STEAL_NOTHING && sched->stealable > 0 &&
+    while (!any && steal != TSI_STEAL_NOTHING && sched->stealable > 0 && sched->splits_pay &&
            split_stripe(sched, worker)) {
         any = peek_stripes(sched, worker, pick);
     }

@@ -102,6 +102,8 @@ struct tsi_sched {
     uint32_t rank_now;  // the highest of those that were given to workers
     uint64_t queued;    // tasks in QUEUED
     bool steals_pay;    // no steal was found not to pay in this run of the policy
+    bool splits_pay; // the same for parts of stripes
+    uint64_t balance_done; // `tasks_done` when idle workers last looked again for something to steal
     uint64_t stealable; // places in heaps and owned stripes, stale ones included
 
     struct tsi_sched_maxima fullest; // by the places in a worker's heap
@@ -111,6 +113,7 @@ struct tsi_sched {
     struct tsi_sched_sets sets;
     struct tsi_sched_cells cells[TSI_SCHED_CELL_SIZES];
     TSI_VEC(uint64_t) scores; // by slot; all zero between uses
+    TSI_VEC(uint32_t) scored; // the slots that have a score; it has room for all
 
     TSI_VEC(uint64_t) hungry;              // slots that may take more, one bit each
     TSI_VEC(uint64_t) starving[TSI_NEEDS]; // slots that found nothing to take

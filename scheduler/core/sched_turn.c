@@ -6,7 +6,8 @@
 // duration of tasks, within bounds for each thread; before anything is known of durations, a few
 // for each. Where workers are far away it is work for as much longer as it takes to hear from them,
 // and of a job of which nothing has run as much as they may get if its tasks turn out to be short.
-// A client gets its share of that by the number of clients that have something to activate.
+// A client gets its share of that by the number of clients that have something to activate. A job
+// with large chunks needs enough for each worker to have tasks of its own (sched_grain.h).
 //
 // A further target is opened if not too many tasks wait and if the workers have memory left; but as
 // many as there are threads may always be open, since somebody has to go on. So may those whose
@@ -132,6 +133,8 @@ open_next(struct tsi_sched *sched, struct tsi_sched_job *job, bool crowded)
 static bool
 run_job(struct tsi_sched *sched, struct tsi_sched_job *job, uint64_t queued_max, bool crowded)
 {
+    tsi_sched_grain_fit(sched, job);
+    queued_max = tsi_number_larger_u64(queued_max, job->grain.reserve);
     if (job->doomed || job->dropping || job->counts[TSI_TASK_QUEUED] >= queued_max ||
         (!job->fits_checked && !tsi_sched_fit_check(sched, job))) {
         return false;

@@ -65,7 +65,7 @@ find_takers(struct tsi_sched *sched, enum tsi_sched_need need)
     if (sched->loose.places.count > 0 || sched->stripes.first != TSI_STRIPE_NONE) {
         return sched->starving[need].items;
     }
-    const bool has_stripes = tsi_sched_ready_has_stripes(sched);
+    const bool has_stripes = sched->splits_pay && tsi_sched_ready_has_stripes(sched);
     if (!has_stripes && (!sched->steals_pay || sched->stealable == 0)) {
         return NULL;
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Messages arrive at once. Runs, fetches and requests to the disk are answered in the next round.
+// Messages arrive at once. Runs, fetches and requests to the disk are answered in the first round
+// after they are done. A fetch always succeeds, and does not wait for its holder's disk.
 
 #include "tests/sim/sim_lockstep.h"
 
@@ -8,6 +9,7 @@
 #include <stdlib.h>
 
 #include "engine/base/check.h"
+#include "engine/base/hash.h"
 #include "engine/base/number.h"
 
 enum { CLIENT = 1, FIRST_WORKER = 2, TASK_US = 1000, IDLE_ROUNDS_MAX = 100000 };
@@ -25,9 +27,24 @@ tell_sched(struct sim_lockstep *cluster, struct tsi_sched_event event)
 static void
 tell_worker(struct sim_lockstep *cluster, uint32_t peer, struct tsi_worker_event event)
 {
-    struct tsi_worker *core = cluster->workers[peer - FIRST_WORKER].core;
-    event.now_ns = cluster->now_ns;
-    TSI_CHECK(core == NULL || tsi_worker_step(core, &event));
+    struct sim_lockstep_worker *worker = &cluster->workers.items[peer - FIRST_WORKER];
+    event.now_ns = worker->due_ns = cluster->now_ns;
+    TSI_CHECK(worker->core == NULL || tsi_worker_step(worker->core, &event));
+}
+
+void
+sim_lockstep_add_worker(struct sim_lockstep *cluster)
+{
+    const struct tsi_worker_config *own = &cluster->config;
+    const struct sim_lockstep_worker worker = {.core = tsi_worker_new(own), .slowness = 1};
+    const uint32_t peer = FIRST_WORKER + (uint32_t)cluster->workers.count;
+    TSI_CHECK(worker.core != NULL && tsi_vec_push(&cluster->workers, worker));
+    tell_sched(cluster, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
+                                                 .peer = peer,
+                                                 .worker_joined = {.threads = own->threads,
+                                                                   .memory_bytes = own->memory_bytes,
+                                                                   .name = "w",
+                                                                   .spill_bytes = own->spill_bytes}});
 }
 
 void
@@ -35,23 +52,15 @@ sim_lockstep_init(struct sim_lockstep *cluster, int workers, int threads, uint64
 {
     struct tsi_sched_config config = tsi_sched_config_default();
     config.suspect_ns = config.lost_ns = 0;
-    *cluster = (struct sim_lockstep){.sched = tsi_sched_new(&config), .worker_count = workers};
-    TSI_CHECK(cluster->sched != NULL && workers <= SIM_LOCKSTEP_WORKERS_MAX);
+    *cluster = (struct sim_lockstep){.sched = tsi_sched_new(&config),
+                                     .config = {.threads = threads,
+                                                .memory_bytes = memory_bytes,
+                                                .spills_max = 4,
+                                                .spill_bytes = UINT64_C(1) << 56}};
+    TSI_CHECK(cluster->sched != NULL);
     tell_sched(cluster, (struct tsi_sched_event){.kind = TSI_SCHED_CLIENT_JOINED, .peer = CLIENT});
-    const struct tsi_worker_config own = {.threads = threads,
-                                          .memory_bytes = memory_bytes,
-                                          .spills_max = 4,
-                                          .spill_bytes = UINT64_C(1) << 56};
     for (int i = 0; i < workers; i++) {
-        cluster->workers[i].core = tsi_worker_new(&own);
-        TSI_CHECK(cluster->workers[i].core != NULL);
-        tell_sched(cluster,
-                   (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
-                                            .peer = FIRST_WORKER + (uint32_t)i,
-                                            .worker_joined = {.threads = threads,
-                                                              .memory_bytes = memory_bytes,
-                                                              .name = "w",
-                                                              .spill_bytes = own.spill_bytes}});
+        sim_lockstep_add_worker(cluster);
     }
 }
 
@@ -68,9 +77,10 @@ close_worker(struct sim_lockstep_worker *worker)
 void
 sim_lockstep_fini(struct sim_lockstep *cluster)
 {
-    for (int i = 0; i < cluster->worker_count; i++) {
-        close_worker(&cluster->workers[i]);
+    for (size_t i = 0; i < cluster->workers.count; i++) {
+        close_worker(&cluster->workers.items[i]);
     }
+    tsi_vec_fini(&cluster->workers);
     tsi_sched_free(cluster->sched);
     tsi_vec_fini(&cluster->taken);
     tsi_vec_fini(&cluster->done);
@@ -147,33 +157,93 @@ report_done(struct sim_lockstep *cluster, uint32_t peer, const struct tsi_worker
 }
 
 static void
-act_for_worker(struct sim_lockstep *cluster, uint32_t peer, const struct tsi_worker_action *action)
+answer(struct sim_lockstep_worker *worker, uint64_t due_ns, struct tsi_worker_event event)
+{
+    TSI_CHECK(tsi_vec_push(&worker->answers, ((struct sim_lockstep_answer){due_ns, event})));
+    worker->due_ns = tsi_number_smaller_u64(worker->due_ns, due_ns);
+}
+
+static void
+execute(struct sim_lockstep *cluster, struct sim_lockstep_worker *worker,
+        const struct tsi_worker_action *action)
+{
+    uint64_t ns = (uint64_t)TASK_US * 1000;
+    if (cluster->model != NULL) {
+        const double noise = (double)(tsi_hash_add(1, cluster->runs) % 2001) / 1000 - 1;
+        ns = (uint64_t)((double)action->execute.cost_ns * worker->slowness *
+                        (1 + noise * cluster->model->jitter));
+    }
+    cluster->runs++;
+    worker->runs++;
+    cluster->inputs += action->execute.input_count;
+    cluster->busy_ns += ns;
+    answer(worker, cluster->now_ns + ns,
+           (struct tsi_worker_event){.kind = TSI_WORKER_EXECUTED,
+                                     .executed = {action->execute.run, TESS_OK, &handle,
+                                                  action->execute.output_bytes,
+                                                  (uint32_t)(ns / 1000), .checksum = 1}});
+}
+
+// Queues `bytes` at a device that is free at `*free_ns`, and returns when they are through.
+static uint64_t
+occupy(uint64_t *free_ns, uint64_t now_ns, uint64_t bytes, double bytes_per_ns)
+{
+    *free_ns = tsi_number_larger_u64(*free_ns, now_ns) + (uint64_t)((double)bytes / bytes_per_ns);
+    return *free_ns;
+}
+
+static void
+fetch(struct sim_lockstep *cluster, struct sim_lockstep_worker *worker,
+      const struct tsi_worker_action *action)
+{
+    const struct sim_lockstep_model *model = cluster->model;
+    const uint64_t bytes = action->fetch.bytes;
+    uint64_t due_ns = cluster->now_ns;
+    if (model != NULL && action->fetch.peer >= FIRST_WORKER) {
+        struct sim_lockstep_worker *holder = &cluster->workers.items[action->fetch.peer - FIRST_WORKER];
+        const uint64_t asked_ns = cluster->now_ns + model->round_ns;
+        due_ns = tsi_number_larger_u64(
+            occupy(&holder->sent_ns, asked_ns, bytes, model->link_bytes_per_ns),
+            occupy(&worker->received_ns, asked_ns, bytes, model->link_bytes_per_ns));
+    }
+    worker->fetched_bytes += bytes;
+    cluster->fetched_bytes += bytes;
+    answer(worker, due_ns,
+           (struct tsi_worker_event){.kind = TSI_WORKER_FETCHED,
+                                     .fetched = {action->fetch.key, action->fetch.peer, &handle, bytes}});
+}
+
+static void
+use_disk(struct sim_lockstep *cluster, struct sim_lockstep_worker *worker, bool is_write,
+         uint32_t request, uint64_t bytes)
 {
     static const struct tsi_error no_error;
-    struct tsi_worker_event answer;
+    const struct sim_lockstep_model *model = cluster->model;
+    cluster->moves++;
+    cluster->spilled_bytes += is_write ? bytes : 0;
+    answer(worker,
+           model != NULL ? occupy(&worker->disk_ns, cluster->now_ns, bytes, model->disk_bytes_per_ns)
+                         : cluster->now_ns,
+           tsi_worker_disk_event(is_write, request, &handle, &no_error));
+}
+
+static void
+act_for_worker(struct sim_lockstep *cluster, uint32_t peer, const struct tsi_worker_action *action)
+{
+    struct sim_lockstep_worker *worker = &cluster->workers.items[peer - FIRST_WORKER];
     switch (action->kind) {
     case TSI_WORKER_EXECUTE:
-        cluster->runs++;
-        cluster->inputs += action->execute.input_count;
-        answer = (struct tsi_worker_event){.kind = TSI_WORKER_EXECUTED,
-                                           .executed = {action->execute.run, TESS_OK, &handle,
-                                                        action->execute.output_bytes, TASK_US,
-                                                        .checksum = 1}};
-        break;
+        execute(cluster, worker, action);
+        return;
     case TSI_WORKER_FETCH:
-        answer = (struct tsi_worker_event){
-            .kind = TSI_WORKER_FETCHED,
-            .fetched = {action->fetch.key, action->fetch.peer, &handle, action->fetch.bytes}};
-        break;
+        fetch(cluster, worker, action);
+        return;
     case TSI_WORKER_SPILL:
-        cluster->moves++;
-        cluster->spilled_bytes += action->spill.bytes;
-        answer = tsi_worker_disk_event(true, action->spill.request, &handle, &no_error);
-        break;
+        use_disk(cluster, worker, true, action->spill.request, action->spill.bytes);
+        return;
     case TSI_WORKER_LOAD:
-        cluster->moves++;
-        answer = tsi_worker_disk_event(false, action->load.request, &handle, &no_error);
-        break;
+        use_disk(cluster, worker, false, action->load.request, action->load.bytes);
+        return;
     case TSI_WORKER_REPORT_DONE:
         report_done(cluster, peer, action);
         return;
@@ -194,27 +264,42 @@ act_for_worker(struct sim_lockstep *cluster, uint32_t peer, const struct tsi_wor
     default:
         return;
     }
-    TSI_CHECK(tsi_vec_push(&cluster->workers[peer - FIRST_WORKER].answers, answer));
+}
+
+static void
+play_worker(struct sim_lockstep *cluster, uint32_t peer)
+{
+    struct sim_lockstep_worker *worker = &cluster->workers.items[peer - FIRST_WORKER];
+    struct tsi_worker_action action;
+    uint64_t next_ns = UINT64_MAX;
+    size_t left = 0;
+    for (size_t k = 0; k < worker->answers.count; k++) {
+        const struct sim_lockstep_answer *item = &worker->answers.items[k];
+        if (item->due_ns <= cluster->now_ns) {
+            tell_worker(cluster, peer, item->event);
+        } else {
+            next_ns = tsi_number_smaller_u64(next_ns, item->due_ns);
+            worker->answers.items[left++] = *item;
+        }
+    }
+    worker->answers.count = left;
+    worker->due_ns = next_ns;
+    while (worker->core != NULL && tsi_worker_poll(worker->core, cluster->now_ns, &action)) {
+        act_for_worker(cluster, peer, &action);
+    }
 }
 
 static void
 play_round(struct sim_lockstep *cluster)
 {
     struct tsi_sched_action action;
-    struct tsi_worker_action own;
-    cluster->now_ns += (uint64_t)TASK_US * 1000;
+    cluster->now_ns += cluster->model != NULL ? cluster->model->round_ns : (uint64_t)TASK_US * 1000;
     while (tsi_sched_poll(cluster->sched, cluster->now_ns, &action)) {
         act_for_sched(cluster, &action);
     }
-    for (int i = 0; i < cluster->worker_count; i++) {
-        struct sim_lockstep_worker *worker = &cluster->workers[i];
-        const uint32_t peer = FIRST_WORKER + (uint32_t)i;
-        for (size_t k = 0; k < worker->answers.count; k++) {
-            tell_worker(cluster, peer, worker->answers.items[k]);
-        }
-        tsi_vec_clear(&worker->answers);
-        while (worker->core != NULL && tsi_worker_poll(worker->core, cluster->now_ns, &own)) {
-            act_for_worker(cluster, peer, &own);
+    for (size_t i = 0; i < cluster->workers.count; i++) {
+        if (cluster->workers.items[i].due_ns <= cluster->now_ns) {
+            play_worker(cluster, FIRST_WORKER + (uint32_t)i);
         }
     }
 }
@@ -222,11 +307,11 @@ play_round(struct sim_lockstep *cluster)
 static void
 lose_first_worker(struct sim_lockstep *cluster)
 {
-    close_worker(&cluster->workers[0]);
+    close_worker(&cluster->workers.items[0]);
     tell_sched(cluster, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_LEFT,
                                                  .peer = FIRST_WORKER,
                                                  .worker_left = {.text = "it was killed"}});
-    for (int i = 1; i < cluster->worker_count; i++) {
+    for (size_t i = 1; i < cluster->workers.count; i++) {
         tell_worker(
             cluster, FIRST_WORKER + (uint32_t)i,
             (struct tsi_worker_event){.kind = TSI_WORKER_PEER_LEFT, .peer_left = {FIRST_WORKER}});
@@ -243,7 +328,7 @@ sim_lockstep_run(struct sim_lockstep *cluster, const struct tsi_program *program
                             .job_submitted = {.token = cluster->last_job + 1, .program = program}});
     for (int idle = 0; !cluster->has_ended;) {
         const uint64_t before = cluster->runs;
-        if (cluster->runs >= loss_at && cluster->workers[0].core != NULL) {
+        if (cluster->runs >= loss_at && cluster->workers.items[0].core != NULL) {
             lose_first_worker(cluster);
         }
         play_round(cluster);

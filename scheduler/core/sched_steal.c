@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// To send a chunk takes its holder about as long as to run a cheap task on it, and links are often
+// slower still. An idle worker therefore takes a task with large inputs in only three cases:
+//
+//   - The task, with those that follow it, takes much longer than the transfer.
+//   - The other worker is far behind.
+//   - The chunks are persisted, and the other worker has more than its share of them. This does not
+//     depend on which worker happens to finish first, so the chunks of a loop come to rest.
+
+#include "scheduler/core/sched_steal.h"
+
+#include "engine/base/number.h"
+#include "scheduler/core/sched_place.h"
+
+enum {
+    // A guess of what the network moves, and of what a fetch takes besides.
+    BYTES_PER_US = 1000,
+    FETCH_US = 200,
+    // The work that is moved must take so many times as long as its transfer.
+    GAIN_MIN = 4,
+    // A worker is far behind if its queue takes this long, and this many transfers.
+    BEHIND_US = 250000,
+    BEHIND_TRANSFERS = 32,
+    FOLLOWERS_MAX = 8,
+    // Shorter durations say little about a worker.
+    TIMED_US_MIN = 100,
+};
+
+void
+tsi_sched_steal_note_duration(struct tsi_sched_worker *worker, const struct tsi_sched_op *op,
+                              uint32_t duration_us)
+{
+    if (op->is_measured && op->duration_us >= TIMED_US_MIN) {
+        const double ratio = (double)duration_us / op->duration_us;
+        worker->lag += ((ratio < 3 ? ratio : 3) - 1 - worker->lag) / 64;
+    }
+}
+
+// The time of a task of `op`, and of its part of the tasks that will run where it does.
+static double
+estimate_work_us(const struct tsi_sched_job *job, uint32_t op)
+{
+    double work_us = job->ops[op].duration_us;
+    double tasks = 1;
+    for (int i = 0; i < FOLLOWERS_MAX && job->ops[op].edge_count > 0; i++) {
+        const struct tsi_edge *edge = &job->readers.edges[job->ops[op].edge_first];
+        const struct tsi_sched_op *reader = &job->ops[edge->op];
+        if ((reader->streams >> edge->input & 1) == 0 || reader->gathers) {
+            break;
+        }
+        tasks *= (double)reader->count / job->ops[op].count;
+        work_us += tasks * reader->duration_us;
+        op = edge->op;
+    }
+    return work_us;
+}
+
+// The tasks of a job that a worker has had or has queued, with `more`, for each thread.
+static double
+count_share(const struct tsi_sched_worker *worker, const struct tsi_sched_job *job, int more)
+{
+    const uint64_t had = tsi_sched_worker_knows(worker, job) ? worker->known.items[job->slot].assigned : 0;
+    return ((double)(had + worker->heap.places.count) + more) / worker->threads;
+}
+
+// Differences of speed count only if they are larger than the noise of their measurement.
+static bool
+evens_shares(const struct tsi_sched_job *job, const struct tsi_sched_worker *thief,
+             const struct tsi_sched_worker *victim)
+{
+    const double ratio = (1 + victim->lag) / (1 + thief->lag);
+    const double slowness = ratio > 1.5 || ratio < 1 / 1.25 ? ratio : 1;
+    return (job->grain.keeps || job->grain.reads_kept) &&
+           count_share(thief, job, 1) < 0.95 * slowness * count_share(victim, job, 0);
+}
+
+bool
+tsi_sched_steal_pays(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
+                     const struct tsi_sched_worker *thief, const struct tsi_sched_worker *victim)
+{
+    if (!tsi_sched_worker_is_open(sched, victim)) {
+        return true;
+    }
+    const uint32_t op = tsi_sched_job_op(job, task);
+    const struct tsi_sched_op *info = &job->ops[op];
+    // Who took a part would have to have the chunk, which is what cutting it spares.
+    if (info->cuts) {
+        return false;
+    }
+    const struct tsi_sched_lack here = tsi_sched_place_lack(sched, job, op, task, thief->slot);
+    const struct tsi_sched_lack there = tsi_sched_place_lack(sched, job, op, task, victim->slot);
+    const double work_us = estimate_work_us(job, op) +
+                           GAIN_MIN * (double)there.stream_bytes / BYTES_PER_US;
+    const double queue_us =
+        ((double)victim->queued_us + (double)victim->heap.places.count * work_us) / victim->threads;
+    // The output of a source would have to go back to its neighbours.
+    const uint64_t output = info->is_root && job->grain.stripe_bytes > 0 ? info->bytes_max : 0;
+    const double extra_us =
+        ((double)(here.stream_bytes + output) - (double)there.stream_bytes) / BYTES_PER_US;
+    if (FETCH_US + ((double)here.bytes - (double)there.bytes) / BYTES_PER_US >= queue_us) {
+        return false;
+    }
+    return GAIN_MIN * extra_us <= work_us + FETCH_US ||
+           (queue_us > BEHIND_US && queue_us > BEHIND_TRANSFERS * extra_us) ||
+           evens_shares(job, thief, victim);
+}
+
+// While the job has more sources, a worker that waits gets a stripe of its own soon. A few chunks
+// are then no cheaper to take than a border is.
+bool
+tsi_sched_steal_splits(const struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
+                       size_t count, const struct tsi_sched_worker *victim)
+{
+    const uint32_t op = tsi_sched_job_op(job, task);
+    if (job->grain.stripe_bytes == 0 || !job->ops[op].is_measured ||
+        !tsi_sched_worker_is_open(sched, victim)) {
+        return true;
+    }
+    const double own_bytes = (double)count * (double)job->ops[op].bytes_max;
+    const double border = (double)job->grain.border_bytes;
+    const double bytes = tsi_sched_job_has_demands(job) || own_bytes > border ? border : own_bytes;
+    return (double)count * estimate_work_us(job, op) / victim->threads >=
+           GAIN_MIN * bytes / BYTES_PER_US;
+}
