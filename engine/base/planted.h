@@ -23,6 +23,8 @@
     X(blamed_neighbor, "a task keeps running beside the function that has killed its worker")      \
     X(forgotten_users, "users of a lost chunk that were ready stay ready")                         \
     X(lost_retry, "a task that failed is not tried again")                                         \
+    X(ignored_retries, "a task does not get the retries of its operation")                         \
+    X(fatal_crash, "one crash ends a job whose operation retries crashes")                         \
     X(reused_sequence, "an attempt has the number of the one before")                              \
     X(overfull_worker, "a worker is given tasks without end")                                      \
     X(blamed_silence, "workers are blamed for the time in which the scheduler did not listen")     \

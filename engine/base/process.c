@@ -14,6 +14,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "engine/base/clock.h"
@@ -239,4 +241,22 @@ tsi_process_measure(struct tsi_process_family *families, size_t count)
         family->cpu_ns += sum_fields(process, FIELD_TIMES, TIME_COUNT) * tick_ns;
     }
     tsi_vec_fini(&tree);
+}
+
+// The file has the number of the system call, followed by its arguments in hexadecimal.
+pid_t
+tsi_process_awaited_by_thread(pid_t thread)
+{
+    char name[32];
+    char text[TEXT_MAX];
+    char *rest = text;
+    snprintf(name, sizeof name, "task/%ld/syscall", (long)thread);
+    read_file(getpid(), name, text);
+    const long call = strtol(rest, &rest, 10);
+    const pid_t first = (pid_t)strtoull(rest, &rest, 16);
+    const pid_t second = (pid_t)strtoull(rest, &rest, 16);
+    if (call == SYS_wait4) {
+        return first > 0 ? first : 0;
+    }
+    return call == SYS_waitid && first == P_PID ? second : 0;
 }

@@ -24,6 +24,10 @@ typedef TSI_VEC(pid_t) tsi_process_list;
 // not list the children of threads.
 void tsi_process_list_children_of_thread(pid_t thread, tsi_process_list *found);
 
+// Returns the process for whose end a thread of this process is waiting in a system call. Returns 0
+// if the thread does something else or waits for any child, or if the kernel does not tell.
+pid_t tsi_process_awaited_by_thread(pid_t thread);
+
 // A process and its descendants, except those that belong to another family.
 struct tsi_process_family {
     pid_t head;

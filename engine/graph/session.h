@@ -64,6 +64,8 @@ struct tess_session {
     void *pack_user;
     tess_expand *expand; // of tess_session_expand()
     void *expand_user;
+    tess_choose_attempts *choose_attempts; // of tess_session_attempts()
+    void *attempts_user;
     tess_status status;   // not TESS_OK: failed or closed
     const char *error;    // the last message, "" if none
     bool is_unsupported;  // as in struct tsi_error, of that failure

@@ -19,7 +19,9 @@ enum {
     TSI_MARK_SOURCE_ID = 4, // which follows
     TSI_MARK_LEADS = 8,     // the slowest axis follows
     TSI_MARK_NEAR = 16,
-    TSI_MARKS_ALL = 31,
+    TSI_MARK_RETRIES = 32, // their number follows
+    TSI_MARK_RETRIES_CRASHES = 64,
+    TSI_MARKS_ALL = 127,
 };
 
 #endif

@@ -58,6 +58,8 @@ enum tsi_work {
 // and of 32 bits do.
 #define TSI_TASK_READS_MAX 0xFFFFFF
 
+#define TSI_OP_RETRIES_MAX INT16_MAX
+
 // What is no array of elements is read by builtins alone.
 struct tsi_input {
     uint16_t op; // an earlier one
@@ -150,6 +152,8 @@ struct tsi_chunk_op {
     // Operations with the same number are copies for several passes, and give the same chunks. 0:
     // none.
     uint16_t source_id;
+    uint16_t retries;     // of each task after an error; at most TSI_OP_RETRIES_MAX
+    bool retries_crashes; // a crash of its function counts like any other loss of a worker
     struct tsi_grid loop;
     struct tsi_grid array;
     int input_count;

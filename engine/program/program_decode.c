@@ -354,6 +354,10 @@ take_op(struct decoder *decoder, int index)
     op->is_near = (marks & TSI_MARK_NEAR) != 0;
     op->leads = (marks & TSI_MARK_LEADS) != 0;
     op->slowest_axis = op->leads ? tsi_unpacker_take_byte(in) : 0;
+    if ((marks & TSI_MARK_RETRIES) != 0) {
+        op->retries = (uint16_t)tsi_unpacker_take_up_to(in, TSI_OP_RETRIES_MAX);
+    }
+    op->retries_crashes = (marks & TSI_MARK_RETRIES_CRASHES) != 0;
     if ((marks & TSI_MARK_ARRAY_IS_LOOP) != 0) {
         op->array = op->loop;
     } else {

@@ -251,16 +251,21 @@ put_op(struct encoder *encoder, const struct tsi_chunk_op *op)
     put_text(encoder, op->label);
     put_text(encoder, op->site);
     put_grid(encoder, &op->loop);
-    tsi_packer_put_byte(out, (uint8_t)((array_is_loop ? TSI_MARK_ARRAY_IS_LOOP : 0) |
-                                       (op->is_deferred ? TSI_MARK_DEFERRED : 0) |
-                                       (op->source_id != 0 ? TSI_MARK_SOURCE_ID : 0) |
-                                       (op->leads ? TSI_MARK_LEADS : 0) |
-                                       (op->is_near ? TSI_MARK_NEAR : 0)));
+    tsi_packer_put_byte(
+        out,
+        (uint8_t)((array_is_loop ? TSI_MARK_ARRAY_IS_LOOP : 0) |
+                  (op->is_deferred ? TSI_MARK_DEFERRED : 0) |
+                  (op->source_id != 0 ? TSI_MARK_SOURCE_ID : 0) | (op->leads ? TSI_MARK_LEADS : 0) |
+                  (op->is_near ? TSI_MARK_NEAR : 0) | (op->retries > 0 ? TSI_MARK_RETRIES : 0) |
+                  (op->retries_crashes ? TSI_MARK_RETRIES_CRASHES : 0)));
     if (op->source_id != 0) {
         tsi_packer_put_uint(out, op->source_id);
     }
     if (op->leads) {
         tsi_packer_put_byte(out, op->slowest_axis);
+    }
+    if (op->retries > 0) {
+        tsi_packer_put_uint(out, op->retries);
     }
     if (!array_is_loop) {
         put_grid(encoder, &op->array);

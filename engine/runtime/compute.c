@@ -23,6 +23,7 @@
 #include "engine/graph/loops/history.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/planning.h"
+#include "engine/runtime/retries.h"
 #include "engine/storage/npy/npy_pairs.h"
 #include "tessera/filling.h"
 #include "tessera/selection.h"
@@ -135,6 +136,9 @@ plan_and_hold(struct tess_future *future, enum tsi_purpose purpose,
 {
     struct tsi_planning planning = {future->session, purpose, .error = error};
     tess_status status = tsi_planning_run(&planning, targets, future->target_count);
+    if (status == TESS_OK && planning.plan.program != NULL) {
+        tsi_retries_assign(future->session, planning.plan.program);
+    }
     if (status == TESS_OK) {
         future->plan = planning.plan;
         planning.plan = (struct tsi_plan){0};

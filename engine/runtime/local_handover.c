@@ -6,7 +6,7 @@
 // enough, since an earlier one runs again if its output is lost. The only reader never sees the
 // chunk twice: if it fails, the job ends, and if it succeeds, the chunk is freed before anything is
 // assigned, so a recomputation makes it anew. That does not hold on a cluster, where a task may be
-// assigned again while it runs.
+// assigned again while it runs, or for a reader with retries.
 
 #include "engine/exec/calls/handover.h"
 #include "engine/runtime/local.h"
@@ -63,7 +63,7 @@ tsi_local_hand_over(struct tsi_local_job *job, struct tsi_attempt_slot *slot, co
     }
     for (size_t i = 0; i < slot->input_count; i++) {
         struct tsi_exec_chunk *input = &slot->inputs[i];
-        input->is_spare = input->own != NULL && input->own->bytes >= TSI_HANDOVER_BYTES_MIN &&
-                          is_spare(job, keys[i]);
+        input->is_spare = op->retries == 0 && input->own != NULL &&
+                          input->own->bytes >= TSI_HANDOVER_BYTES_MIN && is_spare(job, keys[i]);
     }
 }

@@ -48,6 +48,11 @@ tsi_variables_apply(struct tess_session_options *options, bool is_embedded, stru
     if (options->remote_data < 0 || options->remote_data > TESS_REMOTE_REREAD) {
         return tsi_error_set(error, TESS_EINVAL, "session: the option remote_data is invalid");
     }
+    if (options->retries < 0 || options->retries > TESS_RETRIES_MAX) {
+        return tsi_error_set(error, TESS_EINVAL,
+                             "session: the option retries must be from 0 to %d, not %lld",
+                             TESS_RETRIES_MAX, (long long)options->retries);
+    }
     tess_status status =
         options->remote_data == 0 ? read_remote_data(&options->remote_data, error) : TESS_OK;
     if (status == TESS_OK && is_embedded && options->memory_limit_bytes == 0) {

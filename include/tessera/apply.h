@@ -169,6 +169,25 @@ typedef tess_status tess_pack(void *user, void *lender, int parts_max, tess_ship
 // fails. The arrays themselves do not change. If `pack` is NULL, no call is replaced.
 TESS_API void tess_session_ship(tess_session *session, tess_pack *pack, void *user);
 
+// What happens when a task of an operation fails.
+typedef struct tess_attempts {
+    int retries; // as in tess_session_options; other values are clamped to that range
+    // If nonzero, a task whose function crashes its worker runs again, as after any other loss of
+    // a worker. Otherwise that requires a scheduler with the flag `--allowed-failures`.
+    int retries_crashes;
+} tess_attempts;
+
+// A callback that may change `attempts`, which starts with the options of the session. `function`
+// and `arguments` are those of the call that the operation makes, or NULL for a built-in operation.
+typedef void tess_choose_attempts(void *user, const char *function, const tess_arguments *arguments,
+                                  tess_attempts *attempts);
+
+// Sets a callback that gives operations their own numbers of retries. It is called for each
+// operation of a computation, on the thread that starts it, and must not use the session. If
+// `choose` is NULL, the options of the session apply to all operations.
+TESS_API void tess_session_attempts(tess_session *session, tess_choose_attempts *choose,
+                                    void *user);
+
 TESS_END
 
 #define tess_map_elements(...) TESS_SITED_ARRAY((tess_map_elements)(__VA_ARGS__))

@@ -110,7 +110,8 @@ TESS_API tess_value tess_ticket_value(const tess_ticket *ticket);
 //
 // - TESS_ETIMEOUT: the task exceeded its time limit.
 // - TESS_ECANCELLED: the task was cancelled.
-// - TESS_ELOST: five runners died while running it, or the scheduler no longer knows it.
+// - TESS_ELOST: five runners died while running it (see `--allowed-failures` of tessera-scheduler),
+// or the scheduler no longer knows it.
 // - TESS_ELIMIT: the queue was full.
 // - TESS_ECLOSED: the session was closed before the task ended.
 TESS_API tess_status tess_ticket_poll(tess_ticket *ticket);

@@ -109,7 +109,19 @@ typedef struct tess_session_options {
     // A tess_remote_data. 0 means the choice in the environment variable TESSERA_REMOTE_DATA
     // ("auto", "spill" or "reread"), or else TESS_REMOTE_AUTO.
     int64_t remote_data;
+
+    // How often a task runs again after its function has returned an error, from 0 to
+    // TESS_RETRIES_MAX. Each attempt gets the same inputs, and the computation fails with the error
+    // of the last one. Errors that would only recur are not retried: TESS_ESHAPE, TESS_EDTYPE,
+    // TESS_ELIMIT, TESS_EMEMLIMIT and TESS_ECANCELLED.
+    //
+    // After TESS_EIO, any task is retried at least twice, with a pause. This includes the tasks
+    // that read and write stores. A crash is not an error in this sense: see the flag
+    // `--allowed-failures` of tessera-scheduler.
+    int64_t retries;
 } tess_session_options;
+
+#define TESS_RETRIES_MAX 32767
 
 #define TESS_SEED_DEFAULT 0
 

@@ -89,6 +89,7 @@ extern PyMethodDef tsi_py_worker_methods[];
 extern PyMethodDef tsi_py_profile_methods[];
 extern PyMethodDef tsi_py_compute_methods[];
 extern PyMethodDef tsi_py_optimize_methods[];
+extern PyMethodDef tsi_py_retries_methods[];
 extern PyMethodDef tsi_py_store_methods[];
 extern PyMethodDef tsi_py_accesses_methods[];
 extern PyMethodDef tsi_py_files_methods[];
@@ -189,6 +190,8 @@ PyObject *tsi_py_lender(void *user);
 
 // For tess_session_ship(), whose `user` is the session of the extension.
 tess_pack tsi_py_pack;
+tess_choose_attempts tsi_py_choose_attempts;
+void tsi_py_retries_init(void);
 
 // The same for tess_session_expand().
 tess_expand tsi_py_expand;

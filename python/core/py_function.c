@@ -179,7 +179,8 @@ must_stop(const void *context)
 }
 
 // The task's `user` names the function of tessera.array._functions.execution that runs a stage.
-// That returns None, or why the task failed.
+// That returns None, or why the task failed. An instance of a subclass of str means that the result
+// did not fit its declaration, which the scheduler does not retry.
 static tess_status
 run_task(tess_task *task)
 {
@@ -205,7 +206,9 @@ run_task(tess_task *task)
     if (failure != Py_None) {
         failure = failure != NULL ? failure : describe_exception();
         const char *text = failure != NULL ? PyUnicode_AsUTF8AndSize(failure, NULL) : NULL;
-        status = task->fail(task, TESS_EINVAL, "%s", text != NULL ? text : "Python cannot run it");
+        const bool is_misfit = text != NULL && !PyUnicode_CheckExact(failure);
+        status = task->fail(task, is_misfit ? TESS_EDTYPE : TESS_EINVAL, "%s",
+                            text != NULL ? text : "Python cannot run it");
     }
     Py_XDECREF(failure);
     PyErr_Clear();
@@ -287,6 +290,7 @@ tsi_py_function_init(PyObject *module)
         return -1;
     }
     tsi_py_interrupt_init();
+    tsi_py_retries_init();
     (void)pthread_atfork(NULL, NULL, forget_tasks);
     if (PyModule_AddFunctions(module, methods) < 0 || tsi_py_box_init(module) < 0 ||
         tsi_py_calls_init(module) < 0) {

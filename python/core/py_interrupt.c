@@ -3,9 +3,12 @@
 // Interrupts Python functions on chunks whose compute has ended, and calls that were terminated.
 //
 // A thread watches while any of them runs. It raises KeyboardInterrupt in a call at once, and in a
-// function after half a second. Python delivers that only between two instructions, so the programs
-// that the task has started, and may be waiting for, are killed too. The task then has 30 seconds
-// to clean up before the next interruption.
+// function after half a second. The task then has 30 seconds to clean up before the next
+// interruption.
+//
+// Python delivers the exception only between two instructions, so the programs that belong to the
+// task, and that it may be waiting for, are killed too. A program that later tasks may use is
+// spared (tessera._runtime.subprocesses), unless the task waits for it to end.
 //
 // The GIL is taken before the lock of the list, never after it.
 
@@ -58,22 +61,85 @@ contains(const tsi_process_list *processes, pid_t process)
     return false;
 }
 
+static void
+kill_program(pid_t program)
+{
+    kill(program, SIGSTOP);
+    tsi_process_kill_descendants(program);
+    kill(program, SIGKILL);
+}
+
+// Appends the programs that the tasks which are due have started.
+static void
+list_programs(tsi_process_list *programs)
+{
+    pthread_mutex_lock(&lock);
+    for (const struct tsi_py_interruptible *one = LIST_FIRST(&running); one != NULL;
+         one = LIST_NEXT(one, link)) {
+        size_t kept = programs->count;
+        if (is_due(one)) {
+            tsi_process_list_children_of_thread(one->thread_id, programs);
+        }
+        for (size_t i = kept; i < programs->count; i++) {
+            if (!contains(&one->earlier, programs->items[i])) {
+                programs->items[kept++] = programs->items[i];
+            }
+        }
+        programs->count = kept;
+    }
+    pthread_mutex_unlock(&lock);
+}
+
+// Keeps only the programs that other tasks may use. Python may release the GIL, so the caller must
+// not hold the lock.
+static void
+keep_shared(tsi_process_list *programs)
+{
+    PyObject *module = PyImport_ImportModule("tessera._runtime.subprocesses");
+    PyObject *shared =
+        module == NULL ? NULL
+                       : PyObject_CallMethod(module, "shared", "y#", (const char *)programs->items,
+                                             (Py_ssize_t)(programs->count * sizeof(pid_t)));
+    size_t kept = 0;
+    for (size_t i = 0; shared != NULL && i < programs->count; i++) {
+        if (PyList_GetItem(shared, (Py_ssize_t)i) == Py_True) {
+            programs->items[kept++] = programs->items[i];
+        }
+    }
+    programs->count = kept;
+    Py_XDECREF(shared);
+    Py_XDECREF(module);
+    PyErr_Clear();
+}
+
 // The programs are listed first, so that those of a `finally` block are not among them.
 static void
-interrupt(struct tsi_py_interruptible *one)
+interrupt(struct tsi_py_interruptible *one, const tsi_process_list *shared)
 {
     tsi_process_list children = {0};
     tsi_process_list_children_of_thread(one->thread_id, &children);
     PyThreadState_SetAsyncExc(one->thread, PyExc_KeyboardInterrupt);
     one->was_raised = true;
+    tsi_vec_clear(&one->spared);
     for (size_t i = 0; i < children.count; i++) {
-        if (!contains(&one->earlier, children.items[i])) {
-            kill(children.items[i], SIGSTOP);
-            tsi_process_kill_descendants(children.items[i]);
-            kill(children.items[i], SIGKILL);
+        const pid_t child = children.items[i];
+        if (contains(shared, child)) {
+            (void)tsi_vec_push(&one->spared, child);
+        } else if (!contains(&one->earlier, child)) {
+            kill_program(child);
         }
     }
     tsi_vec_fini(&children);
+}
+
+// No later task could use a program whose end an interrupted task waits for, as in os.system().
+static void
+kill_awaited(const struct tsi_py_interruptible *one)
+{
+    const pid_t awaited = one->spared.count > 0 ? tsi_process_awaited_by_thread(one->thread_id) : 0;
+    if (awaited > 0 && contains(&one->spared, awaited)) {
+        kill_program(awaited);
+    }
 }
 
 static void
@@ -82,14 +148,20 @@ raise_in_due(void)
     waiting_since_ns = tsi_clock_ns();
     const PyGILState_STATE gil = PyGILState_Ensure();
     waiting_since_ns = 0;
+    tsi_process_list programs = {0};
+    list_programs(&programs);
+    if (programs.count > 0) {
+        keep_shared(&programs);
+    }
     pthread_mutex_lock(&lock);
     for (struct tsi_py_interruptible *one = LIST_FIRST(&running); one != NULL;
          one = LIST_NEXT(one, link)) {
         if (is_due(one)) {
-            interrupt(one);
+            interrupt(one, &programs);
         }
     }
     pthread_mutex_unlock(&lock);
+    tsi_vec_fini(&programs);
     PyGILState_Release(gil);
 }
 
@@ -104,6 +176,7 @@ look(void)
          one = LIST_NEXT(one, link)) {
         one->looks += one->must_stop(one->task) ? 1 : 0;
         any = any || is_due(one);
+        kill_awaited(one);
     }
     const bool goes_on = is_watched = !LIST_EMPTY(&running);
     pthread_mutex_unlock(&lock);
@@ -169,6 +242,7 @@ tsi_py_interrupt_leave(struct tsi_py_interruptible *one)
     LIST_REMOVE(one, link);
     pthread_mutex_unlock(&lock);
     tsi_vec_fini(&one->earlier);
+    tsi_vec_fini(&one->spared);
     if (one->was_raised) {
         PyThreadState_SetAsyncExc(one->thread, NULL); // it may not have been delivered
     }

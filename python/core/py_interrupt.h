@@ -24,6 +24,7 @@ struct tsi_py_interruptible {
     int looks;            // at which the task was cancelled
     bool was_raised;
     tsi_process_list earlier; // children that the thread had before the task
+    tsi_process_list spared;  // children of the task that its last interruption has left alive
 };
 
 void tsi_py_interrupt_init(void);

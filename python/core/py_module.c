@@ -67,19 +67,15 @@ static int
 add_all(PyObject *module)
 {
     PyMethodDef *const methods[] = {
-        setup_methods,           tsi_py_session_methods,
-        tsi_py_lend_methods,     tsi_py_array_methods,
-        tsi_py_create_methods,   tsi_py_operation_methods,
-        tsi_py_compute_methods,  tsi_py_optimize_methods,
-        tsi_py_apply_methods,    tsi_py_transport_methods,
-        tsi_py_stage_methods,    tsi_py_store_methods,
-        tsi_py_files_methods,    tsi_py_value_methods,
-        tsi_py_call_methods,     tsi_py_serve_methods,
-        tsi_py_worker_methods,   tsi_py_profile_methods,
-        tsi_py_netcdf3_methods,  tsi_py_shortcut_methods,
-        tsi_py_nested_methods,   tsi_py_dlpack_methods,
-        tsi_py_filling_methods,  tsi_py_draft_methods,
-        tsi_py_accesses_methods,
+        setup_methods,          tsi_py_session_methods,   tsi_py_lend_methods,
+        tsi_py_array_methods,   tsi_py_create_methods,    tsi_py_operation_methods,
+        tsi_py_compute_methods, tsi_py_optimize_methods,  tsi_py_retries_methods,
+        tsi_py_apply_methods,   tsi_py_transport_methods, tsi_py_stage_methods,
+        tsi_py_store_methods,   tsi_py_files_methods,     tsi_py_value_methods,
+        tsi_py_call_methods,    tsi_py_serve_methods,     tsi_py_worker_methods,
+        tsi_py_profile_methods, tsi_py_netcdf3_methods,   tsi_py_shortcut_methods,
+        tsi_py_nested_methods,  tsi_py_dlpack_methods,    tsi_py_filling_methods,
+        tsi_py_draft_methods,   tsi_py_accesses_methods,
     };
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (tsi_py_section_add(module, methods[i]) < 0) {

@@ -146,6 +146,7 @@ session_new(PyTypeObject *type, PyObject *args, PyObject *keywords)
     tess_session_watch(home->session, tsi_py_watch, NULL);
     tess_session_on_wait(home->session, tsi_py_on_wait, home);
     tess_session_ship(home->session, tsi_py_pack, home);
+    tess_session_attempts(home->session, tsi_py_choose_attempts, home);
     tess_session_expand(home->session, tsi_py_expand, home);
     return (PyObject *)home;
 }

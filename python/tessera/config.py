@@ -21,6 +21,7 @@ Settings come from Dask's files, from `DASK_` environment variables, which overr
 - "scheduler-address" and "distributed.comm.timeouts.connect": the defaults of `Client`.
 - "distributed.scheduler.idle-timeout", "distributed.scheduler.worker-ttl" and
   "distributed.worker.memory.max-spill": the limits of a `LocalCluster` or `SLURMCluster`.
+- "distributed.scheduler.allowed-failures": how often their tasks run again after a crash.
 - "jobqueue.slurm.*": the defaults of `SLURMCluster`.
 
 Other settings are stored, and those of Dask cause one warning. Hyphens and underscores in names are

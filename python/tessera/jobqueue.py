@@ -24,6 +24,7 @@ from tessera._distributed.cluster.base import (
     absolute,
     configured_worker_flags,
     dashboard_flags,
+    failure_flags,
     listen_flags,
     log_flags,
 )
@@ -62,6 +63,7 @@ def _scheduler_flags(options: Mapping[str, Any], interface: str | None) -> list[
     is_off = not has_page or options.get("dashboard_address", "") is None
     flags = listen_flags(host or "0.0.0.0", port, interface)
     flags += dashboard_flags(None if is_off else page)
+    flags += failure_flags(rest.pop("allowed_failures", None))
     for name in ("idle_timeout", "worker_ttl"):
         if name in rest:
             flags.append(f"--{name.replace('_', '-')}={seconds_of(rest.pop(name))}")

@@ -29,11 +29,13 @@ struct tsi_sched_config {
     // elsewhere). 0: never, as in the embedded runtime.
     uint64_t suspect_ns;
     uint64_t lost_ns;
-    // A job fails when this many workers were lost while they ran the same task, or at once
-    // if its function has certainly ended one.
+    // A job fails when this many workers were lost while they ran the same task. It fails at once
+    // if the task's function has certainly ended one, unless `retries_crashes` is set here or in
+    // the task's operation.
     int kills_max;
-    // How often a task is tried again after an error of input or output, and the first pause
-    // before.
+    bool retries_crashes;
+    // How often a task is tried again after an error of input or output, unless its operation has
+    // more retries, and the pause before the first retry.
     int retries_max;
     uint64_t retry_pause_ns;
     // Assignments beyond its threads that a worker holds ready.

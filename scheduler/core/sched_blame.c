@@ -4,7 +4,8 @@
 //
 // A nanny tells which functions of users were running. Only their tasks are blamed; without that
 // knowledge, all tasks are that may have been running. A job fails when one of its tasks has been
-// blamed `kills_max` times, or at once if its function has certainly ended the worker.
+// blamed `kills_max` times. It fails at once if the function has certainly ended the worker, unless
+// the scheduler or the operation retries crashes.
 //
 // If functions of several jobs were running, none of these fails. Their tasks run *apart* from then
 // on, never beside a function of another job, so the next death shows which one is guilty.
@@ -50,11 +51,19 @@ doom_poison(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task, u
                        place, kills, deaths);
 }
 
+static bool
+retries_crashes(const struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task)
+{
+    const struct tsi_chunk_op *op = &job->program->ops[tsi_sched_job_op(job, task)];
+    return sched->config.kills_max > 1 && !TSI_PLANTED(fatal_crash) &&
+           (sched->config.retries_crashes || op->retries_crashes);
+}
+
 static void
 blame(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
       const struct tsi_sched_worker *worker, const char *text, enum verdict verdict)
 {
-    if (verdict == CERTAIN) {
+    if (verdict == CERTAIN && !retries_crashes(sched, job, task)) {
         char place[TSI_ERROR_TEXT_MAX / 2];
         tsi_sched_job_place(job, task, place, sizeof place);
         tsi_sched_job_doom(sched, job, TESS_ELOST, "%s: the function crashed worker %s (%s)", place,
@@ -72,7 +81,7 @@ blame(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
     note_death(job, task, worker, text);
     if (!tsi_sched_trouble_put(job, task, trouble)) {
         tsi_sched_job_doom_memory(sched, job);
-    } else if ((verdict == LIKELY || TSI_PLANTED(blamed_neighbor)) &&
+    } else if ((verdict != SHARED || TSI_PLANTED(blamed_neighbor)) &&
                (int)trouble.kills >= sched->config.kills_max) {
         doom_poison(sched, job, task, trouble.kills);
     }

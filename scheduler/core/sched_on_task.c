@@ -11,6 +11,7 @@
 #include "engine/base/check.h"
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
+#include "engine/program/user.h"
 #include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_order.h"
@@ -194,12 +195,34 @@ retry_later(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task, u
     }
 }
 
+// Whether another attempt would end with the same status. Such errors report a result that does not
+// fit its declaration, or a limit.
+static bool
+is_final(tess_status status)
+{
+    return status == TESS_ESHAPE || status == TESS_EDTYPE || status == TESS_ELIMIT ||
+           status == TESS_EMEMLIMIT || status == TESS_ECANCELLED;
+}
+
+// How many retries a task of `op` gets if it fails with `status`. Built-in operations are
+// deterministic, so only their errors of input and output are retried.
+static int
+allowed_retries(const struct tsi_sched *sched, const struct tsi_chunk_op *op, tess_status status)
+{
+    const int own = TSI_PLANTED(ignored_retries) ? 0 : op->retries;
+    if (status == TESS_EIO) {
+        return own > sched->config.retries_max ? own : sched->config.retries_max;
+    }
+    return tsi_user_is_called(op) && !is_final(status) ? own : 0;
+}
+
 // Whether the task is tried again after it failed; counts that.
 static bool
 may_retry(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_attempt *end)
 {
     struct tsi_sched_trouble trouble = tsi_sched_trouble_get(job, end->task);
-    if (end->status != TESS_EIO || (int)trouble.retries >= sched->config.retries_max) {
+    const struct tsi_chunk_op *op = &job->program->ops[tsi_sched_job_op(job, end->task)];
+    if ((int)trouble.retries >= allowed_retries(sched, op, end->status)) {
         return false;
     }
     trouble.retries++;
@@ -219,7 +242,9 @@ static void
 tell_tries(const struct tsi_sched *sched, tess_status status, int retries, char *out, size_t bytes)
 {
     const unsigned long long first = retry_pause(sched, 1) / ns_in_ms;
-    if (status != TESS_EIO) {
+    if (status != TESS_EIO && retries > 0) {
+        snprintf(out, bytes, "tried %d times", retries + 1);
+    } else if (status != TESS_EIO) {
         snprintf(out, bytes, "not tried again: it would fail the same way");
     } else if (retries == 0) {
         snprintf(out, bytes, "tried once");
@@ -243,7 +268,11 @@ on_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t att
     const int retries = (int)tsi_sched_trouble_get(job, end->task).retries;
     if (is_retried) {
         tsi_sched_lost_attempt(sched, worker, attempt, TSI_TASK_RELEASED);
-        retry_later(sched, job, end->task, rank, retry_pause(sched, retries));
+        if (end->status == TESS_EIO) {
+            retry_later(sched, job, end->task, rank, retry_pause(sched, retries));
+        } else {
+            tsi_sched_activate_again(sched, job, end->task, rank);
+        }
         return;
     }
     tsi_sched_lost_attempt(sched, worker, attempt, TSI_TASK_ERRED);

@@ -12,7 +12,7 @@ struct tsi_sched_job;
 
 struct tsi_sched_trouble {
     uint16_t kills;   // workers lost while they may have run it
-    uint16_t retries; // after errors of input or output
+    uint16_t retries; // after errors of the task itself
     bool is_apart;    // a worker died while it ran beside a function of another job
     uint8_t fetches;  // attempts that ended since an input could not be had
     uint8_t refusals; // attempts that a worker with nothing else to do had no memory for

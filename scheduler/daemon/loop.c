@@ -95,6 +95,10 @@ make_core(struct tsi_loop *loop, struct tsi_error *error)
     struct tsi_sched_config config = tsi_sched_config_default();
     config.lost_ns = loop->options->worker_ttl_ns;
     config.suspect_ns = config.lost_ns / 3;
+    if (loop->options->losses_max > 0) {
+        config.kills_max = loop->options->losses_max;
+        config.retries_crashes = true;
+    }
     // Without a journal a client whose connection broke has given its jobs up.
     config.result_lease_ns = loop->options->result_lease_ns;
     config.result_bytes_max = loop->options->result_bytes_max;

@@ -33,6 +33,9 @@ static const char help[] =
     "  --insecure              listen on TCP without encryption or authentication\n"
     "  --new-keys              generate new keys, which invalidates earlier connection files\n"
     "  --worker-ttl DURATION   consider a worker lost after this much silence (default 15s)\n"
+    "  --allowed-failures N    run a task again after up to N crashes or other losses of its\n"
+    "                          worker (default: 4 for calls and 2 for chunks, but none if a\n"
+    "                          function on chunks has certainly caused the crash)\n"
     "  --idle-timeout DURATION exit after this long without work (default: never)\n"
     "  --pid-file FILE         write the process ID to this file\n"
     "  --record FILE           record every event and decision, for debugging\n"
@@ -86,12 +89,29 @@ struct target {
 };
 
 static bool
-parse_port(const char *text, int *port)
+parse_up_to(const char *text, long most, int *number)
 {
     char *end;
     const long value = strtol(text, &end, 10);
-    *port = (int)value;
-    return end != text && *end == '\0' && value >= 0 && value <= 65535;
+    *number = (int)value;
+    return end != text && *end == '\0' && value >= 0 && value <= most;
+}
+
+static bool
+parse_port(const char *text, int *port)
+{
+    return parse_up_to(text, 65535, port);
+}
+
+static bool
+set_allowed_failures(const char *text, struct tsi_scheduler_options *options)
+{
+    int allowed = 0;
+    if (!parse_up_to(text, INT16_MAX, &allowed)) {
+        return false;
+    }
+    options->losses_max = allowed + 1;
+    return true;
 }
 
 // HOST may have its scheme and port with it.
@@ -148,6 +168,8 @@ set_option(void *context, int id, const char *value)
     case OPTION_TTL:
         return tsi_text_parse_duration(value, &options->worker_ttl_ns) &&
                options->worker_ttl_ns > 0;
+    case OPTION_FAILURES:
+        return set_allowed_failures(value, options);
     case OPTION_IDLE:
         return tsi_text_parse_duration(value, &options->idle_timeout_ns);
     case OPTION_PID:

@@ -25,7 +25,8 @@ struct tsi_scheduler_options {
     bool new_keys;                       // not those that the scheduler before had
     uint64_t idle_timeout_ns;            // stop after so long without jobs; 0: never
     uint64_t worker_ttl_ns;              // silence after which a worker is lost
-    uint64_t queue_bytes_max;            // that tasks, messages and their results may take
+    int losses_max;           // of workers or runners, at which their task fails; 0: the defaults
+    uint64_t queue_bytes_max; // that tasks, messages and their results may take
     bool has_no_page;
     bool is_page_named; // its address is the operator's
     char page_host[TSI_WIRE_ENDPOINT_MAX];

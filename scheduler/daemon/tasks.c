@@ -20,7 +20,8 @@ tsi_tasks_open(struct tsi_loop *loop, struct tsi_error *error)
                                             .bytes_max = loop->options->queue_bytes_max,
                                             .on_kept = tsi_shared_hold,
                                             .context = loop,
-                                            .has_worker = tsi_locate_has_worker};
+                                            .has_worker = tsi_locate_has_worker,
+                                            .losses_max = (uint32_t)loop->options->losses_max};
     tasks->first_new_job = loop->next_job;
     tasks->offset_ns = tsi_clock_wall_ns() - tsi_clock_ns();
     tasks->missed_ns = tsi_clock_missed_ns();

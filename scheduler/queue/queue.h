@@ -23,6 +23,7 @@ struct tsi_queue_config {
     void *context;
     // Whether a worker of this name is in the cluster. NULL: only its runners show that.
     bool (*has_worker)(void *context, const char *name);
+    uint32_t losses_max; // a task fails when this many runners have died with it; 0: five
 };
 
 // NULL when memory is out.

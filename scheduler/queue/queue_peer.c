@@ -11,7 +11,7 @@
 enum {
     BATCH_BYTES = 1 << 18,
     // A runner that dies takes along the tasks that it had ready, so some losses are innocent.
-    LOSSES_MAX = 5,
+    LOSSES_DEFAULT = 5,
 };
 
 // The news of a worker's death and of that of its runners are at most this far apart.
@@ -142,6 +142,8 @@ static void
 take_tasks_back(struct tsi_queue *queue, struct tsi_queue_peer *runner, bool is_clean)
 {
     char text[TSI_ERROR_TEXT_MAX];
+    const uint32_t losses_max =
+        queue->config.losses_max > 0 ? queue->config.losses_max : LOSSES_DEFAULT;
     struct tsi_queue_task *task;
     while ((task = TAILQ_FIRST(&runner->tasks)) != NULL) {
         if (!tsi_queue_peer_relieve(queue, task)) {
@@ -151,13 +153,13 @@ take_tasks_back(struct tsi_queue *queue, struct tsi_queue_peer *runner, bool is_
             task->losses++;
             task->lost_ns = queue->now_ns;
         }
-        if (task->losses < LOSSES_MAX) {
+        if (task->losses < losses_max) {
             tsi_queue_task_requeue(queue, task);
             continue;
         }
         snprintf(text, sizeof text,
-                 "%s: %d runners died with this task; their workers' logs say how",
-                 tsi_queue_label(queue, task), LOSSES_MAX);
+                 "%s: %u runners died with this task; their workers' logs say how",
+                 tsi_queue_label(queue, task), losses_max);
         const struct tsi_note failure = tsi_note_failure(0, TESS_ELOST, text);
         tsi_queue_announce(queue, task,
                            (struct tsi_queue_try){.peer = runner->number, .failure = &failure});

@@ -37,6 +37,7 @@ put_config(struct tsi_put *put, const struct tsi_sched_config *config)
     tsi_put_u64(put, config->suspect_ns);
     tsi_put_u64(put, config->lost_ns);
     tsi_put_u32(put, (uint32_t)config->kills_max);
+    tsi_put_u8(put, config->retries_crashes);
     tsi_put_u32(put, (uint32_t)config->retries_max);
     tsi_put_u64(put, config->retry_pause_ns);
     tsi_put_u32(put, (uint32_t)config->prefetch);

@@ -55,6 +55,7 @@ take_config(struct tsi_take *take, struct tsi_sched_config *config)
     config->suspect_ns = tsi_take_u64(take);
     config->lost_ns = tsi_take_u64(take);
     config->kills_max = (int)tsi_take_u32(take);
+    config->retries_crashes = tsi_take_u8(take) != 0;
     config->retries_max = (int)tsi_take_u32(take);
     config->retry_pause_ns = tsi_take_u64(take);
     config->prefetch = (int)tsi_take_u32(take);

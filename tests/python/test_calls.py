@@ -337,8 +337,7 @@ def test_persist_in_this_process_waits_and_plain_values_get_futures(cluster):
         assert [one.result() for one in client.compute([delayed(abs)(-1), 5])] == [1, 5]
         with tessera.annotate(retries=1):
             call = delayed(abs)(-1)
-        with pytest.warns(UserWarning, match="retries apply only"):
-            call.compute()
+        assert call.compute() == 1
 
 
 def test_retries_reach_the_calls_behind_an_array(client, tmp_path):
@@ -362,10 +361,6 @@ def test_retries_reach_the_calls_behind_an_array(client, tmp_path):
 
 @pytest.mark.direct
 def test_annotations_without_effect_warn():
-    with tessera.annotate(retries=1):
-        call = delayed(np.ones)(3)
-    with pytest.warns(UserWarning, match="retries apply only"):
-        da.from_delayed(call + 1, (3,), float)
     with pytest.warns(UserWarning, match="retries apply only"), tessera.annotate(retries=1):
         da.ones(3)
     for options in ({"colour": "red"}, {"priority": len}):
@@ -433,7 +428,7 @@ def test_compute_takes_retries(client, log):
 
     assert delayed(flaky)().compute(retries=2) == 1
     with pytest.warns(UserWarning, match="apply only to delayed calls on the workers"):
-        da.ones(3).compute(retries=2)
+        da.ones(3).compute(priority=2)
 
 
 def test_workers_have_numbers_and_directories(client):

@@ -16,7 +16,8 @@ import tessera.array as da
 import unruly_functions as unruly
 from daemons import PATIENCE, Daemons, until
 from tessera import delayed
-from tessera.distributed import Client
+from tessera._util import mode
+from tessera.distributed import Client, KilledWorker
 
 LIMIT = "--memory-limit=200MB"
 
@@ -83,10 +84,11 @@ def test_a_long_chunk_holds_up_neither_its_own_job_nor_readers_of_its_worker(tmp
 
 
 @pytest.mark.parametrize("how", ["fault", 0, 1])
-def test_a_crash_fails_its_job_after_one_death(shared, path, how):
-    with pytest.raises(RuntimeError, match=r"crash\b.*chunk"):
-        shared.compute(mapped(unruly.crash, how, path, source=da.ones(9, chunks=1))).result()
-    assert len(set(noted(path))) == 1
+def test_a_crash_fails_its_job_after_one_death_or_after_three_in_dask_mode(shared, path, how):
+    x = mapped(unruly.crash, how, path, source=da.ones(1 if mode.is_dask else 9, chunks=1))
+    with pytest.raises(KilledWorker, match=r"crash\b.*chunk"):
+        shared.compute(x).result()
+    assert len(set(noted(path))) == (3 if mode.is_dask else 1)
     assert shared.compute(da.ones(4).sum()).result(PATIENCE) == 4
 
 
@@ -115,6 +117,7 @@ def test_a_job_beside_a_crashing_one_finishes(shared, tmp_path, path):
 
 
 @pytest.mark.thorough
+@pytest.mark.direct  # in Dask mode, each compute would crash three times
 def test_a_call_outlives_any_number_of_crashes_beside_it(shared, tmp_path, path):
     call = shared.submit(unruly.stalling_task, str(path))
     for runs in range(1, 7):

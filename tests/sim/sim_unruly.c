@@ -4,6 +4,7 @@
 //
 //   I20  tasks do not wait behind overruns for long while another worker has nothing to do
 //   I21  a function that kills workers, whose nannies tell of it, fails no other job than its own
+//   I11  a job fails only for a reason, and so not before it has used up its retries and crashes
 
 #include "engine/program/user.h"
 #include "scheduler/core/sched_state.h"
@@ -24,6 +25,30 @@ sim_unruly_draw(struct sim_world *world)
     world->has_nannies = world->faults.kernel_kill && sim_chance(random, 500);
 }
 
+// Gives functions of users retries, and lets some of their tasks use up to all of them.
+static void
+draw_retries(const struct sim_world *world, struct sim_job *job)
+{
+    struct sim_random random = {sim_hash(world->config.seed, 1000 + job->token)};
+    for (int i = 0; i < job->program->op_count; i++) {
+        struct tsi_chunk_op *op = &job->program->ops[i];
+        if (!tsi_user_is_called(op) || sim_chance(&random, 300)) {
+            continue;
+        }
+        op->retries = (uint16_t)(world->sched_config.retries_max + (int)sim_below(&random, 3));
+        op->retries_crashes = sim_chance(&random, 500);
+        for (uint32_t task = op->task_base; task < op->task_base + op->task_count; task++) {
+            if (job->failures_left[task] == 0 && sim_chance(&random, 200)) {
+                job->failures_left[task] = (uint8_t)sim_below(&random, op->retries + 1U);
+            }
+        }
+    }
+    const size_t count = job->program->task_count;
+    const bool can_succeed =
+        !job->is_poisoned && memchr(job->failures_left, SIM_KILLS, count) == NULL;
+    job->crashes_left = can_succeed ? (int)sim_below(&random, 3) : 0;
+}
+
 void
 sim_unruly_job(struct sim_world *world, struct sim_job *job)
 {
@@ -38,13 +63,35 @@ sim_unruly_job(struct sim_world *world, struct sim_job *job)
             memset(job->failures_left + op->task_base, SIM_KILLS, op->task_count);
         }
     }
+    if (world->has_nannies) {
+        draw_retries(world, job);
+    }
+}
+
+static const struct tsi_chunk_op *
+op_of(const struct sim_run *run)
+{
+    const struct tsi_program *program = run->job->program;
+    return &program->ops[tsi_program_op_of(program, run->task)];
 }
 
 static bool
 calls_user(const struct sim_run *run)
 {
-    const struct tsi_program *program = run->job->program;
-    return tsi_user_is_called(&program->ops[tsi_program_op_of(program, run->task)]);
+    return tsi_user_is_called(op_of(run));
+}
+
+// A function with retries fails with an error that nothing else would retry, or crashes.
+static void
+misbehave(struct sim_run *run)
+{
+    const struct tsi_chunk_op *op = op_of(run);
+    if (op->retries > 0 && run->status == TESS_EIO) {
+        run->status = TESS_EINDEX;
+    } else if (op->retries_crashes && run->status == TESS_OK && run->job->crashes_left > 0) {
+        run->job->crashes_left--;
+        run->kills = true;
+    }
 }
 
 static bool
@@ -67,6 +114,7 @@ sim_unruly_start(struct sim_worker *worker, uint32_t index)
     if (run->is_parked) {
         return;
     }
+    misbehave(run);
     if (world->overruns_left > 0 && sim_chance(&world->unruly_random, 50)) {
         world->overruns_left--;
         run->overruns = true;
@@ -182,9 +230,14 @@ sim_unruly_kill(struct sim_worker *worker, uint32_t index)
     tsi_key keys[16];
     struct tsi_suspects suspects = {.keys = keys};
     const uint32_t peer = worker->peer;
+    if (worker->runs[index].status == TESS_OK) { // it crashes only this time
+        worker->runs[index].job->is_hurt = false;
+    }
     TSI_CHECK(worker->run_count <= sizeof keys / sizeof *keys);
     if (world->has_nannies && calls_user(&worker->runs[index])) {
-        suspects.is_certain = sim_chance(&world->unruly_random, 100);
+        const bool is_retried = op_of(&worker->runs[index])->retries_crashes;
+        suspects.is_certain = sim_chance(&world->unruly_random, is_retried ? 700 : 100);
+        worker->runs[index].job->has_crashed |= suspects.is_certain && !is_retried;
         world->told_losses++;
         for (uint32_t i = 0; i < worker->run_count; i++) {
             const struct sim_run *run = &worker->runs[i];
@@ -204,6 +257,6 @@ bool
 sim_unruly_explains(const struct sim_world *world, const struct sim_job *job)
 {
     const uint64_t blamed = world->losses - world->told_losses + (world->told_losses > 0 ? 1 : 0);
-    return (job->has_killed && world->told_losses > 0) ||
-           blamed >= (uint64_t)world->sched_config.kills_max;
+    return job->has_crashed ||
+           (job->has_killed ? world->losses : blamed) >= (uint64_t)world->sched_config.kills_max;
 }

@@ -71,8 +71,10 @@ struct sim_job {
     int refs;        // of the program: the scheduler and workers
     bool is_pickled;
     bool is_poisoned;
-    bool has_killed; // a worker
-    bool is_hurt;    // a task ran that cannot succeed
+    bool has_killed;  // a worker
+    bool has_crashed; // with certainty, in an operation that does not retry crashes
+    int crashes_left; // of its functions that retry crashes
+    bool is_hurt;     // a task ran that cannot succeed
     bool cancelled;
     bool ended;
     bool ended_early; // its client had all before the scheduler told of the end

@@ -134,7 +134,8 @@ op_difference(const struct tsi_chunk_op *a, const struct tsi_chunk_op *b)
         return "tasks";
     }
     if (a->is_deferred != b->is_deferred || a->source_id != b->source_id || a->leads != b->leads ||
-        a->slowest_axis != b->slowest_axis) {
+        a->slowest_axis != b->slowest_axis || a->retries != b->retries ||
+        a->retries_crashes != b->retries_crashes) {
         return "marks";
     }
     if (!same_text(a->label, b->label) || !same_text(a->site, b->site)) {
@@ -320,6 +321,8 @@ Test(codec, listed_chunks_come_back_and_must_exist)
     test_build_at(&build, op)->call = (struct tsi_work_call){.function = "copy", .sources = &box};
     test_build_at(&build, op)->is_deferred = true;
     test_build_at(&build, op)->leads = true;
+    test_build_at(&build, op)->retries = TSI_OP_RETRIES_MAX;
+    test_build_at(&build, op)->retries_crashes = true;
     test_build_input(&build, op, normal, &map);
     test_build_target(&build, op, TSI_TARGET_DELIVER);
     struct tsi_program *program = test_build_finish(&build);

@@ -71,7 +71,7 @@ static struct tsi_queue *
 new_queue(void)
 {
     return tsi_queue_new(
-        &(struct tsi_queue_config){3600 * TSI_SECOND, 1 << 30, ignore_kept, NULL, NULL});
+        &(struct tsi_queue_config){3600 * TSI_SECOND, 1 << 30, ignore_kept, NULL, NULL, 0});
 }
 
 static void

@@ -30,7 +30,7 @@ static struct tsi_queue *
 new_queue(void)
 {
     return tsi_queue_new(
-        &(struct tsi_queue_config){LEASE_NS, LIMIT_BYTES, ignore_kept, NULL, NULL});
+        &(struct tsi_queue_config){LEASE_NS, LIMIT_BYTES, ignore_kept, NULL, NULL, 0});
 }
 
 static void

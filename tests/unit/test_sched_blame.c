@@ -3,6 +3,7 @@
 // Which job fails when a nanny tells of the functions that ran, and what a blocked worker gives up.
 
 #include <criterion/criterion.h>
+#include <string.h>
 
 #include "engine/base/clock.h"
 #include "tests/support/sched_case.h"
@@ -34,6 +35,27 @@ Test(sched_blame, a_certain_crash_fails_its_job_at_once)
     sched_case_poll(&c);
     die(&c, worker, (struct tsi_suspects){&key, 1, true});
     cr_assert(c.ended == TESS_ELOST);
+    sched_case_fini(&c, 0);
+}
+
+Test(sched_blame, a_scheduler_that_retries_crashes_counts_them_like_other_losses)
+{
+    struct sched_case c;
+    struct tsi_sched_config config = tsi_sched_config_default();
+    config.kills_max = 4;
+    config.retries_crashes = true;
+    sched_case_init(&c, &config);
+    const uint32_t client = sched_case_client(&c);
+    const uint32_t job = sched_case_submit(&c, client, sched_program_leaves(1, TSI_TARGET_RUN));
+    const tsi_key key = tsi_key_of(job, 0);
+    for (int death = 0; death < 4; death++) {
+        const uint32_t worker = sched_case_worker(&c, 1, 0);
+        sched_case_poll(&c);
+        cr_assert(sched_case_assigned(&c, worker) == 1);
+        die(&c, worker, (struct tsi_suspects){&key, 1, true});
+    }
+    cr_assert(c.ended == TESS_ELOST);
+    cr_assert(strstr(c.ended_text, "4 workers were lost") != NULL, "%s", c.ended_text);
     sched_case_fini(&c, 0);
 }
 

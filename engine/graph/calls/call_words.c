@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#include "engine/base/reads.h"
+
 struct writer {
     int64_t *words;
     size_t count;
@@ -224,11 +226,14 @@ size_t
 tsi_call_words_put_shipped(const struct tess_array *node, const tess_shipment *shipment,
                            int64_t *words)
 {
-    const size_t item_bytes[] = {1, sizeof(int64_t), sizeof(double), 1};
     const int64_t *in = node->call.words;
-    for (size_t i = 0; i < sizeof item_bytes / sizeof *item_bytes; i++) {
-        take_list(&in, &(size_t){0}, item_bytes[i]);
-    }
+    size_t integer_count = 0;
+    take_list(&in, &(size_t){0}, 1);
+    const int64_t *integers = take_list(&in, &integer_count, sizeof(int64_t));
+    take_list(&in, &(size_t){0}, sizeof(double));
+    take_list(&in, &(size_t){0}, 1);
+    // A Python function keeps its token, by which the client finds its retries.
+    const bool has_token = integer_count > 0 && tsi_function_is_python(shipment->function);
     const int64_t *after_arguments = in;
     take_loop(&in, &(struct tsi_call){0});
     for (int i = 0; i < node->call.input_count; i++) {
@@ -238,7 +243,7 @@ tsi_call_words_put_shipped(const struct tess_array *node, const tess_shipment *s
     struct writer out = {0};
     out.words = words;
     put_names(&out, shipment->function, label_of(node));
-    put_list(&out, NULL, 0, sizeof(int64_t));
+    put_list(&out, integers, has_token ? 1 : 0, sizeof(int64_t));
     put_list(&out, NULL, 0, sizeof(double));
     put_list(&out, shipment->bytes, shipment->byte_count, 1);
     put_all(&out, after_arguments, in);

@@ -93,8 +93,9 @@ def compute(*args: Any, traverse: bool = True, **options: Any) -> tuple[Any, ...
     **options
         `scheduler` chooses where to compute: "threads" or "synchronous" in this process, or on the
         cluster of a `Client`. `num_workers` limits how many Python functions run at once in this
-        process. `optimize_graph=False` turns the optimizer off. `retries` and `priority` apply to
-        delayed calls on workers.
+        process. `optimize_graph=False` turns the optimizer off. `retries` is how often a task runs
+        again after an exception, unless it was created under `annotate(retries=...)`. `priority`
+        applies to delayed calls on workers.
 
     Returns
     -------

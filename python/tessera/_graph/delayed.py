@@ -303,7 +303,7 @@ def option_of(call: Deferred | None, name: str) -> Any:
 def needs_the_queue(call: Deferred | None) -> bool:
     """Whether a call has options that a task of the engine cannot honour."""
     is_placed = option_of(call, "resources") or option_of(call, "workers") is not None
-    return has_retries(call) or bool(is_placed)
+    return option_of(call, "retries") is not None or bool(is_placed)
 
 
 def has_retries(call: Deferred | None) -> bool:

@@ -119,7 +119,9 @@ class ChunkedExpression:
 
 
 def _bound(write: Write, *targets: Any) -> Write:
-    return write.bound(*targets)
+    made = write.bound(*targets)
+    made.retries = write.retries
+    return made
 
 
 def _frontier(calls: Calls, is_shared: Callable[[Hashable], bool]) -> list[int]:

@@ -14,21 +14,22 @@ from tessera import _core
 from tessera._graph import plan
 from tessera._graph.cluster import Queue, queue_of
 from tessera._graph.collections import Masked, has_grid, is_expression, tasks_of
+from tessera._graph.delayed import has_retries
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.executor import TURN_SECONDS, Executor
 from tessera._graph.expressions import handles_of
 from tessera._graph.nodes import DONE, DROPPED, NEW, Kind, Node, Request, function_of
-from tessera._graph.placement import only_assembles
+from tessera._graph.placement import key_of_task, only_assembles, retries_of_task
 from tessera._graph.processes.tasks import ProcessTasks
 from tessera._graph.program import Program
 from tessera._graph.results import Results
+from tessera._graph.retries import Retries, retried
 from tessera._graph.reuse.attempts import attempted, may_recover, warn_of_second_runs
 from tessera._graph.reuse.memo import holding
 from tessera._graph.reuse.sharing import shared
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, scheduling_of
 from tessera._graph.staging import Staged, staged
 from tessera._graph.task_graph import Awaited, filled
-from tessera._graph.tasks import Task
 from tessera._runtime import accesses, background, progress, read_logs, sessions
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.tokens import given_name, with_name
@@ -42,7 +43,7 @@ def _names(tasks: Sequence[Node]) -> dict[Node, Hashable]:
     """Return the keys by which the user knows the tasks, made unique."""
     nodes: dict[Hashable, Node] = {}
     for node in tasks:
-        name = node.origin._label if isinstance(node.origin, Task) else node.origin.key
+        name = key_of_task(node.origin)
         nodes[f"{name}-{node.position}" if name in nodes else name] = node
     return {node: name for name, node in nodes.items()}
 
@@ -60,6 +61,10 @@ def _phases(tasks: Sequence[Node]) -> list[list[Node]]:
 
 def _is_working(node: Node) -> bool:
     return node.origin is not None and not only_assembles(node)
+
+
+def _run_with_retries(run: Callable[[Node], Any], default: Retries, node: Node) -> Any:
+    return retried(retries_of_task(node, default), partial(run, node))
 
 
 class Run:
@@ -80,6 +85,8 @@ class Run:
         if (processes := self._how.processes) is not None:
             sent = ProcessTasks(work.tasks, work.graph.requests, self._how)
             self._run_node, self._chained = sent.call, sent.chained
+        if self._how.retries or any(has_retries(node.origin) for node in self._working):
+            self._run_node = partial(_run_with_retries, self._run_node, self._how.retries)
         if read_logs.active.get():
             self._note_unobserved_tasks()
             self._run_node = accesses.observed(self._run_node)

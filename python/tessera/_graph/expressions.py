@@ -8,7 +8,7 @@ import itertools
 import math
 import operator
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -31,10 +31,15 @@ class Handle(bytearray):
     guards: Any = None  # of what the function has read, if the last plan has translated it
     remark = ""  # whether the last plan has translated the function, or why not
     warning_checks: Any = None  # which keeps its entry in `uncorrectable` alive
+    retries: int | None = None  # of its annotation
 
     def __init__(self) -> None:
         super().__init__(8)  # the number of its current version (reuse/versions.py)
         self.versions: dict[int, Any] = {}  # by their numbers
+
+    def task_keys(self) -> Iterator[Hashable]:
+        """Yield keys in Dask's form for its tasks, for a function that chooses their retries."""
+        return iter(())
 
     def switch_reader(self) -> bool:
         """Let another library read what the engine reads in its place. Returns whether that is new."""

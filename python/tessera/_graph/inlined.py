@@ -56,6 +56,7 @@ class _Instance:
                 continue
             kernel = partial(_given_chunk, self.inputs, *details) if what == "tasks" else details[0]
             self.handles.append(handle := handle_for(kernel, 0, is_source=False))
+            handle.annotate(details[1] if what == "function" and len(details) > 1 else None)
             arrays.append(_core.from_buffer(sessions.current(), handle, "uint8", (-1,)))
             tags.append(handle.token)
         numbers = memoryview(zlib.decompress(words)).cast("q").tolist()
@@ -103,7 +104,7 @@ def inlined(x: Any, how: Scheduling) -> InlinedExpression | None:
     for one, lender in found:
         if hasattr(lender, "kernel"):
             own = lender.source and ("tasks", lender.token, lender.source.form.in_compute(how.memo))
-            sources.append(own or ("function", lender.watched_by(how.memo)))
+            sources.append(own or ("function", lender.watched_by(how.memo), lender.retries))
             continue
         data = _lent_memory(one, lender)
         copied += one.nbytes if data is None or not sessions.is_local(how.session) else 0

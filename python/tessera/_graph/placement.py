@@ -3,15 +3,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
+from typing import Any
 
-from tessera._graph.annotations import NOT_RETRIED
 from tessera._graph.cluster import Queue
-from tessera._graph.delayed import Delayed, _itself, has_retries, needs_the_queue
+from tessera._graph.delayed import Delayed, _itself, needs_the_queue, option_of
 from tessera._graph.nodes import Kind, Node, Request, function_of, postorder
+from tessera._graph.retries import Retries, count_for
 from tessera._graph.task_graph import Awaited, is_tied
 from tessera._graph.tasks import Task, _as_array
-from tessera._util.warnings import warn
 
 
 def needs_this_process(node: Node) -> bool:
@@ -28,6 +28,20 @@ def only_assembles(node: Node) -> bool:
     if function is _itself or function is _as_array or type(function) is Awaited:
         return True
     return node.origin is not None and not isinstance(node.origin, Delayed)
+
+
+def key_of_task(call: Any) -> Hashable:
+    """Return the key by which the user knows a deferred call."""
+    key: Hashable = call._label if isinstance(call, Task) else call._key
+    return key
+
+
+def retries_of_task(node: Node, default: Retries) -> int:
+    """Return how often a task runs again after an exception. `default` is that of its compute."""
+    own = option_of(node.origin, "retries")
+    if not (retries := default if own is None else own) or only_assembles(node):
+        return 0
+    return count_for(retries, (key_of_task(x) for x in [node.origin] if x is not None))
 
 
 def may_run_in_engine(node: Node) -> bool:
@@ -72,8 +86,6 @@ def place(order: Sequence[Node], roots: Sequence[Node], queue: Queue, keeps_resu
             local.update(tasks)
         if not marked and not local.isdisjoint(working):
             queue.tell_of_local_calls()
-        if any(has_retries(node.origin) for node in working if node in local):
-            warn(NOT_RETRIED)
     queue.check_resources(order, [node for node in working if node in local])
     for node in (*working, *(x for x in roots if keeps_results and not isinstance(x, Request))):
         node.is_remote = node not in local

@@ -12,10 +12,12 @@ from itertools import islice
 from typing import Any
 
 from tessera import _core
+from tessera._graph.annotations import with_retries
 from tessera._graph.collections import tasks_of
 from tessera._graph.expressions import handles_of, uncorrectable, with_delayed_calls
 from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.results import Results
+from tessera._graph.retries import count_for
 from tessera._graph.reuse.attempts import run_with_any_reader
 from tessera._graph.reuse.reach import wait_for_persists_in
 from tessera._graph.reuse.unread import shared_readers
@@ -137,6 +139,16 @@ def _run_with_functions(
     return made
 
 
+def _with_retries(
+    start: Callable[[_progress.Progress | None], Any], arrays: Sequence[Any], how: Scheduling
+) -> Callable[[_progress.Progress | None], Any]:
+    """Give the retries of a compute to the operations that have no annotation."""
+    handles = handles_of(arrays, how) if callable(how.retries) else []
+    keys = (key for one in handles if one.retries is None for key in one.task_keys())
+    count = count_for(how.retries, keys)
+    return lambda progress: _core.call_with_retries(how.session, count, start, (progress,))
+
+
 def _run(
     start: Callable[[_progress.Progress | None], Any],
     arrays: Sequence[Any],
@@ -154,6 +166,8 @@ def _run(
         wait_for_persists_in([one.kernel for one in handles_of(arrays, how)])
     if how.disabled:
         start = functools.partial(without_passes, how.disabled, how.session, start)
+    if how.retries:
+        start = _with_retries(start, arrays, how)
     with checking_versions(arrays, how):
         if handles := function_handles(arrays, how):
             run = functools.partial(_run_with_functions, start, handles, how, results)
@@ -288,6 +302,12 @@ def persisted_directly(x: Any) -> Any:
     return with_chunks_of(x, run_with_any_reader(run, (x,), session)[0])
 
 
+def _step_of_write(how: Scheduling, write: Write, method: Callable[..., Any], *args: Any) -> Any:
+    """Call a method of a write, which may create tasks or assign chunks itself, with its retries."""
+    with with_retries(how.retries if write.retries is None else write.retries):
+        return method(*args)
+
+
 def run_plan(
     wanted: Sequence[Any],
     to_persist: Sequence[Any],
@@ -300,12 +320,13 @@ def run_plan(
 
     `bind` returns arrays with the results of earlier stages in place of what made those.
     """
+    step = functools.partial(_step_of_write, how)
     read = Sources([*wanted, *to_persist, *(x for write in writes for x in write.sources)])
     with contextlib.ExitStack() as begun:
         for write in writes:
             begun.callback(write.close)
-        staged = [write for write in writes if write.needs_staging(read)]
-        writers = [x for write in writes if write not in staged for x in write.begin()]
+        staged = [write for write in writes if step(write, write.needs_staging, read)]
+        writers = [x for write in writes if write not in staged for x in step(write, write.begin)]
         arrays = [*wanted, *to_persist, *(x for write in staged for x in write.sources), *writers]
         arrays = bind([*arrays, *(x for write in writes for x, _ in write.streams)])
         sinks = [sink for write in writes for _, sink in write.streams]
@@ -316,6 +337,6 @@ def run_plan(
             blocks = elements(list(islice(made, len(wanted))), how)
             held = list(islice(made, len(to_persist)))
             for write in staged:
-                write.begin_staged(list(islice(made, len(write.sources))))
+                step(write, write.begin_staged, list(islice(made, len(write.sources))))
             elements(list(made)[len(writers) :], how, sinks=sinks)
-        return blocks, held, [write.commit() for write in writes]
+        return blocks, held, [step(write, write.commit) for write in writes]

@@ -13,7 +13,8 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from tessera import _core, config
-from tessera._graph.annotations import QUEUE_OPTIONS, refuse_resources
+from tessera._graph.annotations import QUEUE_OPTIONS, annotated_retries, refuse_resources
+from tessera._graph.retries import Retries, checked
 from tessera._runtime import progress as _progress
 from tessera._runtime import sessions, settings
 from tessera._runtime.dry_run import check_may_compute
@@ -23,9 +24,7 @@ from tessera._util import hooks, policy, scoped
 from tessera._util.warnings import warn, warn_unknown
 
 OPTIONS = ("initializer", "num_workers", "optimize_graph", "pool", "scheduler", "sync")
-NOT_QUEUED = (
-    "compute: workers, retries, priority and resources apply only to delayed calls on the workers"
-)
+NOT_QUEUED = "compute: workers, priority and resources apply only to delayed calls on the workers"
 
 Job = Callable[[], Any]
 Gate = Callable[[Job], Any]  # runs a function on chunks
@@ -39,11 +38,12 @@ class Scheduling(NamedTuple):
     is_synchronous: bool = False
     is_chosen: bool = False  # the session is not the current one
     through: Callable[..., Any] | None = None  # a scheduler of Dask's kind, which runs the compute
-    queued: dict[str, Any] | None = None  # the QUEUE_OPTIONS that were given
+    queued: dict[str, Any] | None = None  # the QUEUE_OPTIONS that were given, except for retries
     disabled: tuple[str, ...] = ()  # passes of the optimizer; "*" stands for all
     observer: Any = None  # which tells Dask's callbacks of each task
     memo: Any = None  # of the compute that this request is a part of
     processes: Any = None  # the children that run Python functions, if threads do not
+    retries: Retries = None  # of the tasks that have no annotation
 
     @property
     def threads(self) -> int:
@@ -127,7 +127,7 @@ def scheduling_of(options: Mapping[str, Any], *, may_have_calls: bool = False) -
 def default_session() -> _core.Session | None:
     """Return the session of a compute without options, or None if more than that applies to it."""
     check_may_compute()
-    if _thread.inherited or config.has_scheduling():
+    if _thread.inherited or config.has_scheduling() or annotated_retries():
         return None
     may_report = policy.reports_to_callbacks and "dask.callbacks" in sys.modules
     if may_report and scheduling_of({}).observer is not None:
@@ -135,9 +135,15 @@ def default_session() -> _core.Session | None:
     return sessions.current()
 
 
+def retries_of(options: Mapping[str, Any]) -> Retries:
+    """Return the retries of a compute. As in Dask, a keyword that is 0 leaves the annotation."""
+    annotation = annotated_retries()
+    return checked("compute", options.get("retries")) or annotation
+
+
 def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduling:
     if not options and not config.has_scheduling():
-        return Scheduling(sessions.current())
+        return Scheduling(sessions.current(), retries=annotated_retries())
     warn_unknown("compute", [] if options.get("pool") is None else ["pool"])
     scheduler = _name_of(options.get("scheduler") or config.scheduler())
     limit = options.get("num_workers") or config.get("num_workers")
@@ -153,6 +159,7 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
     is_foreign = not str(getattr(scheduler, "__module__", "")).startswith("tessera.")
     through = scheduler if callable(scheduler) and is_foreign else None
     queued = {name: options[name] for name in QUEUE_OPTIONS if options.get(name)}
+    queued.pop("retries", None)
     queued |= {"workers": [0]} if options.get("workers") == 0 else {}
     if "resources" in queued and not may_have_calls:
         refuse_resources("arrays", session)
@@ -162,7 +169,8 @@ def _scheduling_of(options: Mapping[str, Any], may_have_calls: bool) -> Scheduli
     disabled = disabled_passes(options.get("optimize_graph", True))
     how = Scheduling(session, limit, is_synchronous, is_chosen, through, queued, disabled)
     return how._replace(
-        processes=_processes_for(scheduler, how.threads, options.get("initializer"))
+        processes=_processes_for(scheduler, how.threads, options.get("initializer")),
+        retries=retries_of(options),
     )
 
 

@@ -13,6 +13,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import Any
 
 from tessera import _core
+from tessera._graph.retries import count_for, retried
 from tessera._graph.snapshots import Captured
 from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import serial_of, unique_key
@@ -309,11 +310,14 @@ def run_inner(calls: Any, number: int, blocks: Any, results: Any) -> Any:
 
     A task that runs again may lack the arrays of that call (reuse/unread.py), and then computes them.
     """
-    from tessera._graph.delayed import delayed
+    from tessera._graph.delayed import delayed, option_of
 
     removed = calls.large_reads([number]) & calls.removed if type(calls) is Calls else ()
     if all(blocks[read].size != 1 for read in removed):
-        return run_placed(calls[number], blocks, results)
+        origin = calls.origins.get(number) if type(calls) is Calls else None
+        retries = option_of(origin, "retries")
+        count = count_for(retries, [origin._key]) if origin is not None and retries else 0
+        return retried(count, lambda: run_placed(calls[number], blocks, results))
     if number not in calls.origins:
         raise RuntimeError("a lost chunk cannot be computed again: its delayed argument was freed")
     return delayed(calls.origins[number]).compute()

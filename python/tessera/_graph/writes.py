@@ -8,8 +8,10 @@ import contextlib
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from tessera._graph.annotations import annotated_retries
 from tessera._graph.collections import with_arrays_changed
 from tessera._graph.delayed import Delayed
+from tessera._graph.retries import Retries
 from tessera._graph.sources import Sources
 from tessera._runtime import sessions
 
@@ -22,6 +24,8 @@ class Write(abc.ABC):
 
     # After `begin`: further arrays to compute, each with the sink of the library that it goes to.
     streams: Sequence[tuple[Any, object]] = ()
+
+    retries: Retries = None  # of the annotation under which it was deferred
 
     @property
     @abc.abstractmethod
@@ -90,4 +94,6 @@ def perform(write: Write, *targets: Any) -> Any:
 
 def deferred(write: Write, *targets: Any) -> Delayed:
     """Return a delayed value whose computation performs the write."""
+    if (retries := annotated_retries()) is not None:
+        write.retries = retries
     return Delayed(perform, write, *targets)

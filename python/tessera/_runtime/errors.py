@@ -13,6 +13,7 @@ from concurrent.futures import CancelledError
 import numpy as np
 
 from tessera._runtime import exceptions
+from tessera._runtime.tickets import WorkerLostError
 from tessera._util.warnings import PACKAGE
 
 
@@ -100,6 +101,8 @@ NARROWER: tuple[tuple[str, str, type[Exception]], ...] = (
     ("TESS_EINVAL", ": no zarr.json, .zarray or .zgroup", MissingStoreError),
     ("TESS_EINVAL", "that does not fit the declared", TypeError),
     ("TESS_ECONNECT", "has written this connection file", MissingConnectionFileError),
+    ("TESS_ELOST", " were lost while they ran it", WorkerLostError),
+    ("TESS_ELOST", ": the function crashed worker ", WorkerLostError),
     ("TESS_EFORMAT", " not supported", UnsupportedError),
 )
 

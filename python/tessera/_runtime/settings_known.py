@@ -32,6 +32,7 @@ HONOURED = {
     "distributed.dashboard.link",
     "distributed.deploy.lost-worker-timeout",
     "distributed.nanny.environ",
+    "distributed.scheduler.allowed-failures",
     "distributed.scheduler.contact-address",
     "distributed.scheduler.idle-timeout",
     "distributed.scheduler.worker-ttl",

@@ -34,6 +34,7 @@ CANCEL_GRACE_MS = 3000  # after which the runner of a call that ignores its inte
 # The addresses of the open default clients. A forked child calls the last one of its parent.
 ADDRESSES: dict[_core.Session, str] = {}
 
+_LOSSES = re.compile(r": (?:(\d+) (?:workers were lost|runners died)|the function crashed worker)")
 _default: list[_core.Session] = []
 _inherited: list[str] = []
 
@@ -51,7 +52,24 @@ class TimeLimitExceeded(TaskError):
 
 
 class WorkerLostError(TaskError):
-    """The processes that ran a task died repeatedly, or the scheduler has lost the task."""
+    """The processes that ran a task died repeatedly, or the scheduler has lost the task.
+
+    Attributes
+    ----------
+    task : str
+        The function of the task, with its source line and its chunk if it is a function on chunks.
+    allowed_failures : int
+        How often the task ran again after it had lost its process.
+    """
+
+    @property
+    def task(self) -> str:
+        return _LOSSES.split(str(self))[0]
+
+    @property
+    def allowed_failures(self) -> int:
+        found = _LOSSES.search(str(self))
+        return int(found[1]) - 1 if found and found[1] else 0
 
 
 ERRORS: dict[str, type[Exception]] = {

@@ -31,6 +31,7 @@ reports_to_callbacks = False  # a compute calls Dask's callbacks
 starts_several_workers = False  # by default, a local cluster divides the processors among workers
 sends_calls_to_workers = False  # by default, the workers of a local cluster run Python calls
 shares_interpreters = False  # by default, a worker runs calls on threads of its own interpreter
+retries_crashes = False  # by default, a task that crashes its worker runs up to three more times
 serves_launchers = False  # a Scheduler listens on the network, and clients wait for its keys
 looks_up_dask_names = False  # Tessera itself uses the Client, compute and persist of `import dask`
 passes_for_dask = False  # xarray and flox take the arrays for Dask's, so they need fewer wrappers

@@ -34,7 +34,6 @@ from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import is_unknown
 from tessera.array._base.dtypes import has_native_order
 from tessera.array._base.encoded import from_stored, stored
-from tessera.array._functions.apply import Task
 from tessera.array._functions.unsized import without_undeclared_mask
 from tessera.array._ops.io import store as objects
 from tessera.array._ops.io.destination import FETCH_BYTES, Destination
@@ -114,7 +113,7 @@ class _FileWrite(objects.ObjectWrite):
                 continue
             wholes = [from_stored(out, x.dtype) for out, x in zip(outs, one.parts, strict=True)]
             for number in range(one.x.npartitions):
-                one.write(Task(number, (), [x[*one.part(number), ...] for x in wholes]))
+                one.write_here(number, [x[*one.part(number), ...] for x in wholes])
 
     def _take_back(self) -> None:
         self.streams, self._filling, self._rest = (), None, ()

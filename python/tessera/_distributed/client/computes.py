@@ -18,6 +18,7 @@ from tessera._graph.collections import with_arrays_changed
 from tessera._graph.compute import with_foreign_as_delayed
 from tessera._graph.delayed import Delayed
 from tessera._graph.evaluation import evaluate
+from tessera._graph.retries import checked
 from tessera._graph.reuse.reach import StartingState
 from tessera._graph.scheduling import scheduling_of
 from tessera._graph.task_graph import Deferred
@@ -119,6 +120,7 @@ def futures_for(
         values.append(mapped(_snapshot, part))
         return len(values) - 1
 
+    checked("compute", options.get("retries"))
     indices = listed(collections)
     futures: Any = None
     is_queued = all(name in QUEUE_OPTIONS for name in options)

@@ -34,12 +34,12 @@ from tessera._graph.cluster import Queue, Tick
 from tessera._graph.delayed import Delayed, _itself
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.nodes import Node, Template, fused, postorder
-from tessera._graph.placement import needs_this_process, only_assembles
+from tessera._graph.placement import needs_this_process, only_assembles, retries_of_task
 from tessera._graph.program import Program
 from tessera._graph.reuse import worker_logs
 from tessera._graph.reuse.memo import holding
 from tessera._graph.reuse.result_log import Groups
-from tessera._graph.scheduling import Scheduling
+from tessera._graph.scheduling import Scheduling, retries_of
 from tessera._graph.snapshots import Captured
 from tessera._graph.staging import Staged, connected
 from tessera._graph.task_graph import Awaited, ResultReference
@@ -136,6 +136,7 @@ class ClientQueue(Queue):
     def running(self, work: Staged, keeps_results: bool) -> Iterator[None]:
         if any(node.is_remote for node in work.tasks):
             self._queued = annotated() | (self._how.queued or {})
+            self._queued.pop("retries", None)  # each call gets its own number
             has_arrays = work.graph.requests or work.graph.expressions
             is_in_step = self._how.memo is not None and self._how.memo.is_in_step
             self._is_shared = keeps_results and not has_arrays and not is_in_step
@@ -174,13 +175,20 @@ class ClientQueue(Queue):
         self._submitted.append((weakref.ref(made), size))
         return made
 
+    def _options_of(self, tasks: Sequence[Node]) -> dict[str, Any]:
+        """Return the options of a call. As in Dask, fused tasks get the most retries among them."""
+        own = getattr(tasks[0].origin, "_queued", None) or {}
+        if not own and not self._how.retries:
+            return own
+        return own | {"retries": max(retries_of_task(node, self._how.retries) for node in tasks)}
+
     def _start_task(self, node: Node) -> Any:
         function, args, _ = call = _call_of(node)
         if type(function) is Awaited:
             return self._dispatcher.task_of(function.future)
         if function is _itself or (function is _as_array and node.origin._index):
             return args[0]
-        return self._send(call, 1, getattr(node.origin, "_queued", None))
+        return self._send(call, 1, self._options_of([node]))
 
     def _start(self, group: Group, users: Counter[int]) -> list[Any]:
         tasks, outputs = group
@@ -193,7 +201,7 @@ class ClientQueue(Queue):
         given = [*shared, *read]
         wanted = [len(given) + numbers[node] for node in outputs] if outputs != tasks[-1:] else None
         args = [fused(tasks, given), wanted, *shared, *(node.value for node in read)]
-        made = self._send((_run_group, args, {}), len(tasks))
+        made = self._send((_run_group, args, {}), len(tasks), self._options_of(tasks))
         self._memo.pop(id(args[0]), None)
         return [made] if wanted is None else [Item(made, index) for index in range(len(wanted))]
 
@@ -316,7 +324,8 @@ def submitted(
     dispatcher: dispatch.Dispatcher, values: Sequence[Any], queued: dict[str, Any]
 ) -> list[Future] | None:
     """Submit delayed values that take no arrays, and return their futures; else None."""
-    queue = ClientQueue(dispatcher, how := Scheduling(dispatcher.home, queued=queued))
+    how = Scheduling(dispatcher.home, queued=queued, retries=retries_of(queued))
+    queue = ClientQueue(dispatcher, how)
     graph = Discovery(how, Choices(), queue.started_calls())
     roots = list(map(graph.node_of, values))
     if not queue.takes_calls() or not graph.complete_without_arrays():

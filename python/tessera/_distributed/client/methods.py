@@ -39,8 +39,9 @@ class Work(Publishing):
         sync : bool, default False
             Whether to wait, and return the results instead of futures.
         **options
-            Options of `tessera.compute`. `workers`, `resources`, `retries` and `priority` apply to
-            Python tasks on the workers, as in `submit`, but not to the engine's arrays.
+            Options of `tessera.compute`. `retries` applies to all tasks that run Python code.
+            `workers`, `resources` and `priority` apply to Python tasks on the workers, as in
+            `submit`, but not to the engine's arrays.
 
         Returns
         -------
@@ -68,8 +69,9 @@ class Work(Publishing):
         collections : lazy object or list
             An array, a delayed value or an xarray object, or a list of them.
         **options
-            Options of `tessera.compute`. `workers`, `resources`, `retries` and `priority` apply to
-            Python tasks on the workers, as in `submit`, but not to the engine's arrays.
+            Options of `tessera.compute`. `retries` applies to all tasks that run Python code.
+            `workers`, `resources` and `priority` apply to Python tasks on the workers, as in
+            `submit`, but not to the engine's arrays.
 
         Returns
         -------

@@ -15,6 +15,7 @@ from tessera._distributed.client import actors
 from tessera._distributed.client.futures import Future
 from tessera._distributed.client.places import names_for, names_of
 from tessera._graph.annotations import NO_WORKERS, annotated
+from tessera._graph.retries import count_for
 from tessera._runtime import resources, tickets
 from tessera._runtime.errors import NOT_ON_WORKERS
 from tessera._runtime.tickets import Promise
@@ -81,6 +82,9 @@ class Submission:
         self._label = str(label).strip("<>")
         annotations = annotated()
         given = queue_options(annotations) | queue_options(kwargs)
+        if callable(retries := given.get("max_retries")):
+            key = kwargs.get("key") or self._label
+            given["max_retries"] = count_for(retries, key if type(key) is list else [key])
         if isinstance(function, Task):
             self._options = options_of(**function._options_with(given))
         else:

@@ -22,8 +22,10 @@ from tessera._distributed.client import tunnel
 from tessera._distributed.client.administration import Workers
 from tessera._distributed.cluster.daemons import Daemon, WorkDirectory
 from tessera._distributed.status import SchedulerView, shown, status_of
+from tessera._graph.retries import RETRIES_MAX
 from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
+from tessera._runtime.settings_known import DEFAULTS
 from tessera._util import policy
 from tessera._util.warnings import warn
 from tessera.utils import parse_bytes
@@ -73,10 +75,18 @@ def listen_flags(host: str | None, port: int | None, interface: str | None) -> l
     return [place, f"--port={port or own_port or 0}"]
 
 
+def failure_flags(allowed: Any) -> list[str]:
+    """The flag that says how often a task runs again after a crash. None leaves the default."""
+    if allowed is not None and not str(allowed).isdecimal():
+        raise ValueError(f"allowed-failures must be an integer of at least 0, not {allowed!r}")
+    return [] if allowed is None else [f"--allowed-failures={min(int(allowed), RETRIES_MAX)}"]
+
+
 def configured_scheduler_flags() -> list[str]:
     """The flags that the settings ask for. They come first, so that arguments override them."""
     settings.check_cluster()
-    flags = []
+    key = "distributed.scheduler.allowed-failures"
+    flags = failure_flags(settings.get(key, DEFAULTS[key] if policy.retries_crashes else None))
     for name in ("idle-timeout", "worker-ttl"):
         value = settings.get(key := f"distributed.scheduler.{name}", settings.MISSING)
         if value is not settings.MISSING:

@@ -29,6 +29,7 @@ from tessera._distributed.cluster.base import (
     call_flags,
     configured_worker_flags,
     dashboard_flags,
+    failure_flags,
     listen_flags,
     log_flags,
 )
@@ -106,6 +107,12 @@ def _places(
     return count, places
 
 
+def _scheduler_flags(options: dict[str, Any]) -> list[str]:
+    flags = failure_flags(options.pop("allowed_failures", None))
+    warn_unknown("LocalCluster", [f"scheduler_kwargs[{name!r}]" for name in options])
+    return flags
+
+
 class LocalCluster(Cluster):
     """A scheduler and workers on this machine.
 
@@ -167,6 +174,9 @@ class LocalCluster(Cluster):
         The TCP port of the scheduler. With `host` or `interface`, 0 selects a free port.
     dashboard_address : str, int or None, optional
         The host and port of the dashboard. None turns it off.
+    scheduler_kwargs : dict, optional
+        Its item "allowed_failures" is how often a task runs again after it has lost its worker, as
+        in a crash. Other items have no effect and cause a warning.
     local_directory : str or path, optional
         The directory where the workers spill chunks that do not fit in memory. The default is the
         setting "temporary-directory".
@@ -218,6 +228,7 @@ class LocalCluster(Cluster):
         interface: str | None = None,
         scheduler_port: int | None = 0,
         dashboard_address: str | int | None = "",
+        scheduler_kwargs: Mapping[str, Any] | None = None,
         local_directory: str | os.PathLike[str] | None = None,
         silence_logs: bool | int | str = True,
         processes: bool | None = True,
@@ -248,6 +259,7 @@ class LocalCluster(Cluster):
         self._is_silent, self._has_started = silence_logs is True, False
         logs = log_flags(silence_logs)
         flags = listen_flags(host, scheduler_port, interface) + dashboard_flags(dashboard_address)
+        flags += _scheduler_flags(dict(scheduler_kwargs or {}))
         if insecure:
             flags.append("--insecure")
         local_directory = local_directory or settings.temporary_directory()

@@ -86,6 +86,8 @@ class Scheduler(Server):
         False turns the dashboard off.
     dashboard_address : str, int or None, optional
         The host and port of the dashboard. None turns it off, unless `dashboard` is true.
+    allowed_failures : int, optional
+        How often a task runs again after it has lost its worker, as in a crash.
     idle_timeout, worker_ttl : float, str or timedelta, optional
         As the flags of `tessera-scheduler`.
     protocol, security : optional
@@ -112,6 +114,7 @@ class Scheduler(Server):
         scheduler_file: str | os.PathLike[str] | None = None,
         dashboard: bool | None = None,
         dashboard_address: str | int | None = "",
+        allowed_failures: int | None = None,
         idle_timeout: Any = None,
         worker_ttl: Any = None,
         protocol: str | None = None,
@@ -133,6 +136,7 @@ class Scheduler(Server):
         if insecure:
             flags.append("--insecure")
         flags += base.dashboard_flags(None if dashboard is False else page)
+        flags += base.failure_flags(allowed_failures)
         flags += flags_of(idle_timeout=seconds_of(idle_timeout), worker_ttl=seconds_of(worker_ttl))
         self._cluster = cluster = base.Cluster(WorkDirectory())
         self._copies: list[str] = []

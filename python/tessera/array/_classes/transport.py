@@ -47,7 +47,7 @@ class _Source:
     def __reduce__(self) -> tuple[Any, ...]:
         x, lender = self._array, self._lender
         if hasattr(lender, "kernel"):
-            details = lender.task_count, lender.is_source, lender.results
+            details = lender.task_count, lender.is_source, lender.results, lender.retries
             return _function, (_pickled_kernel(lender), *details)
         is_in_memory = lender is not None
         how = Scheduling(sessions.local() if is_in_memory else x.session, is_chosen=is_in_memory)
@@ -57,12 +57,15 @@ class _Source:
 _sources = weakref.WeakValueDictionary[Any, _Source]()  # those of the pickles that are being made
 
 
-def _function(pickled: bytes, task_count: int, is_source: bool, results: Any) -> tuple[Any, int]:
+def _function(
+    pickled: bytes, task_count: int, is_source: bool, results: Any, retries: int | None = None
+) -> tuple[Any, int]:
     from tessera.array._functions.execution import FunctionHandle
 
     kernel = pickling.loads(pickled)
     handle = FunctionHandle(kernel, task_count, is_source)
     handle.results = results
+    handle.annotate(retries)
     return _core.from_buffer(sessions.current(), handle, "uint8", (-1,)), handle.token
 
 

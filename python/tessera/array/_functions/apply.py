@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import numpy as np
 
 from tessera import _core
+from tessera._graph.annotations import annotated_retries
 from tessera._runtime.chunk_sizes import total
 from tessera._runtime.sessions import current
 from tessera.array._base.chunks import Sizes, packed
@@ -67,15 +68,17 @@ def apply(
     from tessera.array._functions.watched import innermost
 
     # Equal calls have the same kernel (merging.py). The earlier result is used while it exists.
-    key = id(innermost(kernel)), *(x._node for x in inputs), *_declared(results)
+    retries = annotated_retries()
+    key = id(innermost(kernel)), retries, *(x._node for x in inputs), *_declared(results)
     if (handle := _applied.get(key)) is not None and (
         found := _core.find_result(current(), handle)
     ):
         return found
     handle = FunctionHandle(kernel, math.prod(map(len, results[0][1])), is_source=not inputs)
+    handle.results = [(np.dtype(dtype), tuple(map(tuple, chunks))) for dtype, chunks in results]
+    handle.annotate(retries)
     if len(results) == len(handle.calls) == 1:
         _applied[key] = handle
-    handle.results = [(np.dtype(dtype), tuple(map(tuple, chunks))) for dtype, chunks in results]
     return results_of(handle, inputs, is_sliceable, hidden_axes)
 
 

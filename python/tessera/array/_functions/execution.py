@@ -12,7 +12,8 @@ import functools
 import os
 import sys
 import traceback
-from collections.abc import Callable, Sequence
+import weakref
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any
 
 import numpy as np
@@ -21,6 +22,7 @@ from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.expressions import Handle, Source, live_handles, with_delayed_calls
 from tessera._graph.labels import label_of, label_of_call
+from tessera._graph.retries import Retries, chunk_keys, count_for
 from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Call, Calls
@@ -39,6 +41,10 @@ from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_
 from tessera.array._functions.watched import innermost, kernel_in, watch_of, without_watch
 
 Selection = Sequence[tuple[int, int]]  # the start and step of each axis of a sliced source
+
+
+class _Misfit(str):
+    """The report of a task whose result does not fit its declaration. A retry would not help."""
 
 
 class FunctionHandle(Handle):
@@ -77,6 +83,17 @@ class FunctionHandle(Handle):
     def is_read_again(self) -> bool:
         """Whether it reads a large file, so that a second pass is better than holding its chunks."""
         return bool(getattr(innermost(self.kernel), "is_read_again", False))
+
+    def task_keys(self) -> Iterator[Hashable]:
+        chunks = self.results[0][1] if self.results else ()
+        return chunk_keys(f"{self.label or 'array'}-{self.token:x}", chunks)
+
+    def annotate(self, retries: Retries) -> None:
+        """Give its tasks their own retries, which override those of a compute. None does nothing."""
+        if retries is not None:
+            self.retries = count_for(retries, self.task_keys())
+            _core.annotate_retries(self.token, self.retries)
+            weakref.finalize(self, _core.annotate_retries, self.token, -1)
 
     def switch_reader(self) -> bool:
         return switch_to_library(self.kernel)
@@ -264,6 +281,7 @@ def _attempt(
     except BaseException as error:
         if isinstance(error, errors.UndeclaredError):
             _note_misfit(error, token, kernel)
+            return _Misfit(report(error))
         return report(error)
     return None
 
@@ -302,7 +320,8 @@ def run_pickled(
         box[0] if type(box[0]) is memoryview else boxes.owned(box).data for box in inputs[count:]
     ]
     report = functools.partial(errors.report, with_module=True)
-    return _attempt(token, lambda: unpack(argument, parts), report, number, inputs[:count], *rest)
+    # Only a function that has a watch can be corrected, so a misfit must not name the token.
+    return _attempt(0, lambda: unpack(argument, parts), report, number, inputs[:count], *rest)
 
 
 def run_stages(

@@ -15,6 +15,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
 
 from tessera import _core
+from tessera._graph.annotations import annotated_retries
 from tessera._graph.collections import (
     arrays_of,
     has_grid,
@@ -24,6 +25,7 @@ from tessera._graph.collections import (
 )
 from tessera._graph.expressions import handles_of, live_handles, uncorrectable
 from tessera._graph.layout.parts import in_parts, with_chunks_of
+from tessera._graph.retries import Retries
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Calls, Deferred
 from tessera._runtime.dry_run import dry_run
@@ -123,6 +125,8 @@ class Function(Step):
     compute know the function by its `key`. A source of Python tasks has a key, but no kernel.
     """
 
+    retries: Retries = None  # of its annotation; the pickles of earlier releases have none
+
     def __init__(
         self,
         build: Build,
@@ -135,6 +139,7 @@ class Function(Step):
         self.key: str = key or serial_of(kernel)
         self.build, self.kernel, self.results, self.in_tasks = build, kernel, results, in_tasks
         self.arrays = [x.copy() for x in arrays]
+        self.retries = annotated_retries()
         self.instead: Callable[..., Any] | None = None
         self.is_sized = not any(math.isnan(sum(map(sum, chunks))) for _, chunks in results)
 

@@ -17,10 +17,12 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.annotations import annotated_retries, with_retries
 from tessera._graph.collections import has_grid, is_expression
 from tessera._graph.evaluation import resolve
 from tessera._graph.expressions import handles_of
 from tessera._graph.plan import run_routine
+from tessera._graph.retries import Retries
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._graph.task_graph import Deferred
@@ -150,6 +152,7 @@ class Call(Step):
     """A call with its arguments as they were when it was recorded."""
 
     has_function = True  # among its arguments; a call from an old pickle does not say
+    retries: Retries = None  # of the annotation under which it was made
 
     def __init__(self, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> None:
         given = [*args, *options.values()]
@@ -169,6 +172,7 @@ class Call(Step):
         ]
         self.arrays = [x.copy("K") for x in arrays]
         self.changed: list[int] = []  # the arrays that it changes in place
+        self.retries = annotated_retries()
 
     @property
     def calls(self) -> list[Deferred]:
@@ -196,7 +200,8 @@ class Call(Step):
         for x, recorded in zip(own, self.arrays, strict=True):
             if is_expression(x):
                 x._is_fortran = recorded._is_fortran
-        result = _at_once(partial(self.through, self.function, own))
+        with with_retries(self.retries):
+            result = _at_once(partial(self.through, self.function, own))
         return [*leaves(result, _core.Array), *(own[i] for i in self.changed)]
 
     def replay(self, arrays: Sequence[Any], *, may_compute: bool) -> list[Any]:

@@ -18,6 +18,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.annotations import with_retries
 from tessera._graph.collections import (
     Masked,
     arrays_of,
@@ -204,7 +205,8 @@ class Resolver:
     def _applied(self, function: Function, inputs: list[Any], how: Scheduling) -> list[Any] | None:
         results = self._corrections.results_of(function)
         if self._corrections.is_replaced(function):
-            return [function.instead(*inputs)]  # type: ignore[misc]
+            with with_retries(function.retries):
+                return [function.instead(*inputs)]  # type: ignore[misc]
         if not function.is_sized or self._corrections.is_measured(function):
             if (made := self._measured.get(function.key)) is None:
                 self._unmeasured[function.key] = function
@@ -222,7 +224,8 @@ class Resolver:
                     for new, old in zip(inputs, first, strict=True)
                 ]
             kernel = self._kernel_of(function, how, checks, first)
-            made = function.build(kernel, inputs if is_in_tasks else bare(inputs), results)
+            with with_retries(function.retries):
+                made = function.build(kernel, inputs if is_in_tasks else bare(inputs), results)
         return self._in_declared_form(function, made, how) if function.is_sized else made
 
     def _in_declared_form(self, function: Function, made: list[Any], how: Scheduling) -> list[Any]:

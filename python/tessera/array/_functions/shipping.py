@@ -27,6 +27,7 @@ from tessera._runtime import read_logs
 from tessera._serialize import pickling, registry
 from tessera._serialize.identity import serial_of, unique_key
 from tessera._serialize.secrets import for_cluster
+from tessera._util import policy
 from tessera.array._base.encoded import stored
 
 PART_BYTES_MIN = 2**12  # of a function or an argument
@@ -130,6 +131,7 @@ class Packer:
     """Pickles the functions of one compute. The extension calls it while it plans."""
 
     def __init__(self, session: _core.Session, ask_cluster: Callable[[], str]) -> None:
+        _core.retry_crashes(policy.retries_crashes)  # which the planner reads after packing
         self._is_open = pickling.is_open(session, ask_cluster)
         self._modules = set(map(registry.known_as, pickling.rule_of(session).modules))
         self._digests: dict[int, tuple[Any, bytes | None]] = {}  # by id, with the object

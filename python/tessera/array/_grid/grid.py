@@ -20,8 +20,10 @@ from typing import Any
 
 import numpy as np
 
+from tessera._graph.annotations import annotated_retries
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
+from tessera._graph.retries import Retries, count_for
 from tessera._graph.tasks import ChunkIndex, task
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import key_of
@@ -41,6 +43,7 @@ class Grid:
     """
 
     tasks_per_chunk: float = 1
+    _retries: Retries = None  # of the annotation under which it was made
 
     def __init__(
         self,
@@ -63,7 +66,7 @@ class Grid:
         identity = repr(self.chunks), self.dtype, type(self.meta), build
         self.name = name or f"array-{key_of(identity)}"
         self.graph: Any = None  # the HighLevelGraph that it was made from
-        self._build = build
+        self._build, self._retries = build, annotated_retries()
         self._tasks: dict[ChunkIndex, Delayed] = {}
 
         # Sizes that a graph has declared as unknown stay so, as in Dask. Others are computed when
@@ -110,9 +113,11 @@ class Grid:
         if index not in self._tasks:
             check_chunk_objects("compute", self.tasks_per_chunk)
             made = self._build(index)
-            self._tasks[index] = (
-                task(f"{self.name}-{index}", *made) if type(made) is tuple else made
-            )
+            if type(made) is tuple:
+                made = task(f"{self.name}-{index}", *made)
+                if self._retries is not None:
+                    made._queued = {"retries": count_for(self._retries, [(self.name, *index)])}
+            self._tasks[index] = made
         return self._tasks[index]
 
     def blocks(self) -> list[Delayed]:

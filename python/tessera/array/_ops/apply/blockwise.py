@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._graph.annotations import check_function_on_chunks
+from tessera._graph.annotations import annotated_retries, check_function_on_chunks, with_retries
 from tessera._graph.collections import ARRAYS, has_grid, maker_of
+from tessera._graph.retries import Retries
 from tessera._graph.reuse.unread import is_large
 from tessera._graph.task_graph import (
     ArrayReference,
@@ -195,14 +196,17 @@ class _InTasks(Grids):
     """Applies a kernel in Python tasks, at most once. Calling it gives the first result's grid."""
 
     inputs: Sequence[Any] = ()  # the arguments of the function on chunks, for the layers of a graph
+    _retries: Retries = None
 
     def __init__(self, kernel: Kernel, inputs: Sequence[Labelled], *details: Any) -> None:
         super().__init__()
         self._kernel, self._details = kernel, details
+        self._retries = annotated_retries()
         self._labelled = [(x.copy(), labels) for x, labels in inputs]
 
     def grids(self) -> list[Any]:
-        self._made = self._made or _on_grids(self._kernel, self._labelled, *self._details)
+        with with_retries(self._retries):
+            self._made = self._made or _on_grids(self._kernel, self._labelled, *self._details)
         return self._made
 
     def forget_confirmed(self) -> None:

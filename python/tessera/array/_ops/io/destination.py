@@ -16,8 +16,10 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera._graph.annotations import annotated_retries
 from tessera._graph.collections import ARRAYS, Masked, has_grid
 from tessera._graph.compute import compute
+from tessera._graph.retries import count_for, retried
 from tessera._graph.sources import unwrapped
 from tessera._runtime.chunk_sizes import closed_form
 from tessera._util import policy
@@ -203,6 +205,13 @@ class Destination:
                 self.target[self.region.key(self.part(task.number))] = block
         return [True]
 
+    def write_here(self, number: int, blocks: list[Any]) -> None:
+        """Write a chunk from this thread, with the retries that a task would have."""
+        retries = count_for(
+            annotated_retries(), [("store", *chunk_index(number, self.x.numblocks))]
+        )
+        retried(retries, partial(self.write, Task(number, (), blocks)))
+
     def read(self, task: Task) -> list[Any]:
         with self.lock:
             block = self.target[self.region.key(self.part(task.number))]
@@ -289,7 +298,7 @@ class Destination:
             numbers = range(first, min(first + count, self.x.npartitions))
             chunks = compute(*([x[self.part(n)] for x in self.parts] for n in numbers))
             for number, blocks in zip(numbers, chunks, strict=True):
-                self.write(Task(number, (), blocks))
+                self.write_here(number, blocks)
 
 
 def _process() -> tuple[str, int]:

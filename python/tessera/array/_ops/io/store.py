@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
-from tessera._graph.annotations import NOT_RETRIED
 from tessera._graph.cluster import queue_of
 from tessera._graph.collections import ARRAYS, has_grid, with_arrays_changed
 from tessera._graph.compute import compute as compute_all
@@ -358,8 +357,9 @@ def from_delayed(
         get = value.compute if hasattr(value, "compute") else value.result
         value = delayed(value) if isinstance(value, Promise) else Delayed(partial(get))
     (graph := TaskGraph()).add(value)
-    if any(map(has_retries, graph.calls.origins.values())) and not _has_python_workers():
-        warn(NOT_RETRIED)
+    is_annotated = any(map(has_retries, graph.calls.origins.values()))
+    if is_annotated and not sessions.is_embedded() and not _has_python_workers():
+        warn("from_delayed: on workers that do not allow pickle, pass retries to compute instead")
     axes = dict(enumerate(shape))
     made = blockwise(_value, list(axes), value, None, new_axes=axes, dtype=dtype, meta=meta)
     return with_name(made, name)  # type: ignore[no-any-return]
