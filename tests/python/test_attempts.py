@@ -149,6 +149,12 @@ def test_a_python_target_is_retried(api, tmp_path, how):
     assert flaky.counts == [2, 2]
 
 
+def test_store_passes_retries_to_its_compute(api, tmp_path):
+    flaky = Flaky(tmp_path, 1)
+    api.da.store(numbers(api), Source(flaky), lock=False, retries=1)
+    assert flaky.counts == [2, 2]
+
+
 @pytest.mark.parametrize(
     ("own", "keyword", "around", "runs"),
     [(None, 0, None, 1), (None, 2, 4, 3), (None, 0, 1, 2), (1, 3, None, 2), (0, 3, 3, 1)],

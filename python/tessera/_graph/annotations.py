@@ -18,7 +18,7 @@ from tessera._util.warnings import warn, warn_unknown
 PLACEMENT = ("allow_other_workers", "resources", "workers")
 QUEUE_OPTIONS = ("priority", "retries", *PLACEMENT)
 NOT_RETRIED = (
-    "annotate: retries apply only to Python functions and to computes, and the block has neither"
+    "annotate: retries apply only to calls, functions on chunks and computes; the block has none"
 )
 NO_RESOURCES = "{}: resources apply to submitted and delayed calls on workers, not to {}"
 NO_WORKERS = "{}: the option 'workers' has no effect on {}"

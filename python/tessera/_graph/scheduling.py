@@ -23,7 +23,7 @@ from tessera._runtime.settings_known import DISTRIBUTED, PROCESSES, SYNCHRONOUS,
 from tessera._util import hooks, policy, scoped
 from tessera._util.warnings import warn, warn_unknown
 
-OPTIONS = ("initializer", "num_workers", "optimize_graph", "pool", "scheduler", "sync")
+OPTIONS = ("initializer", "num_workers", "optimize_graph", "pool", "retries", "scheduler", "sync")
 NOT_QUEUED = "compute: workers, priority and resources apply only to delayed calls on the workers"
 
 Job = Callable[[], Any]
