@@ -114,10 +114,23 @@ write_failure(const json_t *failure, struct tsi_text *out)
     }
 }
 
+static void
+write_loss(const json_t *worker, struct tsi_text *out)
+{
+    tsi_text_add(out, "worker %s was lost ", text_of(worker, "name"));
+    tsi_cell_seconds(worker, "seconds_ago", out);
+    tsi_text_add(out, " ago\n    %s\n", text_of(worker, "cause"));
+}
+
 void
 tsi_cli_show_failures(const json_t *status, struct tsi_text *out)
 {
+    const json_t *losses = json_object_get(status, "lost_workers");
     const json_t *failures = json_object_get(status, "failures");
+    for (size_t i = json_array_size(losses); i-- > 0;) {
+        write_loss(json_array_get(losses, i), out);
+        tsi_text_add(out, "%s", i > 0 || json_array_size(failures) > 0 ? "\n" : "");
+    }
     for (size_t i = json_array_size(failures); i-- > 0;) {
         write_failure(json_array_get(failures, i), out);
         tsi_text_add(out, "%s", i > 0 ? "\n" : "");
@@ -169,13 +182,34 @@ static const struct section {
       {"MEASURED", tsi_cell_bytes, "peak_bytes_measured", true},
       {"OPERATION", write_place, "operation", false},
       {"OUTCOME", write_outcome, "status", false}}},
+    {"lost_workers",
+     {{"LOST", tsi_cell_text, "name", false},
+      {"AGO", tsi_cell_seconds, "seconds_ago", true},
+      {"CHUNKS", tsi_cell_count, "chunks_lost", true},
+      {"RETRIED", tsi_cell_count, "tasks_retried", true},
+      {"CAUSE", tsi_cell_text, "cause", false}}},
     {"failures",
      {{"FAILED", write_culprit, "id", false},
       {"AGO", tsi_cell_seconds, "seconds_ago", true},
       {"NAME", tsi_cell_text, "name", false},
       {"ERROR", write_first_line, "error", false}}},
 };
-enum { SECTIONS = sizeof sections / sizeof *sections, HEAD_LINES = 3 };
+enum { SECTIONS = sizeof sections / sizeof *sections, HEAD_LINES = 4 };
+
+static void
+write_totals(const json_t *status, struct tsi_text *out)
+{
+    const double chunks = number_of(status, "chunks_lost");
+    const double tasks = number_of(status, "tasks_retried");
+    const double calls = number_of(status, "calls_retried");
+    tsi_text_add(out, "moved      ");
+    tsi_cell_bytes(status, "fetched_bytes", out);
+    if (chunks + tasks + calls > 0) {
+        tsi_text_add(out, "; chunks lost %.0f, tasks retried %.0f, calls retried %.0f", chunks,
+                     tasks, calls);
+    }
+    tsi_text_add(out, "\n");
+}
 
 // The most rows that each table may have for all to fit; one at least.
 static size_t
@@ -206,6 +240,7 @@ tsi_cli_show_status(const json_t *status, size_t lines_max, struct tsi_text *out
                  json_array_size(json_object_get(status, "workers")),
                  number_of(status, "workers_lost"), number_of(status, "threads"),
                  number_of(status, "clients"), number_of(status, "jobs_running"));
+    write_totals(status, out);
     for (int i = 0; i < SECTIONS; i++) {
         tsi_table_write(sections[i].columns, json_object_get(status, sections[i].key), rows, out);
     }

@@ -97,7 +97,10 @@ lose(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t t
         tsi_sched_replay_note(sched, job);
     }
     tsi_sched_job_move(job, op, task, TSI_TASK_RELEASED);
-    job->tasks_done -= tsi_sched_op_runs(&job->ops[op]) ? 1 : 0;
+    if (tsi_sched_op_runs(&job->ops[op])) {
+        job->tasks_done--;
+        sched->chunks_lost++;
+    }
     if (!TSI_PLANTED(early_free)) {
         tsi_sched_hold_restore_inputs(job, op, task);
     }
@@ -205,6 +208,7 @@ requeue_attempts(struct tsi_sched *sched, struct tsi_sched_worker *worker)
         struct tsi_sched_job *job = sched->jobs.items[attempt.job_slot];
         tsi_sched_lost_attempt(sched, worker, worker->attempt_last, TSI_TASK_RELEASED);
         tsi_sched_activate_demand(sched, job, attempt.task, attempt.rank, true);
+        sched->attempts_lost++;
     }
 }
 
@@ -212,6 +216,8 @@ void
 tsi_sched_lost_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker, const char *text,
                       struct tsi_suspects suspects)
 {
+    const uint64_t chunks_before = sched->chunks_lost;
+    const uint64_t attempts_before = sched->attempts_lost;
     tsi_sched_peak_of_worker(sched, worker);
     tsi_sched_ready_disown(sched, worker);
     if (text != NULL) {
@@ -222,6 +228,12 @@ tsi_sched_lost_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker, 
         if (sched->jobs.items[i] != NULL && !sched->jobs.items[i]->dropping) {
             forget_chunks(sched, sched->jobs.items[i], worker->slot);
         }
+    }
+    if (text != NULL) {
+        const uint64_t at = sched->workers_lost % TSI_SCHED_LOSSES_MAX;
+        sched->losses[at].peer = worker->peer;
+        sched->losses[at].chunks = sched->chunks_lost - chunks_before;
+        sched->losses[at].attempts = sched->attempts_lost - attempts_before;
     }
     tsi_sched_drain_forget(sched, worker->peer);
     TSI_CHECK(worker->held_bytes == 0 && worker->reserved_bytes == 0);

@@ -76,6 +76,8 @@ struct tsi_sched_told {
     uint32_t slot;
 };
 
+enum { TSI_SCHED_LOSSES_MAX = 32 };
+
 struct tsi_sched {
     struct tsi_sched_config config;
     uint64_t now_ns;
@@ -159,6 +161,13 @@ struct tsi_sched {
     uint64_t tasks_assigned;
     uint64_t stale_reports;
     uint64_t workers_lost;
+    uint64_t chunks_lost;
+    uint64_t attempts_lost;
+    struct {
+        uint32_t peer;
+        uint64_t chunks;
+        uint64_t attempts;
+    } losses[TSI_SCHED_LOSSES_MAX]; // a ring of the latest lost workers
 };
 
 static inline void

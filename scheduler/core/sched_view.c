@@ -107,6 +107,23 @@ tsi_sched_view_job(const struct tsi_sched *sched, uint32_t number)
                                        .why = explain_wait(sched, job)};
 }
 
+struct tsi_sched_lost_work
+tsi_sched_view_lost_work(const struct tsi_sched *sched)
+{
+    return (struct tsi_sched_lost_work){sched->chunks_lost, sched->attempts_lost};
+}
+
+struct tsi_sched_lost_work
+tsi_sched_view_lost_with(const struct tsi_sched *sched, uint32_t peer)
+{
+    for (int i = 0; i < TSI_SCHED_LOSSES_MAX; i++) {
+        if (sched->losses[i].peer == peer) {
+            return (struct tsi_sched_lost_work){sched->losses[i].chunks, sched->losses[i].attempts};
+        }
+    }
+    return (struct tsi_sched_lost_work){UINT64_MAX, UINT64_MAX};
+}
+
 uint32_t
 tsi_sched_view_holder(const struct tsi_sched *sched, uint32_t number, uint32_t task)
 {

@@ -37,6 +37,17 @@ struct tsi_sched_job_view {
 // All zero if there is no such job.
 struct tsi_sched_job_view tsi_sched_view_job(const struct tsi_sched *sched, uint32_t number);
 
+struct tsi_sched_lost_work {
+    uint64_t chunks; // computed chunks whose last copy was lost
+    uint64_t tasks;  // tasks that were taken back from a worker that had gone
+};
+
+// The work that has been lost since the scheduler started, for any reason.
+struct tsi_sched_lost_work tsi_sched_view_lost_work(const struct tsi_sched *sched);
+
+// The work that was lost with one worker. Both counts are UINT64_MAX unless the loss is recent.
+struct tsi_sched_lost_work tsi_sched_view_lost_with(const struct tsi_sched *sched, uint32_t peer);
+
 // A worker that holds the chunk of a task, or TSI_PEER_NONE.
 uint32_t tsi_sched_view_holder(const struct tsi_sched *sched, uint32_t number, uint32_t task);
 

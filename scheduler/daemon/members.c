@@ -279,6 +279,9 @@ leave(struct tsi_loop *loop, struct tsi_member *member, bool clean, const char *
     tsi_relaying_leave(loop, member);
     struct tsi_sched_event event = {
         .kind = is_worker ? TSI_SCHED_WORKER_LEFT : TSI_SCHED_CLIENT_LEFT, .peer = member->peer};
+    if (is_worker && !clean) {
+        tsi_watch_lose_worker(loop, member, text);
+    }
     if (is_worker) {
         event.worker_left.clean = clean;
         event.worker_left.text = text;

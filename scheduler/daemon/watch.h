@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the scheduler keeps for those who watch it: watch.c follows jobs, watch_stream.c the tasks
-// that ran, watch_queue.c those of the queue, watch_failures.c what failed; watch_survey.c asks
-// workers and answers guests; watch_status.c and watch_metrics.c write the documents. All of it is
-// bounded, and where memory is out something is not shown.
+// that ran, watch_queue.c those of the queue, watch_failures.c what failed, watch_losses.c the lost
+// workers; watch_survey.c asks workers and answers guests; watch_status.c and watch_metrics.c write
+// the documents. All of it is bounded, and where memory is out something is not shown.
 
 #ifndef TSI_SCHEDULER_WATCH_H
 #define TSI_SCHEDULER_WATCH_H
@@ -24,7 +24,8 @@ enum {
     TSI_WATCH_HISTORY = 256,
     TSI_WATCH_SPANS = 32768,
     TSI_WATCH_FUNCTIONS = 1000,
-    TSI_WATCH_FAILURES = 20
+    TSI_WATCH_FAILURES = 20,
+    TSI_WATCH_LOSSES = 20
 };
 
 // A job that runs, or has ended not long ago.
@@ -66,6 +67,15 @@ struct tsi_watch_track {
 
 struct tsi_watch_failure;
 
+// A worker that died, fell silent or lost its connection.
+struct tsi_watch_loss {
+    uint32_t peer;
+    uint64_t time_ns;
+    uint64_t unix_time_s;
+    char name[TSI_WIRE_NAME_MAX + 1];
+    char cause[TSI_ERROR_TEXT_MAX];
+};
+
 // What is kept of a member.
 struct tsi_watch_member {
     struct tsi_vitals vitals;
@@ -95,6 +105,9 @@ struct tsi_watch {
     struct tsi_map name_numbers;                            // by checksum
     struct tsi_watch_failure *failures[TSI_WATCH_FAILURES]; // the oldest first
     size_t failure_count;
+    struct tsi_watch_loss losses[TSI_WATCH_LOSSES]; // a ring
+    uint64_t loss_count;
+    uint64_t fetched_bytes; // by all workers, including those that have left
     TSI_VEC(struct tsi_stall) stalls;
     uint64_t stalls_ns;       // when they were seen
     uint64_t survey_ns;       // when the last one began
@@ -150,6 +163,13 @@ void tsi_watch_fail_task(struct tsi_watch *watch, const struct tsi_queue_try *en
 // The bytes of a failure's text before its traceback.
 size_t tsi_watch_error_bytes(const char *text, size_t count);
 void tsi_watch_write_failures(const struct tsi_watch *watch, struct tsi_text *out);
+
+// watch_losses.c
+
+void tsi_watch_lose_worker(struct tsi_loop *loop, const struct tsi_member *worker,
+                           const char *cause);
+// Writes the totals of lost work and the list of lost workers, newest first.
+void tsi_watch_write_losses(const struct tsi_loop *loop, struct tsi_text *out);
 
 // watch_survey.c
 

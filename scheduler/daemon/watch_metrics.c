@@ -75,6 +75,7 @@ static void
 write_cluster(const struct tsi_loop *loop, struct tsi_text *out)
 {
     const struct tsi_sched_stats stats = tsi_sched_stats(loop->sched);
+    const struct tsi_sched_lost_work lost = tsi_sched_view_lost_work(loop->sched);
     const struct tsi_watch *watch = &loop->watch;
     const struct {
         struct metric metric;
@@ -85,6 +86,13 @@ write_cluster(const struct tsi_loop *loop, struct tsi_text *out)
         {{"workers", "gauge", "Workers that are connected."}, (uint64_t)stats.workers},
         {{"workers_lost_total", "counter", "Workers that died or fell silent."},
          stats.workers_lost},
+        {{"chunks_lost_total", "counter", "Chunks whose last copy was lost."}, lost.chunks},
+        {{"tasks_retried_total", "counter", "Tasks of arrays whose worker left before they ended."},
+         lost.tasks},
+        {{"calls_retried_total", "counter", "Calls that were queued again after a runner died."},
+         tsi_queue_stats(loop->tasks.queue).retried_after_loss},
+        {{"fetched_bytes_total", "counter", "Chunks that present and former workers have fetched."},
+         watch->fetched_bytes},
         {{"clients", "gauge", "Sessions that are open."},
          (uint64_t)stats.clients - loop->tasks.has_commons},
         {{"jobs_running", "gauge", "Computes under way."},

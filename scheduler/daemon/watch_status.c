@@ -300,6 +300,8 @@ tsi_watch_write_status(const struct tsi_loop *loop, struct tsi_text *out)
     tsi_json_number(out, "threads", (uint64_t)stats.threads);
     tsi_json_number(out, "tasks_done", stats.tasks_done);
     tsi_json_number(out, "workers_lost", stats.workers_lost);
+    tsi_watch_write_losses(loop, out);
+    tsi_json_number(out, "fetched_bytes", loop->watch.fetched_bytes);
     tsi_json_open(out, "workers", '[');
     for (size_t i = 0; i < loop->members.count; i++) {
         if (tsi_member_is_worker(loop->members.items[i])) {

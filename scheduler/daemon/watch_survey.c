@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Workers tell of themselves only when somebody looks. A question waits for a survey that began
-// after it, so that it sees all that happened before; any number of questions share one. The page,
-// and the status of a large cluster, make do with a recent one.
+// Workers report when somebody looks, and unasked only after they have fetched chunks. A question
+// waits for a survey that began after it, so that it sees all that happened before; any number of
+// questions share one. The page, and the status of a large cluster, make do with a recent one.
 
 #include "engine/base/clock.h"
 #include "scheduler/daemon/loop.h"
@@ -51,6 +51,9 @@ tsi_watch_vitals(struct tsi_watch *watch, struct tsi_member *worker,
         if (job != NULL) {
             tsi_tally_stall(job->tally, &waits.items[i].stall, waits.items[i].ns);
         }
+    }
+    if (vitals.fetched_bytes > worker->watched.vitals.fetched_bytes) {
+        watch->fetched_bytes += vitals.fetched_bytes - worker->watched.vitals.fetched_bytes;
     }
     worker->watched.vitals = vitals;
     sample_processors(worker);

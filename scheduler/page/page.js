@@ -20,7 +20,7 @@ const html = (tag, attributes, ...children) =>
 const svg = (tag, attributes, ...children) =>
   filled(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
 
-const count = number => number.toLocaleString("en");
+const count = number => number?.toLocaleString("en") ?? "–";
 
 function bytes(number) {
   if (number === null) return "–";
@@ -92,6 +92,13 @@ const TABLES = {
     ["Worker", "name", task => task.worker],
     ["Time", "number", task => time(task.seconds)],
   ],
+  lost_workers: [
+    ["Worker", "name", w => w.name],
+    ["Lost", "", w => [new Date(w.time * 1000).toLocaleString(), html("small", {}, ago(w.seconds_ago))]],
+    ["Cause", "name", w => w.cause],
+    ["Chunks lost", "number", w => count(w.chunks_lost)],
+    ["Tasks retried", "number", w => count(w.tasks_retried)],
+  ],
   flows: [
     ["From", "name", flow => flow.from],
     ["To", "name", flow => flow.to],
@@ -110,8 +117,9 @@ const TABLES = {
   ],
 };
 
-// What has not changed stays, with whatever is selected in it.
-function showTable(id, rows) {
+// What has not changed stays, with whatever is selected in it. A panel that has neither rows nor a
+// caption is hidden.
+function showTable(id, rows, caption = "") {
   const section = document.getElementById(id);
   const head = TABLES[id].map(([title, kind]) => html("th", {scope: "col", class: kind}, title));
   const body = rows.map(row => html("tr", {}, TABLES[id].map(([title, kind, cell]) =>
@@ -119,7 +127,9 @@ function showTable(id, rows) {
   const table = html("table", {}, html("thead", {}, html("tr", {}, head)), html("tbody", {}, body));
   const before = section.querySelector("table");
   if (!before.isEqualNode(table)) before.replaceWith(table);
-  section.classList.toggle("filled", rows.length > 0);
+  const line = section.querySelector(".caption");
+  if (line !== null && line.textContent !== caption) line.textContent = caption;
+  section.hidden = rows.length === 0 && caption === "";
 }
 
 function failureItem(failure, key) {
@@ -142,18 +152,28 @@ function showFailures(failures, epoch) {
       `${f.kind} ${f.id}${f.worker === null ? "" : ` on ${f.worker}`}, ${ago(f.seconds_ago)}`;
   });
   [...list.children].slice(failures.length).forEach(item => item.remove());
-  section.classList.toggle("filled", failures.length > 0);
+  section.hidden = failures.length === 0;
 }
 
 const isUsed = f => f.waiting + f.running + f.done + f.failed > 0;
 
-function showUnused(functions) {
+function describeUnused(functions) {
   const names = functions.filter(f => !isUsed(f) && !f.name.startsWith("tessera.pickled"))
     .map(f => f.name).join(", ");
-  const line = document.getElementById("unused");
-  const text = names && `Offered, and not called yet: ${names}`;
-  if (line.textContent !== text) line.textContent = text;
+  return names && `Offered, and not called yet: ${names}`;
 }
+
+function describeLosses(status) {
+  return [
+    ["Workers lost", status.workers_lost],
+    ["Chunks lost, and computed again if needed", status.chunks_lost],
+    ["Tasks retried", status.tasks_retried],
+    ["Calls retried", status.calls_retried],
+  ].filter(([, number]) => number > 0).map(([title, number]) => `${title}: ${count(number)}`).join(" · ");
+}
+
+const describeTraffic = total => total === 0 ? "" :
+  `Workers have fetched ${bytes(total)} from each other and from clients, including workers that have left.`;
 
 function largestFlows(workers, names) {
   return workers
@@ -231,7 +251,8 @@ function layOut(spans) {
 
 function showStream(all, names, nowUs) {
   const section = document.getElementById("stream");
-  if (!section.classList.toggle("filled", all.length > 0)) return;
+  section.hidden = all.length === 0;
+  if (section.hidden) return;
   const end = Math.max(...all.map(span => span.start + span.us));
   const spans = all.filter(span => span.start + span.us > end - WINDOW_US);
   const start = Math.min(end - 1, ...spans.map(span => span.start));
@@ -269,16 +290,20 @@ function showStream(all, names, nowUs) {
 }
 
 function show(status, spans) {
-  const names = new Map(status.workers.map(worker => [worker.id, worker.name]));
+  const names = new Map([...status.lost_workers.map(worker => [worker.id, `${worker.name} (lost)`]),
+                         ...status.workers.map(worker => [worker.id, worker.name])]);
+  const captions = {functions: describeUnused(status.functions), lost_workers: describeLosses(status),
+                    flows: describeTraffic(status.fetched_bytes)};
   const tables = {...status, functions: status.functions.filter(isUsed),
                   flows: largestFlows(status.workers, names)};
   const focused = document.activeElement.href;
   document.getElementById("summary").textContent = [
     status.address, `up ${time(status.seconds)}`, `workers ${status.workers.length}`,
     `threads ${status.threads}`, `clients ${status.clients}`, `tasks ${count(status.tasks_done)}`,
+    `moved ${bytes(status.fetched_bytes)}`,
   ].map(fact => fact.replaceAll(" ", "\u00a0")).join(" · ");
-  Object.keys(TABLES).forEach(id => showTable(id, tables[id] ?? []));
-  showUnused(status.functions);
+  Object.keys(TABLES).forEach(id => showTable(id, tables[id] ?? [], captions[id]));
+  document.getElementById("no_workers").hidden = status.workers.length > 0;
   showFailures(status.failures, status.epoch);
   showStream(spans, names, status.seconds * 1e6);
   [...document.links].find(link => link.href === focused)?.focus({preventScroll: true});

@@ -105,6 +105,7 @@ struct tsi_queue_stats {
     uint64_t running;
     uint64_t bytes;
     uint64_t output; // of `tasks`: those that carry output to clients, which are not work
+    uint64_t retried_after_loss; // tasks that were queued again because their runner died
 };
 struct tsi_queue_stats tsi_queue_stats(const struct tsi_queue *queue);
 

@@ -154,6 +154,7 @@ take_tasks_back(struct tsi_queue *queue, struct tsi_queue_peer *runner, bool is_
             task->lost_ns = queue->now_ns;
         }
         if (task->losses < losses_max) {
+            queue->stats.retried_after_loss += is_clean ? 0 : 1;
             tsi_queue_task_requeue(queue, task);
             continue;
         }

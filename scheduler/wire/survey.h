@@ -21,10 +21,10 @@ struct tsi_flow {
 struct tsi_vitals {
     uint64_t memory_bytes; // that chunks and workspaces take
     uint64_t disk_bytes;
-    uint64_t fetched_bytes; // since it started, as the next
-    uint64_t stalled_ns[TSI_STALL_CAUSES];
-    struct tsi_stall stall; // just now
-    uint32_t busy;          // threads
+    uint64_t fetched_bytes;                // since it last joined the scheduler
+    uint64_t stalled_ns[TSI_STALL_CAUSES]; // since it started
+    struct tsi_stall stall;                // just now
+    uint32_t busy;                         // threads
     uint32_t running_count;
     tsi_key running[TSI_VITALS_RUNNING_MAX];
     uint32_t flow_count;

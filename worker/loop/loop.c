@@ -187,6 +187,7 @@ beat(struct tsi_worker_loop *loop, uint64_t now)
         struct tsi_message message = {.type = TSI_MESSAGE_HEARTBEAT};
         loop->next_heartbeat_ns = now + loop->heartbeat_ns;
         tsi_link_send(loop, &message);
+        tsi_meter_tell_traffic(loop);
     }
 }
 
@@ -361,6 +362,7 @@ tsi_worker_loop_fini(struct tsi_worker_loop *loop)
     // The core is told first, and cancels what runs; the threads read chunks and programs of the
     // core until they have ended.
     if (!loop->leaves_unseen) {
+        tsi_meter_tell_traffic(loop);
         tsi_link_send(loop, &goodbye);
         tsi_link_close(loop, 1000);
     }

@@ -55,6 +55,7 @@ tsi_meter_fetched(struct tsi_meter *meter, uint32_t peer, uint64_t bytes)
 {
     const uint64_t *before = tsi_map_get(&meter->flows, peer);
     (void)tsi_map_put(&meter->flows, peer, (before != NULL ? *before : 0) + bytes);
+    meter->fetched_bytes += bytes;
 }
 
 static void
@@ -91,7 +92,7 @@ tsi_meter_tell(struct tsi_worker_loop *loop)
         .cpu_ns = loop->usage.cpu_ns,
         .memory_bytes = stats.bytes_held + stats.bytes_reserved + stats.bytes_fetching,
         .disk_bytes = stats.bytes_spilled,
-        .fetched_bytes = loop->fetched_bytes,
+        .fetched_bytes = meter->fetched_bytes,
         .stall = meter->stall,
         .busy = (uint32_t)(stats.running < threads ? stats.running : threads)};
     struct tsi_put put = {0};
@@ -106,13 +107,23 @@ tsi_meter_tell(struct tsi_worker_loop *loop)
                                       .body = {.bytes = put.bytes, .count = put.count}};
         tsi_link_send(loop, &message);
         meter->waits.count = 0;
+        meter->told_bytes = meter->fetched_bytes;
     }
     tsi_free(put.bytes);
+}
+
+void
+tsi_meter_tell_traffic(struct tsi_worker_loop *loop)
+{
+    if (loop->meter.fetched_bytes != loop->meter.told_bytes) {
+        tsi_meter_tell(loop);
+    }
 }
 
 void
 tsi_meter_forget(struct tsi_meter *meter)
 {
     tsi_map_fini(&meter->flows);
+    meter->fetched_bytes = meter->told_bytes = 0;
     meter->waits.count = 0;
 }

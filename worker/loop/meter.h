@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a worker counts for those who watch the cluster. It tells only when the scheduler asks.
+// What a worker counts for those who watch the cluster. It reports when the scheduler asks, and
+// also after it has fetched chunks, so that the scheduler's total outlives the worker.
 
 #ifndef TSI_WORKER_METER_H
 #define TSI_WORKER_METER_H
@@ -17,6 +18,8 @@ struct tsi_meter {
     uint64_t stalled_ns[TSI_STALL_CAUSES];
     struct tsi_waits waits; // the latest ones that were not told
     struct tsi_map flows;   // bytes by the peer that they came from, while it is there
+    uint64_t fetched_bytes; // since the worker joined its scheduler
+    uint64_t told_bytes;    // `fetched_bytes` in the last report
 };
 
 // Looks at the core, which has just been polled to the end.
@@ -26,6 +29,9 @@ void tsi_meter_fetched(struct tsi_meter *meter, uint32_t peer, uint64_t bytes);
 
 // Answers a SURVEY.
 void tsi_meter_tell(struct tsi_worker_loop *loop);
+
+// Reports unasked if the worker has fetched chunks since its last report.
+void tsi_meter_tell_traffic(struct tsi_worker_loop *loop);
 
 // Forgets, and frees, what goes by one scheduler's numbers of jobs and peers.
 void tsi_meter_forget(struct tsi_meter *meter);
