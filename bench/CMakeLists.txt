@@ -1,20 +1,29 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# tessera-bench measures through the layers themselves, so it links the static libraries. The
-# programs that do the same work without Tessera, and the peers, are in libexec/tessera beside bin.
+# tessera-bench measures through the layers themselves, so it links the static libraries. Every
+# build has it, with the suite `short`. TESSERA_BENCH adds the other suites, the programs that do the
+# same work without Tessera, and the peers, which are in libexec/tessera beside bin.
 
 tess_program(tessera-bench bench
              DEPENDS base kernel program storage exec graph plan scheduler_core worker_core wire net
                      runtime ops
              LIBRARIES PkgConfig::zmq PkgConfig::jansson tess_store_headers m)
 
-if(TESSERA_PYTHON)
-    set_source_files_properties(bench_suites.c PROPERTIES COMPILE_DEFINITIONS BENCH_HAS_PYTHON)
-    add_dependencies(tessera-bench python_core)
-endif()
-
 # Connections of the bench itself go through its cables (bench_cable.c).
 target_link_options(tessera-bench PRIVATE -Wl,--wrap=zmq_connect)
+
+if(NOT TESSERA_BENCH)
+    get_target_property(sources tessera-bench SOURCES)
+    list(FILTER sources EXCLUDE REGEX "/(suite_[a-z]+|bench_(delay|store|swarm))\\.c$")
+    set_target_properties(tessera-bench PROPERTIES SOURCES "${sources};suite_short.c")
+    return()
+endif()
+
+set_property(SOURCE bench_suites.c PROPERTY COMPILE_DEFINITIONS BENCH_HAS_ALL)
+if(TESSERA_PYTHON)
+    set_property(SOURCE bench_suites.c APPEND PROPERTY COMPILE_DEFINITIONS BENCH_HAS_PYTHON)
+    add_dependencies(tessera-bench python_core)
+endif()
 
 set(libexec ${PROJECT_BINARY_DIR}/libexec/tessera)
 file(MAKE_DIRECTORY ${libexec})

@@ -55,6 +55,16 @@ enum bench_path {
     BENCH_PYTHON_READER = 8, // some array is read by Python
 };
 
+// How the command line may change the cluster of a benchmark (see bench_place.h).
+enum bench_cluster_use {
+    BENCH_NO_CLUSTER,
+    BENCH_FIXED_CLUSTER, // it starts a cluster whose size is part of its definition
+    BENCH_FIXED_WORKERS, // it takes --threads
+    BENCH_LOCAL_CLUSTER, // it takes --threads and --workers
+    BENCH_KILLS_WORKER,  // the same, but it needs at least two workers
+    BENCH_ANY_CLUSTER,   // it also takes --scheduler and --directory
+};
+
 // What a bench is run with.
 struct bench_setup {
     int64_t size;
@@ -75,6 +85,11 @@ struct bench {
     // Each run is a new process, so the first one counts too, unless only one is asked for.
     bool starts_cold;
     bool runs_only_by_name; // its own or its suite's; `all` leaves it out
+    enum bench_cluster_use cluster;
+    bool needs_directory; // it gets a new one in its `struct bench_place`
+    // It has a result for 1, 2, 4, ... chunks, up to the threads of its cluster. It gets that
+    // number in the `threads` of its setup.
+    bool is_curve;
     int64_t size;
     int64_t quick_size; // with --quick
     int threads;        // 0: all that the process may use
@@ -100,6 +115,7 @@ struct bench_suite {
     const struct bench *benches; // ends with a NULL name
 };
 
+extern const struct bench_suite bench_suite_short;
 extern const struct bench_suite bench_suite_main;
 extern const struct bench_suite bench_suite_python;
 extern const struct bench_suite bench_suite_expressions;
@@ -145,6 +161,9 @@ int bench_serve(const struct bench *bench, const struct bench_setup *setup);
 
 // Says why a bench cannot go on; returns −1, for `run` to return.
 __attribute__((format(printf, 1, 2))) double bench_fail(const char *format, ...);
+
+// The text of the latest bench_fail().
+const char *bench_failure(void);
 
 // A figure of the run beside its number, such as bytes that were moved, by a short word; for `run`
 // to call before it returns.

@@ -2,7 +2,8 @@
 //
 // A bench got worse if its median did by more than the noise, which is that of the run that has
 // more of it (bench_stats.h), and if even its best run is worse than the old median: then no few
-// disturbed runs explain it. Benches of another size, or of other threads, are not compared.
+// disturbed runs explain it. Benches of another size, or with other threads or another cluster, are
+// not compared.
 
 #include <string.h>
 
@@ -25,6 +26,17 @@ summarize(const json_t *bench)
     return bench_summarize(values, count);
 }
 
+static bool
+has_same_cluster(const json_t *a, const json_t *b)
+{
+    const json_t *cluster = json_object_get(a, "cluster");
+    const json_t *other = json_object_get(b, "cluster");
+    return json_integer_value(json_object_get(cluster, "workers")) ==
+               json_integer_value(json_object_get(other, "workers")) &&
+           json_integer_value(json_object_get(cluster, "threads")) ==
+               json_integer_value(json_object_get(other, "threads"));
+}
+
 static const json_t *
 find(const json_t *document, const json_t *like)
 {
@@ -34,7 +46,8 @@ find(const json_t *document, const json_t *like)
     {
         if (json_equal(json_object_get(bench, "name"), json_object_get(like, "name")) &&
             json_equal(json_object_get(bench, "size"), json_object_get(like, "size")) &&
-            json_equal(json_object_get(bench, "threads"), json_object_get(like, "threads"))) {
+            json_equal(json_object_get(bench, "threads"), json_object_get(like, "threads")) &&
+            has_same_cluster(bench, like)) {
             return bench;
         }
     }

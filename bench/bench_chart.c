@@ -11,7 +11,7 @@
 #include "bench/bench_text.h"
 #include "bench/bench_view.h"
 
-#define ROWS_MAX 16
+#define ROWS_MAX BENCH_POINTS_MAX
 #define ROW_HEIGHT 24
 #define BAR_HEIGHT 14
 #define LABEL_WIDTH 132
@@ -129,13 +129,31 @@ print_row(FILE *out, const struct chart *chart, int row, const char *unit)
     fprintf(out, "</text>\n");
 }
 
+static void
+print_chart(FILE *out, struct chart *chart, const char *title, const json_t *bench)
+{
+    const char *unit = bench_view_text(bench, "unit");
+    set_scale(chart);
+    fprintf(out, "<svg viewBox=\"0 0 %d %d\" role=\"img\" aria-label=\"", WIDTH,
+            chart->count * ROW_HEIGHT + (chart->is_log ? 16 : 2));
+    bench_chart_escape(out, title);
+    fprintf(out, ": %s is better\">\n",
+            strcmp(bench_view_text(bench, "better"), "more") == 0 ? "longer" : "shorter");
+    print_grid(out, chart, unit);
+    for (int row = 0; row < chart->count; row++) {
+        print_row(out, chart, row, unit);
+    }
+    fprintf(out, "</svg>\n<p class=\"note soft\">%s is better%s</p>\n",
+            strcmp(bench_view_text(bench, "better"), "more") == 0 ? "Longer" : "Shorter",
+            chart->is_log ? ", logarithmic scale" : "");
+}
+
 void
 bench_chart_print(FILE *out, const json_t *bench)
 {
     size_t i;
     json_t *item;
     struct chart chart = {.count = 1, .rows = {bench_view_own(bench)}};
-    const char *unit = bench_view_text(bench, "unit");
     json_array_foreach(json_object_get(bench, "rivals"), i, item)
     {
         const struct bench_view rival = bench_view_rival(item);
@@ -143,17 +161,18 @@ bench_chart_print(FILE *out, const json_t *bench)
             chart.rows[chart.count++] = rival;
         }
     }
-    set_scale(&chart);
-    fprintf(out, "<svg viewBox=\"0 0 %d %d\" role=\"img\" aria-label=\"", WIDTH,
-            chart.count * ROW_HEIGHT + (chart.is_log ? 16 : 2));
-    bench_chart_escape(out, bench_view_text(bench, "name"));
-    fprintf(out, ": %s is better\">\n",
-            strcmp(bench_view_text(bench, "better"), "more") == 0 ? "longer" : "shorter");
-    print_grid(out, &chart, unit);
-    for (int row = 0; row < chart.count; row++) {
-        print_row(out, &chart, row, unit);
+    print_chart(out, &chart, bench_view_text(bench, "name"), bench);
+}
+
+void
+bench_chart_print_curve(FILE *out, const struct bench_point *points, int count)
+{
+    char names[ROWS_MAX][BENCH_TEXT_BYTES];
+    struct chart chart = {.count = count};
+    for (int i = 0; i < count; i++) {
+        snprintf(names[i], sizeof names[i], "%lld on %.0f", points[i].chunks, points[i].workers);
+        chart.rows[i] = points[i].view;
+        chart.rows[i].name = names[i];
     }
-    fprintf(out, "</svg>\n<p class=\"note soft\">%s is better%s</p>\n",
-            strcmp(bench_view_text(bench, "better"), "more") == 0 ? "Longer" : "Shorter",
-            chart.is_log ? ", logarithmic scale" : "");
+    print_chart(out, &chart, "scaling", points[0].bench);
 }

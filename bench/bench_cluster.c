@@ -18,22 +18,23 @@
 
 #include "bench/bench.h"
 #include "bench/bench_cable.h"
+#include "bench/bench_monitor.h"
+#include "bench/bench_place.h"
 #include "bench/bench_process.h"
 #include "engine/base/clock.h"
 #include "engine/net/connection.h"
 
-#define WORKERS_MAX 256
 #define JOIN_TIMEOUT_S 20.0
 
 struct bench_cluster {
     pid_t scheduler;
-    pid_t workers[WORKERS_MAX];
+    pid_t workers[BENCH_WORKERS_MAX];
     int worker_count;
     int joined; // workers that have, those included that are no more
     char directory[64];
     char file[96];
     char log[96];      // what the scheduler says
-    char told[96];     // what the workers say, if they have a limit
+    char threads[16];  // of each worker
     const char *limit; // of memory for each worker; NULL: their own
     const char *flag;  // for workers without one; may be NULL
     char far_file[96]; // the same scheduler at the end of a cable, for workers; "": there is none
@@ -127,16 +128,16 @@ start_worker(struct bench_cluster *cluster)
                             "--scheduler-file",
                             file,
                             "--nthreads",
-                            "1",
+                            cluster->threads,
                             "--log-level",
-                            is_limited ? "info" : "error",
+                            "error",
                             "--death-timeout",
                             "60",
                             is_limited ? "--memory-limit" : (char *)(uintptr_t)cluster->flag,
                             (char *)(uintptr_t)cluster->limit,
                             NULL};
     cluster->joined++;
-    return start("tessera-worker", worker, is_limited ? cluster->told : NULL);
+    return start("tessera-worker", worker, NULL);
 }
 
 static pid_t
@@ -194,7 +195,10 @@ start_cluster(int workers, enum bench_wire wire, const char *memory_limit, const
     }
     snprintf(cluster->file, sizeof cluster->file, "%s/scheduler.json", cluster->directory);
     snprintf(cluster->log, sizeof cluster->log, "%s/scheduler.log", cluster->directory);
-    snprintf(cluster->told, sizeof cluster->told, "%s/workers.log", cluster->directory);
+    const struct bench_place place = bench_place_import();
+    workers = place.workers > 0 ? place.workers : workers;
+    snprintf(cluster->threads, sizeof cluster->threads, "%d",
+             place.worker_threads > 0 ? place.worker_threads : 1);
     cluster->limit = memory_limit;
     cluster->flag = flag;
     if (wire != BENCH_IPC) {
@@ -205,10 +209,10 @@ start_cluster(int workers, enum bench_wire wire, const char *memory_limit, const
         bench_cluster_stop(cluster);
         return NULL;
     }
-    for (int i = 0; i < workers && i < WORKERS_MAX; i++) {
+    for (int i = 0; i < workers && i < BENCH_WORKERS_MAX; i++) {
         cluster->workers[cluster->worker_count++] = start_worker(cluster);
     }
-    if (!wait_for_workers(cluster)) {
+    if (!wait_for_workers(cluster) || !bench_monitor_open(cluster->file, false)) {
         bench_cluster_stop(cluster);
         return NULL;
     }
@@ -236,6 +240,7 @@ bench_cluster_start(int workers, enum bench_wire wire)
 bool
 bench_cluster_kill_worker(struct bench_cluster *cluster)
 {
+    bench_traffic_update();
     if (cluster->workers[0] <= 0 || kill(cluster->workers[0], SIGKILL) != 0) {
         bench_fail("no worker to kill");
         return false;
@@ -256,6 +261,12 @@ const char *
 bench_cluster_file(const struct bench_cluster *cluster)
 {
     return cluster->file;
+}
+
+int
+bench_cluster_threads(const struct bench_cluster *cluster)
+{
+    return cluster->worker_count * atoi(cluster->threads);
 }
 
 double
@@ -303,23 +314,6 @@ stop_workers(struct bench_cluster *cluster)
     }
 }
 
-// The bytes that workers say, when they end, to have got from others.
-static uint64_t
-count_moved(const char *told)
-{
-    char line[512];
-    uint64_t sum = 0;
-    FILE *file = fopen(told, "re");
-    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        const char *const bytes = strstr(line, " fetched_bytes=");
-        sum += bytes != NULL ? strtoull(strchr(bytes, '=') + 1, NULL, 10) : 0;
-    }
-    if (file != NULL) {
-        fclose(file);
-    }
-    return sum;
-}
-
 void
 bench_cluster_stop_and_tell(struct bench_cluster *cluster, struct bench_costs *costs)
 {
@@ -328,8 +322,6 @@ bench_cluster_stop_and_tell(struct bench_cluster *cluster, struct bench_costs *c
             bench_costs_add(costs, cluster->workers[i]);
         }
     }
-    stop_workers(cluster);
-    costs->moved += count_moved(cluster->told);
     bench_cluster_stop(cluster);
 }
 
@@ -339,11 +331,11 @@ bench_cluster_stop(struct bench_cluster *cluster)
     if (cluster == NULL) {
         return;
     }
+    bench_monitor_close();
     stop_workers(cluster);
     stop(cluster->scheduler);
     unlink(cluster->file);
     unlink(cluster->log);
-    unlink(cluster->told);
     unlink(cluster->far_file);
     rmdir(cluster->directory);
     free(cluster);

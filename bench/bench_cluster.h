@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A scheduler and workers of one thread each on this machine, started from the programs beside the
-// one that runs.
+// A scheduler and workers on this machine, started from the programs beside the one that runs.
+// Workers have one thread. The command line may override that and their number (bench_place.h).
+// The cluster is monitored while it runs (bench_monitor.h).
 
 #ifndef BENCH_CLUSTER_H
 #define BENCH_CLUSTER_H
@@ -37,8 +38,11 @@ bool bench_cluster_replace_worker(struct bench_cluster *cluster);
 const char *bench_cluster_file(const struct bench_cluster *cluster); // its connection file
 void bench_cluster_stop(struct bench_cluster *cluster);              // accepts NULL
 
-// Stops one whose workers have a limit, and tells what those that were left have taken.
+// Stops it, and adds what the remaining workers have used to `costs`.
 void bench_cluster_stop_and_tell(struct bench_cluster *cluster, struct bench_costs *costs);
+
+// The threads of all its workers.
+int bench_cluster_threads(const struct bench_cluster *cluster);
 
 // Processor time of the scheduler so far; 0 if unknown.
 double bench_cluster_scheduler_seconds(const struct bench_cluster *cluster);

@@ -42,7 +42,6 @@ bench_costs_add(struct bench_costs *costs, pid_t pid)
 void
 bench_costs_note(const struct bench_costs *costs)
 {
-    bench_note("moved", (double)costs->moved, "B");
     bench_note("written", (double)costs->written, "B");
     bench_note("read", (double)costs->read, "B");
     bench_note("memory", (double)costs->peak, "B");

@@ -9,7 +9,6 @@
 #include <sys/types.h>
 
 struct bench_costs {
-    uint64_t moved;   // bytes of chunks between workers; the system does not tell them
     uint64_t written; // bytes to files
     uint64_t read;    // bytes from files, those excepted that are mapped
     uint64_t peak;    // bytes resident, of the process that had most
@@ -18,7 +17,7 @@ struct bench_costs {
 // Adds what process `pid` has taken so far; nothing if there is none.
 void bench_costs_add(struct bench_costs *costs, pid_t pid);
 
-// The notes `moved`, `written`, `read` and `memory` of the run.
+// The notes `written`, `read` and `memory` of the run.
 void bench_costs_note(const struct bench_costs *costs);
 
 #endif

@@ -7,7 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/bench_monitor.h"
 #include "bench/bench_pages.h"
+#include "bench/bench_place.h"
 
 double
 bench_job_fail(const struct bench_job *job)
@@ -23,6 +25,7 @@ bench_job_close(void *state)
         return;
     }
     tess_session_close(job->session);
+    bench_monitor_close();
     bench_cluster_stop(job->cluster);
     free(job->in[0]);
     free(job->in[1]);
@@ -35,7 +38,14 @@ open_session(struct bench_job *job, int workers, enum bench_wire wire)
 {
     tess_session_options options = TESS_SESSION_OPTIONS_INIT;
     const char *where = "embedded";
-    if (workers > 0) {
+    const struct bench_place place = bench_place_import();
+    if (workers > 0 && place.scheduler != NULL) {
+        if (!bench_monitor_open(place.scheduler, place.insecure)) {
+            return false;
+        }
+        where = place.scheduler;
+        options.insecure = place.insecure;
+    } else if (workers > 0) {
         job->cluster = bench_cluster_start(workers, wire);
         if (job->cluster == NULL) {
             return false;

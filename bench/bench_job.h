@@ -13,7 +13,7 @@
 struct bench_job {
     struct bench_setup setup;
     tess_session *session;
-    struct bench_cluster *cluster; // NULL if embedded
+    struct bench_cluster *cluster; // NULL unless it has started one
     double *in[2];
     void *out;
     size_t out_bytes;
@@ -21,7 +21,8 @@ struct bench_job {
 };
 
 // A session on the threads of this process, or on a scheduler with `workers` workers of one thread
-// that have all joined, if `workers` is above 0. NULL on failure, after bench_fail().
+// that have all joined, if `workers` is above 0. The command line may choose another cluster
+// (bench_place.h). NULL on failure, after bench_fail().
 struct bench_job *bench_job_open(const struct bench_setup *setup, int workers);
 struct bench_job *bench_job_open_on(const struct bench_setup *setup, int workers,
                                     enum bench_wire wire);

@@ -2,7 +2,6 @@
 //
 // tessera-bench: the commands. Runs fill a document, reports are made of one.
 
-#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -47,25 +46,12 @@ start_document(const struct bench_command *command, const char *typed)
                      bench_machine_versions(command->run.peers), "benches");
 }
 
-static bool
-is_chosen(const struct bench_command *command, const struct bench_suite *suite,
-          const struct bench *bench)
-{
-    bool named = command->name_count == 0 && !bench->runs_only_by_name;
-    for (int i = 0; i < command->name_count && !named; i++) {
-        named = (strcmp(command->names[i], "all") == 0 && !bench->runs_only_by_name) ||
-                strcmp(command->names[i], suite->name) == 0 ||
-                strcmp(command->names[i], bench->name) == 0;
-    }
-    return named && (command->only == NULL || fnmatch(command->only, bench->name, 0) == 0);
-}
-
 // Runs one bench, prints it, and writes the document again, so that an interrupted run is not lost.
 static bool
-run_bench(const struct bench_command *command, json_t *document, const struct bench_suite *suite,
-          const struct bench *bench)
+run_one(const struct bench_command *command, json_t *document, const struct bench_suite *suite,
+        const struct bench *bench, int chunks)
 {
-    json_t *result = bench_run(suite, bench, &command->run);
+    json_t *result = bench_run(suite, bench, chunks, &command->run);
     if (result == NULL ||
         json_array_append_new(json_object_get(document, "benches"), result) != 0) {
         fprintf(stderr, "tessera-bench: out of memory\n");
@@ -74,6 +60,33 @@ run_bench(const struct bench_command *command, json_t *document, const struct be
     bench_report_text(bench_options_words(command), result);
     const char *status = json_string_value(json_object_get(result, "status"));
     return bench_options_write_json(command, document) && strcmp(status, "failed") != 0;
+}
+
+static bool
+run_bench(const struct bench_command *command, json_t *document, const struct bench_suite *suite,
+          const struct bench *bench)
+{
+    const int most = command->run.cluster_threads;
+    bool ok = true;
+    for (int chunks = 1; bench->is_curve && chunks < most; chunks *= 2) {
+        ok = run_one(command, document, suite, bench, chunks) && ok;
+    }
+    return run_one(command, document, suite, bench, bench->is_curve ? most : 0) && ok;
+}
+
+// A cluster or a directory that cannot be used is reported before anything runs.
+static bool
+prepare(struct bench_command *command)
+{
+    bool is_needed = false;
+    for (const struct bench *bench = bench_suite_short.benches; bench->name != NULL; bench++) {
+        is_needed = is_needed || bench_options_choose(command, &bench_suite_short, bench);
+    }
+    if (is_needed && !bench_run_prepare(&command->run)) {
+        fprintf(stderr, "tessera-bench: %s\n", bench_failure());
+        return false;
+    }
+    return true;
 }
 
 // Exit status 1 if something got worse than in the baseline.
@@ -87,10 +100,11 @@ compare(const struct bench_command *command, const json_t *document, const json_
 }
 
 static int
-run(const struct bench_command *command, const char *typed)
+run(struct bench_command *command, const char *typed)
 {
     json_t *baseline = command->baseline != NULL ? bench_report_read(command->baseline) : NULL;
-    if ((command->baseline != NULL && baseline == NULL) || !bench_options_try_outputs(command)) {
+    if ((command->baseline != NULL && baseline == NULL) || !bench_options_try_outputs(command) ||
+        !prepare(command)) {
         json_decref(baseline);
         return EXIT_FAILURE;
     }
@@ -101,7 +115,7 @@ run(const struct bench_command *command, const char *typed)
     }
     for (int s = 0; bench_suites[s] != NULL && document != NULL; s++) {
         for (const struct bench *bench = bench_suites[s]->benches; bench->name != NULL; bench++) {
-            if (is_chosen(command, bench_suites[s], bench)) {
+            if (bench_options_choose(command, bench_suites[s], bench)) {
                 ok = run_bench(command, document, bench_suites[s], bench) && ok;
             }
         }

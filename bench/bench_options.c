@@ -6,6 +6,7 @@
 #include "bench/bench_options.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,6 +28,8 @@ static const char help[] =
     "       tessera-bench report FILE [--csv FILE] [--html FILE] [--table FILE] [--all]\n"
     "                                 [--baseline FILE]\n"
     "Measure Tessera beside the limits of the machine and beside its peers.\n"
+    "The suite `short` measures a cluster in about two minutes. It is the default with\n"
+    "--scheduler, --workers or --directory.\n"
     "\n"
     "  --peers          run NumPy, Dask, Frisky, MPI, Celery and others in turn with it, as far "
     "as\n"
@@ -39,7 +42,13 @@ static const char help[] =
     "(default 20)\n"
     "  --timeout N      seconds after which a process that does not answer has failed "
     "(default 180)\n"
-    "  --threads N      threads of embedded sessions (default: the processors of this process)\n"
+    "  --threads N      threads of embedded sessions (default: the processors of this process),\n"
+    "                   and of each worker of a local cluster\n"
+    "  --workers N      workers of a local cluster (default for most benches: 2)\n"
+    "  --scheduler WHERE\n"
+    "                   run the suite `short` on the cluster with this address or connection file\n"
+    "  --insecure       allow the address of a scheduler that has no keys\n"
+    "  --directory DIR  where the suite `short` writes a temporary store; all workers must see it\n"
     "  --json FILE      write all that was measured\n"
     "  --csv FILE       write a line for each contestant of each bench\n"
     "  --html FILE      write a page with charts\n"
@@ -63,6 +72,10 @@ enum option_id {
     OPTION_SECONDS,
     OPTION_TIMEOUT,
     OPTION_THREADS,
+    OPTION_WORKERS,
+    OPTION_SCHEDULER,
+    OPTION_INSECURE,
+    OPTION_DIRECTORY,
     OPTION_JSON,
     OPTION_CSV,
     OPTION_HTML,
@@ -82,6 +95,11 @@ static const struct option options[] = {
     {"seconds", required_argument, NULL, OPTION_SECONDS},
     {"timeout", required_argument, NULL, OPTION_TIMEOUT},
     {"threads", required_argument, NULL, OPTION_THREADS},
+    {"workers", required_argument, NULL, OPTION_WORKERS},
+    {"scheduler", required_argument, NULL, OPTION_SCHEDULER},
+    {"scheduler-file", required_argument, NULL, OPTION_SCHEDULER},
+    {"insecure", no_argument, NULL, OPTION_INSECURE},
+    {"directory", required_argument, NULL, OPTION_DIRECTORY},
     {"json", required_argument, NULL, OPTION_JSON},
     {"csv", required_argument, NULL, OPTION_CSV},
     {"html", required_argument, NULL, OPTION_HTML},
@@ -137,7 +155,13 @@ set_number(struct bench_command *command, int id)
         if (!read_number("threads", optarg, 1, 1024, &number)) {
             return false;
         }
-        command->run.threads = (int)number;
+        command->run.threads = command->run.place.worker_threads = (int)number;
+        return true;
+    case OPTION_WORKERS:
+        if (!read_number("workers", optarg, 1, BENCH_WORKERS_MAX, &number)) {
+            return false;
+        }
+        command->run.place.workers = (int)number;
         return true;
     case OPTION_SECONDS:
         if (!read_number("seconds", optarg, 1, 86400, &number)) {
@@ -167,6 +191,15 @@ set_option(struct bench_command *command, int id)
         return true;
     case OPTION_ONLY:
         command->only = optarg;
+        return true;
+    case OPTION_SCHEDULER:
+        command->run.place.scheduler = optarg;
+        return true;
+    case OPTION_INSECURE:
+        command->run.place.insecure = true;
+        return true;
+    case OPTION_DIRECTORY:
+        command->run.place.directory = optarg;
         return true;
     case OPTION_JSON:
         command->json = optarg;
@@ -212,6 +245,86 @@ check_names(struct bench_command *command)
     return -1;
 }
 
+static bool
+is_named(const char *name, const struct bench_suite *suite, const struct bench *bench)
+{
+    return (strcmp(name, "all") == 0 && !bench->runs_only_by_name) ||
+           strcmp(name, suite->name) == 0 || strcmp(name, bench->name) == 0;
+}
+
+bool
+bench_options_choose(const struct bench_command *command, const struct bench_suite *suite,
+                     const struct bench *bench)
+{
+    bool named = command->name_count == 0 && !bench->runs_only_by_name;
+    for (int i = 0; i < command->name_count && !named; i++) {
+        named = is_named(command->names[i], suite, bench);
+    }
+    return named && (command->only == NULL || fnmatch(command->only, bench->name, 0) == 0);
+}
+
+// Says why none of the benches that `name` selects can run at `place`; NULL if one can.
+static const char *
+find_refusal(const struct bench_place *place, const char *name)
+{
+    const char *refusal = NULL;
+    for (int s = 0; bench_suites[s] != NULL; s++) {
+        for (const struct bench *bench = bench_suites[s]->benches; bench->name != NULL; bench++) {
+            if (is_named(name, bench_suites[s], bench) &&
+                (refusal = bench_place_refusal(place, bench)) == NULL) {
+                return NULL;
+            }
+        }
+    }
+    return refusal;
+}
+
+static const char *
+find_conflict(const struct bench_command *command)
+{
+    const struct bench_place *place = &command->run.place;
+    if (place->directory != NULL && place->directory[0] == '\0') {
+        return "--directory is empty";
+    }
+    if (place->scheduler == NULL) {
+        return place->insecure ? "--insecure needs --scheduler" : NULL;
+    }
+    if (place->scheduler[0] == '\0' || strcmp(place->scheduler, "embedded") == 0) {
+        return "--scheduler takes an address or a connection file";
+    }
+    return place->workers > 0 || place->worker_threads > 0
+               ? "--workers and --threads size a local cluster, and cannot be used with --scheduler"
+               : NULL;
+}
+
+static int
+check_place(struct bench_command *command)
+{
+    struct bench_place *place = &command->run.place;
+    const bool is_given =
+        place->scheduler != NULL || place->workers > 0 || place->directory != NULL;
+    const char *insecure = getenv("TESSERA_INSECURE");
+    const char *conflict = is_given && command->what != BENCH_RUN
+                               ? "--scheduler, --workers and --directory apply only to 'run'"
+                               : find_conflict(command);
+    if (conflict != NULL) {
+        fprintf(stderr, "tessera-bench: %s\n", conflict);
+        return EXIT_USAGE;
+    }
+    place->insecure = place->insecure || (insecure != NULL && strcmp(insecure, "1") == 0);
+    if (is_given && command->name_count == 0) {
+        command->names[command->name_count++] = bench_suite_short.name;
+    }
+    for (int i = 0; i < command->name_count && command->what == BENCH_RUN; i++) {
+        const char *refusal = find_refusal(place, command->names[i]);
+        if (refusal != NULL) {
+            fprintf(stderr, "tessera-bench: cannot run '%s': %s\n", command->names[i], refusal);
+            return EXIT_USAGE;
+        }
+    }
+    return -1;
+}
+
 // serve BENCH SIZE THREADS: what a run starts for each contestant of its own.
 static int
 read_serve(struct bench_command *command)
@@ -221,7 +334,7 @@ read_serve(struct bench_command *command)
     command->served = command->name_count == 3 ? bench_find(command->names[0]) : NULL;
     if (command->served == NULL ||
         !read_number("size", command->names[1], 1, INT64_MAX / 2, &size) ||
-        !read_number("threads", command->names[2], 1, 1024, &threads)) {
+        !read_number("threads", command->names[2], 1, INT32_MAX, &threads)) {
         return wrong("serve takes a bench, its size and threads, not",
                      command->name_count > 0 ? command->names[0] : "nothing");
     }
@@ -299,6 +412,7 @@ bench_options_read(struct bench_command *command, int argc, char **argv)
         command->run.repeat = command->run.quick ? REPEAT_QUICK : REPEAT_DEFAULT;
     }
     code = code < 0 ? check_names(command) : code;
+    code = code < 0 ? check_place(command) : code;
     code = code < 0 && command->what == BENCH_SERVE ? read_serve(command) : code;
     if (code >= 0) {
         bench_options_free(command);

@@ -35,6 +35,10 @@ struct bench_command {
 int bench_options_read(struct bench_command *command, int argc, char **argv);
 void bench_options_free(struct bench_command *command);
 
+// Whether the command line selects `bench`.
+bool bench_options_choose(const struct bench_command *command, const struct bench_suite *suite,
+                          const struct bench *bench);
+
 // Whether all files can be written, seen before anything runs; says which cannot.
 bool bench_options_try_outputs(const struct bench_command *command);
 bool bench_options_write_json(const struct bench_command *command, const json_t *document);

@@ -18,6 +18,9 @@ json_t *bench_report_read(const char *path);
 void bench_report_text(FILE *out, const json_t *bench);
 void bench_report_total(FILE *out, const json_t *document);
 
+// bench_report_short.c: a table and a chart of the suite `short`; nothing if it did not run
+void bench_report_short(FILE *out, const json_t *document);
+
 // bench_report_csv.c: a line for each contestant of each bench
 void bench_report_csv(FILE *out, const json_t *document);
 

@@ -50,6 +50,10 @@ print_contestant(FILE *out, const json_t *bench, const struct bench_view *view)
     if (view->ratio > 0) {
         fprintf(out, "%.6g", view->ratio);
     }
+    fputc(',', out);
+    if (view->moved_bytes >= 0) {
+        fprintf(out, "%.0f", view->moved_bytes);
+    }
     fprintf(out, "\r\n");
 }
 
@@ -61,7 +65,7 @@ bench_report_csv(FILE *out, const json_t *document)
     json_t *bench;
     json_t *item;
     fprintf(out, "suite,bench,kind,name,status,unit,better,size,threads,runs,min,median,max,"
-                 "peak_resident_bytes,ratio\r\n");
+                 "peak_resident_bytes,ratio,moved_bytes\r\n");
     json_array_foreach(json_object_get(document, "benches"), i, bench)
     {
         const struct bench_view own = bench_view_own(bench);

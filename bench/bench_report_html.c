@@ -152,6 +152,46 @@ print_missing(FILE *out, const json_t *bench)
 }
 
 static void
+print_moved(FILE *out, const json_t *bench)
+{
+    size_t i;
+    json_t *item;
+    char bytes[BENCH_TEXT_BYTES];
+    const struct bench_view own = bench_view_own(bench);
+    if (own.moved_bytes < 0) {
+        return;
+    }
+    fprintf(out, "<p class=\"note soft\">Moved: Tessera %s",
+            bench_text_value(own.moved_bytes, "B", bytes));
+    json_array_foreach(json_object_get(bench, "rivals"), i, item)
+    {
+        const struct bench_view rival = bench_view_rival(item);
+        if (rival.moved_bytes >= 0) {
+            fprintf(out, ", ");
+            bench_chart_escape(out, rival.name);
+            fprintf(out, " %s", bench_text_value(rival.moved_bytes, "B", bytes));
+        }
+    }
+    fprintf(out, "</p>\n");
+}
+
+static void
+print_scaling(FILE *out, const json_t *document)
+{
+    struct bench_point points[BENCH_POINTS_MAX];
+    const int count = bench_view_curve(document, points);
+    if (count > 0) {
+        fprintf(out,
+                "<h2>Scaling</h2>\n<div class=\"cards\">\n<section class=\"card\">\n"
+                "<p class=\"soft note\">%s Each label gives the number of chunks, and of the "
+                "workers that they ran on.</p>\n",
+                BENCH_CURVE_CAPTION);
+        bench_chart_print_curve(out, points, count);
+        fprintf(out, "</section>\n</div>\n");
+    }
+}
+
+static void
 print_bench(FILE *out, const json_t *bench)
 {
     char peak[BENCH_TEXT_BYTES];
@@ -177,6 +217,7 @@ print_bench(FILE *out, const json_t *bench)
     }
     fprintf(out, "</p>\n");
     bench_chart_print(out, bench);
+    print_moved(out, bench);
     print_missing(out, bench);
     print_targets(out, bench);
     fprintf(out, "</section>\n");
@@ -261,6 +302,7 @@ bench_report_html(FILE *out, const json_t *document)
 {
     print_head(out, document);
     print_missed(out, document);
+    print_scaling(out, document);
     print_suites(out, document);
     print_facts(out, "Machine", json_object_get(document, "machine"));
     print_facts(out, "Versions", json_object_get(document, "versions"));

@@ -2,9 +2,21 @@
 //
 // The table of results of the README: Markdown, a row for each bench, its rivals in one cell.
 
+#include <string.h>
+
+#include "bench/bench.h"
 #include "bench/bench_report.h"
 #include "bench/bench_text.h"
 #include "bench/bench_view.h"
+
+static void
+print_moved(FILE *out, const struct bench_view *view)
+{
+    char bytes[BENCH_TEXT_BYTES];
+    if (view->moved_bytes >= 0) {
+        fprintf(out, ", moved %s", bench_text_value(view->moved_bytes, "B", bytes));
+    }
+}
 
 static void
 print_rivals(FILE *out, const json_t *bench)
@@ -21,6 +33,7 @@ print_rivals(FILE *out, const json_t *bench)
             fprintf(out, "%s%s %s: **%s**", separator, rival.name,
                     bench_text_value(rival.median, bench_view_text(bench, "unit"), value),
                     bench_view_ratio(&rival, ratio));
+            print_moved(out, &rival);
             separator = "<br>";
         }
     }
@@ -55,7 +68,9 @@ print_row(FILE *out, const json_t *bench)
         fprintf(out, "%s: %s | | |\n", own.absent ? "skipped" : "failed", own.why);
         return;
     }
-    fprintf(out, "%s | ", bench_text_value(own.median, bench_view_text(bench, "unit"), value));
+    fprintf(out, "%s", bench_text_value(own.median, bench_view_text(bench, "unit"), value));
+    print_moved(out, &own);
+    fprintf(out, " | ");
     print_rivals(out, bench);
     fprintf(out, " | ");
     print_targets(out, bench);
@@ -75,7 +90,8 @@ bench_report_table(FILE *out, const json_t *document, bool all)
     fprintf(out, "| Bench | Work | Tessera | Beside it | Target |\n|---|---|---|---|---|\n");
     json_array_foreach(json_object_get(document, "benches"), i, bench)
     {
-        if (all || json_array_size(json_object_get(bench, "targets")) > 0) {
+        if (all || strcmp(bench_view_text(bench, "suite"), bench_suite_short.name) == 0 ||
+            json_array_size(json_object_get(bench, "targets")) > 0) {
             print_row(out, bench);
         }
     }

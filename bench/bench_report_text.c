@@ -51,6 +51,9 @@ bench_report_text(FILE *out, const json_t *bench)
     }
     print_series(out, &own, unit);
     fprintf(out, "\n");
+    if (json_object_get(json_object_get(bench, "cluster"), "worker_threads") != NULL) {
+        fprintf(out, "  %s\n", bench_view_text(bench, "work"));
+    }
     print_notes(out, bench, "  ");
     json_array_foreach(json_object_get(bench, "rivals"), i, item)
     {
@@ -79,6 +82,7 @@ bench_report_total(FILE *out, const json_t *document)
 {
     int met;
     int missed;
+    bench_report_short(out, document);
     bench_view_count(document, &met, &missed);
     fprintf(out, "%zu benches; of their targets %d met, %d missed\n",
             json_array_size(json_object_get(document, "benches")), met, missed);

@@ -16,8 +16,10 @@
 #include <unistd.h>
 
 #include "bench/bench_process.h"
+#include "bench/bench_room.h"
 #include "bench/bench_stats.h"
 #include "bench/bench_target.h"
+#include "engine/storage/backend/tree.h"
 
 #define REPEAT_MAX 1000
 #define ROUNDS_MIN 3
@@ -45,6 +47,9 @@ struct contest {
     const struct bench_options *options;
     int64_t size;
     int threads;
+    int chunks; // of a point of a curve; otherwise 0
+    struct bench_place place;
+    bool is_resized; // the command line has changed the size of its local cluster
     int count;
     struct contestant contestants[CONTESTANTS_MAX];
 };
@@ -78,7 +83,9 @@ make_command(const struct contest *contest, const struct bench_rival *rival,
     const char *script = own->python_program != NULL ? own->python_program : "python_jobs.py";
     const struct bench_rival in_python = {
         .kind = BENCH_PEER, .program = script, .job = own->python_job};
-    const int threads = rival != NULL && rival->threads > 0 ? rival->threads : contest->threads;
+    const int threads = rival != NULL && rival->threads > 0 && !contest->is_resized
+                            ? rival->threads
+                            : contest->threads;
     char home[PATH_MAX];
     rival = is_own && in_python.job != NULL ? &in_python : rival;
     bench_process_home(home, sizeof home);
@@ -390,11 +397,42 @@ tell_targets(const struct contest *contest)
             .other = median_of_rival(contest, target->rival),
             .peak_bytes = (double)contest->contestants[0].peak_bytes,
             .notes = contest->contestants[0].notes,
-            .judged = !contest->options->quick,
+            .judged = !contest->options->quick && !contest->is_resized,
         };
         json_array_append_new(targets, bench_target_judge(contest->bench, target, &facts));
     }
     return targets;
+}
+
+// The description of a bench names its default cluster, so a different one is added to it.
+static void
+tell_cluster(const struct contest *contest, json_t *object)
+{
+    const struct bench *bench = contest->bench;
+    const struct bench_place *place = &contest->place;
+    if (bench->cluster == BENCH_ANY_CLUSTER) {
+        json_t *cluster = json_pack("{s:i, s:i}", "workers", contest->options->cluster_workers,
+                                    "threads", contest->options->cluster_threads);
+        json_object_set_new(cluster, "scheduler", json_string(place->scheduler));
+        json_object_set_new(object, "cluster", cluster);
+    } else if (contest->is_resized) {
+        char workers[32] = "";
+        json_t *cluster = json_object();
+        const int threads = place->worker_threads > 0 ? place->worker_threads : 1;
+        if (place->workers > 0) {
+            snprintf(workers, sizeof workers, " --workers %d", place->workers);
+            json_object_set_new(cluster, "workers", json_integer(place->workers));
+        }
+        json_object_set_new(cluster, "worker_threads", json_integer(threads));
+        json_object_set_new(object, "cluster", cluster);
+        json_object_set_new(
+            object, "work",
+            json_sprintf("%s (resized by%s --threads %d)", bench->work, workers, threads));
+    }
+    if (contest->chunks > 0) {
+        json_object_set_new(object, "name", json_sprintf("%s-%d", bench->name, contest->chunks));
+        json_object_set_new(object, "chunks", json_integer(contest->chunks));
+    }
 }
 
 static json_t *
@@ -412,6 +450,7 @@ tell(const struct contest *contest, const struct bench_suite *suite)
         json_object_set_new(object, "core", json_true());
     }
     if (object != NULL) {
+        tell_cluster(contest, object);
         add_series(object, &contest->contestants[0]);
         json_object_set_new(object, "rivals", tell_rivals(contest));
         json_object_set_new(object, "targets", tell_targets(contest));
@@ -419,17 +458,45 @@ tell(const struct contest *contest, const struct bench_suite *suite)
     return object;
 }
 
-// A bench of more threads than there are is not run.
+// A bench is skipped if it cannot follow the options, or needs more threads than there are.
 static bool
-has_threads(struct contest *contest)
+can_run(struct contest *contest)
 {
     struct contestant *own = &contest->contestants[0];
-    if (contest->bench->threads <= contest->options->threads) {
+    const char *refusal = bench_place_refusal(&contest->options->place, contest->bench);
+    if (refusal != NULL) {
+        snprintf(own->why, WHY_BYTES, "%s", refusal);
+        contest->is_resized = false;
+    } else if (!contest->is_resized && contest->bench->threads > contest->options->threads) {
+        snprintf(own->why, WHY_BYTES, "needs %d processors", contest->bench->threads);
+    } else {
         return true;
     }
     own->answer = BENCH_ABSENT;
-    snprintf(own->why, WHY_BYTES, "needs %d processors", contest->bench->threads);
     return false;
+}
+
+// The rivals of a resized cluster get as many threads as all its workers have.
+static void
+choose_place(struct contest *contest)
+{
+    const struct bench *bench = contest->bench;
+    const struct bench_options *options = contest->options;
+    struct bench_place *place = &contest->place;
+    contest->threads = bench->threads > 0 ? bench->threads : options->threads;
+    if (bench->cluster == BENCH_NO_CLUSTER) {
+        return;
+    }
+    *place = options->place;
+    if (bench->cluster == BENCH_ANY_CLUSTER) {
+        place->workers = options->cluster_workers;
+        place->worker_threads = options->cluster_threads / options->cluster_workers;
+        contest->threads = contest->chunks > 0 ? contest->chunks : options->cluster_threads;
+    } else if (place->workers > 0 || place->worker_threads > 0) {
+        contest->is_resized = true;
+        contest->threads = (place->workers > 0 ? place->workers : BENCH_WORKERS) *
+                           (place->worker_threads > 0 ? place->worker_threads : 1);
+    }
 }
 
 static void
@@ -444,30 +511,48 @@ choose_contestants(struct contest *contest)
     }
 }
 
+static void
+hold(struct contest *contest)
+{
+    bench_place_export(&contest->place);
+    for (int i = 0; i < contest->count; i++) {
+        start(contest, &contest->contestants[i]);
+        if (contest->contestants[0].answer != BENCH_ANSWERED) {
+            contest->count = 1;
+        }
+    }
+    run_rounds(contest);
+}
+
 json_t *
-bench_run(const struct bench_suite *suite, const struct bench *bench,
+bench_run(const struct bench_suite *suite, const struct bench *bench, int chunks,
           const struct bench_options *options)
 {
     static struct contest contest;
+    static char room[PATH_MAX];
+    bool has_room = false;
     memset(&contest, 0, sizeof contest);
     contest.bench = bench;
     contest.options = options;
+    contest.chunks = chunks;
     const int64_t scaled = bench->size * options->scale_percent / 100;
     contest.size = options->quick || scaled < bench->quick_size ? bench->quick_size : scaled;
-    contest.threads = bench->threads > 0 ? bench->threads : options->threads;
+    choose_place(&contest);
     choose_contestants(&contest);
     take_waiting(&contest);
-    if (has_threads(&contest)) {
-        for (int i = 0; i < contest.count; i++) {
-            start(&contest, &contest.contestants[i]);
-            if (contest.contestants[0].answer != BENCH_ANSWERED) {
-                contest.count = 1;
-            }
-        }
-        run_rounds(&contest);
-    } else {
+    if (!can_run(&contest)) {
         contest.count = 1;
+    } else if (bench->needs_directory &&
+               !(has_room = bench_room_make(options->place.directory, room))) {
+        contest.contestants[0].answer = BENCH_FAILED;
+        snprintf(contest.contestants[0].why, WHY_BYTES, "%s", bench_failure());
+    } else {
+        contest.place.directory = has_room ? room : NULL;
+        hold(&contest);
     }
     dismiss(&contest);
+    if (has_room) {
+        tsi_tree_remove(room);
+    }
     return tell(&contest, suite);
 }

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 #include "bench/bench.h"
+#include "bench/bench_place.h"
 
 struct bench_options {
     int repeat;
@@ -20,10 +21,18 @@ struct bench_options {
     bool quick;
     double seconds;   // after which a bench stops, once it has three runs
     double timeout_s; // of one answer
+    struct bench_place place;
+    int cluster_workers; // of the cluster of the suite `short`
+    int cluster_threads; // of all these workers
 };
 
-// Runs one bench; a new object that says also what failed. NULL when memory runs out.
-json_t *bench_run(const struct bench_suite *suite, const struct bench *bench,
+// bench_prepare.c: finds the size of the cluster of the suite `short`, and checks that it can use
+// the directory. Returns false after bench_fail().
+bool bench_run_prepare(struct bench_options *options);
+
+// Runs one bench; a new object that says also what failed. NULL when memory runs out. `chunks`
+// selects the point of a curve, and is otherwise 0.
+json_t *bench_run(const struct bench_suite *suite, const struct bench *bench, int chunks,
                   const struct bench_options *options);
 
 // Ends the contestants that were kept for another row.

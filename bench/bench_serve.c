@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "bench/bench.h"
+#include "bench/bench_monitor.h"
 
 static char failure[512] = "no reason is known";
 static char notes[512];
@@ -24,6 +25,12 @@ bench_fail(const char *format, ...)
     vsnprintf(failure, sizeof failure, format, arguments);
     va_end(arguments);
     return -1;
+}
+
+const char *
+bench_failure(void)
+{
+    return failure;
 }
 
 void
@@ -66,8 +73,9 @@ bench_serve(const struct bench *bench, const struct bench_setup *setup)
     fflush(stdout);
     while (code == EXIT_SUCCESS && fgets(line, sizeof line, stdin) != NULL) {
         notes[0] = '\0';
+        bench_traffic_begin();
         const double value = bench->run(state);
-        if (value < 0) {
+        if (value < 0 || !bench_traffic_end()) {
             code = tell_failure();
         } else {
             printf("%.17g%s\n", value, notes);

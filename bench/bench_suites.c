@@ -7,6 +7,8 @@
 #include "bench/bench.h"
 
 const struct bench_suite *const bench_suites[] = {
+    &bench_suite_short,
+#ifdef BENCH_HAS_ALL
     &bench_suite_main,
     &bench_suite_elementwise,
     &bench_suite_reduce,
@@ -25,6 +27,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_scaling,
     &bench_suite_exchange,
     &bench_suite_stores,
+#endif
 #ifdef BENCH_HAS_PYTHON
     &bench_suite_workloads,
     &bench_suite_culling,

@@ -22,11 +22,28 @@ number(const json_t *object, const char *key)
     return json_number_value(json_object_get(object, key));
 }
 
+double
+bench_view_note(const json_t *contestant, const char *name)
+{
+    size_t i;
+    json_t *note;
+    json_array_foreach(json_object_get(contestant, "notes"), i, note)
+    {
+        if (strcmp(bench_view_text(note, "name"), name) == 0) {
+            return number(note, "value");
+        }
+    }
+    return -1;
+}
+
 static struct bench_view
 view(const json_t *object, const char *name, const char *kind)
 {
     const char *status = bench_view_text(object, "status");
-    struct bench_view found = {.name = name, .kind = kind, .status = status};
+    struct bench_view found = {.name = name,
+                               .kind = kind,
+                               .status = status,
+                               .moved_bytes = bench_view_note(object, "moved")};
     if (strcmp(status, "measured") != 0) {
         found.why = bench_view_text(object, "why");
         found.absent = strcmp(status, "absent") == 0;
@@ -51,6 +68,28 @@ struct bench_view
 bench_view_rival(const json_t *rival)
 {
     return view(rival, bench_view_text(rival, "name"), bench_view_text(rival, "kind"));
+}
+
+int
+bench_view_curve(const json_t *document, struct bench_point points[BENCH_POINTS_MAX])
+{
+    size_t i;
+    json_t *bench;
+    int count = 0;
+    double base = 0;
+    json_array_foreach(json_object_get(document, "benches"), i, bench)
+    {
+        struct bench_point point = {.bench = bench,
+                                    .view = bench_view_own(bench),
+                                    .chunks = json_integer_value(json_object_get(bench, "chunks")),
+                                    .workers = bench_view_note(bench, "workers")};
+        if (point.chunks > 0 && point.view.why == NULL && count < BENCH_POINTS_MAX) {
+            base = point.chunks == 1 ? point.view.median : base;
+            point.view.ratio = base > 0 ? point.view.median / base : 0;
+            points[count++] = point;
+        }
+    }
+    return count;
 }
 
 const char *

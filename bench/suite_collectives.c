@@ -206,6 +206,7 @@ run(void *context)
         .variant = (kind),                                                                         \
         .open = open_state,                                                                        \
         .run = run,                                                                                \
+        .cluster = BENCH_FIXED_WORKERS,                                                            \
         .close = close_state,                                                                      \
         .rivals = {{BENCH_PEER, "mpi", "mpi_collectives.py", job, 0}},                             \
         .targets = {{BENCH_RATIO, "mpi", 1, 0}},                                                   \
@@ -215,7 +216,8 @@ run(void *context)
 #define PROGRAM(title, job, n)                                                                     \
     .name = "mpi4py-" title, .work = job " of n float64 between two ranks of tessera.mpi",         \
     .unit = "s", .size = (n), .quick_size = (n) < 10000 ? (n) : 10000,                             \
-    .python_program = "mpi_programs.py", .python_job = "tessera." job,                             \
+    .cluster = BENCH_FIXED_CLUSTER, .python_program = "mpi_programs.py",                           \
+    .python_job = "tessera." job,                                                                  \
     .rivals = {{BENCH_PEER, "mpi", "mpi_programs.py", "mpi4py." job, 0}}
 #define MESSAGE_TARGET .targets = {{BENCH_RATIO, "mpi", 0.8, 0}}
 

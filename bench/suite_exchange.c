@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "bench/bench_job.h"
+#include "bench/bench_monitor.h"
 #include "bench/bench_stats.h"
 
 #define INNER 8
@@ -175,6 +176,7 @@ sum_with_loss(struct place *place)
     const uint64_t tasks = tess_session_report(place->session).tasks;
     double seconds = whole;
     if (whole >= 0) {
+        bench_traffic_begin();
         seconds = compute_with_loss(place, product.sums, sums + place->size,
                                     whole * place->exchange->detail);
         bench_note("tasks", (double)tasks, "");
@@ -448,10 +450,11 @@ run_exchange(void *state)
     return seconds;
 }
 
-#define ROW(title, what, which, all, few)                                                          \
+#define ROW(...) ROW_ON(BENCH_LOCAL_CLUSTER, __VA_ARGS__)
+#define ROW_ON(use, title, what, which, all, few)                                                  \
     .name = (title), .work = (what), .unit = "s", .once = true, .size = (all),                     \
     .quick_size = (few), .open = open_exchange, .run = run_exchange, .close = free,                \
-    .variant = (which)
+    .variant = (which), .cluster = (use)
 
 #define MEMORY(bytes) {BENCH_NOTED, "memory", (bytes), 0}
 #define ARRAY_BYTES(n) ((double)(n) * (double)(n) * 8)
@@ -463,14 +466,16 @@ run_exchange(void *state)
 
 #define MOVED(title, workers, which)                                                               \
     {                                                                                              \
-        ROW(title, "sum-columns on " workers " workers that share no memory", which, 8192, 512),   \
+        ROW_ON(BENCH_FIXED_WORKERS, title,                                                         \
+               "sum-columns on " workers " workers that share no memory", which, 8192, 512),       \
         .targets = {{BENCH_NOTED, "moved", 1.1 * ARRAY_BYTES(8192), 0}},                           \
     }
 
 #define LOSS(title, share, which)                                                                  \
     {                                                                                              \
-        ROW(title, "sum-columns on 3 workers, one killed after " share " of the time", which,      \
-            16384, 2048),                                                                          \
+        ROW_ON(BENCH_KILLS_WORKER, title,                                                          \
+               "sum-columns on 3 workers, one killed after " share " of the time", which, 16384,   \
+               2048),                                                                              \
         .targets = {MEMORY(WORKER_BYTES)},                                                         \
     }
 
@@ -496,10 +501,12 @@ static const struct bench benches[] = {
         .targets = {{BENCH_TIMES, "half", 2.5, 0}, MEMORY(LARGE_WORKER_BYTES)},
     },
     {ROW("sum-long-half", "sum-long-random with 40 columns", LONG_HALF, 12500000, 10000)},
-    {ROW("sum-long-zeros-embedded", "80 columns of zeros in this process, with 1 GB for chunks",
-         LONG_ZEROS_EMBEDDED, 12500000, 10000)},
-    {ROW("sum-long-embedded", "80 columns of random numbers in this process, with 1 GB for chunks",
-         LONG_RANDOM_EMBEDDED, 12500000, 10000)},
+    {ROW_ON(BENCH_NO_CLUSTER, "sum-long-zeros-embedded",
+            "80 columns of zeros in this process, with 1 GB for chunks", LONG_ZEROS_EMBEDDED,
+            12500000, 10000)},
+    {ROW_ON(BENCH_NO_CLUSTER, "sum-long-embedded",
+            "80 columns of random numbers in this process, with 1 GB for chunks",
+            LONG_RANDOM_EMBEDDED, 12500000, 10000)},
     {
         ROW("rechunk-kept", "n x n from kept columns to kept rows; 2 workers of 256 MB",
             RECHUNK_KEPT, 18432, 512),

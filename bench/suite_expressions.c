@@ -31,7 +31,10 @@ static const struct bench in_process[] = {
 
 static const struct bench on_cluster[] = {
 #define FUNCTION(name, paths_, source)                                                             \
-    {ROW("cluster-" name, source, "tessera-cluster"), .is_core = true, .paths = (paths_),          \
+    {ROW("cluster-" name, source, "tessera-cluster"),                                              \
+     .cluster = BENCH_LOCAL_CLUSTER,                                                               \
+     .is_core = true,                                                                              \
+     .paths = (paths_),                                                                            \
      .rivals = {{BENCH_PEER, "dask-distributed", PROGRAM, "dask-cluster", 0},                      \
                 {BENCH_PEER, "frisky", PROGRAM, "frisky-cluster", 0}},                             \
      .targets = {AHEAD_OF("dask-distributed"), AHEAD_OF("frisky")}},

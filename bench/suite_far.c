@@ -48,13 +48,14 @@ run_gather(void *state)
 #define TASKS(title, tasks)                                                                        \
     .name = (title), .work = "n tiny tasks on 2 workers, all 50 ms apart", .unit = "s",            \
     .size = (tasks), .quick_size = (tasks), .open = open_tasks, .run = run_tasks,                  \
-    .close = bench_job_close, .rivals = {{BENCH_LIMIT, "delay", "delay", "tasks", 0}},             \
+    .cluster = BENCH_LOCAL_CLUSTER, .close = bench_job_close,                                      \
+    .rivals = {{BENCH_LIMIT, "delay", "delay", "tasks", 0}},                                       \
     .targets = {{BENCH_TIMES, "delay", 1.5, 0}}
 
 #define GATHERS(title, chunks)                                                                     \
     .name = (title), .work = "n float64 made in " #chunks " chunks there and gathered",            \
     .unit = "s", .size = 2500000, .quick_size = 25000, .open = open_gather, .run = run_gather,     \
-    .close = bench_job_close, .variant = (chunks),                                                 \
+    .cluster = BENCH_LOCAL_CLUSTER, .close = bench_job_close, .variant = (chunks),                 \
     .rivals = {{BENCH_LIMIT, "delay-and-bytes", "delay", "gather", 0}},                            \
     .targets = {{BENCH_TIMES, "delay-and-bytes", 1.5, 0}}
 

@@ -6,7 +6,7 @@
 #include "bench/bench.h"
 
 #define PROGRAM "graph_jobs.py"
-#define ROW(title, place, job, text, count)                                                        \
+#define ROW(title, place, use, job, text, count)                                                   \
     {                                                                                              \
         .name = title "-" place,                                                                   \
         .work = (text),                                                                            \
@@ -15,15 +15,18 @@
         .quick_size = 128,                                                                         \
         .once = true,                                                                              \
         .threads = 2,                                                                              \
+        .cluster = (use),                                                                          \
         .python_program = PROGRAM,                                                                 \
         .python_job = "tessera-" place "-" job,                                                    \
         .rivals = {{BENCH_PEER, "dask", PROGRAM, "dask-" place "-" job, 0}},                       \
         .targets = {{BENCH_RATIO, "dask", 1, 0}},                                                  \
     }
 #define JOB(title, job, text, count)                                                               \
-    ROW(title, "threads", job, text, count), ROW(title, "workers", job, text, count)
+    ROW(title, "threads", BENCH_NO_CLUSTER, job, text, count),                                     \
+        ROW(title, "workers", BENCH_LOCAL_CLUSTER, job, text, count)
 #define SPILL(job, text, megabytes)                                                                \
-    ROW("spill-" job, "workers", "spill_" job, text ", on workers with n / 5 MB in all", megabytes)
+    ROW("spill-" job, "workers", BENCH_LOCAL_CLUSTER, "spill_" job,                                \
+        text ", on workers with n / 5 MB in all", megabytes)
 
 static const struct bench benches[] = {
     JOB("graph-sum", "graph_sum", "the sum of an array from a graph of n small tasks", 100000),

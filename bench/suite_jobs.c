@@ -10,7 +10,7 @@
 #include "bench/bench.h"
 
 #define PROGRAM "file_jobs.py"
-#define ROW(name_, source, rival, speedup, paths_)                                                 \
+#define ROW(use, name_, source, rival, speedup, paths_)                                            \
     {                                                                                              \
         .name = "job-" name_,                                                                      \
         .work = (source),                                                                          \
@@ -22,14 +22,15 @@
         .work_is_source = true,                                                                    \
         .starts_cold = true,                                                                       \
         .runs_only_by_name = true,                                                                 \
+        .cluster = (use),                                                                          \
         .paths = (paths_),                                                                         \
         .rivals = {{BENCH_PEER, (rival), PROGRAM, "dask-jobs", 0}},                                \
         .targets = {{BENCH_RATIO, (rival), (speedup), 0}},                                         \
     }
 #define ON_THREADS(name, speedup, paths)                                                           \
-    ROW(name, name " on threads", "dask-threads", speedup, paths)
+    ROW(BENCH_NO_CLUSTER, name, name " on threads", "dask-threads", speedup, paths)
 #define ON_WORKERS(name, speedup, paths)                                                           \
-    ROW(name "-client", name " on workers", "dask", speedup, paths)
+    ROW(BENCH_LOCAL_CLUSTER, name "-client", name " on workers", "dask", speedup, paths)
 #define JOB(name, speedup, paths) ON_THREADS(name, speedup, paths), ON_WORKERS(name, speedup, paths)
 
 static const struct bench benches[] = {
@@ -58,10 +59,10 @@ const struct bench_suite bench_suite_jobs = {
 
 #define FORMAT(name, speedup)                                                                      \
     JOB(name, speedup, BENCH_NATIVE_READER),                                                       \
-        ROW(name "-server", name " on threads from a server", "dask-threads", 4,                   \
+        ROW(BENCH_NO_CLUSTER, name "-server", name " on threads from a server", "dask-threads", 4, \
             BENCH_NATIVE_READER),                                                                  \
-        ROW(name "-server-client", name " on workers from a server", "dask", 4,                    \
-            BENCH_NATIVE_READER)
+        ROW(BENCH_LOCAL_CLUSTER, name "-server-client", name " on workers from a server", "dask",  \
+            4, BENCH_NATIVE_READER)
 
 static const struct bench formats[] = {
     FORMAT("references", 3),

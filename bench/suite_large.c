@@ -23,9 +23,12 @@
 
 #define DASK {BENCH_PEER, "dask", PROGRAM, "dask-large", 0}
 #define CUBED {BENCH_PEER, "cubed", PROGRAM, "cubed-large", 0}
-#define TIMED(name, source, ...)                                                                   \
+#define TIMED(...) TIMED_ON(BENCH_NO_CLUSTER, __VA_ARGS__)
+#define ON_WORKERS(...) TIMED_ON(BENCH_LOCAL_CLUSTER, __VA_ARGS__)
+#define TIMED_ON(use, name, source, ...)                                                           \
     {                                                                                              \
         COMMON("versus-" name, source, 20000),                                                     \
+        .cluster = (use),                                                                          \
         .rivals = {__VA_ARGS__},                                                                   \
         .targets = {{BENCH_RATIO, "dask", 3, 0}},                                                  \
     }
@@ -59,15 +62,15 @@ static const struct bench benches[] = {
     COUNTED("volume-overlap", 2, 0),
     COUNTED("volume-pyramid", 1, 0),
     TIMED("anomalies", "anomalies of zarr on threads", DASK),
-    TIMED("anomalies-client", "anomalies of zarr on workers", DASK),
+    ON_WORKERS("anomalies-client", "anomalies of zarr on workers", DASK),
     TIMED("trend", "trend of zarr on threads", DASK),
-    TIMED("trend-client", "trend of zarr on workers", DASK),
+    ON_WORKERS("trend-client", "trend of zarr on workers", DASK),
     TIMED("median", "median of zarr on threads", DASK),
-    TIMED("median-client", "median of zarr on workers", DASK),
+    ON_WORKERS("median-client", "median of zarr on workers", DASK),
     TIMED("rechunk", "rechunk of zarr on threads", DASK, CUBED),
-    TIMED("rechunk-client", "rechunk of zarr on workers", DASK),
+    ON_WORKERS("rechunk-client", "rechunk of zarr on workers", DASK),
     TIMED("netcdf", "anomalies of netcdf on threads", DASK),
-    TIMED("netcdf-client", "anomalies of netcdf on workers", DASK),
+    ON_WORKERS("netcdf-client", "anomalies of netcdf on workers", DASK),
     {0},
 };
 

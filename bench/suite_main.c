@@ -86,6 +86,7 @@ static const struct bench benches[] = {
         .unit = "s",
         .size = 10000,
         .quick_size = 1000,
+        .cluster = BENCH_LOCAL_CLUSTER,
         .open = open_cluster,
         .run = run_normal,
         .close = bench_job_close,

@@ -157,6 +157,7 @@ static const struct bench benches[] = {
     {
         ROW("transpose-add-cluster", "(x + x.T).mean(axis 1), x n x n float64 on 2 workers",
             TRANSPOSE_ADD, open_cluster, bench_job_close),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0}},
     },
     {
@@ -169,6 +170,7 @@ static const struct bench benches[] = {
         ROW("rechunk-sum-cluster",
             "columns to rows of chunks, then sum(axis 1), x n x n float64 on 2 workers",
             RECHUNK_SUM, open_cluster, bench_job_close),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {{BENCH_LIMIT, "memory-copy", "bandwidth", "copy-square", 0}},
     },
     {

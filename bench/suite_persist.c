@@ -60,7 +60,8 @@ run_loop(void *state)
 
 #define LOOP(name_, work_, variant_)                                                               \
     .name = (name_), .work = (work_), .unit = "s", .size = 2000, .quick_size = 20, .repeat = 3,    \
-    .open = open_loop, .run = run_loop, .close = bench_job_close, .variant = (variant_)
+    .open = open_loop, .run = run_loop, .close = bench_job_close, .variant = (variant_),           \
+    .cluster = ((variant_) & IS_KILLED) != 0 ? BENCH_KILLS_WORKER : BENCH_LOCAL_CLUSTER
 
 static const struct bench benches[] = {
     {LOOP("persist-loop", "n steps of x = persist(x + 1) on 2 workers, 32 kB in 8 chunks", 0)},

@@ -29,12 +29,14 @@ static const struct bench benches[] = {
     },
     {
         TIME("python-cluster", "tessera-cluster.main", "random." MEAN " on 2 workers", 10000, 1000),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {{BENCH_SELF, "embedded", "python-main", NULL, 2}, DISTRIBUTED("main")},
         .targets = {{BENCH_TIMES, "embedded", 1.1, 2e-3}, {BENCH_RATIO, "dask-distributed", 15, 0}},
     },
     {
         TIME("python-cluster-rng", "tessera-cluster.generator",
              "random.default_rng()." MEAN " on 2 workers", 10000, 1000),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {DISTRIBUTED("generator")},
     },
     {
@@ -51,16 +53,19 @@ static const struct bench benches[] = {
     },
     {
         TIME("python-latency", "tessera-cluster.tiny", "python-tiny on 2 workers", 30, 10),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {DISTRIBUTED("tiny"), FRISKY("tiny")},
     },
     {
         RATE("python-chunks", "tessera-cluster.chunks",
              "(arange(n, chunks=1) + i).persist() on 2 workers", 1000, 20),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {DISTRIBUTED("chunks"), FRISKY("chunks")},
     },
     {
         RATE("python-map", "tessera-cluster.map",
              "client.gather(client.map(add, ...)) of n calls on 2 workers", 1000, 20),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {DISTRIBUTED("map"), FRISKY("map")},
     },
     {
@@ -93,6 +98,7 @@ static const struct bench benches[] = {
              "map_blocks(lambda b: sqrt(b) + sin(b)) and a sum of n x n on 2 workers, 10 x 10 "
              "chunks",
              3000, 100),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .paths = BENCH_TRANSLATED,
         .rivals = {DISTRIBUTED("blocks"), FRISKY("blocks")},
         .targets = {{BENCH_RATIO, "dask-distributed", 1, 0}, {BENCH_RATIO, "frisky", 1, 0}},
@@ -100,29 +106,34 @@ static const struct bench benches[] = {
     {
         TIME("python-map-busy", "tessera-cluster.calls",
              "client.map of 100 Python loops of n steps on 2 workers", 100000, 100),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {DISTRIBUTED("calls"), FRISKY("calls")},
         .targets = {{BENCH_RATIO, "dask-distributed", 1, 0}, {BENCH_RATIO, "frisky", 1, 0}},
     },
     {
         TIME("python-map-runners", "tessera-runners.calls",
              "those loops on one worker of 2 threads, with --run-calls=runners", 100000, 100),
+        .cluster = BENCH_FIXED_CLUSTER,
         .rivals = {PEER("dask-distributed", "dask-threads.calls")},
     },
     {
         TIME("python-map-threads", "tessera-threads.calls",
              "the same with --run-calls=threads, where they share the interpreter lock", 100000,
              100),
+        .cluster = BENCH_FIXED_CLUSTER,
         .rivals = {PEER("dask-distributed", "dask-threads.calls")},
     },
     {
         TIME("python-pass", "tessera-cluster.passing",
              "one submitted call makes n float64, and the next sums them, on 2 workers", 12500000,
              200000),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {DISTRIBUTED("passing")},
     },
     {
         TIME("python-gather-tls", "tessera-encrypted.gather",
              "compute n x n float64 that are persisted on 2 workers, encrypted", 5000, 100),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {PEER("dask-tls", "dask-encrypted.gather")},
         .targets = {{BENCH_RATIO, "dask-tls", 1, 0}},
     },
@@ -130,6 +141,7 @@ static const struct bench benches[] = {
         TIME("python-rechunk-tls", "tessera-encrypted.rechunk",
              "rechunk that array from rows to columns, and take its column maxima, encrypted", 5000,
              100),
+        .cluster = BENCH_LOCAL_CLUSTER,
         .rivals = {PEER("dask-tls", "dask-encrypted.rechunk")},
         .targets = {{BENCH_RATIO, "dask-tls", 1, 0}},
     },

@@ -84,7 +84,7 @@ time_tasks(struct bench_job *job, int64_t tasks, int64_t elements)
 static int
 processors_of(const struct bench_job *job)
 {
-    return job->cluster != NULL ? WORKERS : job->setup.threads;
+    return job->cluster != NULL ? bench_cluster_threads(job->cluster) : job->setup.threads;
 }
 
 // METG(50 %): tasks are made longer until half of the processors' time is work; the length of such
@@ -176,9 +176,10 @@ static const struct bench benches[] = {
      .rivals = {{BENCH_SELF, "one", "threads-1", NULL, 1}}},
     {MAIN_ROW("threads-8", "the main job by 8 threads", open_embedded, run_main), .threads = 8,
      .rivals = {{BENCH_SELF, "one", "threads-1", NULL, 1}}},
-    {MAIN_ROW("workers-1", "the main job on 1 worker", open_workers, run_main), .variant = 1},
+    {MAIN_ROW("workers-1", "the main job on 1 worker", open_workers, run_main), .variant = 1,
+     .cluster = BENCH_FIXED_WORKERS},
     {MAIN_ROW("workers-2", "the main job on 2 workers", open_workers, run_main), .variant = 2,
-     .rivals = {{BENCH_SELF, "one", "workers-1", NULL, 0}}},
+     .cluster = BENCH_FIXED_WORKERS, .rivals = {{BENCH_SELF, "one", "workers-1", NULL, 0}}},
     {MAIN_ROW("cuts-1", "the main job in one chunk", open_embedded, run_cuts), .variant = 1},
     {MAIN_ROW("cuts-4", "the main job in 4 x 4 chunks", open_embedded, run_cuts), .variant = 4},
     {MAIN_ROW("cuts-40", "the main job in 40 x 40 chunks", open_embedded, run_cuts), .variant = 40},
@@ -191,6 +192,7 @@ static const struct bench benches[] = {
         .repeat = 3,
         .size = 100,
         .quick_size = 2,
+        .cluster = BENCH_LOCAL_CLUSTER,
         .open = open_curve_cluster,
         .run = run_metg,
         .close = bench_job_close,
@@ -214,6 +216,7 @@ static const struct bench benches[] = {
         .once = true,
         .size = 1000000,
         .quick_size = 10000,
+        .cluster = BENCH_LOCAL_CLUSTER,
         .open = open_curve_cluster,
         .run = run_growth,
         .close = bench_job_close,

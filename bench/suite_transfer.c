@@ -170,15 +170,16 @@ run_broadcast(void *state)
 // What all rows of a kind have in common.
 #define ADDS(title, what, n, quick, wire)                                                          \
     .name = (title), .work = (what), .unit = "s", .size = (n), .quick_size = (quick),              \
-    .open = open_add, .run = run_add, .close = bench_job_close, .variant = VARIANT(ADD, wire)
+    .open = open_add, .run = run_add, .cluster = BENCH_FIXED_WORKERS, .close = bench_job_close,    \
+    .variant = VARIANT(ADD, wire)
 #define MOVES(title, what, which, wire)                                                            \
     .name = (title), .work = (what), .unit = "B/s", .more_is_better = true, .size = 125000000,     \
-    .quick_size = 250000, .open = open_square, .run = run_square, .close = bench_job_close,        \
-    .variant = VARIANT(which, wire)
+    .quick_size = 250000, .open = open_square, .run = run_square, .cluster = BENCH_LOCAL_CLUSTER,  \
+    .close = bench_job_close, .variant = VARIANT(which, wire)
 #define BROADCASTS(title, what, wire)                                                              \
     .name = (title), .work = (what), .unit = "s", .size = 12500000, .quick_size = 100000,          \
-    .open = open_broadcast, .run = run_broadcast, .close = bench_job_close,                        \
-    .variant = VARIANT(BROADCAST, wire)
+    .open = open_broadcast, .run = run_broadcast, .cluster = BENCH_FIXED_WORKERS,                  \
+    .close = bench_job_close, .variant = VARIANT(BROADCAST, wire)
 
 static const struct bench benches[] = {
     {

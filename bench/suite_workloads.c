@@ -11,8 +11,8 @@
 
 #define ROW(title, source, ahead)                                                                  \
     .name = (title), .work = (source), .unit = "s", .size = SIDE, .quick_size = 64, .once = true,  \
-    .threads = 2, .python_program = PROGRAM, .python_job = "tessera-workload",                     \
-    .work_is_source = true, .paths = BENCH_CALLED,                                                 \
+    .threads = 2, .cluster = BENCH_LOCAL_CLUSTER, .python_program = PROGRAM,                       \
+    .python_job = "tessera-workload", .work_is_source = true, .paths = BENCH_CALLED,               \
     .targets = {{BENCH_RATIO, "dask-distributed", (ahead), 0},                                     \
                 {BENCH_NOTED, "memory", WORKER_BYTES, 0}}
 #define DASK {BENCH_PEER, "dask-distributed", PROGRAM, "dask-workload", 0}

@@ -66,7 +66,7 @@ add_dependencies(python_core python_ranks)
 
 # The target python_package builds the compiled files of the package, and the component `python`
 # installs them. A wheel cannot hold symbolic links, so the library gets the name that is loaded.
-set(programs tessera-cli tessera-scheduler tessera-store tessera-worker)
+set(programs tessera-bench tessera-cli tessera-scheduler tessera-store tessera-worker)
 set(in_package COMPONENT python EXCLUDE_FROM_ALL)
 add_custom_target(python_package)
 add_dependencies(python_package python_core ${programs})
@@ -74,6 +74,11 @@ install(TARGETS python_core python_daemon python_ranks LIBRARY DESTINATION tesse
 install(TARGETS ${programs} RUNTIME DESTINATION tessera/bin ${in_package})
 install(PROGRAMS $<TARGET_FILE:tessera> DESTINATION tessera
         RENAME $<TARGET_SONAME_FILE_NAME:tessera> ${in_package})
+
+if(SKBUILD)
+    install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/reference/man/
+            DESTINATION ${SKBUILD_DATA_DIR}/share/man/man1 ${in_package} FILES_MATCHING PATTERN "*.1")
+endif()
 
 if(TESSERA_BUNDLE)
     include(bundled.cmake)

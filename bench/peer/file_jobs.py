@@ -11,7 +11,7 @@ import os
 import shutil
 from pathlib import Path
 
-from peer import SIZE, THREADS
+from peer import SIZE, THREADS, WORKER_THREADS
 from slow_server import serving
 from two_sides import HERE, PREFIXES, python, serve_suite
 
@@ -37,7 +37,7 @@ def run_job(room: Path, library: str, row: str) -> str:
     folders, out = inputs(room, name), outputs(room, library, row)
     shutil.rmtree(out, ignore_errors=True)
     os.sync()  # so that the system does not write earlier files to disk during this run
-    workers = THREADS if place.startswith("workers") else 0
+    workers = THREADS // WORKER_THREADS if place.startswith("workers") else 0
     try:
         with serving(room) if place.endswith("server") else contextlib.nullcontext("") as url:
             os.environ["BENCH_SERVER"] = url

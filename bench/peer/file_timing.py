@@ -20,7 +20,8 @@ from pathlib import Path
 import code_paths
 import file_programs
 import psutil
-from peer import total_peak_bytes
+import traffic
+from peer import WORKER_THREADS, total_peak_bytes
 
 
 def cluster(workers: int) -> contextlib.AbstractContextManager[object]:
@@ -28,7 +29,9 @@ def cluster(workers: int) -> contextlib.AbstractContextManager[object]:
         return contextlib.nullcontext()
     from distributed import Client
 
-    return Client(n_workers=workers, threads_per_worker=1, dashboard_address="127.0.0.1:0")
+    return Client(
+        n_workers=workers, threads_per_worker=WORKER_THREADS, dashboard_address="127.0.0.1:0"
+    )
 
 
 def cpu_seconds() -> float:
@@ -49,13 +52,15 @@ def main(name: str, workers: int, warm_up_folder: Path, folder: Path, out: Path)
     os.environ["PYTHONWARNINGS"] = "ignore"
     job = file_programs.load(name)
     out.mkdir(parents=True)
-    with tempfile.TemporaryDirectory(dir=out.parent) as scratch, cluster(workers):
+    with tempfile.TemporaryDirectory(dir=out.parent) as scratch, cluster(workers) as client:
         job.run(warm_up_folder, Path(scratch))
         code_paths.watch_functions_and_sources()
+        moved = traffic.Count(client)
         cpu, wall = cpu_seconds(), time.perf_counter()
         opened = job.run(folder, out)
         wall, cpu = time.perf_counter() - wall, cpu_seconds() - cpu
         notes = f"peak={total_peak_bytes(os.getpid())}B cpu={cpu}s{code_paths.notes()}"
+        notes += moved.note()
         if opened is None:
             notes += f" written={size_bytes(out)}B"
         else:

@@ -14,6 +14,7 @@ import dask
 import dask.array as da
 import dask.threaded
 import numpy as np
+import traffic
 from peer import (
     JOB,
     SIZE,
@@ -112,17 +113,20 @@ def main():
     program = {x.__name__: x for x in (graph_sum, graph_array, graph_get, groups, sparse)}[name]
     with contextlib.ExitStack() as stack:
         if place == "workers":
-            get = stack.enter_context(local_cluster("dask")).get
+            client = stack.enter_context(local_cluster("dask"))
+            get = client.get
         else:
-            get = dask.threaded.get
+            client, get = None, dask.threaded.get
             stack.enter_context(dask.config.set(num_workers=THREADS))
         assert_tasks_run_as_named()
         program(2 * PARTS, get)
+        moved = traffic.Count(client)
         start = time.perf_counter()
         found, expected = program(SIZE, get)
         seconds, peak = time.perf_counter() - start, total_peak_bytes(os.getpid())
+        notes = f"peak={peak}B{moved.note()}"
     assert_same(found, expected())
-    print(f"{seconds} peak={peak}B")
+    print(f"{seconds} {notes}")
 
 
 if __name__ == "__main__":

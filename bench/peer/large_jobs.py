@@ -8,7 +8,7 @@ import os
 import shutil
 from pathlib import Path
 
-from peer import JOB, SIZE, THREADS, need
+from peer import JOB, SIZE, THREADS, WORKER_THREADS, need
 from two_sides import HERE, PREFIXES, python, serve_suite
 
 LIBRARY = JOB.partition("-")[0]
@@ -28,7 +28,7 @@ def compare_sample(result: Path, earlier: Path) -> None:
 def run_workload(room: Path, _: str, row: str) -> str:
     name, _, form, _, place = row.replace("-", "_").split()
     program, out, prefix = HERE / "large_timing.py", room / "out", PREFIXES.get(LIBRARY, [])
-    workers = THREADS if place == "workers" else 0
+    workers = THREADS // WORKER_THREADS if place == "workers" else 0
     arguments = name, form, workers, SIZE * 10**6, room / "inputs", out
     if LIBRARY == "tessera":  # which runs first
         python(*prefix, program, "none", *arguments)

@@ -21,10 +21,11 @@ from typing import Any
 import dask
 import large_programs
 import psutil
+import traffic
 import xarray as xr
 from file_timing import size_bytes
 from large_inputs import Inputs
-from peer import total_peak_bytes
+from peer import WORKER_THREADS, total_peak_bytes
 
 MEMORY_PART, MEMORY_BYTES_MIN = 20, 200_000_000
 CHUNKS_IN_MEMORY = 50
@@ -87,7 +88,7 @@ def cluster(library: str, name: str, workers: int, memory: int) -> Any:
 
     if workers:
         limit = memory // workers if library == "tessera" else 0
-        options = {"n_workers": workers, "threads_per_worker": 1, "memory_limit": limit}
+        options = {"n_workers": workers, "threads_per_worker": WORKER_THREADS, "memory_limit": limit}
     elif library == "dask" and name in SHUFFLES:
         options = {"processes": False, "memory_limit": 0}
     else:
@@ -134,13 +135,14 @@ def main(
         dask.config.set({"array.chunk-size": memory // CHUNKS_IN_MEMORY})
     options = cubed_options(memory, scratch) if library == "cubed" else {}
     inputs = Inputs(folder, size, form, **options)
-    with cluster(library, name, workers, memory), watching(scratch) as sizes:
+    with cluster(library, name, workers, memory) as client, watching(scratch) as sizes:
+        moved = traffic.Count(client if workers else None)
         read, wall = read_bytes(), time.perf_counter()
         write(program(inputs), out / "result.zarr")
         wall, read = time.perf_counter() - wall, read_bytes() - read
-        peak = total_peak_bytes(os.getpid())
+        peak, moved_note = total_peak_bytes(os.getpid()), moved.note()
     logical, stored = sum(inputs.opened.values()), sum(map(size_bytes, inputs.opened))
-    print(wall, f"peak={peak}B read={read / stored} scratch={max(sizes) / logical}")
+    print(wall, f"peak={peak}B read={read / stored} scratch={max(sizes) / logical}{moved_note}")
 
 
 if __name__ == "__main__":

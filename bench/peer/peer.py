@@ -17,6 +17,7 @@ from pathlib import Path
 
 import code_paths
 import environment
+import traffic
 
 environment.set_defaults(environment.OF_CONTESTANTS)  # before a contestant imports NumPy
 
@@ -27,6 +28,11 @@ SIZE = int(ARGUMENTS[1])
 THREADS = int(ARGUMENTS[2])
 IS_TESSERA = JOB.startswith("tessera")
 STORE = f"/tmp/tessera-bench-store-{os.getppid()}"  # see bench_store.h
+# The size of a local cluster (see bench_place.h).
+WORKERS = int(os.environ.get("TESSERA_BENCH_WORKERS", "2"))
+WORKER_THREADS = int(os.environ.get("TESSERA_BENCH_WORKER_THREADS", "1"))
+
+_clients = [None]  # the last one is that of the current local cluster
 
 
 def tell(word, why):
@@ -119,15 +125,20 @@ def find_built_package():
 
 @contextlib.contextmanager
 def local_cluster(library, **options):
-    """Yield the client of a cluster on this machine, by default of two workers of one thread."""
+    """Yield the client of a cluster on this machine, by default of the size that was asked for."""
     module = need("frisky" if library == "frisky" else f"{library}.distributed")
     environment.set_defaults(environment.OF_WORKERS)
-    options = {"n_workers": 2, "threads_per_worker": 1, "processes": True} | options
+    size = {"n_workers": WORKERS, "threads_per_worker": WORKER_THREADS}
+    options = size | {"processes": True} | options
     with (
         module.LocalCluster(dashboard_address="127.0.0.1:0", **options) as cluster,
         cluster.get_client() as client,
     ):
-        yield client
+        _clients.append(client)
+        try:
+            yield client
+        finally:
+            _clients.pop()
 
 
 def assert_on_workers(xp):
@@ -190,12 +201,18 @@ def percentile(times, share):
     return times[min(len(times) - 1, int(len(times) * share))]
 
 
+def _answer(measure, *arguments):
+    """Measure once, and print the result with its notes."""
+    code_paths.reset()
+    moved = traffic.Count(_clients[-1])
+    print(f"{measure(*arguments)}{code_paths.notes()}{moved.note()}", flush=True)
+
+
 def serve(measure):
     print("ready", flush=True)
     for _ in sys.stdin:
         try:
-            code_paths.reset()
-            print(f"{measure()}{code_paths.notes()}", flush=True)
+            _answer(measure)
         except Exception as error:  # whatever it is, the bench goes on without this peer
             tell("failed", f"{type(error).__name__}: {error}")
             sys.exit(1)
@@ -220,8 +237,7 @@ def serve_sources(measure):
     print("ready", flush=True)
     for line in sys.stdin:
         try:
-            code_paths.reset()
-            print(f"{measure(line.strip())}{code_paths.notes()}", flush=True)
+            _answer(measure, line.strip())
         except Exception as error:  # whatever it is, the row goes on without this contestant
             tell_error(error)
 

@@ -10,8 +10,9 @@ import time
 import dask
 import numpy as np
 import psutil
+import traffic
 from dask.distributed import Client, wait
-from peer import JOB, SIZE, assert_tasks_run_as_named
+from peer import JOB, SIZE, WORKER_THREADS, WORKERS, assert_tasks_run_as_named
 
 
 def table(seed, rows):
@@ -72,15 +73,17 @@ def peaks():
 
 def main():
     program = {x.__name__: x for x in (shuffle, large, medium, small)}[JOB.rpartition("_")[2]]
-    limit = f"{max(SIZE // 10, 600)}MB"  # the libraries need memory too
-    options = {"threads_per_worker": 1, "memory_limit": limit, "dashboard_address": None}
-    with Client(n_workers=2, **options) as client:
+    limit = f"{max(SIZE // (5 * WORKERS), 600)}MB"  # the libraries need memory too
+    options = {"memory_limit": limit, "dashboard_address": None}
+    with Client(n_workers=WORKERS, threads_per_worker=WORKER_THREADS, **options) as client:
         assert_tasks_run_as_named()
         program(client, 32)
+        moved = traffic.Count(client)
         before, start = peaks(), time.perf_counter()
         program(client, SIZE)
         seconds, growth = time.perf_counter() - start, peaks() - before
-    print(f"{seconds} growth={growth}B")
+        notes = f"growth={growth}B{moved.note()}"
+    print(seconds, notes)
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 """Evaluates the workloads that tessera-bench sends (bench/suite_workloads.c).
 
 The data are k * k chunks of n * n uniform numbers, where n is SIZE and k is 16. Each row gets a new
-cluster whose two workers may together use a fifth of that. The time is that of computing the mean
+cluster whose workers may together use a fifth of that. The time is that of computing the mean
 of the result. Afterwards the source is evaluated with a small n and k, and all elements are
 compared with those that NumPy computes from the same random numbers.
 """
@@ -14,10 +14,12 @@ import warnings
 from pathlib import Path
 
 import code_paths
+import traffic
 from peer import (
     IS_TESSERA,
     JOB,
     SIZE,
+    WORKERS,
     assert_on_workers,
     assert_same,
     find_built_package,
@@ -31,7 +33,7 @@ SMALL_N, SMALL_K = 32, 4
 N = -(-SIZE // 32) * 32
 K = 16 if SIZE > 64 else SMALL_K
 # Smaller limits leave no room for a worker's own needs.
-WORKER_BYTES = max(K * K * N * N * 8 // 10, 200_000_000)
+WORKER_BYTES = max(K * K * N * N * 8 // (5 * WORKERS), 200_000_000)
 # Dask counts the interpreter in each worker against the limit, so it gets this much more.
 INTERPRETER_BYTES = 0 if IS_TESSERA else 150_000_000
 
@@ -110,14 +112,15 @@ def measure(source, np, xp):
     def uniform(shape, chunks):
         return rng.random(shape, chunks=chunks)
 
-    with local_cluster(LIBRARY, memory_limit=WORKER_BYTES + INTERPRETER_BYTES):
+    with local_cluster(LIBRARY, memory_limit=WORKER_BYTES + INTERPRETER_BYTES) as client:
         assert_on_workers(xp)
+        moved = traffic.Count(client)
         start = time.perf_counter()
         evaluate(source, np, xp, uniform, N, K).mean().compute()
         seconds = time.perf_counter() - start
-        peak = peak_below(os.getpid())
+        notes = f"memory={peak_below(os.getpid())}B{moved.note()}"
         check(source, np, xp)
-    return f"{seconds} memory={peak}B"
+    return f"{seconds} {notes}"
 
 
 def main():

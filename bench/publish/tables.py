@@ -42,6 +42,8 @@ def digits(number: float) -> str:
 
 
 def quantity(value: float, unit: str) -> str:
+    if value == 0 and unit == "B":
+        return "0 B"
     power = math.floor(math.log10(value / 0.9995) / 3) if value > 0 and unit else 0
     power = min(max(power, -3 if unit.startswith("s") else 0), 3)
     prefix = ("n", "µ", "m", "", "k", "M", "G")[power + 3]
@@ -51,6 +53,12 @@ def quantity(value: float, unit: str) -> str:
 def note(side: Json, name: str) -> str:
     found = [quantity(n["value"], n["unit"]) for n in side.get("notes", ()) if n["name"] == name]
     return found[0] if found else ""
+
+
+def moved(row: Json) -> str:
+    """Return the bytes that Tessera's workers moved, followed by those of the peers."""
+    others = [f"{peer['name']} {text}" for peer in peers(row) if (text := note(peer, "moved"))]
+    return "<br>".join(filter(None, [note(row, "moved"), *others]))
 
 
 def work(row: Json) -> str:
@@ -107,6 +115,7 @@ def with_ratios(rows: list[Json]) -> str:
             "First run": note(row, "first"),
             **no_ratios,
             **{peer["name"]: ratio(peer) for peer in peers(row)},
+            "Moved": moved(row),
             "Also compared with": "<br>".join(f"{one['name']} {ratio(one)}" for one in others),
             "Missed targets": missed_targets(row),
         }
@@ -143,6 +152,7 @@ def with_memory(rows: list[Json]) -> str:
             "Dask": "".join(map(time_and_memory, peers(row))),
             "Tessera": time_and_memory(row),
             "Speed-up": "".join(ratio(peer) for peer in peers(row) if "ratio" in peer),
+            "Moved": moved(row),
             "Written by Dask, Tessera": unequal_outputs(row),
         }
         for name, row in zip(name_cells(rows), rows, strict=True)
@@ -159,6 +169,7 @@ def with_traffic(rows: list[Json]) -> str:
             "Time, memory": time_and_memory(side),
             "Reads": note(side, "read"),
             "Scratch": note(side, "scratch"),
+            "Moved": note(side, "moved"),
             "Speed-up of Tessera": ratio(side) if "ratio" in side else "",
             "Missed targets": missed_targets(row) if side is row else "",
         }

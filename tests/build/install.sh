@@ -24,6 +24,7 @@ export LD_LIBRARY_PATH PKG_CONFIG_PATH
 for program in tessera-scheduler tessera-worker; do
     "$prefix/bin/$program" --version
 done
+PATH=/nowhere "$prefix/bin/tessera-bench" run short --quick --repeat 1 --threads 1 | grep SPEED-UP
 
 mkdir "$room/outside"
 cp "$source/examples/normal_mean.c" "$source/tests/build/CMakeLists.txt" "$room/outside"

@@ -33,7 +33,8 @@ for wanted in libc6 libzmq5 libopenblas0 libjansson4 libsleef3 libxxhash0 libhdf
 done
 
 dpkg-deb --extract "$package" "$room/root"
-for file in bin/tessera-scheduler bin/tessera-worker include/tessera.h share/man/man1/tessera-worker.1; do
+for file in bin/tessera-bench bin/tessera-scheduler bin/tessera-worker include/tessera.h \
+    share/man/man1/tessera-bench.1 share/man/man1/tessera-worker.1; do
     test -s "$room/root/usr/$file" || {
         echo "package.sh: the package lacks $file"
         exit 1

@@ -21,6 +21,8 @@ for word; do
     [ "\$previous" != -o ] || object=\$word
     previous=\$word
 done
+# The package has a shorter list of benchmarks.
+case \$object in */bench_suites.c.o) exec "\$@" ;; esac
 cp "$1/\$object" "\$object" 2>/dev/null || exec "\$@"
 END
 chmod +x "$room/compile"
@@ -37,7 +39,7 @@ install_and_run()
         --config-settings build-dir="$room/build" \
         --config-settings cmake.define.CMAKE_C_COMPILER_LAUNCHER="$room/compile" "$@"
     "$python" "$source/examples/normal_mean.py"
-    for program in tessera tessera-scheduler tessera-store tessera-worker; do
+    for program in tessera tessera-bench tessera-scheduler tessera-store tessera-worker; do
         "$room/env/bin/$program" --version
     done
 }
@@ -51,6 +53,8 @@ test ! -e sdist/build
 
 install_and_run ./sdist
 "$python" "$source/tests/python/installed.py"
+PATH=/nowhere "$room/env/bin/tessera-bench" run --quick --repeat 1 --threads 1 | grep SPEED-UP
+test -s "$room/env/share/man/man1/tessera-bench.1"
 install_and_run --editable ./sdist
 echo "EDITED = True" >>sdist/python/tessera/config.py
 "$python" -c 'from tessera.config import EDITED'

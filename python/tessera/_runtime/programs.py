@@ -25,6 +25,10 @@ def tessera() -> NoReturn:
     _become("tessera")
 
 
+def bench() -> NoReturn:
+    _become("tessera-bench")
+
+
 def scheduler() -> NoReturn:
     _become("tessera-scheduler")
 
