@@ -78,8 +78,8 @@ has_lender(struct tsi_fetcher *fetcher, struct tsi_source *source)
 bool
 tsi_fetcher_borrow(struct tsi_fetcher *fetcher, struct tsi_source *source, struct tsi_fetch *fetch)
 {
-    if (fetch->excerpt != NULL || fetch->bytes < TSI_PAGES_SHARED_MIN || !has_lender(fetcher, source) ||
-        !tsi_source_link_wanted(source, fetch)) {
+    if (fetch->excerpt != NULL || fetch->bytes < TSI_PAGES_SHARED_MIN ||
+        !has_lender(fetcher, source) || !tsi_source_link_wanted(source, fetch)) {
         return false;
     }
     fetcher->under_way++;

@@ -68,7 +68,8 @@ tsi_route_connect(struct tsi_route_to *route, uint64_t now_ns)
     route->routes->streams++;
     route->is_greeted = false;
     route->opened_ns = now_ns;
-    if (!ask_stream(route, &(struct tsi_message){.type = TSI_MESSAGE_GET, .get.key = TSI_TRANSFER_PROBE})) {
+    if (!ask_stream(
+            route, &(struct tsi_message){.type = TSI_MESSAGE_GET, .get.key = TSI_TRANSFER_PROBE})) {
         tsi_stream_end(route->stream, ENOMEM);
     }
     return true;
@@ -105,10 +106,12 @@ tsi_route_is_broken(const struct tsi_route_to *route)
 }
 
 bool
-tsi_route_ask(struct tsi_route_to *route, tsi_key key, const struct tsi_excerpt_request *excerpt, uint64_t offset, uint64_t length)
+tsi_route_ask(struct tsi_route_to *route, tsi_key key, const struct tsi_excerpt_request *excerpt,
+              uint64_t offset, uint64_t length)
 {
     if (!route->is_relayed) {
-        return ask_stream(route, &(struct tsi_message){.type = TSI_MESSAGE_GET, .get = {key, offset, length, excerpt}});
+        return ask_stream(route, &(struct tsi_message){.type = TSI_MESSAGE_GET,
+                                                       .get = {key, offset, length, excerpt}});
     }
     struct tsi_relay_link *link = tsi_net_relay_link(route->routes->net);
     if (!tsi_relay_link_open(link)) {
@@ -122,7 +125,7 @@ tsi_route_ask(struct tsi_route_to *route, tsi_key key, const struct tsi_excerpt_
                                     .key = key,
                                     .offset = offset,
                                     .length = (uint32_t)length,
-.excerpt = excerpt};
+                                    .excerpt = excerpt};
     return tsi_relay_link_send(link, &ask);
 }
 

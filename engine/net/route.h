@@ -48,7 +48,8 @@ void tsi_route_close_circuit(struct tsi_route_to *route);
 bool tsi_route_is_broken(const struct tsi_route_to *route);
 
 // Queues a GET. `excerpt` may be NULL. Returns false if that cannot be done now.
-bool tsi_route_ask(struct tsi_route_to *route, tsi_key key, const struct tsi_excerpt_request *excerpt, uint64_t offset, uint64_t length);
+bool tsi_route_ask(struct tsi_route_to *route, tsi_key key,
+                   const struct tsi_excerpt_request *excerpt, uint64_t offset, uint64_t length);
 
 // Says why there is no direct connection. It names both ends, for whoever keeps a firewall.
 void tsi_route_describe(const struct tsi_route_to *route, char *out, size_t bytes);

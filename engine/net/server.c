@@ -189,8 +189,9 @@ tsi_server_relayed(struct tsi_server *server, const struct tsi_relayed *relayed)
         reader->peer = relayed->other;
         reader->circuit = relayed->circuit;
         reader->due_ns = 0;
-        tsi_server_ask(server, reader,
-                       (struct tsi_request){relayed->key, relayed->offset, relayed->length, relayed->excerpt});
+        tsi_server_ask(
+            server, reader,
+            (struct tsi_request){relayed->key, relayed->offset, relayed->length, relayed->excerpt});
     }
 }
 

@@ -14,7 +14,8 @@ struct tsi_request {
     tsi_key key;
     uint64_t offset;
     uint64_t length; // 0: to the end
-    const struct tsi_excerpt_request *excerpt; // NULL for a whole chunk; a copy once it is in a line
+    const struct tsi_excerpt_request
+        *excerpt; // NULL for a whole chunk; a copy once it is in a line
 };
 
 // One connection that asks, or one circuit of the relay.

@@ -68,9 +68,9 @@ receive(struct tsi_server *server, struct tsi_reader *reader, uint64_t now_ns)
             continue;
         }
         reader->touched_ns = now_ns;
-        tsi_server_ask(
-            server, reader,
-            (struct tsi_request){message.get.key, message.get.offset, message.get.length, message.get.excerpt});
+        tsi_server_ask(server, reader,
+                       (struct tsi_request){message.get.key, message.get.offset, message.get.length,
+                                            message.get.excerpt});
     }
 }
 

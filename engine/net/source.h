@@ -20,13 +20,13 @@ struct tsi_fetch {
     struct tsi_fetch *before;
     uint64_t bytes;
     struct tsi_excerpt_request *excerpt; // NULL for a whole chunk
-    void *place;             // for what comes in segments; NULL: memory of its own
-    bool is_wanted;          // it is to be borrowed
-    struct tsi_buf *chunk;   // NULL while it is, and until it is asked for
-    struct tsi_maker *maker; // of a large chunk's memory; NULL: nobody makes it
-    uint64_t asked;          // up to here
-    uint64_t arrived;        // up to here
-    uint32_t gets;           // under way
+    void *place;                         // for what comes in segments; NULL: memory of its own
+    bool is_wanted;                      // it is to be borrowed
+    struct tsi_buf *chunk;               // NULL while it is, and until it is asked for
+    struct tsi_maker *maker;             // of a large chunk's memory; NULL: nobody makes it
+    uint64_t asked;                      // up to here
+    uint64_t arrived;                    // up to here
+    uint32_t gets;                       // under way
     uint64_t heard_ns;
     const char *failed; // why, once it has
     char *failed_text;  // the same, if it is the fetch's own

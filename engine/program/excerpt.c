@@ -71,7 +71,8 @@ tsi_excerpt_is_possible(const struct tsi_program *program, uint32_t op, int inpu
     const bool has_elements = source->result_count == 0
                                   ? !source->is_planes && tsi_chunk_op_has_output(source)
                                   : source->work == TSI_WORK_FUSED && reader->work == source->work;
-    return has_elements && !reads_whole_chunks(reader, &reader->inputs[input].map, &source->array) &&
+    return has_elements &&
+           !reads_whole_chunks(reader, &reader->inputs[input].map, &source->array) &&
            reads_boxes(reader);
 }
 
@@ -239,7 +240,8 @@ is_python_view(const struct tsi_chunk_use *use, const struct tsi_chunk_op *reade
         !tsi_function_is_python(reader->call.function)) {
         return false;
     }
-    const struct tsi_chunk_set deps = tsi_program_deps(use->program, use->op, use->input, use->chunk);
+    const struct tsi_chunk_set deps =
+        tsi_program_deps(use->program, use->op, use->input, use->chunk);
     return tsi_chunk_set_count(&deps) == 1;
 }
 
@@ -272,8 +274,8 @@ include(struct tsi_excerpt *excerpt, const struct tsi_excerpt *other, int ndim)
         if (other->first[a] >= excerpt->end[a] || other->end[a] <= excerpt->first[a]) {
             return false;
         }
-        is_inside = is_inside && other->first[a] >= excerpt->first[a] &&
-                    other->end[a] <= excerpt->end[a];
+        is_inside =
+            is_inside && other->first[a] >= excerpt->first[a] && other->end[a] <= excerpt->end[a];
     }
     for (int a = 0; a < ndim; a++) {
         excerpt->first[a] = tsi_number_smaller(excerpt->first[a], other->first[a]);
@@ -426,8 +428,9 @@ tsi_excerpt_pattern(const struct tsi_excerpt *excerpt, const struct tsi_chunk_op
         if (clip(excerpt, &result, first, size) > 0) {
             struct tsi_pattern_box *box = &pattern->boxes[pattern->count++];
             (void)find_runs(excerpt, &result, box);
-            box->offset +=
-                source->result_count > 0 ? tsi_chunk_op_result_offset(source, indices[i], chunk) : 0;
+            box->offset += source->result_count > 0
+                               ? tsi_chunk_op_result_offset(source, indices[i], chunk)
+                               : 0;
         }
     }
 }

@@ -304,5 +304,6 @@ tsi_streams_window_bytes(const struct tsi_streams_window *window, uint64_t worke
     const uint64_t bytes = tsi_saturate_add(tsi_saturate_multiply(thread_bytes, threads),
                                             tsi_saturate_multiply(window->worker_bytes, workers));
     const uint64_t stripes = workers > 1 ? tsi_saturate_multiply(window->stripe_bytes, workers) : 0;
-    return tsi_number_smaller_u64(tsi_number_larger_u64(bytes, stripes), memory_bytes / WINDOW_MEMORY_PART);
+    return tsi_number_smaller_u64(tsi_number_larger_u64(bytes, stripes),
+                                  memory_bytes / WINDOW_MEMORY_PART);
 }

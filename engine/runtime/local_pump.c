@@ -318,8 +318,8 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
 {
     const uint32_t run = action->execute.run;
     struct tsi_local_job *job = tsi_local_job(local, action->execute.job);
-    struct tsi_attempt_slot *slot =
-        tsi_attempts_prepare(&local->attempts, run, action->execute.input_count, action->execute.excerpt_count);
+    struct tsi_attempt_slot *slot = tsi_attempts_prepare(
+        &local->attempts, run, action->execute.input_count, action->execute.excerpt_count);
     if (job == NULL || slot == NULL) {
         struct tsi_worker_event event = {.kind = TSI_WORKER_EXECUTED};
         event.executed.run = run;
@@ -406,7 +406,8 @@ take_worker_action(struct tsi_local *local, const struct tsi_worker_action *acti
         tsi_local_spill(local, action);
         break;
     case TSI_WORKER_LOAD:
-        tsi_spill_read(local->spill, action->load.request, action->load.extent, action->load.offset, action->load.bytes);
+        tsi_spill_read(local->spill, action->load.request, action->load.extent, action->load.offset,
+                       action->load.bytes);
         break;
     case TSI_WORKER_RELEASE_EXTENT:
         tsi_spill_release(local->spill, action->release_extent.extent);

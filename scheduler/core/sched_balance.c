@@ -145,7 +145,8 @@ tsi_sched_assign_balance(struct tsi_sched *sched)
     }
     for (; asked < idle; asked++) {
         const uint32_t slot = tsi_sched_maxima_find(&sched->loaded, measure_load, sched);
-        if (slot == TSI_SLOT_NONE || !is_worth_moving(sched, sched->workers.items[slot], thief) || !retract_one(sched, sched->workers.items[slot])) {
+        if (slot == TSI_SLOT_NONE || !is_worth_moving(sched, sched->workers.items[slot], thief) ||
+            !retract_one(sched, sched->workers.items[slot])) {
             return;
         }
     }

@@ -57,8 +57,8 @@ tsi_sched_grain_init(struct tsi_sched_job *job, const struct tsi_streams_op *str
         grain->reads_kept |= streams_kept(job, &job->program->ops[i], op->streams);
         if (op->is_root) {
             grain->source_count += op->count;
-            grain->source_bytes = tsi_saturate_add(
-                grain->source_bytes, tsi_saturate_multiply(op->count, op->bytes_max));
+            grain->source_bytes = tsi_saturate_add(grain->source_bytes,
+                                                   tsi_saturate_multiply(op->count, op->bytes_max));
         }
         if (op->target_mode == TSI_TARGET_KEEP && is_large_to_keep(op)) {
             grain->keeps = true;

@@ -102,8 +102,9 @@ describe_edges(struct tsi_sched_job *job)
         const struct tsi_edge *edge = &job->readers.edges[i];
         struct tsi_sched_op *reader = &job->ops[edge->op];
         job->identity_inputs[reader->input_first + edge->input] = edge->is_identity;
-        reader->reads_parts = reader->reads_parts ||
-                              (!edge->is_identity && tsi_excerpt_is_possible(program, edge->op, edge->input));
+        reader->reads_parts =
+            reader->reads_parts ||
+            (!edge->is_identity && tsi_excerpt_is_possible(program, edge->op, edge->input));
     }
 }
 

@@ -38,7 +38,7 @@ struct tsi_sched_op {
     bool gathers;         // several such parts
     bool reads_parts;     // some of its inputs may be excerpts
     bool is_source;       // it has no streams as inputs (streams.h)
-    bool is_root; // likewise from streams.h
+    bool is_root;         // likewise from streams.h
     bool is_read_again;   // another pass reads the same store
     uint8_t waits;        // tasks that may wait for a server for each thread; 0: they do not wait
     bool is_measured;     // duration_us is not only from the cost model
@@ -120,7 +120,7 @@ struct tsi_sched_job {
     uint32_t open_stripe; // takes more tasks, or TSI_STRIPE_NONE; it may have an owner already
     struct tsi_sched_stripe_length stripe_length; // that was asked for last
     struct tsi_sched_grain grain;
-    uint32_t next_rank;                           // of the next task that is opened
+    uint32_t next_rank; // of the next task that is opened
 
     struct tsi_sched_task *tasks;
     uint64_t *retired;   // one bit a task: nobody will need it, unless a chunk is lost

@@ -53,7 +53,8 @@ reserve_slot(struct tsi_sched *sched)
 {
     const size_t slots = sched->workers.count + 1;
     const size_t words = (slots + 63) / 64;
-    bool has_room = tsi_vec_reserve(&sched->workers, 1) && tsi_vec_reserve(&sched->scores, 1) && tsi_vec_reserve(&sched->scored, sched->workers.count + 1) &&
+    bool has_room = tsi_vec_reserve(&sched->workers, 1) && tsi_vec_reserve(&sched->scores, 1) &&
+                    tsi_vec_reserve(&sched->scored, sched->workers.count + 1) &&
                     tsi_vec_reserve(&sched->hungry, 1) && tsi_vec_reserve(&sched->outbox, 1) &&
                     tsi_vec_reserve(&sched->freeing, 1) &&
                     tsi_sched_maxima_reserve(&sched->fullest, slots) &&

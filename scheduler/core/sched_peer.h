@@ -40,7 +40,7 @@ struct tsi_sched_known {
     bool has_program;
     uint64_t peak_bytes; // of the books, from when it was told to the last call of sched_peak.c
     uint64_t peak_bytes_measured; // as the worker reported it
-    uint64_t assigned; // attempts of the job
+    uint64_t assigned;            // attempts of the job
 };
 
 struct tsi_sched_worker {
@@ -80,7 +80,7 @@ struct tsi_sched_worker {
     uint32_t retracting;
     uint32_t next_sequence;
     uint64_t queued_us;
-    double lag; // its tasks take 1 + lag times the average of their operations
+    double lag;              // its tasks take 1 + lag times the average of their operations
     uint32_t delay_us;       // that it takes to hear from it after a task was given; the shortest
     uint32_t delay_sequence; // of the assignment by which that is measured; 0: none
     uint64_t delay_from_ns;  // when it was made

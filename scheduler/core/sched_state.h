@@ -101,11 +101,12 @@ struct tsi_sched {
     struct tsi_sched_stripes stripes;
     struct tsi_sched_heap loose;
     uint32_t next_ticket;
-    uint32_t rank_now;  // the highest of those that were given to workers
-    uint64_t queued;    // tasks in QUEUED
-    bool steals_pay;    // no steal was found not to pay in this run of the policy
-    bool splits_pay; // the same for parts of stripes
-    uint64_t balance_done; // `tasks_done` when idle workers last looked again for something to steal
+    uint32_t rank_now; // the highest of those that were given to workers
+    uint64_t queued;   // tasks in QUEUED
+    bool steals_pay;   // no steal was found not to pay in this run of the policy
+    bool splits_pay;   // the same for parts of stripes
+    uint64_t
+        balance_done;   // `tasks_done` when idle workers last looked again for something to steal
     uint64_t stealable; // places in heaps and owned stripes, stale ones included
 
     struct tsi_sched_maxima fullest; // by the places in a worker's heap

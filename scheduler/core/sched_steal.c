@@ -60,7 +60,8 @@ estimate_work_us(const struct tsi_sched_job *job, uint32_t op)
 static double
 count_share(const struct tsi_sched_worker *worker, const struct tsi_sched_job *job, int more)
 {
-    const uint64_t had = tsi_sched_worker_knows(worker, job) ? worker->known.items[job->slot].assigned : 0;
+    const uint64_t had =
+        tsi_sched_worker_knows(worker, job) ? worker->known.items[job->slot].assigned : 0;
     return ((double)(had + worker->heap.places.count) + more) / worker->threads;
 }
 
@@ -90,8 +91,8 @@ tsi_sched_steal_pays(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     }
     const struct tsi_sched_lack here = tsi_sched_place_lack(sched, job, op, task, thief->slot);
     const struct tsi_sched_lack there = tsi_sched_place_lack(sched, job, op, task, victim->slot);
-    const double work_us = estimate_work_us(job, op) +
-                           GAIN_MIN * (double)there.stream_bytes / BYTES_PER_US;
+    const double work_us =
+        estimate_work_us(job, op) + GAIN_MIN * (double)there.stream_bytes / BYTES_PER_US;
     const double queue_us =
         ((double)victim->queued_us + (double)victim->heap.places.count * work_us) / victim->threads;
     // The output of a source would have to go back to its neighbours.

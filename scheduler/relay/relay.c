@@ -162,7 +162,7 @@ pass_on(const struct tsi_relay *relay, const struct reader *reader, const struct
                                     .key = request.key,
                                     .offset = request.offset,
                                     .length = request.length,
-.excerpt = request.excerpt};
+                                    .excerpt = request.excerpt};
     relay->config.send(relay->config.context, circuit->server, &ask);
 }
 

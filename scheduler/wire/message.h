@@ -319,7 +319,7 @@ struct tsi_message {
         struct {
             tsi_key key;
             uint64_t offset;
-            uint64_t length; // 0: to the end
+            uint64_t length;                           // 0: to the end
             const struct tsi_excerpt_request *excerpt; // that `key` stands for, or NULL
         } get;
         struct {

@@ -51,7 +51,8 @@ sim_disk_load(struct sim_worker *worker, const struct tsi_worker_action *action)
     if (action->load.offset + action->load.bytes > extent->bytes) {
         sim_fail(worker->world, "worker %d reads another chunk", worker->id);
     }
-    sim_trace(worker->world, "worker %d reads %s%u:%u", worker->id, action->load.bytes < extent->bytes ? "an excerpt of " : "", tsi_key_job(extent->key),
+    sim_trace(worker->world, "worker %d reads %s%u:%u", worker->id,
+              action->load.bytes < extent->bytes ? "an excerpt of " : "", tsi_key_job(extent->key),
               tsi_key_task(extent->key));
     end_later(worker, action->load.request, extent, false)->read_bytes = action->load.bytes;
 }
@@ -101,7 +102,7 @@ sim_disk_end(const struct sim_event *event)
         if (ended.loaded.status == TESS_OK) {
             struct sim_handle *handle = sim_alloc(sizeof *handle);
             *handle = (struct sim_handle){worker, event->extent->key, event->extent->value,
-event->read_bytes};
+                                          event->read_bytes};
             ended.loaded.handle = handle;
             world->handles++;
         }

@@ -46,10 +46,14 @@ sim_fetch_start(struct sim_worker *worker, const struct tsi_worker_action *actio
     const struct tsi_excerpt_request *excerpt = action->fetch.excerpt;
     const tsi_key key = excerpt != NULL ? excerpt->whole : action->fetch.key;
     const uint32_t peer = action->fetch.peer;
-    const struct sim_fetch fetch = {worker, worker->epoch, key, peer, .label = action->fetch.key,
+    const struct sim_fetch fetch = {worker,
+                                    worker->epoch,
+                                    key,
+                                    peer,
+                                    .label = action->fetch.key,
                                     .excerpt_bytes = excerpt != NULL ? action->fetch.bytes : 0};
-    sim_trace(world, "worker %d: fetch %s%u:%u from %u", worker->id, excerpt != NULL ? "an excerpt of " : "", tsi_key_job(key),
-              tsi_key_task(key), peer);
+    sim_trace(world, "worker %d: fetch %s%u:%u from %u", worker->id,
+              excerpt != NULL ? "an excerpt of " : "", tsi_key_job(key), tsi_key_task(key), peer);
     if (peer == TSI_SCHED_COMMONS) {
         answer_later(world, &fetch, false, 0);
         return;
@@ -154,7 +158,8 @@ sim_fetch_answer(struct sim_world *world, const struct sim_event *event)
         .owner = worker,
         .key = fetch->key,
         .value = job->values[task],
-        .bytes = fetch->excerpt_bytes > 0 ? fetch->excerpt_bytes : tsi_chunk_op_bytes(op, (int64_t)(task - op->task_base)),
+        .bytes = fetch->excerpt_bytes > 0 ? fetch->excerpt_bytes
+                                          : tsi_chunk_op_bytes(op, (int64_t)(task - op->task_base)),
     };
     world->handles++;
     answer.kind = TSI_WORKER_FETCHED;

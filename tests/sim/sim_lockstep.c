@@ -39,12 +39,13 @@ sim_lockstep_add_worker(struct sim_lockstep *cluster)
     const struct sim_lockstep_worker worker = {.core = tsi_worker_new(own), .slowness = 1};
     const uint32_t peer = FIRST_WORKER + (uint32_t)cluster->workers.count;
     TSI_CHECK(worker.core != NULL && tsi_vec_push(&cluster->workers, worker));
-    tell_sched(cluster, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
-                                                 .peer = peer,
-                                                 .worker_joined = {.threads = own->threads,
-                                                                   .memory_bytes = own->memory_bytes,
-                                                                   .name = "w",
-                                                                   .spill_bytes = own->spill_bytes}});
+    tell_sched(cluster,
+               (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
+                                        .peer = peer,
+                                        .worker_joined = {.threads = own->threads,
+                                                          .memory_bytes = own->memory_bytes,
+                                                          .name = "w",
+                                                          .spill_bytes = own->spill_bytes}});
 }
 
 void
@@ -200,7 +201,8 @@ fetch(struct sim_lockstep *cluster, struct sim_lockstep_worker *worker,
     const uint64_t bytes = action->fetch.bytes;
     uint64_t due_ns = cluster->now_ns;
     if (model != NULL && action->fetch.peer >= FIRST_WORKER) {
-        struct sim_lockstep_worker *holder = &cluster->workers.items[action->fetch.peer - FIRST_WORKER];
+        struct sim_lockstep_worker *holder =
+            &cluster->workers.items[action->fetch.peer - FIRST_WORKER];
         const uint64_t asked_ns = cluster->now_ns + model->round_ns;
         due_ns = tsi_number_larger_u64(
             occupy(&holder->sent_ns, asked_ns, bytes, model->link_bytes_per_ns),
@@ -209,8 +211,9 @@ fetch(struct sim_lockstep *cluster, struct sim_lockstep_worker *worker,
     worker->fetched_bytes += bytes;
     cluster->fetched_bytes += bytes;
     answer(worker, due_ns,
-           (struct tsi_worker_event){.kind = TSI_WORKER_FETCHED,
-                                     .fetched = {action->fetch.key, action->fetch.peer, &handle, bytes}});
+           (struct tsi_worker_event){
+               .kind = TSI_WORKER_FETCHED,
+               .fetched = {action->fetch.key, action->fetch.peer, &handle, bytes}});
 }
 
 static void
@@ -222,8 +225,9 @@ use_disk(struct sim_lockstep *cluster, struct sim_lockstep_worker *worker, bool 
     cluster->moves++;
     cluster->spilled_bytes += is_write ? bytes : 0;
     answer(worker,
-           model != NULL ? occupy(&worker->disk_ns, cluster->now_ns, bytes, model->disk_bytes_per_ns)
-                         : cluster->now_ns,
+           model != NULL
+               ? occupy(&worker->disk_ns, cluster->now_ns, bytes, model->disk_bytes_per_ns)
+               : cluster->now_ns,
            tsi_worker_disk_event(is_write, request, &handle, &no_error));
 }
 

@@ -27,10 +27,10 @@ struct sim_lockstep_answer {
 };
 
 struct sim_lockstep_worker {
-    struct tsi_worker *core;                  // NULL once it is lost
+    struct tsi_worker *core; // NULL once it is lost
     TSI_VEC(struct sim_lockstep_answer) answers;
-    uint64_t due_ns;  // when it has something to do
-    double slowness;  // a factor of the time of its tasks
+    uint64_t due_ns; // when it has something to do
+    double slowness; // a factor of the time of its tasks
     uint64_t runs;
     uint64_t fetched_bytes;
     // When its link in each direction and its disk have done what they were given.
@@ -42,7 +42,7 @@ struct sim_lockstep {
     const struct sim_lockstep_model *model; // NULL: everything takes one round
     TSI_VEC(struct sim_lockstep_worker) workers;
     struct tsi_worker_config config; // of each worker
-    uint64_t busy_ns; // of all threads
+    uint64_t busy_ns;                // of all threads
     uint64_t fetched_bytes;
     uint64_t now_ns;
     uint32_t last_job;

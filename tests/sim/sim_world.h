@@ -181,8 +181,8 @@ struct sim_fetch {
     tsi_key key;
     uint32_t peer;
     bool found;
-    bool is_cut; // nothing came for so long that it was given up
-    tsi_key label; // under which the worker expects it
+    bool is_cut;            // nothing came for so long that it was given up
+    tsi_key label;          // under which the worker expects it
     uint64_t excerpt_bytes; // 0 for a whole chunk
 };
 
@@ -208,7 +208,7 @@ struct sim_event {
     uint32_t life;                   // of the worker
     bool is_write;                   // of a chunk to disk
     const struct sim_extent *extent; // on disk
-    uint64_t read_bytes; // of it
+    uint64_t read_bytes;             // of it
 };
 
 // A place in the heap, with what it is ordered by, so that sifting reads nothing else.

@@ -8,6 +8,8 @@
 
 #include <string.h>
 
+#include "engine/program/excerpt.h"
+
 struct sched_case_worker *
 sched_case_crew(struct sched_case *c, uint32_t peer)
 {
@@ -87,9 +89,10 @@ input_key(const struct tsi_program *program, uint32_t job, int op, int64_t chunk
     return tsi_key_of(job, source->task_base + (uint32_t)chunk);
 }
 
-// Calls `visit` with the key of each input of a task.
+// Calls `visit` with the key of each input of a task. Unless `has_excerpts`, it leaves out those of
+// which the task fetches only a part.
 static void
-each_input(struct sched_case *c, const struct tsi_assignment *task,
+each_input(struct sched_case *c, const struct tsi_assignment *task, bool has_excerpts,
            void (*visit)(void *context, tsi_key key), void *context)
 {
     const struct tsi_program *program = c->programs[task->job];
@@ -100,12 +103,14 @@ each_input(struct sched_case *c, const struct tsi_assignment *task,
         if (program->ops[from].task_count == 0) {
             continue;
         }
-        struct tsi_chunk_set set =
-            tsi_index_map_deps(&reader->inputs[i].map, &reader->loop, &program->ops[from].array,
-                               (int64_t)(task->task - reader->task_base));
-        int64_t chunk = 0;
-        while (tsi_chunk_set_next(&set, &chunk)) {
-            visit(context, input_key(program, task->job, from, chunk));
+        struct tsi_chunk_use use = {program, (uint32_t)op, i, task->task - reader->task_base, 0};
+        struct tsi_chunk_set set = tsi_index_map_deps(&reader->inputs[i].map, &reader->loop,
+                                                      &program->ops[from].array, use.chunk);
+        while (tsi_chunk_set_next(&set, &use.source)) {
+            struct tsi_excerpt excerpt;
+            if (has_excerpts || !tsi_excerpt_find(&use, &excerpt)) {
+                visit(context, input_key(program, task->job, from, use.source));
+            }
         }
     }
 }
@@ -149,7 +154,7 @@ hear_assign(struct sched_case *c, struct sched_case_worker *worker,
                     sched_case_stop("a location of a chunk that is held");
                 }
             }
-            each_input(c, task, check_input, &having);
+            each_input(c, task, true, check_input, &having);
         }
         locations += task->location_count;
         if (!tsi_vec_push(&worker->tasks, *task)) {
@@ -289,7 +294,7 @@ finish_one(struct sched_case *c, struct sched_case_worker *worker)
     memmove(&worker->tasks.items[best], &worker->tasks.items[best + 1],
             (worker->tasks.count - best - 1) * sizeof task);
     worker->tasks.count--;
-    each_input(c, &task, store_input, worker);
+    each_input(c, &task, false, store_input, worker);
     put(&worker->store, tsi_key_of(task.job, task.task));
     count_up(&c->runs, tsi_key_of(task.job, task.task));
     c->run_count++;

@@ -139,7 +139,8 @@ tsi_worker_new(const struct tsi_worker_config *config)
     worker->gather_us = config->gather_us;
     worker->spills_max = config->spills_max > 0 ? (size_t)config->spills_max : 0;
     worker->spill_limit = config->spill_bytes;
-    worker->section_bytes = config->section_bytes > 0 ? config->section_bytes : TSI_SPILL_SECTION_BYTES;
+    worker->section_bytes =
+        config->section_bytes > 0 ? config->section_bytes : TSI_SPILL_SECTION_BYTES;
     worker->spill_requests = (struct tsi_worker_chunk **)tsi_calloc(worker->spills_max + 1,
                                                                     sizeof *worker->spill_requests);
     if (worker->spill_requests == NULL || worker->runs == NULL || worker->free_runs == NULL ||

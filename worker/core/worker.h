@@ -159,8 +159,8 @@ struct tsi_worker_done {
 
 // An input whose handle is not the whole chunk.
 struct tsi_worker_excerpt_input {
-    size_t at;      // among the inputs of the run
-    int op;         // that has the chunk
+    size_t at; // among the inputs of the run
+    int op;    // that has the chunk
     int64_t chunk;
     const struct tsi_excerpt *excerpt; // stays until the run has ended
 };
@@ -200,7 +200,7 @@ struct tsi_worker_action {
         struct {
             tsi_key key;
             uint32_t peer;
-            uint64_t bytes; // of the chunk; 0 if that is not known
+            uint64_t bytes;                            // of the chunk; 0 if that is not known
             const struct tsi_excerpt_request *excerpt; // that `key` stands for, or NULL
         } fetch;
         struct {

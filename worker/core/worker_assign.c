@@ -99,7 +99,7 @@ add_inputs(struct tsi_worker *worker, struct tsi_worker_task *task, struct place
     const size_t count = task->inputs.count;
     return tsi_vec_reserve(&worker->input_handles, count) &&
                    tsi_vec_reserve(&worker->input_keys, count) &&
- tsi_vec_reserve(&worker->input_excerpts, count)
+                   tsi_vec_reserve(&worker->input_excerpts, count)
                ? ADDED
                : NO_MEMORY;
 }

@@ -284,7 +284,8 @@ tsi_worker_chunk_lost(struct tsi_worker *worker, struct tsi_worker_chunk *chunk,
     tsi_worker_chunk_stop(worker, chunk);
     chunk->pins++; // keeps the record while those who wait let it go
     while (chunk->users != NULL) {
-        tsi_worker_task_input_lost(worker, chunk->users->task, tsi_worker_chunk_name(chunk), peer, status, text);
+        tsi_worker_task_input_lost(worker, chunk->users->task, tsi_worker_chunk_name(chunk), peer,
+                                   status, text);
     }
     if (chunk->copying) {
         chunk->copying = false;

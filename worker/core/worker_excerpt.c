@@ -56,12 +56,27 @@ new_excerpt(struct tsi_worker *worker, const struct tsi_worker_task *task,
     return chunk;
 }
 
+// Whether an earlier input of the task reads the same array.
+static bool
+repeats_source(const struct tsi_worker_task *task, const struct tsi_worker_input *input)
+{
+    const struct tsi_chunk_op *ops = task->job->program->ops;
+    for (int k = 0; k < input->index; k++) {
+        if (tsi_chunk_op_has_same_chunks(&ops[ops[task->op].inputs[k].op],
+                                         source_of(task, input))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct tsi_worker_chunk *
 tsi_worker_excerpt_add(struct tsi_worker *worker, const struct tsi_worker_task *task,
                        const struct tsi_worker_input *input, tsi_key whole,
                        const struct tsi_excerpt *box)
 {
-    for (size_t i = 0; i < task->inputs.count && i < DOUBLES_LOOKED_FOR; i++) {
+    const size_t looks = repeats_source(task, input) ? DOUBLES_LOOKED_FOR : 0;
+    for (size_t i = 0; i < task->inputs.count && i < looks; i++) {
         struct tsi_worker_chunk *other = task->inputs.items[task->inputs.count - 1 - i].chunk;
         if (other->excerpt != NULL && other->excerpt->request.whole == whole &&
             tsi_excerpt_equal(&other->excerpt->box, box)) {

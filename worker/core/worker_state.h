@@ -100,7 +100,7 @@ struct tsi_worker_chunk {
     struct tsi_worker_job *job;
     struct tsi_worker_chunk *next; // of the job
     struct tsi_worker_chunk *previous;
-    struct tsi_worker_input *users; // by tasks that have not started
+    struct tsi_worker_input *users;     // by tasks that have not started
     struct tsi_worker_excerpt *excerpt; // NULL if the record is that of a whole chunk
     uint64_t excerpts_cost; // bytes that the disk has read for excerpts since it read all
     uint32_t excerpt_reads; // under way; the whole chunk is not read meanwhile
@@ -297,7 +297,8 @@ const struct tsi_worker_needs *tsi_worker_job_needs(struct tsi_worker_job *job, 
 
 struct tsi_worker_chunk *tsi_worker_chunk_find(const struct tsi_worker *worker, tsi_key key);
 // Makes a record that is dropped with `job`; NULL when memory is out.
-struct tsi_worker_chunk *tsi_worker_chunk_new(struct tsi_worker *worker, tsi_key key, struct tsi_worker_job *job);
+struct tsi_worker_chunk *tsi_worker_chunk_new(struct tsi_worker *worker, tsi_key key,
+                                              struct tsi_worker_job *job);
 // Finds or makes the record; NULL when memory is out.
 struct tsi_worker_chunk *tsi_worker_chunk_add(struct tsi_worker *worker, tsi_key key);
 // Takes the record away if nothing needs it, with its handle if it is held.

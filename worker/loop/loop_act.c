@@ -54,7 +54,8 @@ execute(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
     const uint32_t run = action->execute.run;
     const size_t count = action->execute.input_count;
     struct tsi_attempts *attempts = tsi_pool_attempts(loop->pool);
-    struct tsi_attempt_slot *slot = tsi_attempts_prepare(attempts, run, count, action->execute.excerpt_count);
+    struct tsi_attempt_slot *slot =
+        tsi_attempts_prepare(attempts, run, count, action->execute.excerpt_count);
     if (slot == NULL) {
         end_run(loop, run, TESS_ENOMEM, "out of memory before the task could start");
         return;
@@ -233,7 +234,8 @@ act(struct tsi_worker_loop *loop, const struct tsi_worker_action *action)
         tsi_spill_write(loop->spill, action->spill.request, action->spill.handle);
         break;
     case TSI_WORKER_LOAD:
-        tsi_spill_read(loop->spill, action->load.request, action->load.extent, action->load.offset, action->load.bytes);
+        tsi_spill_read(loop->spill, action->load.request, action->load.extent, action->load.offset,
+                       action->load.bytes);
         break;
     case TSI_WORKER_RELEASE_EXTENT:
         tsi_spill_release(loop->spill, action->release_extent.extent);

@@ -42,7 +42,8 @@ find_in_excerpt(const struct tsi_run *run, const struct tsi_index_map *map,
     for (int a = 0; a < map->ndim; a++) {
         const struct tsi_map_axis *rule = &map->axis[a];
         const int64_t first = first_index(run, rule) - layout->first[a];
-        const int64_t last = first + (rule->axis < 0 ? 0 : rule->stride * (run->size[rule->axis] - 1));
+        const int64_t last =
+            first + (rule->axis < 0 ? 0 : rule->stride * (run->size[rule->axis] - 1));
         if (first < 0 || last < 0 || first >= layout->size[a] || last >= layout->size[a]) {
             return NULL;
         }

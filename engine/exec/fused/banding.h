@@ -12,7 +12,7 @@
 struct tsi_band_chunk {
     int64_t index;
     const unsigned char *data;
-    const int64_t *strides; // NULL: C order
+    const int64_t *strides;                   // NULL: C order
     const struct tsi_excerpt_layout *excerpt; // if `data` has only that box of the chunk
 };
 

@@ -39,7 +39,8 @@ tsi_attempts_fini(struct tsi_attempts *attempts)
 }
 
 struct tsi_attempt_slot *
-tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_count, size_t excerpt_count)
+tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_count,
+                     size_t excerpt_count)
 {
     struct tsi_attempt_slot *slot = &attempts->slots[run];
     tsi_discards_publish(&attempts->discards);
@@ -55,7 +56,8 @@ tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_c
         slot->input_capacity = input_count;
     }
     if (excerpt_count > slot->excerpt_capacity) {
-        void *strides = tsi_realloc(slot->excerpt_strides, excerpt_count, sizeof *slot->excerpt_strides);
+        void *strides =
+            tsi_realloc(slot->excerpt_strides, excerpt_count, sizeof *slot->excerpt_strides);
         if (strides == NULL) {
             return NULL;
         }

@@ -115,8 +115,8 @@ do_request(struct tsi_spill *spill, struct tsi_spill_request *request)
     request->buf = tsi_buf_new((size_t)request->bytes);
     if (request->buf == NULL) {
         tsi_error_set(&request->error, TESS_ENOMEM, "spill: out of memory for a chunk to read");
-    } else if (tsi_slab_read_part(spill->slab, request->extent, request->offset, request->bytes, request->buf->data, &request->error) !=
-               TESS_OK) {
+    } else if (tsi_slab_read_part(spill->slab, request->extent, request->offset, request->bytes,
+                                  request->buf->data, &request->error) != TESS_OK) {
         tsi_buf_unref(request->buf);
         request->buf = NULL;
     }
@@ -317,12 +317,14 @@ tsi_spill_write(struct tsi_spill *spill, uint32_t request, struct tsi_buf *chunk
 }
 
 void
-tsi_spill_read(struct tsi_spill *spill, uint32_t request, struct tsi_extent *extent, uint64_t offset, uint64_t bytes)
+tsi_spill_read(struct tsi_spill *spill, uint32_t request, struct tsi_extent *extent,
+               uint64_t offset, uint64_t bytes)
 {
     struct tsi_spill_request refused = {.request = request};
     struct tsi_spill_request *fresh = tsi_calloc(1, sizeof *fresh);
     if (fresh != NULL) {
-        *fresh = (struct tsi_spill_request){.request = request, .offset = offset, .bytes = bytes, .extent = extent};
+        *fresh = (struct tsi_spill_request){
+            .request = request, .offset = offset, .bytes = bytes, .extent = extent};
     } else {
         tsi_error_set(&refused.error, TESS_ENOMEM, "spill: out of memory");
     }

@@ -59,7 +59,8 @@ void tsi_spill_free(struct tsi_spill *spill);
 // fails with TESS_EMEMLIMIT beyond the limit, TESS_EIO where no file can be made, TESS_ENOMEM;
 // reading with TESS_ENOMEM.
 void tsi_spill_write(struct tsi_spill *spill, uint32_t request, struct tsi_buf *chunk);
-void tsi_spill_read(struct tsi_spill *spill, uint32_t request, struct tsi_extent *extent, uint64_t offset, uint64_t bytes);
+void tsi_spill_read(struct tsi_spill *spill, uint32_t request, struct tsi_extent *extent,
+                    uint64_t offset, uint64_t bytes);
 
 // Tells of all that has ended.
 void tsi_spill_turn(struct tsi_spill *spill);
