@@ -190,27 +190,8 @@ static struct tess_array *
 gather(struct tsi_rewrite *rewrite, const struct take *take, struct tess_array *x, int axis,
        const int64_t *indices, const struct tsi_axis *chunks)
 {
-    struct tsi_call_result result = {TESS_I64, {1, {*chunks}}};
-    struct tsi_call call = {
-        .function = TSI_TAKES_LISTED,
-        .loop = result.grid,
-        .results = &result,
-        .result_count = 1,
-        .arguments = {.integers = indices, .integer_count = (size_t)take->count}};
-    struct tess_array *list = tsi_rewrite_call(rewrite, take->call->operand[1], &call, NULL);
-    if (list == NULL) {
-        return NULL;
-    }
-    struct tsi_call_input inputs[] = {tsi_call_chunks(x), tsi_call_chunks(list)};
-    inputs[1].axis[0].axis = axis;
-    result = (struct tsi_call_result){x->dtype, x->grid};
-    result.grid.axis[axis] = *chunks;
-    call.function = TSI_TAKES_GATHER;
-    call.loop = result.grid;
-    call.inputs = inputs;
-    call.input_count = 2;
-    call.arguments = (tess_arguments){.integers = &(int64_t){axis}, .integer_count = 1};
-    return tsi_rewrite_call(rewrite, take->call, &call, NULL);
+    struct tess_array *list = tsi_takes_list(rewrite, take->call->operand[1], indices, chunks);
+    return list != NULL ? tsi_takes_make(rewrite, take->call, x, list, axis) : NULL;
 }
 
 // The take of `whole`, which no longer moves. `is_source` marks a sliceable source that

@@ -63,6 +63,41 @@ tsi_takes_read(struct tsi_rewrite *rewrite, const struct tess_array *x, tess_arg
     return fits ? (int)axis : -1;
 }
 
+struct tess_array *
+tsi_takes_list(struct tsi_rewrite *rewrite, const struct tess_array *origin, const int64_t *indices,
+               const struct tsi_axis *chunks)
+{
+    struct tsi_call_result result = {TESS_I64, {1, {*chunks}}};
+    const struct tsi_call call = {
+        .function = TSI_TAKES_LISTED,
+        .loop = result.grid,
+        .results = &result,
+        .result_count = 1,
+        .arguments = {.integers = indices, .integer_count = (size_t)chunks->size}};
+    return tsi_rewrite_call(rewrite, origin, &call, NULL);
+}
+
+struct tess_array *
+tsi_takes_make(struct tsi_rewrite *rewrite, const struct tess_array *origin, struct tess_array *x,
+               struct tess_array *indices, int axis)
+{
+    struct tsi_call_input inputs[] = {tsi_call_chunks(x), tsi_call_chunks(indices)};
+    struct tsi_call_result result = {x->dtype, x->grid};
+    result.grid.axis[axis] = indices->grid.axis[0];
+    if (x->grid.axis[axis].count < result.grid.axis[axis].count) {
+        inputs[0].axis[axis] = tsi_call_whole(x).axis[axis];
+    }
+    inputs[1].axis[0].axis = axis;
+    const struct tsi_call call = {.function = TSI_TAKES_GATHER,
+                                  .loop = result.grid,
+                                  .inputs = inputs,
+                                  .input_count = 2,
+                                  .results = &result,
+                                  .result_count = 1,
+                                  .arguments = {.integers = &(int64_t){axis}, .integer_count = 1}};
+    return tsi_rewrite_call(rewrite, origin, &call, NULL);
+}
+
 static struct tess_array *
 join_slices(struct tsi_rewrite *rewrite, struct tess_array *x)
 {

@@ -428,3 +428,16 @@ def test_a_reduction_does_not_store_the_result_of_a_function_that_sees_its_chunk
     y = x.map_blocks(minus_least, dtype=float)
     assert bytes_written((y + x).sum(0)) < x.nbytes / 20
     assert bytes_written((y * 2).map_blocks(minus_least, dtype=float).max()) < x.nbytes / 20
+
+
+@pytest.mark.parametrize("dtype", ["f4", "i2", "c16"])
+@pytest.mark.parametrize("axis", [0, 1])
+@pytest.mark.parametrize("steps", [1, (2, 1, 3, 2) * 6])
+def test_rows_of_a_table_are_looked_up_in_the_chunks_of_their_reader(dtype, axis, steps):
+    table = np.moveaxis(numbers(3, 200, 400).astype(dtype), 0, axis)
+    values = np.moveaxis(numbers(48, 200, 400).astype(dtype), 0, axis)
+    rows = np.random.default_rng(0).integers(-3, 3, 48)
+    x = da.from_array(values, chunks={axis: steps, 1 - axis: -1, 2: -1})
+    difference = x - da.take(da.from_array(table, chunks=-1) + 1, rows, axis).rechunk(x.chunks)
+    same(difference, values - np.take(table + 1, rows, axis))
+    assert "lookups" in passes(difference)
