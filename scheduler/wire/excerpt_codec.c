@@ -7,11 +7,11 @@
 void
 tsi_wire_put_excerpt(struct tsi_put *put, const struct tsi_excerpt_request *excerpt)
 {
+    tsi_put_u8(put, excerpt != NULL ? (uint8_t)excerpt->pattern.count : 0);
     if (excerpt == NULL) {
         return;
     }
     tsi_put_u64(put, excerpt->whole);
-    tsi_put_u8(put, (uint8_t)excerpt->pattern.count);
     for (int i = 0; i < excerpt->pattern.count; i++) {
         const struct tsi_pattern_box *box = &excerpt->pattern.boxes[i];
         tsi_put_u64(put, box->offset);
@@ -26,12 +26,12 @@ tsi_wire_put_excerpt(struct tsi_put *put, const struct tsi_excerpt_request *exce
 const struct tsi_excerpt_request *
 tsi_wire_take_excerpt(struct tsi_take *take)
 {
-    if (tsi_take_left(take) == 0) {
+    const uint8_t count = tsi_take_u8(take);
+    if (count == 0) {
         return NULL;
     }
     const tsi_key whole = tsi_take_u64(take);
-    const uint8_t count = tsi_take_u8(take);
-    tsi_take_check(take, count > 0 && count <= TSI_PATTERN_BOXES_MAX);
+    tsi_take_check(take, count <= TSI_PATTERN_BOXES_MAX);
     struct tsi_excerpt_request *excerpt = tsi_take_array(take, 1, sizeof *excerpt);
     if (excerpt == NULL) {
         return NULL;

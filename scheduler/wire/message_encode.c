@@ -65,7 +65,9 @@ put_relayed(struct tsi_put *put, const struct tsi_relayed *relayed)
     tsi_put_u64(put, relayed->offset);
     tsi_put_u32(put, relayed->length);
     tsi_put_blob(put, relayed->bytes, relayed->count);
-    tsi_wire_put_excerpt(put, relayed->excerpt);
+    if (relayed->kind == TSI_RELAYED_ASK) {
+        tsi_wire_put_excerpt(put, relayed->excerpt);
+    }
 }
 
 // The bytes of a chunk, and their checksum.

@@ -57,6 +57,28 @@ any_text(struct test_random *random, struct tsi_arena *arena, size_t max)
     return text;
 }
 
+// Returns NULL in half of the cases.
+static const struct tsi_excerpt_request *
+any_excerpt(struct test_random *random, struct tsi_arena *arena)
+{
+    if (test_random_one_in(random, 2)) {
+        return NULL;
+    }
+    struct tsi_excerpt_request *excerpt = tsi_arena_alloc(arena, sizeof *excerpt);
+    *excerpt = (struct tsi_excerpt_request){.whole = any(random)};
+    excerpt->pattern.count = (int)test_random_between(random, 1, TSI_PATTERN_BOXES_MAX);
+    for (int i = 0; i < excerpt->pattern.count; i++) {
+        struct tsi_pattern_box *box = &excerpt->pattern.boxes[i];
+        box->offset = any(random);
+        box->run_bytes = any(random);
+        for (int a = 0; a < TSI_PATTERN_AXES; a++) {
+            box->counts[a] = any(random);
+            box->strides[a] = any(random);
+        }
+    }
+    return excerpt;
+}
+
 static void
 fill_relayed(struct test_random *random, struct tsi_arena *arena, struct tsi_relayed *relayed)
 {
@@ -68,6 +90,7 @@ fill_relayed(struct test_random *random, struct tsi_arena *arena, struct tsi_rel
     relayed->length = (uint32_t)any_count(random, TSI_WIRE_RELAYED_MAX);
     relayed->count = any_count(random, 300);
     relayed->bytes = any_bytes(random, arena, relayed->count);
+    relayed->excerpt = relayed->kind == TSI_RELAYED_ASK ? any_excerpt(random, arena) : NULL;
 }
 
 static void
@@ -247,6 +270,7 @@ fill_transfer(struct test_random *random, struct tsi_arena *arena, struct tsi_me
         message->get.key = any(random);
         message->get.offset = offset;
         message->get.length = left;
+        message->get.excerpt = any_excerpt(random, arena);
         break;
     case TSI_MESSAGE_SEGMENT:
         message->segment.key = any(random);

@@ -161,6 +161,17 @@ same_of_guest(const struct tsi_message *a, const struct tsi_message *b)
             same_bytes(a->body.bytes, b->body.bytes, a->body.count));
 }
 
+static bool
+same_excerpt(const struct tsi_excerpt_request *a, const struct tsi_excerpt_request *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return a->whole == b->whole && a->pattern.count == b->pattern.count &&
+           memcmp(a->pattern.boxes, b->pattern.boxes,
+                  (size_t)a->pattern.count * sizeof *a->pattern.boxes) == 0;
+}
+
 static const char *
 client_difference(const struct tsi_message *a, const struct tsi_message *b)
 {
@@ -207,7 +218,7 @@ client_difference(const struct tsi_message *a, const struct tsi_message *b)
         break;
     case TSI_MESSAGE_GET:
         same = a->get.key == b->get.key && a->get.offset == b->get.offset &&
-               a->get.length == b->get.length;
+               a->get.length == b->get.length && same_excerpt(a->get.excerpt, b->get.excerpt);
         break;
     case TSI_MESSAGE_SEGMENT:
         same = a->segment.key == b->segment.key && a->segment.offset == b->segment.offset &&
@@ -229,7 +240,8 @@ same_relayed(const struct tsi_relayed *a, const struct tsi_relayed *b)
 {
     return a->kind == b->kind && a->other == b->other && a->circuit == b->circuit &&
            a->key == b->key && a->offset == b->offset && a->length == b->length &&
-           a->count == b->count && same_bytes(a->bytes, b->bytes, a->count);
+           a->count == b->count && same_bytes(a->bytes, b->bytes, a->count) &&
+           same_excerpt(a->excerpt, b->excerpt);
 }
 
 static bool

@@ -264,10 +264,11 @@ Test(message, bytes_of_work_are_those_of_the_specification)
     struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {tsi_key_of(1, 2), 4096, 1, NULL}};
     check_bytes(&get, "5453091a"
                       "0000000000000000"
-                      "18000000"
+                      "19000000"
                       "0200000001000000"
                       "0010000000000000"
-                      "0100000000000000");
+                      "0100000000000000"
+                      "00");
 }
 
 Test(message, bytes_of_an_end_are_those_of_the_specification)

@@ -199,6 +199,24 @@ Test(server, small_parts_of_large_chunks_hold_no_chunk)
     end();
 }
 
+Test(server, an_excerpt_is_answered_under_its_own_key_unless_it_leaves_the_chunk)
+{
+    struct tsi_excerpt_request excerpt = {5, {1, {{8, 4, {1, 1, 10}, {0, 0, 100}}}}};
+    const struct tsi_message get = {.type = TSI_MESSAGE_GET,
+                                    .get = {.key = MISSING, .excerpt = &excerpt}};
+    struct tsi_message answer;
+    start(912);
+    struct test_end reader = open_reader();
+    cr_assert(test_end_send(&reader, &get, NULL) && test_end_receive(&reader, &answer, 20000));
+    cr_assert(answer.type == TSI_MESSAGE_SEGMENT && answer.segment.key == MISSING);
+    cr_assert(answer.segment.total == 40 && answer.segment.count == 40);
+    excerpt.pattern.boxes[0].offset++;
+    cr_assert(test_end_send(&reader, &get, NULL) && test_end_receive(&reader, &answer, 20000));
+    cr_assert_eq(answer.type, TSI_MESSAGE_MISSING);
+    test_end_close(&reader);
+    end();
+}
+
 Test(server, a_frame_that_is_longer_than_any_question_ends_its_connection)
 {
     static const unsigned char bytes[1025];
@@ -222,9 +240,9 @@ Test(server, the_reader_that_was_idle_longest_makes_room_for_a_new_one)
     struct rlimit before;
     int readers[PLACES + 1];
     struct tsi_addresses all;
-    unsigned char probe[44] = {40, 0, 0, 0, 'T', 'S', TSI_WIRE_VERSION, TSI_MESSAGE_GET};
+    unsigned char probe[45] = {41, 0, 0, 0, 'T', 'S', TSI_WIRE_VERSION, TSI_MESSAGE_GET};
     unsigned char answer[256];
-    probe[16] = 24;
+    probe[16] = 25;
     start(8);
     end_ns = tsi_clock_ns() + PATIENCE;
     cr_assert(getrlimit(RLIMIT_NOFILE, &before) == 0);

@@ -14,6 +14,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "engine/base/limits.h"
 #include "engine/base/memory.h"
 #include "tests/support/named_files.h"
 #include "tests/support/random.h"
@@ -114,6 +115,36 @@ Test(slab, other_bytes_than_were_written_are_an_error)
     cr_assert_eq(tsi_slab_read(slab, &extent, data, &error), TESS_EIO);
     cr_assert(strstr(error.text, "/tmp") != NULL && strstr(error.text, "5000") != NULL, "%s",
               error.text);
+    tsi_slab_close(slab);
+}
+
+Test(slab, a_part_is_read_and_only_its_sections_are_checked)
+{
+    enum { SECTION = TSI_SPILL_SECTION_BYTES, SECTIONS = 40, BYTES = SECTIONS * SECTION - 77 };
+    static unsigned char data[BYTES];
+    static unsigned char back[BYTES];
+    struct test_random random = {3};
+    struct tsi_error error = {.status = TESS_OK};
+    uint64_t sections[SECTIONS];
+    struct tsi_extent extent;
+    struct tsi_slab *slab = open_slab(UINT64_MAX);
+    for (int i = 0; i < BYTES; i++) {
+        data[i] = (unsigned char)test_random_bits(&random);
+    }
+    cr_assert_eq(tsi_slab_take(slab, BYTES, &extent, NULL), TESS_OK);
+    extent.sections = sections;
+    cr_assert_eq(tsi_slab_write(slab, &extent, data, NULL), TESS_OK);
+    for (int round = 0; round < 40; round++) {
+        const uint64_t offset = test_random_bits(&random) % BYTES;
+        const uint64_t left = BYTES - offset;
+        const uint64_t bytes = round % 4 == 0 ? left : 1 + test_random_bits(&random) % left;
+        tsi_slab_pass_cache(slab, round % 3 == 0);
+        cr_assert_eq(tsi_slab_read_part(slab, &extent, offset, bytes, back, NULL), TESS_OK);
+        cr_assert(memcmp(back, data + offset, bytes) == 0, "round %d", round);
+    }
+    sections[1] ^= 1;
+    cr_assert_eq(tsi_slab_read_part(slab, &extent, 1, SECTION - 1, back, &error), TESS_OK);
+    cr_assert_eq(tsi_slab_read_part(slab, &extent, 1, SECTION, back, &error), TESS_EIO);
     tsi_slab_close(slab);
 }
 
