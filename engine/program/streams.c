@@ -81,22 +81,6 @@ measure(const struct tsi_program *program, uint32_t op, int input, bool is_ident
     return (struct flow){read_bytes, read_bytes / (double)user_count, user_count > 1};
 }
 
-// Whether several tasks read the same elements, because the map does not name an axis of the loop.
-static bool
-is_repeated(const struct tsi_chunk_op *reader, const struct tsi_index_map *map)
-{
-    uint32_t named = 0;
-    for (int a = 0; a < map->ndim; a++) {
-        named |= map->axis[a].axis < 0 ? 0 : UINT32_C(1) << map->axis[a].axis;
-    }
-    for (int a = 0; a < reader->loop.ndim; a++) {
-        if ((named >> a & 1) == 0 && reader->loop.axis[a].count > 1) {
-            return true;
-        }
-    }
-    return false;
-}
-
 // A small array beside a larger input cannot pile up. The row that a scan carries is one.
 static bool
 is_side_input(const struct tsi_chunk_op *source, const struct flow *flow, double main_bytes)
@@ -142,7 +126,8 @@ is_stream(const struct tsi_chunk_op *reader, int input, const struct flow *flow,
     if (flow->freed_bytes == 0 || flow->freed_bytes * WIDENING_MAX < most_bytes) {
         return false;
     }
-    if (!flow->has_several_readers || !is_repeated(reader, &reader->inputs[input].map)) {
+    if (!flow->has_several_readers ||
+        !tsi_streams_repeats(&reader->inputs[input].map, &reader->loop)) {
         return true;
     }
     const double made_bytes = mean_chunk_bytes(reader);
@@ -191,6 +176,26 @@ is_root(const struct tsi_program *program, const struct tsi_chunk_op *op, uint64
            (bytes == 0 || bytes * ROOT_INPUT_PART <= (double)tsi_chunk_op_array_bytes(op));
 }
 
+// The streams that a typical task reads. A task of a join reads only one of its inputs.
+static uint64_t
+find_read_streams(const struct tsi_program *program, const struct tsi_chunk_op *reader,
+                  uint64_t streams)
+{
+    uint64_t largest = 0;
+    uint64_t most_bytes = 0;
+    if (reader->call.builtin != TSI_BUILTIN_PASS) {
+        return streams;
+    }
+    for (int k = 0; k < reader->input_count; k++) {
+        const uint64_t bytes = tsi_chunk_op_array_bytes(&program->ops[reader->inputs[k].op]);
+        if ((streams >> k & 1) != 0 && bytes > most_bytes) {
+            largest = UINT64_C(1) << k;
+            most_bytes = bytes;
+        }
+    }
+    return largest;
+}
+
 static void
 describe_group(const struct tsi_program *program, struct tsi_streams_op *ops, uint32_t op,
                const struct flow *flows)
@@ -198,17 +203,19 @@ describe_group(const struct tsi_program *program, struct tsi_streams_op *ops, ui
     const struct tsi_chunk_op *reader = &program->ops[op];
     struct tsi_streams_op *own = &ops[op];
     own->is_root = is_root(program, reader, own->streams);
+    const uint64_t streams = find_read_streams(program, reader, own->streams);
     double root_bytes = own->is_root ? mean_chunk_bytes(reader) : 0;
     double read_bytes = 0;
     double chunks = 0;
     for (int k = 0; k < reader->input_count; k++) {
         const int source = reader->inputs[k].op;
-        if ((own->streams >> k & 1) != 0 && ops[source].root_bytes > 0) {
+        if ((streams >> k & 1) != 0 && ops[source].root_bytes > 0) {
             const double chunk_bytes = mean_chunk_bytes(&program->ops[source]);
             root_bytes += flows[k].freed_bytes / chunk_bytes * (double)ops[source].root_bytes;
             read_bytes += flows[k].read_bytes;
             chunks += flows[k].read_bytes / chunk_bytes;
         }
+        root_bytes += (own->carried >> k & 1) != 0 ? (double)ops[source].root_bytes : 0;
     }
     own->root_bytes = to_bytes(root_bytes);
     if (chunks < 1.5) {
@@ -218,7 +225,7 @@ describe_group(const struct tsi_program *program, struct tsi_streams_op *ops, ui
     own->group_bytes = own->root_bytes;
     for (int k = 0; k < reader->input_count; k++) {
         struct tsi_streams_op *source = &ops[reader->inputs[k].op];
-        if ((own->streams >> k & 1) != 0 && source->is_root &&
+        if ((streams >> k & 1) != 0 && source->is_root &&
             (double)source->root_bytes > 2 * flows[k].freed_bytes) {
             source->group_bytes =
                 to_bytes(root_bytes * (double)source->root_bytes / flows[k].freed_bytes);
@@ -306,4 +313,19 @@ tsi_streams_window_bytes(const struct tsi_streams_window *window, uint64_t worke
     const uint64_t stripes = workers > 1 ? tsi_saturate_multiply(window->stripe_bytes, workers) : 0;
     return tsi_number_smaller_u64(tsi_number_larger_u64(bytes, stripes),
                                   memory_bytes / WINDOW_MEMORY_PART);
+}
+
+bool
+tsi_streams_repeats(const struct tsi_index_map *map, const struct tsi_grid *loop)
+{
+    uint32_t named = 0;
+    for (int a = 0; a < map->ndim; a++) {
+        named |= map->axis[a].axis < 0 ? 0 : UINT32_C(1) << map->axis[a].axis;
+    }
+    for (int a = 0; a < loop->ndim; a++) {
+        if ((named >> a & 1) == 0 && loop->axis[a].count > 1) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -38,6 +38,9 @@ enum { TSI_STREAMS_BORDERS_IN_STRIPE = 16 };
 // Returns an entry for each operation, or NULL when memory is out. Free it with tsi_free().
 struct tsi_streams_op *tsi_streams_new(const struct tsi_wanted *wanted);
 
+// Whether several tasks read the same elements, because the map does not name an axis of the loop.
+bool tsi_streams_repeats(const struct tsi_index_map *map, const struct tsi_grid *loop);
+
 // How far a job may read ahead of the tasks that can run.
 struct tsi_streams_window {
     uint64_t thread_bytes; // for each thread

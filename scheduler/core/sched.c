@@ -24,6 +24,7 @@ tsi_sched_config_default(void)
         .retries_max = 2,
         .retry_pause_ns = UINT64_C(100000000),
         .prefetch = 512,
+        .broadcast_bytes_min = 1 << 20,
         .client_lease_ns = UINT64_C(30000000000),
         .result_lease_ns = UINT64_C(3600000000000),
         .result_bytes_max = UINT64_MAX,

@@ -44,6 +44,8 @@ struct tsi_sched_config {
     // held ready starts before the users of the chunk that was just made, and so adds to the peak.
     // 0: no limit, for workers that take time to reach. Records leave it out.
     uint64_t prefetch_bytes_max;
+    // Smaller chunks are not broadcast (sched_broadcast.h).
+    uint64_t broadcast_bytes_min;
     // How long the chunks and jobs of a client that went away are kept.
     uint64_t client_lease_ns;
     // How long the chunks of a detached job are kept that nobody has, and the bytes that those of

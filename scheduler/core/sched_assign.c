@@ -15,11 +15,12 @@
 #include "engine/base/number.h"
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
+#include "scheduler/core/sched_broadcast.h"
 #include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_link.h"
 #include "scheduler/core/sched_pickle.h"
 #include "scheduler/core/sched_place.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_steal.h"
 #include "scheduler/core/sched_trouble.h"
 
 enum {
@@ -188,6 +189,18 @@ leave_to_others(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     return GIVEN;
 }
 
+// The worker's newest attempt must fetch some inputs.
+static void
+note_fetches(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+             const struct tsi_sched_missing *missing)
+{
+    const uint32_t sequence = worker->attempts.items[worker->attempt_last].sequence;
+    tsi_sched_steal_begin_fetch(sched, worker, sequence, missing->bytes);
+    if (missing->broadcast.key != 0) {
+        tsi_sched_broadcast_begin(sched, worker, missing->broadcast, sequence);
+    }
+}
+
 // Gives a worker the best task there is for it.
 static enum outcome
 give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
@@ -219,7 +232,8 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
                         tsi_sched_inputs_locate(sched, worker, job, op, pick.task, &missing);
     const uint64_t bytes =
         missing.bytes + tsi_sched_job_bytes(job, op, pick.task) + job->ops[op].workspace;
-    if (listed && is_early(sched, worker, &job->ops[op], bytes, missing.bytes)) {
+    if (listed &&
+        (missing.must_wait || is_early(sched, worker, &job->ops[op], bytes, missing.bytes))) {
         worker->locations.count = location_first;
         return NOTHING;
     }
@@ -235,6 +249,8 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
     if (!listed || !record_assignment(sched, worker, job, pick.task, location_first, bytes)) {
         worker->locations.count = location_first;
         tsi_sched_job_doom_memory(sched, job);
+    } else if (missing.bytes > 0) {
+        note_fetches(sched, worker, &missing);
     }
     return GIVEN;
 }
@@ -337,6 +353,7 @@ bool
 tsi_sched_assign_run(struct tsi_sched *sched)
 {
     bool any = false;
+    tsi_sched_broadcast_wake(sched);
     sched->steals_pay = sched->splits_pay = true;
     const bool has_offer = sched->has_offer;
     sched->has_offer = false;

@@ -266,6 +266,11 @@ on_copy(struct tsi_sched *sched, struct tsi_sched_worker *worker, tsi_key key)
 {
     const struct tsi_sched_copy *copy = find_copy(sched, key);
     struct tsi_sched_worker *from = NULL;
+    const bool is_awaited = worker->arrival.key == key && worker->arrival.sequence != 0;
+    if (is_awaited) {
+        worker->arrival.sequence = 0;
+        sched->policy_due = true;
+    }
     if (copy != NULL && copy->to == worker->peer) {
         from = tsi_sched_peer_worker(sched, copy->from);
         end_copy(sched, (size_t)(copy - sched->copies.items));
@@ -276,7 +281,11 @@ on_copy(struct tsi_sched *sched, struct tsi_sched_worker *worker, tsi_key key)
     struct tsi_sched_task *record = exists ? &job->tasks[task] : NULL;
     const uint32_t op = exists ? tsi_sched_job_op(job, task) : 0;
     const struct tsi_sched_chunk chunk = {job, op, task, record};
-    if (!exists || !tsi_sched_task_is_there(record) || !tsi_sched_op_runs(&job->ops[op])) {
+    // Of a client's chunks, a worker keeps only those that its tasks have asked for.
+    const bool is_wanted = exists && tsi_sched_task_is_there(record) &&
+                           (tsi_sched_op_runs(&job->ops[op]) || is_awaited ||
+                            tsi_sched_chunk_is_at(sched, record, worker->slot));
+    if (!is_wanted) {
         sched->stale_reports++;
         if (exists) {
             tsi_sched_chunk_stray(sched, &chunk, worker->slot);

@@ -15,7 +15,9 @@ enum {
     BORDER_BYTES_MIN = 256 << 10,
     // A border in a persisted array counts as this many chunks, since later jobs pay for it too.
     KEPT_BORDER_CHUNKS = 8,
+    // A stripe may have so many tasks for each thread of its worker, or else the second number.
     STRIPE_TASKS_OF_THREAD_MAX = 256,
+    STRIPE_TASKS_ALLOWED = 2048,
     // A source with less than this part of a stripe's border, such as a label, does not begin one.
     SLIGHT_PART = 1024,
 };
@@ -44,6 +46,22 @@ streams_kept(const struct tsi_sched_job *job, const struct tsi_chunk_op *op, uin
     return false;
 }
 
+// A root that waits for a smaller one, such as its indices, cannot go into a stripe. The smaller
+// one stands in for it.
+static uint64_t
+count_led_bytes(const struct tsi_sched_job *job, const struct tsi_sched_op *op,
+                const struct tsi_streams_op *streams)
+{
+    if (op->edge_count != 1) {
+        return 0;
+    }
+    const uint32_t index = job->readers.edges[op->edge_first].op;
+    const struct tsi_sched_op *reader = &job->ops[index];
+    return streams[index].is_root
+               ? tsi_saturate_multiply(reader->bytes_max, reader->count / op->count)
+               : 0;
+}
+
 void
 tsi_sched_grain_init(struct tsi_sched_job *job, const struct tsi_streams_op *streams)
 {
@@ -51,11 +69,13 @@ tsi_sched_grain_init(struct tsi_sched_job *job, const struct tsi_streams_op *str
     for (int i = 0; i < job->program->op_count; i++) {
         struct tsi_sched_op *op = &job->ops[i];
         op->streams = streams[i].streams;
+        op->carried = streams[i].carried;
         op->is_root = streams[i].is_root;
         op->group_bytes = streams[i].group_bytes;
         grain->border_bytes = tsi_number_larger_u64(grain->border_bytes, streams[i].joined_bytes);
         grain->reads_kept |= streams_kept(job, &job->program->ops[i], op->streams);
         if (op->is_root) {
+            op->led_bytes = count_led_bytes(job, op, streams);
             grain->source_count += op->count;
             grain->source_bytes = tsi_saturate_add(grain->source_bytes,
                                                    tsi_saturate_multiply(op->count, op->bytes_max));
@@ -75,7 +95,8 @@ static uint64_t
 find_longest_stripe(const struct tsi_sched *sched, const struct tsi_sched_job *job)
 {
     const struct tsi_sched_grain *grain = &job->grain;
-    const uint64_t tasks = STRIPE_TASKS_OF_THREAD_MAX * sched->threads / grain->workers;
+    const uint64_t tasks = tsi_number_larger_u64(
+        STRIPE_TASKS_OF_THREAD_MAX * sched->threads / grain->workers, STRIPE_TASKS_ALLOWED);
     uint64_t bytes = tsi_saturate_multiply(grain->source_bytes / grain->source_count + 1, tasks);
     if (!grain->keeps) {
         bytes = tsi_number_smaller_u64(
@@ -136,11 +157,12 @@ bool
 tsi_sched_grain_add(struct tsi_sched_job *job, uint32_t op, bool has_stripe)
 {
     struct tsi_sched_grain *grain = &job->grain;
-    const uint64_t bytes = job->ops[op].bytes_max;
+    const uint64_t bytes = tsi_saturate_add(job->ops[op].bytes_max, job->ops[op].led_bytes);
     const uint64_t group = tsi_number_larger_u64(grain->groups[0], grain->groups[1]);
     const bool is_full = grain->open_bytes + bytes / 2 > grain->stripe_bytes + group;
-    const bool begins = !has_stripe || (bytes >= grain->border_bytes / SLIGHT_PART &&
-                                        (grain->is_complete || is_full));
+    const uint64_t slight =
+        tsi_number_smaller_u64(grain->border_bytes, grain->stripe_bytes) / SLIGHT_PART;
+    const bool begins = !has_stripe || (bytes >= slight && (grain->is_complete || is_full));
     if (begins) {
         grain->open_bytes = 0;
         grain->is_complete = false;

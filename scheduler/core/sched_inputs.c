@@ -6,6 +6,7 @@
 #include "scheduler/core/sched_inputs.h"
 
 #include "engine/base/check.h"
+#include "scheduler/core/sched_broadcast.h"
 #include "scheduler/core/sched_link.h"
 
 // Locations of one task among which doubles are looked for.
@@ -112,6 +113,12 @@ tsi_sched_inputs_locate(struct tsi_sched *sched, struct tsi_sched_worker *worker
         missing->inlined += location.data != NULL ? location.bytes : 0;
         location.peer = source_of(sched, &chunk, worker->slot);
         TSI_CHECK(location.peer != TSI_PEER_NONE || location.data != NULL);
+        if (excerpt_bytes == 0 && location.data == NULL && missing->broadcast.key == 0 &&
+            tsi_sched_broadcast_applies(sched, &walk, dep)) {
+            location.peer = tsi_sched_broadcast_source(sched, worker, &chunk, location.peer);
+            missing->broadcast = location;
+            missing->must_wait = location.peer == TSI_PEER_NONE;
+        }
         // What is fetched from another job's chunks is dropped with that job.
         if (!tsi_sched_worker_know(worker, chunk.job) ||
             !tsi_vec_push(&worker->locations, location)) {

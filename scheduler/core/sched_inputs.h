@@ -11,6 +11,8 @@
 struct tsi_sched_missing {
     uint64_t bytes;
     uint64_t inlined;
+    struct tsi_location broadcast; // the first input that is broadcast, or zeros
+    bool must_wait;                // for its turn in that broadcast
 };
 
 // Appends the locations of the inputs that the worker does not have, and adds up their bytes.

@@ -54,8 +54,10 @@ struct tsi_sched_op {
     uint64_t needed_at; // the last look at which one of those was at work
     uint64_t bytes_max;
     uint64_t workspace;
-    uint64_t streams; // of streams.h, like the next
+    uint64_t streams; // of streams.h, like the next two
+    uint64_t carried;
     uint64_t group_bytes;
+    uint64_t led_bytes; // if it is a root that only another root reads: of those, for each task
 };
 
 // A task to be visited. Rank TSI_SCHED_RANK_NEW: it gets the next one; otherwise it, and what it

@@ -141,6 +141,9 @@ on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     if (completion->sequence == worker->delay_sequence) {
         note_delay(sched, worker, completion->duration_us);
     }
+    if (completion->sequence == worker->timed.sequence) {
+        tsi_sched_steal_end_fetch(sched, worker, completion->duration_us);
+    }
     tsi_sched_peak_measured(worker, job, completion->peak_bytes);
     if (job->ops[op].is_checked) {
         tsi_sched_replay_check(sched, job, task, completion->checksum);

@@ -100,7 +100,7 @@ tsi_sched_order_may_deliver(const struct tsi_sched *sched, const struct tsi_sche
         return true;
     }
     const uint64_t most = tsi_number_larger_u64(sched->memory_bytes / 4, deliver_bytes_min);
-    return job->deliver_count < DELIVER_COUNT_MAX &&
+    return job->deliver_count < DELIVER_COUNT_MAX + job->grain.reserve &&
            job->deliver_bytes + tsi_sched_job_bytes(job, op, task) <= most;
 }
 

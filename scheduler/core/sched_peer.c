@@ -265,6 +265,9 @@ tsi_sched_worker_remove_attempt(struct tsi_sched_worker *worker, uint32_t attemp
     worker->retracting -= gone->retracting ? 1 : 0;
     worker->queued_us -= gone->estimate_us;
     worker->reserved_bytes -= TSI_PLANTED(leaked_reservation) ? 0 : gone->bytes;
+    if (worker->arrival.sequence == gone->sequence) {
+        worker->arrival.sequence = 0;
+    }
     gone->sequence = 0;
     gone->next = worker->attempt_unused;
     worker->attempt_unused = attempt;

@@ -43,6 +43,20 @@ struct tsi_sched_known {
     uint64_t assigned;            // attempts of the job
 };
 
+// A chunk that is on its way to a worker in a broadcast (sched_broadcast.h).
+struct tsi_sched_arrival {
+    tsi_key key;
+    uint32_t from;     // peer
+    uint32_t sequence; // of the attempt that needs it; 0: nothing is on its way
+};
+
+// A fetch by which the speed of the links is measured (sched_steal.h).
+struct tsi_sched_timed_fetch {
+    uint32_t sequence; // of its attempt
+    uint64_t bytes;
+    uint64_t from_ns;
+};
+
 struct tsi_sched_worker {
     uint32_t peer; // TSI_PEER_NONE: the slot is free
     uint32_t slot;
@@ -69,6 +83,10 @@ struct tsi_sched_worker {
         uint32_t op;
         uint32_t sequence;
     } unfit;
+
+    struct tsi_sched_timed_fetch timed;
+    struct tsi_sched_arrival arrival;
+    bool awaits_broadcast;
 
     TSI_VEC(struct tsi_sched_attempt) attempts;
     uint32_t attempt_unused; // list through `next`

@@ -29,10 +29,14 @@ count_needed(const struct tsi_sched_walk *walk, uint32_t dep, const struct tsi_s
                : tsi_sched_job_bytes(chunk->job, chunk->op, chunk->task);
 }
 
-static bool
-is_stream(const struct tsi_sched_walk *walk)
+// A chain of merges follows the chunks that it takes in. Its partial result then moves once for
+// each stripe, instead of all chunks moving to the start of the chain.
+static uint64_t
+weigh(const struct tsi_sched_walk *walk, uint32_t dep, const struct tsi_sched_chunk *chunk)
 {
-    return (walk->job->ops[walk->from].streams >> (walk->at - 1) & 1) != 0;
+    const struct tsi_sched_job *job = walk->job;
+    const bool is_carried = (job->ops[walk->from].carried >> (walk->at - 1) & 1) != 0;
+    return is_carried && job->grain.stripe_bytes > 0 ? 1 : count_needed(walk, dep, chunk);
 }
 
 // Whether worker `a` with `score` bytes is better than `b` with `best`.
@@ -109,7 +113,7 @@ tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     tsi_sched_walk_deps(&walk, job, op, task);
     while ((has_choice || sched->scored.count == 0) && tsi_sched_walk_next_dep(&walk, &dep)) {
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        score_holders(sched, chunk.record, has_choice ? count_needed(&walk, dep, &chunk) : 1);
+        score_holders(sched, chunk.record, has_choice ? weigh(&walk, dep, &chunk) : 1);
     }
     return take_best(sched, job);
 }
@@ -123,7 +127,7 @@ score_partners(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, 
     uint32_t dep = 0;
     tsi_sched_walk_deps(&walk, job, op, task);
     for (int i = 0; i < LOOKS_MAX && tsi_sched_walk_next_dep(&walk, &dep); i++) {
-        if (walk.op == own || !is_stream(&walk)) {
+        if (walk.op == own || !tsi_sched_walk_is_stream(&walk)) {
             continue;
         }
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
@@ -153,9 +157,16 @@ uint32_t
 tsi_sched_place_ahead(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
                       uint32_t task)
 {
-    const uint32_t last = skip_transforms(job, op);
     struct tsi_sched_walk walk;
     uint32_t user = 0;
+    if (job->ops[op].led_bytes > 0) {
+        tsi_sched_walk_users(&walk, job, op, task);
+        if (tsi_sched_walk_next_user(&walk, &user)) {
+            op = walk.op;
+            task = user;
+        }
+    }
+    const uint32_t last = skip_transforms(job, op);
     tsi_sched_walk_users(&walk, job, last, task - job->ops[op].base + job->ops[last].base);
     for (int i = 0; i < LOOKS_MAX && tsi_sched_walk_next_user(&walk, &user); i++) {
         const uint64_t streams = job->ops[walk.op].streams;
@@ -180,7 +191,7 @@ tsi_sched_place_lack(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
             !tsi_sched_chunk_is_at(sched, chunk.record, slot)) {
             const uint64_t bytes = count_needed(&walk, dep, &chunk);
             lack.bytes += bytes;
-            lack.stream_bytes += is_stream(&walk) ? bytes : 0;
+            lack.stream_bytes += tsi_sched_walk_is_stream(&walk) ? bytes : 0;
         }
     }
     return lack;

@@ -128,6 +128,11 @@ struct tsi_sched {
     TSI_VEC(struct tsi_sched_retry) retries;
     uint64_t retry_due_ns;
     TSI_VEC(struct tsi_sched_copy) copies;
+    double slow_us_per_byte; // that fetches take more than on a fast link
+    struct {
+        tsi_key busy_key; // a chunk whose holders are all sending; 0: no worker waits for its turn
+        uint32_t transfers; // under way, if a worker waits
+    } broadcast;
     TSI_VEC(struct tsi_sched_link) links; // that are cut
     TSI_VEC(struct tsi_sched_drop) drops;
     TSI_VEC(uint64_t) release_stack; // keys of tasks that lost a claim

@@ -10,13 +10,18 @@
 
 #include "scheduler/core/sched_steal.h"
 
-#include "engine/base/number.h"
+#include <math.h>
+
 #include "scheduler/core/sched_place.h"
 
 enum {
-    // A guess of what the network moves, and of what a fetch takes besides.
-    BYTES_PER_US = 1000,
-    FETCH_US = 200,
+    // The speed of links is taken to be between these two, and at first to be the higher one.
+    BYTES_PER_US_MAX = 1000,
+    BYTES_PER_US_MIN = 10,
+    FETCH_US = 200, // that a fetch takes besides
+    // A fetch is timed if it is this large. Its report may be late by so much.
+    TIMED_BYTES_MIN = 64 << 10,
+    REPORT_US = 2000,
     // The work that is moved must take so many times as long as its transfer.
     GAIN_MIN = 4,
     // A worker is far behind if its queue takes this long, and this many transfers.
@@ -35,6 +40,34 @@ tsi_sched_steal_note_duration(struct tsi_sched_worker *worker, const struct tsi_
         const double ratio = (double)duration_us / op->duration_us;
         worker->lag += ((ratio < 3 ? ratio : 3) - 1 - worker->lag) / 64;
     }
+}
+
+static double
+us_per_byte(const struct tsi_sched *sched)
+{
+    return 1.0 / BYTES_PER_US_MAX + sched->slow_us_per_byte;
+}
+
+// A worker with a free thread starts a task as soon as its inputs have arrived.
+void
+tsi_sched_steal_begin_fetch(const struct tsi_sched *sched, struct tsi_sched_worker *worker,
+                            uint32_t sequence, uint64_t bytes)
+{
+    if (bytes >= TIMED_BYTES_MIN && worker->outstanding <= (uint32_t)worker->threads) {
+        worker->timed = (struct tsi_sched_timed_fetch){sequence, bytes, sched->now_ns};
+    }
+}
+
+// A quick fetch proves more than a slow one, which may have waited for something else.
+void
+tsi_sched_steal_end_fetch(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+                          uint32_t duration_us)
+{
+    const double us = (double)(sched->now_ns - worker->timed.from_ns) / 1000 - duration_us -
+                      worker->delay_us - REPORT_US;
+    const double slow = us / (double)worker->timed.bytes - 1.0 / BYTES_PER_US_MAX;
+    const double change = fmin(fmax(slow, 0), 1.0 / BYTES_PER_US_MIN) - sched->slow_us_per_byte;
+    sched->slow_us_per_byte += change / (change < 0 ? 2 : 8);
 }
 
 // The time of a task of `op`, and of its part of the tasks that will run where it does.
@@ -92,14 +125,14 @@ tsi_sched_steal_pays(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     const struct tsi_sched_lack here = tsi_sched_place_lack(sched, job, op, task, thief->slot);
     const struct tsi_sched_lack there = tsi_sched_place_lack(sched, job, op, task, victim->slot);
     const double work_us =
-        estimate_work_us(job, op) + GAIN_MIN * (double)there.stream_bytes / BYTES_PER_US;
+        estimate_work_us(job, op) + GAIN_MIN * (double)there.stream_bytes * us_per_byte(sched);
     const double queue_us =
         ((double)victim->queued_us + (double)victim->heap.places.count * work_us) / victim->threads;
     // The output of a source would have to go back to its neighbours.
     const uint64_t output = info->is_root && job->grain.stripe_bytes > 0 ? info->bytes_max : 0;
     const double extra_us =
-        ((double)(here.stream_bytes + output) - (double)there.stream_bytes) / BYTES_PER_US;
-    if (FETCH_US + ((double)here.bytes - (double)there.bytes) / BYTES_PER_US >= queue_us) {
+        ((double)(here.stream_bytes + output) - (double)there.stream_bytes) * us_per_byte(sched);
+    if (FETCH_US + ((double)here.bytes - (double)there.bytes) * us_per_byte(sched) >= queue_us) {
         return false;
     }
     return GAIN_MIN * extra_us <= work_us + FETCH_US ||
@@ -122,5 +155,5 @@ tsi_sched_steal_splits(const struct tsi_sched *sched, struct tsi_sched_job *job,
     const double border = (double)job->grain.border_bytes;
     const double bytes = tsi_sched_job_has_demands(job) || own_bytes > border ? border : own_bytes;
     return (double)count * estimate_work_us(job, op) / victim->threads >=
-           GAIN_MIN * bytes / BYTES_PER_US;
+           GAIN_MIN * bytes * us_per_byte(sched);
 }

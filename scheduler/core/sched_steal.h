@@ -20,4 +20,13 @@ bool tsi_sched_steal_splits(const struct tsi_sched *sched, struct tsi_sched_job 
 void tsi_sched_steal_note_duration(struct tsi_sched_worker *worker, const struct tsi_sched_op *op,
                                    uint32_t duration_us);
 
+// Times the fetch of `bytes` for the attempt `sequence`, which the worker has just got, if that
+// tells the speed of the links.
+void tsi_sched_steal_begin_fetch(const struct tsi_sched *sched, struct tsi_sched_worker *worker,
+                                 uint32_t sequence, uint64_t bytes);
+
+// The attempt of `worker->timed` has finished, and its task ran for `duration_us`.
+void tsi_sched_steal_end_fetch(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+                               uint32_t duration_us);
+
 #endif

@@ -79,6 +79,13 @@ tsi_sched_walk_use(const struct tsi_sched_walk *walk, uint32_t dep)
                                   dep - walk->job->ops[walk->op].base};
 }
 
+// Whether the input that a walk over dependencies is in is a stream (streams.h).
+static inline bool
+tsi_sched_walk_is_stream(const struct tsi_sched_walk *walk)
+{
+    return (walk->job->ops[walk->from].streams >> (walk->at - 1) & 1) != 0;
+}
+
 // Whether the tasks of an operation read none, or are read by none; what would walk need not begin.
 static inline bool
 tsi_sched_walk_has_deps(const struct tsi_sched_job *job, uint32_t op)

@@ -41,6 +41,7 @@ put_config(struct tsi_put *put, const struct tsi_sched_config *config)
     tsi_put_u32(put, (uint32_t)config->retries_max);
     tsi_put_u64(put, config->retry_pause_ns);
     tsi_put_u32(put, (uint32_t)config->prefetch);
+    tsi_put_u64(put, config->broadcast_bytes_min);
     tsi_put_u64(put, config->client_lease_ns);
     tsi_put_u64(put, config->result_lease_ns);
     tsi_put_u64(put, config->result_bytes_max);

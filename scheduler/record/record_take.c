@@ -59,6 +59,7 @@ take_config(struct tsi_take *take, struct tsi_sched_config *config)
     config->retries_max = (int)tsi_take_u32(take);
     config->retry_pause_ns = tsi_take_u64(take);
     config->prefetch = (int)tsi_take_u32(take);
+    config->broadcast_bytes_min = tsi_take_u64(take);
     config->client_lease_ns = tsi_take_u64(take);
     config->result_lease_ns = tsi_take_u64(take);
     config->result_bytes_max = tsi_take_u64(take);

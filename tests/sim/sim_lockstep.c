@@ -117,6 +117,9 @@ act_for_sched(struct sim_lockstep *cluster, const struct tsi_sched_action *actio
     case TSI_SCHED_RETRACT:
         event = (struct tsi_worker_event){.kind = TSI_WORKER_RETRACT, .retract = action->retract};
         break;
+    case TSI_SCHED_COPY:
+        event = (struct tsi_worker_event){.kind = TSI_WORKER_COPY, .copy = action->copy};
+        break;
     case TSI_SCHED_FREE:
         event = (struct tsi_worker_event){.kind = TSI_WORKER_FREE, .free = action->free};
         break;
@@ -320,6 +323,13 @@ lose_first_worker(struct sim_lockstep *cluster)
             cluster, FIRST_WORKER + (uint32_t)i,
             (struct tsi_worker_event){.kind = TSI_WORKER_PEER_LEFT, .peer_left = {FIRST_WORKER}});
     }
+}
+
+void
+sim_lockstep_release(struct sim_lockstep *cluster, uint32_t job)
+{
+    tell_sched(cluster, (struct tsi_sched_event){
+                            .kind = TSI_SCHED_JOB_RELEASED, .peer = CLIENT, .job = {job}});
 }
 
 uint32_t

@@ -62,6 +62,9 @@ void sim_lockstep_init(struct sim_lockstep *cluster, int workers, int threads,
 void sim_lockstep_add_worker(struct sim_lockstep *cluster);
 void sim_lockstep_fini(struct sim_lockstep *cluster);
 
+// Gives up the persisted chunks of a job.
+void sim_lockstep_release(struct sim_lockstep *cluster, uint32_t job);
+
 // Runs a program to its end, and returns the number of its job. The first worker is lost when
 // `runs` reaches `loss_at`. Exits if the job fails or makes no progress.
 uint32_t sim_lockstep_run(struct sim_lockstep *cluster, const struct tsi_program *program,

@@ -29,6 +29,7 @@ draw_config(struct sim_world *world)
     static const uint64_t net_us[] = {5, 100, 1000, 5000};
     world->task_ns = task_us[is_big ? 1 : sim_below(random, 4)] * 1000;
     world->net_ns = net_us[is_big ? 1 : sim_below(random, 4)] * 1000;
+    world->sched_config.broadcast_bytes_min = 1;
     if (world->config.is_loop) {
         world->sched_config.kills_max = 1000; // no task is the cause of a death there
     }
