@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/plan/traffic.h"
 #include "engine/program/fused.h"
 #include "engine/program/needed.h"
 
@@ -94,7 +95,7 @@ add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, st
         tsi_text_add(text, "; leads its readers, slowest along axis %d", op->slowest_axis);
     }
     add_inputs(program, op, text);
-    const uint64_t moved = tsi_estimate_moved(program, i, tasks, workers);
+    const uint64_t moved = tsi_traffic_estimate(program, i, tasks, workers);
     if (moved > 0) {
         tsi_text_add(text, "; fetches %s", tsi_text_bytes(bytes, moved));
     }

@@ -6,6 +6,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/plan/explain.h"
+#include "engine/plan/traffic.h"
 #include "engine/program/needed.h"
 
 enum { LINE_CHARS = 36 }; // after which the names of fused operations start a new line
@@ -45,7 +46,7 @@ add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, st
                  tess_dtype_name((tess_dtype)op->dtype), chunks, is_source ? "chunk" : "task",
                  chunks == 1 ? "" : "s", tsi_text_bytes(bytes, tsi_chunk_op_bytes_max(op)));
     add_escaped(slash != NULL ? slash + 1 : op->site, false, text);
-    const uint64_t moved = tsi_estimate_moved(program, i, tasks, workers);
+    const uint64_t moved = tsi_traffic_estimate(program, i, tasks, workers);
     if (moved > 0) {
         tsi_text_add(text, "\\nfetches %s", tsi_text_bytes(bytes, moved));
     }

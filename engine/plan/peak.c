@@ -11,6 +11,7 @@
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/plan/rehearsal.h"
+#include "engine/plan/traffic.h"
 #include "engine/program/move.h"
 #include "engine/program/needed.h"
 
@@ -44,15 +45,6 @@ degree(const struct tsi_program *program, const struct tsi_chunk_op *op,
         tsi_index_map_deps(&input->map, &op->loop, source, op->task_count / 2);
     const int64_t count = tsi_chunk_set_count(&set);
     return count > 0 ? (uint64_t)count : 1;
-}
-
-static uint64_t
-readers_through(const struct tsi_chunk_op *source, const struct tsi_chunk_op *op,
-                const struct tsi_input *input)
-{
-    struct tsi_chunk_set set =
-        tsi_index_map_users(&input->map, &op->loop, &source->array, source->task_count / 2);
-    return (uint64_t)tsi_chunk_set_count(&set);
 }
 
 // Chunks in the client's memory are copied to workers.
@@ -229,48 +221,6 @@ find_peak(const struct tsi_program *program, const struct tsi_rehearsal *rehears
     estimate->spilled_bytes = to_bytes(rehearsal->peak_bytes - memory);
 }
 
-// How many other workers get a chunk of `input`, on average.
-static double
-copies_of(const struct tsi_program *program, const struct tsi_chunk_op *op,
-          const struct tsi_input *input, int workers)
-{
-    const struct tsi_chunk_op *source = &program->ops[input->op];
-    const double elsewhere = 1 - 1.0 / workers;
-    const uint64_t readers = readers_through(source, op, input);
-    const uint64_t chunks = degree(program, op, input);
-    if (readers > 1) {
-        // A worker has none of the readers of a chunk with this probability.
-        const double none = pow(elsewhere, (double)readers);
-        return chunks > 1 || op->input_count > 1 ? (workers - 1) * (1 - none) : 0;
-    }
-    // Blocks of a product are where their factors were, and are added up where one of them is.
-    if (source->work == TSI_WORK_MATMUL && source->is_planes) {
-        return elsewhere * (1 - 1.0 / (double)chunks);
-    }
-    const bool is_scattered =
-        tsi_chunk_op_takes_parts(program, source) || op->task_count < (uint32_t)workers;
-    return chunks > 1 && is_scattered ? elsewhere : 0;
-}
-
-uint64_t
-tsi_estimate_moved(const struct tsi_program *program, int op, uint64_t tasks, int workers)
-{
-    const struct tsi_chunk_op *reader = &program->ops[op];
-    double moved = 0;
-    if (tsi_chunk_op_is_cut(program, op)) {
-        return 0;
-    }
-    for (int k = 0; k < reader->input_count; k++) {
-        const struct tsi_input *input = &reader->inputs[k];
-        const struct tsi_chunk_op *source = &program->ops[input->op];
-        if (source->work != TSI_WORK_FILE && source->work != TSI_WORK_FOREIGN) {
-            moved += (double)tsi_chunk_op_array_bytes(source) *
-                     copies_of(program, reader, input, workers);
-        }
-    }
-    return moved < 0x1p63 ? share_of((uint64_t)moved, reader, tasks) : UINT64_MAX;
-}
-
 // What all tasks of `op` read of an input. A tile program reads only the elements that it uses.
 static uint64_t
 bytes_read(const struct tsi_program *program, const struct tsi_chunk_op *op,
@@ -296,8 +246,8 @@ count_work(const struct tsi_program *program, const struct tsi_needed *hulls, in
         const struct tsi_chunk_op *op = &program->ops[i];
         const uint64_t tasks = (uint64_t)hulls[i].count;
         estimate->tasks += tasks;
-        estimate->bytes_moved =
-            tsi_saturate_add(estimate->bytes_moved, tsi_estimate_moved(program, i, tasks, workers));
+        estimate->bytes_moved = tsi_saturate_add(estimate->bytes_moved,
+                                                 tsi_traffic_estimate(program, i, tasks, workers));
         estimate->bytes_written = tsi_saturate_add(
             estimate->bytes_written, op->work == TSI_WORK_FOREIGN ? 0 : needed_bytes(op, tasks));
         for (int k = 0; k < op->input_count; k++) {

@@ -27,7 +27,7 @@ struct tsi_estimate {
     uint64_t tasks;         // that the targets may need
     uint64_t bytes_read;    // of inputs, over all tasks
     uint64_t bytes_written; // of outputs, over all tasks
-    uint64_t bytes_moved;   // between workers, in exchanges
+    uint64_t bytes_moved;   // between workers
     uint64_t peak_bytes;    // of chunk memory at the worker that has most
     uint64_t spilled_bytes; // that wait on the disks of all at that time
     int pass_count;
@@ -37,10 +37,5 @@ struct tsi_estimate {
 // For work that is spread evenly.
 struct tsi_estimate tsi_estimate(const struct tsi_program *program,
                                  const struct tsi_estimate_crew *crew);
-
-// Bytes that go from one of `workers` to another for `tasks` tasks of `op`, where these put
-// together or share what any worker may have. Neighbours that a task merges are at one worker as a
-// rule.
-uint64_t tsi_estimate_moved(const struct tsi_program *program, int op, uint64_t tasks, int workers);
 
 #endif

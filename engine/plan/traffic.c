@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An input is of one of three kinds. If many tasks read the same elements, it is copied to the
+// workers that run them. If it consists of the parts of a shuffle, it comes from all workers.
+// Otherwise each worker is taken to have a run of consecutive chunks, and a task runs where its
+// largest input is. The further another chunk is from that one, the more probably it is elsewhere.
+
+#include "engine/plan/traffic.h"
+
+#include <math.h>
+
+#include "engine/program/excerpt.h"
+#include "engine/program/move.h"
+#include "engine/program/streams.h"
+
+enum { SAMPLED_TASKS = 8, SAMPLED_CHUNKS = 32 };
+
+enum kind { UNCOUNTED, SHARED, SCATTERED, LOCAL };
+
+static int64_t
+count_deps(const struct tsi_program *program, int op, int input, int64_t chunk)
+{
+    const struct tsi_chunk_set set = tsi_program_deps(program, (uint32_t)op, input, chunk);
+    return tsi_chunk_set_count(&set);
+}
+
+// How many tasks read the first chunk that a task in the middle of the grid reads.
+static int64_t
+count_readers(const struct tsi_program *program, int op, int input)
+{
+    int64_t chunk = 0;
+    struct tsi_chunk_set set =
+        tsi_program_deps(program, (uint32_t)op, input, program->ops[op].task_count / 2);
+    if (!tsi_chunk_set_next(&set, &chunk)) {
+        return 1;
+    }
+    set = tsi_program_users(program, (uint32_t)op, input, chunk);
+    return tsi_chunk_set_count(&set);
+}
+
+// The bytes of the chunks that any task reads. An operation may read only some of an array.
+static double
+count_read_bytes(const struct tsi_program *program, int op, int input)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    const struct tsi_chunk_op *source = &program->ops[reader->inputs[input].op];
+    const double reads =
+        (double)count_deps(program, op, input, reader->task_count / 2) * reader->task_count;
+    const double chunks = reads / (double)count_readers(program, op, input);
+    return (double)tsi_chunk_op_array_bytes(source) * fmin(chunks / source->task_count, 1);
+}
+
+static enum kind
+classify(const struct tsi_program *program, int op, int input, int workers)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    const struct tsi_chunk_op *source = &program->ops[reader->inputs[input].op];
+    if (source->work == TSI_WORK_FILE || source->work == TSI_WORK_FOREIGN ||
+        source->task_count == 0) {
+        return UNCOUNTED;
+    }
+    const bool joins = count_deps(program, op, input, reader->task_count / 2) > 1;
+    if (tsi_streams_repeats(&reader->inputs[input].map, &reader->loop)) {
+        return joins || reader->input_count > 1 ? SHARED : UNCOUNTED;
+    }
+    // The blocks of a product are where their factors were.
+    const bool is_spread = tsi_chunk_op_is_cut(program, reader->inputs[input].op) ||
+                           (source->work == TSI_WORK_MATMUL && source->is_planes) ||
+                           reader->task_count < (uint32_t)workers;
+    return joins && is_spread ? SCATTERED : LOCAL;
+}
+
+// A chunk that a task reads.
+struct sample {
+    double place; // in its array, from 0 to 1
+    double bytes;
+    bool is_fixed; // it is not made where the task needs it
+};
+
+static int
+take_samples(const struct tsi_program *program, int op, int input, int64_t chunk,
+             struct sample *samples)
+{
+    const struct tsi_chunk_op *source = &program->ops[program->ops[op].inputs[input].op];
+    struct tsi_chunk_use use = {program, (uint32_t)op, input, chunk, 0};
+    struct tsi_chunk_set set = tsi_program_deps(program, use.op, input, chunk);
+    const double weight = fmax((double)tsi_chunk_set_count(&set) / SAMPLED_CHUNKS, 1);
+    const bool is_fixed = source->work == TSI_WORK_KEPT || count_readers(program, op, input) > 1;
+    int count = 0;
+    while (count < SAMPLED_CHUNKS && tsi_chunk_set_next(&set, &use.source)) {
+        samples[count++] = (struct sample){((double)use.source + 0.5) / source->task_count,
+                                           weight * (double)tsi_excerpt_estimate(&use), is_fixed};
+    }
+    return count;
+}
+
+// What one task fetches through the inputs whose bits are set in `inputs`.
+static double
+estimate_local(const struct tsi_program *program, int op, uint64_t inputs, int64_t chunk,
+               int workers)
+{
+    struct sample samples[TSI_OP_INPUTS_MAX * SAMPLED_CHUNKS];
+    int count = 0;
+    int largest = 0;
+    double bytes = 0;
+    for (; inputs != 0; inputs &= inputs - 1) {
+        count += take_samples(program, op, __builtin_ctzll(inputs), chunk, samples + count);
+    }
+    for (int i = 0; i < count; i++) {
+        largest = samples[i].bytes > samples[largest].bytes ? i : largest;
+    }
+    for (int i = 0; i < count; i++) {
+        const double distance = fabs(samples[i].place - samples[largest].place);
+        const double chance = fmin(distance * (workers - 1), 1 - 1.0 / workers);
+        bytes += samples[i].is_fixed ? samples[i].bytes * chance : 0;
+    }
+    return bytes;
+}
+
+static double
+estimate_all(const struct tsi_program *program, int op, int workers)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    const double elsewhere = 1 - 1.0 / workers;
+    uint64_t local = 0;
+    double moved = 0;
+    for (int k = 0; k < reader->input_count; k++) {
+        const enum kind kind = classify(program, op, k, workers);
+        const double bytes = kind != UNCOUNTED ? count_read_bytes(program, op, k) : 0;
+        if (kind == SHARED) {
+            const double has_none = pow(elsewhere, (double)count_readers(program, op, k));
+            moved += bytes * (workers - 1) * (1 - has_none);
+        }
+        moved += kind == SCATTERED ? bytes * elsewhere : 0;
+        local |= (uint64_t)(kind == LOCAL) << k;
+    }
+    // Steps of the golden ratio do not keep to one row, column or diagonal of a grid.
+    for (int i = 1; i <= SAMPLED_TASKS && local != 0; i++) {
+        const int64_t chunk = (int64_t)(fmod(i * 0.6180339887, 1) * reader->task_count);
+        moved +=
+            estimate_local(program, op, local, chunk, workers) * reader->task_count / SAMPLED_TASKS;
+    }
+    return moved;
+}
+
+uint64_t
+tsi_traffic_estimate(const struct tsi_program *program, int op, uint64_t tasks, int workers)
+{
+    if (workers < 2 || tasks == 0 || tsi_chunk_op_is_cut(program, op)) {
+        return 0;
+    }
+    const double share = fmin((double)tasks / program->ops[op].task_count, 1);
+    return (uint64_t)fmin(share * estimate_all(program, op, workers), 0x1p63);
+}
