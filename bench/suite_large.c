@@ -33,6 +33,15 @@
         .targets = {{BENCH_RATIO, "dask", 3, 0}},                                                  \
     }
 
+// Four hosts with links of 200 Mbit/s (peer/hosts.py).
+#define ON_HOSTS(name, source)                                                                     \
+    {                                                                                              \
+        COMMON("hosts-" name, source " of zarr on hosts", 1000),                                   \
+        .cluster = BENCH_FIXED_CLUSTER,                                                            \
+        .rivals = {DASK},                                                                          \
+        .targets = {{BENCH_RATIO, "dask", 3, 0}},                                                  \
+    }
+
 static const struct bench benches[] = {
     COUNTED("mean", 1, 0),
     COUNTED("deviation", 1, 0),
@@ -71,6 +80,9 @@ static const struct bench benches[] = {
     ON_WORKERS("rechunk-client", "rechunk of zarr on workers", DASK),
     TIMED("netcdf", "anomalies of netcdf on threads", DASK),
     ON_WORKERS("netcdf-client", "anomalies of netcdf on workers", DASK),
+    ON_HOSTS("stencil", "volume-overlap"),
+    ON_HOSTS("anomalies", "anomalies"),
+    ON_HOSTS("rechunk", "rechunk"),
     {0},
 };
 

@@ -80,6 +80,7 @@ tess_thorough(python.collections_thorough python.collections_client)
 
 tess_add_python_tiers(credentials --isolated --direct ${PROJECT_BINARY_DIR}
     isolated_credentials.py isolated_endpoints.py)
+tess_add_python_tiers(hosts --isolated ${PROJECT_BINARY_DIR} isolated_hosts.py)
 
 # Without Dask, flox and bottleneck.
 tess_add_python_test(bare --bare --direct ${PROJECT_BINARY_DIR} test_requests.py test_xarray.py)

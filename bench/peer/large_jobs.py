@@ -28,14 +28,18 @@ def compare_sample(result: Path, earlier: Path) -> None:
 def run_workload(room: Path, _: str, row: str) -> str:
     name, _, form, _, place = row.replace("-", "_").split()
     program, out, prefix = HERE / "large_timing.py", room / "out", PREFIXES.get(LIBRARY, [])
-    workers = THREADS // WORKER_THREADS if place == "workers" else 0
+    workers = {"threads": 0, "workers": THREADS // WORKER_THREADS, "hosts": "hosts"}[place]
+    launcher = []
+    if place == "hosts":
+        user = [] if os.getuid() == 0 else ["--map-root-user"]
+        launcher = ["unshare", "--net", *user, "env", "TESSERA_SHARE_MEMORY=0"]
     arguments = name, form, workers, SIZE * 10**6, room / "inputs", out
     if LIBRARY == "tessera":  # which runs first
         python(*prefix, program, "none", *arguments)
     shutil.rmtree(out, ignore_errors=True)  # a contestant that has timed out leaves its files
     os.sync()  # so that the system does not write earlier files to disk during this run
     try:
-        answer = python(*prefix, program, LIBRARY, *arguments)
+        answer = python(*prefix, program, LIBRARY, *arguments, launcher=launcher)
         if (result := out / "result.zarr/x").exists():
             compare_sample(result, room / f"{name}.npy")
         return answer

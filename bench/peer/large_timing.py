@@ -5,6 +5,7 @@ usage: python [-m tessera] large_timing.py LIBRARY NAME FORM WORKERS BYTES INPUT
 
 The library `none` only writes the inputs. Otherwise the last line of the output has the seconds,
 the peak memory of all processes, and the reads and scratch space as multiples of the input.
+WORKERS is 0 for threads, a number of local workers, or `hosts` for the cluster of hosts.py.
 """
 
 import contextlib
@@ -14,11 +15,12 @@ import sys
 import threading
 import time
 import warnings
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 import dask
+import hosts
 import large_programs
 import psutil
 import traffic
@@ -29,6 +31,8 @@ from peer import WORKER_THREADS, total_peak_bytes
 
 MEMORY_PART, MEMORY_BYTES_MIN = 20, 200_000_000
 CHUNKS_IN_MEMORY = 50
+HOST_BYTES = 4_000_000_000  # the memory limit on each host
+MODULES = ("flox.xarray", "netCDF4", "scipy.interpolate", "zarr")
 SHUFFLES = ("median", "rechunk")
 INTERPRETER_BYTES = 200_000_000  # Cubed's limit includes this
 
@@ -82,7 +86,7 @@ def watching(folder: Path) -> Iterator[list[int]]:
         has_ended.set()
 
 
-def cluster(library: str, name: str, workers: int, memory: int) -> Any:
+def local_cluster(library: str, name: str, workers: int, memory: int) -> Any:
     """Dask gets no limit, which would count its interpreters. Its shuffle always needs a client."""
     from distributed import Client
 
@@ -94,6 +98,19 @@ def cluster(library: str, name: str, workers: int, memory: int) -> Any:
     else:
         return contextlib.nullcontext()
     return Client(dashboard_address="127.0.0.1:0", **options)
+
+
+@contextlib.contextmanager
+def cluster(library: str, name: str, workers: str, memory: int) -> Iterator[Callable[[], str]]:
+    """Yield a function that returns the note with the bytes that have moved since."""
+    if workers != "hosts":
+        with local_cluster(library, name, int(workers), memory) as client:
+            yield traffic.Count(client if int(workers) else None).note
+        return
+    with hosts.cluster(library, HOST_BYTES) as (client, network):
+        client.run(lambda: [importlib.import_module(name).__name__ for name in MODULES])
+        before = network.sent_bytes()
+        yield lambda: f" moved={network.sent_bytes() - before}B"
 
 
 def cubed_options(memory: int, scratch: Path) -> dict[str, Any]:
@@ -117,7 +134,7 @@ def write(result: Any, path: Path) -> None:
 
 
 def main(
-    library: str, name: str, form: str, workers: int, size: int, folder: Path, out: Path
+    library: str, name: str, form: str, workers: str, size: int, folder: Path, out: Path
 ) -> None:
     warnings.simplefilter("ignore")
     os.environ["PYTHONWARNINGS"] = "ignore"
@@ -125,7 +142,7 @@ def main(
     if library == "none":
         program(Inputs(folder, size, form))
         return
-    for module in ("flox.xarray", "netCDF4", "scipy.interpolate"):
+    for module in MODULES:
         importlib.import_module(module)
     xr.backends.list_engines()
     memory, scratch = max(size // MEMORY_PART, MEMORY_BYTES_MIN), out.resolve() / "scratch"
@@ -135,16 +152,15 @@ def main(
         dask.config.set({"array.chunk-size": memory // CHUNKS_IN_MEMORY})
     options = cubed_options(memory, scratch) if library == "cubed" else {}
     inputs = Inputs(folder, size, form, **options)
-    with cluster(library, name, workers, memory) as client, watching(scratch) as sizes:
-        moved = traffic.Count(client if workers else None)
+    with cluster(library, name, workers, memory) as moved, watching(scratch) as sizes:
         read, wall = read_bytes(), time.perf_counter()
         write(program(inputs), out / "result.zarr")
         wall, read = time.perf_counter() - wall, read_bytes() - read
-        peak, moved_note = total_peak_bytes(os.getpid()), moved.note()
+        peak, moved_note = total_peak_bytes(os.getpid()), moved()
     logical, stored = sum(inputs.opened.values()), sum(map(size_bytes, inputs.opened))
     print(wall, f"peak={peak}B read={read / stored} scratch={max(sizes) / logical}{moved_note}")
 
 
 if __name__ == "__main__":
     library, name, form, workers, size, folder, out = sys.argv[1:]
-    main(library, name, form, int(workers), int(size), Path(folder), Path(out))
+    main(library, name, form, workers, int(size), Path(folder), Path(out))

@@ -8,7 +8,7 @@ Tessera's results are compared with Dask's in the second run of a row.
 import os
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import suite_packages
@@ -22,9 +22,9 @@ Run = Callable[[Path, str, str], str]
 Compare = Callable[[Path, str], None]
 
 
-def python(*arguments: object) -> str:
+def python(*arguments: object, launcher: Sequence[str] = ()) -> str:
     """Return the last line that a new interpreter prints, or raise the last line of its errors."""
-    command = [sys.executable, *map(str, arguments)]
+    command = [*launcher, sys.executable, *map(str, arguments)]
     run = subprocess.run(
         command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
