@@ -306,6 +306,15 @@ put_segment(struct tsi_put *put, const struct tsi_message *message)
 }
 
 static void
+put_get(struct tsi_put *put, const struct tsi_message *message)
+{
+    tsi_put_u64(put, message->get.key);
+    tsi_put_u64(put, message->get.offset);
+    tsi_put_u64(put, message->get.length);
+    tsi_wire_put_excerpt(put, message->get.excerpt);
+}
+
+static void
 put_client_body(struct tsi_put *put, const struct tsi_message *message)
 {
     switch (message->type) {
@@ -336,10 +345,7 @@ put_client_body(struct tsi_put *put, const struct tsi_message *message)
         put_job_ended(put, message);
         break;
     case TSI_MESSAGE_GET:
-        tsi_put_u64(put, message->get.key);
-        tsi_put_u64(put, message->get.offset);
-        tsi_put_u64(put, message->get.length);
-        tsi_wire_put_excerpt(put, message->get.excerpt);
+        put_get(put, message);
         break;
     case TSI_MESSAGE_SEGMENT: // its bytes are a frame of their own
         put_segment(put, message);
