@@ -84,8 +84,11 @@ bench_report_total(FILE *out, const json_t *document)
     int missed;
     bench_report_short(out, document);
     bench_view_count(document, &met, &missed);
-    fprintf(out, "%zu benches; of their targets %d met, %d missed\n",
-            json_array_size(json_object_get(document, "benches")), met, missed);
+    fprintf(out, "%zu benches", json_array_size(json_object_get(document, "benches")));
+    if (met + missed > 0) {
+        fprintf(out, "; of their targets %d met, %d missed", met, missed);
+    }
+    fputc('\n', out);
     const json_t *version = json_object_get(json_object_get(document, "versions"), "Tessera");
     if (json_is_string(version)) {
         fprintf(out, "measured with Tessera %s\n", json_string_value(version));

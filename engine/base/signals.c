@@ -14,10 +14,18 @@
 #include <unistd.h>
 
 static int ends[2] = {-1, -1};
+static pid_t owner;
 
+// A child that a user's function has forked inherits the handler and the pipe. A signal must end
+// that child, and not its parent.
 static void
 note_signal(int number)
 {
+    if (getpid() != owner) {
+        (void)signal(number, SIG_DFL);
+        (void)raise(number);
+        return;
+    }
     const int saved = errno;
     const unsigned char byte = (unsigned char)number;
     // A full pipe has told the loop already.
@@ -33,6 +41,7 @@ tsi_signals_open(void)
     if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) {
         return -1;
     }
+    owner = getpid();
     sigemptyset(&action.sa_mask);
     for (size_t i = 0; i < sizeof caught / sizeof *caught; i++) {
         if (sigaction(caught[i], &action, NULL) != 0) {

@@ -401,7 +401,7 @@ add_moves(struct tsi_plan_builder *builder, const struct tess_session *session,
                                      ? session->whole_bytes
                                      : session->fetched_bytes;
     const struct tsi_plan_parts parts = {whole_bytes, session->part_bytes, session->whole_bytes / 2,
-                                         session->is_local};
+                                         session->is_local, session->fetched_bytes != UINT64_MAX};
     const tess_status status = tsi_plan_split(builder, session->task_bytes_max, target_ops, count);
     return status == TESS_OK ? tsi_plan_part(builder, &parts, target_ops, count) : status;
 }

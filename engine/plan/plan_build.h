@@ -197,6 +197,7 @@ struct tsi_plan_parts {
     uint64_t part_bytes;  // that parts of a chunk should have at least
     uint64_t room_bytes;  // that the slabs and blocks of a shuffle may have
     bool is_local;        // the caller's memory is read where it is
+    bool is_apart;        // chunks may have to cross a network
 };
 
 // moves.c: makes `*move` give the array of ops[source] the chunks of `grid`. False when memory

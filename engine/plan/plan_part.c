@@ -34,6 +34,9 @@
 // A task that would hold more than this for a strided slice gets only the selected elements.
 #define STRIDED_BYTES_MAX (INT64_C(2) << 20)
 
+// Between hosts, that is so for all chunks of this size.
+#define FETCHED_BYTES_MIN (INT64_C(32) << 10)
+
 // A task may read this many times `whole_bytes` of the caller's memory in place.
 #define IN_PLACE_FACTOR 3
 
@@ -363,6 +366,17 @@ fits_in_place(const struct parting *parting, const struct tsi_chunk_op *reader)
     return bytes / IN_PLACE_FACTOR <= parting->given->whole_bytes;
 }
 
+static bool
+has_strides(const struct tsi_index_map *map)
+{
+    for (int a = 0; a < map->ndim; a++) {
+        if (map->axis[a].axis >= 0 && llabs(map->axis[a].stride) > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // Whether a task holds several computed chunks for a strided slice, or more than it may for any.
 static bool
 needs_selection(const struct parting *parting, const struct tsi_chunk_op *reader,
@@ -371,16 +385,26 @@ needs_selection(const struct parting *parting, const struct tsi_chunk_op *reader
     const struct tsi_chunk_op *source = &parting->moves.ops.items[input->op];
     bool in_part = false;
     const int64_t touched = measure_input(&reader->loop, source, &input->map, &in_part);
-    bool is_strided = false;
-    for (int a = 0; a < input->map.ndim; a++) {
-        is_strided =
-            is_strided || (input->map.axis[a].axis >= 0 && llabs(input->map.axis[a].stride) > 1);
-    }
     const bool is_large =
         tsi_chunk_op_is_computed(source) && touched > STRIDED_BYTES_MAX &&
         tsi_grid_chunk_count(&reader->loop) <= tsi_grid_chunk_count(&source->array) / 4;
     return source->work != TSI_WORK_FILE && touched > chunk_bytes(&source->array, source->dtype) &&
-           ((is_strided && is_large) || (uint64_t)touched > parting->given->whole_bytes);
+           ((has_strides(&input->map) && is_large) ||
+            (uint64_t)touched > parting->given->whole_bytes);
+}
+
+// An excerpt has no gaps, so a task that may fetch a strided slice would get all that lies between.
+static bool
+fetches_gaps(const struct parting *parting, const struct tsi_chunk_op *reader,
+             const struct tsi_input *input)
+{
+    const struct tsi_chunk_op *source = &parting->moves.ops.items[input->op];
+    const int64_t chunk = chunk_bytes(&source->array, source->dtype);
+    bool in_part = false;
+    return parting->given->is_apart && has_strides(&input->map) && chunk >= FETCHED_BYTES_MIN &&
+           (tsi_chunk_op_is_computed(source) || source->work == TSI_WORK_KEPT) &&
+           (reader->input_count > 1 ||
+            measure_input(&reader->loop, source, &input->map, &in_part) > chunk);
 }
 
 static bool
@@ -416,8 +440,9 @@ part_reader(struct parting *parting, const struct tsi_chunk_op *reader,
             status = part_halos(parting, &copy, input);
             continue;
         }
-        status = needs_selection(parting, &copy, input) ? add_selection(parting, &copy, input)
-                                                        : join_broadcast(parting, &copy, input);
+        status = needs_selection(parting, &copy, input) || fetches_gaps(parting, &copy, input)
+                     ? add_selection(parting, &copy, input)
+                     : join_broadcast(parting, &copy, input);
         const struct tsi_chunk_op *const source = &parting->moves.ops.items[input->op];
         const int64_t touched = measure_input(&copy.loop, source, &input->map, &in_part[i]);
         bytes = bytes > INT64_MAX - touched ? INT64_MAX : bytes + touched;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An input is of one of three kinds. If many tasks read the same elements, it is copied to the
+// An input is of one of three kinds. If many tasks read the same whole chunks, it is copied to the
 // workers that run them. If it consists of the parts of a shuffle, it comes from all workers.
 // Otherwise each worker is taken to have a run of consecutive chunks, and a task runs where its
 // largest input is. The further another chunk is from that one, the more probably it is elsewhere.
@@ -50,6 +50,16 @@ count_read_bytes(const struct tsi_program *program, int op, int input)
     return (double)tsi_chunk_op_array_bytes(source) * fmin(chunks / source->task_count, 1);
 }
 
+// Whether a task in the middle of the grid reads an excerpt of its first chunk.
+static bool
+reads_excerpt(const struct tsi_program *program, int op, int input)
+{
+    struct tsi_chunk_use use = {program, (uint32_t)op, input, program->ops[op].task_count / 2, 0};
+    struct tsi_chunk_set set = tsi_program_deps(program, use.op, input, use.chunk);
+    struct tsi_excerpt excerpt;
+    return tsi_chunk_set_next(&set, &use.source) && tsi_excerpt_find(&use, &excerpt);
+}
+
 static enum kind
 classify(const struct tsi_program *program, int op, int input, int workers)
 {
@@ -60,6 +70,9 @@ classify(const struct tsi_program *program, int op, int input, int workers)
         return UNCOUNTED;
     }
     const bool joins = count_deps(program, op, input, reader->task_count / 2) > 1;
+    if (reads_excerpt(program, op, input)) {
+        return LOCAL;
+    }
     if (tsi_streams_repeats(&reader->inputs[input].map, &reader->loop)) {
         return joins || reader->input_count > 1 ? SHARED : UNCOUNTED;
     }
@@ -68,6 +81,16 @@ classify(const struct tsi_program *program, int op, int input, int workers)
                            (source->work == TSI_WORK_MATMUL && source->is_planes) ||
                            reader->task_count < (uint32_t)workers;
     return joins && is_spread ? SCATTERED : LOCAL;
+}
+
+// Whether the chunks of `op` are persisted, or are made from persisted chunks alone.
+static bool
+follows_persisted(const struct tsi_program *program, const struct tsi_chunk_op *op)
+{
+    while (op->input_count == 1) {
+        op = &program->ops[op->inputs[0].op];
+    }
+    return op->work == TSI_WORK_KEPT;
 }
 
 // A chunk that a task reads.
@@ -85,7 +108,7 @@ take_samples(const struct tsi_program *program, int op, int input, int64_t chunk
     struct tsi_chunk_use use = {program, (uint32_t)op, input, chunk, 0};
     struct tsi_chunk_set set = tsi_program_deps(program, use.op, input, chunk);
     const double weight = fmax((double)tsi_chunk_set_count(&set) / SAMPLED_CHUNKS, 1);
-    const bool is_fixed = source->work == TSI_WORK_KEPT || count_readers(program, op, input) > 1;
+    const bool is_fixed = follows_persisted(program, source) || count_readers(program, op, input) > 1;
     int count = 0;
     while (count < SAMPLED_CHUNKS && tsi_chunk_set_next(&set, &use.source)) {
         samples[count++] = (struct sample){((double)use.source + 0.5) / source->task_count,

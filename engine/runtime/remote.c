@@ -143,7 +143,7 @@ remote_crew(struct tsi_backend *backend)
         .workers = are_there ? (int)remote->workers : 1,
         .threads = are_there ? (int)remote->worker_threads : 1,
         .memory_bytes = remote->worker_bytes > 0 ? remote->worker_bytes : remote->expected_bytes,
-        .is_apart = remote->has_far_worker && remote->workers > 1,
+        .is_apart = (remote->has_far_worker || !tsi_pages_may_share()) && remote->workers > 1,
         .reserves_for_blas = true};
     pthread_mutex_unlock(&remote->lock);
     return crew;

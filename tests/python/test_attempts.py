@@ -4,8 +4,10 @@
 import builtins
 import contextlib
 import ctypes
+import multiprocessing
 import os
 import pickle
+import signal
 import subprocess
 import sys
 import time
@@ -283,6 +285,30 @@ def test_allowed_failures_limit_the_crashes_of_all_tasks(tmp_path, how):
             x.map_blocks(fragile, meta=META).compute(retries=5)
         assert "fragile" in raised.value.task and raised.value.allowed_failures == 1
         assert (once.counts, always.counts, in_call.counts) == ([2], [2], [2])
+        assert "fragile" in client.scheduler_info()["lost_workers"][0]["cause"]
+
+
+def test_a_source_that_keeps_crashing_is_named(tmp_path):
+    class Fragile(Source):
+        def __getitem__(self, key):
+            return crash(always, VALUES[key])
+
+    always = Flaky(tmp_path, 99)
+    with start(), pytest.raises(tessera.distributed.KilledWorker, match=r"\(Fragile\)"):
+        da.from_array(Fragile(always), chunks=-1, meta=META).compute()
+
+
+def test_terminating_a_forked_child_spares_its_worker():
+    def fork_and_terminate():
+        child = multiprocessing.get_context("fork").Process(target=time.sleep, args=[PATIENCE])
+        child.start()
+        child.terminate()
+        child.join()
+        return child.exitcode, os.getpid()
+
+    with start() as client:
+        status, worker = client.submit(fork_and_terminate).result(PATIENCE / 2)
+        assert (status, worker) == (-signal.SIGTERM, client.submit(os.getpid).result(PATIENCE))
 
 
 @pytest.mark.parametrize("source", ["persisted", "scattered", "delayed", "argument"])

@@ -223,9 +223,11 @@ def random_grid(chunks):
         lambda x: x + da.roll(x, 1, 0) + da.roll(x, -1, 0) + da.roll(x, 1, 1),
         lambda x: x[2:, 1:-1] + x[:-2, 1:-1] + x[1:-1, 2:] + x[1:-1, :-2],
         lambda x: da.overlap.overlap(x, 2, "reflect"),
+        lambda x: x[::7, ::-5] + x[::-7, ::5],
+        lambda x: x - x[3],
     ],
 )
-def test_a_stencil_moves_its_halos(hosts, step):
+def test_halos_and_slices_move_alone(hosts, step):
     """A worker may take over some chunks at any time, so the best of several runs counts."""
     x = random_grid(256)
     moved, predicted = min(measure(hosts, step(x)) for _ in range(8))

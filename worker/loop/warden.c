@@ -14,6 +14,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/base/reads.h"
 #include "worker/core/worker_view.h"
 #include "worker/loop/loop.h"
 
@@ -49,7 +50,9 @@ tsi_warden_admit(struct tsi_worker_loop *loop, const struct tsi_worker_action *a
     struct tsi_warden_memory *memory = &loop->warden.memory;
     const uint32_t run = action->execute.run;
     struct tsi_mark *mark = &loop->warden.marks->runs[run];
-    const char *name = action->execute.program->ops[action->execute.op].call.function;
+    const struct tsi_chunk_op *op = &action->execute.program->ops[action->execute.op];
+    // All Python functions have the same few names in the engine.
+    const char *name = tsi_function_is_python(op->call.function) ? op->label : op->call.function;
     const size_t length = strnlen(name, sizeof mark->function - 1);
     mark->key = tsi_key_of(action->execute.job, action->execute.task);
     mark->chunk = action->execute.chunk;

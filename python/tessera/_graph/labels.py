@@ -55,6 +55,13 @@ def label_of_call(function: Any, args: Any) -> str:
     return label_of(function) or _first_label(tuple(args), 0)
 
 
+def label_of_source(kernel: Any) -> str:
+    """Return the class of the array that a reader slices, or "" if `kernel` is no such reader."""
+    source = kernel.args[0] if isinstance(kernel, partial) and kernel.args else None
+    is_array = hasattr(type(source), "__getitem__") and hasattr(source, "shape")
+    return _printable(type(source).__name__) if is_array else ""
+
+
 def labelled_key(function: Any, token: Any) -> str:
     """Return a key of Dask's form for a call."""
     return f"{str(getattr(function, '__name__', 'call')).strip('<>')}-{token}"

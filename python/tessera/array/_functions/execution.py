@@ -21,7 +21,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.expressions import Handle, Source, live_handles, with_delayed_calls
-from tessera._graph.labels import label_of, label_of_call
+from tessera._graph.labels import label_of, label_of_call, label_of_source
 from tessera._graph.retries import Retries, chunk_keys, count_for
 from tessera._graph.scheduling import Gate
 from tessera._graph.snapshots import Captured
@@ -77,7 +77,9 @@ class FunctionHandle(Handle):
     @property
     def label(self) -> str:
         """The name of the function in plans and messages."""
-        return label_of_call(*self.calls[-1][:2]) if self.calls else label_of(self.kernel)
+        if self.calls:
+            return label_of_call(*self.calls[-1][:2])
+        return label_of(self.kernel) or label_of_source(innermost(self.kernel))
 
     @property
     def is_read_again(self) -> bool:
