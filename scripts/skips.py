@@ -26,6 +26,8 @@ NEED_NAMESPACES = (
     "python.collections_thorough",
     "python.credentials",
     "python.credentials_thorough",
+    "python.hosts",
+    "python.hosts_thorough",
 )
 
 

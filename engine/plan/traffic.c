@@ -108,7 +108,8 @@ take_samples(const struct tsi_program *program, int op, int input, int64_t chunk
     struct tsi_chunk_use use = {program, (uint32_t)op, input, chunk, 0};
     struct tsi_chunk_set set = tsi_program_deps(program, use.op, input, chunk);
     const double weight = fmax((double)tsi_chunk_set_count(&set) / SAMPLED_CHUNKS, 1);
-    const bool is_fixed = follows_persisted(program, source) || count_readers(program, op, input) > 1;
+    const bool is_fixed =
+        follows_persisted(program, source) || count_readers(program, op, input) > 1;
     int count = 0;
     while (count < SAMPLED_CHUNKS && tsi_chunk_set_next(&set, &use.source)) {
         samples[count++] = (struct sample){((double)use.source + 0.5) / source->task_count,

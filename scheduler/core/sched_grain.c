@@ -15,9 +15,7 @@ enum {
     BORDER_BYTES_MIN = 256 << 10,
     // A border in a persisted array counts as this many chunks, since later jobs pay for it too.
     KEPT_BORDER_CHUNKS = 8,
-    // A stripe may have so many tasks for each thread of its worker, or else the second number.
     STRIPE_TASKS_OF_THREAD_MAX = 256,
-    STRIPE_TASKS_ALLOWED = 2048,
     // A source with less than this part of a stripe's border, such as a label, does not begin one.
     SLIGHT_PART = 1024,
 };
@@ -95,8 +93,7 @@ static uint64_t
 find_longest_stripe(const struct tsi_sched *sched, const struct tsi_sched_job *job)
 {
     const struct tsi_sched_grain *grain = &job->grain;
-    const uint64_t tasks = tsi_number_larger_u64(
-        STRIPE_TASKS_OF_THREAD_MAX * sched->threads / grain->workers, STRIPE_TASKS_ALLOWED);
+    const uint64_t tasks = STRIPE_TASKS_OF_THREAD_MAX * sched->threads / grain->workers;
     uint64_t bytes = tsi_saturate_multiply(grain->source_bytes / grain->source_count + 1, tasks);
     if (!grain->keeps) {
         bytes = tsi_number_smaller_u64(

@@ -49,7 +49,7 @@ uses()
     daemons="$daemons $pid"
     wait_for 20 "the beginning of $1" has_lines "$1" ready 1
     echo go >&3
-    wait_for 20 "a number from $1" has_lines "$1" '^[0-9.e+-]*$' 1
+    wait_for 20 "a number from $1" has_lines "$1" '^[0-9.e+-]* moved=[0-9]*B$' 1
     file=$(file_of "$pid")
     grep -q "\"address\": \"$2://" "$file" || fail "$1 is not on $2: $(cat "$file")"
     keys=no

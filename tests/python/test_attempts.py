@@ -201,13 +201,13 @@ def test_a_function_of_keys_chooses_the_retries_of_calls(api, tmp_path):
         other.compute()
 
 
-@pytest.fixture
-def ours(api):
-    if api.place == "dask":
-        pytest.skip("Tessera goes beyond Dask here")
+def beyond_dask(test):
+    """Run a test with the fixture `api`, but not on Dask, which lacks what it checks."""
+    places = pytest.mark.parametrize("api", PLACES[1:], indirect=True)
+    return places(pytest.mark.usefixtures("api")(test))
 
 
-@pytest.mark.usefixtures("ours")
+@beyond_dask
 def test_a_retry_gets_the_inputs_that_its_function_has_overwritten(tmp_path):
     flaky = Flaky(tmp_path, 1)
 
@@ -220,7 +220,7 @@ def test_a_retry_gets_the_inputs_that_its_function_has_overwritten(tmp_path):
     assert_array_equal(x.compute(retries=1), np.arange(2.0**20) * 2 + 1)
 
 
-@pytest.mark.usefixtures("ours")
+@beyond_dask
 def test_annotations_survive_pickling_and_the_correction_of_a_declaration(tmp_path):
     first, second = Flaky(tmp_path, 1), Flaky(tmp_path, 1)
     with tessera.annotate(retries=1):
@@ -234,7 +234,7 @@ def test_annotations_survive_pickling_and_the_correction_of_a_declaration(tmp_pa
     assert (first.counts, masking.counts, second.counts) == ([2], [1], [2])
 
 
-@pytest.mark.usefixtures("ours")
+@beyond_dask
 def test_a_false_declaration_uses_no_retries(tmp_path):
     steady = Flaky(tmp_path, 0)
     x = da.ones(2, chunks=2).map_blocks(lambda b: np.ma.masked_less(steady(b), [0, 2]), meta=META)

@@ -52,22 +52,16 @@ class TimeLimitExceeded(TaskError):
 
 
 class WorkerLostError(TaskError):
-    """The processes that ran a task died repeatedly, or the scheduler has lost the task.
-
-    Attributes
-    ----------
-    task : str
-        The function of the task, with its source line and its chunk if it is a function on chunks.
-    allowed_failures : int
-        How often the task ran again after it had lost its process.
-    """
+    """The processes that ran a task died repeatedly, or the scheduler has lost the task."""
 
     @property
     def task(self) -> str:
+        """The function of the task, with its source line and chunk if it is a function on chunks."""
         return _LOSSES.split(str(self))[0]
 
     @property
     def allowed_failures(self) -> int:
+        """How often the task ran again after it had lost its process."""
         found = _LOSSES.search(str(self))
         return int(found[1]) - 1 if found and found[1] else 0
 
