@@ -7,12 +7,14 @@
 // one that is meant by the task's arguments. It has two names. Workers know the first, which is for
 // what can be described without code, and only the process that made the array knows the second.
 
+#include "engine/base/clock.h"
 #include "engine/base/reads.h"
 #include "python/core/py_box.h"
 #include "python/core/py_calls.h"
 #include "python/core/py_interrupt.h"
 
 // After Python.h, which has to be the first.
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
@@ -261,7 +263,25 @@ is_cancelled(PyObject *module, PyObject *unused)
 }
 
 // These touch only the state of their thread, so they run outside the section.
+// Python's exit ends other threads wherever they are, and the locks that they hold stay taken.
+static PyObject *
+await_functions(PyObject *module, PyObject *unused)
+{
+    const uint64_t until_ns = tsi_clock_ns() + 3 * TSI_SECOND;
+    PyThreadState *state = PyEval_SaveThread();
+    (void)module;
+    (void)unused;
+    do {
+        (void)poll(NULL, 0, 1);
+    } while (tasks_running > 0 && tsi_clock_ns() < until_ns);
+    PyEval_RestoreThread(state);
+    Py_RETURN_NONE;
+}
+
 static PyMethodDef methods[] = {
+    {"await_functions", await_functions, METH_NOARGS,
+     "await_functions()\n--\n\n"
+     "Waits up to three seconds for the functions on chunks that still run in this process."},
     {"is_cancelled", is_cancelled, METH_NOARGS,
      "is_cancelled()\n--\n\nWhether this thread runs a task whose compute has ended."},
     {"set_helper", set_helper, METH_O,

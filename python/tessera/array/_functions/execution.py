@@ -7,6 +7,7 @@ A kernel takes a Task and returns a chunk for each result. It may change and kee
 
 from __future__ import annotations
 
+import atexit
 import contextvars
 import functools
 import os
@@ -41,6 +42,8 @@ from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_
 from tessera.array._functions.watched import innermost, kernel_in, watch_of, without_watch
 
 Selection = Sequence[tuple[int, int]]  # the start and step of each axis of a sliced source
+
+atexit.register(_core.await_functions)  # those of a failed compute may hold a lock, such as h5py's
 
 
 class _Misfit(str):
