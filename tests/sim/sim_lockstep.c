@@ -178,7 +178,6 @@ execute(struct sim_lockstep *cluster, struct sim_lockstep_worker *worker,
                         (1 + noise * cluster->model->jitter));
     }
     cluster->runs++;
-    worker->runs++;
     cluster->inputs += action->execute.input_count;
     cluster->busy_ns += ns;
     answer(worker, cluster->now_ns + ns,
@@ -211,7 +210,6 @@ fetch(struct sim_lockstep *cluster, struct sim_lockstep_worker *worker,
             occupy(&holder->sent_ns, asked_ns, bytes, model->link_bytes_per_ns),
             occupy(&worker->received_ns, asked_ns, bytes, model->link_bytes_per_ns));
     }
-    worker->fetched_bytes += bytes;
     cluster->fetched_bytes += bytes;
     answer(worker, due_ns,
            (struct tsi_worker_event){

@@ -31,8 +31,6 @@ struct sim_lockstep_worker {
     TSI_VEC(struct sim_lockstep_answer) answers;
     uint64_t due_ns; // when it has something to do
     double slowness; // a factor of the time of its tasks
-    uint64_t runs;
-    uint64_t fetched_bytes;
     // When its link in each direction and its disk have done what they were given.
     uint64_t sent_ns, received_ns, disk_ns;
 };
