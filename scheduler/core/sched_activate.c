@@ -100,8 +100,11 @@ find_place(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
     }
     const uint32_t slot = is_loose ? TSI_SLOT_NONE : choose_worker(sched, job, op, task, is_new);
     const bool in_stripe = slot == TSI_SLOT_NONE && !is_loose && is_new;
-    const bool pushed = in_stripe ? tsi_sched_ready_push_stripe(sched, job, op, task)
-                                  : tsi_sched_ready_push(sched, job, task, slot);
+    const bool is_scattered = job->ops[op].gathers && slot != TSI_SLOT_NONE &&
+                              tsi_sched_place_is_scattered(sched, job, op, task, slot);
+    const bool pushed = in_stripe      ? tsi_sched_ready_push_stripe(sched, job, op, task)
+                        : is_scattered ? tsi_sched_ready_push_scattered(sched, job, task)
+                                       : tsi_sched_ready_push(sched, job, task, slot);
     if (!pushed) {
         tsi_sched_job_doom_memory(sched, job);
     }

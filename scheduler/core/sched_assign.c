@@ -123,6 +123,7 @@ record_assignment(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         .estimate_us = job->ops[op].waits > 0 ? 0 : estimate(&job->ops[op], worker, bytes),
         .is_apart = job->attempts.count > 0 && tsi_sched_trouble_get(job, task).is_apart,
         .waits = job->ops[op].waits > 0,
+        .gathers = job->ops[op].gathers,
         .bytes = bytes,
     };
     if (worker->outstanding == 0 && worker->delay_us > 0) {

@@ -147,6 +147,7 @@ tsi_sched_digest(const struct tsi_sched *sched)
         hash = tsi_hash_add(hash, stripe->ticket == 0 ? 0 : stripe->tasks.count - stripe->first);
     }
     hash = mix_heap(hash, &sched->loose);
+    hash = mix_heap(hash, &sched->scattered);
     for (size_t i = 0; i < sched->retries.count; i++) {
         hash = tsi_hash_add(hash, sched->retries.items[i].due_ns);
         hash = tsi_hash_add(hash, sched->retries.items[i].task);

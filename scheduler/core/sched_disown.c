@@ -52,6 +52,7 @@ tsi_sched_ready_purge(struct tsi_sched *sched, uint32_t job_slot)
         purge_heap(&sched->workers.items[i]->steered, job_slot);
     }
     purge_heap(&sched->loose, job_slot);
+    purge_heap(&sched->scattered, job_slot);
     purge_stripes(sched, job_slot);
 }
 
@@ -123,4 +124,5 @@ tsi_sched_ready_fini(struct tsi_sched *sched)
     }
     tsi_vec_fini(&sched->stripes.items);
     tsi_vec_fini(&sched->loose.places);
+    tsi_vec_fini(&sched->scattered.places);
 }

@@ -238,6 +238,7 @@ tsi_sched_worker_add_attempt(struct tsi_sched_worker *worker,
     worker->outstanding++;
     worker->waiting += attempt->waits ? 1 : 0;
     worker->apart += attempt->is_apart ? 1 : 0;
+    worker->gathering += attempt->gathers ? 1 : 0;
     worker->queued_us += attempt->estimate_us;
     worker->reserved_bytes += attempt->bytes;
     tsi_sched_peak_note(worker);
@@ -262,6 +263,7 @@ tsi_sched_worker_remove_attempt(struct tsi_sched_worker *worker, uint32_t attemp
     worker->outstanding--;
     worker->waiting -= gone->waits ? 1 : 0;
     worker->apart -= gone->is_apart ? 1 : 0;
+    worker->gathering -= gone->gathers ? 1 : 0;
     worker->retracting -= gone->retracting ? 1 : 0;
     worker->queued_us -= gone->estimate_us;
     worker->reserved_bytes -= TSI_PLANTED(leaked_reservation) ? 0 : gone->bytes;

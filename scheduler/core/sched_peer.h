@@ -30,6 +30,7 @@ struct tsi_sched_attempt {
     bool retracting;
     bool is_apart;  // no function of another job may run beside it
     bool waits;     // for a server, without a thread
+    bool gathers;   // its operation does
     bool has_copy;  // the worker has what is to be made, from elsewhere
     uint64_t bytes; // reserved for it, and of the copy
 };
@@ -93,8 +94,9 @@ struct tsi_sched_worker {
     uint32_t attempt_first;
     uint32_t attempt_last;
     uint32_t outstanding;
-    uint32_t waiting; // of those, the attempts that wait for a server
-    uint32_t apart;   // likewise, those that run apart
+    uint32_t waiting;   // of those, the attempts that wait for a server
+    uint32_t apart;     // likewise, those that run apart
+    uint32_t gathering; // and those that gather parts
     uint32_t retracting;
     uint32_t next_sequence;
     uint64_t queued_us;

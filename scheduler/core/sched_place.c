@@ -197,6 +197,16 @@ tsi_sched_place_lack(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     return lack;
 }
 
+bool
+tsi_sched_place_is_scattered(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
+                             uint32_t task, uint32_t best)
+{
+    const uint64_t bytes = tsi_sched_job_bytes(job, op, task);
+    const uint64_t average = bytes - bytes / sched->worker_count;
+    return average > 0 &&
+           tsi_sched_place_lack(sched, job, op, task, best).bytes >= average - average / 5;
+}
+
 // How far `whole` goes beyond `taken`, in order from least to most, and never 0.
 static uint64_t
 slack(uint64_t whole, uint64_t taken)

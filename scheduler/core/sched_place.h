@@ -39,4 +39,9 @@ struct tsi_sched_lack {
 struct tsi_sched_lack tsi_sched_place_lack(struct tsi_sched *sched, struct tsi_sched_job *job,
                                            uint32_t op, uint32_t task, uint32_t slot);
 
+// Whether the parts that a task gathers are spread so evenly that its `best` worker would fetch
+// nearly as much as any other.
+bool tsi_sched_place_is_scattered(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
+                                  uint32_t task, uint32_t best);
+
 #endif

@@ -8,24 +8,35 @@
 
 #include "scheduler/core/sched_ready.h"
 
+#include "engine/base/saturate.h"
 #include "scheduler/core/sched_steal.h"
 #include "scheduler/core/sched_stripes.h"
 
 enum { CUTS_SKIPPED_MAX = 256 };
 
-bool
-tsi_sched_ready_push(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
-                     uint32_t slot)
+static bool
+push_heap(struct tsi_sched *sched, struct tsi_sched_heap *heap, struct tsi_sched_job *job,
+          uint32_t task)
 {
     struct tsi_sched_task *record = &job->tasks[task];
     const struct tsi_sched_place place = {record->where, job->slot, task,
                                           tsi_sched_ticket_new(sched)};
-    struct tsi_sched_heap *heap =
-        slot == TSI_SLOT_NONE ? &sched->loose : &sched->workers.items[slot]->heap;
     if (!tsi_sched_heap_push(heap, &place)) {
         return false;
     }
     record->link = place.ticket;
+    return true;
+}
+
+bool
+tsi_sched_ready_push(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
+                     uint32_t slot)
+{
+    struct tsi_sched_heap *heap =
+        slot == TSI_SLOT_NONE ? &sched->loose : &sched->workers.items[slot]->heap;
+    if (!push_heap(sched, heap, job, task)) {
+        return false;
+    }
     if (slot == TSI_SLOT_NONE) {
         tsi_sched_wake_all(sched);
         return true;
@@ -43,15 +54,15 @@ bool
 tsi_sched_ready_steer(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
                       uint32_t slot)
 {
-    struct tsi_sched_task *record = &job->tasks[task];
-    const struct tsi_sched_place place = {record->where, job->slot, task,
-                                          tsi_sched_ticket_new(sched)};
-    if (!tsi_sched_heap_push(&sched->workers.items[slot]->steered, &place)) {
-        return false;
-    }
-    record->link = place.ticket;
     tsi_sched_wake(sched, slot);
-    return true;
+    return push_heap(sched, &sched->workers.items[slot]->steered, job, task);
+}
+
+bool
+tsi_sched_ready_push_scattered(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task)
+{
+    tsi_sched_wake_all(sched);
+    return push_heap(sched, &sched->scattered, job, task);
 }
 
 static bool
@@ -149,6 +160,42 @@ peek_own(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct tsi_sc
     return count > 0;
 }
 
+// Whether the worker should fetch a block before it runs its own tasks. It may if those are no more
+// than the readers of one block, and if half of its memory holds the parts and the new block.
+static bool
+should_fetch_ahead(const struct tsi_sched_worker *worker, const struct tsi_sched_pick *block)
+{
+    struct tsi_sched_job *job = block->job;
+    const uint64_t bytes =
+        worker->reserved_bytes + 2 * job->ops[tsi_sched_job_op(job, block->task)].bytes_max;
+    return worker->gathering == 0 &&
+           worker->heap.places.count <= job->tasks[block->task].users_left &&
+           bytes <= worker->memory_bytes / 2 &&
+           worker->held_bytes + bytes <=
+               tsi_saturate_add(worker->memory_bytes, worker->spill_bytes);
+}
+
+// Replaces the worker's own pick, if it has `any`, by a scattered task. Returns whether it did.
+static bool
+prefer_scattered(struct tsi_sched *sched, const struct tsi_sched_worker *worker, bool any,
+                 struct tsi_sched_pick *pick)
+{
+    struct tsi_sched_pick block;
+    if (!peek_heap(sched, &sched->scattered, false, TSI_PICK_SCATTERED, &block)) {
+        return false;
+    }
+    const uint32_t threads = (uint32_t)worker->threads;
+    const bool is_due =
+        any ? worker->gathering < threads &&
+                  tsi_sched_rank_before(tsi_sched_pick_rank(&block), tsi_sched_pick_rank(pick))
+            : tsi_sched_worker_busy(worker) < threads;
+    if (!is_due && !((!any || pick->job == block.job) && should_fetch_ahead(worker, &block))) {
+        return false;
+    }
+    *pick = block;
+    return true;
+}
+
 // Whether the worker should take a stripe: it has nothing (`pick` NULL), or another job's turn is
 // earlier than that of the task that it would run.
 static bool
@@ -170,6 +217,9 @@ tsi_sched_ready_peek(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     bool any = peek_own(sched, worker, pick);
     while (wants_stripe(sched, any ? pick : NULL) && tsi_sched_stripes_take_free(sched, worker)) {
         any = peek_own(sched, worker, pick);
+    }
+    if (sched->scattered.places.count > 0 && prefer_scattered(sched, worker, any, pick)) {
+        return true;
     }
     while (!any && steal != TSI_STEAL_NOTHING && sched->stealable > 0 && sched->splits_pay &&
            tsi_sched_stripes_split(sched, worker)) {
@@ -193,6 +243,9 @@ tsi_sched_ready_take(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         break;
     case TSI_PICK_LOOSE:
         tsi_sched_heap_remove(&sched->loose, 0);
+        break;
+    case TSI_PICK_SCATTERED:
+        tsi_sched_heap_remove(&sched->scattered, 0);
         break;
     case TSI_PICK_STRIPE:
         sched->stripes.items.items[pick->from].first++;

@@ -9,6 +9,10 @@
 // worker are loose: any worker may take them. Those that a worker had no room for are steered to
 // one that has: nobody else may take them.
 //
+// A task that gathers a block of a shuffle from all workers is *scattered*, and is as good on one
+// as on another. A worker takes the next one while it still works on its last block, so that its
+// link is not idle meanwhile.
+//
 // A place is named by a ticket, which is also in the task's record. A task that left QUEUED and
 // came again has another ticket, and its old place is skipped when it is found.
 
@@ -48,6 +52,7 @@ enum tsi_sched_pick_source {
     TSI_PICK_OWN,
     TSI_PICK_STEERED,
     TSI_PICK_LOOSE,
+    TSI_PICK_SCATTERED,
     TSI_PICK_STRIPE,
     TSI_PICK_STOLEN,
 };
@@ -67,6 +72,10 @@ bool tsi_sched_ready_push(struct tsi_sched *sched, struct tsi_sched_job *job, ui
 // Leaves a task to the worker in `slot` alone; false when memory is out.
 bool tsi_sched_ready_steer(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
                            uint32_t slot);
+
+// Offers a scattered task to all workers; false when memory is out.
+bool tsi_sched_ready_push_scattered(struct tsi_sched *sched, struct tsi_sched_job *job,
+                                    uint32_t task);
 
 // Appends a task to the open stripe of its job; false when memory is out.
 bool tsi_sched_ready_push_stripe(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,

@@ -100,6 +100,7 @@ struct tsi_sched {
 
     struct tsi_sched_stripes stripes;
     struct tsi_sched_heap loose;
+    struct tsi_sched_heap scattered;
     uint32_t next_ticket;
     uint32_t rank_now; // the highest of those that were given to workers
     uint64_t queued;   // tasks in QUEUED

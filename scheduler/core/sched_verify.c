@@ -79,6 +79,7 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
     uint32_t count = 0;
     uint32_t retracting = 0;
     uint32_t waiting = 0;
+    uint32_t gathering = 0;
     uint32_t at = worker->attempt_first;
     while (at != TSI_ATTEMPT_NONE && verify->broken == NULL) {
         check_attempt(verify, worker, at);
@@ -86,6 +87,7 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
         estimates += worker->attempts.items[at].estimate_us;
         retracting += worker->attempts.items[at].retracting ? 1 : 0;
         waiting += worker->attempts.items[at].waits ? 1 : 0;
+        gathering += worker->attempts.items[at].gathers ? 1 : 0;
         count++;
         at = worker->attempts.items[at].next;
     }
@@ -93,7 +95,7 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
     tsi_verify_that(verify,
                     count == worker->outstanding && estimates == worker->queued_us &&
                         retracting == worker->retracting && waiting == worker->waiting &&
-                        waiting <= TSI_WAITS_MAX,
+                        waiting <= TSI_WAITS_MAX && gathering == worker->gathering,
                     "I5: outstanding counts add up");
     return count;
 }
@@ -164,7 +166,7 @@ static bool
 note_places(struct tsi_verify *verify)
 {
     const struct tsi_sched *sched = verify->sched;
-    bool noted = note_heap(verify, &sched->loose);
+    bool noted = note_heap(verify, &sched->loose) && note_heap(verify, &sched->scattered);
     uint64_t stealable = 0;
     for (size_t i = 0; i < sched->workers.count && noted; i++) {
         noted = note_heap(verify, &sched->workers.items[i]->heap) &&

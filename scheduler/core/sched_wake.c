@@ -62,7 +62,8 @@ tsi_sched_wake_later(struct tsi_sched *sched, const struct tsi_sched_worker *wor
 static const uint64_t *
 find_takers(struct tsi_sched *sched, enum tsi_sched_need need)
 {
-    if (sched->loose.places.count > 0 || sched->stripes.first != TSI_STRIPE_NONE) {
+    if (sched->loose.places.count + sched->scattered.places.count > 0 ||
+        sched->stripes.first != TSI_STRIPE_NONE) {
         return sched->starving[need].items;
     }
     const bool has_stripes = sched->splits_pay && tsi_sched_ready_has_stripes(sched);
