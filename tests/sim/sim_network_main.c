@@ -26,6 +26,7 @@
 
 enum { LATITUDES = 721, LONGITUDES = 1440, HOURS_OF_MONTH = 730, SIDE = 2048 };
 
+static const double efficiency_min = 0.7;
 static struct tsi_estimate_crew crew = {.is_apart = true};
 
 struct trial {
@@ -199,18 +200,13 @@ rechunk(struct trial *trial)
 static const struct job {
     const char *name;
     void (*run)(struct trial *trial);
-    double efficiency_min;
     bool has_slow_workers; // every fourth takes three times as long
     bool has_late_workers; // half of them
 } jobs[] = {
-    {"stencil", stencil, 0.7, false, false},
-    {"loop", loop, 0.7, false, false},
-    {"anomalies", anomalies, 0.7, false, false},
-    // The links are idle until all input is read, and while the last blocks are written.
-    {"rechunk", rechunk, 0.5, false, false},
-    {"slow", stencil, 0.7, true, false},
-    {"slow-loop", uneven_loop, 0.7, true, false},
-    {"late-loop", uneven_loop, 0.7, false, true},
+    {"stencil", stencil, false, false},      {"loop", loop, false, false},
+    {"anomalies", anomalies, false, false},  {"rechunk", rechunk, false, false},
+    {"slow", stencil, true, false},          {"slow-loop", uneven_loop, true, false},
+    {"late-loop", uneven_loop, false, true},
 };
 
 static bool
@@ -232,7 +228,7 @@ measure(const struct job *job, const struct sim_lockstep_model *model, struct tr
     const double links_ns = trial.needed_bytes / crew.workers / model->link_bytes_per_ns;
     const double efficiency = fmax(threads_ns, links_ns) / (double)cluster->now_ns;
     const double moved = (double)cluster->fetched_bytes;
-    const bool is_good = efficiency >= job->efficiency_min &&
+    const bool is_good = efficiency >= efficiency_min &&
                          moved <= trial.needed_bytes + trial.allowed * trial.input_bytes;
     printf("%-10s %8.1f %9llu %8.2f %8.2f %8.2f %7.0f %% %8.4f %8.4f %8.2f%s\n", job->name,
            trial.input_bytes / 1e9, (unsigned long long)cluster->runs,
