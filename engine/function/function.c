@@ -133,7 +133,14 @@ tsi_function_run(const char *name, struct tsi_function_task *task)
         return tsi_function_fail_missing(name, task->error);
     }
     task->task.user = function->user;
-    return function->run(&task->task);
+    const int status = (int)function->run(&task->task);
+    if (status == TESS_OK || (status > TESS_RUNNING && status < TESS_STATUS_COUNT)) {
+        return (tess_status)status;
+    }
+    const struct tsi_error given = *task->error;
+    return tsi_error_set(task->error, TESS_EINTERNAL,
+                         "it returned %d instead of TESS_OK or an error such as TESS_EINVAL%s%s",
+                         status, given.text[0] != '\0' ? ": " : "", given.text);
 }
 
 bool

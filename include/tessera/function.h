@@ -73,9 +73,10 @@ typedef struct tess_task {
     bool (*is_cancelled)(const struct tess_task *task);
 } tess_task;
 
-// A named function. `run` is not called if all result blocks are empty, and is retried if it
-// returns TESS_EIO. It should check the number, dtypes and sizes of its blocks, because they are
-// whatever the caller declared.
+// A named function. `run` is not called if all result blocks are empty, and returns TESS_OK
+// or an error. It is retried after TESS_EIO, and after other errors as the session option `retries`
+// allows. It should check the number, dtypes and sizes of its blocks, because they are whatever the
+// caller declared.
 typedef struct tess_function {
     const char *name;
     tess_status (*run)(tess_task *task);

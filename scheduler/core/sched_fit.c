@@ -343,6 +343,26 @@ advise(char out[TSI_SHAPE_TEXT_MAX + 64], const struct tsi_program *program,
     return out;
 }
 
+static const struct tsi_grid *
+first_result_grid(const struct tsi_chunk_op *op)
+{
+    return op->result_count > 0 ? &op->results[0].grid : &op->array;
+}
+
+// The chunks that make the tasks of a call large. For a write, they are those of its input.
+static const struct tsi_grid *
+find_largest_grid(const struct tsi_program *program, const struct tsi_chunk_op *op)
+{
+    const struct tsi_chunk_op *largest = op;
+    for (int i = 0; i < op->input_count; i++) {
+        const struct tsi_chunk_op *input = &program->ops[op->inputs[i].op];
+        if (tsi_chunk_op_bytes_max(input) > tsi_chunk_op_bytes_max(largest)) {
+            largest = input;
+        }
+    }
+    return first_result_grid(largest);
+}
+
 static void
 refuse(struct tsi_sched *sched, struct tsi_sched_job *job, const struct need *need)
 {
@@ -353,9 +373,8 @@ refuse(struct tsi_sched *sched, struct tsi_sched_job *job, const struct need *ne
     char limit[TSI_BYTES_TEXT_MAX];
     char advice[TSI_SHAPE_TEXT_MAX + 64];
     int64_t size[TESS_NDIM_MAX] = {0};
-    const struct tsi_grid *grid = !counts_tasks(largest)      ? &largest->loop
-                                  : largest->result_count > 0 ? &largest->results[0].grid
-                                                              : &largest->array;
+    const struct tsi_grid *grid =
+        counts_tasks(largest) ? find_largest_grid(job->program, largest) : &largest->loop;
     for (int i = 0; i < grid->ndim; i++) {
         size[i] = tsi_axis_chunk_size_max(&grid->axis[i]);
     }

@@ -242,11 +242,14 @@ retry_pause(const struct tsi_sched *sched, int retry)
 
 // What was done about the failure of a task, in words.
 static void
-tell_tries(const struct tsi_sched *sched, tess_status status, int retries, char *out, size_t bytes)
+tell_tries(const struct tsi_sched *sched, const struct tsi_chunk_op *op, tess_status status,
+           int retries, char *out, size_t bytes)
 {
     const unsigned long long first = retry_pause(sched, 1) / ns_in_ms;
     if (status != TESS_EIO && retries > 0) {
         snprintf(out, bytes, "tried %d times", retries + 1);
+    } else if (status != TESS_EIO && tsi_user_is_called(op) && !is_final(status)) {
+        snprintf(out, bytes, "not tried again: retries is 0");
     } else if (status != TESS_EIO) {
         snprintf(out, bytes, "not tried again: it would fail the same way");
     } else if (retries == 0) {
@@ -283,7 +286,8 @@ on_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t att
     const tess_status status = is_error ? end->status : TESS_EINTERNAL;
     char place[TSI_ERROR_TEXT_MAX / 2];
     char tries[96];
-    tell_tries(sched, status, retries, tries, sizeof tries);
+    tell_tries(sched, &job->program->ops[tsi_sched_job_op(job, end->task)], status, retries, tries,
+               sizeof tries);
     if (end->text != NULL && end->text[0] != '\0') {
         tsi_sched_job_doom(sched, job, status, "%s (%s)", end->text, tries);
         return;

@@ -50,7 +50,9 @@ expect(tess_session *session, int64_t failures, tess_status status, int most_run
     }
     const tess_status ended = tess_compute(tess_map_blocks(&apply, &x, 1), found, sizeof found);
     const char *text = tess_session_error(session);
-    test_check(ended == (words != NULL ? status : TESS_OK), "it ended with '%s'", text);
+    const bool is_error = (int)status > TESS_RUNNING && status < TESS_STATUS_COUNT;
+    const tess_status failure = is_error ? status : TESS_EINTERNAL;
+    test_check(ended == (words != NULL ? failure : TESS_OK), "it ended with '%s'", text);
     test_check(words == NULL || strstr(text, words) != NULL, "the message is '%s'", text);
     for (int i = 0; i < CHUNKS; i++) {
         test_check(words != NULL ? runs[i] <= most_runs
@@ -104,9 +106,11 @@ main(void)
         test_check(tess_session_status(session) == TESS_EINVAL, "invalid retries were accepted");
         tess_session_close(session);
     }
-    check_retries("embedded", 0, TESS_EINVAL, 1, "attempt 1 (not tried again");
+    check_retries("embedded", 0, TESS_EINVAL, 1, "attempt 1 (not tried again: retries is 0)");
+    check_retries("embedded", 0, TESS_ENOMEM, 1, "attempt 1 (not tried again");
+    check_retries("embedded", 1, TESS_RUNNING, 2, "returned 1 instead of TESS_OK");
     check_retries("embedded", 2, TESS_EINVAL, 3, "attempt 3 (tried 3 times)");
-    check_retries("embedded", 2, TESS_ESHAPE, 1, "attempt 1 (not tried again");
+    check_retries("embedded", 2, TESS_ESHAPE, 1, "attempt 1 (not tried again: it would fail");
     check_retries("embedded", 3, TESS_EIO, 4, "attempt 4 (tried 4 times, with pauses");
 
     test_scheduler_start(&cluster, NULL);
@@ -114,6 +118,8 @@ main(void)
     test_check(pthread_create(&worker, NULL, work, cluster.file) == 0, "no thread");
     test_workers_await(&cluster, 1);
     check_retries(cluster.file, 2, TESS_EINVAL, 3, "attempt 3 (tried 3 times)");
+    check_retries(cluster.file, 0, TESS_RUNNING, 1, "returned 1 instead of TESS_OK");
+    check_retries(cluster.file, 1, TESS_STATUS_COUNT, 2, "TESS_EINVAL: attempt 2 (tried 2 times)");
     atomic_store(&wish, TESS_WORKER_STOP);
     pthread_join(worker, NULL);
     test_cluster_stop(&cluster);

@@ -62,6 +62,12 @@ def test_a_job_far_beyond_the_limits_is_refused(code, variables):
     assert lines[1] == "done"
 
 
+def test_a_refused_write_names_the_shape_of_its_data(tmp_path):
+    write = f"noise(8).rechunk(-1).to_zarr({str(tmp_path / 'x.zarr')!r}, compute=False)"
+    lines, _ = outputs(f"attempt({write})")
+    assert "one chunk of shape (8, 131072) needs" in lines[0]
+
+
 @pytest.mark.parametrize("place", PLACES)
 def test_a_job_far_beyond_the_disk_is_refused(place):
     lines, _ = outputs(place + "attempt(spread(noise(10**6, 2**22)))", TESSERA_MEMORY_LIMIT="1GB")
