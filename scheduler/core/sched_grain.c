@@ -15,6 +15,9 @@ enum {
     BORDER_BYTES_MIN = 256 << 10,
     // A border in a persisted array counts as this many chunks, since later jobs pay for it too.
     KEPT_BORDER_CHUNKS = 8,
+    // A persisted array with less than this part of the bytes of the sources, such as a mask, does
+    // not decide where the job runs.
+    KEPT_PART = 16,
     STRIPE_TASKS_OF_THREAD_MAX = 256,
     // A source with less than this part of a stripe's border, such as a label, does not begin one.
     SLIGHT_PART = 1024,
@@ -32,16 +35,19 @@ is_large_to_keep(const struct tsi_sched_op *op)
     return op->bytes_max >= BORDER_BYTES_MIN / KEPT_BORDER_CHUNKS;
 }
 
-static bool
-streams_kept(const struct tsi_sched_job *job, const struct tsi_chunk_op *op, uint64_t streams)
+// The size of the largest persisted array that an operation streams.
+static uint64_t
+count_kept_bytes(const struct tsi_sched_job *job, const struct tsi_chunk_op *op, uint64_t streams)
 {
+    uint64_t bytes = 0;
     for (int k = 0; k < op->input_count; k++) {
         const struct tsi_sched_op *source = &job->ops[op->inputs[k].op];
         if ((streams >> k & 1) != 0 && source->work == TSI_WORK_KEPT && is_large_to_keep(source)) {
-            return true;
+            bytes = tsi_number_larger_u64(bytes,
+                                          tsi_saturate_multiply(source->count, source->bytes_max));
         }
     }
-    return false;
+    return bytes;
 }
 
 // A root that waits for a smaller one, such as its indices, cannot go into a stripe. The smaller
@@ -64,6 +70,7 @@ void
 tsi_sched_grain_init(struct tsi_sched_job *job, const struct tsi_streams_op *streams)
 {
     struct tsi_sched_grain *grain = &job->grain;
+    uint64_t kept_bytes = 0;
     for (int i = 0; i < job->program->op_count; i++) {
         struct tsi_sched_op *op = &job->ops[i];
         op->streams = streams[i].streams;
@@ -71,7 +78,8 @@ tsi_sched_grain_init(struct tsi_sched_job *job, const struct tsi_streams_op *str
         op->is_root = streams[i].is_root;
         op->group_bytes = streams[i].group_bytes;
         grain->border_bytes = tsi_number_larger_u64(grain->border_bytes, streams[i].joined_bytes);
-        grain->reads_kept |= streams_kept(job, &job->program->ops[i], op->streams);
+        kept_bytes = tsi_number_larger_u64(
+            kept_bytes, count_kept_bytes(job, &job->program->ops[i], op->streams));
         if (op->is_root) {
             op->led_bytes = count_led_bytes(job, op, streams);
             grain->source_count += op->count;
@@ -84,6 +92,7 @@ tsi_sched_grain_init(struct tsi_sched_job *job, const struct tsi_streams_op *str
                 grain->border_bytes, tsi_saturate_multiply(op->bytes_max, KEPT_BORDER_CHUNKS));
         }
     }
+    grain->reads_kept = kept_bytes > grain->source_bytes / KEPT_PART;
     if (grain->border_bytes < BORDER_BYTES_MIN || grain->source_bytes == 0) {
         grain->border_bytes = 0;
     }
