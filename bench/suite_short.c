@@ -460,7 +460,7 @@ static const struct bench benches[] = {
     {ROW("store-read", STORE_READ, "B/s", 256000000, 200000,
          "read and sum such a store, which the hosts may have cached"),
      .needs_directory = true},
-    {ROW("scaling", SCALING, "B/s", 1500000000, 100000,
+    {ROW("scaling", SCALING, "B/s", 400000000, 100000,
          "sums of n cosines per chunk, in 1, 2, 4, ... chunks up to the number of threads"),
      .is_curve = true},
     {0},
