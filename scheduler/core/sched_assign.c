@@ -134,7 +134,7 @@ record_assignment(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     if (at == TSI_ATTEMPT_NONE) {
         return false;
     }
-    worker->known.items[job->slot].assigned++;
+    worker->known.items[job->slot].assigned += tsi_sched_grain_is_large(&job->ops[op]) ? 1 : 0;
     worker->next_sequence += TSI_PLANTED(reused_sequence) ? 0 : 1;
     if (tsi_sched_rank_before(sched->rank_now, attempt.rank)) {
         sched->rank_now = attempt.rank;

@@ -29,8 +29,8 @@ add_quarter(uint64_t bytes)
     return tsi_saturate_add(bytes, bytes / 4);
 }
 
-static bool
-is_large_to_keep(const struct tsi_sched_op *op)
+bool
+tsi_sched_grain_is_large(const struct tsi_sched_op *op)
 {
     return op->bytes_max >= BORDER_BYTES_MIN / KEPT_BORDER_CHUNKS;
 }
@@ -42,7 +42,8 @@ count_kept_bytes(const struct tsi_sched_job *job, const struct tsi_chunk_op *op,
     uint64_t bytes = 0;
     for (int k = 0; k < op->input_count; k++) {
         const struct tsi_sched_op *source = &job->ops[op->inputs[k].op];
-        if ((streams >> k & 1) != 0 && source->work == TSI_WORK_KEPT && is_large_to_keep(source)) {
+        if ((streams >> k & 1) != 0 && source->work == TSI_WORK_KEPT &&
+            tsi_sched_grain_is_large(source)) {
             bytes = tsi_number_larger_u64(bytes,
                                           tsi_saturate_multiply(source->count, source->bytes_max));
         }
@@ -86,7 +87,7 @@ tsi_sched_grain_init(struct tsi_sched_job *job, const struct tsi_streams_op *str
             grain->source_bytes = tsi_saturate_add(grain->source_bytes,
                                                    tsi_saturate_multiply(op->count, op->bytes_max));
         }
-        if (op->target_mode == TSI_TARGET_KEEP && is_large_to_keep(op)) {
+        if (op->target_mode == TSI_TARGET_KEEP && tsi_sched_grain_is_large(op)) {
             grain->keeps = true;
             grain->border_bytes = tsi_number_larger_u64(
                 grain->border_bytes, tsi_saturate_multiply(op->bytes_max, KEPT_BORDER_CHUNKS));

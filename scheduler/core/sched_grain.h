@@ -15,6 +15,7 @@
 
 struct tsi_sched;
 struct tsi_sched_job;
+struct tsi_sched_op;
 
 struct tsi_sched_grain {
     uint64_t border_bytes; // that a border between two stripes may move; 0: too few to matter
@@ -33,6 +34,9 @@ struct tsi_sched_grain {
     uint64_t groups[2]; // the largest that fits into a stripe: in this one, and in the one before
     bool is_complete;
 };
+
+// Whether the chunks of an operation are so large that it matters where they are persisted.
+bool tsi_sched_grain_is_large(const struct tsi_sched_op *op);
 
 // Describes the job and its operations.
 void tsi_sched_grain_init(struct tsi_sched_job *job, const struct tsi_streams_op *streams);

@@ -41,7 +41,7 @@ struct tsi_sched_known {
     bool has_program;
     uint64_t peak_bytes; // of the books, from when it was told to the last call of sched_peak.c
     uint64_t peak_bytes_measured; // as the worker reported it
-    uint64_t assigned;            // attempts of the job
+    uint64_t assigned;            // attempts of the job that make large chunks
 };
 
 // A chunk that is on its way to a worker in a broadcast (sched_broadcast.h).

@@ -168,6 +168,21 @@ uneven_loop(struct trial *trial)
     trial->allowed = 2.5;
 }
 
+// All tasks read one small chunk, and so begin in the queue of its worker.
+static void
+outer(struct trial *trial)
+{
+    const int64_t height = 16;
+    const int64_t side = height * SIDE;
+    tess_array *down = tess_arange(trial->session, 0, height * 32 * crew.threads, 1,
+                                   TESS_CHUNKS(height), TESS_F64);
+    tess_array *across = tess_arange(trial->session, 0, side, 1, TESS_CHUNKS(side), TESS_F64);
+    tess_array *x = tess_add(tess_expand_dims(tess_cos(down), TESS_AXIS(1)), tess_cos(across));
+    trial->input_bytes = (double)tess_array_bytes(x);
+    run(trial, x, TSI_TARGET_KEEP);
+    trial->allowed = 0.01;
+}
+
 static void
 anomalies(struct trial *trial)
 {
@@ -204,9 +219,9 @@ static const struct job {
     bool has_late_workers; // half of them
 } jobs[] = {
     {"stencil", stencil, false, false},      {"loop", loop, false, false},
-    {"anomalies", anomalies, false, false},  {"rechunk", rechunk, false, false},
-    {"slow", stencil, true, false},          {"slow-loop", uneven_loop, true, false},
-    {"late-loop", uneven_loop, false, true},
+    {"outer", outer, false, false},          {"anomalies", anomalies, false, false},
+    {"rechunk", rechunk, false, false},      {"slow", stencil, true, false},
+    {"slow-loop", uneven_loop, true, false}, {"late-loop", uneven_loop, false, true},
 };
 
 static bool
