@@ -184,10 +184,14 @@ prefer_scattered(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
     if (!peek_heap(sched, &sched->scattered, false, TSI_PICK_SCATTERED, &block)) {
         return false;
     }
+    // The last blocks go to whoever is first.
     const uint32_t threads = (uint32_t)worker->threads;
+    const uint64_t share = sched->scattered.places.count / sched->worker_count + 1;
+    if (worker->gathering >= threads || worker->gathering >= share) {
+        return false;
+    }
     const bool is_due =
-        any ? worker->gathering < threads &&
-                  tsi_sched_rank_before(tsi_sched_pick_rank(&block), tsi_sched_pick_rank(pick))
+        any ? tsi_sched_rank_before(tsi_sched_pick_rank(&block), tsi_sched_pick_rank(pick))
             : tsi_sched_worker_busy(worker) < threads;
     if (!is_due && !((!any || pick->job == block.job) && should_fetch_ahead(worker, &block))) {
         return false;
