@@ -39,12 +39,15 @@ tess_thorough(sim.passes_thorough)
 if(TESSERA_SANITIZE STREQUAL "")
     tess_add_test(sim.network sim COMMAND sim_network_main 4 2 10)
     tess_add_test(sim.network_broadcast sim COMMAND sim_network_main 32 2 10 anomalies)
-    # On 256 workers, the rechunk misses its target; see "Slow links" in the benchmarks.
-    tess_add_test(sim.network_rechunk sim COMMAND sim_network_main 16 2 10 rechunk)
-    foreach(job IN ITEMS stencil loop anomalies)
+    tess_add_test(sim.network_shuffle sim COMMAND sim_network_main 16 2 10 rechunk)
+    foreach(job IN ITEMS stencil loop anomalies rechunk)
         tess_add_test(sim.network_${job} sim COMMAND sim_network_main 256 8 10 ${job})
         tess_thorough(sim.network_${job})
     endforeach()
+    # On 256 workers, the rechunk misses its target (see "Slow links" in the benchmarks). It must
+    # still reach 50 % of the limit, and move less than 1.4 times its input.
+    set_tests_properties(sim.network_rechunk PROPERTIES
+        PASS_REGULAR_EXPRESSION " ([5-9][0-9]|100) % +(0[.]|1[.][0-3])")
 endif()
 tess_add_test(sim.big sim COMMAND sim_main --big 200 100000)
 if(TESSERA_SANITIZE STREQUAL "")

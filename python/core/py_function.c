@@ -262,7 +262,6 @@ is_cancelled(PyObject *module, PyObject *unused)
     return PyBool_FromLong(own_task != NULL && own_task->is_cancelled(own_task));
 }
 
-// These touch only the state of their thread, so they run outside the section.
 // Python's exit ends other threads wherever they are, and the locks that they hold stay taken.
 static PyObject *
 await_functions(PyObject *module, PyObject *unused)
@@ -278,6 +277,7 @@ await_functions(PyObject *module, PyObject *unused)
     Py_RETURN_NONE;
 }
 
+// These touch only the state of their thread, so they run outside the section.
 static PyMethodDef methods[] = {
     {"await_functions", await_functions, METH_NOARGS,
      "await_functions()\n--\n\n"
