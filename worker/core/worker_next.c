@@ -15,16 +15,23 @@
 // Later than all tasks that are here: from here on by distance, up to UINT64_MAX for never.
 #define LATER (UINT64_MAX - UINT32_MAX)
 
-// How far ahead, as a part of the operation in 1/2³², the next task of `op` is that reads `chunk`
-// of `source` by `input`; UINT32_MAX if there is none.
+// The first task of `op` from `frontier` on that reads `chunk` of `source` by `input`, or
+// UINT32_MAX if there is none.
 static uint32_t
-distance_by(const struct tsi_chunk_op *op, const struct tsi_input *input,
-            const struct tsi_chunk_op *source, int64_t chunk, int64_t frontier)
+find_user(const struct tsi_chunk_op *op, const struct tsi_input *input,
+          const struct tsi_chunk_op *source, int64_t chunk, int64_t frontier)
 {
     struct tsi_chunk_set users = tsi_index_map_users(&input->map, &op->loop, &source->array, chunk);
     int64_t next = 0;
     tsi_chunk_set_skip(&users, frontier);
-    if (!tsi_chunk_set_next(&users, &next) || op->task_count == 0) {
+    return tsi_chunk_set_next(&users, &next) && op->task_count > 0 ? (uint32_t)next : UINT32_MAX;
+}
+
+// How far ahead the task `next` of `op` is, as a part of the operation in 1/2³².
+static uint32_t
+distance_to(const struct tsi_chunk_op *op, uint32_t next, int64_t frontier)
+{
+    if (next == UINT32_MAX) {
         return UINT32_MAX;
     }
     // An operation that has not begun belongs to a later pass than those that have.
@@ -39,9 +46,12 @@ is_moved_at_once(const struct tsi_program *program, int source, int user)
     return program->ops[source].work != TSI_WORK_KEPT && tsi_chunk_op_is_cut(program, user);
 }
 
-// The distance over all operations of a job that read `chunk` of operation `source`.
+// The distance over all operations of a job that read `chunk` of operation `source`. `found` is the
+// result of the last search for a user of this chunk in this job. It holds until that user is
+// assigned, so a shuffle's many parts are not looked up again whenever room is needed.
 static uint32_t
-distance_in(const struct tsi_worker_job *job, uint32_t source, uint32_t chunk)
+distance_in(const struct tsi_worker_job *job, uint32_t source, uint32_t chunk,
+            struct tsi_worker_user *found)
 {
     const struct tsi_program *program = job->program;
     const struct tsi_readers *readers = &job->readers;
@@ -54,8 +64,13 @@ distance_in(const struct tsi_worker_job *job, uint32_t source, uint32_t chunk)
         if (is_moved_at_once(program, (int)source, edge->op)) {
             return 0;
         }
-        const uint32_t distance = distance_by(op, &op->inputs[edge->input], &program->ops[source],
-                                              chunk, job->needs[edge->op].frontier);
+        const int64_t frontier = job->needs[edge->op].frontier;
+        if (found->edge != at + 1 || found->task < frontier) {
+            found->edge = at + 1;
+            found->task =
+                find_user(op, &op->inputs[edge->input], &program->ops[source], chunk, frontier);
+        }
+        const uint32_t distance = distance_to(op, found->task, frontier);
         least = distance < least ? distance : least;
     }
     return least;
@@ -69,8 +84,9 @@ distance_as_kept(const struct tsi_worker_job *job, tsi_key key)
     const uint32_t count = tsi_readers_aliases(&job->readers, key, &aliases);
     uint32_t least = UINT32_MAX;
     for (uint32_t i = 0; i < count; i++) {
+        struct tsi_worker_user found = {0};
         const uint32_t distance =
-            distance_in(job, aliases[i].op, (uint32_t)(key - aliases[i].first));
+            distance_in(job, aliases[i].op, (uint32_t)(key - aliases[i].first), &found);
         least = distance < least ? distance : least;
     }
     return least;
@@ -86,7 +102,7 @@ find_readers(struct tsi_worker_job *job)
 }
 
 static uint64_t
-later(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
+later(const struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
 {
     uint32_t least = UINT32_MAX;
     const struct tsi_program *program = chunk->job->program;
@@ -96,7 +112,8 @@ later(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
         if (chunk->job->needs[op].is_delivered) {
             return LATER; // the client takes it as soon as it can
         }
-        least = distance_in(chunk->job, (uint32_t)op, task - program->ops[op].task_base);
+        least = distance_in(chunk->job, (uint32_t)op, task - program->ops[op].task_base,
+                            &chunk->next_user);
     }
     // The list starts with the newest jobs, and may end with thousands that only hold chunks.
     size_t left = worker->kept_readers;
@@ -111,7 +128,7 @@ later(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
 }
 
 uint64_t
-tsi_worker_next_use(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk)
+tsi_worker_next_use(const struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
 {
     // Else tasks here and peers that want the same room in turn could keep it from each other.
     if (chunk->demanded && chunk->state == TSI_WORKER_HELD &&

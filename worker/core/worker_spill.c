@@ -19,7 +19,6 @@
 // is written, it stays.
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "engine/base/check.h"
 #include "worker/core/worker_state.h"
@@ -204,15 +203,48 @@ evict(struct tsi_worker *worker, struct tsi_worker_chunk *chunk)
 
 // Needed last comes first; among equals the youngest record, as when an array is gone through again
 // and again.
-static int
-compare_victims(const void *a, const void *b)
+static bool
+leaves_before(const struct tsi_worker_victim *x, const struct tsi_worker_victim *y)
 {
-    const struct tsi_worker_victim *x = a;
-    const struct tsi_worker_victim *y = b;
     if (x->next_use != y->next_use) {
-        return x->next_use > y->next_use ? -1 : 1;
+        return x->next_use > y->next_use;
     }
-    return x->chunk->entry.order > y->chunk->entry.order ? -1 : 1;
+    return x->chunk->entry.order > y->chunk->entry.order;
+}
+
+// Moves the victim at `at` down a binary heap whose root is the first to leave.
+static void
+sink_victim(struct tsi_worker_victim *victims, size_t count, size_t at)
+{
+    const struct tsi_worker_victim moved = victims[at];
+    for (size_t child = 2 * at + 1; child < count; child = 2 * at + 1) {
+        if (child + 1 < count && leaves_before(&victims[child + 1], &victims[child])) {
+            child++;
+        }
+        if (!leaves_before(&victims[child], &moved)) {
+            break;
+        }
+        victims[at] = victims[child];
+        at = child;
+    }
+    victims[at] = moved;
+}
+
+// Evicts the worker's victims in order until `bytes` are free. One large chunk may be enough among
+// thousands of small ones, so they form a heap instead of being sorted.
+static void
+evict_in_order(struct tsi_worker *worker, uint64_t bytes)
+{
+    struct tsi_worker_victim *victims = worker->victims.items;
+    size_t count = worker->victims.count;
+    for (size_t i = count / 2; i-- > 0;) {
+        sink_victim(victims, count, i);
+    }
+    for (uint64_t freed = 0; count > 0 && freed < bytes;) {
+        freed += evict(worker, victims[0].chunk);
+        victims[0] = victims[--count];
+        sink_victim(victims, count, 0);
+    }
 }
 
 static bool
@@ -246,16 +278,8 @@ evict_some(struct tsi_worker *worker, uint64_t bytes, uint64_t least, uint64_t p
             }
         }
     }
-    if (possible < least) {
-        return;
-    }
-    if (worker->victims.count > 1) {
-        qsort(worker->victims.items, worker->victims.count, sizeof *worker->victims.items,
-              compare_victims);
-    }
-    uint64_t freed = 0;
-    for (size_t i = 0; i < worker->victims.count && freed < bytes; i++) {
-        freed += evict(worker, worker->victims.items[i].chunk);
+    if (possible >= least) {
+        evict_in_order(worker, bytes);
     }
 }
 

@@ -94,6 +94,12 @@ struct tsi_worker_excerpt {
     struct tsi_worker_chunk *read_from; // pinned while the disk reads the excerpt from its extent
 };
 
+// A task that will read a chunk, and that is not assigned yet (worker_next.c).
+struct tsi_worker_user {
+    uint32_t edge; // its place among the job's readers, plus one; 0 before the first search
+    uint32_t task; // within that edge's operation; UINT32_MAX if there is none
+};
+
 struct tsi_worker_chunk {
     struct tsi_worker_entry entry; // in the queue of fetches
     tsi_key key;
@@ -101,6 +107,7 @@ struct tsi_worker_chunk {
     struct tsi_worker_chunk *next; // of the job
     struct tsi_worker_chunk *previous;
     struct tsi_worker_input *users;     // by tasks that have not started
+    struct tsi_worker_user next_user;   // by the tasks to come
     struct tsi_worker_excerpt *excerpt; // NULL if the record is that of a whole chunk
     uint64_t excerpts_cost; // bytes that the disk has read for excerpts since it read all
     uint32_t excerpt_reads; // under way; the whole chunk is not read meanwhile
@@ -475,7 +482,7 @@ bool tsi_worker_stuck_relieve(struct tsi_worker *worker);
 
 // When a chunk will be needed: the priority of the first task that waits with it, or later than all
 // of those, by how far ahead its users are in their operations.
-uint64_t tsi_worker_next_use(const struct tsi_worker *worker, const struct tsi_worker_chunk *chunk);
+uint64_t tsi_worker_next_use(const struct tsi_worker *worker, struct tsi_worker_chunk *chunk);
 
 // worker_tell.c
 
