@@ -5,13 +5,12 @@
 
 #include "engine/function/function.h"
 
-#include "engine/base/reads.h"
-
 #include <stdatomic.h>
 #include <string.h>
 
 #include "engine/base/memory.h"
 #include "engine/base/reads.h"
+#include "engine/base/status.h"
 
 struct entry {
     struct entry *next;
@@ -134,7 +133,7 @@ tsi_function_run(const char *name, struct tsi_function_task *task)
     }
     task->task.user = function->user;
     const int status = (int)function->run(&task->task);
-    if (status == TESS_OK || (status > TESS_RUNNING && status < TESS_STATUS_COUNT)) {
+    if (status == TESS_OK || tsi_status_is_error(status)) {
         return (tess_status)status;
     }
     const struct tsi_error given = *task->error;

@@ -10,6 +10,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/saturate.h"
+#include "engine/base/status.h"
 #include "engine/task/objects.h"
 #include "engine/task/runner_state.h"
 
@@ -71,7 +72,7 @@ tsi_runner_end_badly(struct tsi_runner_job *job, tess_status status, const char 
                      uint32_t pause_ms)
 {
     char whole[TSI_NOTE_TEXT_MAX];
-    const bool is_failure = status > TESS_RUNNING && status < TESS_STATUS_COUNT;
+    const bool is_failure = tsi_status_is_error(status);
     if (!job->has_ended) {
         snprintf(whole, sizeof whole, "%s: %s", job->offer->name, text);
         struct tsi_note note =

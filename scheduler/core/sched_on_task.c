@@ -11,6 +11,7 @@
 #include "engine/base/check.h"
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
+#include "engine/base/status.h"
 #include "engine/program/user.h"
 #include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_lineage.h"
@@ -282,8 +283,7 @@ on_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t att
         return;
     }
     tsi_sched_lost_attempt(sched, worker, attempt, TSI_TASK_ERRED);
-    const bool is_error = end->status > TESS_RUNNING && end->status < TESS_STATUS_COUNT;
-    const tess_status status = is_error ? end->status : TESS_EINTERNAL;
+    const tess_status status = tsi_status_is_error(end->status) ? end->status : TESS_EINTERNAL;
     char place[TSI_ERROR_TEXT_MAX / 2];
     char tries[96];
     tell_tries(sched, &job->program->ops[tsi_sched_job_op(job, end->task)], status, retries, tries,

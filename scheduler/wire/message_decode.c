@@ -6,6 +6,7 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/limits.h"
+#include "engine/base/status.h"
 #include "scheduler/wire/cursor.h"
 #include "scheduler/wire/excerpt_codec.h"
 #include "scheduler/wire/format.h"
@@ -19,7 +20,7 @@ static tess_status
 take_error_status(struct tsi_take *take)
 {
     const uint16_t status = tsi_take_u16(take);
-    tsi_take_check(take, status > TESS_RUNNING && status < TESS_STATUS_COUNT);
+    tsi_take_check(take, tsi_status_is_error(status));
     return take->failed ? TESS_EPROTOCOL : (tess_status)status;
 }
 
@@ -553,8 +554,7 @@ decode_foreign(struct tsi_take *take, uint8_t version, struct tsi_message *messa
         message->hello.library = library = tsi_take_text(take, TSI_WIRE_NAME_MAX);
     } else if (message->type == TSI_MESSAGE_REFUSE) {
         const uint16_t status = tsi_take_u16(take);
-        const bool is_known = status > TESS_RUNNING && status < TESS_STATUS_COUNT;
-        message->refuse.status = is_known ? (tess_status)status : TESS_EVERSION;
+        message->refuse.status = tsi_status_is_error(status) ? (tess_status)status : TESS_EVERSION;
         message->refuse.text = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
     }
     return tsi_error_set(error, TESS_EVERSION,

@@ -4,6 +4,8 @@
 
 #include "scheduler/wire/note.h"
 
+#include "engine/base/status.h"
+
 size_t
 tsi_note_put(struct tsi_put *put, const struct tsi_note *note)
 {
@@ -38,9 +40,8 @@ tsi_note_take(struct tsi_take *take, struct tsi_note *note)
     note->bytes = tsi_take_blob(take, &note->count);
     if (note->kind == TSI_NOTE_RESULT || note->kind == TSI_NOTE_STORED ||
         note->kind == TSI_NOTE_REFUSED) {
-        tsi_take_check(take, note->number == TESS_OK ||
-                                 (note->number > TESS_RUNNING && note->number < TESS_STATUS_COUNT &&
-                                  note->count <= TSI_NOTE_TEXT_MAX));
+        tsi_take_check(take, note->number == TESS_OK || (tsi_status_is_error(note->number) &&
+                                                         note->count <= TSI_NOTE_TEXT_MAX));
     }
     return !take->failed;
 }
