@@ -187,9 +187,10 @@ tsi_sched_place_lack(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     tsi_sched_walk_deps(&walk, job, op, task);
     while (tsi_sched_walk_next_dep(&walk, &dep)) {
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
+        const uint64_t bytes = count_needed(&walk, dep, &chunk);
+        lack.needed_bytes += bytes;
         if (!tsi_sched_task_is_there(chunk.record) ||
             !tsi_sched_chunk_is_at(sched, chunk.record, slot)) {
-            const uint64_t bytes = count_needed(&walk, dep, &chunk);
             lack.bytes += bytes;
             lack.stream_bytes += tsi_sched_walk_is_stream(&walk) ? bytes : 0;
         }
@@ -201,10 +202,9 @@ bool
 tsi_sched_place_is_scattered(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
                              uint32_t task, uint32_t best)
 {
-    const uint64_t bytes = tsi_sched_job_bytes(job, op, task);
-    const uint64_t average = bytes - bytes / sched->worker_count;
-    return average > 0 &&
-           tsi_sched_place_lack(sched, job, op, task, best).bytes >= average - average / 5;
+    const struct tsi_sched_lack lack = tsi_sched_place_lack(sched, job, op, task, best);
+    const uint64_t average = lack.needed_bytes - lack.needed_bytes / sched->worker_count;
+    return average > 0 && lack.bytes >= average - average / 5;
 }
 
 // How far `whole` goes beyond `taken`, in order from least to most, and never 0.

@@ -34,6 +34,7 @@ uint32_t tsi_sched_place_ahead(struct tsi_sched *sched, struct tsi_sched_job *jo
 struct tsi_sched_lack {
     uint64_t bytes;
     uint64_t stream_bytes; // those of them that would serve no other task
+    uint64_t needed_bytes; // of all inputs, including those that the worker has
 };
 
 struct tsi_sched_lack tsi_sched_place_lack(struct tsi_sched *sched, struct tsi_sched_job *job,

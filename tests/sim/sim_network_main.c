@@ -183,6 +183,21 @@ outer(struct trial *trial)
     trial->allowed = 0.01;
 }
 
+// The tiles are combined with parts of a persisted map. Only those parts must move.
+static void
+weighted(struct trial *trial)
+{
+    const tess_shape map = TESS_SHAPE(LATITUDES, LONGITUDES);
+    tess_array *weights = open_input(trial, map, TESS_CHUNKS(LATITUDES, LONGITUDES));
+    run(trial, weights, TSI_TARGET_KEEP);
+    const tess_shape shape = TESS_SHAPE(INT64_C(168) * crew.threads, LATITUDES, LONGITUDES);
+    tess_array *x = open_input(trial, shape, TESS_CHUNKS(56, 350, 350));
+    tess_array *scaled = tess_divide(weights, tess_max(weights, TESS_AXES_ALL));
+    write_to_files(trial, tess_mean(tess_multiply(x, scaled), TESS_AXIS(2)));
+    trial->needed_bytes = (crew.workers - 1) * (double)tess_array_bytes(weights);
+    trial->allowed = 0.01;
+}
+
 static void
 anomalies(struct trial *trial)
 {
@@ -222,6 +237,7 @@ static const struct job {
     {"outer", outer, false, false},          {"anomalies", anomalies, false, false},
     {"rechunk", rechunk, false, false},      {"slow", stencil, true, false},
     {"slow-loop", uneven_loop, true, false}, {"late-loop", uneven_loop, false, true},
+    {"weighted", weighted, false, false},
 };
 
 static bool
