@@ -325,6 +325,7 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
         event.executed.run = run;
         event.executed.status = TESS_ENOMEM;
         event.executed.text = "out of memory before the task could start";
+        event.executed.is_unstarted = true;
         tsi_local_worker_event(local, &event);
         return;
     }

@@ -113,6 +113,7 @@ report(struct tsi_local *local, uint32_t run)
     event.executed.text = slot->error.status != TESS_OK ? slot->error.text : NULL;
     event.executed.duration_us = slot->duration_us;
     event.executed.checksum = slot->checksum;
+    event.executed.is_unstarted = slot->lacks_output;
     local->long_runs -= slot->is_long ? 1 : 0;
     if (slot->reader != NULL) {
         ((struct tsi_local_job *)slot->reader)->pins--;

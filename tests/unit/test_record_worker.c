@@ -37,6 +37,7 @@ answer(struct tsi_worker_event *event)
         event->executed.bytes = 19;
         event->executed.duration_us = 20;
         event->executed.text = "a disk";
+        event->executed.is_unstarted = true;
     } else if (event->kind == TSI_WORKER_SPILLED) {
         event->spilled.request = 21;
         event->spilled.status = TESS_EIO;

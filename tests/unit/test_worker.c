@@ -281,6 +281,30 @@ Test(worker, a_task_without_memory_is_given_back_while_others_run)
     worker_case_fini(&c);
 }
 
+Test(worker, a_function_without_memory_is_given_back_only_if_it_was_not_called)
+{
+    for (int is_unstarted = 0; is_unstarted < 2; is_unstarted++) {
+        struct tsi_program *program = worker_case_program();
+        program->ops[0].work = TSI_WORK_CALL;
+        program->ops[0].call = (struct tsi_work_call){.function = "noise"};
+        struct worker_case c;
+        worker_case_init_with(&c, 2, no_limit, 0, program);
+        worker_case_assign(&c, 0, 0);
+        worker_case_assign(&c, 1, 0);
+        worker_case_poll(&c);
+        worker_case_feed(&c, (struct tsi_worker_event){
+                                 .kind = TSI_WORKER_EXECUTED,
+                                 .executed = {.status = TESS_ENOMEM, .is_unstarted = is_unstarted},
+                             });
+        worker_case_poll(&c);
+        const struct worker_case_action *ended = worker_case_first(&c, TSI_WORKER_REPORT_ENDED);
+        cr_assert(ended != NULL);
+        cr_assert_eq(ended->action.ended.end,
+                     is_unstarted ? TSI_ATTEMPT_REFUSED : TSI_ATTEMPT_FAILED);
+        worker_case_fini(&c);
+    }
+}
+
 Test(worker, short_tasks_go_ahead_of_the_threads)
 {
     struct worker_case c;

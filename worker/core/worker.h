@@ -117,6 +117,7 @@ struct tsi_worker_event {
             uint32_t duration_us;
             const char *text;  // if not TESS_OK
             uint64_t checksum; // of the output, if EXECUTE asked for it
+            bool is_unstarted; // it failed before the task's code was called
         } executed;
         struct {
             uint32_t request;

@@ -357,11 +357,12 @@ tsi_worker_task_executed(struct tsi_worker *worker, const struct tsi_worker_even
     } else if (event->executed.status == TESS_RUNNING) {
         tsi_worker_task_end(worker, task, TSI_ATTEMPT_RETRACTED, TESS_OK, NULL);
     } else {
-        // What has no memory beside others may have it later, or elsewhere. A user's function runs
-        // again only as often as its retries allow.
+        // What has no memory beside others may have it later, or elsewhere. A user's function that
+        // was called runs again only as often as its retries allow.
         const bool has_others = worker->free_run_count < worker->run_count;
-        const bool is_refused = event->executed.status == TESS_ENOMEM && has_others &&
-                                !tsi_user_is_called(&job->program->ops[task->op]);
+        const bool may_repeat =
+            event->executed.is_unstarted || !tsi_user_is_called(&job->program->ops[task->op]);
+        const bool is_refused = event->executed.status == TESS_ENOMEM && has_others && may_repeat;
         tsi_worker_task_end(worker, task, is_refused ? TSI_ATTEMPT_REFUSED : TSI_ATTEMPT_FAILED,
                             event->executed.status, event->executed.text);
     }

@@ -20,6 +20,7 @@ end_run(struct tsi_worker_loop *loop, uint32_t run, tess_status status, const ch
     event.executed.run = run;
     event.executed.status = status;
     event.executed.text = text;
+    event.executed.is_unstarted = true;
     tsi_worker_loop_event(loop, &event);
 }
 
@@ -151,6 +152,7 @@ tsi_worker_loop_collect(struct tsi_worker_loop *loop)
         event.executed.bytes = slot->output != NULL ? slot->output->bytes : 0;
         event.executed.duration_us = slot->duration_us;
         event.executed.checksum = slot->checksum;
+        event.executed.is_unstarted = slot->lacks_output;
         event.executed.text = slot->error.status != TESS_OK ? slot->error.text : NULL;
         tsi_worker_loop_event(loop, &event);
     }

@@ -72,6 +72,7 @@ tsi_attempts_prepare(struct tsi_attempts *attempts, uint32_t run, size_t input_c
     slot->is_made = false;
     slot->hands_over = false;
     slot->is_checked = false;
+    slot->lacks_output = false;
     slot->checksum = 0;
     atomic_store_explicit(&slot->cancelled, false, memory_order_relaxed);
     return slot;
@@ -150,6 +151,7 @@ prepare_task(struct tsi_attempt_slot *slot, struct tsi_files *files, struct tsi_
     slot->output = slot->place != NULL ? slot->place : tsi_buf_new(slot->output_bytes);
     slot->place = NULL;
     if (slot->output == NULL) {
+        slot->lacks_output = true;
         fail_output(slot);
         return false;
     }

@@ -45,14 +45,15 @@ struct tsi_attempt_slot {
     uint64_t checksum;      // of the output if `is_checked` is set, and otherwise 0
     uint32_t duration_us;
     int op;
-    void *reader;     // the driver's: the job, if it must not end before this run
-    atomic_int *mark; // likewise: says whether a thread is executing it; may be NULL
-    bool may_block;   // likewise: there is no telling how long it takes
-    bool is_long;     // likewise: it is expected to take long
-    bool is_apart;    // the place is a part of a larger array, with the strides below
-    bool is_made;     // the place holds the output already
-    bool hands_over;  // the task allocates its output (tsi_exec_hands_over())
-    bool is_checked;  // not together with `is_apart`
+    void *reader;      // the driver's: the job, if it must not end before this run
+    atomic_int *mark;  // likewise: says whether a thread is executing it; may be NULL
+    bool may_block;    // likewise: there is no telling how long it takes
+    bool is_long;      // likewise: it is expected to take long
+    bool is_apart;     // the place is a part of a larger array, with the strides below
+    bool is_made;      // the place holds the output already
+    bool hands_over;   // the task allocates its output (tsi_exec_hands_over())
+    bool is_checked;   // not together with `is_apart`
+    bool lacks_output; // there was no memory for it, so the task was not called
     atomic_bool cancelled;
     struct tsi_error error; // its text is set if its status is not TESS_OK
     int64_t place_strides[TESS_NDIM_MAX];
