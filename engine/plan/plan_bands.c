@@ -212,7 +212,7 @@ add_source(const struct fusion *fusion, int stage, int k, struct draft *draft)
     const struct tsi_grid *outer = &flow->ops.items[source].array;
     for (int a = 0; a < outer->ndim && a < grid->ndim; a++) {
         const int64_t excess = grid->axis[a].size - outer->axis[a].size;
-        if (excess > 0 && outer->axis[a].count > 1) {
+        if (excess > 0 && (outer->axis[a].count > 1 || reach.axis[a].axis >= 0)) {
             reach.axis[a].offset -= excess;
             reach.axis[a].extent += excess;
         }

@@ -104,6 +104,15 @@ def test_a_stencil_sees_its_chunk_and_its_halo(function, values, chunks, boundar
     check(x.map_overlap(function, depth=2, boundary=boundary, dtype=expected.dtype), expected)
 
 
+def test_several_tasks_read_a_result_that_is_longer_than_the_loop_of_its_fused_operation():
+    def function(u):
+        return sum(np.roll(u, k, axis) for k in (-1, 1) for axis in (0, 1)) - 4 * u
+
+    x = da.from_array(VALUES, chunks=(5, 9))
+    expected = by_chunks(function, x.chunks, VALUES, depth=2)
+    check(x.map_overlap(function, depth=2, boundary="none", dtype=expected.dtype), expected)
+
+
 @pytest.mark.sample(4)
 @pytest.mark.parametrize("function", functions.FILTERS)
 def test_filters_of_integers_are_exact(function):
