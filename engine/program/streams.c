@@ -65,12 +65,19 @@ measure(const struct tsi_program *program, uint32_t op, int input, bool is_ident
         return (struct flow){0};
     }
     const double bytes = mean_chunk_bytes(source);
-    const int64_t chunk =
+    int64_t chunk =
         is_identity ? -1 : find_middle_chunk(reader, &reader->inputs[input], &source->array);
     if (chunk < 0) {
         return (struct flow){bytes, bytes, false};
     }
     struct tsi_chunk_set users = tsi_program_users(program, op, input, chunk);
+    if (tsi_chunk_set_count(&users) == 0 && reader->task_count > 0) {
+        // The input skips chunks, as each step of a chain of merges does.
+        struct tsi_chunk_set read = tsi_program_deps(program, op, input, reader->task_count / 2);
+        if (tsi_chunk_set_next(&read, &chunk)) {
+            users = tsi_program_users(program, op, input, chunk);
+        }
+    }
     const int64_t user_count = tsi_chunk_set_count(&users);
     int64_t user = 0;
     if (!tsi_chunk_set_next(&users, &user)) {

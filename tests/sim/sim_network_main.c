@@ -198,6 +198,19 @@ weighted(struct trial *trial)
     trial->allowed = 0.01;
 }
 
+// Each map becomes accumulators of six times its size, which chains merge. Only a few should move.
+static void
+deviation(struct trial *trial)
+{
+    // With an even number of windows, no step of a chain reads the chunk in the middle of its
+    // reach.
+    const int64_t steps = INT64_C(168) * crew.threads;
+    tess_array *x = open_input(trial, TESS_SHAPE(steps, LATITUDES, LONGITUDES),
+                               TESS_CHUNKS(1, LATITUDES, LONGITUDES));
+    write_to_files(trial, tess_std(x, TESS_AXIS(0), 0));
+    trial->allowed = 0.1;
+}
+
 static void
 anomalies(struct trial *trial)
 {
@@ -237,7 +250,7 @@ static const struct job {
     {"outer", outer, false, false},          {"anomalies", anomalies, false, false},
     {"rechunk", rechunk, false, false},      {"slow", stencil, true, false},
     {"slow-loop", uneven_loop, true, false}, {"late-loop", uneven_loop, false, true},
-    {"weighted", weighted, false, false},
+    {"weighted", weighted, false, false},    {"deviation", deviation, false, false},
 };
 
 static bool
