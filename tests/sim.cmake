@@ -34,6 +34,8 @@ tess_add_test(sim.mixed sim COMMAND sim_main --mixed --seeds 1 50)
 tess_add_test(sim.mixed_thorough sim COMMAND sim_main --mixed --seeds 51 150)
 tess_thorough(sim.loops_thorough sim.mixed_thorough)
 tess_add_test(sim.passes sim COMMAND sim_passes_main 1 21)
+# A leader halves the pile of this seed, which still needs a second pass.
+tess_add_test(sim.passes_after_leader sim COMMAND sim_passes_main 239 1)
 tess_add_test(sim.passes_thorough sim COMMAND sim_passes_main 22 320)
 tess_thorough(sim.passes_thorough)
 if(TESSERA_SANITIZE STREQUAL "")

@@ -237,6 +237,11 @@ append_versions(struct round *round, int i, struct tsi_program *next)
     if (choice->is_used[0] && choice->is_used[1] && op.source_id == 0) {
         op.source_id = ++round->source_count;
     }
+    // If both versions led, each would run ahead of the other. The next round chooses again.
+    if (choice->is_used[0] && choice->is_used[1]) {
+        op.leads = false;
+        op.slowest_axis = 0;
+    }
     const struct tsi_input *inputs = op.inputs;
     for (int version = 0; version < 2; version++) {
         if (!choice->is_used[version]) {
