@@ -28,6 +28,8 @@ tess_thorough(sim.seeds_1 sim.seeds_2 sim.seeds_3)
 
 # A lost chunk of a published array is to come from a client that has left for good.
 tess_add_test(sim.gone_client sim COMMAND sim_main --seed 21855)
+# The same, while the lease of that client has not yet expired.
+tess_add_test(sim.absent_client sim COMMAND sim_main --seed 1702)
 tess_add_test(sim.loops sim COMMAND sim_main --loops --seeds 1 20)
 tess_add_test(sim.loops_thorough sim COMMAND sim_main --loops --seeds 21 80)
 tess_add_test(sim.mixed sim COMMAND sim_main --mixed --seeds 1 50)

@@ -45,7 +45,8 @@ tsi_sched_job_server(const struct tsi_sched *sched, const struct tsi_sched_job *
     if (server != NULL && !server->left) {
         return job->server;
     }
-    return tsi_sched_peer_client(sched, job->client) != NULL ? job->client : TSI_SCHED_COMMONS;
+    const struct tsi_sched_client *client = tsi_sched_peer_client(sched, job->client);
+    return client != NULL && !client->left ? job->client : TSI_SCHED_COMMONS;
 }
 
 // A job that has just failed for a changed chunk, of which its client has not heard; or NULL.
