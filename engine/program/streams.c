@@ -71,8 +71,9 @@ measure(const struct tsi_program *program, uint32_t op, int input, bool is_ident
         return (struct flow){bytes, bytes, false};
     }
     struct tsi_chunk_set users = tsi_program_users(program, op, input, chunk);
-    if (tsi_chunk_set_count(&users) == 0 && reader->task_count > 0) {
-        // The input skips chunks, as each step of a chain of merges does.
+    if (tsi_chunk_set_count(&users) == 0 && reader->call.builtin == TSI_BUILTIN_FOLD &&
+        reader->task_count > 0) {
+        // A step of a chain of folds reads a part of each window, and may miss that chunk.
         struct tsi_chunk_set read = tsi_program_deps(program, op, input, reader->task_count / 2);
         if (tsi_chunk_set_next(&read, &chunk)) {
             users = tsi_program_users(program, op, input, chunk);
