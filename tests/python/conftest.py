@@ -5,6 +5,7 @@ import collections
 import gc
 import os
 import random
+import signal
 import time
 
 import pytest
@@ -56,6 +57,8 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    # A shell starts background jobs, such as the gates of check.sh, with SIGINT ignored.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     config.addinivalue_line("markers", "direct: needs the direct import, or the real Dask")
     config.addinivalue_line("markers", "any_dask: holds for the real Dask and for Dask mode")
     config.addinivalue_line("markers", "thorough: a test that scripts/test.sh leaves to check.sh")
