@@ -21,10 +21,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/vfs.h>
-#include <time.h>
 
 #include "engine/base/checksum.h"
-#include "engine/base/clock.h"
+#include "engine/base/file_version.h"
 
 #define CONTENT_BITS UINT64_C(0xFFFFFFFC00000000)
 #define STATUS_BITS UINT64_C(0x3FF)
@@ -65,25 +64,21 @@ this_host(void)
     return host;
 }
 
-static int64_t
-ns_of(struct timespec time)
-{
-    return (int64_t)time.tv_sec * (int64_t)TSI_SECOND + time.tv_nsec;
-}
-
 // The mark of earlier releases, which journals may have.
 static uint64_t
 hash_of(const struct stat *info)
 {
-    const int64_t words[] = {(int64_t)info->st_ino, (int64_t)info->st_size, ns_of(info->st_mtim),
-                             ns_of(info->st_ctim)};
+    const struct tsi_file_version version = tsi_file_version_of(info);
+    const int64_t words[] = {(int64_t)version.inode, version.bytes, version.modified_ns,
+                             version.changed_ns};
     return tsi_checksum(words, sizeof words);
 }
 
 static uint64_t
 mark_of(const struct stat *info)
 {
-    const int64_t words[] = {(int64_t)info->st_ino, (int64_t)info->st_size, ns_of(info->st_mtim)};
+    const struct tsi_file_version version = tsi_file_version_of(info);
+    const int64_t words[] = {(int64_t)version.inode, version.bytes, version.modified_ns};
     const uint64_t status = (info->st_mode + 523 * (uint64_t)info->st_nlink +
                              31 * (uint64_t)info->st_uid + 37 * (uint64_t)info->st_gid) %
                             STATUS_PRIME;
@@ -94,9 +89,8 @@ mark_of(const struct stat *info)
 struct tsi_file_state
 tsi_file_state_of(const struct stat *info)
 {
-    struct timespec now = {0};
-    (void)clock_gettime(CLOCK_REALTIME_COARSE, &now);
-    const int64_t earlier_ns = ns_of(now) - ((ns_of(now) - this_host()) & HOST_BITS);
+    const int64_t now_ns = tsi_file_version_now_ns();
+    const int64_t earlier_ns = now_ns - ((now_ns - this_host()) & HOST_BITS);
     return (struct tsi_file_state){.mark = mark_of(info), .seen_ns = earlier_ns};
 }
 
@@ -130,11 +124,11 @@ was_moved(const char *path, int64_t since_ns)
         if (stat(parent[0] != '\0' ? parent : "/", &info) != 0) {
             return true;
         }
-        const int64_t changed_ns = ns_of(info.st_ctim);
-        if (is_suspect && ns_of(info.st_mtim) >= since_ns) {
+        const struct tsi_file_version version = tsi_file_version_of(&info);
+        if (is_suspect && version.modified_ns >= since_ns) {
             return true;
         }
-        is_suspect = changed_ns >= since_ns && changed_ns != ns_of(info.st_mtim);
+        is_suspect = version.changed_ns >= since_ns && version.changed_ns != version.modified_ns;
     }
     return false;
 }
@@ -158,7 +152,7 @@ keeps_inodes(const char *path)
 bool
 tsi_file_state_predates(const struct tsi_file_state *then, const struct stat *now)
 {
-    return ns_of(now->st_ctim) < then->seen_ns;
+    return tsi_file_version_of(now).changed_ns < then->seen_ns;
 }
 
 bool

@@ -1,35 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each file is opened, because a network file system may otherwise answer from its cache. A file
-// that has just been changed can change again within the same tick of its clock, so its state is
-// doubtful until that tick has certainly passed.
+// Each file is opened, because a network file system may otherwise answer from its cache.
 
 #include "engine/storage/files_digest.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
-#include "engine/base/clock.h"
 #include "engine/base/excerpt.h"
+#include "engine/base/file_version.h"
 #include "engine/base/hash.h"
 #include "engine/storage/flat.h"
 #include "engine/storage/layout.h"
 #include "engine/storage/netcdf/joined.h"
 
-#define TICK_NS (20 * TSI_MILLISECOND)
-#define COARSE_TICK_NS (2 * TSI_SECOND) // of file systems whose times are whole seconds
-
-// The magic numbers of all versions of SMB end in these three bytes.
-enum { SMB_MAGIC = 0x534D42, SMB_MAGIC_BITS = 0xFFFFFF };
 enum { BLOCK_BYTES = 1 << 15, READ_BYTES_MAX = 1 << 30 };
 
 // The keys of chunks have a directory for each axis.
@@ -39,35 +28,10 @@ enum { DEPTH_MAX = TESS_NDIM_MAX + 4 };
 static void
 add_state(struct tsi_files_digest *digest, const char *name, const struct stat *info)
 {
-    const uint64_t changed_ns =
-        (uint64_t)info->st_ctim.tv_sec * TSI_SECOND + (uint64_t)info->st_ctim.tv_nsec;
-    const uint64_t words[] = {
-        tsi_checksum(name, strlen(name)), info->st_dev, info->st_ino,
-        (uint64_t)info->st_size,          changed_ns,   (uint64_t)info->st_mtim.tv_sec,
-        (uint64_t)info->st_mtim.tv_nsec};
-    const uint64_t tick_ns = info->st_ctim.tv_nsec != 0 ? TICK_NS : COARSE_TICK_NS;
+    const struct tsi_file_version version = tsi_file_version_of(info);
+    const uint64_t words[] = {tsi_checksum(name, strlen(name)), tsi_file_version_local(version)};
     digest->value += tsi_checksum(words, sizeof words);
-    digest->is_doubtful = digest->is_doubtful || tsi_clock_wall_ns() < changed_ns + tick_ns;
-}
-
-enum writers { WRITERS_NONE, WRITERS_SOME, WRITERS_UNKNOWN };
-
-// A lease is refused while any process has the file open or mapped for writing. A writer that comes
-// during the lease causes a signal, so one is chosen that is ignored by default. NFS and SMB also
-// refuse leases for other reasons.
-static enum writers
-find_writers(int fd)
-{
-    struct statfs system;
-    if (fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) == 0) {
-        (void)fcntl(fd, F_SETLEASE, F_UNLCK);
-        return WRITERS_NONE;
-    }
-    if (errno != EAGAIN || fstatfs(fd, &system) != 0) {
-        return WRITERS_UNKNOWN;
-    }
-    const bool is_smb = (system.f_type & SMB_MAGIC_BITS) == SMB_MAGIC;
-    return system.f_type == NFS_SUPER_MAGIC || is_smb ? WRITERS_UNKNOWN : WRITERS_SOME;
+    digest->is_doubtful = digest->is_doubtful || !tsi_file_version_is_settled(version);
 }
 
 static void
@@ -88,12 +52,12 @@ add_contents(struct tsi_files_digest *digest, int fd)
 static void
 cover_mapped_writes(struct tsi_files_digest *digest, int fd, const struct stat *info)
 {
-    const enum writers writers = find_writers(fd);
-    if (writers == WRITERS_SOME && info->st_size <= READ_BYTES_MAX) {
+    const enum tsi_file_writers writers = tsi_file_version_find_writers(fd);
+    if (writers == TSI_WRITERS_SOME && info->st_size <= READ_BYTES_MAX) {
         add_contents(digest, fd);
-    } else if (writers == WRITERS_SOME) {
+    } else if (writers == TSI_WRITERS_SOME) {
         digest->is_doubtful = true;
-    } else if (writers == WRITERS_UNKNOWN) {
+    } else if (writers == TSI_WRITERS_UNKNOWN) {
         (void)sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
     }
 }

@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/base/file_version.h"
 #include "engine/base/vec.h"
 #include "python/core/py_redirect.h"
 
@@ -49,12 +50,6 @@ is_observed(const void *caller)
     return task_depth > 0 || (task_count > 0 && !tsi_py_redirect_is_engine(caller));
 }
 
-static long long
-ns_of(struct timespec time)
-{
-    return (long long)((unsigned long long)time.tv_sec * 1000000000 + (unsigned long)time.tv_nsec);
-}
-
 static void
 add_access(enum kind kind, const char *folder, const char *name, const struct stat *info)
 {
@@ -66,9 +61,10 @@ add_access(enum kind kind, const char *folder, const char *name, const struct st
     }
     snprintf(access.path, size, "%s%s%s", folder, folder[0] != '\0' ? "/" : "", name);
     if (info != NULL) {
-        access.state[0] = info->st_size;
-        access.state[1] = ns_of(info->st_mtim);
-        access.state[2] = ns_of(info->st_ctim);
+        const struct tsi_file_version version = tsi_file_version_of(info);
+        access.state[0] = version.bytes;
+        access.state[1] = version.modified_ns;
+        access.state[2] = version.changed_ns;
     } else if (kind == PROBE) {
         access.state[1] = (long long)pthread_self();
     }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the package needs to write a file under a temporary name (array/_ops/io/drafts.py).
+// What the package needs to tell the versions of a file apart (_util/file_version.py), and to write
+// one under a temporary name (array/_ops/io/drafts.py).
 
 #include "python/core/py.h"
 
 #include <fcntl.h>
 
+#include "engine/base/file_version.h"
 #include "engine/base/vec.h"
 #include "engine/storage/backend/publish.h"
 
@@ -75,7 +77,32 @@ publish_file(PyObject *module, PyObject *args)
     return status == TESS_OK ? Py_NewRef(Py_None) : tsi_py_raise(status, error.text);
 }
 
+// Takes a descriptor, or a path as bytes.
+static PyObject *
+file_version(PyObject *module, PyObject *file)
+{
+    int descriptor = -1;
+    const char *path = NULL;
+    struct stat info;
+    (void)module;
+    if (!(PyLong_Check(file) ? PyArg_Parse(file, "i", &descriptor)
+                             : PyArg_Parse(file, "y", &path))) {
+        return NULL;
+    }
+    PyThreadState *state = PyEval_SaveThread();
+    const int result = path != NULL ? stat(path, &info) : fstat(descriptor, &info);
+    PyEval_RestoreThread(state);
+    if (result != 0) {
+        return Py_NewRef(Py_None);
+    }
+    const struct tsi_file_version version = tsi_file_version_of(&info);
+    return Py_BuildValue("KLLL", (unsigned long long)version.inode, (long long)version.bytes,
+                         (long long)version.modified_ns, (long long)version.changed_ns);
+}
+
 PyMethodDef tsi_py_draft_methods[] = {
+    {"file_version", file_version, METH_O,
+     "file_version(file, /)\n--\n\nReturns the inode, the size and the two times, or None."},
     {"dataset_extents", dataset_extents, METH_VARARGS,
      "dataset_extents(session, dataset, name, /)\n--\n\nReturns the starts and ends as uint64."},
     {"publish_file", publish_file, METH_VARARGS,

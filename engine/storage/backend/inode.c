@@ -7,7 +7,6 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "engine/base/file_version.h"
 #include "engine/base/limits.h"
 #include "engine/base/memory.h"
 #include "engine/storage/backend/access.h"
@@ -106,14 +106,11 @@ is_writer(long process, const char *path, const int *ignored)
     return is_found;
 }
 
-// A read lease is granted only if there is no writer, which settles the usual case quickly. A
-// refusal proves nothing, since network file systems refuse most leases.
+// Usually there is no writer at all, which is found out without a search.
 bool
 tsi_inode_has_writer(int file, const int *ignored)
 {
-    // A writer that arrives during the lease causes a signal, and SIGURG is ignored by default.
-    if (fcntl(file, F_SETSIG, SIGURG) == 0 && fcntl(file, F_SETLEASE, F_RDLCK) == 0) {
-        (void)fcntl(file, F_SETLEASE, F_UNLCK);
+    if (tsi_file_version_find_writers(file) == TSI_WRITERS_NONE) {
         return false;
     }
     char link[TSI_ACCESS_LINK_MAX];

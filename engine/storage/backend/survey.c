@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The version of a file leaves out its device and its inode, which differ between the hosts that
-// mount it. A file that replaces another has a new time of change in any case.
+// A file has the portable form of its version, since several hosts may survey it. A file that
+// replaces another has a new time of change in any case.
 
 #include "engine/storage/backend/survey.h"
 
@@ -10,8 +10,7 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "engine/base/checksum.h"
-#include "engine/base/clock.h"
+#include "engine/base/file_version.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/npy/npy_file.h"
 
@@ -25,18 +24,12 @@ struct walk {
     struct tsi_error *error;
 };
 
-static int64_t
-ns_of(struct timespec time)
-{
-    return (int64_t)time.tv_sec * (int64_t)TSI_SECOND + time.tv_nsec;
-}
-
 static struct tsi_object_facts
 facts_of(const char *key, const struct stat *info)
 {
-    const int64_t times[] = {ns_of(info->st_mtim), ns_of(info->st_ctim)};
-    return (struct tsi_object_facts){key, (uint64_t)info->st_size, times[0],
-                                     tsi_checksum(times, sizeof times)};
+    const struct tsi_file_version version = tsi_file_version_of(info);
+    return (struct tsi_object_facts){key, (uint64_t)version.bytes, version.modified_ns,
+                                     tsi_file_version_portable(version)};
 }
 
 bool

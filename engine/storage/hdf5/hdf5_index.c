@@ -3,15 +3,15 @@
 // Chunks are numbered in C order, and a page holds consecutive numbers. Each page has one possible
 // slot in the table, and replaces whatever was there.
 //
-// Entries are never invalidated. Instead, the key contains the timestamps of the file, and a file
-// has a key only when it is so old that any further change must give it a later timestamp.
+// Entries are never invalidated. Instead, the key contains the version of the file, and a file has
+// a key only when that version is settled.
 
 #include "engine/storage/hdf5/hdf5_index.h"
 
 #include <string.h>
 
 #include "engine/base/checksum.h"
-#include "engine/base/clock.h"
+#include "engine/base/file_version.h"
 #include "engine/base/saturate.h"
 #include "engine/storage/codec/irregular.h"
 #include "engine/storage/lock.h"
@@ -19,8 +19,6 @@
 #define PAGE_CHUNKS 64
 #define PAGE_COUNT 2048
 #define NEIGHBOUR_PAGES 8
-// Some file systems round timestamps, to at most two seconds.
-#define ROUNDED_TIME_NS (2 * (int64_t)TSI_SECOND)
 
 // Under TSI_LOCK_INDEXES.
 static struct page {
@@ -65,29 +63,17 @@ find_place(const struct tsi_layout *layout, uint64_t number, int64_t *place)
     }
 }
 
-static bool
-is_old_enough(const struct tsi_disk_file *file)
-{
-    struct tsi_file_state now = tsi_disk_state(file);
-    now.seen_ns -=
-        (uint64_t)file->info.st_ctim.tv_nsec % TSI_MILLISECOND == 0 ? ROUNDED_TIME_NS : 0;
-    return tsi_file_state_predates(&now, &file->info);
-}
-
 // The time of opening is part of the key, so opening a file again always reads its index again.
 uint64_t
 tsi_hdf5_index_key(const struct tsi_layout *layout, const struct tsi_disk_file *file)
 {
+    const struct tsi_file_version version = tsi_file_version_of(&file->info);
     if (!file->is_open || layout->is_for_library || count_chunks(layout) > INT64_MAX ||
-        !is_old_enough(file)) {
+        !tsi_file_version_is_settled(version)) {
         return 0;
     }
     const size_t shape_bytes = (size_t)layout->shape.ndim * sizeof(int64_t);
-    const uint64_t words[] = {file->info.st_dev,
-                              file->info.st_ino,
-                              (uint64_t)file->info.st_size,
-                              tsi_checksum(&file->info.st_mtim, sizeof(struct timespec)),
-                              tsi_checksum(&file->info.st_ctim, sizeof(struct timespec)),
+    const uint64_t words[] = {tsi_file_version_local(version),
                               tsi_checksum(&layout->location.state, sizeof layout->location.state),
                               tsi_checksum(layout->name, strlen(layout->name)),
                               tsi_checksum(layout->shape.size, shape_bytes),
