@@ -11,6 +11,7 @@
 #include "engine/base/saturate.h"
 #include "engine/base/sink.h"
 #include "engine/ops/io/netcdf.h"
+#include "engine/ops/io/runs.h"
 #include "engine/storage/entry.h"
 #include "engine/storage/hdf5/hdf5_write.h"
 #include "engine/storage/reorder.h"
@@ -27,7 +28,8 @@ struct tess_filling {
     struct tsi_arena arena;
     int64_t file; // not above 0 if it is closed
     struct tsi_reorder *reorder;
-    bool is_own; // the file was created by tess_netcdf_save()
+    bool is_own;       // the file was created by tess_netcdf_save()
+    bool is_temporary; // it is discarded unless all elements are written
 };
 
 struct variable {
@@ -89,6 +91,7 @@ open_file(tess_filling *filling, const char *path, uint64_t limit_bytes, struct 
                                      ? tsi_number_smaller_u64(limit_bytes / EARLY_PART, EARLY_BYTES)
                                      : EARLY_BYTES;
     const char *own = tsi_arena_strdup(&filling->arena, path);
+    filling->is_temporary = tsi_disk_is_temporary(path);
     filling->reorder = own != NULL ? tsi_reorder_new(write_block, own, early_bytes) : NULL;
     const tess_status status =
         filling->reorder != NULL ? tsi_hdf5_enter(NULL, error) : tsi_entry_no_memory(error);
@@ -183,33 +186,12 @@ encode(struct tsi_builder *builder, tess_array *x, struct tsi_hdf5_coding *codin
                                : tsi_builder_fail(builder, NULL, TESS_ENOMEM, "out of memory");
 }
 
-// For each run of a contiguous variable, HDF5 reads and writes a whole buffer. Chunks whose runs
-// are a small part of that are therefore joined along the last axes, and split along the first.
+// Each run of a contiguous variable takes a system call.
 static tess_array *
 lengthen_runs(struct tsi_builder *builder, tess_array *x)
 {
-    enum { BUFFER_BYTES = 64 << 10, WASTE_MAX = 8 };
     struct tsi_grid grid = x->grid;
-    int64_t bytes = (int64_t)tess_dtype_bytes(x->dtype);
-    uint32_t joined = 0;
-    for (int a = grid.ndim - 1; a > 0; a--) {
-        struct tsi_axis *axis = &grid.axis[a];
-        const int64_t length = tsi_axis_chunk_size_max(axis);
-        const int64_t times = BUFFER_BYTES / bytes / length;
-        if (tsi_number_smaller(times, axis->count) > WASTE_MAX) {
-            *axis = tsi_axis_regular(axis->size, times * length);
-            joined = tsi_chunking_axes(a, grid.ndim - a);
-        }
-        if (axis->count > 1) {
-            break;
-        }
-        bytes *= axis->size;
-    }
-    if (joined == 0) {
-        return x;
-    }
-    tsi_chunking_split(builder, &grid, joined, tsi_chunking_room(x) / 4);
-    return tsi_array_rechunk(x, &grid);
+    return tsi_runs_lengthen(builder, &grid, x->dtype, false) ? tsi_array_rechunk(x, &grid) : x;
 }
 
 static tess_array *
@@ -232,6 +214,10 @@ add(struct tsi_builder *builder, tess_filling *filling, const char *name, tess_a
     if (status == TESS_OK) {
         status = tsi_hdf5_write_prepare(filling->file, name, &shape, filling->is_own,
                                         &variable->dataset, &coding, &error);
+        if (status == TESS_OK && coding.chunk.ndim == 0 && tess_array_count(x) > 0) {
+            status = tsi_hdf5_write_allocate(variable->dataset, &shape, x->dtype,
+                                             !filling->is_temporary, &error);
+        }
         status = tsi_hdf5_leave(status, &error);
     }
     if (status != TESS_OK) {

@@ -13,6 +13,7 @@
 #include "engine/graph/arguments/chunks.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/session.h"
+#include "engine/ops/io/runs.h"
 #include "engine/storage/backend/transfer.h"
 
 // Of the elements of such a task, at most. Those of a server are as large as automatic chunks.
@@ -99,6 +100,7 @@ struct reading {
     tess_dtype dtype;
     const tess_shape *shape;
     enum tsi_chunks_way way;
+    bool is_flat; // the call then reads long runs, whatever chunks the result has
 };
 
 static tess_array *
@@ -111,13 +113,20 @@ make_call(tess_session *session, struct reading *reading, const tess_chunks *chu
             ? tsi_error_set(&error, TESS_ENOMEM, "out of memory")
             : tsi_chunks_grid(&session->builder->arena, reading->shape, chunks, reading->dtype,
                               reading->way, &grid, &error);
+    if (status != TESS_OK) {
+        tsi_recipe_fini(&reading->recipe);
+        return tsi_store_fail(session, status, &error);
+    }
+    struct tsi_grid read = grid;
+    const bool is_joined =
+        reading->is_flat && tsi_runs_lengthen(session->builder, &read, reading->dtype,
+                                              reading->way == TSI_CHUNKS_FORTRAN_SPANS);
     const tsi_read_flat_parameters parameters = {tsi_recipe_arguments(&reading->recipe)};
     const struct tsi_step step = {reading->descriptor, &parameters, .dtype = reading->dtype,
-                                  .grid = &grid, .session = session};
-    tess_array *x =
-        status == TESS_OK ? tsi_step_make(step, NULL, 0) : tsi_store_fail(session, status, &error);
+                                  .grid = &read, .session = session};
+    tess_array *x = tsi_step_make(step, NULL, 0);
     tsi_recipe_fini(&reading->recipe);
-    return x;
+    return is_joined ? tsi_array_rechunk(x, &grid) : x;
 }
 
 // The same chunks with a step for each axis, if they can be so.
@@ -144,7 +153,8 @@ tsi_store_read_flat(tess_session *session, struct tsi_flat *flat, struct tsi_fla
     struct reading reading = {.descriptor = &tsi_read_flat_descriptor,
                               .dtype = flat->dtype,
                               .shape = &flat->shape,
-                              .way = is_fortran ? TSI_CHUNKS_FORTRAN_SPANS : TSI_CHUNKS_C_SPANS};
+                              .way = is_fortran ? TSI_CHUNKS_FORTRAN_SPANS : TSI_CHUNKS_C_SPANS,
+                              .is_flat = true};
     tsi_store_put_excerpt(&reading.recipe, ndim, NULL, NULL);
     tsi_flat_pass(&reading.recipe, flat);
     for (int64_t i = 0; i < flat->file_count; i++) {

@@ -336,11 +336,18 @@ tsi_names_sort(struct tsi_names *names)
     names->list.count = kept;
 }
 
+bool
+tsi_disk_is_temporary(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    const char *name = slash != NULL ? slash + 1 : path;
+    return name[0] == '.' && strstr(name, TSI_DISK_TEMPORARY_END) != NULL;
+}
+
 static bool
 is_listed(const char *name)
 {
-    return name[0] != '.' || (strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
-                              strstr(name, TSI_DISK_TEMPORARY_END) == NULL);
+    return strcmp(name, ".") != 0 && strcmp(name, "..") != 0 && !tsi_disk_is_temporary(name);
 }
 
 tess_status

@@ -89,6 +89,9 @@ tess_status tsi_disk_join(char out[TSI_PATH_MAX], const char *first, const char 
 // A name beside `path` that nobody else has.
 tess_status tsi_disk_temporary(char out[TSI_PATH_MAX], const char *path, struct tsi_error *error);
 
+// Whether the last part of `path` is such a name.
+bool tsi_disk_is_temporary(const char *path);
+
 // Tasks may read a copy of a directory on another host, but must not write to one. This creates a
 // marker in the directory `path`, without which tsi_disk_check() refuses `state` on other hosts.
 // The caller removes the file `marker` afterwards. After a failure, it is empty.

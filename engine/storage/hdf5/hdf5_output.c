@@ -25,6 +25,7 @@ struct file {
 // Under TSI_LOCK_HDF5.
 static hid_t driver;
 static int last_failure;
+static bool skips_elements;
 
 static H5FD_t *
 open_file(const char *name, unsigned flags, hid_t access, haddr_t address_max)
@@ -69,11 +70,12 @@ close_file(H5FD_t *base)
     return 0;
 }
 
+// With a sieve, the library would read and write a whole buffer for each short run of elements.
 static herr_t
 query(const H5FD_t *base, unsigned long *flags)
 {
     (void)base;
-    *flags = H5FD_FEAT_AGGREGATE_METADATA | H5FD_FEAT_DATA_SIEVE;
+    *flags = H5FD_FEAT_AGGREGATE_METADATA;
     return 0;
 }
 
@@ -122,7 +124,10 @@ write_file(H5FD_t *base, H5FD_mem_t kind, hid_t transfer, haddr_t offset, size_t
            const void *data)
 {
     struct file *file = (struct file *)base;
-    (void)kind, (void)transfer;
+    (void)transfer;
+    if (skips_elements && kind == H5FD_MEM_DRAW) {
+        return 0;
+    }
     for (size_t done = 0; done < bytes && may_write(file);) {
         const ssize_t count = pwrite(file->descriptor, (const char *)data + done, bytes - done,
                                      (off_t)(offset + done));
@@ -185,6 +190,12 @@ tsi_hdf5_output_access(void)
         return -1;
     }
     return access;
+}
+
+void
+tsi_hdf5_output_skip_elements(bool skips)
+{
+    skips_elements = skips;
 }
 
 int

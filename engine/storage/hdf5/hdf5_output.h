@@ -15,4 +15,7 @@ hid_t tsi_hdf5_output_access(void);
 // leaving the library, which does not know of failed writes.
 int tsi_hdf5_output_take_failure(void);
 
+// While this is set, writes of elements to a dataset without chunks are dropped.
+void tsi_hdf5_output_skip_elements(bool skips);
+
 #endif

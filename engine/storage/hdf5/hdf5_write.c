@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Chunks bypass the library's filters and cache. A contiguous dataset gets its place in the file
-// when it is prepared, so the order in which its parts arrive does not show.
+// before any part arrives, so the order of the parts does not show.
 
 #include "engine/storage/hdf5/hdf5_write.h"
 
@@ -179,13 +179,23 @@ tsi_hdf5_write_prepare(hid_t file, const char *name, const tess_shape *shape, bo
     if (obstacle != NULL) {
         return tsi_error_unsupported(error, TESS_EINVAL, "the variable '%s' %s", name, obstacle);
     }
-    tess_box first = {
-        .data = &coding->fill, .dtype = coding->dtype, .ndim = shape->ndim, .count = 1};
+    return TESS_OK;
+}
+
+// The library allocates and fills a dataset when its first element is written.
+tess_status
+tsi_hdf5_write_allocate(hid_t dataset, const tess_shape *shape, tess_dtype dtype, bool fills,
+                        struct tsi_error *error)
+{
+    uint64_t zero = 0;
+    tess_box first = {.data = &zero, .dtype = dtype, .ndim = shape->ndim, .count = 1};
     for (int a = 0; a < shape->ndim; a++) {
-        first.size[a] = shape->size[a] > 0;
-        first.count *= first.size[a];
+        first.size[a] = 1;
     }
-    return coding->chunk.ndim == 0 ? tsi_hdf5_write_box(*dataset, &first, error) : TESS_OK;
+    tsi_hdf5_output_skip_elements(!fills);
+    const tess_status status = tsi_hdf5_write_box(dataset, &first, error);
+    tsi_hdf5_output_skip_elements(false);
+    return status;
 }
 
 tess_status

@@ -27,6 +27,11 @@ tess_status tsi_hdf5_write_prepare(int64_t file, const char *name, const tess_sh
                                    bool is_final, int64_t *dataset, struct tsi_hdf5_coding *coding,
                                    struct tsi_error *error);
 
+// Gives a dataset without chunks, which is not empty, its place in the file. Unless it `fills` that
+// with the fill value, elements that are never written are undefined.
+tess_status tsi_hdf5_write_allocate(int64_t dataset, const tess_shape *shape, tess_dtype dtype,
+                                    bool fills, struct tsi_error *error);
+
 // Writes elements of a dataset without chunks.
 tess_status tsi_hdf5_write_box(int64_t dataset, const tess_box *box, struct tsi_error *error);
 
