@@ -13,4 +13,12 @@
 // machine. `data` may be NULL when `bytes` is 0.
 uint64_t tsi_checksum(const void *data, size_t bytes);
 
+struct tsi_checksum_128 {
+    uint64_t low;
+    uint64_t high;
+};
+
+// XXH3 with 128 bits, for when equal checksums are taken as proof of equal bytes.
+struct tsi_checksum_128 tsi_checksum_128(const void *data, size_t bytes);
+
 #endif

@@ -8,8 +8,8 @@
 // Many threads free and take more at once than the fixed cap allows, so the cap grows with them. A
 // background thread returns that extra memory to the system when it has been unused for a second.
 //
-// Pages of other processes' files that stay mapped are the first to be given up: a page fault for
-// sixteen of them brings them back, since they are there.
+// Cached chunks (cache.h) are the first to be given up. Next come the pages of other processes'
+// files that stay mapped, since one page fault brings sixteen of them back.
 //
 // A block counts by the pages that its buffer needs. An earlier one may have touched a step more.
 
@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "engine/base/blocks.h"
+#include "engine/base/cache.h"
 #include "engine/base/clock.h"
 #include "engine/base/kept.h"
 #include "engine/base/mapped.h"
@@ -76,12 +77,18 @@ static uint64_t vain_ns;          // when somebody last went beyond what is expe
 static uint64_t no_room_since_ns; // that somebody asked for; 0: there was room
 static _Thread_local bool may_wait;
 
+// What cannot be given up.
+static uint64_t
+needed_bytes(void)
+{
+    const int64_t other = atomic_load_explicit(&elsewhere, memory_order_relaxed);
+    return taken_bytes + leaving_bytes + (other > 0 ? (uint64_t)other : 0);
+}
+
 static uint64_t
 all_bytes(void)
 {
-    const int64_t other = atomic_load_explicit(&elsewhere, memory_order_relaxed);
-    return taken_bytes + leaving_bytes + kept.bytes + mapped.bytes +
-           (other > 0 ? (uint64_t)other : 0);
+    return needed_bytes() + kept.bytes + mapped.bytes + tsi_cache_bytes();
 }
 
 // Whether there is more than is expected with `more` bytes. The mutex is held.
@@ -134,11 +141,11 @@ drop_oldest(void)
     return true;
 }
 
-// The same, but mapped pages go first.
+// The same, but cached chunks and mapped pages go first.
 static bool
 drop_something(void)
 {
-    return tsi_mapped_drop_oldest(&mapped) || drop_oldest();
+    return tsi_cache_drop_oldest() || tsi_mapped_drop_oldest(&mapped) || drop_oldest();
 }
 
 // An eighth of a few hundred MB is less than a task frees at once. Where still less is expected,
@@ -331,12 +338,11 @@ tsi_pages_give(void *pages, size_t bytes)
     pthread_mutex_lock(&mutex);
     taken_bytes -= tsi_pages_fresh_whole_bytes(bytes);
     // Pages from before the file are not for others to read, so the next block is better fresh.
-    const bool keeps =
-        block <= kept_bytes_allowed() &&
-        (tsi_pages_fresh_is_small(block) || tsi_pages_file_has(pages) ||
-         !tsi_pages_file_is_there()) &&
-        (expected == 0 || all_bytes() - kept.bytes - mapped.bytes + block <= expected) &&
-        tsi_kept_put(&kept, pages, block);
+    const bool keeps = block <= kept_bytes_allowed() &&
+                       (tsi_pages_fresh_is_small(block) || tsi_pages_file_has(pages) ||
+                        !tsi_pages_file_is_there()) &&
+                       (expected == 0 || needed_bytes() + block <= expected) &&
+                       tsi_kept_put(&kept, pages, block);
     if (!keeps) {
         let_leave(pages, block);
     }
@@ -359,6 +365,7 @@ tsi_pages_expect(int64_t bytes)
 {
     pthread_mutex_lock(&mutex);
     expected += (uint64_t)bytes;
+    tsi_cache_fit(expected);
     drop_surplus();
     pthread_mutex_unlock(&mutex);
 }
@@ -434,7 +441,7 @@ uint64_t
 tsi_pages_kept_bytes(void)
 {
     pthread_mutex_lock(&mutex);
-    const uint64_t bytes = kept.bytes;
+    const uint64_t bytes = kept.bytes + tsi_cache_bytes();
     pthread_mutex_unlock(&mutex);
     return bytes;
 }
@@ -510,18 +517,12 @@ tsi_pages_may_wait(void)
     may_wait = true;
 }
 
-// The mutex is held.
-static bool
-has_room(uint64_t bytes)
-{
-    return expected == 0 || all_bytes() - kept.bytes - mapped.bytes + bytes <= expected;
-}
-
 bool
 tsi_pages_has_room(size_t bytes)
 {
     pthread_mutex_lock(&mutex);
-    bool is_enough = has_room(tsi_pages_fresh_whole_bytes(bytes));
+    bool is_enough =
+        expected == 0 || needed_bytes() + tsi_pages_fresh_whole_bytes(bytes) <= expected;
     if (!is_enough) {
         no_room_since_ns = no_room_since_ns != 0 ? no_room_since_ns : tsi_clock_ns();
         is_enough = goes_beyond(no_room_since_ns);

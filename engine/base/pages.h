@@ -71,7 +71,7 @@ bool tsi_pages_keep_mapped(void *pages, size_t bytes);
 void tsi_pages_use_mapped(const void *pages, size_t bytes);
 
 // What counts: blocks that were taken, those that are kept, what is mapped, and what was taken
-// elsewhere.
+// elsewhere. The cache of decoded chunks counts as kept.
 uint64_t tsi_pages_bytes(void);
 uint64_t tsi_pages_kept_bytes(void);
 

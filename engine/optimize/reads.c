@@ -4,7 +4,7 @@
 //
 // A task may read many of a store's chunks, to have their requests under way together. A slice is
 // therefore moved into the call that reads, and past a few element-wise operations such as masks
-// and scales. Where that saves little the call stays, and is shared by all its slices.
+// and scales. Where that saves little, a call with several slices stays, and they share it.
 //
 // A rechunk from maps to series is moved there too, as far as the grain allows. A series then needs
 // one band of each map instead of the whole array, and what fits the memory is not spilled.
@@ -32,6 +32,7 @@ struct reading {
     int64_t step[TESS_NDIM_MAX];
     int64_t count[TESS_NDIM_MAX];
     bool is_part;
+    bool is_only_reader; // of a call, which then need not copy the rest of its stored chunks
     int visits;
     bool saves;
     int64_t grain[TESS_NDIM_MAX]; // that all calls have; −1: none; 0: no call was seen
@@ -242,7 +243,7 @@ find_bands(struct reading *reading, const struct tess_array *x, const struct tsi
 static bool
 find_slice(struct reading *reading, const struct tess_array *x)
 {
-    bool does = can_push(reading, x) && reading->saves;
+    bool does = can_push(reading, x) && (reading->saves || reading->is_only_reader);
     for (int a = 0; a < reading->ndim && does; a++) {
         reading->grid.axis[a] =
             tsi_rewrite_slice_axis(reading->rewrite, &x->grid.axis[a], reading->start[a],
@@ -264,6 +265,8 @@ read_less(struct tsi_rewrite *rewrite, struct tess_array *seen)
     const struct tsi_grid *grid = &seen->grid;
     struct tsi_node_view view = seen->view;
     struct reading reading = {.ndim = ndim, .grid = {.ndim = ndim}, .rewrite = rewrite};
+    reading.is_only_reader =
+        x->kind == TSI_NODE_CALL && tsi_order_sole_user(rewrite->order, seen->operand[0]) == seen;
     const bool applies =
         tsi_grid_element_count(grid) > 0 && find_seen(&reading, x, &view, grid) &&
         (reading.is_part ? find_slice(&reading, x) : find_bands(&reading, x, &view, grid));

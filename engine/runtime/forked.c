@@ -11,6 +11,7 @@
 
 #include "engine/base/blocks.h"
 #include "engine/base/busy.h"
+#include "engine/base/cache.h"
 #include "engine/base/pages.h"
 #include "engine/base/segments.h"
 #include "engine/base/team.h"
@@ -43,6 +44,7 @@ before_fork(void)
     tsi_blas_threads_fork(TSI_FORK_BEFORE);
     tsi_blocks_fork(TSI_FORK_BEFORE);
     tsi_pages_fork(TSI_FORK_BEFORE);
+    tsi_cache_fork(TSI_FORK_BEFORE);
     tsi_segments_fork(TSI_FORK_BEFORE);
 }
 
@@ -50,6 +52,7 @@ static void
 end_fork(enum tsi_fork side)
 {
     tsi_segments_fork(side);
+    tsi_cache_fork(side);
     tsi_pages_fork(side);
     tsi_blocks_fork(side);
     tsi_blas_threads_fork(side);

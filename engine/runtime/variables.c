@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/cache.h"
 #include "engine/base/machine.h"
 #include "engine/base/text.h"
 
@@ -58,6 +59,7 @@ tsi_variables_apply(struct tess_session_options *options, bool is_embedded, stru
     if (status == TESS_OK && is_embedded && options->memory_limit_bytes == 0) {
         status = read_size("TESSERA_MEMORY_LIMIT", &options->memory_limit_bytes, error);
     }
+    status = status == TESS_OK ? read_size(TSI_CACHE_VARIABLE, &(uint64_t){0}, error) : status;
     if (status == TESS_OK && options->spill_limit_bytes == 0) {
         uint64_t bytes = UINT64_MAX;
         status = read_size("TESSERA_SPILL_LIMIT", &bytes, error);

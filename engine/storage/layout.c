@@ -220,6 +220,26 @@ tsi_layout_is_chunk(const struct tsi_layout *layout, const struct tsi_part *part
            tsi_part_lies_as(part, layout->stride);
 }
 
+void
+tsi_layout_load(const struct tsi_layout *layout, const struct tsi_part *part,
+                const unsigned char *chunk)
+{
+    tsi_part_load(part, chunk + tsi_part_offset(part, layout->stride), layout->stride);
+}
+
+size_t
+tsi_layout_used_bytes(const struct tsi_layout *layout, const int64_t *start)
+{
+    size_t end = layout->item_bytes;
+    for (int a = 0; a < layout->shape.ndim; a++) {
+        const int64_t left = layout->shape.size[a] - start[a];
+        const int64_t inside = left < layout->chunk[a] ? left : layout->chunk[a];
+        end += (size_t)((inside - 1) * layout->stride[a]);
+    }
+    return end;
+}
+
+// A part that spans most of its chunk takes all of it, because only whole chunks are cached.
 struct tsi_blocks_request
 tsi_layout_request(const struct tsi_layout *layout, const struct tsi_part *part)
 {
@@ -229,7 +249,7 @@ tsi_layout_request(const struct tsi_layout *layout, const struct tsi_part *part)
         bytes += (size_t)((part->size[a] - 1) * part->step[a] * layout->stride[a]);
     }
     if (layout->is_sharded || tsi_blocks_usual_bytes(&layout->codecs) == 0 ||
-        bytes == layout->codecs.bytes[0]) {
+        bytes > layout->codecs.bytes[0] / 4 * 3) {
         return (struct tsi_blocks_request){0};
     }
     return (struct tsi_blocks_request){{first, first + bytes}, layout->codecs.bytes[0]};

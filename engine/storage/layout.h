@@ -97,6 +97,14 @@ int64_t tsi_layout_inner(const struct tsi_layout *layout, const int64_t *place);
 // Whether `part` is all of a chunk, and lies in memory as that does.
 bool tsi_layout_is_chunk(const struct tsi_layout *layout, const struct tsi_part *part);
 
+// Copies `part` out of a decoded chunk.
+void tsi_layout_load(const struct tsi_layout *layout, const struct tsi_part *part,
+                     const unsigned char *chunk);
+
+// The end of the last element that is inside of the array, in the decoded chunk whose first element
+// has the index `start`.
+size_t tsi_layout_used_bytes(const struct tsi_layout *layout, const int64_t *start);
+
 // Which of a chunk's bytes are to be decoded for `part` of it.
 struct tsi_blocks_request tsi_layout_request(const struct tsi_layout *layout,
                                              const struct tsi_part *part);

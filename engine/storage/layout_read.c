@@ -14,6 +14,7 @@
 #include "engine/base/memory.h"
 #include "engine/base/saturate.h"
 #include "engine/storage/codec/irregular.h"
+#include "engine/storage/decoded.h"
 #include "engine/storage/hdf5/hdf5_read.h"
 #include "engine/storage/layout.h"
 #include "engine/storage/parallel_io.h"
@@ -28,6 +29,9 @@ struct wanted {
     const struct tsi_layout *layout; // of its object
     struct tsi_part part;
     struct tsi_layout_extent extent; // in a shard
+    size_t used_bytes;               // of the decoded chunk
+    struct tsi_cache_key cache_key;
+    struct tsi_cache_entry *cached; // is held during the request, which may then read nothing
     const struct tsi_get *get;
     char key[TSI_LAYOUT_KEY_MAX];
 };
@@ -36,6 +40,7 @@ struct wanted {
 struct task {
     const struct tsi_layout *layout;
     const struct tsi_objects *objects;
+    uint64_t source;                // in the cache of decoded chunks
     const unsigned char *workspace; // of the task's own thread, which alone fetches ahead
     int ahead_count;                // objects that are on their way
     atomic_bool has_missed;
@@ -147,7 +152,7 @@ tsi_layout_decode(const struct tsi_layout *layout, const struct tsi_codecs *code
     }
     const tess_status status = tsi_codecs_decode_start(codecs, &chunk, end, spare, out, error);
     if (status == TESS_OK && out == NULL) {
-        tsi_part_load(part, chunk.data + tsi_part_offset(part, layout->stride), layout->stride);
+        tsi_layout_load(layout, part, chunk.data);
     }
     return status;
 }
@@ -159,17 +164,13 @@ decode_blocks(const struct reader *reader, const struct tsi_blocks *blocks,
     const struct tsi_layout *layout = wanted->layout;
     const struct tsi_part *part = &wanted->part;
     const struct tsi_get *get = wanted->get;
-    size_t part_bytes = layout->item_bytes;
-    for (int a = 0; a < part->ndim; a++) {
-        part_bytes *= (size_t)part->size[a];
-    }
-    const bool is_in_place = part_bytes == blocks->plain.end - blocks->plain.first &&
+    const bool is_in_place = tsi_part_bytes(part) == blocks->plain.end - blocks->plain.first &&
                              tsi_part_lies_as(part, layout->stride);
     const tess_status status = tsi_blocks_decode(
         blocks, get->into, is_in_place ? part->data : reader->spare, reader->error);
     if (status == TESS_OK && !is_in_place) {
-        tsi_part_load(part, reader->spare + (get->blocks.plain.first - blocks->plain.first),
-                      layout->stride);
+        const size_t first = (size_t)tsi_part_offset(part, layout->stride);
+        tsi_part_load(part, reader->spare + (first - blocks->plain.first), layout->stride);
     }
     return status;
 }
@@ -184,8 +185,12 @@ ask_for_objects(const struct reader *reader, struct tsi_get *gets)
         const struct tsi_codecs *codecs = &wanted->layout->codecs;
         const bool is_plain =
             codecs->count == 0 && tsi_layout_is_chunk(wanted->layout, &wanted->part);
+        if (reader->backend->has_stamps && reader->task->source != 0) {
+            wanted->cached = tsi_cache_find(wanted->cache_key);
+        }
         gets[i] = (struct tsi_get){.key = wanted->key,
                                    .bytes = codecs->bytes[codecs->count],
+                                   .known_stamp = tsi_decoded_stamp_of(wanted->cached),
                                    .blocks = tsi_layout_request(wanted->layout, &wanted->part),
                                    .into = is_plain ? wanted->part.data
                                                     : reader->pool + (size_t)i * room_bytes};
@@ -229,15 +234,32 @@ ask_for_ranges(const struct reader *reader, struct tsi_get *gets)
 static tess_status
 decode_irregular(const struct wanted *wanted, struct tsi_span chunk, struct tsi_error *error)
 {
-    const int64_t *stride = wanted->layout->stride;
     unsigned char *memory = NULL;
     const tess_status status =
         tsi_irregular_decode(&wanted->layout->codecs, &chunk, &memory, error);
     if (status == TESS_OK) {
-        tsi_part_load(&wanted->part, chunk.data + tsi_part_offset(&wanted->part, stride), stride);
+        tsi_layout_load(wanted->layout, &wanted->part, chunk.data);
     }
     tsi_free(memory);
     return status;
+}
+
+// A chunk of which only some blocks were requested cannot be cached.
+static bool
+load_from_cache(const struct reader *reader, const struct wanted *wanted, struct tsi_span stored)
+{
+    const struct tsi_get *get = wanted->get;
+    if (get->stamp != 0 && get->stamp == get->known_stamp) {
+        tsi_layout_load(wanted->layout, &wanted->part, wanted->cached->data);
+        return true;
+    }
+    const struct tsi_decoded_read read = {.layout = wanted->layout,
+                                          .part = &wanted->part,
+                                          .key = wanted->cache_key,
+                                          .stamp = get->is_range ? 0 : get->stamp,
+                                          .used_bytes = wanted->used_bytes};
+    const bool is_whole = get->blocks.whole_bytes == 0 || !reader->backend->has_files;
+    return is_whole && tsi_decoded_load(&read, stored, reader->spare);
 }
 
 static tess_status
@@ -255,6 +277,9 @@ deliver(struct reader *reader, const struct wanted *wanted)
     if (get->is_range) {
         chunk = (struct tsi_span){get->into + (wanted->extent.offset - (uint64_t)get->offset),
                                   wanted->extent.bytes};
+    }
+    if (load_from_cache(reader, wanted, chunk)) {
+        return TESS_OK;
     }
     // A whole chunk that has its own buffer is decoded faster block by block.
     const struct tsi_codecs *codecs = &wanted->layout->codecs;
@@ -337,19 +362,39 @@ fetch_wanted(struct reader *reader)
         status = is_refused ? fetch_alone(reader, reader->wanted[i])
                             : deliver(reader, &reader->wanted[i]);
     }
+    for (int i = 0; i < reader->count; i++) {
+        tsi_cache_release(reader->wanted[i].cached);
+    }
     reader->count = 0;
     return status;
 }
 
+// The objects of a rectilinear grid differ in size, which the source does not tell.
+static struct tsi_cache_key
+cache_key_of(const struct reader *reader, const struct wanted *wanted)
+{
+    if (reader->task->source == 0) {
+        return (struct tsi_cache_key){0};
+    }
+    const uint64_t name[] = {tsi_checksum(wanted->key, strlen(wanted->key)), wanted->extent.offset,
+                             wanted->layout->codecs.bytes[0]};
+    return tsi_decoded_key(reader->task->source, name, sizeof name);
+}
+
+// Adds the chunk at which `walk` is, or that chunk of a shard.
 static tess_status
 want(struct reader *reader, const struct tsi_layout *layout, const char *key,
-     const struct tsi_part *part, struct tsi_layout_extent extent)
+     const struct tsi_part_walk *walk, struct tsi_layout_extent extent)
 {
     struct wanted *wanted = &reader->wanted[reader->count];
     wanted->layout = layout;
-    wanted->part = *part;
+    wanted->part = walk->part;
     wanted->extent = extent;
+    wanted->used_bytes =
+        layout->is_sharded ? layout->codecs.bytes[0] : tsi_layout_used_bytes(layout, walk->start);
+    wanted->cached = NULL;
     memcpy(wanted->key, key, strlen(key) + 1);
+    wanted->cache_key = cache_key_of(reader, wanted);
     if (extent.bytes > layout->codecs.room_bytes) {
         return fetch_alone(reader, *wanted);
     }
@@ -416,7 +461,7 @@ read_inner_chunks(void *context, int64_t first, int64_t end, unsigned char *work
                       tsi_layout_look_up(layout, cells->index, tsi_layout_inner(layout, walk.place),
                                          TSI_RECIPE_SIZE_MAX, &extent, error));
         if (status == TESS_OK) {
-            status = extent.bytes > 0 ? want(&reader, layout, cells->key, &walk.part, extent)
+            status = extent.bytes > 0 ? want(&reader, layout, cells->key, &walk, extent)
                                       : miss(&reader, cells->key, &walk.part);
         }
     }
@@ -462,9 +507,8 @@ read_object(struct reader *reader)
         }
         layout = fitted;
     }
-    return layout->is_sharded
-               ? read_shard(reader, layout, key, &walk->part)
-               : want(reader, layout, key, &walk->part, (struct tsi_layout_extent){0});
+    return layout->is_sharded ? read_shard(reader, layout, key, &walk->part)
+                              : want(reader, layout, key, walk, (struct tsi_layout_extent){0});
 }
 
 static tess_status
@@ -490,7 +534,10 @@ tsi_layout_read(const struct tsi_layout *layout, const struct tsi_objects *objec
         return tsi_hdf5_read_part(layout, objects, part, workspace, error);
     }
     const struct tsi_backend *backend = tsi_backend_of(&layout->location);
-    struct task task = {.layout = layout, .objects = objects, .workspace = workspace};
+    struct task task = {.layout = layout,
+                        .objects = objects,
+                        .source = tsi_decoded_source(layout),
+                        .workspace = workspace};
     struct cells cells = {.task = &task, .part = part};
     const tess_status status = share_cells(&cells, read_objects, workspace, error);
     return status == TESS_OK && task.has_missed && backend->check_missing != NULL

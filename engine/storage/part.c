@@ -35,6 +35,16 @@ tsi_part_whole(int ndim, const int64_t *size, size_t item_bytes, void *data)
     return part;
 }
 
+size_t
+tsi_part_bytes(const struct tsi_part *part)
+{
+    size_t bytes = part->item_bytes;
+    for (int a = 0; a < part->ndim; a++) {
+        bytes *= (size_t)part->size[a];
+    }
+    return bytes;
+}
+
 void
 tsi_part_cut(struct tsi_part *part, int axis, int64_t first, int64_t count)
 {

@@ -26,6 +26,9 @@ struct tsi_part {
 // All of an array of `size` that lies at `data` in C order.
 struct tsi_part tsi_part_whole(int ndim, const int64_t *size, size_t item_bytes, void *data);
 
+// The bytes of its elements.
+size_t tsi_part_bytes(const struct tsi_part *part);
+
 // Keeps `count` indices of `axis`, from `first` on.
 void tsi_part_cut(struct tsi_part *part, int axis, int64_t first, int64_t count);
 

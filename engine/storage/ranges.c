@@ -15,6 +15,7 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
+#include "engine/base/file_version.h"
 #include "engine/storage/lock.h"
 
 #define BLOCK_BYTES TSI_RANGES_BLOCK_BYTES
@@ -133,6 +134,16 @@ tsi_ranges_of(const struct tsi_objects *objects)
         ranges.file.info.st_size = location->file_bytes;
     }
     return ranges;
+}
+
+uint64_t
+tsi_ranges_stamp(const struct tsi_ranges *ranges)
+{
+    if (!ranges->is_remote) {
+        return tsi_file_version_stamp(ranges->file.descriptor, &ranges->file.info);
+    }
+    const struct tsi_location *location = ranges->objects->location;
+    return location->state.mark != 0 ? key_of(location, 0) : 0;
 }
 
 void

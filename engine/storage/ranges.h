@@ -39,6 +39,10 @@ void tsi_ranges_pass(struct tsi_recipe *recipe, struct tsi_location *location);
 // `objects` is open, has no prefix if it is remote, and outlives the result.
 struct tsi_ranges tsi_ranges_of(const struct tsi_objects *objects);
 
+// A number that is equal only for the same contents of the file, or 0 if there is none. For a file
+// on a server, it holds only if tsi_ranges_confirm() succeeds.
+uint64_t tsi_ranges_stamp(const struct tsi_ranges *ranges);
+
 // Frees the blocks. The view can still be used.
 void tsi_ranges_fini(struct tsi_ranges *ranges);
 

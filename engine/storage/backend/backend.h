@@ -69,6 +69,10 @@ struct tsi_get {
     const char *origin; // the file that has the object, if the key does not name it
     uint64_t version;   // changes with the object; 0: unknown
     char *tag;          // NULL, or a buffer for the strong ETag, if the server gives one
+    // A backend with `has_stamps` may identify the bytes by a stamp (engine/storage/decoded.h). If
+    // that is not 0 and equals `known_stamp`, it does not read them.
+    uint64_t known_stamp;
+    uint64_t stamp;
     // The rest is of servers. A range from 0 that may be short gets the `bytes` that there are.
     bool may_be_short;
     bool is_whole;         // the server did not heed the range
@@ -109,6 +113,7 @@ struct tsi_backend {
     // directory.
     bool is_remote;
     bool has_files;       // each object is a file, so single blocks of it are cheap to read
+    bool has_stamps;      // see struct tsi_get
     size_t batch_bytes;   // stored bytes to request at once; 0: one object at a time
     size_t gap_bytes;     // ranges that are at most so far apart become one request
     size_t request_bytes; // memory that libraries use for one request

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "engine/base/checksum.h"
 #include "engine/base/dtype.h"
 #include "engine/storage/codec/codec_step.h"
 
@@ -79,6 +80,31 @@ tsi_codecs_are_equal(const struct tsi_codecs *first, const struct tsi_codecs *se
                     (a->kind != TSI_CODEC_LIBTIFF || strcmp(a->header, b->header) == 0);
     }
     return are_equal;
+}
+
+uint64_t
+tsi_codecs_digest(const struct tsi_codecs *codecs)
+{
+    uint64_t digest = 0;
+    for (int i = 0; i < codecs->count; i++) {
+        const struct tsi_codec *codec = &codecs->codec[i];
+        const int integers[] = {(int)codec->kind,  codec->level,     codec->variant,
+                                codec->shuffle,    codec->width,     codec->block_bytes,
+                                (int)codec->plain, (int)codec->coded};
+        const double reals[] = {codec->scale, codec->offset};
+        const char *header = codec->kind == TSI_CODEC_LIBTIFF ? codec->header : "";
+        const uint64_t words[] = {digest, tsi_checksum(integers, sizeof integers),
+                                  tsi_checksum(reals, sizeof reals),
+                                  tsi_checksum(header, strlen(header))};
+        digest = tsi_checksum(words, sizeof words);
+    }
+    return digest;
+}
+
+bool
+tsi_codec_compresses(const struct tsi_codec *codec)
+{
+    return kinds[codec->kind].run == tsi_codec_compress;
 }
 
 // Bytes that a filter of numbers makes of `bytes`; 0 if it cannot take them.

@@ -101,6 +101,12 @@ tess_status tsi_codecs_measure(struct tsi_codecs *codecs, uint64_t bytes, struct
 
 bool tsi_codecs_are_equal(const struct tsi_codecs *first, const struct tsi_codecs *second);
 
+// A digest of all that tsi_codecs_are_equal() compares.
+uint64_t tsi_codecs_digest(const struct tsi_codecs *codecs);
+
+// Whether a codec is a compressor, rather than a filter or a checksum.
+bool tsi_codec_compresses(const struct tsi_codec *codec);
+
 // What the libraries take for themselves while they work on a chunk.
 uint64_t tsi_codecs_library_bytes(const struct tsi_codecs *codecs, bool encodes);
 

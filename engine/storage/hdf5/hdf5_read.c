@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chunks are taken in batches. All of a batch are looked up first, in the cache of indexes or else
-// by the library, so a task whose chunks are cached does not take the library's lock. From a
-// server, missing parts of the index are fetched together, and so are chunks that lie near each
-// other. Idle threads help to read and decode a batch.
+// Chunks that are not in the cache of decoded chunks are taken in batches. All of a batch are
+// looked up first, in the cache of indexes or else by the library, so a task whose addresses are
+// cached does not take the library's lock. From a server, missing parts of the index are fetched
+// together, and so are chunks that lie near each other. Idle threads help to read and decode a
+// batch.
 
 #include "engine/storage/hdf5/hdf5_read.h"
 
@@ -12,6 +13,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/storage/codec/irregular.h"
+#include "engine/storage/decoded.h"
 #include "engine/storage/hdf5/hdf5_index.h"
 #include "engine/storage/parallel_io.h"
 
@@ -22,6 +24,8 @@
 struct batch {
     struct tsi_hdf5_array array;
     uint64_t index_key;
+    uint64_t source; // in the cache of decoded chunks
+    uint64_t stamp;  // of the file
     struct tsi_hdf5_chunk *chunks;
     int count;
     size_t gap_bytes;
@@ -162,17 +166,27 @@ fetch_stored(struct batch *batch)
     return tsi_ranges_get(&batch->array.ranges, gets, count, batch->error);
 }
 
-// Returns the end of the last element of a decoded chunk that is inside of the array.
 static size_t
 used_bytes(const struct tsi_layout *layout, const int64_t *place)
 {
-    size_t end = layout->item_bytes;
+    int64_t start[TESS_NDIM_MAX];
     for (int a = 0; a < layout->shape.ndim; a++) {
-        const int64_t left = layout->shape.size[a] - place[a] * layout->chunk[a];
-        const int64_t inside = left < layout->chunk[a] ? left : layout->chunk[a];
-        end += (size_t)((inside - 1) * layout->stride[a]);
+        start[a] = place[a] * layout->chunk[a];
     }
-    return end;
+    return tsi_layout_used_bytes(layout, start);
+}
+
+static struct tsi_decoded_read
+cached_read_of(const struct batch *batch, const struct tsi_hdf5_chunk *chunk)
+{
+    const struct tsi_layout *layout = batch->array.layout;
+    const size_t place_bytes = (size_t)layout->shape.ndim * sizeof *chunk->place;
+    return (struct tsi_decoded_read){.layout = layout,
+                                     .part = &chunk->part,
+                                     .key =
+                                         tsi_decoded_key(batch->source, chunk->place, place_bytes),
+                                     .stamp = batch->stamp,
+                                     .used_bytes = used_bytes(layout, chunk->place)};
 }
 
 static tess_status
@@ -187,8 +201,7 @@ decode_irregular(const struct tsi_layout *layout, const struct tsi_hdf5_chunk *c
                                            &memory, error);
     }
     if (status == TESS_OK) {
-        tsi_part_load(&chunk->part, stored.data + tsi_part_offset(&chunk->part, layout->stride),
-                      layout->stride);
+        tsi_layout_load(layout, &chunk->part, stored.data);
     }
     tsi_free(memory);
     return status;
@@ -230,7 +243,9 @@ decode_chunk(struct batch *batch, const struct tsi_hdf5_chunk *chunk, unsigned c
         status =
             tsi_ranges_peek(&batch->array.ranges, chunk->address.offset, stored.bytes, into, error);
     }
-    if (status != TESS_OK) {
+    const struct tsi_decoded_read read = cached_read_of(batch, chunk);
+    if (status != TESS_OK ||
+        (chunk->address.skipped == 0 && tsi_decoded_load(&read, stored, workspace))) {
         return status;
     }
     status = tsi_layout_decode(layout, &codecs, stored, workspace, &chunk->part, error);
@@ -259,8 +274,7 @@ decode_in_library(struct batch *batch, const struct tsi_hdf5_chunk *chunk)
     const tess_status status =
         tsi_hdf5_read(&batch->array, chunk->place, batch->pool, batch->error);
     if (status == TESS_OK) {
-        tsi_part_load(&chunk->part, batch->pool + tsi_part_offset(&chunk->part, layout->stride),
-                      layout->stride);
+        tsi_layout_load(layout, &chunk->part, batch->pool);
     }
     return in_chunk(batch, chunk, status, batch->error);
 }
@@ -298,6 +312,7 @@ tsi_hdf5_read_part(const struct tsi_layout *layout, const struct tsi_objects *ob
     const size_t count_max = batch_count_max(layout);
     struct tsi_part_walk walk = {.whole = part, .cell = layout->chunk};
     struct batch batch = {.index_key = tsi_hdf5_index_key(layout, &objects->root),
+                          .source = tsi_decoded_source(layout),
                           .gap_bytes = tsi_backend_of(&layout->location)->gap_bytes,
                           .spare = workspace,
                           .pool = workspace + layout->codecs.spare_bytes,
@@ -308,11 +323,16 @@ tsi_hdf5_read_part(const struct tsi_layout *layout, const struct tsi_objects *ob
     if (status == TESS_OK && layout->is_for_library && !batch.array.ranges.is_remote) {
         status = tsi_hdf5_check_sources(&batch.array, part, error);
     }
+    batch.stamp =
+        status == TESS_OK && batch.source != 0 ? tsi_ranges_stamp(&batch.array.ranges) : 0;
     while (status == TESS_OK && tsi_part_next(&walk)) {
-        struct tsi_hdf5_chunk *chunk = &batch.chunks[batch.count++];
+        struct tsi_hdf5_chunk *chunk = &batch.chunks[batch.count];
         *chunk = (struct tsi_hdf5_chunk){.part = walk.part};
         memcpy(chunk->place, walk.place, sizeof chunk->place);
-        status = (size_t)batch.count == count_max || walk.is_over ? read_batch(&batch) : TESS_OK;
+        const struct tsi_decoded_read read = cached_read_of(&batch, chunk);
+        batch.count += !tsi_decoded_copy(&read);
+        const bool is_complete = (size_t)batch.count == count_max || walk.is_over;
+        status = is_complete && batch.count > 0 ? read_batch(&batch) : TESS_OK;
     }
     status = status == TESS_OK ? tsi_ranges_confirm(&batch.array.ranges, error) : status;
     tsi_hdf5_fini(&batch.array);

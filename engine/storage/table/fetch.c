@@ -12,7 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/checksum.h"
 #include "engine/base/clock.h"
+#include "engine/base/file_version.h"
 #include "engine/storage/ranges.h"
 
 // The dates of HTTP are whole seconds.
@@ -44,7 +46,8 @@ in_piece(const struct tsi_fetch *fetch, const struct piece *piece, tess_status s
 }
 
 static tess_status
-read_piece(const struct tsi_disk_file *file, struct piece *piece, struct tsi_error *error)
+read_piece(const struct tsi_disk_file *file, uint64_t file_stamp, struct piece *piece,
+           struct tsi_error *error)
 {
     struct tsi_get *get = piece->get;
     const int64_t size = file->info.st_size;
@@ -55,8 +58,12 @@ read_piece(const struct tsi_disk_file *file, struct piece *piece, struct tsi_err
                              "the file has %" PRId64 " bytes, but %zu are requested at %" PRId64,
                              size, get->bytes, piece->offset);
     }
-    return status == TESS_OK ? tsi_disk_read(file, piece->offset, get->bytes, get->into, error)
-                             : status;
+    const uint64_t words[] = {file_stamp, (uint64_t)piece->offset, get->bytes};
+    get->stamp = file_stamp != 0 ? tsi_checksum(words, sizeof words) | 1 : 0;
+    const bool is_known = get->stamp != 0 && get->stamp == get->known_stamp;
+    return status != TESS_OK || is_known
+               ? status
+               : tsi_disk_read(file, piece->offset, get->bytes, get->into, error);
 }
 
 // All pieces are of one file.
@@ -68,8 +75,11 @@ read_local(const struct tsi_fetch *fetch, struct piece *pieces, int count)
     struct tsi_objects file = {
         .location = &location, .prefix = "", .access = fetch->objects->access};
     tess_status status = in_piece(fetch, pieces, tsi_objects_open(&file, fetch->error));
+    const uint64_t stamp =
+        status == TESS_OK ? tsi_file_version_stamp(file.root.descriptor, &file.root.info) : 0;
     for (int i = 0; i < count && status == TESS_OK; i++) {
-        status = in_piece(fetch, &pieces[i], read_piece(&file.root, &pieces[i], fetch->error));
+        status =
+            in_piece(fetch, &pieces[i], read_piece(&file.root, stamp, &pieces[i], fetch->error));
     }
     if (status == TESS_OK) {
         status = in_piece(fetch, pieces, tsi_objects_check(&file, fetch->error));

@@ -149,6 +149,7 @@ get_chunks(const struct tsi_objects *objects, struct tsi_get *gets, int count,
 }
 
 const struct tsi_backend tsi_backend_table = {
+    .has_stamps = true,
     .batch_bytes = (size_t)512 << 10, // small chunks share the opening of their file
     .open = tsi_fetch_open,
     .get = get_chunks,
