@@ -14,6 +14,8 @@
 
 struct visitor {
     const char *opaque;
+    const struct tess_array *last;
+    bool (*is_known)(void *context, uint64_t id, uint64_t epoch);
     void (*visit)(void *context, const uint64_t *words, size_t count, void *user);
     void *context;
     bool has_failed;
@@ -52,16 +54,21 @@ describe(const struct tess_array *node, const char *opaque, uint64_t *words)
     return count;
 }
 
-static void
+static bool
 visit_step(void *context, const struct tess_array *node)
 {
     struct visitor *visitor = context;
+    if (visitor->is_known != NULL &&
+        visitor->is_known(visitor->context, node->id, node->session->epoch) &&
+        node != visitor->last) {
+        return false;
+    }
     const size_t room =
         3 + TSI_NODE_OPERANDS_MAX + (node->kind == TSI_NODE_CALL ? node->call.word_count : 0);
     uint64_t *words = tsi_alloc(room * sizeof *words);
     if (words == NULL) {
         visitor->has_failed = true;
-        return;
+        return false;
     }
     memset(words, 0, room * sizeof *words);
     size_t count = 2;
@@ -75,12 +82,14 @@ visit_step(void *context, const struct tess_array *node)
     }
     visitor->visit(visitor->context, words, count, tsi_walk_lender(node));
     tsi_free(words);
+    return true;
 }
 
 tess_status
-tess_visit_steps(tess_array *x, const char *opaque,
-                 void (*visit)(void *context, const uint64_t *words, size_t count, void *user),
-                 void *context)
+tess_visit_new_steps(tess_array *x, const char *opaque,
+                     bool (*is_known)(void *context, uint64_t id, uint64_t epoch),
+                     void (*visit)(void *context, const uint64_t *words, size_t count, void *user),
+                     void *context)
 {
     if (x == NULL || opaque == NULL || visit == NULL) {
         return TESS_EINVAL;
@@ -88,10 +97,18 @@ tess_visit_steps(tess_array *x, const char *opaque,
     if (x->status != TESS_OK) {
         return x->status;
     }
-    struct visitor visitor = {opaque, visit, context, false};
+    struct visitor visitor = {opaque, x, is_known, visit, context, false};
     if (x->kept) {
         visit_step(&visitor, x);
     }
-    return tsi_walk_nodes(&x, 1, visit_step, &visitor) && !visitor.has_failed ? TESS_OK
-                                                                              : TESS_ENOMEM;
+    return tsi_walk_pruned(&x, 1, visit_step, &visitor) && !visitor.has_failed ? TESS_OK
+                                                                               : TESS_ENOMEM;
+}
+
+tess_status
+tess_visit_steps(tess_array *x, const char *opaque,
+                 void (*visit)(void *context, const uint64_t *words, size_t count, void *user),
+                 void *context)
+{
+    return tess_visit_new_steps(x, opaque, NULL, visit, context);
 }

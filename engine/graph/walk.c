@@ -29,20 +29,41 @@ push_unseen(struct walk *walk, struct tess_array *const *nodes, int count)
 }
 
 bool
-tsi_walk_nodes(struct tess_array *const *arrays, int count,
-               void (*visit)(void *context, const struct tess_array *node), void *context)
+tsi_walk_pruned(struct tess_array *const *arrays, int count,
+                bool (*visit)(void *context, const struct tess_array *node), void *context)
 {
     struct walk walk = {0};
     bool has_memory = push_unseen(&walk, arrays, count);
     while (has_memory && walk.waiting.count > 0) {
         const struct tess_array *node = tsi_vec_last(&walk.waiting);
         walk.waiting.count--;
-        visit(context, node);
-        has_memory = push_unseen(&walk, node->operand, node->operand_count);
+        has_memory =
+            !visit(context, node) || push_unseen(&walk, node->operand, node->operand_count);
     }
     tsi_map_fini(&walk.seen);
     tsi_vec_fini(&walk.waiting);
     return has_memory;
+}
+
+struct whole_walk {
+    void (*visit)(void *context, const struct tess_array *node);
+    void *context;
+};
+
+static bool
+visit_and_descend(void *context, const struct tess_array *node)
+{
+    const struct whole_walk *walk = context;
+    walk->visit(walk->context, node);
+    return true;
+}
+
+bool
+tsi_walk_nodes(struct tess_array *const *arrays, int count,
+               void (*visit)(void *context, const struct tess_array *node), void *context)
+{
+    struct whole_walk walk = {visit, context};
+    return tsi_walk_pruned(arrays, count, visit_and_descend, &walk);
 }
 
 void *

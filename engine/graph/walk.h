@@ -12,6 +12,10 @@
 bool tsi_walk_nodes(struct tess_array *const *arrays, int count,
                     void (*visit)(void *context, const struct tess_array *node), void *context);
 
+// The same, but the operands of a node are left out too if `visit` returns false for it.
+bool tsi_walk_pruned(struct tess_array *const *arrays, int count,
+                     bool (*visit)(void *context, const struct tess_array *node), void *context);
+
 // The `user` of the tess_from_memory_with() that made `node`; NULL if that did not make it.
 void *tsi_walk_lender(const struct tess_array *node);
 

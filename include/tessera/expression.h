@@ -62,6 +62,16 @@ TESS_NODISCARD TESS_API tess_status tess_visit_steps(
     tess_array *x, const char *opaque,
     void (*visit)(void *context, const uint64_t *words, size_t count, void *user), void *context);
 
+// Like tess_visit_steps(), for a caller that remembers what it has derived from earlier visits.
+// `is_known` is called before each step is visited, and may be NULL. If it returns true for a step
+// other than the last, that step is skipped, with all steps that are needed only for it.
+//
+// What the caller derives from the step `id` is valid while `epoch` stays the same. The epoch
+// changes when the session persists an array.
+TESS_NODISCARD TESS_API tess_status tess_visit_new_steps(
+    tess_array *x, const char *opaque, bool (*is_known)(void *context, uint64_t id, uint64_t epoch),
+    void (*visit)(void *context, const uint64_t *words, size_t count, void *user), void *context);
+
 // Calls `visit` for each result that computing `arrays` would read of a function that is tied to
 // memory from tess_from_memory_with(). Inputs come before their readers. `number` tells the results
 // of one function apart, and `user` is that memory's pointer. The caller owns `result`, which has

@@ -225,6 +225,10 @@ struct steps {
     uint64_t *words;
     size_t count;
     size_t capacity;
+    PyObject *known;  // maps the serial of a session, its epoch and the id of a step to a value
+    PyObject *pruned; // maps the ids of the steps that were found there to their values
+    uint64_t serial;
+    uint64_t epoch;
 };
 
 static bool
@@ -272,6 +276,31 @@ add_step(void *context, const uint64_t *words, size_t count, void *user)
     }
 }
 
+static bool
+is_known_step(void *context, uint64_t id, uint64_t epoch)
+{
+    struct steps *found = context;
+    found->epoch = epoch;
+    PyObject *key = Py_BuildValue("KKK", found->serial, epoch, id);
+    PyObject *value = key != NULL ? PyDict_GetItem(found->known, key) : NULL;
+    const bool is_known =
+        value != NULL && PyDict_SetItem(found->pruned, PyTuple_GetItem(key, 2), value) == 0;
+    Py_XDECREF(key);
+    PyErr_Clear(); // without memory, the step is simply visited
+    return is_known;
+}
+
+static void
+visit_steps(struct tsi_py_session *home, tess_array *array, struct steps *found)
+{
+    static uint64_t serials;
+    home->serial = home->serial != 0 ? home->serial : ++serials;
+    found->serial = home->serial;
+    if (tess_visit_new_steps(array, "python", is_known_step, add_step, found) != TESS_OK) {
+        found->lenders.has_failed = true;
+    }
+}
+
 // A function on chunks gets the steps of an outer array itself, so the array keeps its name there.
 // Returns false with an exception set if the session is closed.
 static bool
@@ -281,8 +310,8 @@ find_steps(struct tsi_py_array *x, struct steps *found)
         struct tsi_py_session *outer = (struct tsi_py_session *)Py_NewRef((PyObject *)x->home);
         PyThread_type_lock visit = tsi_py_visit(outer);
         const bool is_there = visit != NULL && x->home == outer;
-        if (is_there && tess_visit_steps(x->array, "python", add_step, found) != TESS_OK) {
-            found->lenders.has_failed = true;
+        if (is_there) {
+            visit_steps(outer, x->array, found);
         }
         if (visit != NULL) {
             tsi_py_end_visit(visit);
@@ -296,23 +325,24 @@ find_steps(struct tsi_py_array *x, struct steps *found)
     if (home == NULL) {
         return false;
     }
-    if (tess_visit_steps(tsi_py_joined(x), "python", add_step, found) != TESS_OK) {
-        found->lenders.has_failed = true;
-    }
+    visit_steps(home, tsi_py_joined(x), found);
     tsi_py_leave(home);
     return true;
 }
 
 static PyObject *
-steps(PyObject *module, PyObject *handle)
+steps(PyObject *module, PyObject *args)
 {
     struct tsi_py_array *x = NULL;
     struct steps found = {0};
     (void)module;
-    if (!tsi_py_bare_handle(handle, &x) || !find_steps(x, &found)) {
+    if (!PyArg_ParseTuple(args, "O&O!O!:steps", tsi_py_bare_handle, &x, &PyDict_Type, &found.known,
+                          &PyDict_Type, &found.pruned) ||
+        !find_steps(x, &found)) {
         return NULL;
     }
-    return pair_of(&found);
+    PyObject *pair = pair_of(&found);
+    return pair != NULL ? Py_BuildValue("N(KK)", pair, found.serial, found.epoch) : NULL;
 }
 
 static void
@@ -434,8 +464,9 @@ PyMethodDef tsi_py_lend_methods[] = {
      "watch_sources(x, read, /)\n--\n\nLet computes of `x` warn if a source of `read` changes."},
     {"lenders", lenders, METH_VARARGS,
      "lenders(session, arrays, /)\n--\n\nThe objects whose memory a compute of the arrays reads."},
-    {"steps", steps, METH_O,
-     "steps(x, /)\n--\n\nThe steps of an expression as words, and the objects that they read."},
+    {"steps", steps, METH_VARARGS,
+     "steps(x, known, pruned, /)\n--\n\nThe new steps of an expression as words and the objects "
+     "that they read, and the start of their keys in `known`."},
     {"from_buffer", from_buffer, METH_VARARGS,
      "from_buffer(session, data, dtype, chunks, is_constant=False, /)\n--\n\n"
      "The memory of `data`, not copied."},

@@ -11,6 +11,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 from tessera import delayed
+from tessera._serialize import step_hasher, tokens
 from tessera._serialize.tokens import TokenizationError, key_of, normalize_token, tokenize
 
 
@@ -176,3 +177,23 @@ def test_a_class_that_reaches_countless_objects_still_gets_a_key():
         shared = functools.reduce(lambda inner, _: Point([inner, inner]), range(40), 0)
 
     assert key_of(Holder()) != key_of(Holder())
+
+
+def test_a_token_hashes_only_the_new_steps(monkeypatch):
+    def chain(x, asks):
+        for _ in range(200):
+            x = da.sin(x) * 0.5 + x
+            names = [x.name] if asks else []
+        return x, names
+
+    start, calls, digest = da.arange(64.0, chunks=32), [], step_hasher.digest
+    at_once = chain(start, False)[0].name
+    monkeypatch.setattr(tokens._token_hasher, "_known", {})
+    monkeypatch.setattr(step_hasher, "digest", lambda text: calls.append(text) or digest(text))
+    assert chain(start, True)[1] == [at_once] and len(calls) < 200 * 8
+
+
+def test_a_token_changes_when_an_input_is_persisted():
+    x = da.arange(64.0, chunks=32) + 0.125
+    before = (x * 2).name
+    assert (x.persist() * 2).name != before

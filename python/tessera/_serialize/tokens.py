@@ -27,7 +27,9 @@ import numpy as np
 from tessera import _core, config
 from tessera._serialize.contents import attributes_of, globals_of, import_path, reduction_of
 from tessera._serialize.identity import Remembered, digest, serial_of, unique_key
+from tessera._serialize.step_hasher import StepHasher
 from tessera._util import scoped
+from tessera._util.file_version import version_of
 
 PLAIN = (type(None), bool, int, float, complex, str, bytes, range, type(...))
 DECIMAL_BITS_MAX = 2048  # Python may refuse to print longer integers in decimal digits
@@ -287,9 +289,8 @@ def _of_cell(cell: types.CellType) -> Any:
 
 def file_version(path: Any) -> Any:
     """Return what tells a file or directory from others, and from itself after a change."""
-    with contextlib.suppress(OSError, TypeError, ValueError):
-        found = os.stat(path)
-        return os.path.realpath(path), found.st_ino, found.st_mtime_ns, found.st_size
+    if isinstance(path, (str, bytes, os.PathLike)) and (version := version_of(path)):
+        return os.path.realpath(path), version.inode, version.modified_ns, version.size
     return normalize_token(path)
 
 
@@ -388,44 +389,20 @@ def _without_times(words: memoryview) -> bytes:
     return numbers[(numbers < first) | (numbers > last)].tobytes()
 
 
-def digest_of_steps(
-    x: Any,
-    of_words: Callable[[memoryview], bytes],
-    of_lender: Callable[[Any], bytes],
-    of_undescribed: Callable[[int], bytes],
-) -> str:
-    """Hash an expression, with these texts for the descriptions and the lenders of its steps."""
-    packed, lenders = _core.steps(x)
-    words = memoryview(packed).cast("Q")
-    tokens = map(of_lender, lenders)
-    steps: dict[int, tuple[list[int], bytes]] = {}
-    at = 0
-    while at < len(words):
-        count, is_lent, number, operands = words[at : at + 4]
-        own, at = words[at + 4 : at + 2 + count], at + 2 + count
-        if own:
-            text = of_words(own[operands:]) + (next(tokens) if is_lent else b"")
-            steps[number] = own[:operands].tolist(), text
-    done: dict[int, bytes] = {}
-    waiting = [words[2]]
-    while waiting:  # expressions are deeper than recursion may be
-        number = waiting.pop()
-        inputs, text = steps.get(number) or ([], of_undescribed(number))
-        if missing := [one for one in inputs if one not in done]:
-            waiting += [number, *missing]
-        else:
-            done[number] = digest(b"".join([text, *map(done.__getitem__, inputs)])).encode()
-    return digest(done[words[2]] + str(x.dtype).encode())
+def _hasher(of_lender: Callable[[Any], bytes]) -> StepHasher:
+    return StepHasher(
+        _without_times, of_lender, lambda x, number: f"{serial_of(x._home)} {number}".encode()
+    )
+
+
+_token_hasher, _key_hasher = _hasher(_lender_token), _hasher(_lender_key)
 
 
 def array_token(x: Any) -> str:
     """Return the token of an array's expression. No element of a lazy source is read."""
     if x._is_pending:
         return str(x._origin.token())
-    of_lender = _lender_key if _is_for_key() else _lender_token
-    return digest_of_steps(
-        x, _without_times, of_lender, lambda number: f"{serial_of(x._home)} {number}".encode()
-    )
+    return (_key_hasher if _is_for_key() else _token_hasher).digest(x)
 
 
 def array_name(x: Any) -> str:
