@@ -47,11 +47,12 @@ TESS_API void tess_filling_free(tess_filling *filling);
 // Receives a range of bytes of a file. It must not call Tessera.
 typedef void tess_extent_visit(void *context, uint64_t offset, uint64_t bytes);
 
-// Calls `visit` for ranges of a local HDF5 file that hold nothing but elements of the variable
-// `name`. A copy that is made in order to add other variables does not need these bytes.
+// Calls `visit` for ranges of a local HDF5 or NetCDF file that hold nothing but elements of the
+// variable `name`. A copy that is made in order to add other variables does not need these bytes.
+// For NetCDF-3, the ranges are in the order of the elements.
 //
 // The ranges may be incomplete. There are none for other formats, for variables that only HDF5 can
-// decode, and for very small chunks. Fails as tess_dataset_describe().
+// decode, and for very small chunks or records. Fails as tess_dataset_describe().
 TESS_NODISCARD TESS_API tess_status tess_dataset_visit_extents(tess_session *session,
                                                                const tess_dataset *dataset,
                                                                const char *name,

@@ -56,6 +56,9 @@ typedef struct tess_session_options {
     // the size in the environment variable TESSERA_MEMORY_LIMIT, such as "4GB". By default and at
     // most, the limit is what the machine, its control groups and its resource limits allow.
     //
+    // Decoded chunks that are read repeatedly may take an eighth of it, up to 512 MiB, while no job
+    // needs that memory. The variable TESSERA_CHUNK_CACHE sets another size, or 0.
+    //
     // On a cluster, it is the worker memory that plans assume until the first worker has joined.
     uint64_t memory_limit_bytes;
 

@@ -28,6 +28,7 @@ struct tsi_py_session {
     PyThreadState *waiter;    // that thread, and whether it had the GIL
     PyGILState_STATE waiter_gil;
     int generation;              // of processes: each fork() begins one
+    uint64_t serial;             // 0, or a number that no other session of this process has had
     int persists;                // that wait without the lock, and so keep it from being closed
     bool is_inner;               // it was opened for a function on chunks
     bool is_foreign;             // it was opened by a parent process

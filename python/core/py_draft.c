@@ -6,6 +6,7 @@
 #include "python/core/py.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "engine/base/file_version.h"
 #include "engine/base/vec.h"
@@ -100,7 +101,28 @@ file_version(PyObject *module, PyObject *file)
                          (long long)version.modified_ns, (long long)version.changed_ns);
 }
 
+static PyObject *
+file_has_writer(PyObject *module, PyObject *file)
+{
+    const char *path = NULL;
+    (void)module;
+    if (!PyArg_Parse(file, "y", &path)) {
+        return NULL;
+    }
+    PyThreadState *state = PyEval_SaveThread();
+    const int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const bool has_writer =
+        descriptor >= 0 && tsi_file_version_find_writers(descriptor) == TSI_WRITERS_SOME;
+    if (descriptor >= 0) {
+        close(descriptor);
+    }
+    PyEval_RestoreThread(state);
+    return PyBool_FromLong(has_writer);
+}
+
 PyMethodDef tsi_py_draft_methods[] = {
+    {"file_has_writer", file_has_writer, METH_O,
+     "file_has_writer(path, /)\n--\n\nWhether a process is known to have it open for writing."},
     {"file_version", file_version, METH_O,
      "file_version(file, /)\n--\n\nReturns the inode, the size and the two times, or None."},
     {"dataset_extents", dataset_extents, METH_VARARGS,

@@ -13,7 +13,7 @@ Settings come from Dask's files, from `DASK_` environment variables, which overr
 - "tessera.remote-data": whether data from a server that is needed twice and does not fit in memory
   is spilled or read again. It is "auto", "spill" or "reread". Set it like the threads.
 - "delayed_pure": the default of `pure` in `delayed`.
-- "optimization.disable": a list of optimizer passes to turn off.
+- "optimization.disable": a list of optimizer passes and fast paths to turn off.
 - "optimization.translate": whether functions on chunks become expressions. It is True, False,
   "always", which ignores the cost, or "check", which also calls the functions and compares the results.
 - "tokenize.ensure-deterministic": the default of that argument of `tokenize`.

@@ -16,6 +16,9 @@ from tessera._util import mode, policy
 START = time.monotonic()
 # The libraries of cloud providers must not look for a metadata service.
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", NO_GCE_CHECK="true")
+# A fast path that fails must fail its test, also in a program that the test starts.
+FAILED_PATH = "error:A fast path of Tessera has failed"
+os.environ["PYTHONWARNINGS"] = ",".join(filter(None, [os.getenv("PYTHONWARNINGS"), FAILED_PATH]))
 
 
 @pytest.fixture(params=["some", pytest.param("all", marks=pytest.mark.thorough)])
@@ -32,6 +35,16 @@ def untranslated(monkeypatch):
     monkeypatch.setenv("DASK_OPTIMIZATION__TRANSLATE", "False")
     with tessera.config.set({"optimization.translate": False}):
         yield
+
+
+@pytest.fixture
+def declined(monkeypatch):
+    """The list of the fast paths that have declined, each as "name: reason"."""
+    from tessera._runtime import fast_paths
+
+    found = []
+    monkeypatch.setattr(fast_paths, "note_declined", lambda *words: found.append(": ".join(words)))
+    return found
 
 
 @pytest.fixture
@@ -59,6 +72,7 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     # A shell starts background jobs, such as the gates of check.sh, with SIGINT ignored.
     signal.signal(signal.SIGINT, signal.default_int_handler)
+    config.addinivalue_line("filterwarnings", FAILED_PATH)
     config.addinivalue_line("markers", "direct: needs the direct import, or the real Dask")
     config.addinivalue_line("markers", "any_dask: holds for the real Dask and for Dask mode")
     config.addinivalue_line("markers", "thorough: a test that scripts/test.sh leaves to check.sh")

@@ -17,8 +17,9 @@ import pytest
 import tessera
 import tessera.array as da
 import xarray as xr
+from counting import bytes_moved
 from daemons import PATIENCE
-from tessera.array._ops.io import working_copy
+from tessera.array._ops.io.drafting import draft_names, working_copy
 from test_store_program import in_a_room  # noqa: F401
 from test_xarray_to_netcdf import ENGINES, WRITERS, failing_while, lazy
 
@@ -86,6 +87,19 @@ for tempfile.tempdir in os.getcwd(), os.path.abspath("small"):
     with pytest.raises((OSError, RuntimeError)):
         da.ones(300_000, chunks=30_000).to_hdf5(path, "new", chunks=None)
     assert path.read_bytes() == before
+
+for how in {}, {"format": "NETCDF3_64BIT"}:
+    path.unlink()
+    ones("old", 80_000).to_netcdf(path, **how)
+    for factor, mode in (2, "w"), (3, "a"):
+        with pytest.warns(UserWarning, match="no room for a temporary copy"):
+            (factor * ones("old", 80_000)).to_netcdf(path, mode, **how)
+        assert xr.load_dataset(path).old.sum() == factor * 80_000
+    before = path.read_bytes()
+    with xr.open_dataset(path, chunks=9000, chunked_array_type="tessera") as own:
+        with pytest.raises(OSError, match="No space"):
+            (own + 1).to_netcdf(path, "a", **how)
+    assert path.read_bytes() == before and os.listdir("small") == ["a.nc"]
 """
 
 
@@ -139,6 +153,65 @@ def test_an_append_copies_only_the_variables_that_it_writes(monkeypatch, engine,
     more.chunk(5000, chunked_array_type="tessera").to_netcdf(PATH, "a", group="g", engine=engine)
     assert 0 < sum(sizes) < noise.nbytes * 0.75
     xr.testing.assert_identical(xr.load_datatree(PATH), xr.load_datatree("wanted.nc"))
+
+
+def netcdf3_file(path, engine):
+    noise = np.random.default_rng(0).integers(1, 999, 400_000)
+    variables = {
+        "fixed": ("y", noise.astype("f8")),
+        "odd": ("z", noise[:9001].astype("i2")),
+        "maps": (("t", "u"), noise[: 12 * 3001].reshape(12, -1).astype("i2")),
+        "series": ("t", np.arange(12.0)),
+        "old": OLD.old,
+    }
+    options = {"format": "NETCDF3_64BIT", "engine": engine, "unlimited_dims": "t"}
+    xr.Dataset(variables).to_netcdf(path, **options)
+
+
+UPDATES = {
+    "values": -OLD,
+    "variable": NEW,
+    "records": NEW.rename(x="t"),
+    "series": NEW.rename(x="t", new="series"),
+    "attribute": (-OLD).assign_attrs(history="long " * 999),
+}
+
+
+@pytest.mark.parametrize(
+    ("engine", "update"),  # with SciPy, xarray cannot add to a file's record variables
+    [("netcdf4", name) for name in UPDATES]
+    + [("scipy", name) for name in ("values", "variable", "attribute")],
+)
+def test_an_update_of_netcdf3_costs_little_more_than_in_place(engine, update):
+    costs = []
+    for path, data in ("wanted.nc", UPDATES[update]), *[(PATH, lazy(UPDATES[update]))] * 2:
+        netcdf3_file(path, engine)
+        costs.append(bytes_moved(lambda: data.to_netcdf(path, "a", engine=engine)))  # noqa: B023
+    xr.testing.assert_identical(xr.load_dataset(PATH), xr.load_dataset("wanted.nc"))
+    assert costs[2] < 3 * costs[0]
+
+
+KILLED = """
+import os, signal, numpy as np, tessera.array as da, xarray as xr
+x = da.ones(4).map_blocks(lambda _: os.kill(os.getpid(), signal.SIGKILL), meta=np.empty(0))
+xr.Dataset({"v": ("t", x)}).to_netcdf("a.nc")
+"""
+
+
+def test_only_the_drafts_of_killed_writes_of_the_same_file_are_removed(monkeypatch):
+    subprocess.run([sys.executable, "-c", KILLED], check=False, timeout=PATIENCE)
+    (killed,) = os.listdir()
+    living = os.path.basename(draft_names.new_path(".", os.path.abspath(PATH)))
+    target, system, rest = killed.split("-", 2)
+    of_other_file, of_other_host = f".{'0' * 12}-{system}-{rest}", f"{target}-{'0' * 12}-{rest}"
+    for name in living, of_other_file, of_other_host:
+        pathlib.Path(name).touch()
+    monkeypatch.setattr(draft_names, "LISTING_SHARE", float("inf"))
+    lazy(NEW).to_netcdf(PATH)
+    assert set(os.listdir()) == {PATH.name, living, of_other_file, of_other_host}
+    monkeypatch.setattr(draft_names, "IDLE_SECONDS_MAX", -1)
+    lazy(NEW).to_netcdf(PATH)
+    assert set(os.listdir()) == {PATH.name, living, of_other_file}
 
 
 def test_a_dataset_with_two_names_is_overwritten_with_zeros(monkeypatch):

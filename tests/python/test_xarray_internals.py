@@ -13,7 +13,7 @@ import tessera.array
 import xarray as xr
 from daemons import PATIENCE
 from tessera._compat import releases
-from tessera._compat.xarray import native
+from tessera._compat.xarray import readers
 from tessera._compat.xarray.internals import meanings, probes
 from test_store_program import in_a_room  # noqa: F401
 
@@ -64,7 +64,7 @@ def edit(monkeypatch):
     """Replaces text in a function of xarray, in a process that has not yet probed it."""
     monkeypatch.setattr(probes, "_verdicts", {})
     monkeypatch.setattr(releases, "_misfits", releases._Misfits())
-    monkeypatch.setattr(native, "NETCDF_BYTES_MIN", 0)
+    monkeypatch.setattr(readers, "LOCAL_BYTES_MIN", 0)
 
     def replace(target, old, new):
         function = inspect.unwrap(getattr(*releases.locate(f"xarray.{target}")))

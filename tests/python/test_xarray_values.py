@@ -11,7 +11,7 @@ import tessera
 import tessera.array as da
 import xarray as xr
 from tessera import _core
-from tessera._compat.xarray import native
+from tessera._compat.xarray import readers
 from tessera._util import mode
 from tessera.distributed import Client
 from tessera.xarray import TesseraManager
@@ -121,7 +121,7 @@ def packed():
     ],
 )
 def test_stored_numbers_are_read_without_python(tmp_path, engine, options, monkeypatch):
-    monkeypatch.setattr(native, "NETCDF_BYTES_MIN", 0)
+    monkeypatch.setattr(readers, "LOCAL_BYTES_MIN", 0)
     path = tmp_path / "data"
     if engine == "zarr":
         packed().to_zarr(path, **options)

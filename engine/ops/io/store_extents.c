@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where the elements of an HDF5 dataset are in its file. No elements are read.
+// Where the elements of an HDF5 dataset or a NetCDF variable are in its file. No elements are read.
 
 #include "tessera/filling.h"
 
@@ -9,6 +9,29 @@
 #include "engine/ops/io/store.h"
 #include "engine/storage/dataset.h"
 #include "engine/storage/hdf5/hdf5_extents.h"
+
+// Shorter records are left out, because a list of them would cost more than it saves.
+#define RECORD_BYTES_MIN 1024
+
+// The records of a NetCDF-3 variable alternate with those of the others.
+static void
+visit_flat(const struct tsi_entry *entry, bool has_records, struct tsi_hdf5_visitor visitor)
+{
+    tess_shape shape = entry->told.shape;
+    const int64_t count = has_records ? shape.size[0] : 1;
+    if (has_records) {
+        shape.size[0] = 1;
+    }
+    const uint64_t start = (uint64_t)entry->file.offset;
+    const uint64_t end =
+        tsi_flat_end(&entry->file, shape.ndim, shape.size, tess_dtype_bytes(entry->told.dtype));
+    if (end < start + (has_records ? RECORD_BYTES_MIN : 1)) {
+        return;
+    }
+    for (int64_t i = 0; i < count; i++) {
+        visitor.visit(visitor.context, start + (uint64_t)(i * entry->file.stride[0]), end - start);
+    }
+}
 
 static tess_status
 visit_entry(const tess_dataset *dataset, const struct tsi_entry *entry,
@@ -27,12 +50,7 @@ visit_entry(const tess_dataset *dataset, const struct tsi_entry *entry,
                    ? TESS_OK
                    : tsi_hdf5_extents_visit(&entry->layout, visitor, error);
     }
-    const uint64_t start = (uint64_t)entry->file.offset;
-    const uint64_t end = tsi_flat_end(&entry->file, told->shape.ndim, told->shape.size,
-                                      tess_dtype_bytes(told->dtype));
-    if (end > start) {
-        visitor.visit(visitor.context, start, end - start);
-    }
+    visit_flat(entry, dataset->netcdf3 != NULL && told->unlimited != 0, visitor);
     return TESS_OK;
 }
 
@@ -44,7 +62,7 @@ tess_status(tess_dataset_visit_extents)(tess_session *session, const tess_datase
     tess_status status = TESS_OK;
     if (dataset == NULL || visit == NULL) {
         status = tsi_error_set(&error, TESS_EINVAL, "an argument is NULL");
-    } else if (dataset->hdf5 != NULL && !tsi_backend_of(&dataset->location)->is_remote) {
+    } else if (tsi_dataset_is_netcdf(dataset) && !tsi_backend_of(&dataset->location)->is_remote) {
         status = tsi_dataset_describe(dataset, name, &entry, &error);
         if (status == TESS_OK) {
             status = visit_entry(dataset, entry, (struct tsi_hdf5_visitor){visit, context}, &error);

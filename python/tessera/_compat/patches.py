@@ -22,7 +22,12 @@ from tessera._util import imports
 Function = Callable[..., Any]
 
 MODULES = {
-    "xarray": ("xarray.patches", "xarray.patches_objects", "xarray.resuming"),
+    "xarray": (
+        "xarray.patches",
+        "xarray.writers.patches",
+        "xarray.patches_objects",
+        "xarray.resuming",
+    ),
     "rioxarray": ("xarray.patches_rasters",),
     "flox": ("flox.patches",),
     "flox.xarray": ("flox.patches_xarray",),

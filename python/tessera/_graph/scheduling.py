@@ -15,8 +15,8 @@ from typing import Any, NamedTuple
 from tessera import _core, config
 from tessera._graph.annotations import QUEUE_OPTIONS, annotated_retries, refuse_resources
 from tessera._graph.retries import Retries, checked
+from tessera._runtime import fast_paths, sessions, settings
 from tessera._runtime import progress as _progress
-from tessera._runtime import sessions, settings
 from tessera._runtime.dry_run import check_may_compute
 from tessera._runtime.machine import processors
 from tessera._runtime.settings_known import DISTRIBUTED, PROCESSES, SYNCHRONOUS, THREADED
@@ -197,7 +197,8 @@ def run_through(how: Scheduling, job: Job) -> Any:
 def disabled_passes(optimize_graph: bool) -> tuple[str, ...]:
     """Return the passes of the optimizer that the argument and the settings switch off."""
     names = config.get("optimization.disable") or () if optimize_graph else "*"
-    return (names,) if isinstance(names, str) else tuple(names)
+    listed = (names,) if isinstance(names, str) else names
+    return tuple(name for name in listed if name not in fast_paths.NAMES)
 
 
 def without_passes(

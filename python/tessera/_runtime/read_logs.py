@@ -19,6 +19,7 @@ from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
 from tessera._util import scoped
+from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
 
 FOLDER, SUFFIX = ".tessera-reads", ".jsonl"
@@ -94,11 +95,8 @@ active = contextvars.ContextVar[tuple[LogAddress, ...]]("tessera_read_logs", def
 
 def file_state(path: str) -> tuple[int, ...]:
     """Return the size and the times of a file, which are the same on all hosts that share it."""
-    try:
-        info = os.stat(path)
-    except (OSError, ValueError):
-        return MISSING
-    return info.st_size, info.st_mtime_ns, info.st_ctime_ns
+    version = version_of(path)
+    return MISSING if version is None else version.portable
 
 
 def _names_in(folder: str) -> list[str]:

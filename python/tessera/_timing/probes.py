@@ -15,6 +15,7 @@ import os
 import sys
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
@@ -72,6 +73,7 @@ class Report:
         self._notes = Remembered(lambda _: _Note())  # for kernels, delayed calls and recorded calls
         self._obstacles: dict[tuple[Site, str], None] = {}
         self._routes: dict[tuple[Site, str], None] = {}
+        self._declined: Counter[tuple[Site, str]] = Counter()
         self._grids: dict[str, Account] = {}
         self._replayed: dict[int, Site] = {}  # the site of the call that a thread replays
         self._sizing: set[int] = set()  # the threads that are computing a size
@@ -128,6 +130,10 @@ class Report:
         self._routes[_site(), route.words] = None
         return route
 
+    def _decline(self, call: Function, name: str, reason: str) -> None:
+        with self._ledger.lock:
+            self._declined[_site(), f"{name}: {reason}"] += 1
+
     def _new_call(self, call: Function, deferred: Any, *args: Any) -> None:
         call()
         if not is_importing(sys._getframe()):  # libraries wrap their functions in `delayed` then
@@ -181,6 +187,7 @@ class Report:
         with self._ledger.lock:
             self._ledger.sample(Account(Kind.PROGRAM))
             lines = list(text.lines(self._ledger, list(self._created), list(self._obstacles)))
+            lines += text.declined(self._declined)
             lines += text.routes(list(self._routes))
         if sys.__stderr__ is not None:
             with contextlib.suppress(OSError, ValueError):  # the program has closed the stream
@@ -198,6 +205,7 @@ class Report:
             ("_graph.processes.tasks", "ProcessTasks._send", self._sent_node),
             ("_graph.task_graph", "Deferred.__init__", self._new_call),
             ("_graph.tasks", "Task.__init__", self._new_task),
+            ("_runtime.fast_paths", "note_declined", self._decline),
             ("array._functions.execution", "FunctionHandle.__init__", self._new_function),
             ("array._functions.execution", "_run", self._function),
             ("array._functions.recorded", "_with_sizes_computed", self._size),

@@ -5,11 +5,12 @@ from __future__ import annotations
 
 import linecache
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from tessera._timing.ledger import Account, Kind, Ledger, Site
 
 ROWS_MAX, SOURCE_LENGTH_MAX = 10, 76
+DECLINED_ROWS_MAX = 30
 TITLES = {
     Kind.ENGINE: "Engine",
     Kind.TASKS: "Python tasks",
@@ -71,6 +72,15 @@ def _table(title: str, unsorted: Iterable[Row], rows_max: int = ROWS_MAX) -> Ite
 def _times(what: str, count: int) -> str:
     noun = "runs" if count > 1 else "run"
     return f"{what} ({count:,} {noun})" if count else what
+
+
+def declined(counts: Mapping[tuple[Site, str], int]) -> Iterator[str]:
+    """Yield the table of the fast paths that have left their work to another library."""
+    rows = [
+        (None, site, reason if count == 1 else f"{reason} ({count:,} times)")
+        for (site, reason), count in counts.items()
+    ]
+    return _table("Fast paths that were not taken:", rows, DECLINED_ROWS_MAX)
 
 
 def routes(found: Sequence[tuple[Site, str]]) -> Iterator[str]:

@@ -77,15 +77,6 @@ def identity(location: str) -> object:
     return info.st_dev, info.st_ino
 
 
-def state_of(path: str | int) -> tuple[int, int, int] | None:
-    """Return the inode, size and modification time of a local file, or None if there is none."""
-    try:
-        info = os.stat(path)
-    except (OSError, ValueError):
-        return None
-    return info.st_ino, info.st_size, info.st_mtime_ns
-
-
 def _with_parents(location: str) -> Iterator[str]:
     while location.strip("/"):
         yield location

@@ -67,7 +67,6 @@ from tessera.array._classes.protocol import API_VERSION as __array_api_version__
 from tessera.array._ops.apply.blockwise import *
 from tessera.array._ops.apply.gufunc import *
 from tessera.array._ops.apply.map_blocks import *
-from tessera.array._ops.convert import *
 from tessera.array._ops.creation.basic import *
 from tessera.array._ops.derived import FUNCTIONS as _DERIVED
 from tessera.array._ops.elementwise import table as _table

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import glob
 import importlib
+import os
 import sys
 from collections.abc import Callable
 from functools import partial
@@ -13,15 +14,18 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._graph.delayed import Delayed
+from tessera._runtime.fast_paths import FastPath, require
 from tessera.array import from_delayed, moveaxis, stack
-from tessera.array._functions.rereading import Rereading, states_of, with_rereading
+from tessera.array._functions.rereading import Rereading, files_change, with_rereading
 from tessera.array._ops.convert import from_array
-from tessera.array._ops.io.tables.tiff import stack_of_files
+from tessera.array._ops.io.readers.tiff import stack_of_files
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 __all__ = ["imread"]
+
+SHORT_FILES_MAX = 64  # their metadata is read in a few hundredths of a second
 
 
 def _is_imread_of(module: str, read: Callable[[str], Any]) -> bool:
@@ -29,18 +33,18 @@ def _is_imread_of(module: str, read: Callable[[str], Any]) -> bool:
     return is_original and read is getattr(sys.modules.get(module), "imread", None)
 
 
-def _read_by_engine(read: Callable[[str], Any], paths: list[str]) -> Array | None:
-    """Return the stack of TIFF files that `read` would give, or None if `read` has to be called."""
-    if any("*" in path or "?" in path for path in paths):  # tifffile takes these for patterns
-        return None
+def _read_by_engine(read: Callable[[str], Any], paths: list[str]) -> Array:
+    """Return the stack of TIFF files that `read` would give, or decline."""
+    are_plain = not any("*" in path or "?" in path for path in paths)
+    require(are_plain, "tifffile takes a name with * or ? for a pattern")
     if _is_imread_of("tifffile", read):
         return stack_of_files(paths)
+    require(_is_imread_of("skimage.io", read), "the reader is not tifffile's or scikit-image's")
     are_tiff = all(path.lower().endswith((".tif", ".tiff")) for path in paths)
-    if not are_tiff or not _is_imread_of("skimage.io", read):
-        return None
+    require(are_tiff, "the files do not all end in .tif or .tiff")
     x = stack_of_files(paths)
     # scikit-image takes an axis of three or four planes for colours, and puts it last.
-    if x is not None and x.ndim > 3 and x.shape[-1] not in (3, 4) and x.shape[-3] in (3, 4):
+    if x.ndim > 3 and x.shape[-1] not in (3, 4) and x.shape[-3] in (3, 4):
         return moveaxis(x, -3, -1)
     return x
 
@@ -59,6 +63,30 @@ def _read_by_library(
         chunks=chunks,
         new_axis=range(1, len(chunks)),
         meta=np.empty((0,) * len(chunks), dtype),
+    )
+
+
+def _short_stack(read: Callable[[str], Any], paths: list[str]) -> Array:
+    """Return a stack that the engine reads until a file changes."""
+    changes = files_change(paths)
+    images = _read_by_engine(read, paths)
+    return with_rereading(
+        images, Rereading(changes, partial(_read_by_library, read, paths, images.dtype))
+    )
+
+
+def _long_stack(read: Callable[[str], Any], paths: list[str]) -> Array:
+    """Return a stack whose tasks open their own files, unless the workers cannot run Python."""
+    first = _read_by_engine(read, paths[:1])
+    by_library = partial(_read_by_library, read, paths, first.dtype)
+
+    def by_engine(chunks: Any) -> Array:
+        images = FastPath.READ_TIFF.attempt(_read_by_engine, read, paths)
+        return by_library(chunks) if images is None else images
+
+    images = by_library(((1,) * len(paths), *first.chunks[1:]))
+    return with_rereading(
+        images, Rereading(lambda planning: not planning.can_run_python(), by_engine)
     )
 
 
@@ -93,16 +121,18 @@ def imread(
     The first file is read immediately to find the shape and dtype, which all images must share.
 
     With the `imread` of tifffile or scikit-image and without `preprocess`, Tessera reads most TIFF
-    files itself. It then reads the metadata of all files immediately.
+    files itself if there are at most 64, or if the workers cannot run Python. To do so, it reads
+    the metadata of all files. In a longer stack, a compute opens only the files that it needs.
     """
     paths = sorted(glob.glob(filename))
     if not paths:
         raise ValueError(f"imread: no file matches {filename!r}")
     read = imread or importlib.import_module("skimage.io").imread
-    states = states_of(paths)
-    if preprocess is None and (images := _read_by_engine(read, paths)) is not None:
-        reread = partial(_read_by_library, read, list(states), images.dtype)
-        return with_rereading(images, Rereading(states, reread))
+    if preprocess is None:
+        stacked = _short_stack if len(paths) <= SHORT_FILES_MAX else _long_stack
+        absolute = list(map(os.path.abspath, paths))
+        if (images := FastPath.READ_TIFF.attempt(stacked, read, absolute)) is not None:
+            return images
     pictures = [Delayed(read, path) for path in paths]
     if preprocess is not None:
         pictures = [Delayed(preprocess, picture) for picture in pictures]

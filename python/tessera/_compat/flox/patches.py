@@ -9,32 +9,42 @@ import numpy as np
 
 from tessera._compat.patches import Function, wraps
 from tessera._graph.collections import ARRAYS, has_grid
+from tessera._runtime.fast_paths import DeclinedError, FastPath
 from tessera._util import policy
 from tessera.array._chunking.calls import by_rule
 from tessera.array._chunking.general import resized
+
+
+def _group_in_engine(name: str, array: Any, by: Any, keywords: dict[str, Any]) -> Any:
+    from tessera._compat.flox import functions
+
+    if (reason := functions.refusal(name, array, by, keywords)) is not None:
+        raise DeclinedError(reason)
+    if keywords.get("func") == "max" and getattr(array, "dtype", np.dtype(float)).kind in "mM":
+        # flox compares the integers, of which NaT is the smallest.
+        keywords = keywords | {"func": "nanmax"}
+    if name == "groupby_scan":
+        return by_rule(resized, functions.groupby_scan, array, *by, **keywords)
+    return functions.groupby_reduce(array, *by, **keywords)
 
 
 @wraps("flox:groupby_reduce", "flox:groupby_scan", everywhere=True)
 def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
     if not any(isinstance(one, ARRAYS) for one in (array, *by)):
         return usual(array, *by, **keywords)
-    from tessera._compat.flox import functions
+    name = usual.__name__
+    if (made := FastPath.GROUPBY.choose(_group_in_engine, name, array, by, keywords)) is not None:
+        return made
+    from tessera._compat.flox.functions import refusal
+    from tessera.array._grid.dask_arrays import call_with_dask_arrays, has_dask
 
-    if (reason := functions.refusal(usual.__name__, array, by, keywords)) is not None:
-        from tessera.array._grid.dask_arrays import call_with_dask_arrays, has_dask
-
-        message = f"{usual.__name__}: {reason}"
-        if not has_dask():
-            raise NotImplementedError(message)
-        try:
-            return call_with_dask_arrays(usual, array, *by, **keywords)
-        except NotImplementedError as error:  # flox does not always give a reason
-            raise NotImplementedError(str(error) or message) from error
-    if keywords.get("func") == "max" and getattr(array, "dtype", np.dtype(float)).kind in "mM":
-        keywords["func"] = "nanmax"  # flox compares the integers, of which NaT is the smallest
-    if usual.__name__ == "groupby_scan":
-        return by_rule(resized, functions.groupby_scan, array, *by, **keywords)
-    return functions.groupby_reduce(array, *by, **keywords)
+    message = f"{name}: {refusal(name, array, by, keywords) or 'the fast path is disabled'}"
+    if not has_dask():
+        raise NotImplementedError(message)
+    try:
+        return call_with_dask_arrays(usual, array, *by, **keywords)
+    except NotImplementedError as error:  # flox does not always give a reason
+        raise NotImplementedError(str(error) or message) from error
 
 
 @wraps(

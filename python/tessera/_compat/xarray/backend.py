@@ -9,7 +9,6 @@ Variables come undecoded from store.py, and xarray decodes them. When they are c
 
 from __future__ import annotations
 
-import os
 from functools import partial
 from typing import Any
 
@@ -20,11 +19,12 @@ from xarray.core import indexing
 import tessera.array as da
 from tessera._compat.xarray.guard import watch
 from tessera._compat.xarray.internals import layers
-from tessera._compat.xarray.native import stored_array
+from tessera._compat.xarray.readers import stored_array
 from tessera._compat.xarray.unchanged import check_entry
 from tessera._runtime.sessions import current, is_embedded
 from tessera._serialize import pickling
 from tessera._util import moved
+from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
 from tessera.array._ops.io.entry import Entry
 
@@ -38,10 +38,6 @@ def runs_python() -> bool:
     return is_embedded() or pickling.is_open(current())
 
 
-def _version_of(path: str) -> tuple[int, int] | None:
-    return (os.stat(path).st_ino, os.stat(path).st_ctime_ns) if os.path.exists(path) else None
-
-
 class _Stored(BackendArray):  # type: ignore[misc]
     """A variable that the library reads. `dtype` may have the byte order of the file.
 
@@ -50,7 +46,7 @@ class _Stored(BackendArray):  # type: ignore[misc]
 
     def __init__(self, entry: Entry, path: str, dtype: Any, is_first: bool = False) -> None:
         self.is_first = is_first
-        self.entry, self.path, self.version = entry, path, _version_of(path)
+        self.entry, self.path, self.version = entry, path, version_of(path)
         self.shape, self.dtype = entry.shape, np.dtype(dtype)
         self._lazy: Any = None
         watch(path, self)
@@ -60,6 +56,10 @@ class _Stored(BackendArray):  # type: ignore[misc]
 
     def _fits(self, x: Any) -> bool:
         return (x.shape, x.dtype) == (self.shape, self.dtype.newbyteorder("="))
+
+    def _is_untouched(self) -> bool:
+        then, now = self.version, version_of(self.path)
+        return now == then and (now is None or then is None or now.portable == then.portable)
 
     def pinned(self) -> Any:
         """The array as it was at the first call. Computing it fails if the store has changed."""
@@ -76,7 +76,7 @@ class _Stored(BackendArray):  # type: ignore[misc]
 
     def chunked(self, chunks: Any) -> Any:
         """Opening it again reads best in `chunks`, but only if it is still the same array."""
-        if _version_of(self.path) == self.version and self._fits(x := self.entry.array(chunks)):
+        if self._is_untouched() and self._fits(x := self.entry.array(chunks)):
             if self.entry.format.startswith("zarr") or not self.is_first:
                 check_entry(self.entry, self.path)
             return x

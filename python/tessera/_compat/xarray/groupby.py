@@ -13,7 +13,8 @@ from xarray.core import duck_array_ops
 
 import tessera.array as da
 from tessera._compat.flox import functions
-from tessera._compat.xarray.internals.meanings import is_unchanged
+from tessera._compat.xarray.internals.meanings import require_unchanged
+from tessera._runtime.fast_paths import require
 from tessera.array._chunking.calls import by_rule
 from tessera.array._chunking.general import resized
 
@@ -102,7 +103,7 @@ def _with_labels(groups: Any, made: Any, options: Any) -> Any:
 
 
 def reduce(groups: Any, name: str, dim: Any, options: Any) -> Any:
-    """Return the reduction `name` of a GroupBy, or None if it is one for xarray to do."""
+    """Return the reduction `name` of a GroupBy, or decline."""
     obj, own = groups._original_obj, groups.encoded.codes.dims
     dims = list(own) if dim in (None, [groups._group_dim]) else list(_dims(groups, dim))
     is_array = isinstance(obj, xarray.DataArray)
@@ -110,16 +111,14 @@ def reduce(groups: Any, name: str, dim: Any, options: Any) -> Any:
     if options.get("numeric_only") and not is_array:
         variables = {k: v for k, v in variables.items() if v.dtype.kind not in "SU"}
     kinds = "biufcmMSU" if name in ("count", "first", "last") else "biufcmM"
-    if (
-        options.keys() - OPTIONS - {"ddof", "min_count", "q"}
-        or not set(own) <= set(dims)
-        or any(
-            not isinstance(v.dtype, np.dtype) or v.dtype.kind not in kinds
-            for v in variables.values()
+    unknown = sorted(options.keys() - OPTIONS - {"ddof", "min_count", "q"})
+    require(not unknown, f"it has the options {unknown}")
+    require(set(own) <= set(dims), "it does not reduce the grouped dimensions")
+    for dtype in (variable.dtype for variable in variables.values()):
+        require(
+            isinstance(dtype, np.dtype) and dtype.kind in kinds, f"a variable has dtype {dtype}"
         )
-        or not is_unchanged(f"grouped {name}")
-    ):
-        return None
+    require_unchanged(f"grouped {name}")
     keep_attrs = _keeps_attrs(options)
     names, made = [one.name for one in groups.groupers], {}
     for key, variable in variables.items():
@@ -155,19 +154,16 @@ def _reduced_whole(variable: Any, dims: list[Hashable], name: str, options: Any)
 
 
 def scan(groups: Any, name: str, dim: Any, options: Any) -> Any:
-    """Return the scan `name` of a GroupBy, or None if it is one for xarray to do."""
+    """Return the scan `name` of a GroupBy, or decline."""
     obj, codes = groups._original_obj, groups.encoded.codes.variable
     variables = [obj] if isinstance(obj, xarray.DataArray) else list(obj.values())
-    if (
-        options.keys() - OPTIONS
-        or groups._by_chunked
-        or codes.ndim > 1
-        or _dims(groups, dim) != codes.dims
-        or (codes.data < 0).any()
-        or any(x.dtype.kind not in "biufc" or codes.dims[0] not in x.dims for x in variables)
-        or not is_unchanged(f"grouped {name}")
-    ):
-        return None
+    require(options.keys() <= OPTIONS, f"it has the options {sorted(options.keys() - OPTIONS)}")
+    require(not groups._by_chunked and codes.ndim == 1, "the labels are lazy, or are not a vector")
+    require(_dims(groups, dim) == codes.dims, "it is not along the grouped dimension")
+    require(not (codes.data < 0).any(), "some elements are in no group")
+    are_plain = all(x.dtype.kind in "biufc" and codes.dims[0] in x.dims for x in variables)
+    require(are_plain, "a variable is not a number, or lacks the grouped dimension")
+    require_unchanged(f"grouped {name}")
 
     def along_last(x: Any) -> Any:
         made = by_rule(
@@ -189,9 +185,9 @@ def scan(groups: Any, name: str, dim: Any, options: Any) -> Any:
 
 
 def by_function(groups: Any, func: Any, dim: Any, options: Any) -> Any:
-    """Return what `groups.reduce(func)` does if `func` is one of xarray's own, or else None."""
-    if not isinstance(func, Hashable):
-        return None
+    """Return what `groups.reduce(func)` does if `func` is one of xarray's own, or decline."""
+    is_known = isinstance(func, Hashable) and (func in SCANS or func in FUNCTIONS)
+    require(is_known, f"the engine has no grouped {getattr(func, '__name__', 'function')}")
     if func in SCANS:
         return scan(groups, SCANS[func], dim, options)
-    return reduce(groups, FUNCTIONS[func], dim, options) if func in FUNCTIONS else None
+    return reduce(groups, FUNCTIONS[func], dim, options)

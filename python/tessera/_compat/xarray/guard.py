@@ -2,7 +2,7 @@
 """Keeps track of the files that xarray's variables are still in, so that none is saved over.
 
 xarray empties the target before it reads the first variable, and offers a backend no hook between
-the two. So patches.py wraps its writers with this check.
+the two. So writers/patches.py wraps its writers with this check.
 """
 
 from __future__ import annotations

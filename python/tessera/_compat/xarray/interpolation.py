@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import functools
 import inspect
 from collections.abc import Hashable
 from typing import Any, NamedTuple
@@ -11,9 +12,14 @@ import numpy as np
 
 import tessera.array as da
 from tessera._compat.releases import internal
+from tessera._compat.xarray.chunking import rules as chunk_rules
+from tessera._compat.xarray.internals.meanings import require_unchanged
+from tessera._runtime.fast_paths import require
 
 # Since 2026.12, xarray casts SciPy's result to the dtype of the input.
 KEEPS_DTYPE = "dtype" in inspect.signature(internal("xarray.core.missing:_interpnd")).parameters
+
+PROBES = {"linear": "interp", "nearest": "interp nearest"}
 
 
 class _Labels(NamedTuple):
@@ -33,18 +39,17 @@ class _Labels(NamedTuple):
         return below, (self.new - old[below]) / (old[below + 1] - old[below])
 
 
-def _labels_of(dim: Hashable, old: Any, new: Any) -> _Labels | None:
-    """Return None unless both are loaded vectors of finite numbers or times, and `old` rises."""
-    if any(x.ndim != 1 or x.size == 0 or x.chunks is not None for x in (old, new)):
-        return None
+def _labels_of(dim: Hashable, old: Any, new: Any) -> _Labels:
+    """Decline unless both are loaded vectors of finite numbers or times, and `old` rises."""
+    are_vectors = all(x.ndim == 1 and x.size > 0 and x.chunks is None for x in (old, new))
+    require(are_vectors, f"the labels of {dim!r} are lazy, empty or of several dimensions")
     old, new = old.values, new.values
     if old.dtype.kind == new.dtype.kind and old.dtype.kind in "mM":
         origin, tick = old[0], np.ones((), (old[0] - old[0]).dtype)
         old, new = (old - origin) / tick, (new - origin) / tick
-    if not all(x.dtype.kind in "iuf" and np.isfinite(x).all() for x in (old, new)):
-        return None
-    if old.size < 2 or not (old[1:] > old[:-1]).all():
-        return None
+    are_finite = all(x.dtype.kind in "iuf" and np.isfinite(x).all() for x in (old, new))
+    require(are_finite, f"the labels of {dim!r} are not finite numbers or times")
+    require(old.size > 1 and (old[1:] > old[:-1]).all(), f"the labels of {dim!r} do not rise")
     return _Labels(dim, old, new if new.dtype.kind == "f" else new.astype(float))
 
 
@@ -105,40 +110,55 @@ def _mask_outside(x: Any, axis: int, labels: list[_Labels]) -> Any:
     return da.where(column, np.nan, x) if is_outside.any() else x
 
 
-def interpolated(
+def _at_vectors(
     x: Any, labels: dict[Any, tuple[Any, Any]], method: str, options: dict[str, Any]
 ) -> Any:
-    """Return the variable `x` at new labels, or None to leave it to SciPy.
-
-    `labels` has the old and the new labels of some dimensions. Those whose new labels share a
-    dimension are the coordinates of points. `options` are those for SciPy.
-    """
     fill = options.get("fill_value", np.nan)
     extrapolates = isinstance(fill, str) and fill == "extrapolate" and len(labels) == 1
-    if (
-        options.keys() - {"bounds_error", "fill_value"}
-        or options.get("bounds_error", False) is not False
-    ):
-        return None
-    if not extrapolates and not (isinstance(fill, float) and np.isnan(fill)):
-        return None
+    has_options = options.keys() - {"bounds_error", "fill_value"}
+    require(not has_options, f"it has the options {sorted(has_options)}")
+    require(options.get("bounds_error", False) is False, "bounds_error is set")
+    require(extrapolates or (isinstance(fill, float) and np.isnan(fill)), "it has a fill_value")
     if method == "nearest" and x.dtype.kind in "iu":
         x = x.astype(float)
-    if x.dtype.char not in "fd" or x.ndim < 2 or x.size == 0 or not labels:
-        return None
+    require(x.dtype.char in "fd", f"its dtype is {x.dtype}")
+    require(x.ndim > 1 and x.size > 0 and labels, "it is empty, or has a single dimension")
     groups: dict[Hashable, list[_Labels]] = {}
     for dim, (old, new) in labels.items():
-        if (own := _labels_of(dim, old, new)) is None:
-            return None
+        own = _labels_of(dim, old, new)
         groups.setdefault(new.dims[0], []).append(own)
     data, dims = x.data, list(x.dims)
     for new_dim, group in groups.items():
         axes = [dims.index(own.dim) for own in group]
-        if new_dim in x.dims and all(own.dim != new_dim for own in group):
-            return None
+        is_own = new_dim not in x.dims or any(own.dim == new_dim for own in group)
+        require(is_own, f"the new labels vary along its dimension {new_dim!r}")
         data = (_nearest if method == "nearest" else _linear)(data, axes, group)
         data = data if extrapolates else _mask_outside(data, min(axes), group)
         data = data.astype(x.dtype, copy=False) if KEEPS_DTYPE else data
         dims = [dim for axis, dim in enumerate(dims) if axis not in axes]
         dims.insert(min(axes), new_dim)
     return type(x)(dims, data, x.attrs)
+
+
+def interpolated(
+    x: Any, labels: dict[Any, tuple[Any, Any]], method: str, options: dict[str, Any]
+) -> Any:
+    """Return the variable `x` at new labels, or decline.
+
+    `labels` has the old and the new labels of some dimensions. Those whose new labels share a
+    dimension are the coordinates of points. `options` are those for SciPy.
+    """
+    require(method in PROBES, f"the method is {method!r}")
+    require_unchanged(PROBES[method])
+    scalars = [dim for dim, (_, new) in labels.items() if new.ndim == 0]
+    others = [new for _, new in labels.values() if new.ndim > 0]
+    # xarray interpolates points in one step with the scalars that are listed between them.
+    are_apart = len({new.dims for new in others}) == len(others)
+    is_free = not any(dim in new.dims for new in others for dim in scalars)
+    require(not scalars or (are_apart and is_free), "it has both scalars and points")
+    vectors = {
+        dim: (old, new.set_dims({dim: 1}) if dim in scalars else new)
+        for dim, (old, new) in labels.items()
+    }
+    function = functools.partial(_at_vectors, method=method, options=options)
+    return chunk_rules.interpolate(function, x, vectors).isel(dict.fromkeys(scalars, 0))

@@ -15,7 +15,6 @@ from xarray.namedarray.parallelcompat import ChunkManagerEntrypoint
 import tessera.array as da
 from tessera._compat.xarray.backend import array_behind, loaded, runs_python, unchunked
 from tessera._compat.xarray.enumerations import with_labels
-from tessera._compat.xarray.native import with_true_dtype
 from tessera._compat.xarray.netcdf import store
 from tessera._compat.xarray.quantities import (
     is_lazy_quantity,
@@ -23,6 +22,7 @@ from tessera._compat.xarray.quantities import (
     with_units_of,
     without_units,
 )
+from tessera._compat.xarray.readers import with_true_dtype
 from tessera._compat.xarray.times import date_field
 from tessera._compat.xarray.unchanged import checked_getitem
 from tessera._graph.collections import has_grid

@@ -24,12 +24,14 @@ from tessera._compat.xarray.incomplete import Incomplete
 from tessera._compat.xarray.internals.engines import FileVariable, close_store, file_variable
 from tessera._compat.xarray.internals.managers import is_shared
 from tessera._compat.xarray.saving import deferred_files
+from tessera._compat.xarray.writers.postponed import OPEN_FILES_MAX, takes_lazy
 from tessera._graph.collections import has_grid, is_expression
 from tessera._graph.layout.parts import in_parts
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources
 from tessera._graph.writes import deferred
 from tessera._runtime import sessions
+from tessera._runtime.fast_paths import DeclinedError, FastPath, engine_may_refuse, require
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import is_unknown
 from tessera.array._base.dtypes import has_native_order
@@ -39,7 +41,6 @@ from tessera.array._ops.io import store as objects
 from tessera.array._ops.io.destination import FETCH_BYTES, Destination
 
 OPTIONS = {"compute", "flush", "lock", "regions"}  # those that xarray passes
-OPEN_FILES_MAX = 128  # as in xarray's cache, which serves any further files of a compute
 
 _open_writes: weakref.WeakSet[_FileWrite] = weakref.WeakSet()
 
@@ -60,9 +61,9 @@ class _FileWrite(objects.ObjectWrite):
     ) -> None:
         super().__init__([x.copy() for x in arrays], regions, lock)
         self._variables = variables
-        self._suited = list(map(_suits_engine, arrays, variables))
+        self._suited = [_suits_engine(x, one) for x, one in zip(arrays, variables, strict=False)]
         rest = (x for x, is_suited in zip(arrays, self._suited, strict=False) if not is_suited)
-        self._suits_engine = any(self._suited) and sum(x.nbytes for x in rest) <= FETCH_BYTES
+        self.suits_engine = any(self._suited) and sum(x.nbytes for x in rest) <= FETCH_BYTES
         files = deferred_files.get({})
         paths = {one.opened.path for one in variables if one.opened} or files.keys()
         self._deferred = [Incomplete(files[path], variables) for path in paths if path in files]
@@ -78,24 +79,30 @@ class _FileWrite(objects.ObjectWrite):
         made.arrays = arrays
         return made
 
-    def _hand_over(self) -> None:
-        opened = self._variables[0].opened if self._suits_engine else None
-        if opened is None or len(_open_writes) >= OPEN_FILES_MAX or is_shared(opened):
-            return
+    def _hand_over(self, read: Sources) -> None:
+        require(self.suits_engine, "it has large variables that the engine does not write")
+        require(not self._is_read(read), "the compute reads a variable that it writes")
+        opened = self._variables[0].opened
+        require(opened is not None, "the target is not a local path")
+        assert opened is not None
+        require(len(_open_writes) < OPEN_FILES_MAX, f"{OPEN_FILES_MAX} files are being written")
+        require(not is_shared(opened), "another dataset or write refers to the file")
         close_store(self._variables[0].store)  # xarray opens it again if it is needed
         session = sessions.current()
+        rows = list(zip(self._variables, self.destinations, self._suited, strict=True))
         try:
-            self._filling = _core.filling_open(session, os.fsencode(opened.path))
-            rows = list(zip(self._variables, self.destinations, self._suited, strict=True))
-            self.streams = [
-                _core.filling_add(session, self._filling, variable.path_in_file, one.x)
-                for variable, one, is_suited in rows
-                if is_suited
-            ]
-            self._fetch_too([one for _, one, is_suited in rows if not is_suited])
-            _open_writes.add(self)
-        except (OSError, ValueError):  # xarray's engine either can do more, or fails too
+            with engine_may_refuse():  # xarray's engine either can do more, or fails too
+                self._filling = _core.filling_open(session, os.fsencode(opened.path))
+                self.streams = [
+                    _core.filling_add(session, self._filling, variable.path_in_file, one.x)
+                    for variable, one, is_suited in rows
+                    if is_suited
+                ]
+        except DeclinedError:
             self._take_back()
+            raise
+        self._fetch_too([one for _, one, is_suited in rows if not is_suited])
+        _open_writes.add(self)
 
     def _fetch_too(self, rest: Sequence[Destination]) -> None:
         """Let the plan compute these variables into memory. Grids are in no plan."""
@@ -121,7 +128,7 @@ class _FileWrite(objects.ObjectWrite):
 
     def routes(self, read: Sources) -> list[str]:
         is_read = self._is_read(read)
-        if self._suits_engine and not is_read:
+        if self.suits_engine and not is_read:
             return ["compressed by the tasks, and appended to the file by this process"]
         is_staged = is_read or not sessions.is_embedded()
         route = "written by xarray's engine in this process"
@@ -132,8 +139,8 @@ class _FileWrite(objects.ObjectWrite):
         for incomplete in self._deferred:
             self._transactions.enter_context(incomplete.file.transaction())
             incomplete.restore()
-        if not self._is_read(read):
-            self._hand_over()
+        if any(self._suited):
+            FastPath.WRITE_NETCDF.choose(self._hand_over, read)
         return not self.streams and super().needs_staging(read)
 
     def begin(self) -> Sequence[Any]:
@@ -157,9 +164,19 @@ class _FileWrite(objects.ObjectWrite):
                 self._transactions.__exit__(*sys.exc_info())
 
 
-def _suits_engine(x: Any, variable: FileVariable) -> bool:
+def require_suited(x: Any, variable: FileVariable) -> bool:
+    """Decline unless the engine can write `x` into a variable."""
+    require(variable.is_hdf5, "the format is NetCDF-3")
     is_plain = is_expression(x) and x.dtype.kind in "iuf" and has_native_order(x.dtype)
-    return is_plain and not x.dtype.metadata and variable.is_hdf5 and variable.is_transparent()
+    require(
+        is_plain and not x.dtype.metadata, f"{variable.name!r} is not an array of plain numbers"
+    )
+    require(variable.is_transparent(), "xarray's engine does not store the numbers as they are")
+    return True
+
+
+def _suits_engine(x: Any, variable: FileVariable) -> bool:
+    return bool(FastPath.WRITE_NETCDF.choose(require_suited, x, variable))
 
 
 def _whole_variables(targets: Any, regions: Any) -> list[FileVariable]:
@@ -184,4 +201,9 @@ def store(sources: Any, targets: Any, *args: Any, **options: Any) -> Any:
     arrays = [without_undeclared_mask(in_parts(x)) for x in sources]
     write = _FileWrite(arrays, variables, options.get("lock", True), regions)
     later = deferred(write, *(Captured(target, by_reference=True) for target in targets))
-    return later.compute() if options.get("compute", True) else later
+    if not options.get("compute", True):
+        return later
+    opened = variables[0].opened if variables else None
+    if opened is not None and takes_lazy(opened.path, later, write.suits_engine):
+        return None
+    return later.compute()

@@ -1,10 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The functions of xarray that Tessera wraps."""
+"""The operations of xarray that Tessera wraps. writers/patches.py has those that write files."""
 
 from __future__ import annotations
 
 import functools
-import importlib
 import inspect
 import sys
 import types
@@ -17,19 +16,13 @@ from tessera import _core
 from tessera._compat.patches import Function, with_globals, with_module, wraps
 from tessera._compat.releases import has, internal
 from tessera._compat.xarray.chunking import rules as chunk_rules
-from tessera._compat.xarray.chunking.stores import with_storable_chunks
-from tessera._compat.xarray.guard import check_target, check_targets
-from tessera._compat.xarray.internals.engines import close_store
-from tessera._compat.xarray.internals.managers import note_manager, note_open_files
-from tessera._compat.xarray.internals.meanings import is_unchanged
-from tessera._compat.xarray.overwrite import overwrite
+from tessera._compat.xarray.internals.meanings import require_unchanged
 from tessera._compat.xarray.quantities import (
     is_lazy_quantity,
     with_units_inside,
     with_units_of,
     without_units,
 )
-from tessera._compat.xarray.saving import drafted
 from tessera._graph.collections import (
     ARRAYS,
     Masked,
@@ -37,8 +30,7 @@ from tessera._graph.collections import (
     lazy_variables,
     variables_of,
 )
-from tessera._graph.delayed import Delayed
-from tessera._graph.snapshots import Captured
+from tessera._runtime.fast_paths import FastPath, require
 from tessera._util import policy
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._chunking.calls import by_rule
@@ -52,8 +44,6 @@ where_method = internal("xarray.core.duck_array_ops:where_method")
 outer_to_numpy_indexer = internal("xarray.core.indexing:_outer_to_numpy_indexer")
 is_duck_dask_array = internal("xarray.namedarray.utils:is_duck_dask_array")
 module_available = internal("xarray.namedarray.utils:module_available")
-
-WRITERS = "xarray.backends.writers"
 
 # Modules that load an array unless it is one of Dask's. Those of the second kind do so only in
 # some releases.
@@ -194,24 +184,35 @@ def _choose(usual: Function, /, condition: Any, x: Any, y: Any) -> Any:
     return by_rule(elementwise, lambda *own: usual(*chunked_alike(own)), *operands)
 
 
+def _pushed(array: Any, n: Any, axis: int) -> Any:
+    from tessera.array import push
+
+    require_unchanged("ffill")
+    return with_units_of(array, push(without_units(array), n, axis))
+
+
 @wraps("xarray.core.duck_array_ops:push", everywhere=True)
 def _fill_forward(
     usual: Function, /, array: Any, n: Any, axis: int, *args: Any, **more: Any
 ) -> Any:
-    if not _is_ours(without_units(array)) or not is_unchanged("ffill"):
-        return usual(array, n, axis, *args, **more)
-    from tessera.array import push
+    made = (
+        FastPath.FFILL.choose(_pushed, array, n, axis) if _is_ours(without_units(array)) else None
+    )
+    return usual(array, n, axis, *args, **more) if made is None else made
 
-    return with_units_of(array, push(without_units(array), n, axis))
+
+def _fitted(lhs: Any, rhs: Any, rcond: Any, skipna: bool) -> Any:
+    from tessera._compat.xarray.fitting import least_squares
+
+    require(not skipna or _runs_python(), "it skips missing values, and the workers run no Python")
+    require_unchanged("polyfit")
+    return by_rule(chunk_rules.fitted, least_squares, np.asarray(lhs), rhs, rcond, skipna)
 
 
 @wraps("xarray.core.duck_array_ops:least_squares", everywhere=True)
 def _fit(usual: Function, /, lhs: Any, rhs: Any, rcond: Any = None, skipna: bool = False) -> Any:
-    if not _is_ours(rhs) or (skipna and not _runs_python()) or not is_unchanged("polyfit"):
-        return usual(lhs, rhs, rcond, skipna)
-    from tessera._compat.xarray.fitting import least_squares
-
-    return by_rule(chunk_rules.fitted, least_squares, np.asarray(lhs), rhs, rcond, skipna)
+    made = FastPath.POLYFIT.choose(_fitted, lhs, rhs, rcond, skipna) if _is_ours(rhs) else None
+    return usual(lhs, rhs, rcond, skipna) if made is None else made
 
 
 @wraps("xarray:Dataset.interp", when=policy.passes_for_dask)
@@ -230,12 +231,10 @@ def _interpolate_from_neighbours(
 ) -> Any:
     """SciPy would transpose each chunk, and run in Python."""
     made = None
-    probe = {"linear": "interp", "nearest": "interp nearest"}.get(method)
-    if is_expression(var._data) and probe is not None and is_unchanged(probe):
+    if is_expression(var._data):
         from tessera._compat.xarray.interpolation import interpolated
 
-        function = functools.partial(interpolated, method=method, options=keywords)
-        made = chunk_rules.interpolate(function, var, indexes_coords)
+        made = FastPath.INTERP.choose(interpolated, var, indexes_coords, method, keywords)
     if made is None:
         made = usual(var, indexes_coords, method, **keywords)
     is_widened = var.dtype.char in "efF" and made.dtype != var.dtype
@@ -287,17 +286,18 @@ def _reduce_windows(usual: Function, /, windows: Any, *args: Any, **keywords: An
     from tessera._compat.xarray.rolling import reduce
 
     given = inspect.signature(usual).bind(windows, *args, **keywords).arguments
-    made = reduce(windows, given)
+    made = FastPath.ROLLING.choose(reduce, windows, given)
     return usual(windows, *args, **keywords) if made is None else made
 
 
 @wraps("xarray.computation.rolling:DataArrayRolling._counts")
 def _count_windows(usual: Function, /, windows: Any, keep_attrs: Any) -> Any:
-    if not _is_plain(windows.obj.variable._data) or not is_unchanged("rolling count"):
+    if not _is_plain(windows.obj.variable._data):
         return usual(windows, keep_attrs)
     from tessera._compat.xarray.rolling import count
 
-    return count(windows, keep_attrs)
+    made = FastPath.ROLLING.choose(count, windows, keep_attrs)
+    return usual(windows, keep_attrs) if made is None else made
 
 
 @wraps("xarray:Variable.quantile", when=not policy.passes_for_dask)
@@ -375,97 +375,6 @@ def _pick_points(usual: Function, /, adapter: Any, indexer: Any) -> Any:
     picked = adapter.array[key]
     count = picked.ndim - (x.ndim - len(axes))
     return np.moveaxis(picked, range(axes[0], axes[0] + count), range(count))
-
-
-def _close(writes: Any, store: Any) -> None:
-    close_store(store)
-
-
-vars(_close)["_needs_this_process"] = True  # which has the open file, even if no variable is lazy
-
-
-@wraps(f"{WRITERS}:delayed_close_after_writes", everywhere=True, optional=True)
-def _close_after_writes(usual: Function, /, writes: Any, store: Any) -> Any:
-    """xarray needs Dask for `compute=False`, and Dask would run each write as a plan of its own."""
-    if not isinstance(writes, Delayed) and (writes is not None or module_available("dask")):
-        closing = usual(writes, store)
-        if not isinstance(closing, Delayed):  # it is of the real Dask
-            return closing
-    return Delayed(_close, writes, Captured(store, by_reference=True))
-
-
-def _delayed(value: Any) -> Any:
-    """`dask.delayed` for the writers, which pass a list of writes or the function that closes one."""
-
-    def close_by_dask(writes: Any, store: Any) -> Any:
-        return importlib.import_module("dask").delayed(value)(writes, store)
-
-    if callable(value):
-        return functools.partial(_close_after_writes, close_by_dask)
-    if module_available("dask"):
-        return importlib.import_module("dask").delayed(value)
-    return Delayed(list, value)
-
-
-def _deferring(writer: Function) -> Function:
-    return with_module(writer, "dask", types.SimpleNamespace(delayed=_delayed))
-
-
-CLOSES_APART = has(f"{WRITERS}:delayed_close_after_writes")  # or else each writer imports Dask
-
-
-@wraps(
-    *(f"{WRITERS}:{kind}to_{end}" for kind in ("", "_datatree_") for end in ("netcdf", "zarr")),
-    everywhere=True,
-    reads=("mode", "group", "compute"),
-)
-def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
-    """xarray empties its target before it reads the first variable."""
-    given = inspect.signature(usual).bind(*args, **keywords).arguments
-    check_target(usual.__name__, given)
-    if usual.__name__.endswith("to_zarr"):
-        args = (with_storable_chunks(args[0], given), *args[1:])
-    replaces_store = usual.__name__.endswith("to_zarr") and given.get("mode") == "w"
-    if not CLOSES_APART and not given.get("compute", True) and _may_defer(args[0]):
-        usual = _deferring(usual)
-    if replaces_store and lazy_variables(args[0]):
-        return overwrite(usual, *args, **keywords)
-    for name in given.keys() & {"path_or_file", "filepath"}:
-        with drafted(args[:1], [given[name]], [given.get("group")], given) as (target,):
-            return usual(**given | {name: target})
-    return usual(*args, **keywords)
-
-
-@wraps("xarray.backends:CachingFileManager.__init__", reads=("manager_id",))
-def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) -> None:
-    """xarray does not remember which file it opened, only the path."""
-    usual(manager, *args, **keywords)
-    note_manager(manager, is_copy=keywords.get("manager_id") is not None)
-
-
-note_open_files()
-
-
-def _may_defer(*datasets: Any) -> bool:
-    """Whether the deferred write of some datasets is Tessera's to do, and not Dask's."""
-    return any(map(lazy_variables, datasets)) or not module_available("dask")
-
-
-@wraps("xarray:save_mfdataset", everywhere=True, reads=("paths", "mode", "groups", "compute"))
-def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) -> Any:
-    """One dataset may be saved over the source of another, and `compute=False` needs Dask."""
-    call = inspect.signature(usual).bind(datasets, *args, **keywords)
-    given = call.arguments
-    check_targets(datasets, given["paths"], given.get("mode", "w"))
-    if not given.get("compute", True) and _may_defer(*datasets):
-        usual = _deferring(usual)
-    groups = [None] * len(datasets) if given.get("groups") is None else given["groups"]
-    are_datasets = all(isinstance(one, xarray.Dataset) for one in datasets)
-    if not are_datasets or not len(datasets) == len(given["paths"]) == len(groups):
-        return usual(*call.args, **call.kwargs)  # which raises
-    with drafted(list(datasets), list(given["paths"]), groups, given) as paths:
-        given["paths"] = paths
-        return usual(*call.args, **call.kwargs)
 
 
 @wraps(
@@ -556,7 +465,7 @@ def _reduce_groups(usual: Function, /, groups: Any, func: Any, dim: Any = None, 
     if _has_lazy_groups(groups) and more.get("axis") is None:
         from tessera._compat.xarray.groupby import by_function
 
-        if (made := by_function(groups, func, dim, more)) is not None:
+        if (made := FastPath.GROUPBY.choose(by_function, groups, func, dim, more)) is not None:
             return made
     return usual(groups, func, dim, **more)
 
@@ -574,6 +483,7 @@ def _quantile_of_groups(
         options = {"q": np.asarray(q, float), **more}
         if options.get("keep_attrs") is None:  # the default depends on the release
             options["keep_attrs"] = bool(xarray.Variable("x", [0], {"a": 0}).quantile(0).attrs)
-        if (made := reduce(groups, "quantile", dim, options)) is not None:
+        made = FastPath.GROUPBY.choose(reduce, groups, "quantile", dim, options)
+        if made is not None:
             return made
     return usual(groups, q, dim, **more)

@@ -19,8 +19,9 @@ from xarray.core import duck_array_ops
 
 from tessera._compat.patches import Function, wraps
 from tessera._compat.releases import internal
-from tessera._compat.xarray.patches import WRITERS, _is_ours, _loaded
+from tessera._compat.xarray.patches import _is_ours, _loaded
 from tessera._compat.xarray.quantities import is_lazy_quantity
+from tessera._compat.xarray.writers.patches import WRITERS
 from tessera._graph.collections import has_grid, is_expression, lazy_variables
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed

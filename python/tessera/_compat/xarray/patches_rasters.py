@@ -20,7 +20,7 @@ def _open_raster(usual: Function, /, filename: Any, *args: Any, **keywords: Any)
     is_chunked = keywords.get("chunks") is not None and "opener" not in keywords
     if not is_chunked or not issubclass(guess_chunkmanager(None).array_cls, _core.Array):
         return usual(filename, *args, **keywords)
-    from tessera._compat.xarray.rasters_ahead import opening_beside_gdal
+    from tessera._compat.xarray.headers_ahead import opening_beside_gdal
 
     with opening_beside_gdal(filename):
         return usual(filename, *args, **keywords)

@@ -17,14 +17,17 @@ from typing import Any, NamedTuple
 import numpy as np
 from xarray.core import indexing
 
+from tessera._compat.xarray.headers_ahead import dataset_at, is_plain_url
 from tessera._compat.xarray.internals import probes
 from tessera._compat.xarray.internals.managers import opened_by
-from tessera._compat.xarray.rasters_ahead import dataset_at, is_plain_url
-from tessera._util.locations import state_of
-from tessera.array import from_array
-from tessera.array._functions.rereading import Rereading, states_of, with_rereading
+from tessera._runtime.fast_paths import declining, engine_may_refuse, require
+from tessera._util.file_version import version_of
+from tessera.array._functions.rereading import Rereading, files_change
+from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.entry import Entry
-from tessera.array._ops.io.tables.tiff import EXACT_COMPRESSIONS, read_entry
+from tessera.array._ops.io.file_systems import Place, class_of
+from tessera.array._ops.io.readers.reader import Reading
+from tessera.array._ops.io.readers.tiff import EXACT_COMPRESSIONS, read_entry
 
 PLAIN_COLORS = ("miniswhite", "minisblack", "rgb", "palette")  # GDAL converts others to RGB
 PLAIN_OPTIONS = {"sharing", "driver", "overview_level", "bidx", "num_threads"}
@@ -81,45 +84,48 @@ class _Decoding(NamedTuple):
         return probes.are_identical(self.apply(values), np.asarray(read))
 
 
-def _decodings(data: Any, file: Any, bands: range) -> list[_Decoding] | None:
+def _decodings(data: Any, file: Any, bands: range) -> list[_Decoding]:
     name = file.dtypes[0]
     stored = np.dtype("c8" if name == "complex_int16" else name)
     flags = file.mask_flag_enums if data.masked else [()] * file.count
     scales, offsets, found = file.scales, file.offsets, []
     for band in bands:
         masks = {flag.name for flag in flags[band]}
-        if data.masked and masks not in ({"nodata"}, {"all_valid"}):
-            return None
+        has_plain_mask = not data.masked or masks in ({"nodata"}, {"all_valid"})
+        require(has_plain_mask, "it is masked by an alpha band or a mask band")
         nodata = file.nodata if masks == {"nodata"} and not np.isnan(file.nodata) else None
-        if nodata is not None and stored.kind in "iu" and abs(nodata) >= 2**53:
-            return None  # rasterio has rounded it
+        is_rounded = nodata is not None and stored.kind in "iu" and abs(nodata) >= 2**53
+        require(not is_rounded, "rasterio has rounded its nodata value")
         packing = (scales[band], offsets[band]) if data.mask_and_scale else None
         found.append(_Decoding(stored, np.dtype(data.dtype), nodata, packing))
     return found
 
 
-def _location(manager: Any, name: str) -> str | None:
+def _location(manager: Any, name: str) -> str:
     """Return the file of a manager, unless it has changed since GDAL read its metadata."""
-    if not isinstance(manager._args[0], (str, os.PathLike)):
-        return None
+    require(isinstance(manager._args[0], (str, os.PathLike)), "it is read from a file object")
     if is_plain_url(url := name.removeprefix("/vsicurl/")):
         return url
+    require(os.path.isfile(name), "it is neither a local file nor a URL without GDAL's settings")
     if type(manager).__name__ == "URIManager":  # each thread opens what is at the path then
-        return os.path.abspath(name) if os.path.isfile(name) else None
+        return os.path.abspath(name)
     opened = opened_by(manager)
-    return (
-        opened.path if opened and opened.state and state_of(opened.path) == opened.state else None
-    )
+    is_current = opened is not None and opened.state and version_of(opened.path) == opened.state
+    require(is_current, "its file may have changed since it was opened")
+    assert opened is not None
+    return opened.path
 
 
-def _is_plain(options: dict[str, Any], file: Any) -> bool:
-    return (
-        file.driver == "GTiff"
-        and options.keys() <= PLAIN_OPTIONS
-        and not any(map(import_module("rasterio.env").get_gdal_config, SETTINGS))
-        and "SOURCE_COLOR_SPACE" not in file.tags(ns="IMAGE_STRUCTURE")
-        and (options.get("overview_level") is None or len(file.files) == 1)  # no sidecar has it
-    )
+def _require_plain(options: dict[str, Any], file: Any) -> None:
+    require(file.driver == "GTiff", f"it has the driver {file.driver}")
+    unknown = sorted(options.keys() - PLAIN_OPTIONS)
+    require(not unknown, f"it was opened with the options {unknown}")
+    has_settings = any(map(import_module("rasterio.env").get_gdal_config, SETTINGS))
+    require(not has_settings, "a setting of GDAL changes its pixels")
+    is_converted = "SOURCE_COLOR_SPACE" in file.tags(ns="IMAGE_STRUCTURE")
+    require(not is_converted, "GDAL converts its colours")
+    is_inside = options.get("overview_level") is None or len(file.files) == 1
+    require(is_inside, "a sidecar file may have the overview")
 
 
 class _Raster(NamedTuple):
@@ -132,29 +138,28 @@ class _Raster(NamedTuple):
     bands: range
     decodings: list[_Decoding]
 
-    def matches(self, entry: Entry) -> bool:
+    def require_match(self, entry: Entry) -> None:
+        require(not entry.refusal, f"the engine refuses it: {entry.refusal}")
+        require(entry.attrs["photometric"] in PLAIN_COLORS, "GDAL converts its colours")
+        is_exact = entry.attrs["tiff_compression"] in EXACT_COMPRESSIONS.values()
+        require(is_exact, "the pixels of its compression depend on the decoder")
         fill = 0 if entry.fill_value is None else entry.fill_value.item()
-        return (
-            not entry.refusal
-            and entry.attrs["photometric"] in PLAIN_COLORS
-            and entry.attrs["tiff_compression"] in EXACT_COMPRESSIONS.values()
-            and np.array_equal(self.fills, [fill] * len(self.fills), equal_nan=True)
-        )
+        has_fill = np.array_equal(self.fills, [fill] * len(self.fills), equal_nan=True)
+        require(has_fill, "GDAL has another nodata value than the file")
 
 
-def _raster_of(data: Any) -> _Raster | None:
-    if data.vrt_params is not None or data._unsigned_dtype is not None:
-        return None
-    if np.dtype(data.dtype).kind == "c" or data.dtype == "f2":  # no plan replaces their functions
-        return None
+def _raster_of(data: Any) -> _Raster:
+    require(data.vrt_params is None, "it is warped")
+    require(data._unsigned_dtype is None, "it has the attribute _Unsigned")
+    # No plan replaces the functions of such arrays.
+    require(np.dtype(data.dtype).kind != "c" and data.dtype != "f2", f"its dtype is {data.dtype}")
     with data.lock:  # tasks take it too, so the session must not be used meanwhile
-        file, band = data.manager.acquire(needs_lock=False), data.manager._kwargs.get("bidx")
+        with declining("GDAL", OSError):
+            file, band = data.manager.acquire(needs_lock=False), data.manager._kwargs.get("bidx")
         file = file if band is None else file._riods
         bands = range(file.count) if band is None else range(band, band + 1)
-        if not _is_plain(data.manager._kwargs, file) or not (
-            steps := _decodings(data, file, bands)
-        ):
-            return None
+        _require_plain(data.manager._kwargs, file)
+        steps = _decodings(data, file, bands)
         directory = "@" + file.get_tag_item("IFD_OFFSET", "TIFF", 1)
         fills = [x or 0 for x in file.nodatavals]
         return _Raster(file.name, directory, (file.count, *file.shape), fills, bands, steps)
@@ -171,38 +176,36 @@ def _by_bands(entry: Entry, chunks: Any) -> Any:
 
 
 def _pixels(data: Any, raster: _Raster, location: str, chunks: Any) -> Any:
-    entry = Entry(dataset_at(location), raster.directory)
+    with engine_may_refuse():
+        entry = Entry(dataset_at(Place(location, {})), raster.directory)
+    raster.require_match(entry)
     # The file is compared again, which leaves no time for a change before the engine opened it.
-    if not raster.matches(entry) or not _location(data.manager, raster.name):
-        return None
+    _location(data.manager, raster.name)
     kind, decodings = type(data), raster.decodings
-    if not all(probes.passes((kind, one), partial(one.agrees_with, kind)) for one in decodings):
-        return None
+    agrees = all(probes.passes((kind, one), partial(one.agrees_with, kind)) for one in decodings)
+    require(agrees, "rioxarray masks or scales it in another way")
     x, stored = _by_bands(entry, chunks), decodings[0].stored
-    if x.shape != raster.shape or not np.can_cast(x.dtype, stored):
-        return None
+    is_alike = x.shape == raster.shape and np.can_cast(x.dtype, stored)
+    require(is_alike, "the engine finds another shape or dtype")
     x = x[raster.bands.start : raster.bands.stop].astype(stored)
     if len({*decodings}) == 1:
         return decodings[0].apply(x)
     return np.stack([one.apply(x[index]) for index, one in enumerate(decodings)])
 
 
-def _array_of(data: Any, chunks: Any) -> Any:
-    if not (raster := _raster_of(data)) or not (location := _location(data.manager, raster.name)):
-        return None
+def is_raster(data: Any) -> bool:
+    return class_of(data) == ("rioxarray", "RasterioArrayWrapper")
+
+
+def read_raster(data: Any, chunks: Any) -> Reading:
+    """Return the elements of a `RasterioArrayWrapper`, or decline if GDAL has to read them."""
+    raster = _raster_of(data)
+    location = _location(data.manager, raster.name)
     # Programs add overviews to a file that they have open, or update it window by window.
     by_gdal = indexing.ImplicitToExplicitIndexingAdapter(
         indexing.LazilyIndexedArray(data), indexing.OuterIndexer
     )
-    rereading = Rereading(states_of([location]), partial(from_array, by_gdal))
+    rereading = Rereading(files_change([location]), partial(from_array, by_gdal))
     x = _pixels(data, raster, location, chunks)
-    return None if x is None else with_rereading(x, rereading)
-
-
-def raster_array(data: Any, chunks: Any) -> Any:
-    """Return the elements of a `RasterioArrayWrapper`, or None if GDAL has to read them."""
-    try:
-        x = _array_of(data, chunks)
-    except Exception:  # the engine refuses the file, or rioxarray's internals have changed
-        return None
-    return x if x is not None and (x.shape, x.dtype) == (data.shape, data.dtype) else None
+    require((x.shape, x.dtype) == (data.shape, data.dtype), "rioxarray has another shape or dtype")
+    return Reading(x, rereading)

@@ -15,7 +15,7 @@ import os
 from typing import TYPE_CHECKING, Any
 
 from tessera._compat.patches import MISSING, Function, wraps
-from tessera._compat.xarray.patches import WRITERS
+from tessera._compat.xarray.writers.patches import WRITERS
 from tessera._runtime import settings
 from tessera._util import scoped
 from tessera._util.locations import PLAIN_STORES, store_locations

@@ -14,15 +14,18 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+import numpy as np
+
 from tessera._compat.xarray.internals import managers
 from tessera._compat.xarray.many_files.locks import unlock_file
 from tessera._graph.collections import lazy_variables, variables_of
+from tessera._graph.sources import Sources
 from tessera._util.warnings import warn
-from tessera.array._ops.io.drafts import Draft, draft_of
+from tessera.array._ops.io.drafting.drafts import UNKNOWN_SIZE, Draft, Size, begin, draft_of
 from tessera.array._ops.io.entry import Entry, NativeDataset
-from tessera.array._ops.io.working_copy import LockedError
 
 INCOMPLETE = "_incomplete"  # ends the name of a variable that a failed write has left
+COMPRESSION_KEYS = ("zlib", "compression", "szip", "zstd", "bzip2", "blosc")
 
 # While xarray prepares a deferred write: its files, by the names of their drafts.
 deferred_files = contextvars.ContextVar[dict[str, "SavedFile"]]("deferred_files")
@@ -35,12 +38,16 @@ class SavedFile:
         self.draft, self.changes = draft, changes
 
     @contextlib.contextmanager
-    def transaction(self, *, keeps_contents: bool = True) -> Iterator[str]:
+    def transaction(
+        self, *, keeps_contents: bool = True, size: Size = UNKNOWN_SIZE
+    ) -> Iterator[str]:
         """Readers of the file are closed, since they would lock it and then miss the changes."""
         if keeps_contents:
             managers.close_readers(self.draft.path)
             unlock_file(self.draft.path)
-        with self.draft.writing(keeps_contents=keeps_contents, changes=self.changes) as name:
+        with self.draft.writing(
+            keeps_contents=keeps_contents, changes=self.changes, size=size
+        ) as name:
             try:
                 yield name
             except BaseException as error:
@@ -74,6 +81,26 @@ def _warn_of_leftovers(path: str, variables: Sequence[str]) -> None:
                 )
 
 
+def _size_of(dataset: Any, options: dict[str, Any]) -> Size:
+    """Estimate the size of the file. An encoding in the call may do anything that makes it smaller."""
+    total, is_compressed = 0, bool(options.get("encoding"))
+    for x in variables_of(dataset):
+        dtype = x.encoding.get("dtype")
+        total += x.size * dtype.itemsize if isinstance(dtype, np.dtype) else x.nbytes
+        is_compressed = is_compressed or any(map(x.encoding.get, COMPRESSION_KEYS))
+    return Size(total, is_compressed)
+
+
+def _may_read(datasets: Sequence[Any], path: str) -> bool:
+    """Whether a variable may come from the file, also through one of xarray's own lazy arrays."""
+    lazy = [x._data for one in datasets for x in lazy_variables(one)]
+    unloaded = (x for one in datasets for x in variables_of(one) if not x._in_memory)
+    sources = (x.encoding.get("source") for x in unloaded if x.chunks is None)
+    return Sources(lazy).may_include_path(path) or any(
+        isinstance(source, str) and os.path.realpath(source) == path for source in sources
+    )
+
+
 def _draft_for(target: Any, size: int) -> Draft | None:
     name = os.fspath(target) if isinstance(target, os.PathLike) else target
     if not isinstance(name, str) or "://" in name or name.endswith(".gz"):
@@ -105,10 +132,9 @@ def drafted(
             file = files.get(draft.name) or SavedFile(draft, [] if mode == "a" else None)
             if file.changes is not None:
                 file.changes += _paths_of_variables(dataset, group)
-            # The engine refuses a locked file too, unless it can share the handle that has locked it.
-            with contextlib.suppress(LockedError):
-                chosen[index] = stack.enter_context(file.transaction(keeps_contents=mode == "a"))
-                files[draft.name] = file
+            writing = file.transaction(keeps_contents=mode == "a", size=_size_of(dataset, options))
+            if name := begin(stack, writing, functools.partial(_may_read, datasets, draft.path)):
+                chosen[index], files[name] = name, file
             if file.changes is not None:  # only now, or it could lock another thread's append out
                 _warn_of_leftovers(draft.path, _paths_of_variables(dataset, group))
         if is_deferred:

@@ -17,8 +17,10 @@ import numpy as np
 
 from tessera._compat.xarray.internals.engines import FileVariable, file_variable, zarr_array
 from tessera._compat.xarray.internals.layers import backend_of
-from tessera._util.locations import plain_directory, state_of, store_locations
+from tessera._util.file_version import restored, version_of
+from tessera._util.locations import plain_directory, store_locations
 from tessera.array._ops.io.entry import Entry
+from tessera.array._ops.io.readers.zarr_arrays import ARRAY_DOCUMENTS
 
 # The attributes that decide what the stored numbers mean, besides units of time.
 CODING = (
@@ -33,7 +35,6 @@ CODING = (
     "_ARRAY_DIMENSIONS",
 )
 DURATIONS = ("days", "hours", "minutes", "seconds", "milliseconds", "microseconds", "nanoseconds")
-ARRAY_DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
 
 # The shape of a variable, which may grow, and a text for everything else.
 Description = tuple[tuple[int, ...], str]
@@ -108,7 +109,7 @@ class ZarrCheck:
         return _still_holds(self.then, now)
 
     def __call__(self) -> None:
-        states = [state_of(f"{self.path}/{name}") for name in ARRAY_DOCUMENTS]
+        states = [version_of(f"{self.path}/{name}") for name in ARRAY_DOCUMENTS]
         if states != self.accepted and not self._is_unchanged(states):
             raise changed(self.path, ", or its consolidated metadata is out of date")
         self.accepted = states if any(states) else None
@@ -132,24 +133,24 @@ class _FileCheck:
         self.data, self.path, self.host = data, opened.path, host_of_process()
         self.first = self.accepted = opened.state
         # If the file was written before this, what xarray saw can no longer be found out.
-        state, variable = state_of(self.path), FileVariable(data)
-        if state != self.first and not (variable.is_open() and not self._is_same_file(state)):
+        state, variable = version_of(self.path), FileVariable(data)
+        if state != self.first and not (variable.is_open() and not self.first.is_same_file(state)):
             raise changed(self.path)
         self.then = variable.inspect(_of_netcdf)
 
-    def _is_same_file(self, state: Any) -> bool:
-        return state is not None and state[0] == self.first[0]
+    def __setstate__(self, fields: dict[str, Any]) -> None:
+        vars(self).update(fields, first=restored(fields["first"]))
 
     def __call__(self) -> None:
-        state = state_of(self.path)
+        state = version_of(self.path)
         if state == self.accepted:
             return
         # An engine that has a replaced file open still reads the right one. Another host may have
         # a copy. After a write in place, an open engine would use the old header for the new data.
         variable = FileVariable(self.data)
-        is_written = self._is_same_file(state)
+        is_written = self.first.is_same_file(state)
         is_copy = state is not None and (
-            state[1:] == self.first[1:] or self.host != host_of_process()
+            state.may_be_copy_of(self.first) or self.host != host_of_process()
         )
         if not (is_written or is_copy or variable.is_open()):
             raise changed(self.path)

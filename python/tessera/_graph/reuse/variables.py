@@ -27,8 +27,8 @@ from tessera._serialize import contents, tokens
 from tessera._serialize.bytecode import Path, Step, imports_of, usage_of
 from tessera._serialize.capture import Capture, UnknownError, check_static
 from tessera._serialize.contents import Contents, OpaqueError
+from tessera._util.file_version import version_of
 from tessera._util.libraries import is_library_function, is_library_module, package_of
-from tessera._util.locations import state_of
 from tessera._util.nested import SCALARS
 
 # A variable is examined twice for each compute of a loop. Beyond these limits, it is unknown.
@@ -105,7 +105,7 @@ class _LocalCapture(Capture):
 
 
 def _file_states(texts: Iterable[str]) -> dict[str, Any]:
-    return {text: state_of(text) for text in sorted(filter(os.path.isfile, texts))}
+    return {text: version_of(text) for text in sorted(filter(os.path.isfile, texts))}
 
 
 def _attribute(owner: Any, name: str) -> Any:

@@ -15,31 +15,50 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from tessera import _core
 from tessera._runtime.limits import CHUNK_OBJECTS_MAX
 from tessera._serialize.registry import registered
-from tessera._util.locations import location_of, state_of
+from tessera._util.file_version import version_of
+from tessera._util.locations import location_of
 from tessera.array._functions.apply import Task, apply
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
 
-def states_of(locations: Iterable[str]) -> dict[str, object]:
-    """Return the states of the local files among some paths and URLs, by their absolute paths."""
-    return {path: state_of(path) for path in map(location_of, locations) if os.path.isabs(path)}
+class Planning(NamedTuple):
+    """The compute that is being planned."""
+
+    session: _core.Session
+    can_run_python: Callable[[], bool]
+
+
+Condition = Callable[[Planning], bool]
+
+
+def files_change(locations: Iterable[str]) -> Condition | None:
+    """Return the condition that a local file among `locations` changes, or None if there is none.
+
+    Call it before the engine opens the files.
+    """
+    paths = filter(os.path.isabs, map(location_of, locations))
+    versions = {path: version_of(path) for path in paths}
+
+    def has_changed(planning: Planning) -> bool:
+        return any(version_of(path) != version for path, version in versions.items())
+
+    return has_changed if versions else None
 
 
 class Rereading(NamedTuple):
-    """Files as they were before the engine opened them, and how else to read given chunks."""
+    """When a plan needs another reader, and how that reads given chunks."""
 
-    states: dict[str, object]
+    condition: Condition | None
     read: Callable[[Any], Array]
     is_refused: bool = False
 
-    def is_needed(self) -> bool:
-        return self.is_refused or any(
-            state_of(path) != state for path, state in self.states.items()
-        )
+    def is_needed(self, planning: Planning) -> bool:
+        return self.is_refused or (self.condition is not None and self.condition(planning))
 
 
 # These are not arguments of the kernels, so that they are never pickled or fingerprinted.
@@ -52,9 +71,9 @@ def _run_identity(task: Task) -> list[Any]:
 
 
 def with_rereading(x: Array, rereading: Rereading) -> Array:
-    """Return an array that is `x` until one of its local files changes."""
+    """Return an array that is `x` unless the condition holds. Without one, it is `x` itself."""
     has_too_many_chunks = max(x.numblocks, default=0) > CHUNK_OBJECTS_MAX  # for a reader in Python
-    if not rereading.states or has_too_many_chunks:
+    if rereading.condition is None or has_too_many_chunks:
         return x
     _rereadings[kernel := partial(_run_identity)] = rereading
     return apply(kernel, [x], [(x.dtype, x.chunks)])[0]

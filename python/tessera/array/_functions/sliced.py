@@ -140,13 +140,18 @@ def _is_exact(source: Any, getitem: Any) -> bool:
     return is_plain and type(unwrapped(source)).__module__.partition(".")[0] in EXACT_LIBRARIES
 
 
+def chunks_for(source: Any, chunks: Chunks) -> tuple[tuple[int, ...], ...]:
+    """Return the chunk sizes of an array of `source`. Automatic ones are multiples of its own."""
+    own = units_of(source)
+    previous = own if isinstance(own, tuple) else None
+    return normalize_chunks(chunks, source.shape, dtype=source.dtype, previous_chunks=previous)
+
+
 def read_lazily(
     source: Any, chunks: Chunks, lock: Any = False, getitem: Any = None, meta: Any = None
 ) -> Any:
-    """Return an array whose tasks slice `source`. Automatic chunks are multiples of its own."""
-    own = units_of(source)
-    previous = own if isinstance(own, tuple) else None
-    sizes = normalize_chunks(chunks, source.shape, dtype=source.dtype, previous_chunks=previous)
+    """Return an array whose tasks slice `source`."""
+    sizes = chunks_for(source, chunks)
     reader = source, getitem, lock_of(lock)
     spans = tuple(range(sum(axis)) for axis in sizes)
     result = _type_of_chunks(*reader, meta), sizes

@@ -45,7 +45,6 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
     from tessera.array._classes.masked import MaskedArray
 
-__all__ = ["from_array"]
 
 # Numbers of Python's own are weak: they take the dtype of the array that they meet.
 WEAK = (bool, int, float, complex)
@@ -155,58 +154,7 @@ def from_array(
     asarray: bool | None = None,
     **unknown: Any,
 ) -> Array:
-    """Wrap a NumPy array, or any object that can be sliced, in a lazy array.
-
-    Parameters
-    ----------
-    x : array_like
-        A NumPy array, or an object with `shape`, `dtype` and slicing, such as a dataset of h5py.
-        Tasks read such an object only when they need its elements. The chunks of a masked array,
-        a sparse array or a quantity with units keep their type.
-    chunks : int, tuple, dict or str, default "auto"
-        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB,
-        or Dask's under `python -m tessera`.
-    name : str, optional
-        Accepted for compatibility with Dask, and ignored.
-    lock : bool or lock, default False
-        A lock that tasks hold while they slice `x`. True creates a new one. Use it if `x` is not
-        thread-safe.
-    getitem : callable, optional
-        A function that is called as `getitem(x, index)` instead of `x[index]`.
-    meta : array_like, optional
-        An example of what slicing `x` returns. If you omit it, Tessera reads an empty slice.
-    asarray : bool, optional
-        If true, chunks of another array type are converted with `numpy.asarray`.
-    **unknown
-        Dask's `fancy` and `inline_array` are ignored, and any other keyword causes a warning.
-
-    Returns
-    -------
-    Array
-        An array that reads from `x`.
-
-    Raises
-    ------
-    ValueError
-        If `x` is already a Tessera array.
-
-    Notes
-    -----
-    Dask copies a NumPy array. Tessera does not, unless its byte order is not native or the program
-    runs under `python -m tessera`. Each compute reads the current contents of `x`, so do not change
-    them during one. Use `array` if you need a copy, as for a buffer that a loop overwrites. If you
-    wrap such a buffer again, a compute that reads the earlier array prints a warning.
-
-    Examples
-    --------
-    >>> import numpy as np
-    >>> import tessera.array as da
-    >>> x = da.from_array(np.arange(12).reshape(3, 4), chunks=(2, 2))
-    >>> x.chunks
-    ((2, 1), (2, 2))
-    >>> x.sum(axis=0).compute()
-    array([12, 15, 18, 21])
-    """
+    """Like the public function in io/open.py, but the engine never reads in place of `x`."""
     warn_unknown("from_array", unknown, ("fancy", "inline_array"))
     if isinstance(x, _core.Array):
         raise ValueError(

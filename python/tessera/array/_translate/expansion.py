@@ -24,9 +24,9 @@ from tessera._graph.expressions import packed, zeros
 from tessera._graph.labels import label_of
 from tessera._graph.layout.parts import build_parts
 from tessera._runtime import sessions
-from tessera._serialize.pickling import recording
+from tessera._serialize.pickling import is_open, recording
 from tessera._util import policy
-from tessera.array._functions.rereading import rereading_of
+from tessera.array._functions.rereading import Planning, rereading_of
 from tessera.array._functions.watched import watch_of, without_watch
 from tessera.array._translate.calls import LabelledCall, UserCall, calls_user, user_call
 from tessera.array._translate.declined import Declined, TooCostly, Widened, require
@@ -286,13 +286,18 @@ def _can_run_in_python(handle: Any, session: _core.Session, ask_cluster: Callabl
     return can_ship(handle.kernel, session, ask_cluster)
 
 
-def _chosen_reader(x: Any, inspect: Inspect) -> Sequence[Any] | None:
+def _chosen_reader(
+    x: Any, inspect: Inspect, ask_cluster: Callable[[], str]
+) -> Sequence[Any] | None:
     """Return the expansion of a result of `with_rereading`, or None for any other array."""
     parts = Parts(*found) if (found := inspect(x)) else None
     rereading = rereading_of(without_watch(parts and getattr(parts.handle, "kernel", None)))
     if parts is None or rereading is None:
         return None
-    if rereading.is_needed():
+    home = x._home
+    if rereading.is_needed(
+        Planning(home, lambda: sessions.is_local(home) or is_open(home, ask_cluster))
+    ):
         return (rereading.read(x.chunks),)
     return (placeholder := _placeholder(0, x)), placeholder, parts.inputs[0]
 
@@ -301,7 +306,7 @@ def expanded(x: Any, inspect: Inspect, ask_cluster: Callable[[], str]) -> Sequen
     """Return the expression for the result of a function, and then placeholders with their arrays."""
     costly_token, _thread.costly_token = _thread.costly_token, None
     if (site := _site_of(x, inspect)) is None:
-        return _chosen_reader(x, inspect)
+        return _chosen_reader(x, inspect, ask_cluster)
     if site.parts.handle.token == costly_token and not site.margins:
         return None
     setting, handle = _setting(), site.parts.handle

@@ -74,10 +74,8 @@ def _after_interpolation(x: Any, labels: Mapping[Any, Any]) -> dict[Any, Axis]:
 
 
 def interpolate(function: Callable[..., Any], x: Any, labels: Mapping[Any, Any]) -> Any:
-    """Return `function(x, labels)`, a variable or None, in which the new dimensions are whole."""
+    """Return `function(x, labels)`, a variable in which the new dimensions are whole."""
     made = build_parts(function, x.copy(deep=False, data=in_parts(x.data)), labels)
-    if made is None:
-        return None
     sizes = {dim: sizes for dim, sizes in x.chunksizes.items() if dim not in labels}
     # The direct import keeps its released chunks: it did not divide the other axes of a plain grid.
     is_plain_grid = made.ndim == x.ndim and all(

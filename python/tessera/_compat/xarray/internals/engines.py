@@ -7,7 +7,7 @@ import inspect
 import io
 import os
 import unicodedata
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from importlib import import_module
 from typing import Any
@@ -69,6 +69,32 @@ class FileVariable:
     @property
     def path_in_file(self) -> str:
         return f"{self.group}/{self.name}"
+
+    @property
+    def source(self) -> Any:
+        """The path, the URL or the file object that the engine has opened, if that is known."""
+        return next(iter(getattr(self._manager, "_args", ())), None)
+
+    @property
+    def mode(self) -> str | None:
+        """The mode in which the file was opened, or None if it is in memory or is not known."""
+        is_in_memory = getattr(self._manager, "_kwargs", {}).get("memory") is not None
+        return None if is_in_memory else getattr(self._manager, "_mode", None)
+
+    def attributes(self, names: Iterable[str]) -> dict[str, Any]:
+        """Return those of the stored attributes that the variable has."""
+
+        def look(stored: Any) -> dict[str, Any]:
+            attrs = stored.attrs if self.library == "h5netcdf" else stored.__dict__
+            return {name: attrs[name] for name in names if name in attrs}
+
+        return dict(self.inspect(look))
+
+    def is_deflated(self) -> bool:
+        """Whether a variable of NetCDF-4 is compressed by zlib."""
+        if self.library == "netCDF4":
+            return bool(self.inspect(lambda stored: stored.filters()["zlib"]))
+        return bool(self.inspect(lambda stored: stored.compression == "gzip"))
 
     def is_open(self) -> bool:
         """Whether the engine has the file open. Without a cache of files it always does."""
@@ -151,9 +177,14 @@ def _is_of_xarray(data: Any, *names: str) -> bool:
     return type(data).__name__ in names and type(data).__module__.startswith("xarray.")
 
 
+def is_file_variable(data: Any) -> bool:
+    """Whether `data` is an array of one of xarray's NetCDF engines."""
+    return _is_of_xarray(data, *LIBRARIES)
+
+
 def file_variable(data: Any) -> FileVariable | None:
     """Describe an array of a NetCDF engine. Return None for any other, or if xarray has changed."""
-    if _is_of_xarray(data, *LIBRARIES):
+    if is_file_variable(data):
         with releases.Reporting("xarray"):
             variable = FileVariable(data)
             can_inspect = probes.passes(

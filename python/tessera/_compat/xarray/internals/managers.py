@@ -12,14 +12,14 @@ from typing import Any
 
 from tessera._compat import releases
 from tessera._compat.xarray.internals import probes
-from tessera._util.locations import state_of
+from tessera._util.file_version import version_of
 
 
 class Opened:
     """A local file as it was just before xarray opened it."""
 
     def __init__(self, path: str) -> None:
-        self.path, self.state = os.path.abspath(path), state_of(path)
+        self.path, self.state = os.path.abspath(path), version_of(path)
         self.managers: weakref.WeakSet[Any] = weakref.WeakSet()
         self.headers: dict[str, Any] = {}  # of its groups, as far as the library has read them
 
@@ -51,7 +51,7 @@ def note_open_files() -> None:
         }
         if not paths:
             return
-        held = {state_of(f"/proc/self/fd/{name}") for name in os.listdir("/proc/self/fd")}
+        held = {version_of(f"/proc/self/fd/{name}") for name in os.listdir("/proc/self/fd")}
         counts = Counter(paths.values())  # two managers of a path may have different files open
         for key, path in paths.items():
             if counts[path] == 1 and (opened := Opened(path)).state in held:
@@ -73,19 +73,21 @@ def are_tracked() -> bool:
 
 def is_shared(own: Opened) -> bool:
     """Whether another manager may open the same file."""
-    if (state := state_of(own.path)) is None:
+    if (state := version_of(own.path)) is None:
         return True
     others = (x for x in list(_opened.values()) if x is not own)
-    suspects = (x for x in others if x.path == own.path or not x.state or x.state[0] == state[0])
-    return any(state_of(x.path) == state for x in suspects)
+    suspects = (
+        x for x in others if x.path == own.path or not x.state or state.is_same_file(x.state)
+    )
+    return any(version_of(x.path) == state for x in suspects)
 
 
 def close_readers(path: str) -> None:
     """Close the handles through which xarray reads a file. It opens them again when needed."""
-    if (state := state_of(path)) is None:
+    if (state := version_of(path)) is None:
         return
     for opened in list(_opened.values()):
-        if opened.state and opened.state[0] == state[0] and state_of(opened.path) == state:
+        if state.is_same_file(opened.state) and version_of(opened.path) == state:
             for manager in list(opened.managers):
                 if getattr(manager, "_mode", None) == "r":
                     manager.close()

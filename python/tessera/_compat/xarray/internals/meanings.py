@@ -15,6 +15,7 @@ import numpy as np
 import xarray
 
 from tessera._compat.xarray.internals import probes
+from tessera._runtime.fast_paths import require
 
 NAN = np.nan
 VALUES = [NAN, 1.0, 4.0, NAN, NAN, 2.0, 8.0]
@@ -89,6 +90,7 @@ def _gives_expected_values(operation: str) -> bool:
     return bool(np.allclose(found, expected, 1e-12, 0, equal_nan=True))
 
 
-def is_unchanged(operation: str) -> bool:
-    """Whether Tessera may replace one of the operations in `PROBES`."""
-    return probes.passes(operation, lambda: _gives_expected_values(operation))
+def require_unchanged(operation: str) -> None:
+    """Decline unless Tessera may replace one of the operations in `PROBES`."""
+    is_unchanged = probes.passes(operation, lambda: _gives_expected_values(operation))
+    require(is_unchanged, f"this release of xarray gives other results for {operation}")

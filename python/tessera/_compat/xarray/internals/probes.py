@@ -9,6 +9,8 @@ from typing import Any
 
 import numpy as np
 
+from tessera._runtime import fast_paths
+
 RANDOM_COUNT = 256  # enough to tell apart two formulas that differ only in their rounding
 VERDICTS_MAX = 4096  # each file of a series may have its own scale
 COMMON_FILL_VALUES = (-999, -9999, 1e20, 9.969209968386869e36)
@@ -22,7 +24,8 @@ def passes(key: Hashable | type, probe: Callable[[], bool]) -> bool:
         try:
             with np.errstate(all="ignore"):
                 verdict = bool(probe())
-        except Exception:  # a changed internal may fail in any way
+        except Exception as error:  # a changed internal may fail in any way
+            fast_paths.note_declined("probe", f"it raises {type(error).__name__}: {error}")
             verdict = False
         if len(_verdicts) >= VERDICTS_MAX:
             _verdicts.clear()

@@ -9,18 +9,22 @@ from typing import Any
 import xarray
 
 from tessera._compat.xarray.internals.datasets import dataset_like
-from tessera._compat.xarray.many_files.kinds import Attributes, are_identical, require
+from tessera._compat.xarray.many_files.kinds import Attributes, are_identical
 from tessera._compat.xarray.many_files.request import Request
 from tessera._compat.xarray.many_files.variables import VariableModel
+from tessera._runtime.fast_paths import require
 
 
 def require_alike(ours: Any, theirs: Any) -> None:
     """Compare two variables, including their values if those are not chunked."""
-    require(type(ours) is type(theirs))
-    require(all(getattr(ours, key) == getattr(theirs, key) for key in ("dims", "dtype", "chunks")))
-    require(are_identical(ours.attrs, theirs.attrs))
-    require(are_identical(ours.encoding, theirs.encoding))
-    require(ours.chunks is not None or ours.equals(theirs))
+    is_alike = (
+        type(ours) is type(theirs)
+        and all(getattr(ours, key) == getattr(theirs, key) for key in ("dims", "dtype", "chunks"))
+        and are_identical(ours.attrs, theirs.attrs)
+        and are_identical(ours.encoding, theirs.encoding)
+        and (ours.chunks is not None or ours.equals(theirs))
+    )
+    require(is_alike, f"xarray makes another variable along {ours.dims}")
 
 
 def indexed(name: str, values: Any) -> tuple[Any, Any]:
@@ -50,21 +54,23 @@ class DatasetModel:
         return self._headers.groups[index]
 
     def _verify(self, made: Any) -> None:
-        require(are_identical(made.attrs, self.example.attrs))
-        require(are_identical(made.encoding, self.example.encoding))
+        require(are_identical(made.attrs, self.example.attrs), "xarray shows other attributes")
+        require(are_identical(made.encoding, self.example.encoding), "xarray has another encoding")
         for name, variable in made.variables.items():
             require_alike(variable, self.example.variables[name])
         for name, index in made.xindexes.items():
             theirs = self.example.xindexes[name]
-            require(type(index) is type(theirs) and index.equals(theirs))
-            require(type(index.index) is type(theirs.index))
+            is_alike = type(index) is type(theirs) and index.equals(theirs)
+            is_alike = is_alike and type(index.index) is type(theirs.index)
+            require(is_alike, f"xarray makes another index for {name!r}")
 
     def _indexed(self, name: str, index: int) -> tuple[Any, Any]:
         values = self.variables[name].values(index)
-        if self._is_preprocessed:  # the program may change them in place
-            return indexed(name, values.copy())
         if (key := (name, id(values))) not in self._indexes:
             self._indexes[key] = indexed(name, values)
+        # Before pandas 3, a program can change the labels of one file in place.
+        if self._is_preprocessed and self._indexes[key][1].values.flags.writeable:
+            return indexed(name, values.copy())
         return self._indexes[key]
 
     def dataset(self, index: int) -> Any:

@@ -12,7 +12,8 @@ import numpy as np
 import tessera.array as da
 from tessera._compat.xarray.backend import runs_python
 from tessera._compat.xarray.internals import layers
-from tessera._compat.xarray.many_files.kinds import is_parameter, require
+from tessera._compat.xarray.many_files.kinds import is_parameter
+from tessera._runtime.fast_paths import declining, require
 from tessera.array._ops.io.headers import Header, Headers
 
 # The values of `Decoding.names` in one file.
@@ -50,7 +51,8 @@ class Decoding:
             given = [
                 layers.keywords_of(step)[key] for step in steps if key in layers.keywords_of(step)
             ]
-            require(len(given) == 1 and type(given[0]) is type(value) and given[0] == value)
+            is_plain = len(given) == 1 and type(given[0]) is type(value) and given[0] == value
+            require(is_plain, f"xarray converts the attribute {key!r} of {name!r}")
 
     @staticmethod
     def _typed(header: Header, key: str) -> Any:
@@ -67,7 +69,9 @@ class Decoding:
     def of_values(self, values: Any, parameters: Parameters) -> Any:
         """Decode the stored elements of one file by xarray's own code."""
         for step in self._steps:
-            values = self._function(step, parameters)(values.astype(step.array.dtype, copy=False))
+            function = self._function(step, parameters)
+            with declining("xarray's decoder", Exception):  # as for units that it cannot parse
+                values = function(values.astype(step.array.dtype, copy=False))
         return values
 
     def of_array(self, x: Any, files: Sequence[tuple[Parameters, int, int]], axis: int) -> Any:
@@ -87,7 +91,7 @@ class Decoding:
     def _mapped(
         self, x: Any, step: Any, files: Sequence[tuple[Parameters, int, int]], axis: int
     ) -> Any:
-        require(runs_python())
+        require(runs_python(), "only xarray can decode a variable, and the workers run no Python")
         made = {key: self._function(step, key) for key in {file[0] for file in files}}
         dtype = np.dtype(step.dtype).newbyteorder("=")
         options = {"dtype": dtype, "meta": np.empty((0,) * x.ndim, dtype)}

@@ -21,7 +21,7 @@ from xarray.core import indexing
 
 from tessera._compat.xarray.many_files.held import Holder, descriptor_of
 from tessera._compat.xarray.unchanged import changed, host_of_process
-from tessera._util.locations import state_of
+from tessera._util.file_version import restored, version_of
 
 SLAB_BYTES, SLABS_MAX = 2**18, 64
 
@@ -44,10 +44,13 @@ class ForeignVariable(BackendArray):  # type: ignore[misc]
     ) -> None:
         self.path, self.variable_name, self.options = path, name, options
         self.shape, self.dtype = shape, dtype
-        self.state, self.host = state_of(path), host_of_process()
+        self.state, self.host = version_of(path), host_of_process()
 
     def __getstate__(self) -> dict[str, Any]:
         return {name: value for name, value in vars(self).items() if name != "holder"}
+
+    def __setstate__(self, fields: dict[str, Any]) -> None:
+        self.__dict__.update(fields, state=restored(fields["state"]))
 
     def __getitem__(self, key: Any) -> Any:
         basic = indexing.IndexingSupport.BASIC
@@ -55,11 +58,10 @@ class ForeignVariable(BackendArray):  # type: ignore[misc]
 
     def _source(self) -> Any:
         """Return the path, or the contents of the file if another one has taken its place."""
-        now = state_of(self.path)
-        is_same = now is not None and self.state is not None and now[0] == self.state[0]
+        is_same = self.state is not None and self.state.is_same_file(version_of(self.path))
         if is_same or self.host != host_of_process():
             return self.path
-        if self.state is None or (held := descriptor_of(self.path, self.state[0])) is None:
+        if self.state is None or (held := descriptor_of(self.path, self.state.inode)) is None:
             raise changed(self.path)
         return memoryview(mmap.mmap(held, 0, access=mmap.ACCESS_READ))
 
@@ -75,7 +77,7 @@ class ForeignVariable(BackendArray):  # type: ignore[misc]
         return slab[np.subtract(rows, start)][(slice(None), *key[1:])]
 
     def _slab(self, start: int, stop: int) -> Any:
-        states = self.path, self.state, state_of(self.path)
+        states = self.path, self.state, version_of(self.path)
         key = states, self.variable_name, self.shape, repr(self.options), start
         if (slab := _slabs.get(key)) is None:
             slab = _slabs[key] = self._read_file((slice(start, stop),))

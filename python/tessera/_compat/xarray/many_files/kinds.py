@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 
 from tessera._compat.xarray.unchanged import CODING
+from tessera._runtime.fast_paths import require
 from tessera.array._ops.io.fallback import attributes_of
 from tessera.array._ops.io.headers import Header
 
@@ -31,15 +32,6 @@ INTERPRETED = frozenset(
         "interior_ring",
     )
 )
-
-
-class UnlikeError(Exception):
-    """Some files differ in a way that only xarray can handle."""
-
-
-def require(condition: object) -> None:
-    if not condition:
-        raise UnlikeError
 
 
 def are_identical(first: Any, second: Any) -> bool:
@@ -111,7 +103,7 @@ class Attributes:
     """Gives the attributes that xarray would show, from those that it shows for one `header`."""
 
     def __init__(self, header: Header, shown: Mapping[str, Any]) -> None:
-        require(shown.keys() <= header.attrs.keys())
+        require(shown.keys() <= header.attrs.keys(), "xarray shows attributes that are not stored")
         self._header, self._shown, self._typed = header, shown, attributes_of(header)
         self._known: dict[Header, dict[str, Any]] = {}
 
@@ -121,13 +113,15 @@ class Attributes:
             own = self._typed.get(name)
             is_same = own is not None and are_identical(own, value)
             if own is not None and name not in self._shown:  # a decoder has taken it
-                require(is_same or is_parameter(name, header.attrs[name]))
+                is_known = is_same or is_parameter(name, header.attrs[name])
+                require(is_known, f"the files differ in the attribute {name!r}")
             elif is_same:
                 made[name] = self._shown[name]
             else:
                 # The engines differ from the library in text that is not valid UTF-8.
-                require(own is None or are_identical(own, self._shown[name]))
-                require(str(value).isascii())
+                is_plain = own is None or are_identical(own, self._shown[name])
+                require(is_plain, f"xarray converts the attribute {name!r}")
+                require(str(value).isascii(), f"the attribute {name!r} differs, and is not ASCII")
                 made[name] = value
         return made
 

@@ -9,9 +9,15 @@ import xarray
 
 from tessera import _core
 from tessera._compat.xarray.many_files.held import Holder
+from tessera._runtime.fast_paths import declining, engine_may_refuse
 from tessera.array._ops.io.headers import Headers
 
 OF_CHUNKS = ("chunks", "chunked_array_type", "from_array_kwargs", "inline_array")
+
+
+def _opened(path: str, options: dict[str, Any]) -> Any:
+    with declining("xarray", Exception):  # it reports damage and bad arguments again later
+        return xarray.open_dataset(path, **options)
 
 
 class Request:
@@ -24,7 +30,8 @@ class Request:
         self._anchor = holder.as_array()
         self.options, self.chunks = options, options["chunks"]
         group = (options | (options.get("backend_kwargs") or {})).get("group")
-        self.headers = Headers(paths, group)
+        with engine_may_refuse():
+            self.headers = Headers(paths, group)
         # With these, every variable is lazy and has the layers of its decoding.
         self.plain_options = {name: x for name, x in options.items() if name not in OF_CHUNKS}
         self.plain_options["create_default_indexes"] = False
@@ -35,7 +42,7 @@ class Request:
 
     def open(self, index: int) -> Any:
         """Let xarray open a file."""
-        return xarray.open_dataset(self.headers.paths[index], **self.options)
+        return _opened(self.headers.paths[index], self.options)
 
     def open_plain(self, index: int) -> Any:
-        return xarray.open_dataset(self.headers.paths[index], **self.plain_options)
+        return _opened(self.headers.paths[index], self.plain_options)

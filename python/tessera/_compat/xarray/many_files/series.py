@@ -17,8 +17,8 @@ import xarray
 import tessera.array as da
 from tessera._compat.xarray.internals.datasets import dataset_like
 from tessera._compat.xarray.many_files.datasets import DatasetModel, indexed, require_alike
-from tessera._compat.xarray.many_files.kinds import require
 from tessera._compat.xarray.many_files.variables import VariableModel
+from tessera._runtime.fast_paths import declining, require
 
 
 def _varying_indexes(model: DatasetModel) -> list[str]:
@@ -34,9 +34,10 @@ def _varying_indexes(model: DatasetModel) -> list[str]:
 def _in_order(model: DatasetModel, dim: str) -> list[int]:
     """Sort the files as `combine_by_coords` does, if their labels increase throughout."""
     values = model.variables[dim].values
-    files = sorted(model.files, key=lambda index: values(index)[0])
-    labels = np.concatenate([values(index) for index in files])
-    require((labels[:-1] < labels[1:]).all())
+    with declining(f"comparing the labels of {dim!r}", TypeError):  # as for two calendars
+        files = sorted(model.files, key=lambda index: values(index)[0])
+        labels = np.concatenate([values(index) for index in files])
+        require((labels[:-1] < labels[1:]).all(), f"the labels of {dim!r} do not increase")
     return files
 
 
@@ -64,7 +65,7 @@ class _Extension:
         repeats = [self._length(index) for index in files]
         if not variable.dims:
             return np.repeat(np.stack([variable.values(index) for index in files]), repeats)
-        require(variable.decoding is not None)
+        variable.require_numbers()
         return variable.joined(files, 0, repeats)
 
 
@@ -74,23 +75,26 @@ def open_series(
     compares: bool,
     combine: Callable[[Sequence[int]], Any],
 ) -> Any:
-    """Return what `combine` would make of all the model's files, or raise UnlikeError.
+    """Return what `combine` would make of all the model's files, or decline.
 
     Without `concat_dim`, the files are ordered by their labels. If `combine` `compares`, it checks
     that the variables which it does not concatenate are equal.
     """
     varying = _varying_indexes(model)
-    require(len(varying) == 1 if concat_dim is None else set(varying) <= {concat_dim})
+    is_series = len(varying) == 1 if concat_dim is None else set(varying) <= {concat_dim}
+    require(is_series, f"the files differ in the labels of {varying}")
     dim = varying[0] if concat_dim is None else concat_dim
     files = _in_order(model, dim) if concat_dim is None else model.files
     start, extension = combine(files[:2]), _Extension(model, dim)
-    require(start.variables.keys() == model.variables.keys())
+    require(start.variables.keys() == model.variables.keys(), "combining changes the variables")
     variables, indexes = dict(start.variables), dict(start.xindexes)
     for name, variable in model.variables.items():
         theirs, has_index = start.variables[name], name in start.xindexes
         if dim not in theirs.dims:
-            require(len(set(map(variable.shape, files))) == 1)
-            require(has_index or not compares or variable.is_constant(files))
+            is_constant = len(set(map(variable.shape, files))) == 1 and (
+                has_index or not compares or variable.is_constant(files)
+            )
+            require(is_constant, f"the files may differ in {name!r}, which is not concatenated")
             continue
         for some in files[:2], files:
             data = extension.data(variable, some, has_index)
@@ -100,7 +104,8 @@ def open_series(
                 made = xarray.Variable(theirs.dims, data)
             made.attrs, made.encoding = theirs.attrs, theirs.encoding
             if some is not files:
-                require(variable.dims in (theirs.dims, theirs.dims[1:]))
+                is_in_order = variable.dims in (theirs.dims, theirs.dims[1:])
+                require(is_in_order, f"combining changes the dimensions of {name!r}")
                 require_alike(made, theirs)
             variables[name] = made
     series = dataset_like(start, variables, indexes)

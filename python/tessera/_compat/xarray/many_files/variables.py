@@ -15,9 +15,10 @@ from tessera._compat.xarray.internals import engines, layers
 from tessera._compat.xarray.internals.datasets import chunks_of
 from tessera._compat.xarray.many_files.decoding import Decoding, Parameters
 from tessera._compat.xarray.many_files.foreign import ForeignVariable, read_text
-from tessera._compat.xarray.many_files.kinds import Attributes, require
+from tessera._compat.xarray.many_files.kinds import Attributes
 from tessera._compat.xarray.many_files.request import Request
 from tessera._graph.layout.parts import with_chunks
+from tessera._runtime.fast_paths import engine_may_refuse, require
 from tessera.array._base.auto_chunks import parts_in
 from tessera.array._functions.sliced import read_lazily
 from tessera.array._ops.io.headers import Header
@@ -43,7 +44,8 @@ def _with_repeats(own: list[Chunks], axis: int, repeats: Sequence[int]) -> list[
 
 
 def _concatenated(own: list[Chunks], axis: int) -> Chunks:
-    require(len({(one[:axis], one[axis + 1 :]) for one in own}) == 1)
+    are_alike = len({(one[:axis], one[axis + 1 :]) for one in own}) == 1
+    require(are_alike, "the files differ in their chunks along another dimension")
     along = tuple(size for one in own for size in one[axis])
     return (*own[0][:axis], along, *own[0][axis + 1 :])
 
@@ -58,8 +60,8 @@ class VariableModel:
         header = self._header(files[0])
         self._attributes = Attributes(header, variable.attrs)
         backend, steps = layers.steps_of(variable)
-        # xarray has loaded such a variable, and its dtype may depend on the values.
-        require(not isinstance(backend, np.ndarray))
+        is_loaded = isinstance(backend, np.ndarray)
+        require(not is_loaded, f"xarray loads {name!r}, so its dtype may depend on its values")
         is_plain = steps is not None and _is_plain(backend, header)
         self.decoding = Decoding(self._headers, files[0], name, steps or []) if is_plain else None
         self._chunks: dict[Hashable, Chunks] = {}
@@ -78,7 +80,8 @@ class VariableModel:
     def parameters(self, index: int) -> Parameters:
         if self.decoding is not None:
             return self.decoding.parameters(index)
-        require(self._header(index).attrs == self._header(self._files[0]).attrs)
+        are_equal = self._header(index).attrs == self._header(self._files[0]).attrs
+        require(are_equal, f"the files differ in the attributes of {self.name!r}")
         return ()
 
     def encoding(self, index: int) -> dict[str, Any]:
@@ -99,10 +102,17 @@ class VariableModel:
             )
         return self._chunks[key]
 
+    def require_numbers(self) -> None:
+        require(self.decoding is not None, f"only xarray's engine can read {self.name!r}")
+
+    def _read(self, files: Sequence[int]) -> list[Any]:
+        with engine_may_refuse():
+            return self._headers.read(self.name, files)
+
     @cached_property
     def _stored(self) -> dict[int, Any]:
-        require(self.decoding is not None)
-        return dict(zip(self._files, self._headers.read(self.name, self._files), strict=True))
+        self.require_numbers()
+        return dict(zip(self._files, self._read(self._files), strict=True))
 
     def values(self, index: int) -> Any:
         """Return the decoded values in one file. Equal ones are the same array."""
@@ -110,17 +120,18 @@ class VariableModel:
         if (key := (parameters, stored.shape, stored.tobytes())) not in self._decoded:
             assert self.decoding is not None
             self._decoded[key] = self.decoding.of_values(stored, parameters)
-            require(self._decoded[key].dtype == self.dtype)
+            has_dtype = self._decoded[key].dtype == self.dtype
+            require(has_dtype, f"the files differ in the decoded dtype of {self.name!r}")
         return self._decoded[key]
 
     def is_constant(self, files: Sequence[int]) -> bool:
         """Whether the variable is known to have the same values in all these files."""
         if self.decoding is None or len({(self.shape(i), self.parameters(i)) for i in files}) > 1:
             return False
-        (first,) = self._headers.read(self.name, files[:1])
+        (first,) = self._read(files[:1])
         step, wanted = max(1, COMPARED_BYTES_MAX // first.nbytes), first.tobytes()
         batches = (files[start : start + step] for start in range(1, len(files), step))
-        found = (values for batch in batches for values in self._headers.read(self.name, batch))
+        found = (values for batch in batches for values in self._read(batch))
         return all(values.tobytes() == wanted for values in found)
 
     def _foreign(self, index: int) -> Any:
@@ -135,16 +146,25 @@ class VariableModel:
             return self.joined([index]) if self.dims else self.values(index).copy()
         if not self.dims:
             return self._foreign(index)
-        require(runs_python())
+        require(runs_python(), f"only xarray can read {self.name!r}, and the workers run no Python")
         source = indexing.ImplicitToExplicitIndexingAdapter(self._foreign(index))
         meta = np.empty((0,) * len(self.dims), self.dtype)
         getitem = read_text if self.dtype.kind in "SUO" else None
         return read_lazily(source, self.chunks(index), getitem=getitem, meta=meta)
 
+    def _parts(self, files: Sequence[int], chunks: list[Chunks]) -> list[Chunks]:
+        """Files are divided into slabs only if all are, and in the same way."""
+        keys = [(self._header(index), own) for index, own in zip(files, chunks, strict=True)]
+        slabs = {key: key[0].parts_of(key[1]) for key in set(keys)}
+        steps = {parts and tuple(max(sizes) for sizes in parts) for parts in slabs.values()}
+        if None in steps or len(steps) > 1:
+            return list(map(parts_in, chunks))
+        return [slabs[key] or key[1] for key in keys]
+
     def joined(self, files: Sequence[int], axis: int = 0, repeats: Sequence[int] = ()) -> Any:
         """Return the lazy concatenation of some files. The arguments are those of `Headers.array`."""
         chunks = [self.chunks(index) for index in files]
-        x = self._joined_in(list(map(parts_in, chunks)), files, axis, repeats)
+        x = self._joined_in(self._parts(files, chunks), files, axis, repeats)
         return with_chunks(x, _concatenated(_with_repeats(chunks, axis, repeats), axis))
 
     def _joined_in(
@@ -152,7 +172,8 @@ class VariableModel:
     ) -> Any:
         assert self.decoding is not None
         steps = tuple(max(sizes) for sizes in zip(*(map(max, one) for one in {*own}), strict=True))
-        x = self._headers.array(self.name, files, steps, axis, repeats)
+        with engine_may_refuse():
+            x = self._headers.array(self.name, files, steps, axis, repeats)
         self._request.hold_files_for(x)
         own = _with_repeats(own, axis, repeats)
         if x.chunks != (chunks := _concatenated(own, axis)):

@@ -17,6 +17,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from tessera._serialize.identity import unique_key
+from tessera._util.file_version import version_of
 from tessera.array._ops.io.files import is_url, library
 
 VERSION = 1
@@ -76,16 +77,14 @@ class Objects:
         top, found = f"{self.root}/{folder}", {}
         for parent, _, names in os.walk(top):
             for path in (f"{parent}/{name}" for name in names):
-                with contextlib.suppress(FileNotFoundError):
-                    info = os.stat(path)
-                    found[path[len(top) + 1 :]] = Facts(info.st_size, info.st_mtime_ns)
+                if version := version_of(path):
+                    found[path[len(top) + 1 :]] = Facts(version.size, version.modified_ns)
         return found
 
     def modified_ns(self, key: str) -> int:
         """Return the time of an object, or 0 if there is none."""
-        with contextlib.suppress(FileNotFoundError):
-            return os.stat(f"{self.root}/{key}").st_mtime_ns
-        return 0
+        version = version_of(f"{self.root}/{key}")
+        return 0 if version is None else version.modified_ns
 
     def texts(self, keys: Iterable[str]) -> dict[str, str]:
         """Return the contents of those objects that exist."""

@@ -36,7 +36,6 @@ from tessera.array._ops.io.region import Region
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
     from tessera.array._ops.io.markers import Marker
-    from tessera.array._ops.io.zarr_region import Address
 
 FETCH_BYTES = 2**28  # of chunks that come from a cluster at once
 FETCH_CHUNKS = 256
@@ -250,22 +249,9 @@ class Destination:
         return self._like_source(self.read, [])
 
     @property
-    def suits_engine(self) -> bool:
-        """The engine needs no lock, but one that the caller gave must still be held."""
-        if not is_zarr_array(self.target) or self.given_lock is not None or has_grid(self.x):
-            return False
-        from tessera.array._ops.io.zarr_region import can_encode
-
-        steps = [step for _, step in self.region.spans.values()]
-        return steps == [1] * len(self.target.shape) and can_encode(self.x, self.target)
-
-    def begin_natively(self, address: Address) -> bool:
-        """Let the engine write the chunks, unless it lacks a codec."""
-        from tessera.array._ops.io.zarr_region import begin
-
-        start = tuple(start for start, _ in self.region.spans.values())
-        self.storing, self.writer = begin(self.x, self.target, address, start) or (None, None)
-        return self.writer is not None
+    def shares_units(self) -> bool:
+        """Whether a chunk covers only a part of some unit, so that writes must take turns."""
+        return self.turn is _partial_chunks
 
     def begin_in_python(self, marker: Marker | None = None) -> None:
         """Let tasks assign the chunks to the target."""
@@ -280,15 +266,6 @@ class Destination:
         if self.gate is not None:
             self.gate.close()
         self.storing = self.writer = self.gate = None
-
-    def begin_on_threads(self) -> None:
-        """zarr-python may be writing another part of a unit, and takes no file locks."""
-        if self.turn is not _partial_chunks and self.suits_engine:
-            from tessera.array._ops.io.zarr_region import directory_of
-
-            if (address := directory_of(self.target)) and self.begin_natively(address):
-                return
-        self.begin_in_python()
 
     def fetch(self) -> None:
         """Write persisted chunks from this thread, a batch at a time."""

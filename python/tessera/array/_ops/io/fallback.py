@@ -15,7 +15,7 @@ from tessera.array._ops.convert import from_array
 from tessera.array._ops.io import hdf5_read, netcdf3, zarr_python
 from tessera.array._ops.io.entry import Entry, ForeignDataset
 from tessera.array._ops.io.files import File, library, text_of
-from tessera.array._ops.io.tables.stores import array_of_table
+from tessera.array._ops.io.readers.offer import offer
 
 if TYPE_CHECKING:
     from tessera.array._base.chunks import Chunks
@@ -121,6 +121,6 @@ def array_of(entry: Entry, chunks: Chunks, decode_cf: bool) -> Array:
     if chunks is None:
         is_unsized = source.dtype.hasobject or source.dtype.kind == "T"
         chunks = (entry.chunks or -1) if is_unsized or "zarr" in entry.format else "auto"
-    if (x := array_of_table(source, chunks)) is None:
-        x = from_array(source, chunks)
+    reading = offer(source, chunks)
+    x = from_array(source, chunks) if reading is None else reading.array()
     return _unpacked(x, entry) if decode_cf and x.dtype.kind in "iuf" else x

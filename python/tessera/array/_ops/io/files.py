@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from tessera._serialize.secrets import StorageOptions, without_secrets
+from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
 from tessera.array._ops.io.storage_options import is_native, reach_workers, with_configuration
 from tessera.utils import SerializableLock
@@ -108,11 +109,6 @@ def options_for_fsspec(storage_options: Mapping[str, Any] | None) -> StorageOpti
     return options
 
 
-def _state_of(path: str) -> tuple[int, int]:
-    info = os.stat(path)
-    return info.st_size, info.st_mtime_ns
-
-
 class File:
     """A path, a URL of fsspec or an open file. A pickle of the first two opens the file again."""
 
@@ -123,7 +119,7 @@ class File:
         self.options = options_for_fsspec(storage_options)
         if self.options and (text is None or self.path):
             raise TypeError("storage_options apply only to a URL")
-        self._state = self.path and _state_of(self.path)
+        self._state = self.path and self._portable_state()
         self._lock = SerializableLock()
         self._opened: Any = None
         self._found: tuple[Any, str] | None = None
@@ -131,9 +127,16 @@ class File:
     def __getstate__(self) -> dict[str, Any]:
         return vars(self) | {"_opened": None, "_found": None}
 
+    def _portable_state(self) -> tuple[int, int]:
+        """A worker on another host compares this too, and pickles have it in this form."""
+        if (version := version_of(str(self.path))) is None:
+            os.stat(str(self.path))  # which raises with the reason
+            raise ValueError(f"{self.path} has changed since it was opened")
+        return version.size, version.modified_ns
+
     def check(self) -> None:
         """Raise if a local file is not as it was."""
-        if self.path and _state_of(self.path) != self._state:
+        if self.path and self._portable_state() != self._state:
             raise ValueError(f"{self.path} has changed since it was opened")
 
     def _place(self) -> tuple[Any, str]:

@@ -39,6 +39,7 @@ from tessera._serialize.contents import (
     is_users_module,
 )
 from tessera._serialize.identity import digest, drawn_seeds
+from tessera._serialize.step_hasher import StepHasher
 from tessera._util.libraries import (
     is_library_file,
     is_library_function,
@@ -201,7 +202,7 @@ class Fingerprints(Capture):
     def key_of(self, x: Any) -> str:
         """Return the `resume_key` of an expression, which covers what the engine cannot see."""
         _check_seeds(x)
-        return tokens.digest_of_steps(x, lambda words: b"", self._of_lender, lambda number: b"")
+        return StepHasher(lambda _: b"", self._of_lender, lambda *_: b"").digest(x)
 
     def _of_lender(self, lender: Any) -> bytes:
         if isinstance(lender, Handle):

@@ -24,7 +24,8 @@ __all__ = ["to_hdf5"]
 
 def _is_source(x: Array) -> bool:
     """Whether `x` is the direct result of `from_array`."""
-    words = memoryview(_core.steps(x)[0]).cast("Q")  # each step follows its length and a flag
+    (packed, _), _ = _core.steps(x, {}, {})
+    words = memoryview(packed).cast("Q")  # each step follows its length and a flag
     results = _core.function_results(x.session, (x,))
     return len(words) == words[0] + 2 or any(
         handle.is_source and one._node == x._node for handle, _, one in results
@@ -65,18 +66,14 @@ def _require(file: Any, arrays: Mapping[str, Array], chunks: Any, **options: Any
 def _begin_draft(
     stack: contextlib.ExitStack, filename: Any, arrays: Mapping[str, Array]
 ) -> str | None:
-    """Return the path of a draft, or None for a file object or a file that is open already."""
-    from tessera.array._ops.io.drafts import draft_of
-    from tessera.array._ops.io.working_copy import LockedError
+    """Return the path of a draft, or None if the file is written in place."""
+    from tessera.array._ops.io.drafting import drafts
 
-    if (draft := draft_of(filename, sum(x.nbytes for x in arrays.values()))) is None:
+    if (draft := drafts.draft_of(filename, sum(x.nbytes for x in arrays.values()))) is None:
         return None
-    try:
-        return stack.enter_context(
-            draft.writing(keeps_contents=True, changes=list(map(os.fsdecode, arrays)))
-        )
-    except LockedError:
-        return None
+    writing = draft.writing(keeps_contents=True, changes=list(map(os.fsdecode, arrays)))
+    read = Sources(list(arrays.values()))
+    return drafts.begin(stack, writing, lambda: read.may_include_path(draft.path))
 
 
 def _needs_staging(h5py: Any, filename: Any, arrays: Mapping[str, Array]) -> bool:

@@ -12,12 +12,15 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.layout.parts import follows_dask
 from tessera._runtime import sessions
+from tessera.array._base.auto_chunks import regular
 from tessera.array._base.chunks import Chunks, normalize
 from tessera.array._ops.io.entry import Entry, parsed
 
 # Earlier releases left smaller variables to xarray's engine, which reads any write in place.
 WRITABLE_BYTES_MAX = 2**22 - 1
+SLAB_BYTES = 2**22
 
 
 class Header(Entry):
@@ -26,6 +29,23 @@ class Header(Entry):
     def __init__(self, name: str, told: dict[str, Any], codecs: int) -> None:
         self._take(name, parsed(told))
         self.codecs = codecs  # equal for variables with the same byte order and kinds of filters
+
+    def parts_of(self, chunks: Any) -> tuple[tuple[int, ...], ...] | None:
+        """Return slabs to compute in, if `chunks` make one large chunk of a contiguous variable.
+
+        xarray gives such a variable a single chunk by default, however large it is. Only in Dask
+        mode can the parts of an array differ from its chunks.
+        """
+        itemsize = np.dtype(self.dtype).itemsize
+        is_whole = type(chunks) is tuple and chunks == tuple((size,) for size in self.shape)
+        is_large = math.prod(self.shape) * itemsize > 2 * SLAB_BYTES
+        if self.chunks is not None or not (is_whole and is_large and follows_dask()):
+            return None
+        elements, parts = SLAB_BYTES // itemsize, []
+        for size in reversed(self.shape):
+            parts.append(regular(size, min(size, elements)))
+            elements //= size
+        return tuple(reversed(parts))
 
 
 class Headers:

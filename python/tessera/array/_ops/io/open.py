@@ -11,9 +11,12 @@ import numpy as np
 
 from tessera import _core
 from tessera._runtime.sessions import current
+from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, Size, normalize, shape_of
 from tessera.array._base.dtypes import is_encoded
+from tessera.array._functions.sliced import chunks_for
+from tessera.array._ops import convert
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.entry import Entry as Entry
 from tessera.array._ops.io.entry import NativeDataset, entry_of
@@ -26,9 +29,95 @@ if TYPE_CHECKING:
 
     from tessera.array._classes.array import Array
 
-__all__ = ["from_hdf5", "from_npy", "from_npy_stack", "from_raw", "open_store", "to_npy_stack"]
+__all__ = [
+    "from_array",
+    "from_hdf5",
+    "from_npy",
+    "from_npy_stack",
+    "from_raw",
+    "open_store",
+    "to_npy_stack",
+]
 
 Location = str | os.PathLike[str]
+
+
+def from_array(
+    x: Any,
+    chunks: Chunks = "auto",
+    name: Any = None,
+    lock: Any = False,
+    *,
+    getitem: Any = None,
+    meta: Any = None,
+    asarray: bool | None = None,
+    **unknown: Any,
+) -> Array:
+    """Wrap a NumPy array, or any object that can be sliced, in a lazy array.
+
+    Parameters
+    ----------
+    x : array_like
+        A NumPy array, or an object with `shape`, `dtype` and slicing, such as a dataset of h5py.
+        Tasks read such an object only when they need its elements. The chunks of a masked array,
+        a sparse array or a quantity with units keep their type.
+    chunks : int, tuple, dict or str, default "auto"
+        Chunk sizes, in any form that `rechunk` accepts. "auto" gives chunks of about 16 MiB,
+        or Dask's under `python -m tessera`.
+    name : str, optional
+        Accepted for compatibility with Dask, and ignored.
+    lock : bool or lock, default False
+        A lock that tasks hold while they slice `x`. True creates a new one. Use it if `x` is not
+        thread-safe.
+    getitem : callable, optional
+        A function that is called as `getitem(x, index)` instead of `x[index]`.
+    meta : array_like, optional
+        An example of what slicing `x` returns. If you omit it, Tessera reads an empty slice.
+    asarray : bool, optional
+        If true, chunks of another array type are converted with `numpy.asarray`.
+    **unknown
+        Dask's `fancy` and `inline_array` are ignored, and any other keyword causes a warning.
+
+    Returns
+    -------
+    Array
+        An array that reads from `x`.
+
+    Raises
+    ------
+    ValueError
+        If `x` is already a Tessera array.
+
+    Notes
+    -----
+    Tessera reads most arrays of zarr-python itself, and most datasets of h5py whose file is open
+    only for reading.
+
+    Dask copies a NumPy array. Tessera does not, unless its byte order is not native or the program
+    runs under `python -m tessera`. Each compute reads the current contents of `x`, so do not change
+    them during one. Use `array` if you need a copy, as for a buffer that a loop overwrites. If you
+    wrap such a buffer again, a compute that reads the earlier array prints a warning.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> import tessera.array as da
+    >>> x = da.from_array(np.arange(12).reshape(3, 4), chunks=(2, 2))
+    >>> x.chunks
+    ((2, 1), (2, 2))
+    >>> x.sum(axis=0).compute()
+    array([12, 15, 18, 21])
+    """
+    options = {"getitem": getitem, "meta": meta, "asarray": asarray} | unknown
+    is_plain = getitem is None and meta is None and not hasattr(lock, "acquire")
+    if is_plain and type(x).__module__.startswith(("h5py.", "zarr.")) and hasattr(x, "shape"):
+        from tessera.array._ops.io.readers.offer import offer
+
+        sizes = chunks_for(x, chunks)
+        if (reading := offer(x, sizes)) is not None:
+            warn_unknown("from_array", unknown, ("fancy", "inline_array"))
+            return reading._replace(stored=reading.stored.rechunk(sizes)).array()
+    return convert.from_array(x, chunks, name, lock, **options)
 
 
 def open_store(

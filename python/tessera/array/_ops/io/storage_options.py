@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from importlib.util import find_spec
 from typing import Any
 
+from tessera import _core
 from tessera._runtime.fsspec_config import (
     ALIASES,
     S3_OPTIONS,
@@ -16,7 +17,7 @@ from tessera._runtime.fsspec_config import (
     configured_options,
     flattened,
 )
-from tessera._runtime.sessions import current, is_embedded
+from tessera._runtime.sessions import current, is_embedded, is_local
 from tessera._serialize.pickling import rule_of
 from tessera._util.warnings import warn
 
@@ -136,9 +137,16 @@ def needs_gcsfs_to_write(location: str, storage_options: Mapping[str, Any] | Non
     return not _flattened(with_configuration(location, storage_options), location).get("anon")
 
 
-def reach_workers() -> bool:
-    """Whether the tasks of the current session get the secrets in the options of a call."""
-    return is_embedded() or VAULT_VARIABLE in os.environ or rule_of(current()).is_local
+def reach_workers(session: _core.Session | None = None) -> bool:
+    """Whether the tasks of a session, or of the current one, get the secrets of a call."""
+    if is_embedded() if session is None else is_local(session):
+        return True
+    return VAULT_VARIABLE in os.environ or rule_of(session or current()).is_local
+
+
+def has_settings(fields: tuple[Any, ...]) -> bool:
+    """Whether a result of `server_fields` names an endpoint, a region, keys or a profile."""
+    return any(fields[-len(S3_OPTIONS) :])
 
 
 def _are_configured(settings: list[Any]) -> bool:

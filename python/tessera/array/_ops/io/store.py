@@ -37,22 +37,20 @@ from tessera.array._functions.apply import declared_dtype
 from tessera.array._functions.sliced import lock_of
 from tessera.array._ops.apply.blockwise import blockwise
 from tessera.array._ops.io.destination import Destination
+from tessera.array._ops.io.routes import Router, ThreadRouter
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
-    from tessera.array._ops.io.routes import Router
 
 __all__ = ["from_delayed", "store"]
 __getattr__ = partial(moved.attribute, __name__)
 
-_routers = weakref.WeakKeyDictionary[Sources, "Router"]()  # by what their plans read
+_routers = weakref.WeakKeyDictionary[Sources, Router]()  # by what their plans read
 
 
 def _router_for(read: Sources) -> Router | None:
     """Return the router that the writes of a plan share, or None without a cluster."""
     if read not in _routers and (queue := queue_of(Scheduling(sessions.current()))) is not None:
-        from tessera.array._ops.io.routes import Router
-
         _routers[read] = Router(queue)
     return _routers.get(read)
 
@@ -123,9 +121,10 @@ class ObjectWrite(Write):
 
     def begin(self) -> Sequence[Any]:
         self._write_objects()
-        for destination in self._planned:
-            if destination.writer is None:
-                destination.begin_on_threads()
+        with contextlib.closing(ThreadRouter()) as router:
+            for destination in self._planned:
+                if destination.writer is None:
+                    router.begin(destination)
         return self.sources
 
     def commit(self) -> None:

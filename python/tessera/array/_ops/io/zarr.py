@@ -25,9 +25,10 @@ from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import Chunks
 from tessera.array._ops.convert import asarray, from_array, in_native_order, without_mask
 from tessera.array._ops.io import unfinished, zarr2, zarr_python
-from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of, is_lacking
+from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of
 from tessera.array._ops.io.files import is_url, native_text, text_of
 from tessera.array._ops.io.open import open_store
+from tessera.array._ops.io.routes import write_array
 from tessera.array._ops.io.storage_options import (
     needs_gcsfs_to_write,
     server_of,
@@ -37,7 +38,6 @@ from tessera.array._ops.io.store import store
 from tessera.array._ops.io.zarr_settings import (
     APPEND,
     CREATE,
-    FOREIGN_SETTINGS,
     REGION,
     REPLACE,
     Options,
@@ -146,7 +146,7 @@ def from_zarr(
     if unknown := options.keys() - {"decode_cf", "missing_is_error"}:
         raise TypeError(f"from_zarr: unexpected keyword argument {min(unknown)!r}")
     location = _location_of(url, storage_options)
-    if location is None and hasattr(url, "shape"):
+    if hasattr(url, "shape") and not (location and options.get("missing_is_error")):
         is_decoded = hasattr(url, "metadata") and options.pop("decode_cf", False)
         given: dict[str, Any] = {"component": component, "storage_options": storage_options}
         given |= options
@@ -425,23 +425,14 @@ def to_zarr(
         append_axis,
         resumes_writes() if resume is None else resume,
     )
-    location = _target_of(url, storage_options)
-    is_number = x.dtype.kind in "biufcmM" or x.dtype.name == "bfloat16"
-    if location is not None and is_number and FOREIGN_SETTINGS.isdisjoint(settings):
-        try:
-            return _write_natively(x, location, how, dict(settings))
-        except ValueError as error:
-            if not is_lacking(error):
-                raise
-            refusal = error
-        if find_spec("zarr") is None or how.resume:
-            raise refusal
-    if how.resume:
-        raise ValueError(
-            "to_zarr: the write cannot be made resumable: its store, dtype or settings need "
-            "zarr-python"
-        )
-    return _write_through_zarr(x, how, settings)
+    return write_array(
+        x,
+        _target_of(url, storage_options),
+        settings,
+        how.resume,
+        lambda location: _write_natively(x, location, how, dict(settings)),
+        partial(_write_through_zarr, x, how, settings),
+    )
 
 
 def to_zarr_group(

@@ -11,13 +11,11 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from tessera import _core
+from tessera._runtime.fast_paths import engine_may_refuse, require
 from tessera._runtime.sessions import current
-from tessera.array._ops.io.storage_options import CACHE_OPTIONS, is_native, server_fields
+from tessera.array._ops.io.file_systems import PLAIN_FSSPEC_STORES, class_of, place_of
+from tessera.array._ops.io.storage_options import server_fields
 from tessera.array._ops.io.zarr_settings import REGION, Options
-
-PLAIN_FSSPEC_STORES = (("zarr", "FsspecStore"), ("tessera", "UrlStore"))
-# Options of s3fs that affect neither which objects it writes nor how they are stored.
-LOCAL_OPTIONS = (*CACHE_OPTIONS, "asynchronous", "loop", "max_concurrency")
 
 
 class Address(NamedTuple):
@@ -26,9 +24,15 @@ class Address(NamedTuple):
     location: str
     server: tuple[Any, ...] = server_fields(None)
 
+    @property
+    def is_local(self) -> bool:
+        return os.path.isabs(self.location)
 
-def class_of(value: Any) -> tuple[str, str]:
-    return type(value).__module__.partition(".")[0], type(value).__name__
+    def has_object(self, key: str) -> bool:
+        """Whether the engine finds an object in the folder of the array."""
+        session, location = current(), os.fsencode(self.location)
+        stored = _core.dataset_open(session, location, False, False, self.server)
+        return _core.dataset_read(session, stored, os.fsencode(key), 0, -1) is not None
 
 
 def is_writable_array(target: Any) -> bool:
@@ -60,26 +64,19 @@ def _contains(outer: tuple[int, ...], inner: tuple[int, ...]) -> bool:
     return len(outer) == len(inner) and all(map(operator.ge, outer, inner))
 
 
-def directory_of(target: Any) -> Address | None:
-    """Return the address of a writable array of zarr-python whose store only accesses files."""
-    if not is_writable_array(target) or class_of(target.store) != ("zarr", "LocalStore"):
-        return None
-    return Address(os.path.realpath(os.path.join(target.store.root, target.path)))
+def address_of(target: Any) -> Address:
+    """Return the directory or the place in S3 of a writable array of zarr-python, or decline.
 
-
-def bucket_of(target: Any) -> Address | None:
-    """Return the address of a writable array on S3, if the engine knows all options of its store.
-
-    The engine may still find another server or other keys than s3fs, so this is only a candidate.
+    The engine may find another server or other keys than s3fs, so a URL is only a candidate.
     """
-    if not is_writable_array(target) or class_of(target.store) not in PLAIN_FSSPEC_STORES:
-        return None
-    system = getattr(target.store.fs, "sync_fs", target.store.fs)
-    if class_of(system) != ("s3fs", "S3FileSystem") or system.storage_args:
-        return None
-    options = {name: x for name, x in system.storage_options.items() if name not in LOCAL_OPTIONS}
-    url = f"s3://{target.store.path.strip('/')}/{target.path}".rstrip("/")
-    return Address(url, server_fields(options, url)) if is_native(url, options) else None
+    store = target.store
+    if class_of(store) == ("zarr", "LocalStore"):
+        return Address(os.path.realpath(os.path.join(store.root, target.path)))
+    is_plain = class_of(store) in PLAIN_FSSPEC_STORES
+    require(is_plain, f"the engine does not have the store {type(store).__name__}")
+    place = place_of(store.fs, store.path)
+    require(place.location.startswith("s3://"), "of fsspec's file systems, the engine writes to S3")
+    return Address(f"{place.location}/{target.path}".rstrip("/"), place.server)
 
 
 def can_encode(x: Any, target: Any) -> bool:
@@ -91,8 +88,8 @@ def can_encode(x: Any, target: Any) -> bool:
     return bool(x.dtype.kind == target.dtype.kind == "f" or np.can_cast(x.dtype, target.dtype))
 
 
-def begin(x: Any, target: Any, address: Address, start: tuple[int, ...]) -> tuple[Any, Any] | None:
-    """Begin to write `x` into `target` at `start`, or return None if zarr-python has to do it.
+def begin(x: Any, target: Any, address: Address, start: tuple[int, ...]) -> tuple[Any, Any]:
+    """Begin to write `x` into `target` at `start`, or decline if zarr-python has to do it.
 
     Return the write, which is to be committed, and an array whose computation writes the chunks.
     """
@@ -102,12 +99,10 @@ def begin(x: Any, target: Any, address: Address, start: tuple[int, ...]) -> tupl
     keeps_fill = target.config.write_empty_chunks or target.fill_value is None
     options = Options(REGION, start, keep_fill=keeps_fill, server=address.server)
     session, location = current(), os.fsencode(address.location)
-    try:
+    with (
+        engine_may_refuse()
+    ):  # zarr-python may know a codec or a layout that Tessera does not write
         stored = _core.dataset_open(session, location, False, False, address.server)
-        if not _contains(
-            tuple(_core.dataset_describe(session, stored, b"")["shape"]), target.shape
-        ):
-            return None
+        shape = tuple(_core.dataset_describe(session, stored, b"")["shape"])
+        require(_contains(shape, target.shape), "the stored array is smaller than the target")
         return _core.store_begin(session, location, b"", options, x)
-    except Exception:  # zarr-python knows a codec or a layout that Tessera does not write
-        return None

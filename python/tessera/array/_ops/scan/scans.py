@@ -114,7 +114,7 @@ def cumreduction(
         )
 
     # Each round doubles the number of chunks that a total is of.
-    totals = scanned[(*before, np.cumsum(sizes) - 1)]
+    totals = scanned[(*before, np.cumsum(sizes) - 1)].rechunk({axis: 1})
     for power in range((len(sizes) - 1).bit_length()):
         totals = lifted(totals, totals, 2**power)
     return assigned_to_out(

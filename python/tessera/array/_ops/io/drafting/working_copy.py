@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A copy of a file for a library to change, and the merging of those changes into the original.
 
-The copy of a large HDF5 file has holes in place of the variables that are not written. The cost of
+The copy of an HDF5 or NetCDF file has holes in place of the variables that are not written. The cost of
 an append therefore depends on what is appended, and not on what the file holds already.
 """
 
@@ -19,19 +19,26 @@ from collections.abc import Collection, Iterable, Iterator
 
 from tessera import _core
 from tessera._runtime import sessions
-from tessera._util.locations import state_of
+from tessera._util.file_version import version_of
 from tessera.array._ops.io.entry import Entry, NativeDataset
 
 Range = tuple[int, int]  # the start and the end of some bytes
 
 BLOCK_BYTES = 2**18
 MOVE_BYTES_MAX = 2**28
-SPARSE_BYTES_MIN = 2**24  # a smaller file is copied faster than it is examined
+SPARSE_BYTES_MIN = 2**16  # a smaller file is copied faster than it is examined
 ENTRIES_MAX = 2**16  # links of HDF5 can form cycles
 
 
 class LockedError(PermissionError):
     """Another handle holds the lock that HDF5 takes on an open file."""
+
+
+class NoRoomError(OSError):
+    """The disk cannot hold a draft beside the file."""
+
+    def __init__(self, path: str) -> None:
+        super().__init__(errno.ENOSPC, "No space left on device for a temporary copy", path)
 
 
 def canonical_name(name: str) -> str:
@@ -73,6 +80,25 @@ def _copy(source: int, target: int, ranges: Iterable[Range]) -> None:
         _write(target, os.pread(source, size, offset), offset)
 
 
+def _total(ranges: Iterable[Range]) -> int:
+    return sum(end - start for start, end in ranges)
+
+
+def _moves(old: Iterable[Range], new: Iterable[Range]) -> Iterator[tuple[Range, int]]:
+    """Pair the bytes of two lists in their order. Yield each range of `old` with its new start."""
+    places, place, limit = iter(new), 0, 0
+    for start, end in old:
+        at = start
+        while at < end:
+            if place == limit:
+                place, limit = next(places, (-1, -1))
+            if place < 0:
+                raise OSError("the library has removed elements of another variable")
+            count = min(end - at, limit - place)
+            yield (at, at + count), place
+            at, place = at + count, place + count
+
+
 def _is_zero(file: int, start: int, end: int) -> bool:
     while start < end:
         if (block := os.pread(file, min(4096, end - start), start)).count(0) < len(block):
@@ -99,6 +125,10 @@ def _extents(path: str) -> dict[str, list[Range]]:
     return found
 
 
+def _is_netcdf3(file: int) -> bool:
+    return os.pread(file, 3, 0) == b"CDF"
+
+
 def _take_lock(file: int, kind: int) -> bool:
     try:
         fcntl.flock(file, kind | fcntl.LOCK_NB)
@@ -112,15 +142,22 @@ class WorkingCopy:
 
     def __init__(self, path: str, temporary: str, may_be_sparse: bool) -> None:
         self._path, self._temporary = path, temporary
-        self._state, self._size = state_of(path), os.path.getsize(path)
+        self._state, self._size = version_of(path), os.path.getsize(path)
         self._extents = _extents(path) if may_be_sparse and self._size >= SPARSE_BYTES_MIN else {}
         self._holes = _joined(one for some in self._extents.values() for one in some)
+        self._omitted = set(self._extents)
         with self._opened(allows_readers=False) as (original, copy):
+            self._variables_move = _is_netcdf3(original)
+            self._require_room(_total(present := _complement(self._holes, self._size)))
             os.ftruncate(copy, self._size)
-            _copy(original, copy, _complement(self._holes, self._size))
+            _copy(original, copy, present)
+
+    def _require_room(self, size: int) -> None:
+        if shutil.disk_usage(self._temporary).free < size:
+            raise NoRoomError(self._path)
 
     def check_original(self) -> None:
-        if state_of(self._path) != self._state:
+        if version_of(self._path) != self._state:
             raise OSError(f"cannot write {self._path}: another writer has changed it meanwhile")
 
     @contextlib.contextmanager
@@ -145,15 +182,40 @@ class WorkingCopy:
 
     def include(self, names: Collection[str] | None) -> None:
         """Copy the elements of some variables too, or of all, so that they can be overwritten."""
-        names = self._extents if names is None else names
-        wanted = [one for name in names for one in self._extents.get(canonical_name(name), ())]
+        names = set(self._extents if names is None else map(canonical_name, names))
+        if self._variables_move and self._extents and not names <= self._extents.keys():
+            self._require_room(_total(self._holes))  # the library moves the holes too
+        self._omitted -= names
+        wanted = [one for name in names for one in self._extents.get(name, ())]
         if not wanted:
             return
         present = _complement(self._holes, self._size)
         lacking = _complement([*present, *_complement(wanted, self._size)], self._size)
         with self._opened(allows_readers=True) as (original, copy):
+            self._require_room(_total(lacking))
             _copy(original, copy, lacking)
         self._holes = _complement([*present, *lacking], self._size)
+
+    def complete_if_moved(self) -> bool:
+        """Fill the holes if the library has moved them, and return whether it has.
+
+        All variables of NetCDF-3 move when the header grows. The copy then has to replace the file.
+        """
+        if not (self._variables_move and self._holes):
+            return False
+        now = _extents(self._temporary)
+        moves = [
+            move
+            for name in self._omitted
+            for move in _moves(self._extents[name], now.get(name, ()))
+        ]
+        if all(start == place for (start, _), place in moves):
+            return False
+        with self._opened(allows_readers=True) as (original, copy):
+            for old, place in moves:
+                for offset, count in _blocks([old]):
+                    _write(copy, os.pread(original, count, offset), place + offset - old[0])
+        return True
 
     def _move_tail(self, original: int, copy: int, end: int) -> None:
         """The copy shrinks from its end as the original grows, so the disk needs little more room."""

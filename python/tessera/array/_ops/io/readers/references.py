@@ -11,22 +11,15 @@ from typing import Any
 
 import numpy as np
 
-from tessera.array._ops.io.tables.chunk_table import WHOLE_FILE, ChunkTable, chunk_counts
-from tessera.array._ops.io.zarr_region import LOCAL_OPTIONS, class_of
+from tessera._runtime.fast_paths import require
+from tessera.array._ops.io.file_systems import SCHEMES, class_of, place_of, unwrapped
+from tessera.array._ops.io.readers.chunk_table import WHOLE_FILE, ChunkTable, chunk_counts
 
 ENCODED = b"base64:"
 # A dataset may be opened for one of its arrays, and fsspec reads Parquet files only on demand.
 PARQUET_CHUNKS_MAX = 30_000_000
-FILE_SYSTEMS = {
-    "file": ("fsspec", "LocalFileSystem"),
-    **dict.fromkeys(("http", "https"), ("fsspec", "HTTPFileSystem")),
-    **dict.fromkeys(("gs", "gcs"), ("gcsfs", "GCSFileSystem")),
-    "s3": ("s3fs", "S3FileSystem"),
-}
-
-
-def _unwrapped(system: Any) -> Any:
-    return system.sync_fs if class_of(system) == ("fsspec", "AsyncFileSystemWrapper") else system
+FILE_SYSTEM = "fsspec", "ReferenceFileSystem"
+ALIASES = {None: "file", "https": "http", "gcs": "gs"}
 
 
 def _content(value: str | bytes) -> bytes:
@@ -95,31 +88,28 @@ def _is_listable(mapper: Any) -> bool:
     return bool(count <= PARQUET_CHUNKS_MAX) and not has_changes
 
 
-def _take_systems(table: ChunkTable, systems: dict[str | None, Any]) -> bool:
-    """Whether the engine finds the same files as the file systems of their protocols."""
-    if any("::" in location.partition("/")[0] for location in table.locations):
-        return False
+def _take_systems(table: ChunkTable, systems: dict[str | None, Any]) -> None:
+    """Decline unless the engine finds the same files as the file systems of their protocols."""
+    is_chained = any("::" in location.partition("/")[0] for location in table.locations)
+    require(not is_chained, "a reference has a chain of URLs")
     for root in {"/".join(x.split("/", 3)[:3]) if "://" in x else "" for x in table.locations}:
         protocol = root.partition("://")[0] or None
-        system = _unwrapped(systems.get(protocol))
-        if class_of(system) != FILE_SYSTEMS.get(protocol or "file") or system.storage_args:
-            return False
-        options = {key: x for key, x in system.storage_options.items() if key not in LOCAL_OPTIONS}
-        if protocol not in (None, "file") and not table.take_server(root, options):
-            return False
-    return True
+        scheme, system = ALIASES.get(protocol, protocol), unwrapped(systems.get(protocol))
+        is_usual = SCHEMES.get(class_of(system)) == scheme
+        require(is_usual, f"the protocol {protocol!r} has the file system {type(system).__name__}")
+        if scheme != "file":
+            table.take_server(root, place_of(system, root.removeprefix("gcs://")).options)
 
 
-def table_of(array: Any) -> ChunkTable | None:
-    """Return the table of an array in a store of fsspec, if that consists of references."""
-    system, table = _unwrapped(array.store.fs), ChunkTable()
-    if class_of(system) != ("fsspec", "ReferenceFileSystem"):
-        return None
+def table_of(array: Any) -> ChunkTable:
+    """Return the table of an array in such a file system, or decline."""
+    system, table = unwrapped(array.store.fs), ChunkTable()
     path = f"{array.store.path.strip('/')}/{array.path}".strip("/")
     if type(system.references) is dict:
         _add_dict(table, array, path, system)
-    elif _is_listable(system.references):
-        _add_parquet(table, array, path, system.references)
     else:
-        return None
-    return table if _take_systems(table, system.fss) else None
+        is_listable = _is_listable(system.references)
+        require(is_listable, "its references are too many, or are not those of their files")
+        _add_parquet(table, array, path, system.references)
+    _take_systems(table, system.fss)
+    return table

@@ -9,9 +9,14 @@ from typing import Any
 
 import numpy as np
 
-from tessera._runtime.fsspec_config import S3_OPTIONS
+from tessera._runtime.fast_paths import require
 from tessera.array._base.stored_grids import units_of
-from tessera.array._ops.io.storage_options import is_native, reach_workers, server_fields
+from tessera.array._ops.io.storage_options import (
+    has_settings,
+    is_native,
+    reach_workers,
+    server_fields,
+)
 
 INLINE = WHOLE_FILE = -1
 
@@ -47,15 +52,14 @@ class ChunkTable:
     def rows(self) -> memoryview:
         return memoryview(self._words)
 
-    def take_server(self, url: str, options: Mapping[str, Any]) -> bool:
-        """Note the options with which a URL is read. Returns whether all tasks can use them."""
-        if not is_native(url, options):
-            return False
+    def take_server(self, url: str, options: Mapping[str, Any]) -> None:
+        """Note the options with which a URL is read, or decline unless all tasks can use them."""
+        require(is_native(url, options), "the engine does not support the options of a server")
         self.server = server_fields(options, url)
         self._servers.add(self.server)
-        has_settings = any(self.server[-len(S3_OPTIONS) :])
-        is_usable = not has_settings or (url.startswith("s3://") and reach_workers())
-        return is_usable and len(self._servers) == 1
+        is_usable = not has_settings(self.server) or (url.startswith("s3://") and reach_workers())
+        require(is_usable, "the keys or the endpoint of a server would not be sent to the workers")
+        require(len(self._servers) == 1, "its servers need different options")
 
 
 def chunk_counts(stored: Any) -> tuple[int, ...]:

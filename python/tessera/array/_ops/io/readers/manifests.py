@@ -11,8 +11,9 @@ from typing import Any
 
 import numpy as np
 
-from tessera.array._ops.io.tables.chunk_table import ChunkTable, chunk_counts
-from tessera.array._ops.io.zarr_region import class_of
+from tessera._runtime.fast_paths import DeclinedError, require
+from tessera.array._ops.io.file_systems import class_of
+from tessera.array._ops.io.readers.chunk_table import ChunkTable, chunk_counts
 
 ROWS_AT_ONCE = 2**18
 # The names that `storage_options` have for the settings of obstore's buckets.
@@ -43,29 +44,30 @@ def _server_of(store: Any) -> tuple[str, dict[str, Any]] | None:
     return url, options | {BUCKET_OPTIONS.get(name, name): x for name, x in config.items()}
 
 
-def _take_stores(table: ChunkTable, registry: Any) -> bool:
-    """Whether the engine finds the same files as the registry."""
+def _take_stores(table: ChunkTable, registry: Any) -> None:
+    """Decline unless the engine finds the same files as the registry."""
     roots: dict[int, str] = {}
     for url in table.locations:
         store, path = registry.resolve(url)
         if id(store) not in roots:
-            server = _server_of(store)
-            if server is None or not (server[0].startswith("file:") or table.take_server(*server)):
-                return False
+            if (server := _server_of(store)) is None:
+                raise DeclinedError(f"the engine does not support its {type(store).__name__}")
+            if not server[0].startswith("file:"):
+                table.take_server(*server)
             roots[id(store)] = server[0]
-        if url != f"{roots[id(store)]}/{path}" or "%" in url:  # obstore has its own escapes
-            return False
-    return True
+        # obstore has its own escapes.
+        is_same = url == f"{roots[id(store)]}/{path}" and "%" not in url
+        require(is_same, "its registry maps a URL to another place")
 
 
-def table_of(array: Any) -> ChunkTable | None:
-    """Return the table of an array in such a store."""
+def table_of(array: Any) -> ChunkTable:
+    """Return the table of an array in such a store, or decline."""
     node, table, grid = array.store._group, ChunkTable(), chunk_counts(array)
     for name in array.path.split("/"):
         node = node[name]
     manifest = node.manifest
-    if (manifest.shape_chunk_grid or (1,)) != (grid or (1,)):
-        return None
+    is_whole = (manifest.shape_chunk_grid or (1,)) == (grid or (1,))
+    require(is_whole, "its manifest has another grid of chunks than the array")
     columns = [x.ravel() for x in (manifest._paths, manifest._offsets, manifest._lengths)]
     is_in_file = columns[0] != ""
     for place, content in getattr(manifest, "_inlined", {}).items():
@@ -75,4 +77,5 @@ def table_of(array: Any) -> ChunkTable | None:
     for first in range(0, len(is_in_file), ROWS_AT_ONCE):
         rows = first + np.flatnonzero(is_in_file[first : first + ROWS_AT_ONCE])
         table.add_ranges(rows, *(column[rows] for column in columns))
-    return table if _take_stores(table, array.store._registry) else None
+    _take_stores(table, array.store._registry)
+    return table

@@ -14,10 +14,12 @@ import tempfile
 import threading
 import weakref
 from collections.abc import Callable, Collection, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from tessera import _core
-from tessera.array._ops.io.working_copy import WorkingCopy
+from tessera._util.warnings import warn
+from tessera.array._ops.io.drafting import draft_names
+from tessera.array._ops.io.drafting.working_copy import LockedError, NoRoomError, WorkingCopy
 
 _drafts: weakref.WeakValueDictionary[str, Draft] = weakref.WeakValueDictionary()
 _registering = threading.Lock()
@@ -25,30 +27,51 @@ _registering = threading.Lock()
 os.register_at_fork(after_in_child=_drafts.clear)
 
 
+class Size(NamedTuple):
+    """The size of what will be written, before any compression."""
+
+    bytes: int
+    is_compressed: bool = False
+
+
+UNKNOWN_SIZE = Size(0)
+
+
 class Draft:
     """The draft of the file `path`. It is called `name`, and exists only during a transaction."""
 
     def __init__(self, path: str, folder: str) -> None:
-        self.path, self.name = path, os.path.join(folder, f".{os.urandom(8).hex()}.partial")
+        self.path, self.name = path, draft_names.new_path(folder, path)
         self._lock = threading.RLock()
         self._depth = 0
         self._copy: WorkingCopy | None = None
         self._failure: BaseException | None = None
         self._observers: list[Callable[[BaseException | None], object]] = []
 
-    def _begin(self, keeps_contents: bool, merges: bool) -> None:
+    def _require_room(self, size: Size) -> None:
+        """Raise if the new contents would fit in place of the old ones, but not beside them."""
+        old = os.path.getsize(self.path)
+        needed = min(size.bytes, old) if size.is_compressed else size.bytes
+        beside, own = (shutil.disk_usage(os.path.dirname(x)).free for x in (self.name, self.path))
+        if beside < needed <= own + old:
+            raise NoRoomError(self.path)
+
+    def _begin(self, keeps_contents: bool, merges: bool, size: Size) -> None:
         self._merges = merges
+        draft_names.remove_abandoned(os.path.dirname(self.name), self.path)
         if os.path.exists(self.path):  # or else the library creates it with the usual permissions
             os.close(os.open(self.name, os.O_CREAT | os.O_EXCL, 0o600))
             if keeps_contents:
                 self._copy = WorkingCopy(self.path, self.name, may_be_sparse=merges)
+            else:
+                self._require_room(size)
 
     def _publish(self) -> None:
         if self._failure is not None:
             raise OSError(
                 f"cannot write {self.path}: another write to it failed"
             ) from self._failure
-        if self._copy is not None and self._merges:
+        if self._copy is not None and self._merges and not self._copy.complete_if_moved():
             self._copy.merge()
             return
         if self._copy is not None:
@@ -70,7 +93,11 @@ class Draft:
 
     @contextlib.contextmanager
     def writing(
-        self, *, keeps_contents: bool, changes: Collection[str] | None = None
+        self,
+        *,
+        keeps_contents: bool,
+        changes: Collection[str] | None = None,
+        size: Size = UNKNOWN_SIZE,
     ) -> Iterator[str]:
         """Take part in a transaction, and yield the path to write.
 
@@ -81,7 +108,7 @@ class Draft:
             self._depth += 1
             try:
                 if self._depth == 1:
-                    self._begin(keeps_contents, changes is not None)
+                    self._begin(keeps_contents, changes is not None, size)
                 if self._copy is not None:
                     self._copy.include(changes)
                 yield self.name
@@ -129,3 +156,32 @@ def draft_of(target: Any, size: int) -> Draft | None:
         return None
     with _registering:
         return _drafts.setdefault(path, Draft(path, folder))
+
+
+def is_draft(path: str) -> bool:
+    with _registering:
+        return any(draft.name == path for draft in _drafts.values())
+
+
+def begin(
+    stack: contextlib.ExitStack,
+    transaction: contextlib.AbstractContextManager[str],
+    reads_target: Callable[[], bool],
+) -> str | None:
+    """Enter a transaction and return the draft's path, or None if the file is to be written in place.
+
+    A library refuses a locked file too, unless it can share the handle that has locked it.
+    """
+    try:
+        return stack.enter_context(transaction)
+    except LockedError:
+        return None
+    except NoRoomError as error:
+        if reads_target():
+            error.add_note("It cannot be written in place, because the computation may read it.")
+            raise
+        warn(
+            f"there is no room for a temporary copy of {error.filename}, so it is written in place "
+            "and will be damaged if the write fails"
+        )
+        return None
