@@ -181,6 +181,8 @@ main(int argc, char **argv)
     if (code >= 0) {
         return code;
     }
+    // The runs of a row share a process, so later ones would not measure the decoding.
+    setenv("TESSERA_CHUNK_CACHE", "0", 0);
     switch (command.what) {
     case BENCH_LIST:
         code = list();

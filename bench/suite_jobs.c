@@ -51,25 +51,39 @@ static const struct bench benches[] = {
     JOB("pyramid", 1, BENCH_PYTHON_READER),
     JOB("ensemble", 1, BENCH_NATIVE_READER),
     ON_THREADS("open-files", 10, BENCH_NATIVE_READER),
+    JOB("script-ensemble-merge", 1.5, BENCH_NATIVE_READER),
+    JOB("script-oxygen-sections", 1.5, BENCH_NATIVE_READER),
+    JOB("script-brain-to-zarr", 1.5, BENCH_NATIVE_READER),
+    JOB("script-jet-modes", 1.5, BENCH_NATIVE_READER),
+    JOB("script-interface-filter", 1.5, BENCH_NATIVE_READER),
+    JOB("script-wall-flux", 1.5, BENCH_NATIVE_READER),
+    JOB("script-camera-noise", 1.5, BENCH_PYTHON_READER),
+    JOB("script-flammability", 1.5, BENCH_NATIVE_READER),
+    JOB("loop-days", 1.5, BENCH_NATIVE_READER),
+    JOB("loop-regions", 1.5, BENCH_NATIVE_READER),
+    JOB("loop-windows", 1.5, BENCH_NATIVE_READER),
+    JOB("loop-bands", 1.5, BENCH_NATIVE_READER),
     {0},
 };
 
 const struct bench_suite bench_suite_jobs = {
     "jobs", "whole jobs, from files to files; not part of `all`", benches};
 
-#define FORMAT(name, speedup)                                                                      \
-    JOB(name, speedup, BENCH_NATIVE_READER),                                                       \
-        ROW(BENCH_NO_CLUSTER, name "-server", name " on threads from a server", "dask-threads", 4, \
-            BENCH_NATIVE_READER),                                                                  \
+#define FROM_SERVER(name)                                                                          \
+    ROW(BENCH_NO_CLUSTER, name "-server", name " on threads from a server", "dask-threads", 4,     \
+        BENCH_NATIVE_READER),                                                                      \
         ROW(BENCH_LOCAL_CLUSTER, name "-server-client", name " on workers from a server", "dask",  \
             4, BENCH_NATIVE_READER)
+#define FORMAT(name, speedup) JOB(name, speedup, BENCH_NATIVE_READER), FROM_SERVER(name)
 
 static const struct bench formats[] = {
     FORMAT("references", 3),
     FORMAT("manifests", 3),
     FORMAT("geotiff", 2.5),
+    FROM_SERVER("bucket-zarr-mean"),
+    FROM_SERVER("bucket-netcdf-mean"),
     {0},
 };
 
 const struct bench_suite bench_suite_formats = {
-    "formats", "means over references and GeoTIFF files; not part of `all`", formats};
+    "formats", "means over references, GeoTIFF files and S3; not part of `all`", formats};

@@ -63,6 +63,7 @@ def serve_suite(
         return
     os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:THREADS])
     os.environ.pop("TESSERA_SCHEDULER", None)
+    os.environ.pop("TESSERA_CHUNK_CACHE", None)  # each run starts with an empty cache
     if IS_TESSERA:
         find_built_package()
     try:

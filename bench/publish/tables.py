@@ -27,7 +27,7 @@ SUMMARIZED = {
     "workflows": "Workflows of libraries",
     "jobs": "Jobs from files to files",
     "jobs-client": "The same jobs with a client",
-    "formats": "References and GeoTIFF",
+    "formats": "References, GeoTIFF and S3",
     "workloads": "Jobs larger than memory",
     "graphs": "Graphs of Python tasks",
 }

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Jobs from files to files, modelled on public benchmarks and tutorials. None mentions Tessera.
 
-Each module other than `synthetic` is one job, and has two functions:
+Each module other than `synthetic` is one job. The names of those in a subpackage start with its
+name, as in `loop-days`. A module has two functions:
 
 ``write_inputs(folder, rng, size)``
     Writes made-up inputs. ``size(full, tiny)`` chooses between a length of the measured run and
@@ -14,7 +15,11 @@ Each module other than `synthetic` is one job, and has two functions:
 import importlib
 from types import ModuleType
 
+SUBPACKAGES = ("bucket", "loop", "script")
+
 
 def load(name: str) -> ModuleType:
     """Return the module of a job, given its name in tessera-bench."""
-    return importlib.import_module(f"{__name__}.{name.replace('-', '_')}")
+    first, _, rest = name.partition("-")
+    path = f"{first}.{rest}" if first in SUBPACKAGES else name
+    return importlib.import_module(f"{__name__}.{path.replace('-', '_')}")
