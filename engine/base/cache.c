@@ -7,6 +7,9 @@
 // A source that has just had such a miss, or a hit, is probably being read in a loop. A chunk of it
 // that is read in part therefore enters at once, but only in place of older entries. A loop over a
 // long series thus decodes each chunk once, and holds only those of its current step.
+//
+// If a chunk of a small array is read in part, the rest is likely to be wanted next, as with the
+// bands of an image. It enters at once while the whole cache is smaller than that array.
 
 #include "engine/base/cache.h"
 
@@ -25,6 +28,8 @@
 #define DEFAULT_MEMORY_PART 8
 // TSI_CACHE_VARIABLE may raise that to this part.
 #define MEMORY_PART_MIN 2
+// An array is small if it takes at most this part of the capacity.
+#define SMALL_SOURCE_PART 4
 #define GHOST_COUNT (1 << 15)
 
 struct item {
@@ -194,7 +199,14 @@ size_after(const struct tsi_cache_miss *miss)
         return tsi_number_smaller_u64(listed_bytes + growth, capacity_bytes);
     }
     remember(miss->key.name.low);
-    return miss->is_partial && is_recent(miss->key.source) ? listed_bytes : 0;
+    if (!miss->is_partial) {
+        return 0;
+    }
+    const bool is_small = miss->source_chunks <= capacity_bytes / SMALL_SOURCE_PART / cost;
+    if (is_small && listed_bytes / cost < miss->source_chunks && cost <= miss->room_bytes) {
+        return listed_bytes + cost;
+    }
+    return is_recent(miss->key.source) ? listed_bytes : 0;
 }
 
 static struct item *

@@ -4,7 +4,7 @@
 // codecs (engine/storage/decoded.h does). Its memory counts in pages.h, which takes it back before
 // any other.
 //
-// A chunk that is read only once never enters, so a long scan leaves the cache empty.
+// A long scan leaves the cache empty, or with the chunks of one small array.
 
 #ifndef TSI_BASE_CACHE_H
 #define TSI_BASE_CACHE_H
@@ -33,8 +33,9 @@ struct tsi_cache_entry {
 struct tsi_cache_miss {
     struct tsi_cache_key key;
     size_t bytes;
-    bool is_partial;     // the caller needs only a small part of it
-    uint64_t room_bytes; // by which the process may still grow
+    bool is_partial;        // the caller needs only a small part of it
+    uint64_t room_bytes;    // by which the process may still grow
+    uint64_t source_chunks; // the number of chunks of its stored array; 0 if that is not known
 };
 
 // Sets the capacity for a process that expects to take `memory_bytes`, and evicts what exceeds it.

@@ -99,6 +99,18 @@ tsi_decoded_copy(const struct tsi_decoded_read *read)
     return read->key.source != 0 && read->stamp != 0 && copy_if_current(read, (struct tsi_span){0});
 }
 
+// Returns 0 for a count that is not simply that of the layout's grid, or is very large.
+static uint64_t
+count_chunks(const struct tsi_layout *layout)
+{
+    uint64_t count = layout->is_sharded || layout->is_rectilinear ? 0 : 1;
+    for (int a = 0; a < layout->shape.ndim && count > 0; a++) {
+        const int64_t along = (layout->shape.size[a] - 1) / layout->chunk[a] + 1;
+        count = along <= INT32_MAX && count <= INT32_MAX ? count * (uint64_t)along : 0;
+    }
+    return count;
+}
+
 static struct tsi_cache_entry *
 admit_chunk(const struct tsi_decoded_read *read)
 {
@@ -109,11 +121,11 @@ admit_chunk(const struct tsi_decoded_read *read)
     }
     const uint64_t limit = tsi_pages_expected();
     const uint64_t taken = tsi_pages_bytes();
-    return tsi_cache_admit(
-        &(struct tsi_cache_miss){.key = read->key,
-                                 .bytes = codecs->bytes[0],
-                                 .is_partial = is_partial,
-                                 .room_bytes = limit > taken ? limit - taken : 0});
+    return tsi_cache_admit(&(struct tsi_cache_miss){.key = read->key,
+                                                    .bytes = codecs->bytes[0],
+                                                    .is_partial = is_partial,
+                                                    .room_bytes = limit > taken ? limit - taken : 0,
+                                                    .source_chunks = count_chunks(read->layout)});
 }
 
 bool

@@ -36,11 +36,14 @@ key_of_chunk(uint64_t chunk)
     return (struct tsi_cache_key){.source = 30000, .name = {.low = chunk + 1, .high = 7}};
 }
 
+static uint64_t source_chunks;
+
 // Reads a chunk, each of whose bytes is its number. Returns whether that needed no decoding.
 static bool
 read_through_cache(uint64_t chunk, bool is_partial, uint64_t room_bytes)
 {
-    const struct tsi_cache_miss miss = {key_of_chunk(chunk), CHUNK_BYTES, is_partial, room_bytes};
+    const struct tsi_cache_miss miss = {key_of_chunk(chunk), CHUNK_BYTES, is_partial, room_bytes,
+                                        source_chunks};
     struct tsi_cache_entry *entry = tsi_cache_find(miss.key);
     const bool is_hit = entry != NULL;
     if (is_hit) {
@@ -69,6 +72,18 @@ Test(cache, has_a_small_set_from_its_third_read_on)
 {
     for (uint64_t i = 0; i < 50; i++) {
         cr_assert_eq(read_through_cache(i % 10, false, UINT64_MAX), i >= 20);
+    }
+}
+
+Test(cache, keeps_the_first_of_many_small_arrays_that_are_read_in_part)
+{
+    source_chunks = 3;
+    for (uint64_t i = 0; i < 100; i++) {
+        cr_assert_not(read_through_cache(i, true, UINT64_MAX));
+        cr_assert_gt(4 * (uint64_t)CHUNK_BYTES, tsi_cache_bytes());
+    }
+    for (uint64_t i = 0; i < source_chunks; i++) {
+        cr_assert(read_through_cache(i, true, UINT64_MAX));
     }
 }
 
