@@ -155,6 +155,27 @@ def test_an_append_copies_only_the_variables_that_it_writes(monkeypatch, engine,
     xr.testing.assert_identical(xr.load_datatree(PATH), xr.load_datatree("wanted.nc"))
 
 
+@pytest.mark.parametrize(
+    ("options", "encoding"),
+    [
+        ({"engine": "netcdf4"}, {}),
+        ({"engine": "h5netcdf"}, {}),
+        ({"engine": "netcdf4"}, {"chunksizes": (9, 7001, 4)}),
+        ({"format": "NETCDF3_64BIT"}, {}),
+        ({"format": "NETCDF3_64BIT", "unlimited_dims": "t"}, {}),
+    ],
+)
+def test_an_update_does_not_copy_text(monkeypatch, options, encoding):
+    text = np.random.default_rng(0).integers(97, 123, (20, 30_000, 4), "u1").view("S4")[..., 0]
+    old = OLD.assign(text=(("t", "u"), text))
+    old.to_netcdf(PATH, encoding={"text": encoding}, **options)
+    sizes, write = [], os.pwrite
+    monkeypatch.setattr(os, "pwrite", lambda *args: sizes.append(len(args[1])) or write(*args))
+    lazy(-OLD).to_netcdf(PATH, "a", engine=options.get("engine", "netcdf4"))
+    assert 0 < sum(sizes) < text.nbytes / 4
+    xr.testing.assert_identical(xr.load_dataset(PATH), old.assign(old=-OLD.old))
+
+
 def netcdf3_file(path, engine):
     noise = np.random.default_rng(0).integers(1, 999, 400_000)
     variables = {
@@ -210,7 +231,7 @@ def test_only_the_drafts_of_killed_writes_of_the_same_file_are_removed(monkeypat
     lazy(NEW).to_netcdf(PATH)
     assert set(os.listdir()) == {PATH.name, living, of_other_file, of_other_host}
     monkeypatch.setattr(draft_names, "IDLE_SECONDS_MAX", -1)
-    lazy(NEW).to_netcdf(PATH)
+    NEW.to_netcdf(PATH)  # which needs no draft of its own
     assert set(os.listdir()) == {PATH.name, living, of_other_file}
 
 

@@ -17,19 +17,18 @@
 static void
 visit_flat(const struct tsi_entry *entry, bool has_records, struct tsi_hdf5_visitor visitor)
 {
-    tess_shape shape = entry->told.shape;
-    const int64_t count = has_records ? shape.size[0] : 1;
-    if (has_records) {
-        shape.size[0] = 1;
+    const tess_entry *told = &entry->told;
+    const int64_t count = has_records ? told->shape.size[0] : 1;
+    uint64_t bytes = told->dtype != TESS_NONE ? tess_dtype_bytes(told->dtype) : sizeof(char);
+    for (int a = has_records ? 1 : 0; a < told->shape.ndim; a++) {
+        bytes *= (uint64_t)told->shape.size[a];
     }
-    const uint64_t start = (uint64_t)entry->file.offset;
-    const uint64_t end =
-        tsi_flat_end(&entry->file, shape.ndim, shape.size, tess_dtype_bytes(entry->told.dtype));
-    if (end < start + (has_records ? RECORD_BYTES_MIN : 1)) {
+    if (bytes < (has_records ? RECORD_BYTES_MIN : 1)) {
         return;
     }
     for (int64_t i = 0; i < count; i++) {
-        visitor.visit(visitor.context, start + (uint64_t)(i * entry->file.stride[0]), end - start);
+        const int64_t start = entry->file.offset + i * entry->file.stride[0];
+        visitor.visit(visitor.context, (uint64_t)start, bytes);
     }
 }
 
@@ -38,7 +37,8 @@ visit_entry(const tess_dataset *dataset, const struct tsi_entry *entry,
             struct tsi_hdf5_visitor visitor, struct tsi_error *error)
 {
     const tess_entry *told = &entry->told;
-    if (told->dtype == TESS_NONE || entry->refusal.status != TESS_OK) {
+    const bool is_text = dataset->netcdf3 != NULL && entry->is_flat && told->dtype == TESS_NONE;
+    if (!is_text && (told->dtype == TESS_NONE || entry->refusal.status != TESS_OK)) {
         return TESS_OK;
     }
     const char *path = entry->is_flat ? entry->file.path : entry->layout.location.path;

@@ -48,6 +48,10 @@ class Draft:
         self._failure: BaseException | None = None
         self._observers: list[Callable[[BaseException | None], object]] = []
 
+    def remove_abandoned(self) -> None:
+        """Remove the drafts of the same file that killed processes have left."""
+        draft_names.remove_abandoned(os.path.dirname(self.name), self.path)
+
     def _require_room(self, size: Size) -> None:
         """Raise if the new contents would fit in place of the old ones, but not beside them."""
         old = os.path.getsize(self.path)
@@ -58,7 +62,7 @@ class Draft:
 
     def _begin(self, keeps_contents: bool, merges: bool, size: Size) -> None:
         self._merges = merges
-        draft_names.remove_abandoned(os.path.dirname(self.name), self.path)
+        self.remove_abandoned()
         if os.path.exists(self.path):  # or else the library creates it with the usual permissions
             os.close(os.open(self.name, os.O_CREAT | os.O_EXCL, 0o600))
             if keeps_contents:

@@ -12,22 +12,15 @@ import errno
 import fcntl
 import os
 import shutil
-import struct
 import time
-import unicodedata
 from collections.abc import Collection, Iterable, Iterator
 
-from tessera import _core
-from tessera._runtime import sessions
 from tessera._util.file_version import version_of
-from tessera.array._ops.io.entry import Entry, NativeDataset
-
-Range = tuple[int, int]  # the start and the end of some bytes
+from tessera.array._ops.io.drafting.extents import Range, canonical_name, extents_of
 
 BLOCK_BYTES = 2**18
 MOVE_BYTES_MAX = 2**28
 SPARSE_BYTES_MIN = 2**16  # a smaller file is copied faster than it is examined
-ENTRIES_MAX = 2**16  # links of HDF5 can form cycles
 
 
 class LockedError(PermissionError):
@@ -39,12 +32,6 @@ class NoRoomError(OSError):
 
     def __init__(self, path: str) -> None:
         super().__init__(errno.ENOSPC, "No space left on device for a temporary copy", path)
-
-
-def canonical_name(name: str) -> str:
-    """Return the same text for all spellings of the path of a variable."""
-    parts = (part for part in name.split("/") if part not in ("", "."))
-    return unicodedata.normalize("NFC", "/".join(parts))
 
 
 def _joined(ranges: Iterable[Range]) -> list[Range]:
@@ -112,19 +99,6 @@ def _is_zero(file: int, start: int, end: int) -> bool:
     return True
 
 
-def _extents(path: str) -> dict[str, list[Range]]:
-    """Return where variables have their elements, as far as the engine can tell."""
-    dataset, names, found = NativeDataset(path, None), [""], dict[str, list[Range]]()
-    for name in names:
-        with contextlib.suppress(OSError, ValueError):
-            if not (entry := Entry(dataset, name)).is_group:
-                words = _core.dataset_extents(sessions.current(), dataset.handle, os.fsencode(name))
-                found.setdefault(canonical_name(name), []).extend(struct.iter_unpack("QQ", words))
-            elif len(names) < ENTRIES_MAX:
-                names += [f"{name}/{member}" for member in entry.members]
-    return found
-
-
 def _is_netcdf3(file: int) -> bool:
     return os.pread(file, 3, 0) == b"CDF"
 
@@ -143,7 +117,7 @@ class WorkingCopy:
     def __init__(self, path: str, temporary: str, may_be_sparse: bool) -> None:
         self._path, self._temporary = path, temporary
         self._state, self._size = version_of(path), os.path.getsize(path)
-        self._extents = _extents(path) if may_be_sparse and self._size >= SPARSE_BYTES_MIN else {}
+        self._extents = extents_of(path) if may_be_sparse and self._size >= SPARSE_BYTES_MIN else {}
         self._holes = _joined(one for some in self._extents.values() for one in some)
         self._omitted = set(self._extents)
         with self._opened(allows_readers=False) as (original, copy):
@@ -203,7 +177,7 @@ class WorkingCopy:
         """
         if not (self._variables_move and self._holes):
             return False
-        now = _extents(self._temporary)
+        now = extents_of(self._temporary)
         moves = [
             move
             for name in self._omitted
