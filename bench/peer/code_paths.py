@@ -46,7 +46,7 @@ def watch_functions() -> None:
 def watch_functions_and_sources() -> None:
     """Also count the arrays that computes read through Python, which walks each expression."""
     watch_functions()
-    if "tessera" in sys.modules:
+    if "tessera._core" in sys.modules:  # on Dask, xarray imports the package only for its plugins
         from tessera import _core
 
         _core.compute = functools.partial(_noting_sources, _core.compute)
