@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every source is offered to one list of readers, which decline with a reason and can be disabled."""
 
+import gc
 import pathlib
 import re
 import warnings
+import weakref
 
 import fsspec
 import h5py
@@ -91,6 +93,32 @@ def test_a_disabled_reader_leaves_the_source_to_its_library(url, monkeypatch, de
     forbid_the_libraries(monkeypatch)
     with pytest.raises(ZeroDivisionError):
         x.compute()
+
+
+def test_a_file_object_is_released_with_its_dataset(url):
+    with open("a.nc", "rb") as file:
+        xr.open_dataset(file, engine="h5netcdf", **OURS).v.sum().compute()
+    alive = weakref.ref(file)
+    del file
+    gc.collect()
+    assert alive() is None
+
+
+@pytest.mark.parametrize("place", ["{url}/a.zarr/v", "shards.zarr", "{url}/shards.zarr"])
+def test_functions_get_the_stored_chunks_as_on_dask(url, place):
+    zarr.create_array("shards.zarr", data=VALUES, chunks=(7, 50, 101), shards=(14, 100, 101))
+    x = da.from_zarr(place.format(url=url))
+    assert x.chunks == ((7, 7, 7, 7, 2), (50, 40), (101,))
+    found = x.map_blocks(lambda block: block - block.max()).compute()
+    np.testing.assert_array_equal(found[:7, :50], VALUES[:7, :50] - VALUES[:7, :50].max())
+
+
+def test_a_misspelled_name_is_refused_with_the_list_of_paths():
+    with (
+        tessera.config.set({"optimization.disable": ["read_zarr"]}),
+        pytest.raises(ValueError, match=r"read_zarr.* read-zarr"),
+    ):
+        da.ones(4).sum().compute()
 
 
 def test_a_store_that_may_change_the_bytes_is_left_to_zarr(url, declined):

@@ -43,6 +43,11 @@ def test_a_scan_of_ones_own():
         same(da.cumreduction(xor.accumulate, xor, None, x, axis), xor.accumulate(a, axis))
 
 
+def test_a_scan_of_ones_own_over_several_small_chunks():
+    a, xor = np.arange(30 * 5).reshape(30, 5), np.bitwise_xor
+    same(da.cumreduction(xor.accumulate, xor, None, da.from_array(a, 7), 0), xor.accumulate(a))
+
+
 def test_gaps_are_filled_from_before():
     x = da.from_array(np.array([np.nan, 1, np.nan, np.nan, np.nan, 2, np.nan]), 2)
     same(da.push(x), np.array([np.nan, 1, 1, 1, 1, 2, 2]))

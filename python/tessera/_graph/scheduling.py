@@ -205,7 +205,11 @@ def without_passes(
     names: tuple[str, ...], session: _core.Session, function: Callable[..., Any], *args: Any
 ) -> Any:
     """Call `function` while these passes of the optimizer are off for this thread."""
-    before = _core.disable_passes(session, "".join(f"{name} " for name in names))
+    try:
+        before = _core.disable_passes(session, "".join(f"{name} " for name in names))
+    except ValueError as error:
+        paths = ", ".join(sorted(fast_paths.NAMES))
+        raise ValueError(f"{error}; the fast paths are {paths}") from None
     try:
         return function(*args)
     finally:

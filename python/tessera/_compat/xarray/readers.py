@@ -42,7 +42,8 @@ from tessera.array._ops.io.readers.reader import Reader, Reading, array_like, re
 LOCAL_BYTES_MIN, REMOTE_BYTES_MIN = 2**14, 2**18
 SCALING = ("scale_factor", "add_offset")
 
-_datasets = Remembered(lambda store: list[NativeDataset]())  # the one that its variables share
+# The dataset that the variables of a file share. xarray's stores cannot have weak references.
+_datasets = Remembered(lambda manager: list[NativeDataset]())
 
 
 def _by_xarray(data: Any, chunks: Any) -> Any:
@@ -104,7 +105,7 @@ def _read_elsewhere(data: Any, variable: engines.FileVariable, chunks: Any) -> R
     size = math.prod(data.shape) * data.dtype.itemsize
     require(size >= REMOTE_BYTES_MIN, "it is smaller than 256 KiB")
     rereading = Rereading(hdf5.condition_for(place), partial(_by_xarray, data))
-    if not (shared := _datasets(variable.store)):
+    if not (shared := _datasets(variable.manager)):
         shared.append(dataset_at(place))
     with engine_may_refuse():
         entry = Entry(shared[0], variable.path_in_file)

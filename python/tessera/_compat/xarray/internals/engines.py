@@ -67,6 +67,11 @@ class FileVariable:
         self.is_open()
 
     @property
+    def manager(self) -> object:
+        """The object that has the file open, which all variables of the file share."""
+        return self._manager
+
+    @property
     def path_in_file(self) -> str:
         return f"{self.group}/{self.name}"
 

@@ -15,6 +15,7 @@ from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.compute import persist_now
 from tessera._graph.delayed import Delayed
+from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._graph.writes import deferred, perform
 from tessera._runtime.sessions import current
 from tessera._runtime.settings import resumes_writes
@@ -22,7 +23,7 @@ from tessera._util import scoped
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base import adapt
 from tessera.array._base.chunk_types import is_foreign
-from tessera.array._base.chunks import Chunks
+from tessera.array._base.chunks import Chunks, normalize_chunks
 from tessera.array._ops.convert import asarray, from_array, in_native_order, without_mask
 from tessera.array._ops.io import unfinished, zarr2, zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of
@@ -77,10 +78,14 @@ def _absolute(location: str) -> str:
     return location if is_url(location) or not location else os.path.realpath(location)
 
 
-def _of_format(entry: Entry, zarr_format: int | None) -> Entry:
+def _array_of(entry: Entry, zarr_format: int | None, chunks: Chunks) -> Array:
+    """The engine combines stored chunks in shards and on servers, whereas Dask never does."""
     if zarr_format is not None and entry.format != f"zarr{zarr_format}":
         raise ValueError(f"from_zarr: the store is {entry.format}, not of format {zarr_format}")
-    return entry
+    x = entry.array(chunks)
+    if chunks is None and entry.chunks and follows_dask():
+        x = with_chunks(x, normalize_chunks(entry.chunks, x.shape))
+    return x
 
 
 def from_zarr(
@@ -153,18 +158,18 @@ def from_zarr(
         given["zarr_format"] = None if hasattr(url, "metadata") else zarr_format
         warn_unknown("from_zarr", [key for key, value in given.items() if value])
         if hasattr(url, "metadata"):
-            return _of_format(open_store(url, decode_cf=is_decoded), zarr_format).array(chunks)
+            return _array_of(open_store(url, decode_cf=is_decoded), zarr_format, chunks)
         return from_array(url, url.chunks if chunks is None else chunks)
     if location is None:
         from tessera.array._ops.io.fallback import dataset_of
 
         dataset = dataset_of(url, storage_options, may_be_file=False, **options)
-        return _of_format(Entry(dataset, component or ""), zarr_format).array(chunks)
+        return _array_of(Entry(dataset, component or ""), zarr_format, chunks)
     if is_url(location) and not location.endswith(".zip"):
         # By its own address the array is read by its own document, not by consolidated metadata.
         location, component = joined(location, component or ""), None
     entry = entry_of(NativeDataset(location, storage_options, **options), component or "")
-    return _of_format(entry, zarr_format).array(chunks)
+    return _array_of(entry, zarr_format, chunks)
 
 
 def _start_of(region: Any, shape: tuple[int, ...], stored: tuple[int, ...]) -> tuple[int, ...]:
