@@ -59,7 +59,8 @@ tsi_runs_lengthen(struct tsi_builder *builder, struct tsi_grid *grid, tess_dtype
         }
         step_bytes *= axis->size;
     }
-    if (fixed_axes != 0) {
+    // On a cluster, the pieces of a chunk could be read by different workers, and have to move.
+    if (fixed_axes != 0 && builder->session->is_local) {
         tsi_chunking_split(builder, grid, fixed_axes, TASK_BYTES / item_bytes);
     }
     return fixed_axes != 0;
