@@ -212,6 +212,29 @@ def test_an_update_of_netcdf3_costs_little_more_than_in_place(engine, update):
     assert costs[2] < 3 * costs[0]
 
 
+@pytest.mark.parametrize("update", ["variable", "records", "attribute"])
+def test_an_interrupted_move_of_netcdf3_variables_is_undone(monkeypatch, update):
+    netcdf3_file(PATH, "netcdf4")
+    before, identity, write = PATH.read_bytes(), PATH.stat().st_ino, os.pwrite
+    left = [0]
+
+    def failing(file, data, offset):
+        left[0] -= os.fstat(file).st_ino == identity
+        if left[0] == 0:
+            left[0] -= write(file, data[: len(data) // 2], offset) + 1
+            raise KeyboardInterrupt
+        return write(file, data, offset)
+
+    monkeypatch.setattr(os, "pwrite", failing)
+    for left[0] in range(1, 99, 3):
+        try:
+            lazy(UPDATES[update]).to_netcdf(PATH, "a")
+            break
+        except KeyboardInterrupt:
+            assert PATH.read_bytes() == before
+    assert PATH.stat().st_ino == identity and PATH.read_bytes() != before
+
+
 KILLED = """
 import os, signal, numpy as np, tessera.array as da, xarray as xr
 x = da.ones(4).map_blocks(lambda _: os.kill(os.getpid(), signal.SIGKILL), meta=np.empty(0))

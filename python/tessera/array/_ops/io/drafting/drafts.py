@@ -75,7 +75,7 @@ class Draft:
             raise OSError(
                 f"cannot write {self.path}: another write to it failed"
             ) from self._failure
-        if self._copy is not None and self._merges and not self._copy.complete_if_moved():
+        if self._copy is not None and self._merges:
             self._copy.merge()
             return
         if self._copy is not None:

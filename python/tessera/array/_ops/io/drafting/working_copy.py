@@ -14,6 +14,7 @@ import os
 import shutil
 import time
 from collections.abc import Collection, Iterable, Iterator
+from typing import NamedTuple
 
 from tessera._util.file_version import version_of
 from tessera.array._ops.io.drafting.extents import Range, canonical_name, extents_of
@@ -21,6 +22,14 @@ from tessera.array._ops.io.drafting.extents import Range, canonical_name, extent
 BLOCK_BYTES = 2**18
 MOVE_BYTES_MAX = 2**28
 SPARSE_BYTES_MIN = 2**16  # a smaller file is copied faster than it is examined
+
+
+class Move(NamedTuple):
+    """A block that is at `offset` in the original, and at `place` in the copy."""
+
+    offset: int
+    size: int
+    place: int
 
 
 class LockedError(PermissionError):
@@ -62,9 +71,9 @@ def _write(file: int, data: bytes, offset: int) -> None:
         done += os.pwrite(file, memoryview(data)[done:], offset + done)
 
 
-def _copy(source: int, target: int, ranges: Iterable[Range]) -> None:
+def _copy(source: int, target: int, ranges: Iterable[Range], shift: int = 0) -> None:
     for offset, size in _blocks(ranges):
-        _write(target, os.pread(source, size, offset), offset)
+        _write(target, os.pread(source, size, offset), offset + shift)
 
 
 def _total(ranges: Iterable[Range]) -> int:
@@ -170,26 +179,42 @@ class WorkingCopy:
             _copy(original, copy, lacking)
         self._holes = _complement([*present, *lacking], self._size)
 
-    def complete_if_moved(self) -> bool:
-        """Fill the holes if the library has moved them, and return whether it has.
-
-        All variables of NetCDF-3 move when the header grows. The copy then has to replace the file.
-        """
+    def _moved_blocks(self) -> list[Move]:
+        """All variables of NetCDF-3 move when its header grows, and the holes move with them."""
         if not (self._variables_move and self._holes):
-            return False
+            return []
         now = extents_of(self._temporary)
         moves = [
-            move
+            Move(offset, count, place + offset - old[0])
             for name in self._omitted
-            for move in _moves(self._extents[name], now.get(name, ()))
+            for old, place in _moves(self._extents[name], now.get(name, ()))
+            for offset, count in _blocks([old])
         ]
-        if all(start == place for (start, _), place in moves):
-            return False
-        with self._opened(allows_readers=True) as (original, copy):
-            for old, place in moves:
-                for offset, count in _blocks([old]):
-                    _write(copy, os.pread(original, count, offset), place + offset - old[0])
-        return True
+        return sorted(moves, reverse=True) if any(x.offset != x.place for x in moves) else []
+
+    def _merge_by_shifting(self, original: int, copy: int, moves: list[Move]) -> None:
+        """Move the omitted elements within the original, from the last to the first.
+
+        The original's other bytes are saved behind the end of the copy, so that all can be undone.
+        """
+        size, saved = os.fstat(copy).st_size, _complement(self._holes, self._size)
+        _copy(original, copy, saved, shift=size)
+        latest: tuple[int, bytes] | None = None
+        try:
+            _copy(copy, original, [(self._size, size)])  # a full disk fails here
+            for index, move in enumerate(moves):
+                latest = index, os.pread(original, move.size, move.offset)
+                _write(original, latest[1], move.place)
+            _copy(copy, original, _complement(((x.place, x.place + x.size) for x in moves), size))
+        except BaseException:
+            if latest is not None:
+                _write(original, latest[1], moves[latest[0]].offset)
+                for move in reversed(moves[: latest[0]]):
+                    _write(original, os.pread(original, move.size, move.place), move.offset)
+                _copy(copy, original, [(size + start, size + end) for start, end in saved], -size)
+            os.ftruncate(original, self._size)
+            raise
+        os.ftruncate(original, size)
 
     def _move_tail(self, original: int, copy: int, end: int) -> None:
         """The copy shrinks from its end as the original grows, so the disk needs little more room."""
@@ -200,28 +225,38 @@ class WorkingCopy:
             os.ftruncate(copy, end := start)
         os.close(os.dup(original))  # network file systems report a full disk only on closing
 
-    def merge(self) -> None:
-        """Give the original the contents of the copy, or leave it as it was if that fails.
+    def _merge_by_exchanging(self, original: int, copy: int) -> None:
+        """The new bytes at the end come first, because no reader looks at them yet.
 
-        The new bytes at the end come first, because no reader looks at them yet. Each changed block
-        is then exchanged with the copy's, from which it can be restored.
+        Each changed block is then exchanged with the copy's, from which it can be restored.
         """
+        if not all(_is_zero(copy, *hole) for hole in self._holes):
+            raise OSError(f"cannot write {self._path}: another variable would change too")
+        size, exchanged = os.fstat(copy).st_size, list[Range]()
+        try:
+            self._move_tail(original, copy, size)
+            for offset, count in _blocks(_complement(self._holes, min(size, self._size))):
+                old, new = os.pread(original, count, offset), os.pread(copy, count, offset)
+                if old != new:
+                    _write(copy, old, offset)
+                    exchanged.append((offset, offset + count))
+                    _write(original, new, offset)
+        except BaseException:
+            os.ftruncate(original, self._size)
+            _copy(copy, original, exchanged)
+            raise
+        os.ftruncate(original, size)
+
+    def merge(self) -> None:
+        """Give the original the contents of the copy, or leave it as it was if that fails."""
+        moves = self._moved_blocks()
         with self._opened(allows_readers=True) as (original, copy):  # tasks may have opened it
-            if not all(_is_zero(copy, *hole) for hole in self._holes):
-                raise OSError(f"cannot write {self._path}: another variable would change too")
-            size, exchanged = os.fstat(copy).st_size, list[Range]()
-            try:
-                self._move_tail(original, copy, size)
-                for offset, count in _blocks(_complement(self._holes, min(size, self._size))):
-                    old, new = os.pread(original, count, offset), os.pread(copy, count, offset)
-                    if old != new:
-                        _write(copy, old, offset)
-                        exchanged.append((offset, offset + count))
-                        _write(original, new, offset)
-            except BaseException:
-                os.ftruncate(original, self._size)
-                _copy(copy, original, exchanged)
-                raise
-            os.ftruncate(original, size)
+            if moves and all(move.place >= move.offset for move in moves):
+                self._merge_by_shifting(original, copy, moves)
+            else:
+                for move in moves:  # the library has reordered the variables
+                    _write(copy, os.pread(original, move.size, move.offset), move.place)
+                self._holes = [] if moves else self._holes
+                self._merge_by_exchanging(original, copy)
             with contextlib.suppress(OSError):  # the system's own clock may not have ticked
                 os.utime(original, ns=(time.time_ns(),) * 2)
