@@ -95,6 +95,18 @@ def test_a_disabled_reader_leaves_the_source_to_its_library(url, monkeypatch, de
         x.compute()
 
 
+def test_opening_many_files_on_a_server_reads_little_ahead(url):
+    values = np.random.default_rng(2).random((3, 4, 600, 600))
+    for i, part in enumerate(values):
+        xr.DataArray(part, {"t": 4 * i + np.arange(4)}, ("t", "y", "x"), "v").to_netcdf(f"{i}.nc")
+    files = [fsspec.open(f"{url}/{i}.nc", block_size=2**23).open() for i in range(3)]
+    with xr.open_mfdataset(files, engine="h5netcdf", **OURS) as found:
+        assert all(
+            len(file.cache.cache) < 2**22 and file.cache.blocksize == 2**23 for file in files
+        )
+        np.testing.assert_array_equal(found.v, np.concatenate(values))
+
+
 def test_a_file_object_is_released_with_its_dataset(url):
     with open("a.nc", "rb") as file:
         xr.open_dataset(file, engine="h5netcdf", **OURS).v.sum().compute()

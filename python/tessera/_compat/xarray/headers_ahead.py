@@ -24,6 +24,8 @@ from tessera.array._ops.io.files import is_url
 from tessera.array._ops.io.readers import hdf5
 
 BATCH_COUNT = 32  # their headers fit into the caches of GDAL and of the engine
+READ_AHEAD_BYTES_MAX = 2**20
+GROWING_CACHES = ("fsspec", "ReadAheadCache"), ("fsspec", "BytesCache")  # they have no fixed blocks
 HTTP_SETTINGS = ("HEADERS", "HEADER_FILE", "COOKIE", "COOKIEFILE", "USERPWD", "AUTH", "PROXY")
 
 Ahead = Future[NativeDataset | None]
@@ -96,6 +98,20 @@ def _offering(dataset: Ahead | None) -> Iterator[None]:
         _current.reset(token)
 
 
+@contextlib.contextmanager
+def _reading_little(file: Any) -> Iterator[None]:
+    """s3fs reads 50 MiB beyond each request, but xarray needs only the header and the labels."""
+    cache = getattr(file, "cache", None)
+    if cache is None or class_of(cache) not in GROWING_CACHES or FastPath.FETCH_HEADERS.is_disabled:
+        yield
+        return
+    usual_bytes, cache.blocksize = cache.blocksize, min(cache.blocksize, READ_AHEAD_BYTES_MAX)
+    try:
+        yield
+    finally:
+        cache.blocksize = usual_bytes
+
+
 def _in_background(fetch: Callable[[Any], NativeDataset], paths: Sequence[Any]) -> list[Ahead]:
     pool = ThreadPoolExecutor(len(paths))
     datasets = [pool.submit(FastPath.FETCH_HEADERS.attempt, fetch, path) for path in paths]
@@ -135,11 +151,14 @@ class HeadersAhead:
         if self._is_raster:  # GDAL would repeat the requests that are under way
             wait(self._ready.values())
 
-    def opening(self, path: Any) -> contextlib.AbstractContextManager[None]:
+    @contextlib.contextmanager
+    def opening(self, path: Any) -> Iterator[None]:
         """Return a context in which the engine need not wait for the header of `path`."""
         if self._waiting and _key_of(self._waiting[0]) == _key_of(path):
             self._fetch_batch()
-        return _offering(self._ready.pop(_key_of(path), None))
+        ahead = self._ready.pop(_key_of(path), None)
+        with _offering(ahead), _reading_little(None if ahead is None else path):
+            yield
 
 
 def _key_of(path: Any) -> str | int:
