@@ -83,7 +83,8 @@ runs 0 env TESSERA_BENCH_PYTHON="$room/bare" "$bin/tessera-bench" run jobs
 says "requirements-jobs.txt is not installed: "
 
 # Each job has its program.
-for job in $("$bin/tessera-bench" list | sed -n 's/^  job-[^ ]* *\([^ ]*\) on .*/\1/p' | tr - _); do
+for job in $("$bin/tessera-bench" list | sed -n 's/^  job-[^ ]* *\([^ ]*\) on .*/\1/p' | tr - _ |
+    sed -E 's,^(bucket|loop|script)_,\1/,'); do
     [ -f "$TESSERA_SOURCE/bench/peer/file_programs/$job.py" ] || fail "$job has no program"
 done
 

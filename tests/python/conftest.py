@@ -17,7 +17,7 @@ START = time.monotonic()
 # The libraries of cloud providers must not look for a metadata service.
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", NO_GCE_CHECK="true")
 # A fast path that fails must fail its test, also in a program that the test starts.
-FAILED_PATH = "error:A fast path of Tessera has failed"
+FAILED_PATH = "error:A fast path of Tessera has failed:UserWarning"
 os.environ["PYTHONWARNINGS"] = ",".join(filter(None, [os.getenv("PYTHONWARNINGS"), FAILED_PATH]))
 
 

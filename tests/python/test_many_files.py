@@ -362,12 +362,16 @@ def test_hdf5_does_not_keep_the_files_of_a_series_open(files, tmp_path, engine):
         assert held.count(paths[3]) == 1
 
 
-def test_preprocess_gets_separate_labels_for_each_file(files):
+def test_preprocess_cannot_change_the_labels_of_another_file(files):
     labels = []
     with xr.open_mfdataset(
         files("plain"), preprocess=lambda ds: labels.append(ds.y.values) or ds, **OURS
     ):
-        assert not any(itertools.starmap(np.shares_memory, itertools.combinations(labels, 2)))
+        writable = [one for one in labels if one.flags.writeable]
+        assert labels and not any(
+            np.shares_memory(one, other) for one in writable for other in labels if other is not one
+        )
+        assert len(set(map(id, writable))) == len(writable)
 
 
 def test_text_is_read_once_for_each_file_and_under_the_lock_of_xarray(tmp_path, monkeypatch):

@@ -146,7 +146,7 @@ def test_a_renamed_attribute_leaves_files_to_xarray(edit, monkeypatch, compute):
 @pytest.mark.parametrize("operation", meanings.PROBES)
 def test_xarray_and_its_replacement_give_the_values_of_the_probe(operation):
     probe, expected = meanings.PROBES[operation]
-    assert meanings.is_unchanged(operation)
+    meanings.require_unchanged(operation)
     with xr.set_options(use_flox=False):
         sample = meanings.sample()
         lazy = sample.copy(data=tessera.array.from_array(sample.data, 3))

@@ -122,6 +122,7 @@ def packed():
 )
 def test_stored_numbers_are_read_without_python(tmp_path, engine, options, monkeypatch):
     monkeypatch.setattr(readers, "LOCAL_BYTES_MIN", 0)
+    monkeypatch.setattr(readers, "WRITABLE_BYTES_MAX", 0)
     path = tmp_path / "data"
     if engine == "zarr":
         packed().to_zarr(path, **options)

@@ -93,7 +93,8 @@ def test_codecs_take_each_object_at_its_own_size(codecs):
 def test_the_array_and_its_entry_have_the_stored_chunks():
     write("a", A, AXES)
     write("s", A, AXES, shards([1, 4]))
-    assert da.from_zarr("a").chunks == da.from_zarr("s").chunks == CHUNKS
+    assert da.from_zarr("a").chunks == da.open_store("s").array().chunks == CHUNKS
+    assert da.from_zarr("s").chunksize == (1, 4)  # Dask has the chunks inside of shards
     assert da.from_zarr("a", chunks="auto").numblocks == (1, 1)
     assert (da.open_store("a").chunks, da.open_store("a").shards) == ((CHUNKS[0], 8), None)
     assert (da.open_store("s").chunks, da.open_store("s").shards) == ((1, 4), (CHUNKS[0], 8))
@@ -217,7 +218,7 @@ def test_zip_files_and_servers(server, settings):
         da.to_zarr(-A, url, chunks=([1] * 6 + [4], 12))
         da.to_zarr(A, url, overwrite=True, **settings)
         da.to_zarr(A[:3], url, append_axis=0)
-        assert da.from_zarr(url).chunks == ((*CHUNKS[0], 3), CHUNKS[1])
+        assert da.open_store(url).array().chunks == ((*CHUNKS[0], 3), CHUNKS[1])
         same(da.from_zarr(url, chunks=-1), np.vstack([A, A[:3]]))
     assert not (server.root / "a/c/6/0").exists()
     equal(read(server.root / "a")[:10], A)

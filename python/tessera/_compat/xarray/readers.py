@@ -149,8 +149,10 @@ def stored_array(data: Any, chunks: Any) -> Any:
     reading = offer(array, chunks, ALL_READERS)
     if (path := plain_directory(array)) is None:
         return None if reading is None else reading.array()
-    # zarr-python must not read a changed array either. From here on, tasks notice a change.
-    ZarrCheck(array, path)()
+    # zarr-python must not read a changed array either. From here on, tasks notice a change. A deleted
+    # array fails only when it is read, so that the other variables can be used.
+    if os.path.isdir(path):
+        ZarrCheck(array, path)()
     return None if reading is None else reading.stored
 
 
