@@ -62,20 +62,9 @@ excerpt_of(struct reading *reading, const struct tess_array *x)
         is_excerpt = call->inputs[i].array->grid.ndim == 1 && call->inputs[i].axis[0].axis < 0;
     }
     for (int a = 0; a < call->loop.ndim && is_excerpt; a++) {
-        is_excerpt = a < x->grid.ndim && excerpt[a].grain > 0 && excerpt[a].start >= 0 &&
-                     tsi_saturate_multiply_i64(excerpt[a].step, x->grid.axis[a].size) <
-                         INT64_MAX - excerpt[a].start;
+        is_excerpt = a < x->grid.ndim && tsi_excerpt_is_valid(&excerpt[a], x->grid.axis[a].size);
     }
     return is_excerpt ? excerpt : NULL;
-}
-
-// Grains that are read for `count` indices from `first` to `last`.
-static double
-grains_of(const struct tsi_excerpt_axis *excerpt, int64_t first, int64_t last, int64_t count)
-{
-    const int64_t spanned = (excerpt->start + last * excerpt->step) / excerpt->grain -
-                            (excerpt->start + first * excerpt->step) / excerpt->grain + 1;
-    return (double)(spanned < count ? spanned : count);
 }
 
 // What is read for the slice, as a share of what is read for the chunks of `x` that it touches.
@@ -93,8 +82,8 @@ share_read(const struct reading *reading, const struct tess_array *x,
         const int64_t low = tsi_axis_start(axis, from);
         const int64_t high = tsi_axis_start(axis, to);
         const double touched = count < to - from ? (double)count / (double)(to - from) : 1;
-        share *= grains_of(&excerpt[a], reading->start[a], last, count) /
-                 (touched * grains_of(&excerpt[a], low, high - 1, high - low));
+        share *= tsi_excerpt_count_grains(&excerpt[a], reading->start[a], last, count) /
+                 (touched * tsi_excerpt_count_grains(&excerpt[a], low, high - 1, high - low));
     }
     return share;
 }

@@ -7,6 +7,7 @@
 
 #include <math.h>
 
+#include "engine/base/excerpt.h"
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
@@ -122,11 +123,34 @@ to_bytes(double bytes)
     return (uint64_t)fmin(fmax(bytes, 0), 0x1p63);
 }
 
+// How many elements a call decodes for each one that it makes. A slice may skip most of a grain.
+static double
+count_decoded_per_element(const struct tsi_chunk_op *op)
+{
+    if (op->call.arguments.integer_count < TSI_EXCERPT_INTEGERS(op->loop.ndim)) {
+        return 1;
+    }
+    const struct tsi_excerpt_axis *excerpt =
+        (const struct tsi_excerpt_axis *)(op->call.arguments.integers + 1);
+    double ratio = 1;
+    for (int a = 0; a < op->loop.ndim; a++) {
+        const struct tsi_excerpt_axis *axis = &excerpt[a];
+        const int64_t size = op->loop.axis[a].size;
+        const bool is_slice = axis->step > 1 || axis->start > 0 || size < axis->grain;
+        if (is_slice && size > 0 && tsi_excerpt_is_valid(axis, size)) {
+            ratio *= tsi_excerpt_count_grains(axis, 0, size - 1, size) * (double)axis->grain /
+                     (double)size;
+        }
+    }
+    return ratio;
+}
+
 static double
 count_source_bytes(const struct tsi_program *program, const struct tsi_chunk_op *op,
                    const struct tsi_rehearsal_op *seen)
 {
-    double bytes = tsi_chunk_op_reads_store(op) ? seen->made_bytes : 0;
+    double bytes =
+        tsi_chunk_op_reads_store(op) ? seen->made_bytes * count_decoded_per_element(op) : 0;
     for (int k = 0; k < op->input_count; k++) {
         const struct tsi_chunk_op *file = &program->ops[op->inputs[k].op];
         if (file->work == TSI_WORK_FILE) {
