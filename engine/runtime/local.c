@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 
+#include "engine/base/cache.h"
 #include "engine/base/clock.h"
 #include "engine/base/log.h"
 #include "engine/base/machine.h"
@@ -60,6 +61,17 @@ share_memory(struct tsi_local *local)
     }
 }
 
+// What the session takes at most, of which there may be several: its chunks with their blocks, and
+// what these may grow by until tsi_local_fit() looks again. Threads that write to disk would else
+// wait for what nobody gives back.
+static int64_t
+expected_bytes(const struct tsi_local *local)
+{
+    const uint64_t most = (uint64_t)1 << 50;
+    const uint64_t bytes = local->memory_bytes < most ? local->memory_bytes : most;
+    return (int64_t)(bytes + bytes / 32);
+}
+
 static void
 local_submit(struct tsi_backend *backend, struct tess_future *future)
 {
@@ -69,6 +81,7 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
     future->progress.workers = 1;
     future->tally = tsi_tally_new(future->plan.program);
     future->report.program_bytes = tsi_program_encoded_bytes(future->plan.program);
+    tsi_cache_fit((uint64_t)expected_bytes(local)); // not to the sum of all open sessions
     tsi_pages_hold(1);
     pthread_mutex_lock(&local->lock);
     if (job == NULL ||
@@ -206,17 +219,6 @@ free_jobs(struct tsi_local *local)
     }
     tsi_map_fini(&local->jobs_by_token);
     tsi_map_fini(&local->jobs_by_number);
-}
-
-// What the session takes at most, of which there may be several: its chunks with their blocks, and
-// what these may grow by until tsi_local_fit() looks again. Threads that write to disk would else
-// wait for what nobody gives back.
-static int64_t
-expected_bytes(const struct tsi_local *local)
-{
-    const uint64_t most = (uint64_t)1 << 50;
-    const uint64_t bytes = local->memory_bytes < most ? local->memory_bytes : most;
-    return (int64_t)(bytes + bytes / 32);
 }
 
 static void

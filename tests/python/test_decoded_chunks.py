@@ -10,6 +10,7 @@ import time
 import h5py
 import numpy as np
 import pytest
+import tessera
 import tessera.array as da
 import tifffile
 import xarray as xr
@@ -107,6 +108,24 @@ def test_a_loop_reads_a_chunk_once_if_the_cache_can_hold_it(size, low, high):
     write_hdf5(VALUES)
     total, count = map(int, run_loop(size).stdout.split())
     assert total == VALUES.sum() and low < count / os.path.getsize("a.h5") < high
+
+
+def test_the_cache_follows_the_limit_of_the_session_that_computes():
+    values = np.random.default_rng(2).integers(999, size=(12, 1000, 500)).astype("i4")
+    with h5py.File("a.h5", "w") as file:
+        file.create_dataset("x", data=values, chunks=(1, 1000, 500), compression=1)
+    time.sleep(SETTLED_SECONDS)
+    unlimited = da.ones(3)
+    with tessera.config.set({"tessera.memory-limit": "80MB"}):
+        total = da.from_hdf5("a.h5", "x").sum()
+        counts = [io_of(total.compute)["rchar"] for _ in range(3)]
+    assert min(counts) > 0.9 * os.path.getsize("a.h5") and unlimited.sum().compute() == 3
+
+
+@pytest.mark.parametrize("index", [np.s_[::2, ::3], np.s_[:, 7], np.s_[:, :50, 1::4]])
+def test_explain_counts_the_whole_chunks_that_a_slice_decodes(index):
+    write_hdf5(VALUES)
+    assert "reads 900.0 KiB from files" in da.from_hdf5("a.h5", "x")[index].sum().explain()
 
 
 def test_an_invalid_size_is_an_error():

@@ -121,8 +121,8 @@ def drafted(
         chunked = (x for one in datasets for x in variables_of(one) if x.chunks is not None)
         is_ours = all(map(lazy_variables, chunked)) and managers.are_tracked()
     if not is_ours:
-        for draft in filter(None, (_draft_for(target, 0) for target in targets)):
-            draft.remove_abandoned()
+        for unused in filter(None, (_draft_for(target, 0) for target in targets)):
+            unused.remove_abandoned()
         yield list(targets)
         return
     size = sum(x.nbytes for one in datasets for x in variables_of(one))

@@ -156,8 +156,8 @@ class VariableModel:
         """Files are divided into slabs only if all are, and in the same way."""
         keys = [(self._header(index), own) for index, own in zip(files, chunks, strict=True)]
         slabs = {key: key[0].parts_of(key[1]) for key in set(keys)}
-        steps = {parts and tuple(max(sizes) for sizes in parts) for parts in slabs.values()}
-        if None in steps or len(steps) > 1:
+        steps = {tuple(map(max, parts or ())) for parts in slabs.values()}
+        if () in steps or len(steps) > 1:
             return list(map(parts_in, chunks))
         return [slabs[key] or key[1] for key in keys]
 
