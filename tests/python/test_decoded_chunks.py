@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Decoded chunks are kept between computes, and are never stale. Contiguous data has long runs."""
 
+import contextlib
 import mmap
 import os
 import subprocess
@@ -10,13 +11,14 @@ import time
 import h5py
 import numpy as np
 import pytest
-import tessera
 import tessera.array as da
 import tifffile
 import xarray as xr
 import zarr
 from counting import io_of
 from daemons import PATIENCE
+from tessera import _core
+from tessera._runtime import sessions
 from test_store_program import in_a_room  # noqa: F401
 
 VALUES = np.random.default_rng(0).integers(999, size=(24, 96, 100)).astype("i4")
@@ -115,11 +117,12 @@ def test_the_cache_follows_the_limit_of_the_session_that_computes():
     with h5py.File("a.h5", "w") as file:
         file.create_dataset("x", data=values, chunks=(1, 1000, 500), compression=1)
     time.sleep(SETTLED_SECONDS)
-    unlimited = da.ones(3)
-    with tessera.config.set({"tessera.memory-limit": "80MB"}):
+    assert da.ones(3).sum().compute() == 3  # in the default session, which has no limit
+    limited = _core.Session("embedded", memory_limit=80_000_000)
+    with contextlib.closing(limited), sessions.using(limited):
         total = da.from_hdf5("a.h5", "x").sum()
         counts = [io_of(total.compute)["rchar"] for _ in range(3)]
-    assert min(counts) > 0.9 * os.path.getsize("a.h5") and unlimited.sum().compute() == 3
+    assert min(counts) > 0.9 * os.path.getsize("a.h5")
 
 
 @pytest.mark.parametrize("index", [np.s_[::2, ::3], np.s_[:, 7], np.s_[:, :50, 1::4]])
