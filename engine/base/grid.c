@@ -14,6 +14,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 
 static int64_t
 at_least(int64_t a, int64_t least)
@@ -160,7 +161,7 @@ tsi_axis_find(const struct tsi_axis *axis, int64_t at)
     if (axis->bounds != NULL) {
         return find_bound(axis->bounds, axis->count, at);
     }
-    return at < axis->first ? 0 : 1 + (at - axis->first) / axis->step;
+    return at < axis->first ? 0 : 1 + tsi_number_divide(at - axis->first, axis->step);
 }
 
 int64_t
@@ -311,7 +312,7 @@ void
 tsi_grid_coords(const struct tsi_grid *grid, int64_t chunk, int64_t coords[TESS_NDIM_MAX])
 {
     for (int i = grid->ndim - 1; i > 0; i--) {
-        const int64_t above = chunk / grid->axis[i].count;
+        const int64_t above = tsi_number_divide(chunk, grid->axis[i].count);
         coords[i] = chunk - above * grid->axis[i].count;
         chunk = above;
     }

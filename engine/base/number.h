@@ -33,6 +33,13 @@ tsi_number_larger_u64(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+// The same as a / b. Many processors divide numbers of 32 bits three times as fast as wider ones.
+static inline int64_t
+tsi_number_divide(int64_t a, int64_t b)
+{
+    return (uint64_t)(a | b) >> 32 == 0 ? (int64_t)((uint32_t)a / (uint32_t)b) : a / b;
+}
+
 static inline double
 tsi_number_real(tess_number number)
 {

@@ -162,7 +162,8 @@ try_orders(const struct search *search)
         const int role = i < search->order_count ? NEAREST : EARLIEST;
         struct tsi_rehearsal attempt;
         set_order(search, role, i % search->order_count);
-        has_memory = tsi_rehearse(search->program, search->room_bytes, &attempt);
+        has_memory =
+            tsi_rehearse_below(search->program, search->room_bytes, best->peak_bytes, &attempt);
         const uint64_t steps = best->steps + attempt.steps;
         if (has_memory && attempt.peak_bytes < best->peak_bytes &&
             sum_piles(search->program, &attempt) <= most_bytes) {

@@ -64,6 +64,7 @@ struct stage {
     struct tsi_map held; // by task
     double held_bytes;
     double room_bytes;
+    double peak_bytes_max;
     double now;
     float overflowed_at;
     int first_target; // all before it are open
@@ -358,7 +359,7 @@ open_target(struct stage *stage)
 static bool
 play(struct stage *stage)
 {
-    for (;;) {
+    while (stage->result->peak_bytes < stage->peak_bytes_max) {
         uint32_t op = 0;
         uint32_t task = 0;
         const enum tsi_traversal_step step = tsi_traversal_peek(stage->traversal, &op, &task);
@@ -375,6 +376,7 @@ play(struct stage *stage)
             return false;
         }
     }
+    return true;
 }
 
 static void
@@ -431,13 +433,15 @@ set_stage(struct stage *stage)
 }
 
 bool
-tsi_rehearse(const struct tsi_program *program, double room_bytes, struct tsi_rehearsal *rehearsal)
+tsi_rehearse_below(const struct tsi_program *program, double room_bytes, double peak_bytes,
+                   struct tsi_rehearsal *rehearsal)
 {
     *rehearsal = (struct tsi_rehearsal){
         .ops = tsi_calloc((size_t)program->op_count, sizeof *rehearsal->ops)};
     struct stage stage = {.program = program,
                           .result = rehearsal,
                           .room_bytes = room_bytes,
+                          .peak_bytes_max = peak_bytes,
                           .overflowed_at = -1,
                           .sample_steps = SAMPLE_STEPS_FIRST,
                           .sample_ends = SAMPLE_STEPS_FIRST};
@@ -457,4 +461,10 @@ tsi_rehearse(const struct tsi_program *program, double room_bytes, struct tsi_re
         rehearsal->ops = NULL;
     }
     return has_memory;
+}
+
+bool
+tsi_rehearse(const struct tsi_program *program, double room_bytes, struct tsi_rehearsal *rehearsal)
+{
+    return tsi_rehearse_below(program, room_bytes, INFINITY, rehearsal);
 }

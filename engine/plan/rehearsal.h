@@ -31,4 +31,9 @@ struct tsi_rehearsal {
 bool tsi_rehearse(const struct tsi_program *program, double room_bytes,
                   struct tsi_rehearsal *rehearsal);
 
+// The same, but stops once the peak has reached `peak_bytes`. Only the peak and the steps are then
+// meaningful.
+bool tsi_rehearse_below(const struct tsi_program *program, double room_bytes, double peak_bytes,
+                        struct tsi_rehearsal *rehearsal);
+
 #endif

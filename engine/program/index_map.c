@@ -25,13 +25,15 @@
 static int64_t
 divide_down(int64_t a, int64_t b)
 {
-    return a / b - (a % b < 0 ? 1 : 0);
+    const int64_t quotient = b == 1 ? a : tsi_number_divide(a, b);
+    return quotient - (quotient * b > a ? 1 : 0);
 }
 
 static int64_t
 divide_up(int64_t a, int64_t b)
 {
-    return a / b + (a % b > 0 ? 1 : 0);
+    const int64_t quotient = b == 1 ? a : tsi_number_divide(a, b);
+    return quotient + (quotient * b < a ? 1 : 0);
 }
 
 struct interval {

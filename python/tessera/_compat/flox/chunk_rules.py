@@ -13,7 +13,7 @@ import numpy as np
 import pandas as pd  # type: ignore[import-untyped]
 
 from tessera import _core
-from tessera._runtime.chunk_sizes import total
+from tessera._runtime.chunk_sizes import largest, total
 from tessera.array._base.auto_chunks import Axis
 from tessera.array._chunking.axes import (
     common,
@@ -41,6 +41,8 @@ def _at_group_borders(codes: Any, chunks: Sequence[Axis], is_forced: bool) -> Se
 def _has_one_group_in_each(codes: Any, chunks: Sequence[Axis]) -> bool:
     if codes.shape != (total(chunks[0]),):
         return False
+    if largest(chunks[0]) == 1:
+        return True
     return bool(np.isin(np.flatnonzero(np.diff(codes)) + 1, np.cumsum(chunks[0])).all())
 
 
