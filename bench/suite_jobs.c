@@ -57,7 +57,7 @@ static const struct bench benches[] = {
     JOB("script-jet-modes", 1.5, BENCH_NATIVE_READER),
     JOB("script-interface-filter", 1.5, BENCH_NATIVE_READER),
     JOB("script-wall-flux", 1.5, BENCH_NATIVE_READER),
-    JOB("script-camera-noise", 1.5, BENCH_PYTHON_READER),
+    JOB("script-camera-noise", 1.5, BENCH_NATIVE_READER),
     JOB("script-flammability", 1.5, BENCH_NATIVE_READER),
     JOB("loop-days", 1.5, BENCH_NATIVE_READER),
     JOB("loop-regions", 1.5, BENCH_NATIVE_READER),
