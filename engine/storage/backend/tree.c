@@ -7,9 +7,11 @@
 #include "engine/storage/backend/tree.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -21,6 +23,8 @@
 #define THREADS_MAX 16
 // A directory with no more entries than this is left to one thread.
 #define SHORT_COUNT 4
+// Tasks of a failed job may still add files to a tree, but only until its root is gone.
+#define SWEEPS_MAX 16
 
 struct directory {
     atomic_int *spare_threads;
@@ -30,7 +34,7 @@ struct directory {
     int64_t taken;
 };
 
-static void remove_entry(int parent, const char *name, atomic_int *spare_threads);
+static bool remove_entry(int parent, const char *name, atomic_int *spare_threads);
 
 // Returns the number of entries that have been taken with this one, or 0 at the end.
 static int64_t
@@ -61,7 +65,7 @@ remove_entries(void *context)
                          tsi_thread_start(&helper, remove_entries, directory) == 0;
             atomic_fetch_add(directory->spare_threads, has_helper ? 0 : 1);
         }
-        remove_entry(directory->descriptor, name, directory->spare_threads);
+        (void)remove_entry(directory->descriptor, name, directory->spare_threads);
     }
     if (has_helper) {
         pthread_join(helper, NULL);
@@ -89,13 +93,15 @@ empty_directory(int parent, const char *name, atomic_int *spare_threads)
     closedir(directory.stream);
 }
 
-static void
+// Returns false if the entry is a directory that has not become empty.
+static bool
 remove_entry(int parent, const char *name, atomic_int *spare_threads)
 {
-    if (unlinkat(parent, name, 0) != 0) {
-        empty_directory(parent, name, spare_threads);
-        (void)unlinkat(parent, name, AT_REMOVEDIR);
+    if (unlinkat(parent, name, 0) == 0) {
+        return true;
     }
+    empty_directory(parent, name, spare_threads);
+    return unlinkat(parent, name, AT_REMOVEDIR) == 0 || errno != ENOTEMPTY;
 }
 
 static int
@@ -116,5 +122,8 @@ void
 tsi_tree_remove(const char *path)
 {
     atomic_int spare_threads = count_spare_threads();
-    remove_entry(AT_FDCWD, path, &spare_threads);
+    bool is_done = false;
+    for (int sweep = 0; sweep < SWEEPS_MAX && !is_done; sweep++) {
+        is_done = remove_entry(AT_FDCWD, path, &spare_threads);
+    }
 }
