@@ -67,8 +67,14 @@ def included(command):
             skip = OF_A_COMPILATION[word]
         else:
             words.append(word)
-    run = subprocess.run([*words, "-M"], cwd=command["directory"], stdout=subprocess.PIPE,
-                         stderr=subprocess.DEVNULL, text=True, check=False)
+    run = subprocess.run(
+        [*words, "-M"],
+        cwd=command["directory"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        text=True,
+        check=False,
+    )
     if run.returncode != 0:
         return None
     paths = shlex.split(run.stdout.replace("\\\n", " "))[1:]
@@ -88,8 +94,10 @@ def key_of(command, paths, version):
 def changed_since(commit):
     """The absolute paths of the files that differ from a commit or are new; None if Git fails."""
     paths = set()
-    for words in (["diff", "--name-only", "--relative", "-z", commit, "--"],
-                  ["ls-files", "--others", "--exclude-standard", "-z"]):
+    for words in (
+        ["diff", "--name-only", "--relative", "-z", commit, "--"],
+        ["ls-files", "--others", "--exclude-standard", "-z"],
+    ):
         run = subprocess.run(["git", *words], capture_output=True, text=True, check=False)
         if run.returncode != 0:
             return None
@@ -101,7 +109,9 @@ def covering(changed, paths, commands):
     """Those of the paths that have changed, and enough others to include each changed header."""
     if changed is None or any(path.endswith("/.clang-tidy") for path in changed):
         return paths
-    headers_of = functools.cache(lambda path: set(map(os.path.normpath, included(commands[path]) or [])))
+    headers_of = functools.cache(
+        lambda path: set(map(os.path.normpath, included(commands[path]) or []))
+    )
     selected = [path for path in paths if path in changed]
     for header in sorted(path for path in changed if path.endswith((".h", ".def"))):
         nearest = sorted(paths, key=lambda path: -len(os.path.commonpath([path, header])))
@@ -116,8 +126,9 @@ class Linter:
         self.verdicts = build / "lint"
         self.verdicts.mkdir(exist_ok=True)
         self.database = database
-        self.version = subprocess.run([CLANG_TIDY, "--version"], stdout=subprocess.PIPE,
-                                      text=True, check=True).stdout
+        self.version = subprocess.run(
+            [CLANG_TIDY, "--version"], stdout=subprocess.PIPE, text=True, check=True
+        ).stdout
         limit = ["-Xclang", "-analyzer-config", "-Xclang", f"max-nodes={nodes}"] if nodes else []
         self.arguments = [f"--extra-arg={word}" for word in limit]
 
@@ -130,8 +141,12 @@ class Linter:
         if key is not None and verdict.is_file() and verdict.read_text(encoding="ascii") == key:
             return True, False, 0
         start = time.monotonic()
-        run = subprocess.run([CLANG_TIDY, "--quiet", *self.arguments, "-p", self.database, path],
-                             capture_output=True, text=True, check=False)
+        run = subprocess.run(
+            [CLANG_TIDY, "--quiet", *self.arguments, "-p", self.database, path],
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         if run.returncode != 0:
             print(run.stdout or run.stderr, end="", flush=True)
         elif key is not None and key == self.key_again(command, paths):
@@ -147,7 +162,9 @@ class Linter:
 def arguments():
     parser = argparse.ArgumentParser(description="clang-tidy over every file that a build compiles")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
-    parser.add_argument("--slowest", type=int, default=0, metavar="N", help="tell the slowest N files")
+    parser.add_argument(
+        "--slowest", type=int, default=0, metavar="N", help="tell the slowest N files"
+    )
     parser.add_argument("--nodes", type=int, metavar="N", help="a limit for the static analyzer")
     parser.add_argument("--since", metavar="COMMIT", help="look only at what has changed")
     parser.add_argument("build", type=pathlib.Path)
@@ -158,8 +175,11 @@ def arguments():
 def main():
     options = arguments()
     commands = first_commands(options.build)
-    paths = [path for path in commands
-             if not options.prefixes or path.startswith(tuple(options.prefixes))]
+    paths = [
+        path
+        for path in commands
+        if not options.prefixes or path.startswith(tuple(options.prefixes))
+    ]
     has_files = bool(paths)
     if options.since:
         paths = covering(changed_since(options.since), paths, commands)
@@ -167,12 +187,14 @@ def main():
     paths.sort(key=os.path.getsize, reverse=True)
     with tempfile.TemporaryDirectory() as database:
         pathlib.Path(database, "compile_commands.json").write_text(
-            json.dumps(list(commands.values())), encoding="utf-8")
+            json.dumps(list(commands.values())), encoding="utf-8"
+        )
         linter = Linter(options.build, database, options.nodes)
         with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
             results = list(pool.map(lambda path: linter.lint(commands[path]), paths))
-    for seconds, path in sorted(((result[2], path) for result, path in zip(results, paths, strict=True)),
-                                reverse=True)[:options.slowest]:
+    for seconds, path in sorted(
+        ((result[2], path) for result, path in zip(results, paths, strict=True)), reverse=True
+    )[: options.slowest]:
         print(f"{seconds:6.1f} s {os.path.relpath(path)}")
     complaints = sum(not clean for clean, _, _ in results)
     looked = sum(looked for _, looked, _ in results)

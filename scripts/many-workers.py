@@ -35,7 +35,9 @@ def join_hosts(count: int) -> None:
     for i in range(count):
         own = f"address add 10.78.{1 + i // 250}.{1 + i % 250}/16 dev net"
         words = ["ip", "-netns", f"w{i}", "-batch", "-"]
-        subprocess.run(words, input=f"{own}\nlink set net up\nlink set lo up", text=True, check=True)
+        subprocess.run(
+            words, input=f"{own}\nlink set net up\nlink set lo up", text=True, check=True
+        )
 
 
 def programs(side: int, workers: int) -> dict[str, Any]:
@@ -103,7 +105,9 @@ def main() -> int:
         # The namespaces and all their processes end with the first process in them.
         own = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
         limit = ["timeout", "--signal", "KILL", options.seconds]
-        return subprocess.run([*limit, *own, sys.executable, "-u", *sys.argv], check=False).returncode
+        return subprocess.run(
+            [*limit, *own, sys.executable, "-u", *sys.argv], check=False
+        ).returncode
     pathlib.Path("/run/netns").mkdir(exist_ok=True)
     subprocess.run(["mount", "-t", "tmpfs", "none", "/run/netns"], check=True)
     with tempfile.TemporaryDirectory() as room:

@@ -43,20 +43,43 @@ PR_SET_CHILD_SUBREAPER = 36  # of <sys/prctl.h>
 FAILURE = re.compile(rb"(Address|Leak)Sanitizer|runtime error:|Assertion Failed")
 
 # Programs and libraries of their own that tests start or load.
-STARTED_TOO = {"cluster.firewall": {"detour_worker"}, "cluster.nanny": {"blas_that_exits"},
-               "cluster.open_door": {"open_scheduler", "open_worker"}}
+STARTED_TOO = {
+    "cluster.firewall": {"detour_worker"},
+    "cluster.nanny": {"blas_that_exits"},
+    "cluster.open_door": {"open_scheduler", "open_worker"},
+}
 
-FAULTS = ["cluster.comeback", "cluster.journal", "cluster.scheduler_faults", "cluster.worker_faults",
-          "cluster.detached", "cluster.drain", "cluster.clients", "cluster.record"]
+FAULTS = [
+    "cluster.comeback",
+    "cluster.journal",
+    "cluster.scheduler_faults",
+    "cluster.worker_faults",
+    "cluster.detached",
+    "cluster.drain",
+    "cluster.clients",
+    "cluster.record",
+]
 BROAD = [
     ("scheduler/core/", ["unit.sched_*", "sim.seeds_0", "sim.seeds_1"]),
     ("worker/core/", ["unit.worker*", "sim.seeds_0", "sim.seeds_1"]),
     ("scheduler/daemon/", [*FAULTS, "cluster.claims"]),
     ("worker/loop/", [*FAULTS, "cluster.memory", "cluster.hosted"]),
     ("worker/daemon/", [*FAULTS, "cluster.memory", "cluster.nanny"]),
-    ("engine/runtime/remote", ["cluster.test_identity", *FAULTS, "cluster.save", "cluster.firewall"]),
-    ("engine/net/", ["race.transfer", "race.auth", "cluster.worker_faults", "cluster.security",
-                     "cluster.keys", "cluster.firewall"]),
+    (
+        "engine/runtime/remote",
+        ["cluster.test_identity", *FAULTS, "cluster.save", "cluster.firewall"],
+    ),
+    (
+        "engine/net/",
+        [
+            "race.transfer",
+            "race.auth",
+            "cluster.worker_faults",
+            "cluster.security",
+            "cluster.keys",
+            "cluster.firewall",
+        ],
+    ),
     ("engine/storage/npy/", ["api.save", "cluster.save"]),
     ("engine/exec/", ["api.identity", "api.expressions"]),
     ("engine/kernel/", ["api.elementwise", "api.reduce"]),
@@ -66,9 +89,14 @@ BROAD = [
 
 # ---- the copy
 
+
 def project_files():
-    listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "-z"], cwd=ROOT,
-                            check=True, capture_output=True).stdout.decode()
+    listed = subprocess.run(
+        ["git", "ls-files", "-co", "--exclude-standard", "-z"],
+        cwd=ROOT,
+        check=True,
+        capture_output=True,
+    ).stdout.decode()
     return [name for name in listed.split("\0") if name and (ROOT / name).is_file()]
 
 
@@ -91,8 +119,9 @@ def update_copy():
 
 
 def run_quietly(words, cwd=COPY):
-    return subprocess.run(words, cwd=cwd, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          check=False)
+    return subprocess.run(
+        words, cwd=cwd, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False
+    )
 
 
 def configure():
@@ -132,13 +161,16 @@ def object_code(path):
 
 # ---- the tests
 
+
 @functools.cache
 def test_commands():
     """The command of each test, by its name."""
     commands = {}
     text = (BUILD / "tests" / "CTestTestfile.cmake").read_text(encoding="utf-8")
-    for match in re.finditer(r'^add_test\((?:\[=\[(.+?)\]=\]|(\S+)) (.*)\)$', text, re.M):
-        commands[match.group(1) or match.group(2)] = re.findall(r'"((?:\\.|[^"\\])*)"', match.group(3))
+    for match in re.finditer(r"^add_test\((?:\[=\[(.+?)\]=\]|(\S+)) (.*)\)$", text, re.M):
+        commands[match.group(1) or match.group(2)] = re.findall(
+            r'"((?:\\.|[^"\\])*)"', match.group(3)
+        )
     return commands
 
 
@@ -160,15 +192,21 @@ def words_of(name):
 def functions_of(name):
     """The functions of a file that others may call."""
     lines = text_of(name).split("\n")
-    return frozenset(match.group(1) or match.group(2) for before, line in itertools.pairwise(lines)
-                     for match in [re.match(r"(?:\w[\w *]*)?\((\w+)\)\(|(\w+)\(", line)]
-                     if match and not before.startswith("static") and match.group(2) != "main")
+    return frozenset(
+        match.group(1) or match.group(2)
+        for before, line in itertools.pairwise(lines)
+        for match in [re.match(r"(?:\w[\w *]*)?\((\w+)\)\(|(\w+)\(", line)]
+        if match and not before.startswith("static") and match.group(2) != "main"
+    )
 
 
 @functools.cache
 def c_files():
-    return [path.relative_to(COPY).as_posix() for folder in (*PRODUCT, "tests")
-            for path in sorted((COPY / folder).rglob("*.c"))]
+    return [
+        path.relative_to(COPY).as_posix()
+        for folder in (*PRODUCT, "tests")
+        for path in sorted((COPY / folder).rglob("*.c"))
+    ]
 
 
 def test_of_source(name):
@@ -197,8 +235,12 @@ def tests_of(path):
     found = own + [test for test in found[:TESTS_MAX] if test not in own]
     for start, patterns in BROAD:
         if path.startswith(start):
-            found += [name for pattern in patterns for name in fnmatch.filter(test_commands(), pattern)
-                      if name not in found]
+            found += [
+                name
+                for pattern in patterns
+                for name in fnmatch.filter(test_commands(), pattern)
+                if name not in found
+            ]
     return found
 
 
@@ -216,13 +258,26 @@ def end_children():
 
 def fails(test, seconds, looks_for_leaks):
     """Whether a test fails, hangs or leaks; and whether it hangs."""
-    environment = dict(os.environ, TESSERA_BIN=str(BUILD / "bin"), TESSERA_SOURCE=str(COPY),
-                       TESSERA_SCHEDULER="", TESSERA_CHECK_MEMORY="1", TESSERA_SANITIZED="leak",
-                       LSAN_OPTIONS=f"handle_sigbus=0:detect_leaks={int(looks_for_leaks)}")
+    environment = dict(
+        os.environ,
+        TESSERA_BIN=str(BUILD / "bin"),
+        TESSERA_SOURCE=str(COPY),
+        TESSERA_SCHEDULER="",
+        TESSERA_CHECK_MEMORY="1",
+        TESSERA_SANITIZED="leak",
+        LSAN_OPTIONS=f"handle_sigbus=0:detect_leaks={int(looks_for_leaks)}",
+    )
     log, hangs = BUILD / "mutant.log", False
     with log.open("wb") as out:
-        process = subprocess.Popen(test_commands()[test], cwd=BUILD, env=environment, stdout=out,
-                                   stderr=out, stdin=subprocess.DEVNULL, start_new_session=True)
+        process = subprocess.Popen(
+            test_commands()[test],
+            cwd=BUILD,
+            env=environment,
+            stdout=out,
+            stderr=out,
+            stdin=subprocess.DEVNULL,
+            start_new_session=True,
+        )
         try:
             code = process.wait(seconds)
         except subprocess.TimeoutExpired:
@@ -233,6 +288,7 @@ def fails(test, seconds, looks_for_leaks):
 
 
 # ---- the mistakes
+
 
 def text_of(name):
     return (COPY / name).read_text(encoding="utf-8")
@@ -259,21 +315,35 @@ def random_mistakes(rng, places):
 def known_mistakes(names):
     unknown = set(names) - {known.name for known in KNOWN}
     if unknown:
-        sys.exit(f"mutants: not known: {' '.join(sorted(unknown))}; there are: "
-                 + " ".join(known.name for known in KNOWN))
+        sys.exit(
+            f"mutants: not known: {' '.join(sorted(unknown))}; there are: "
+            + " ".join(known.name for known in KNOWN)
+        )
     for known in KNOWN:
         if names and known.name not in names:
             continue
         text = text_of(known.path)
         if text.count(known.old) != 1:
-            sys.exit(f"mutants: {known.name}: its text is not once in {known.path}: "
-                     "mend scripts/mutants_known.py")
+            sys.exit(
+                f"mutants: {known.name}: its text is not once in {known.path}: "
+                "mend scripts/mutants_known.py"
+            )
         start = text.index(known.old)
-        yield known, Mistake(known.path, start, start + len(known.old), known.new, known.name,
-                             "free" in known.old)
+        yield (
+            known,
+            Mistake(
+                known.path,
+                start,
+                start + len(known.old),
+                known.new,
+                known.name,
+                "free" in known.old,
+            ),
+        )
 
 
 # ---- the judgement
+
 
 class Judge:
     def __init__(self):
@@ -284,8 +354,10 @@ class Judge:
         """A test that was slow is asked again: the machine may be busier than before."""
         what = (test, looks_for_leaks)
         if is_slow or what not in self.sound:
-            self.sound[what] = (build(targets_of(test)) is None
-                                and not fails(test, SECONDS_OF_TEST, looks_for_leaks)[0])
+            self.sound[what] = (
+                build(targets_of(test)) is None
+                and not fails(test, SECONDS_OF_TEST, looks_for_leaks)[0]
+            )
             if not self.sound[what]:
                 print(f"  {test} fails without a mistake too, and says nothing", flush=True)
         return self.sound[what]
@@ -298,7 +370,9 @@ class Judge:
             self.codes[mistake.path] = object_code(mistake.path)
         doubted, hangs, judged = "", False, 0
         tests = [test for test in tests if self.sound.get((test, mistake.leaks), True)]
-        file.write_text(text[:mistake.start] + mistake.text + text[mistake.end:], encoding="utf-8")
+        file.write_text(
+            text[: mistake.start] + mistake.text + text[mistake.end :], encoding="utf-8"
+        )
         try:
             code = object_code(mistake.path)
             if code is None or code == self.codes[mistake.path]:
@@ -306,7 +380,7 @@ class Judge:
             for i, test in enumerate(tests):
                 if doubted:
                     break
-                targets = set().union(*map(targets_of, tests[i:i + TESTS_OF_BUILD]))
+                targets = set().union(*map(targets_of, tests[i : i + TESTS_OF_BUILD]))
                 if i % TESTS_OF_BUILD == 0 and build(targets) is not None:
                     return None, 0
                 judged += 1
@@ -315,15 +389,16 @@ class Judge:
         finally:
             file.write_text(text, encoding="utf-8")
         if doubted and not self.is_sound(doubted, mistake.leaks, hangs):
-            doubted, more = self.judge(mistake, tests[tests.index(doubted) + 1:])
+            doubted, more = self.judge(mistake, tests[tests.index(doubted) + 1 :])
             return doubted, judged - 1 + more
         return doubted, judged
 
 
 def show(mistake, test, judged, seconds):
     verdict = f"noticed by {test}" if test else f"SURVIVES {judged} tests"
-    print(f"{mistake.path}:{line_of(mistake)}: {mistake.what}: {verdict}, {seconds:.0f} s",
-          flush=True)
+    print(
+        f"{mistake.path}:{line_of(mistake)}: {mistake.what}: {verdict}, {seconds:.0f} s", flush=True
+    )
 
 
 def main():
@@ -349,8 +424,10 @@ def main():
         count, share = len(KNOWN), 1.0
     else:
         places = tuple(options.places) or PRODUCT
-        work = ((mistake, tests_of(mistake.path))
-                for mistake in random_mistakes(random.Random(options.seed), places))
+        work = (
+            (mistake, tests_of(mistake.path))
+            for mistake in random_mistakes(random.Random(options.seed), places)
+        )
         count, share = options.count, SHARE_MIN
     for mistake, tests in work:
         start = time.monotonic()

@@ -13,8 +13,11 @@ Mistake = collections.namedtuple("Mistake", "path start end text what leaks")
 
 def without_comments(text):
     """C text with comments, literals and preprocessor lines blanked out, as long as before."""
-    pattern = re.compile(r'//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\''
-                         r'|^[ \t]*#(?:\\\n|[^\n])*', re.S | re.M)
+    pattern = re.compile(
+        r'//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\''
+        r"|^[ \t]*#(?:\\\n|[^\n])*",
+        re.S | re.M,
+    )
     return pattern.sub(lambda match: re.sub(r"[^\n]", " ", match.group()), text)
 
 
@@ -49,17 +52,22 @@ def mistakes_in(name, text):
     for kind, swaps in SWAPS.items():
         for old, new in swaps.items():
             for match in re.finditer(re.escape(old), code):
-                line = code[code.rfind("\n", 0, match.start()) + 1:code.find("\n", match.end())]
+                line = code[code.rfind("\n", 0, match.start()) + 1 : code.find("\n", match.end())]
                 if kind == "a bound" and TIME.search(line):
                     continue
                 add(kind, match.start(), match.end(), new, f"“{old.strip()}” is “{new.strip()}”")
     for match in re.finditer(r"\bif (?=\()", code):
         end = closing(code, match.end())
-        add("condition", match.end(), end, "(!" + text[match.end():end] + ")",
-            "the condition is turned round")
+        add(
+            "condition",
+            match.end(),
+            end,
+            "(!" + text[match.end() : end] + ")",
+            "the condition is turned round",
+        )
     for match in re.finditer(r"(?<=[;{}])\s+((?:\(void\)!?)?([a-z]\w*))(?=\()", code):
         end = closing(code, match.end())
-        if code[end:end + 1] == ";" and not NOT_LEFT_OUT.fullmatch(match.group(2)):
+        if code[end : end + 1] == ";" and not NOT_LEFT_OUT.fullmatch(match.group(2)):
             kind = "free" if GIVES_BACK.search(match.group(2)) else "call"
             lines = "\n" * text.count("\n", match.start(1), end)
             add(kind, match.start(1), end, lines, f"{match.group(2)}() is left out")

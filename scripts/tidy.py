@@ -31,7 +31,8 @@ PRODUCT = ("engine/", "scheduler/", "worker/")
 LICENCE_LINE = "SPDX-License-Identifier: Apache-2.0"
 ALLOCATION = re.compile(
     r"(?<![\w.>])(malloc|calloc|realloc|reallocarray|free|strdup|strndup|aligned_alloc"
-    r"|posix_memalign|asprintf|vasprintf)\s*\(")
+    r"|posix_memalign|asprintf|vasprintf)\s*\("
+)
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.M)
 UNFINISHED = re.compile(r"\b(TOD[O]|FIXM[E]|XX[X]|HAC[K])\b")
 HOST_PATH = re.compile(r"(?<![\w./*}$-])/(?:home|root|work|Users)/\w")
@@ -93,8 +94,11 @@ def check_sizes(name, text):
             start = number
         elif line.startswith("}") and start:
             if number - start - 1 > FUNCTION_LINES_MAX:
-                breach(name, start, f"a function of {number - start - 1} lines, "
-                                    f"at most {FUNCTION_LINES_MAX}")
+                breach(
+                    name,
+                    start,
+                    f"a function of {number - start - 1} lines, at most {FUNCTION_LINES_MAX}",
+                )
             start = 0
 
 
@@ -122,8 +126,11 @@ def check_allocation(name, code):
     if not name.startswith(PRODUCT) or name in ("engine/base/memory.c", "engine/base/memory.h"):
         return
     for match in ALLOCATION.finditer(code):
-        breach(name, line_of(code, match.start()),
-               f"{match.group(1)}() instead of engine/base/memory.h")
+        breach(
+            name,
+            line_of(code, match.start()),
+            f"{match.group(1)}() instead of engine/base/memory.h",
+        )
 
 
 def read_layers(cmake):
@@ -180,15 +187,21 @@ def check_library_include(name, line, target):
         remote = name.startswith("engine/runtime/") and "remote" in name
         if not (name.startswith(("engine/net/", "worker/loop/")) or "/daemon/" in name or remote):
             breach(name, line, f"{target} outside engine/net, the daemons and the remote runtime")
-    if target == "jansson.h" and not name.startswith(("engine/net/", "engine/storage/", "scheduler/cli/")):
+    if target == "jansson.h" and not name.startswith(
+        ("engine/net/", "engine/storage/", "scheduler/cli/")
+    ):
         breach(name, line, "jansson.h outside engine/net, engine/storage and scheduler/cli")
     if target == "sleef.h" and not name.startswith("engine/kernel/"):
         breach(name, line, "sleef.h outside engine/kernel")
 
 
 def check_blas(files):
-    users = [name for name, text in files.items() if name.startswith(PRODUCT)
-             and any(match.group(2) == "cblas.h" for match in INCLUDE.finditer(text))]
+    users = [
+        name
+        for name, text in files.items()
+        if name.startswith(PRODUCT)
+        and any(match.group(2) == "cblas.h" for match in INCLUDE.finditer(text))
+    ]
     if len(users) > 1 or any(not name.startswith("engine/kernel/") for name in users):
         breach(", ".join(users), 0, "cblas.h is for one file of engine/kernel")
 
@@ -205,8 +218,11 @@ def check_criterion(files):
             breach(name, line_of(text, found), "a helper without Criterion is for all programs")
         for match in re.finditer(r"\bcr_\w+", without_comments(text)):
             if match.group() not in known:
-                breach(name, line_of(text, match.start()),
-                       f"{match.group()} is missing in tests/plain/criterion/criterion.h")
+                breach(
+                    name,
+                    line_of(text, match.start()),
+                    f"{match.group()} is missing in tests/plain/criterion/criterion.h",
+                )
 
 
 def expand(pattern):
@@ -215,8 +231,11 @@ def expand(pattern):
     if not match:
         return [pattern]
     choices = match.group(1) if match.group(1) else match.group(2).split(",")
-    return [name for choice in choices
-            for name in expand(pattern[: match.start()] + choice + pattern[match.end():])]
+    return [
+        name
+        for choice in choices
+        for name in expand(pattern[: match.start()] + choice + pattern[match.end() :])
+    ]
 
 
 def check_architecture(files):
@@ -248,8 +267,11 @@ def check_public_names(files):
             code = re.sub(r"^#.*$", "", block, flags=re.M)
             for match in re.finditer(r"TESS_API\b[^(;]*?\b(tess_\w+)\(", code):
                 if not re.search(rf"\b{match.group(1)}\b", prose + comments):
-                    breach(name, line_of(text, text.index(match.group())),
-                           f"{match.group(1)} is documented nowhere")
+                    breach(
+                        name,
+                        line_of(text, text.index(match.group())),
+                        f"{match.group(1)} is documented nowhere",
+                    )
 
 
 def anchors_of(page):

@@ -92,7 +92,11 @@ def local_cluster(library: str, name: str, workers: int, memory: int) -> Any:
 
     if workers:
         limit = memory // workers if library == "tessera" else 0
-        options = {"n_workers": workers, "threads_per_worker": WORKER_THREADS, "memory_limit": limit}
+        options = {
+            "n_workers": workers,
+            "threads_per_worker": WORKER_THREADS,
+            "memory_limit": limit,
+        }
     elif library == "dask" and name in SHUFFLES:
         options = {"processes": False, "memory_limit": 0}
     else:

@@ -31,9 +31,19 @@ def start_api_server() -> None:
     spawn("etcd", "--logger=zap", "--log-level=error", "--unsafe-no-fsync")
     spawn(
         *("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir=."),
-        *("--bind-address=127.0.0.1", f"--advertise-address={NETWORK}.1", "--token-auth-file=tokens"),
-        *("--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key"),
-        *("--service-account-issuer=https://localhost", "--service-cluster-ip-range=198.51.100.0/24"),
+        *(
+            "--bind-address=127.0.0.1",
+            f"--advertise-address={NETWORK}.1",
+            "--token-auth-file=tokens",
+        ),
+        *(
+            "--service-account-key-file=accounts.key",
+            "--service-account-signing-key-file=accounts.key",
+        ),
+        *(
+            "--service-account-issuer=https://localhost",
+            "--service-cluster-ip-range=198.51.100.0/24",
+        ),
         stderr=subprocess.DEVNULL,
     )
     cluster = {"server": "https://127.0.0.1:6443", "certificate-authority": "apiserver.crt"}
@@ -68,7 +78,15 @@ def start_scheduler() -> Pod:
 
 def start_client(connection_file: str) -> Pod:
     """Start an idle pod that has both a worker's keys and a Secret with a connection file."""
-    run("kubectl", "create", "secret", "generic", "copy", "--from-file=json=/dev/stdin", text=connection_file)
+    run(
+        "kubectl",
+        "create",
+        "secret",
+        "generic",
+        "copy",
+        "--from-file=json=/dev/stdin",
+        text=connection_file,
+    )
     template = template_of("worker")
     template["spec"]["volumes"].append({"name": "copy", "secret": {"secretName": "copy"}})
     (container,) = template["spec"]["containers"]
@@ -81,7 +99,12 @@ def check_image(image: str) -> None:
     """Codecs, HDF5 and OpenBLAS are loaded on first use, so the build would not miss them."""
     run(
         *("podman", "run", "--rm", "--pull=never", "--network=none", f"--timeout={PATIENCE}"),
-        *(f"--volume={HERE.parents[1]}/tests:/tests:ro", image, "python", "/tests/python/installed.py"),
+        *(
+            f"--volume={HERE.parents[1]}/tests:/tests:ro",
+            image,
+            "python",
+            "/tests/python/installed.py",
+        ),
     )
 
 
@@ -118,7 +141,11 @@ def check_upgrade(image: str) -> None:
     }
     values = {
         "scheduler": {**common, "journalClaim": "journal"},
-        "worker": {**common, "allowPickle": True, "resources": {"limits": {"cpu": 1, "memory": "1Gi"}}},
+        "worker": {
+            **common,
+            "allowPickle": True,
+            "resources": {"limits": {"cpu": 1, "memory": "1Gi"}},
+        },
     }
     run("helm", "upgrade", "demo", CHART, "--reuse-values", "--values=-", text=json.dumps(values))
     assert get("secret", "demo-keys")["data"] == keys
@@ -133,7 +160,15 @@ def check_disruptions(client: Pod) -> None:
     scheduler = start_scheduler()
     workers = [start(template_of("worker")) for _ in range(2)]
     until(lambda: all(worker.is_ready() for worker in workers))
-    command = ["podman", "exec", "-i", client.name, "python", "-c", (HERE / "client.py").read_text()]
+    command = [
+        "podman",
+        "exec",
+        "-i",
+        client.name,
+        "python",
+        "-c",
+        (HERE / "client.py").read_text(),
+    ]
     program = spawn(*command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     assert program.stdout.readline() == "stop a worker\n"
     assert workers[0].stop() == 0

@@ -17,7 +17,9 @@ def wait_for(event: str) -> None:
 
 
 def orphan_is_reaped() -> bool:
-    orphan = Path("/proc", subprocess.check_output("sleep 0.2 & echo $!", shell=True, text=True).strip())
+    orphan = Path(
+        "/proc", subprocess.check_output("sleep 0.2 & echo $!", shell=True, text=True).strip()
+    )
     deadline = time.monotonic() + 30
     while orphan.exists() and time.monotonic() < deadline:
         time.sleep(0.1)
@@ -39,7 +41,9 @@ with Client(os.environ["TESSERA_SCHEDULER"]) as client:
     assert client.submit(orphan_is_reaped).result(60)
 
     # These chunks would differ if they were computed again.
-    noise = da.zeros(80_000, chunks=10_000).map_blocks(lambda b: np.random.random(b.shape)).persist()
+    noise = (
+        da.zeros(80_000, chunks=10_000).map_blocks(lambda b: np.random.random(b.shape)).persist()
+    )
     before = noise.compute()
     wait_for("stop a worker")
     np.testing.assert_array_equal(noise.compute(), before)

@@ -50,7 +50,21 @@ def _attach(ip: str) -> Path:
     if not space.exists():
         space.touch()
         run("unshare", f"--net={space}", "true")
-        run("ip", "link", "add", ip, "up", "master", "pods", "type", "veth", "peer", "eth0", "netns", space)
+        run(
+            "ip",
+            "link",
+            "add",
+            ip,
+            "up",
+            "master",
+            "pods",
+            "type",
+            "veth",
+            "peer",
+            "eth0",
+            "netns",
+            space,
+        )
         commands = f"link set lo up\nlink set eth0 up\naddress add {ip}/24 dev eth0\n"
         run("nsenter", f"--net={space}", "ip", "-batch", "-", text=commands)
     return space
@@ -74,8 +88,12 @@ class Pod:
 
     def __init__(self, template: Any, ip: str | None = None) -> None:
         manifest = {"apiVersion": "v1", "kind": "Pod", **template}
-        manifest["metadata"]["generateName"] = f"tessera-{template['spec']['containers'][0]['name']}-"
-        pod = json.loads(run("kubectl", "create", "-f-", "--output=json", text=json.dumps(manifest)))
+        manifest["metadata"]["generateName"] = (
+            f"tessera-{template['spec']['containers'][0]['name']}-"
+        )
+        pod = json.loads(
+            run("kubectl", "create", "-f-", "--output=json", text=json.dumps(manifest))
+        )
         self.name, self.spec = pod["metadata"]["name"], pod["spec"]
         (self.container,) = self.spec["containers"]
         self.ip = ip or f"{NETWORK}.{next(_numbers)}"
@@ -110,7 +128,14 @@ class Pod:
         """Start the container, in which the name `service` resolves to the scheduler."""
         for first in self.spec.get("initContainers", []):
             run(
-                *("podman", "run", "--rm", "--pull=never", "--network=none", f"--timeout={PATIENCE}"),
+                *(
+                    "podman",
+                    "run",
+                    "--rm",
+                    "--pull=never",
+                    "--network=none",
+                    f"--timeout={PATIENCE}",
+                ),
                 *self._mounts(first),
                 *self._restrictions(first),
                 first["image"],
@@ -123,7 +148,14 @@ class Pod:
         }
         words = self.container["command"] + self.container.get("args", [])
         run(
-            *("podman", "run", "--detach", "--pull=never", "--timeout=900", "--log-driver=k8s-file"),
+            *(
+                "podman",
+                "run",
+                "--detach",
+                "--pull=never",
+                "--timeout=900",
+                "--log-driver=k8s-file",
+            ),
             *(f"--name={self.name}", f"--hostname={self.name}", f"--network=ns:{_attach(self.ip)}"),
             *("--dns=none", "--http-proxy=false", f"--add-host={service}:{SCHEDULER_IP}"),
             *(f"--env={name}={value}" for name, value in env.items()),
@@ -138,7 +170,9 @@ class Pod:
             return succeeds("podman", "exec", self.name, *probe["exec"]["command"])
         ports = {port["name"]: port["containerPort"] for port in self.container["ports"]}
         request = probe["httpGet"]
-        server = http.client.HTTPConnection(self.ip, ports[request["port"]], probe["timeoutSeconds"])
+        server = http.client.HTTPConnection(
+            self.ip, ports[request["port"]], probe["timeoutSeconds"]
+        )
         try:
             server.request("GET", request["path"])
             return server.getresponse().status == 200
@@ -148,7 +182,9 @@ class Pod:
             server.close()
 
     def is_ready(self) -> bool:
-        return all(self._passes(value) for key, value in self.container.items() if key.endswith("Probe"))
+        return all(
+            self._passes(value) for key, value in self.container.items() if key.endswith("Probe")
+        )
 
     def execute(self, *words: str) -> str:
         return run("podman", "exec", self.name, *words)
