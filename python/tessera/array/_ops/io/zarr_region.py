@@ -99,9 +99,8 @@ def begin(x: Any, target: Any, address: Address, start: tuple[int, ...]) -> tupl
     keeps_fill = target.config.write_empty_chunks or target.fill_value is None
     options = Options(REGION, start, keep_fill=keeps_fill, server=address.server)
     session, location = current(), os.fsencode(address.location)
-    with (
-        engine_may_refuse()
-    ):  # zarr-python may know a codec or a layout that Tessera does not write
+    # zarr-python may know a codec or a layout that Tessera does not write.
+    with engine_may_refuse():
         stored = _core.dataset_open(session, location, False, False, address.server)
         shape = tuple(_core.dataset_describe(session, stored, b"")["shape"])
         require(_contains(shape, target.shape), "the stored array is smaller than the target")
