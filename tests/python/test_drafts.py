@@ -235,6 +235,35 @@ def test_an_interrupted_move_of_netcdf3_variables_is_undone(monkeypatch, update)
     assert PATH.stat().st_ino == identity and PATH.read_bytes() != before
 
 
+def sparse_copy():
+    netcdf3_file(PATH, "netcdf4")
+    pathlib.Path("copy.nc").touch()
+    return working_copy.WorkingCopy(str(PATH), "copy.nc", may_be_sparse=True)
+
+
+@pytest.mark.parametrize("history", ["", "long " * 999], ids=["in place", "moved"])
+def test_a_write_to_a_variable_that_the_copy_lacks_is_refused(history):
+    copy, before = sparse_copy(), PATH.read_bytes()
+    with netCDF4.Dataset("copy.nc", "a") as file:
+        if history:
+            file.history = history
+        file["fixed"][300_000] = 1
+    with pytest.raises(OSError, match="another variable would change too"):
+        copy.merge()
+    assert PATH.read_bytes() == before
+
+
+def test_variables_that_the_library_reorders_keep_their_values():
+    copy, wanted = sparse_copy(), xr.load_dataset(PATH)
+    copy.include(["old"])
+    reordered = xr.load_dataset("copy.nc")[["old", "odd", "series", "maps", "fixed"]]
+    reordered.to_netcdf("copy.nc", format="NETCDF3_64BIT", unlimited_dims="t")
+    copy.merge()
+    with netCDF4.Dataset(PATH) as file:
+        assert next(iter(file.variables)) == "old"
+    xr.testing.assert_identical(xr.load_dataset(PATH), wanted)
+
+
 KILLED = """
 import os, signal, numpy as np, tessera.array as da, xarray as xr
 x = da.ones(4).map_blocks(lambda _: os.kill(os.getpid(), signal.SIGKILL), meta=np.empty(0))

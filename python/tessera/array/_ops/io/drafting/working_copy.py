@@ -96,15 +96,19 @@ def _moves(old: Iterable[Range], new: Iterable[Range]) -> Iterator[tuple[Range, 
 
 
 def _is_zero(file: int, start: int, end: int) -> bool:
+    """Return whether a range has only zeros, without reading its holes."""
     while start < end:
-        if (block := os.pread(file, min(4096, end - start), start)).count(0) < len(block):
-            return False
         try:
-            start = os.lseek(file, start + 4096, os.SEEK_DATA)
+            start = os.lseek(file, start, os.SEEK_DATA)
         except OSError as error:
             if error.errno != errno.ENXIO:  # which means that only a hole follows
                 raise
             break
+        stop = min(end, os.lseek(file, start, os.SEEK_HOLE))
+        for offset, count in _blocks([(start, stop)]):
+            if os.pread(file, count, offset) != bytes(count):
+                return False
+        start = stop
     return True
 
 
@@ -230,8 +234,6 @@ class WorkingCopy:
 
         Each changed block is then exchanged with the copy's, from which it can be restored.
         """
-        if not all(_is_zero(copy, *hole) for hole in self._holes):
-            raise OSError(f"cannot write {self._path}: another variable would change too")
         size, exchanged = os.fstat(copy).st_size, list[Range]()
         try:
             self._move_tail(original, copy, size)
@@ -251,6 +253,9 @@ class WorkingCopy:
         """Give the original the contents of the copy, or leave it as it was if that fails."""
         moves = self._moved_blocks()
         with self._opened(allows_readers=True) as (original, copy):  # tasks may have opened it
+            omitted = _joined((x.place, x.place + x.size) for x in moves) or self._holes
+            if not all(_is_zero(copy, *one) for one in omitted):
+                raise OSError(f"cannot write {self._path}: another variable would change too")
             if moves and all(move.place >= move.offset for move in moves):
                 self._merge_by_shifting(original, copy, moves)
             else:
