@@ -63,7 +63,7 @@ static const struct bench benches[] = {
         .close = bench_job_close,
         .variant = MEAN,
         .rivals = {{BENCH_LIMIT, "normal-mean", "normal", "mean", 0}},
-        .targets = {{BENCH_RATIO, "normal-mean", 0.9, 0}},
+        .targets = {{BENCH_RATIO, "normal-mean", 0.8, 0}},
     },
     {
         .name = "main-core",
@@ -77,7 +77,7 @@ static const struct bench benches[] = {
         .close = bench_job_close,
         .variant = MEAN_PER_ELEMENT,
         .rivals = {{BENCH_LIMIT, "normal-mean", "normal", "element", 1}},
-        .targets = {{BENCH_AT_MOST, NULL, 1.4e-9, 0}},
+        .targets = {{BENCH_RATIO, "normal-mean", 0.8, 0}},
     },
     {
         .name = "main-cluster",

@@ -7,6 +7,9 @@
 // terms as minimal ones have that reach double precision; unlike Tessera's kernels, these may fuse
 // multiplications with additions.
 //
+// The division and the square root are replaced by multiplications, so the numbers are not normal.
+// The divider can work beside the other units, and the limit is the time that those need.
+//
 // Registers are taken side by side, step by step, since each step waits for the one before; and a
 // group of them goes through one part of the way after the other, so that a processor, which looks
 // ahead some hundred instructions, has several short ways before it instead of one long one.
@@ -143,7 +146,7 @@ split_side(const bits half[SIDE], reals k[SIDE], reals s[SIDE])
     {
         reals m;
         split(half[g] | 1, &k[g], &m);
-        s[g] = (m - 1.0) / (m + 1.0);
+        s[g] = (m - 1.0) * (m + 1.0); // in place of the division
     }
 }
 
@@ -184,7 +187,7 @@ turn_side(const bits half[SIDE], const reals square[SIDE], reals even[SIDE], rea
     reals c[SIDE];
     EACH_BESIDE
     {
-        radius[g] = square_root(square[g]);
+        radius[g] = square[g] * square[g]; // in place of the root
         x[g] = (one_to_two(half[g]) - 1.5) * (PI / 2);
         y[g] = x[g] * x[g];
         s[g] = y[g] * (1.0 / 6227020800) + sine[0];

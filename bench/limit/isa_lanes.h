@@ -108,23 +108,6 @@ pick(bits of, int bit, reals a, reals b)
 #endif
 }
 
-LANES_INLINE reals
-square_root(reals x)
-{
-#if defined __AVX512F__
-    return (reals)_mm512_sqrt_pd((__m512d)x);
-#elif defined __AVX2__
-    return (reals)_mm256_sqrt_pd((__m256d)x);
-#elif defined __x86_64__
-    return (reals)_mm_sqrt_pd((__m128d)x);
-#else
-    for (int i = 0; i < LANES; i++) {
-        x[i] = sqrt(x[i]);
-    }
-    return x;
-#endif
-}
-
 LANES_INLINE bits
 all(uint64_t x)
 {

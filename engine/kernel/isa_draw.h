@@ -118,20 +118,16 @@ tsi_draw_round(struct tsi_draw_words *words, const tsi_vector_u64 key[2])
 #endif
 }
 
-// The rounds from `first` on, for the registers of the group from `at` on. The last one puts the
-// words of a half into one lane: a product has both of them, in the wrong order.
+// The last round, for the registers of the group from `at` on. It puts the words of a half into one
+// lane: a product has both of them, in the wrong order.
 TSI_LANES_INLINE void
-tsi_draw_rounds(struct tsi_draw_words *words, int first, const struct tsi_draw_recipe *recipe,
-                int at, struct tsi_draw_pairs *halves)
+tsi_draw_last_round(struct tsi_draw_words *words, const struct tsi_draw_recipe *recipe, int at,
+                    struct tsi_draw_pairs *halves)
 {
     const tsi_vector_u64 multiplier_0 = tsi_lanes_all(TSI_PHILOX_MULTIPLIER_0);
     const tsi_vector_u64 multiplier_1 = tsi_lanes_all(TSI_PHILOX_MULTIPLIER_1);
     const int last = TSI_PHILOX_ROUNDS - 1;
     tsi_vector_u64(*const c)[TSI_DRAW_SIDE] = words->word;
-#pragma GCC unroll 10
-    for (int round = first; round < last; round++) {
-        tsi_draw_round(words, recipe->key[round]);
-    }
 #pragma GCC unroll 4
     for (int g = 0; g < TSI_DRAW_SIDE; g++) {
         const tsi_vector_u64 p0 = tsi_lanes_multiply_words(c[0][g], multiplier_0);
@@ -141,6 +137,18 @@ tsi_draw_rounds(struct tsi_draw_words *words, int first, const struct tsi_draw_r
         halves->odd[at + g] =
             tsi_lanes_xor_lower(tsi_lanes_swap(p0), c[3][g], recipe->key[last][1]);
     }
+}
+
+// The rounds from `first` on.
+TSI_LANES_INLINE void
+tsi_draw_rounds(struct tsi_draw_words *words, int first, const struct tsi_draw_recipe *recipe,
+                int at, struct tsi_draw_pairs *halves)
+{
+#pragma GCC unroll 10
+    for (int round = first; round < TSI_PHILOX_ROUNDS - 1; round++) {
+        tsi_draw_round(words, recipe->key[round]);
+    }
+    tsi_draw_last_round(words, recipe, at, halves);
 }
 
 // The blocks with these counters, in the first `count` registers of a group.
@@ -226,14 +234,11 @@ tsi_draw_near(tsi_vector_u64 first[TSI_DRAW_GROUP], uint64_t step, int count,
 // ln u for u = (h0 | 1)·2^−64 in two parts: h0 | 1 = 2^k·m with m between 3/4 and 3/2, and ln m is
 // an odd polynomial in s = (m − 1)/(m + 1).
 TSI_LANES_INLINE void
-tsi_draw_split(const tsi_vector_u64 h0[TSI_DRAW_SIDE], tsi_vector_f64 k[TSI_DRAW_SIDE],
-               tsi_vector_f64 s[TSI_DRAW_SIDE])
+tsi_draw_split(tsi_vector_u64 h0, tsi_vector_f64 *k, tsi_vector_f64 *s)
 {
-    for (int g = 0; g < TSI_DRAW_SIDE; g++) {
-        tsi_vector_f64 m;
-        k[g] = tsi_lanes_split(tsi_lanes_real(h0[g] | 1), 64, &m);
-        s[g] = (m - 1.0) / (m + 1.0);
-    }
+    tsi_vector_f64 m;
+    *k = tsi_lanes_split(tsi_lanes_real(h0 | 1), 64, &m);
+    *s = (m - 1.0) / (m + 1.0);
 }
 
 // −ln u, which is the square of a radius; it takes the place of k.
@@ -303,16 +308,10 @@ tsi_draw_legs(const tsi_vector_u64 h1[TSI_DRAW_SIDE], tsi_vector_f64 sine[TSI_DR
 // Box and Muller. The angle is within an eighth of a turn of an axis: bit 62 of h1 says of which
 // one, and bit 63 on which side of the other.
 TSI_LANES_INLINE void
-tsi_draw_turn(const struct tsi_draw_recipe *recipe, const tsi_vector_f64 square[TSI_DRAW_SIDE],
+tsi_draw_turn(const struct tsi_draw_recipe *recipe, const tsi_vector_f64 radius[TSI_DRAW_SIDE],
+              const tsi_vector_f64 sine[TSI_DRAW_SIDE], const tsi_vector_f64 cosine[TSI_DRAW_SIDE],
               int at, struct tsi_draw_pairs *pairs)
 {
-    tsi_vector_f64 radius[TSI_DRAW_SIDE];
-    tsi_vector_f64 sine[TSI_DRAW_SIDE];
-    tsi_vector_f64 cosine[TSI_DRAW_SIDE];
-    for (int g = 0; g < TSI_DRAW_SIDE; g++) {
-        radius[g] = tsi_lanes_sqrt(square[g]);
-    }
-    tsi_draw_legs(pairs->odd + at, sine, cosine);
     for (int g = 0; g < TSI_DRAW_SIDE; g++) {
         const tsi_vector_u64 h1 = pairs->odd[at + g];
         const tsi_vector_f64 r = radius[g] * recipe->width;
@@ -330,13 +329,22 @@ tsi_draw_normals(const struct tsi_draw_recipe *recipe, int count, struct tsi_dra
     tsi_vector_f64 k[TSI_DRAW_GROUP];
     tsi_vector_f64 s[TSI_DRAW_GROUP];
     for (int at = 0; at < tsi_draw_end(count); at += TSI_DRAW_SIDE) {
-        tsi_draw_split(pairs->even + at, k + at, s + at);
+        for (int g = at; g < at + TSI_DRAW_SIDE; g++) {
+            tsi_draw_split(pairs->even[g], &k[g], &s[g]);
+        }
     }
     for (int at = 0; at < tsi_draw_end(count); at += TSI_DRAW_SIDE) {
         tsi_draw_squares(s + at, k + at);
     }
     for (int at = 0; at < tsi_draw_end(count); at += TSI_DRAW_SIDE) {
-        tsi_draw_turn(recipe, k + at, at, pairs);
+        tsi_vector_f64 radius[TSI_DRAW_SIDE];
+        tsi_vector_f64 sine[TSI_DRAW_SIDE];
+        tsi_vector_f64 cosine[TSI_DRAW_SIDE];
+        for (int g = 0; g < TSI_DRAW_SIDE; g++) {
+            radius[g] = tsi_lanes_sqrt(k[at + g]);
+        }
+        tsi_draw_legs(pairs->odd + at, sine, cosine);
+        tsi_draw_turn(recipe, radius, sine, cosine, at, pairs);
     }
 }
 

@@ -7,7 +7,7 @@
 // The two elements of a block are neighbours in a row. Meanwhile their accumulators are apart, so
 // that numbers are added as they come out of the transform.
 
-#include "engine/kernel/isa_draw.h"
+#include "engine/kernel/isa_draw_stream.h"
 
 #define WIDTH TSI_VECTOR_F64
 #define COLUMNS TSI_KERNEL_DRAWN_COLUMNS
@@ -52,24 +52,24 @@ TSI_LANES_INLINE void
 add_rows(enum tsi_source source, int count, uint64_t block, uint64_t step, int64_t blocks,
          const struct tsi_draw_recipe *recipe, struct sums *sums)
 {
-    const struct tsi_draw_start start = tsi_draw_start_of(block, recipe);
-    tsi_vector_u64 product[TSI_DRAW_GROUP];
+    struct tsi_draw_stream stream;
+    stream.start = tsi_draw_start_of(block, recipe);
+    stream.step = (uint64_t)WIDTH * TSI_PHILOX_MULTIPLIER_0;
     uint64_t lane[WIDTH];
     for (int l = 0; l < WIDTH; l++) {
         lane[l] = block + (uint64_t)l;
     }
     for (int g = 0; g < count; g++) {
-        __builtin_memcpy(&product[g], lane, sizeof(lane));
-        product[g] = tsi_lanes_multiply_words(product[g] + (uint64_t)g * step,
-                                              tsi_lanes_all(TSI_PHILOX_MULTIPLIER_0));
+        __builtin_memcpy(&stream.product[g], lane, sizeof(lane));
+        stream.product[g] = tsi_lanes_multiply_words(stream.product[g] + (uint64_t)g * step,
+                                                     tsi_lanes_all(TSI_PHILOX_MULTIPLIER_0));
     }
+    tsi_draw_stream_begin(&stream, source, recipe);
     for (int64_t k = 0; k < blocks; k += WIDTH) {
+        struct tsi_draw_pairs pairs;
+        tsi_draw_stream_next(&stream, source, recipe, count, k + WIDTH >= blocks, &pairs);
         tsi_vector_f64 even = tsi_isa_load_f64(sums->even + k);
         tsi_vector_f64 odd = tsi_isa_load_f64(sums->odd + k);
-        struct tsi_draw_pairs pairs;
-        tsi_draw_near(product, (uint64_t)WIDTH * TSI_PHILOX_MULTIPLIER_0, count, &start, recipe,
-                      &pairs);
-        tsi_draw_elements(source, recipe, count, &pairs);
         for (int g = 0; g < count; g++) {
             even += (tsi_vector_f64)pairs.even[g];
             odd += (tsi_vector_f64)pairs.odd[g];

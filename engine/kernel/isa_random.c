@@ -9,7 +9,7 @@
 // Everything is inlined into one loop per source. No branch depends on random bits but the rare
 // rejection of an integer.
 
-#include "engine/kernel/isa_draw.h"
+#include "engine/kernel/isa_draw_stream.h"
 
 #define WIDTH TSI_VECTOR_F64
 
@@ -52,6 +52,17 @@ generate_each(enum tsi_source source, int64_t count, uint64_t *out, struct tsi_k
 // Elements that a group of blocks makes.
 #define SPAN (2 * TSI_DRAW_GROUP * WIDTH)
 
+TSI_LANES_INLINE void
+store_pairs(const struct tsi_draw_pairs *pairs, int registers, uint64_t *to)
+{
+    for (int g = 0; g < registers; g++) {
+        const tsi_vector_u64 before = TSI_LANES_LOW(pairs->even[g], pairs->odd[g]);
+        const tsi_vector_u64 after = TSI_LANES_HIGH(pairs->even[g], pairs->odd[g]);
+        __builtin_memcpy(to + g * 2 * WIDTH, &before, sizeof(before));
+        __builtin_memcpy(to + g * 2 * WIDTH + WIDTH, &after, sizeof(after));
+    }
+}
+
 // Spans of stride 1 whose blocks, and those of a group around each end, have the same upper half:
 // both elements of each block. A group that the span has a part of is made aside.
 TSI_LANES_INLINE void
@@ -59,31 +70,29 @@ generate_near(enum tsi_source source, int64_t count, uint64_t *out, int64_t firs
               const struct tsi_draw_recipe *recipe)
 {
     const uint64_t from = (uint64_t)first >> 1;
-    const struct tsi_draw_start start = tsi_draw_start_of(from, recipe);
     uint64_t aside[SPAN];
-    tsi_vector_u64 product[TSI_DRAW_GROUP];
+    struct tsi_draw_stream stream;
+    stream.start = tsi_draw_start_of(from, recipe);
+    stream.step = (uint64_t)TSI_DRAW_GROUP * WIDTH * TSI_PHILOX_MULTIPLIER_0;
     for (int g = 0; g < TSI_DRAW_GROUP; g++) {
         const tsi_vector_u64 block =
             (tsi_vector_u64)TSI_LANES_ORDER + (from + (uint64_t)(g * WIDTH));
-        product[g] = tsi_lanes_multiply_words(block, tsi_lanes_all(TSI_PHILOX_MULTIPLIER_0));
+        stream.product[g] = tsi_lanes_multiply_words(block, tsi_lanes_all(TSI_PHILOX_MULTIPLIER_0));
     }
+    tsi_draw_stream_begin(&stream, source, recipe);
     for (int64_t t = -(first & 1); t < count; t += SPAN) {
-        const bool is_whole = t >= 0 && count - t >= SPAN;
-        const int registers = tsi_draw_count((count - t + 2 * WIDTH - 1) / (2 * WIDTH));
-        uint64_t *const to = is_whole ? out + t : aside;
         struct tsi_draw_pairs pairs;
-        tsi_draw_near(product, (uint64_t)TSI_DRAW_GROUP * WIDTH * TSI_PHILOX_MULTIPLIER_0,
-                      registers, &start, recipe, &pairs);
-        tsi_draw_elements(source, recipe, registers, &pairs);
-        for (int g = 0; g < registers; g++) {
-            const tsi_vector_u64 before = TSI_LANES_LOW(pairs.even[g], pairs.odd[g]);
-            const tsi_vector_u64 after = TSI_LANES_HIGH(pairs.even[g], pairs.odd[g]);
-            __builtin_memcpy(to + g * 2 * WIDTH, &before, sizeof(before));
-            __builtin_memcpy(to + g * 2 * WIDTH + WIDTH, &after, sizeof(after));
+        // This loop calls no function, so the stream can stay in registers.
+        for (; t >= 0 && count - t > SPAN; t += SPAN) {
+            tsi_draw_stream_next(&stream, source, recipe, TSI_DRAW_GROUP, false, &pairs);
+            store_pairs(&pairs, TSI_DRAW_GROUP, out + t);
         }
-        if (!is_whole) {
-            const int64_t skip = t < 0 ? 1 : 0;
-            const int64_t end = count - t < SPAN ? count - t : SPAN;
+        const int registers = tsi_draw_count((count - t + 2 * WIDTH - 1) / (2 * WIDTH));
+        const int64_t skip = t < 0 ? 1 : 0;
+        const int64_t end = count - t < SPAN ? count - t : SPAN;
+        tsi_draw_stream_next(&stream, source, recipe, registers, count - t <= SPAN, &pairs);
+        store_pairs(&pairs, registers, end - skip == SPAN ? out + t : aside);
+        if (end - skip < SPAN) {
             __builtin_memcpy(out + t + skip, aside + skip, (size_t)(end - skip) * sizeof(*out));
         }
     }
