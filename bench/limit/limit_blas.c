@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OpenBLAS called once for the whole product, with the kernels that are fastest on this processor:
-// a build that chooses by itself can take those of an older one. Each kind is tried in a process of
-// its own, since it is chosen when the library is loaded, and since one that the processor cannot
-// run dies of it. A kind that the user names in OPENBLAS_CORETYPE is taken, as Tessera takes it.
+// OpenBLAS called once for a whole product or decomposition. LAPACK overwrites its input, so the
+// time of a decomposition includes one copy. The kernels are those that are fastest on this
+// processor: a build that chooses by itself can take those of an older one. Each kind is tried in a
+// process of its own, since it is chosen when the library is loaded, and since one that the
+// processor cannot run dies of it. A kind that the user names in OPENBLAS_CORETYPE is taken, as
+// Tessera takes it.
 
 #include <cblas.h>
+#include <lapack.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,8 +19,8 @@
 #define TRIAL_SIZE 1000
 #define TRIAL_REPEATS 3
 
-enum { F64, F32 };
-static const char *const jobs[] = {"f64", "f32", NULL};
+enum { F64, F32, CHOLESKY, QR, R_ALONE, EIGENVALUES };
+static const char *const jobs[] = {"f64", "f32", "cholesky", "qr", "r", "eigvals", NULL};
 
 struct work {
     int job;
@@ -28,11 +31,41 @@ struct work {
     double *c;
 };
 
-// Floating-point operations a second.
+// Seconds. The first two rows of `b` receive vectors, and the others are the workspace.
+static double
+decompose(const struct work *work)
+{
+    const int n = (int)work->size;
+    const int count = n * (n - 2);
+    double *room = work->b + 2 * work->size;
+    int info = 0;
+    const double start = limit_now();
+    memcpy(work->c, work->a, (size_t)n * (size_t)n * sizeof *work->a);
+    if (work->job == CHOLESKY) {
+        LAPACK_dpotrf("L", &n, work->c, &n, &info);
+    } else if (work->job == EIGENVALUES) {
+        LAPACK_dgeev("N", "N", &n, work->c, &n, work->b, work->b + n, NULL, &n, NULL, &n, room,
+                     &count, &info);
+    } else {
+        LAPACK_dgeqrf(&n, &n, work->c, &n, work->b, room, &count, &info);
+    }
+    if (work->job == QR && info == 0) {
+        LAPACK_dorgqr(&n, &n, &n, work->c, &n, work->b, room, &count, &info);
+    }
+    if (info != 0) {
+        exit(limit_fail("LAPACK has failed"));
+    }
+    return limit_now() - start;
+}
+
+// Floating-point operations a second for a product, and otherwise seconds.
 static double
 run(void *state)
 {
     const struct work *work = state;
+    if (work->job >= CHOLESKY) {
+        return decompose(work);
+    }
     const blasint n = (blasint)work->size;
     const double start = limit_now();
     if (work->job == F64) {
@@ -57,6 +90,9 @@ fill(struct work *work)
             ((float *)(void *)*arrays[i])[k] = (float)(k % 1000) / 1000.0F;
         }
     }
+    for (int64_t i = 0; i < work->size && work->job == CHOLESKY; i++) {
+        work->a[i * work->size + i] += (double)work->size;
+    }
     openblas_set_num_threads(work->threads);
 }
 
@@ -64,6 +100,7 @@ static int
 run_trial(struct work *work)
 {
     double best = 0;
+    work->job = work->job >= CHOLESKY ? F64 : work->job;
     work->size = work->size < TRIAL_SIZE ? work->size : TRIAL_SIZE;
     fill(work);
     for (int i = 0; i < TRIAL_REPEATS; i++) {

@@ -2,7 +2,8 @@
 //
 // A part of a large product of floats, in the manner of Goto and van de Geijn. A packed block of
 // the right operand stays in the second-level cache, a strip of the left one in the first, and a
-// tile of the result in registers.
+// tile of the result in registers. The left operand is packed only if its rows cannot be read well
+// where they are.
 //
 // Each element is a chain of fused multiply-adds for each block of the inner axis, so the bits
 // depend neither on the width of the registers nor on the borders of the parts.
@@ -26,10 +27,11 @@ enum {
 struct tile {
     int64_t depth;
     const char *a;
+    int64_t a_step; // in elements
     const char *b;
     char *c;
     int64_t c_step_bytes;
-    uintptr_t ahead; // a part of the next strip
+    uintptr_t ahead; // a row of the next strip
     bool add;
 };
 
@@ -46,8 +48,8 @@ prefetch_far(uintptr_t address)
 }
 
 #define MULTIPLY_TILE(T)                                                                           \
-    static inline __attribute__((always_inline)) void step_##T(const T *a, const lanes_##T *b,     \
-                                                               lanes_##T z[ROWS][VECTORS])         \
+    static inline __attribute__((always_inline)) void step_##T(                                    \
+        const T *a, int64_t a_step, const lanes_##T *b, lanes_##T z[ROWS][VECTORS])                \
     {                                                                                              \
         TSI_UNROLL                                                                                 \
         for (uintptr_t at = 0; at < TILE_ROW_BYTES; at += LINE_BYTES) {                            \
@@ -55,7 +57,7 @@ prefetch_far(uintptr_t address)
         }                                                                                          \
         TSI_UNROLL                                                                                 \
         for (int64_t r = 0; r < ROWS; r++) {                                                       \
-            const lanes_##T x = a[r * TSI_MATMUL_DEPTH] - (lanes_##T){0};                          \
+            const lanes_##T x = a[r * a_step] - (lanes_##T){0};                                    \
             TSI_UNROLL                                                                             \
             for (int v = 0; v < VECTORS; v++) {                                                    \
                 z[r][v] = fuse_##T(x, b[v], z[r][v]);                                              \
@@ -72,15 +74,17 @@ prefetch_far(uintptr_t address)
         for (uintptr_t i = 0; i < (uintptr_t)ROWS * 4 && end - a >= GROUP; i++) {                  \
             prefetch_far((uintptr_t)own.c + i / 4 * (uintptr_t)own.c_step_bytes +                  \
                          i % 4 * (TILE_ROW_BYTES - 1) / 3);                                        \
-            prefetch_far(own.ahead + 2 * i * LINE_BYTES);                                          \
-            prefetch_far(own.ahead + (2 * i + 1) * LINE_BYTES);                                    \
+            if (2 * i * LINE_BYTES < (uintptr_t)own.depth * sizeof(T)) {                           \
+                prefetch_far(own.ahead + 2 * i * LINE_BYTES);                                      \
+                prefetch_far(own.ahead + (2 * i + 1) * LINE_BYTES);                                \
+            }                                                                                      \
             _Pragma("GCC unroll 1") for (int l = 0; l < GROUP; l++, a++, b += VECTORS)             \
             {                                                                                      \
-                step_##T(a, b, z);                                                                 \
+                step_##T(a, own.a_step, b, z);                                                     \
             }                                                                                      \
         }                                                                                          \
         for (; a < end; a++, b += VECTORS) {                                                       \
-            step_##T(a, b, z);                                                                     \
+            step_##T(a, own.a_step, b, z);                                                         \
         }                                                                                          \
         TSI_UNROLL                                                                                 \
         for (int r = 0; r < ROWS; r++) {                                                           \
@@ -105,6 +109,7 @@ struct block {
     int64_t depth;
     int64_t column;
     int64_t columns;
+    int64_t unpacked_rows; // the first ones of the part, in whole strips
 };
 
 static void
@@ -118,15 +123,30 @@ copy_from(const struct tsi_kernel_matrix *from, int64_t bytes, int64_t row, int6
                     column_step);
 }
 
+// Rows that are a multiple of half a page apart would compete for the same lines of the first
+// cache.
+static int64_t
+count_unpacked_rows(const struct block *block)
+{
+    enum { CONFLICT_BYTES = 2048 };
+    const struct tsi_kernel_matrix *a = &block->one->a;
+    return a->transposed || a->step * block->bytes % CONFLICT_BYTES == 0
+               ? 0
+               : block->part->rows / ROWS * ROWS;
+}
+
 static void
 pack_left(const struct block *block)
 {
     const struct tsi_matmul_part *part = block->part;
     const int64_t row_bytes = TSI_MATMUL_DEPTH * block->bytes;
-    copy_from(&block->one->a, block->bytes, part->row, block->inner, part->rows, block->depth,
-              part->left, row_bytes);
-    memset((char *)part->left + part->rows * row_bytes, 0,
-           (size_t)((ROWS - part->rows % ROWS) % ROWS * row_bytes));
+    const int64_t rows = part->rows - block->unpacked_rows;
+    if (rows > 0) {
+        copy_from(&block->one->a, block->bytes, part->row + block->unpacked_rows, block->inner,
+                  rows, block->depth, part->left, row_bytes);
+        memset((char *)part->left + rows * row_bytes, 0,
+               (size_t)((ROWS - rows % ROWS) % ROWS * row_bytes));
+    }
 }
 
 // Makes panels of the width of a tile. Dense rows are read along their length.
@@ -186,13 +206,17 @@ multiply_strip(const struct block *block, int64_t first)
     const int64_t end = one->is_symmetric
                             ? tsi_number_smaller(block->columns, row + rows - block->column)
                             : block->columns;
+    const bool is_packed = first >= block->unpacked_rows;
     struct tile tile = {.depth = block->depth,
-                        .a = (const char *)block->part->left +
-                             first * TSI_MATMUL_DEPTH * block->bytes,
+                        .a_step = is_packed ? TSI_MATMUL_DEPTH : one->a.step,
                         .c_step_bytes = one->n * block->bytes,
                         .add = one->add || block->inner > 0};
-    tile.ahead = (uintptr_t)(tile.a + block->bytes * ROWS * TSI_MATMUL_DEPTH);
-    for (int64_t j = 0; j < end; j += width, tile.ahead += (uintptr_t)ROWS * 8 * LINE_BYTES) {
+    const int64_t a_step_bytes = tile.a_step * block->bytes;
+    tile.a = is_packed
+                 ? (const char *)block->part->left + (first - block->unpacked_rows) * a_step_bytes
+                 : (const char *)one->a.data + row * a_step_bytes + block->inner * block->bytes;
+    tile.ahead = (uintptr_t)tile.a + (uintptr_t)(ROWS * a_step_bytes);
+    for (int64_t j = 0; j < end; j += width, tile.ahead += (uintptr_t)a_step_bytes) {
         tile.b = (const char *)block->part->right + j * block->depth * block->bytes;
         tile.c = (char *)one->c + row * tile.c_step_bytes + (block->column + j) * block->bytes;
         if (rows == ROWS && j + width <= block->columns) {
@@ -213,6 +237,7 @@ TSI_ISA_NAME(tsi_isa_matmul_large)(const struct tsi_kernel_stack *one,
                           .part = part,
                           .multiply = one->dtype == TESS_F32 ? tile_float : tile_double,
                           .bytes = one->dtype == TESS_F32 ? sizeof(float) : sizeof(double)};
+    block.unpacked_rows = count_unpacked_rows(&block);
     for (; block.inner < one->k; block.inner += depth) {
         block.depth = tsi_number_smaller(depth, one->k - block.inner);
         pack_left(&block);

@@ -170,6 +170,15 @@ def test_eigenvalues():
         close(linalg.eigvals(x), values)
 
 
+@pytest.mark.parametrize("dtype", ["f4", "f8"])
+def test_eigenvalues_of_a_real_matrix_are_real_or_exactly_conjugate(dtype):
+    a = np.random.default_rng(0).normal(size=(2, 41, 41)).astype(dtype)
+    values = linalg.eigvals(da.from_array(a, (1, 20, 30))).compute()
+    assert values.dtype == np.result_type(dtype, "c8")
+    np.testing.assert_array_equal(np.sort(values), np.sort(values.conj()))
+    np.testing.assert_allclose(np.sort(values), np.sort(np.linalg.eigvals(a)), atol=1e-3)
+
+
 @pytest.mark.sample(1)
 @pytest.mark.parametrize("dtype", DTYPES)
 def test_spectra_in_phases(dtype):

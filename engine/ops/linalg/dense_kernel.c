@@ -21,6 +21,9 @@ tess_dtype
 tsi_dense_dtype(const char *form, int box, tess_dtype first)
 {
     const char letter = form[WORD_LETTERS * box];
+    if (letter == 'C') {
+        return tsi_dtype_part(first) == TESS_F32 ? TESS_C64 : TESS_C128;
+    }
     return letter == 'I' ? TESS_I64 : letter == 'R' ? tsi_dtype_part(first) : first;
 }
 

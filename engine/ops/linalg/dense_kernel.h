@@ -33,8 +33,8 @@ struct tsi_dense_shape {
 };
 
 // The `form` of its descriptor has a word of three letters for each box: its type (T, the floating
-// type of the first; R, the type of its parts; I, int64), its rows and its columns. Equal letters
-// are equal sizes.
+// type of the first; R, the type of its parts; C, the complex type of those; I, int64), its rows
+// and its columns. Equal letters are equal sizes.
 typedef tess_status tsi_dense_kernel(struct tsi_dense_job *job);
 
 // The elements that a kernel takes at most if the first input and the first result are no larger

@@ -30,8 +30,8 @@ decompose(struct tsi_builder *builder, tess_array *x, enum kind kind)
     tess_array *a = tsi_matrix_square(x);
     a = kind == UPPER ? tsi_matrix_adjoint(a) : a;
     if (kind == GENERAL) {
-        in_one_task(has_vectors ? &tsi_dense_eig_descriptor : &tsi_dense_eigvals_descriptor,
-                    tess_cast(a, tess_dtype_promote(a->dtype, TESS_C64)), builder->results);
+        in_one_task(has_vectors ? &tsi_dense_eig_descriptor : &tsi_dense_eigvals_descriptor, a,
+                    builder->results);
     } else if (tsi_jacobi_is_needed(a, 1, has_vectors)) {
         tsi_jacobi_eigh(a, builder->results);
     } else if (tsi_phases_suit(a)) {

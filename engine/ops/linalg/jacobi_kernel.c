@@ -167,7 +167,8 @@ rotate(struct tsi_dense_job *job)
     rotation.norm = fmax(*note(x, 0, NORM), *note(x, x.rows - 1, NORM));
     bool rests = x.rows <= sweep->height || has_rested(x, sweep->rounds);
     if (!rests) {
-        tsi_lapack_herk(x.dtype, x.rows, rotation.x.columns, x.data, x.step, rotation.square.data);
+        tsi_lapack_herk(x.dtype, 'L', x.rows, rotation.x.columns, 1, x.data, x.step, 0,
+                        rotation.square.data);
         tsi_dense_clear_below(rotation.square);
         if (!tsi_dense_is_finite(rotation.square)) {
             return job->task->fail(job->task, TESS_EINVAL, "the matrix is not finite");

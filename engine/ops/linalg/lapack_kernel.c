@@ -44,7 +44,7 @@ trsm strsm_, dtrsm_, ctrsm_, ztrsm_;
     ROW(cgebrd_) ROW(zgebrd_) ROW(sstedc_) ROW(dstedc_) ROW(sbdsdc_) ROW(dbdsdc_) \
     ROW(slaed8_) ROW(dlaed8_) ROW(slaed9_) ROW(dlaed9_) \
     ROW(ssyrk_) ROW(dsyrk_) ROW(cherk_) ROW(zherk_) \
-    ROW(ssyevd_) ROW(dsyevd_) ROW(cheevd_) ROW(zheevd_) ROW(cgeev_) ROW(zgeev_)
+    ROW(ssyevd_) ROW(dsyevd_) ROW(cheevd_) ROW(zheevd_) ALL_TYPES(ROW, geev_)
 // clang-format on
 
 // Calls the routine of single or of double precision.
@@ -120,12 +120,13 @@ tsi_lapack_gemm(tess_dtype dtype, const char how[2], int m, int n, int k, double
 }
 
 void
-tsi_lapack_herk(tess_dtype dtype, int n, int k, const void *a, int a_step, void *c)
+tsi_lapack_herk(tess_dtype dtype, char triangle, int n, int k, double alpha, const void *a,
+                int a_step, double beta, void *c)
 {
-    const union number factors[2] = {number_of(dtype, 1), number_of(dtype, 0)};
+    const union number factors[2] = {number_of(dtype, alpha), number_of(dtype, beta)};
     herk *const of_reals = is_single(dtype) ? lapack.ssyrk_ : lapack.dsyrk_;
     herk *const of_pairs = is_single(dtype) ? lapack.cherk_ : lapack.zherk_;
-    (is_complex(dtype) ? of_pairs : of_reals)("L", "C", &n, &k, &factors[0], a, &a_step,
+    (is_complex(dtype) ? of_pairs : of_reals)(&triangle, "C", &n, &k, &factors[0], a, &a_step,
                                               &factors[1], c, &n, 1, 1);
 }
 
@@ -350,7 +351,13 @@ tsi_lapack_geev(tess_dtype dtype, char job, int n, void *a, void *values, void *
 {
     const struct work parts = divide_work(dtype, 'N', n, n, work);
     int info = 0;
-    CALL_PAIR(dtype, cgeev_, zgeev_, "N", &job, &n, a, &n, values, NULL, &n, vectors, &n, work,
-              &parts.count, parts.reals, &info, 1, 1);
+    if (is_complex(dtype)) {
+        CALL_PAIR(dtype, cgeev_, zgeev_, "N", &job, &n, a, &n, values, NULL, &n, vectors, &n, work,
+                  &parts.count, parts.reals, &info, 1, 1);
+    } else {
+        void *imaginary = (char *)values + (size_t)n * tess_dtype_bytes(dtype);
+        CALL_PAIR(dtype, sgeev_, dgeev_, "N", &job, &n, a, &n, values, imaginary, NULL, &n, vectors,
+                  &n, work, &parts.count, &info, 1, 1);
+    }
     return info;
 }

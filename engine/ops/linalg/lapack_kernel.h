@@ -24,8 +24,9 @@ void tsi_lapack_gemm(tess_dtype dtype, const char how[2], int m, int n, int k, d
 void tsi_lapack_trsm(tess_dtype dtype, const char how[4], int m, int n, const void *a, int a_step,
                      void *b, int b_step);
 
-// The lower triangle of aᴴ·a, where `a` is k × n; syrk for real types.
-void tsi_lapack_herk(tess_dtype dtype, int n, int k, const void *a, int a_step, void *c);
+// One triangle of c = alpha·aᴴ·a + beta·c, where `a` is k × n; syrk for real types.
+void tsi_lapack_herk(tess_dtype dtype, char triangle, int n, int k, double alpha, const void *a,
+                     int a_step, double beta, void *c);
 
 // Of the lower triangle.
 int tsi_lapack_potrf(tess_dtype dtype, int n, void *a);
@@ -97,7 +98,8 @@ int tsi_lapack_gesdd(tess_dtype dtype, char job, int m, int n, void *a, void *s,
 // Of the lower triangle; syevd for real types.
 int tsi_lapack_heevd(tess_dtype dtype, char job, int n, void *a, void *values, void *work);
 
-// Of complex types, with the vectors on the right.
+// With the vectors on the right. For real types, `values` gets all real parts and then all
+// imaginary ones, and the two columns of a conjugate pair are the parts of its first vector.
 int tsi_lapack_geev(tess_dtype dtype, char job, int n, void *a, void *values, void *vectors,
                     void *work);
 

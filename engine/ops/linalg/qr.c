@@ -10,8 +10,9 @@
 
 #include "engine/ops/linalg/tall.h"
 
-// Each step waits for one SVD of this size.
-enum { WIDTH_MAX = 512 };
+// Each step forms the Q of its columns and waits for an SVD of their number, so narrow steps waste
+// less. But each step also passes over the rest of the matrix, so large matrices get wide ones.
+enum { WIDTH_MIN = 128, WIDTH_MAX = 512, STEPS_WANTED = 8 };
 
 struct reflection {
     tess_array *q;
@@ -94,7 +95,10 @@ static void
 factor_tiles(tess_array *x, int64_t added, tess_array *made[2])
 {
     const int64_t own = tsi_matrix_tile(x);
-    const int64_t parts = tsi_matrix_shorter(x) <= own ? 1 : (own - 1) / WIDTH_MAX + 1;
+    const int64_t longer = tsi_number_larger(tsi_matrix_rows(x), tsi_matrix_columns(x));
+    const int64_t width =
+        tsi_number_smaller(tsi_number_larger(longer / STEPS_WANTED, WIDTH_MIN), WIDTH_MAX);
+    const int64_t parts = tsi_matrix_shorter(x) <= own ? 1 : (own - 1) / width + 1;
     const int64_t tile = tsi_matrix_widen(x, (own - 1) / parts + 1);
     struct reflection reflections[TSI_MATRIX_STEPS_MAX];
     tess_array *rows[TSI_MATRIX_STEPS_MAX];

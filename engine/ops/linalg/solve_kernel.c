@@ -33,7 +33,16 @@ copy_and_row(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_sh
     return input.rows * input.columns + result.columns;
 }
 
-// c − a·b of inputs c, a, b. With `is_adjoint` it is bᴴ.
+static bool
+is_on_diagonal(const struct tsi_dense_job *job)
+{
+    const tess_box *box = &job->task->results[0];
+    return box->start[box->ndim - 2] == box->start[box->ndim - 1] &&
+           job->matrix[3].rows == job->matrix[3].columns;
+}
+
+// c − a·b of inputs c, a, b. With `is_adjoint` it is Cholesky's update c − a·bᴴ, where `a` and `b`
+// are rows of one matrix. A tile on the diagonal then gets only its lower triangle.
 static tess_status
 subtract(struct tsi_dense_job *job)
 {
@@ -46,7 +55,12 @@ subtract(struct tsi_dense_job *job)
         return tsi_function_refuse(job->task);
     }
     tsi_dense_copy(result, job->matrix[0]);
-    subtract_product(result, a, b, is_adjoint);
+    if (is_adjoint && is_on_diagonal(job)) {
+        tsi_lapack_herk(job->dtype, 'U', result.rows, a.columns, -1, a.data, a.step, 1,
+                        result.data);
+    } else {
+        subtract_product(result, a, b, is_adjoint);
+    }
     return TESS_OK;
 }
 TSI_DENSE_FUNCTION(subtract, subtract, NULL)

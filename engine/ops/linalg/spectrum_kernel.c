@@ -104,23 +104,61 @@ for_eig(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape r
     return input.rows * input.rows + for_values(dtype, input, result);
 }
 
-// The eigenvalues of any complex matrix, and perhaps its vectors.
+// The real and the imaginary parts of a complex matrix, in alternate columns.
+static struct tsi_dense
+parts_of(struct tsi_dense x)
+{
+    return (struct tsi_dense){x.data, tsi_dtype_part(x.dtype), x.rows, 2 * x.columns, 2 * x.step};
+}
+
+// Converts what geev returns for a real matrix. `vectors` has one vector in each row.
+static void
+make_complex(struct tsi_dense_job *job, struct tsi_dense values, struct tsi_dense vectors)
+{
+    const int n = values.columns;
+    for (int j = 0; j < n; j++) {
+        tsi_dense_set(parts_of(job->matrix[1]), 0, 2 * j, tsi_dense_get(values, 0, j));
+        tsi_dense_set(parts_of(job->matrix[1]), 0, 2 * j + 1, tsi_dense_get(values, 1, j));
+    }
+    if (job->task->result_count == 1) {
+        return;
+    }
+    const struct tsi_dense out = parts_of(job->matrix[2]);
+    for (int j = 0; j < n; j++) {
+        const bool is_pair = j + 1 < n && tsi_dense_get(values, 1, j) != 0;
+        for (int i = 0; i < n; i++) {
+            const double real = tsi_dense_get(vectors, j, i);
+            const double imaginary = is_pair ? tsi_dense_get(vectors, j + 1, i) : 0;
+            tsi_dense_set(out, i, 2 * j, real);
+            tsi_dense_set(out, i, 2 * j + 1, imaginary);
+            if (is_pair) {
+                tsi_dense_set(out, i, 2 * j + 2, real);
+                tsi_dense_set(out, i, 2 * j + 3, -imaginary);
+            }
+        }
+        j += is_pair;
+    }
+}
+
+// The eigenvalues of any matrix, and perhaps its vectors.
 static tess_status
 eig(struct tsi_dense_job *job)
 {
     const bool has_vectors = job->task->result_count > 1;
+    const bool is_real = tsi_dtype_part(job->dtype) == job->dtype;
     const int n = job->matrix[0].rows;
-    if (tsi_dtype_part(job->dtype) == job->dtype) {
-        return tsi_function_refuse(job->task);
-    }
     if (!tsi_dense_is_finite(job->matrix[0])) {
         return tsi_dense_fail_infinite(job->task);
     }
     void *columns = tsi_dense_take_columns(job, job->matrix[0]);
+    void *values = is_real ? tsi_dense_take(job, 2 * (int64_t)n) : job->matrix[1].data;
     void *vectors = tsi_dense_take(job, has_vectors ? (int64_t)n * n : 0);
-    const int info = tsi_lapack_geev(job->dtype, has_vectors ? 'V' : 'N', n, columns,
-                                     job->matrix[1].data, vectors, take_work(job, false));
-    if (has_vectors) {
+    const int info = tsi_lapack_geev(job->dtype, has_vectors ? 'V' : 'N', n, columns, values,
+                                     vectors, take_work(job, false));
+    if (info == 0 && is_real) {
+        make_complex(job, (struct tsi_dense){values, job->dtype, 2, n, n},
+                     (struct tsi_dense){vectors, job->dtype, n, n, n});
+    } else if (info == 0 && has_vectors) {
         tsi_dense_from_columns(job->matrix[2], vectors, n);
     }
     return tsi_dense_converged(job->task, info);
