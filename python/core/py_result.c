@@ -51,6 +51,11 @@ enum { MEMORY_FRACTION = 8 };
 // The number of kept blocks grows with the threads, each of which has a few temporary arrays.
 enum { KEPT_MIN = 8, KEPT_PER_THREAD = 4, KEPT_MAX = KEPT_PER_THREAD * TSI_THREADS_MAX };
 
+// Further blocks are kept within this size. A compute frees as much at once when it drops its log
+// of first results (_graph/reuse/result_log.py), and the next compute needs that memory again.
+enum { KEPT_BYTES_MIN = 160 << 20 };
+_Static_assert(KEPT_BYTES_MIN / BLOCK_BYTES_MIN < KEPT_MAX, "the list has room for them");
+
 // The indices of PyDataMem_SetHandler and PyDataMem_DefaultHandler in NumPy's table.
 enum { SET_HANDLER = 304, DEFAULT_HANDLER = 306 };
 
@@ -287,7 +292,8 @@ keep(struct block block, size_t bytes_max)
 {
     block.thread = pthread_self();
     pthread_mutex_lock(&mutex);
-    while (kept_count >= kept_count_max() || kept_bytes + block.bytes > bytes_max) {
+    while (kept_bytes + block.bytes > bytes_max ||
+           (kept_count >= kept_count_max() && kept_bytes + block.bytes > KEPT_BYTES_MIN)) {
         unmap_oldest();
     }
     is_watched = is_watched || start_watching();
