@@ -43,10 +43,11 @@ set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
 # and of no others; scripts/tidy.py reads this table and holds every #include against it.
 tess_layer(base engine/base LIBRARIES Threads::Threads m ${CMAKE_DL_LIBS} PkgConfig::xxhash)
 # gcc leaves the order of instructions to the processor, which looks ahead less than a group of
-# blocks of random bits takes.
+# blocks of random bits takes. With AVX-512, the source itself gives the order (isa_draw_stream.h).
+set(is_avx512 "$<STREQUAL:$<TARGET_PROPERTY:NAME>,tess_kernel_avx512>")
 set_source_files_properties(${PROJECT_SOURCE_DIR}/engine/kernel/isa_random.c
     ${PROJECT_SOURCE_DIR}/engine/kernel/isa_fold_drawn.c PROPERTIES
-    COMPILE_OPTIONS "$<$<C_COMPILER_ID:GNU>:-fschedule-insns>")
+    COMPILE_OPTIONS "$<$<AND:$<C_COMPILER_ID:GNU>,$<NOT:${is_avx512}>>:-fschedule-insns>")
 tess_layer(kernel engine/kernel DEPENDS base LIBRARIES tess_openblas_header PkgConfig::sleef)
 tess_layer(codegen engine/codegen DEPENDS base kernel)
 include(cmake/TessXbyak.cmake)
@@ -77,6 +78,7 @@ tess_layer(runtime engine/runtime
 tess_layer(ops engine/ops DEPENDS base function graph runtime)
 
 tess_shared_library(tessera)
+tess_static_library(tessera)
 
 # What the daemons alone have. CZMQ is theirs too: it keeps settings and signal handlers for a whole
 # process, which a library has to leave to the program that uses it.

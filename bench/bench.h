@@ -117,6 +117,7 @@ struct bench_suite {
 
 extern const struct bench_suite bench_suite_short;
 extern const struct bench_suite bench_suite_main;
+extern const struct bench_suite bench_suite_small;
 extern const struct bench_suite bench_suite_python;
 extern const struct bench_suite bench_suite_expressions;
 extern const struct bench_suite bench_suite_cluster;

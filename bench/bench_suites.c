@@ -10,6 +10,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_short,
 #ifdef BENCH_HAS_ALL
     &bench_suite_main,
+    &bench_suite_small,
     &bench_suite_elementwise,
     &bench_suite_reduce,
     &bench_suite_random,

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # What an installation has: the library, its headers, the manual pages, a pkg-config file, and a
-# CMake package that gives the target tessera::tessera. Programs install themselves in
-# tess_program().
+# CMake package that gives the targets tessera::tessera and tessera::tessera_static. Programs install
+# themselves in tess_program().
 
 include(CMakePackageConfigHelpers)
 
@@ -17,7 +17,8 @@ add_custom_command(OUTPUT ${fortran_module} DEPENDS ${fortran_inputs}
 add_custom_target(fortran_module DEPENDS ${fortran_module})
 add_dependencies(tessera fortran_module)
 
-install(TARGETS tessera EXPORT tessera-targets LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
+install(TARGETS tessera tessera_static EXPORT tessera-targets
+        LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install(FILES include/tessera.h include/tessera.hpp ${fortran_module}
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(DIRECTORY include/tessera DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
@@ -35,6 +36,8 @@ file(RELATIVE_PATH pc_to_prefix ${pc_dir} ${CMAKE_INSTALL_PREFIX})
 cmake_path(APPEND pc_prefix "\${pcfiledir}" ${pc_to_prefix})
 cmake_path(APPEND pc_libdir "\${prefix}" ${CMAKE_INSTALL_LIBDIR})
 cmake_path(APPEND pc_includedir "\${prefix}" ${CMAKE_INSTALL_INCLUDEDIR})
+get_target_property(pc_private tessera_static INTERFACE_LINK_LIBRARIES)
+list(JOIN pc_private " " pc_private)
 configure_file(cmake/tessera.pc.in tessera.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/tessera.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 

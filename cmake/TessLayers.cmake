@@ -86,6 +86,25 @@ function(tess_shared_library name)
     endif()
 endfunction()
 
+# libtessera.a, made of the same objects. Its users link the system libraries themselves, which are
+# named as on a command line, so that an installed target does not depend on this build.
+function(tess_static_library name)
+    get_property(objects GLOBAL PROPERTY TESS_OBJECTS)
+    set(libraries ${zmq_LDFLAGS} ${jansson_LDFLAGS} ${sleef_LDFLAGS} ${xxhash_LDFLAGS})
+    if(TARGET tess_assembler)
+        list(APPEND libraries -lstdc++)
+    endif()
+    list(APPEND libraries -lm -ldl -pthread)
+    list(REMOVE_DUPLICATES libraries)
+    add_library(${name}_static STATIC ${objects})
+    add_library(tessera::${name}_static ALIAS ${name}_static)
+    set_target_properties(${name}_static PROPERTIES LINKER_LANGUAGE C OUTPUT_NAME ${name})
+    target_include_directories(${name}_static INTERFACE
+        $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
+        $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
+    target_link_libraries(${name}_static INTERFACE ${libraries})
+endfunction()
+
 # A program of the .c files in `folder`, under bin/ of the build tree, installed with the library.
 function(tess_program name folder)
     cmake_parse_arguments(program "" "" "DEPENDS;LIBRARIES" ${ARGN})

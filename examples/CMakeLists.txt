@@ -16,3 +16,12 @@ foreach(source IN LISTS sources)
             OUTPUT_NAME ${stem} RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/examples)
     endif()
 endforeach()
+
+# Without OpenMP, this example runs its simulation on one thread. ThreadSanitizer does not understand
+# the barriers of OpenMP.
+find_package(OpenMP QUIET COMPONENTS C)
+if(OpenMP_C_FOUND AND NOT TESSERA_SANITIZE STREQUAL "thread")
+    target_link_libraries(example_in_situ PRIVATE OpenMP::OpenMP_C)
+else()
+    target_compile_options(example_in_situ PRIVATE -Wno-unknown-pragmas)
+endif()

@@ -76,6 +76,7 @@
 #include "tessera/apply.h"
 #include "tessera/buffer.h"
 #include "tessera/compute.h"
+#include "tessera/prepared.h"
 #include "tessera/dlpack.h"
 #include "tessera/store.h"
 #include "tessera/series.h"

@@ -18,6 +18,7 @@
 #define TESSERA_HPP
 
 #include <complex>
+#include <iterator>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -159,6 +160,9 @@ class session
     template <class T>
     array from_copy(const T *elements, tess_shape shape,
                     tess_chunks chunks = TESS_CHUNKS_AUTO) const;
+
+    // Returns a placeholder for buffers of T in C order. See tess_placeholder().
+    template <class T> array placeholder(tess_shape shape, tess_chunks chunks = TESS_CHUNKS_AUTO) const;
 
     // Returns an array that takes ownership of a DLManagedTensorVersioned or a DLManagedTensor,
     // even if it throws. See tess_from_dlpack().
@@ -466,6 +470,13 @@ session::from_copy(const T *elements, tess_shape shape, tess_chunks chunks) cons
     return make(tess_from_memory_copy, elements, dtype_of<T>, shape, nullptr, chunks);
 }
 
+template <class T>
+array
+session::placeholder(tess_shape shape, tess_chunks chunks) const
+{
+    return make(tess_placeholder, dtype_of<T>, shape, nullptr, chunks);
+}
+
 template <class Tensor>
 array
 session::from_dlpack(Tensor *tensor, tess_chunks chunks) const
@@ -509,6 +520,63 @@ class series
   private:
     session home_;
     std::shared_ptr<tess_series> handle_;
+};
+
+// Expressions of placeholders that run many times. See tess_prepare(). A buffer is any contiguous
+// container, or a pointer with a number of elements. It must stay in place while runs use it.
+class prepared
+{
+  public:
+    // Prepares one or more results. Throws `error` on failure, as all methods do.
+    template <class... Array>
+    explicit prepared(const array &first, const Array &...others) : home_(first.home())
+    {
+        const detail::call_guard guard;
+        tess_array *const results[] = {first.get(), others.get()...};
+        tess_prepared *made = nullptr;
+        home_.check((tess_prepare)(results, 1 + sizeof...(others), &made));
+        handle_.reset(made, [home = home_](tess_prepared *one) { tess_prepared_free(one); });
+    }
+
+    // Returns the C handle, which this object still owns.
+    tess_prepared *get() const
+    {
+        return handle_.get();
+    }
+    // Makes later runs read `placeholder` from a buffer.
+    template <class T> void bind_input(const array &placeholder, const T *data, size_t count)
+    {
+        static_assert(dtype_of<T> != TESS_NONE, "this type is not a dtype");
+        const detail::call_guard guard;
+        home_.check(tess_prepared_bind_input_typed(get(), placeholder.get(), data, count * sizeof(T), dtype_of<T>, nullptr));
+    }
+    template <class Buffer> void bind_input(const array &placeholder, const Buffer &buffer)
+    {
+        bind_input(placeholder, std::data(buffer), std::size(buffer));
+    }
+    template <class Buffer> void bind_input(const array &, const Buffer &&) = delete;
+    // Makes later runs write result number `index` to a buffer, without converting its elements.
+    template <class T> void bind_output(int index, T *out, size_t count)
+    {
+        static_assert(dtype_of<T> != TESS_NONE, "this type is not a dtype");
+        const detail::call_guard guard;
+        home_.check(
+            tess_prepared_bind_output_typed(get(), index, out, count * sizeof(T), dtype_of<T>, nullptr));
+    }
+    template <class Buffer> void bind_output(int index, Buffer &buffer)
+    {
+        bind_output(index, std::data(buffer), std::size(buffer));
+    }
+    // Computes the results into their buffers.
+    void run()
+    {
+        const detail::call_guard guard;
+        home_.check((tess_prepared_run)(get()));
+    }
+
+  private:
+    session home_;
+    std::shared_ptr<tess_prepared> handle_;
 };
 
 // Calls a C function and returns the resulting array. At least one argument must be an array.

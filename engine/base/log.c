@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -24,6 +25,7 @@
 #include "engine/base/file_limit.h"
 #include "engine/base/hash.h"
 #include "engine/base/log_ring.h"
+#include "tessera/session.h"
 
 // A pipe takes a write of up to 4,096 bytes in one piece.
 enum { LINE_MAX_BYTES = 4096, TAIL_BYTES = 16, TEXT_BYTES = 3072, PIECE_BYTES = 8 };
@@ -44,6 +46,35 @@ static const char *const level_names[] = {
 static atomic_int level_max = TSI_LOG_INFO;
 static atomic_bool json_lines = false;
 static atomic_int user_descriptor = STDERR_FILENO;
+
+static pthread_rwlock_t callback_lock = PTHREAD_RWLOCK_INITIALIZER;
+static void (*callback)(void *user, const char *text);
+static void *callback_user;
+
+void
+tess_on_warning(void (*warn)(void *user, const char *text), void *user)
+{
+    pthread_rwlock_wrlock(&callback_lock);
+    callback = warn;
+    callback_user = user;
+    pthread_rwlock_unlock(&callback_lock);
+}
+
+// Returns false if the program has no callback. `event` may be NULL.
+static bool
+pass_to_callback(const char *event, const char *text)
+{
+    pthread_rwlock_rdlock(&callback_lock);
+    const bool has_callback = callback != NULL;
+    if (has_callback) {
+        char whole[LINE_MAX_BYTES];
+        snprintf(whole, sizeof whole, "%s%s%s", event != NULL ? event : "",
+                 event != NULL && text[0] != '\0' ? ": " : "", text);
+        callback(callback_user, whole);
+    }
+    pthread_rwlock_unlock(&callback_lock);
+    return has_callback;
+}
 
 void
 tsi_log_setup(enum tsi_log_level level, bool json)
@@ -237,7 +268,9 @@ tsi_log(enum tsi_log_level level, const char *event, const char *format, ...)
         text[0] = '\0';
     }
     va_end(arguments);
-    write_line(STDERR_FILENO, level, event, text);
+    if (level > TSI_LOG_WARNING || !pass_to_callback(event, text)) {
+        write_line(STDERR_FILENO, level, event, text);
+    }
     errno = saved_errno;
 }
 
@@ -250,7 +283,8 @@ tsi_log_for_user(const char *text)
     for (const char *at = text; *at != '\0'; at++) {
         hash = tsi_hash_add(hash, (unsigned char)*at);
     }
-    if (tsi_log_on(TSI_LOG_WARNING) && atomic_exchange(&logged[hash % REMEMBERED], hash) != hash) {
+    if (tsi_log_on(TSI_LOG_WARNING) && atomic_exchange(&logged[hash % REMEMBERED], hash) != hash &&
+        !pass_to_callback(NULL, text)) {
         write_line(atomic_load(&user_descriptor), TSI_LOG_WARNING, "from tessera", text);
     }
 }

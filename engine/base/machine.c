@@ -13,6 +13,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "engine/base/affinity.h"
 #include "engine/base/cgroup.h"
 #include "engine/base/clock.h"
 #include "engine/base/number.h"
@@ -56,8 +57,9 @@ group_limits(void)
 int
 tsi_machine_processors(void)
 {
-    const int of_openmp = tsi_openmp_processors();
-    const int allowed = of_openmp > 0 ? of_openmp : affinity_processors();
+    const cpu_set_t *chosen = tsi_affinity_chosen();
+    const int count = chosen != NULL ? CPU_COUNT(chosen) : tsi_openmp_processors();
+    const int allowed = count > 0 ? count : affinity_processors();
     const int quota = group_limits().processors;
     return allowed < quota ? allowed : quota;
 }

@@ -7,8 +7,8 @@
 
 #include <stdint.h>
 
-// Processors: the affinity mask or the places of OpenMP (openmp.h), cut by the cpu.max of the
-// control group and all above it; at least 1.
+// The number of processors that new threads get (affinity.h), limited by the cpu.max of the control
+// group and all above it. It is at least 1.
 int tsi_machine_processors(void);
 
 // The default number of threads for `processors`. Beyond 64, each needs a minimum of memory and of

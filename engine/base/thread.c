@@ -8,15 +8,15 @@
 #include <errno.h>
 #include <signal.h>
 
+#include "engine/base/affinity.h"
 #include "engine/base/clock.h"
-#include "engine/base/openmp.h"
 
 int
 tsi_thread_create(pthread_t *thread, void *(*run)(void *), void *argument)
 {
     pthread_attr_t attributes;
     pthread_attr_init(&attributes);
-    tsi_openmp_unbind(&attributes);
+    tsi_affinity_apply(&attributes);
     const int result = pthread_create(thread, &attributes, run, argument);
     pthread_attr_destroy(&attributes);
     return result;

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// As pthread_create(), but the thread does not inherit a binding by OpenMP (openmp.h).
+// As pthread_create(), but affinity.h decides on which processors the thread runs.
 int tsi_thread_create(pthread_t *thread, void *(*run)(void *), void *argument);
 
 // As tsi_thread_create(), but the thread blocks all signals, so that they reach the program's own

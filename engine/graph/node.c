@@ -294,11 +294,14 @@ inherit(struct tess_array *node)
         node->kind == TSI_NODE_MEMORY || node->kind == TSI_NODE_FILE || node->kind == TSI_NODE_CALL;
     node->has_functions = tsi_node_is_tied(node);
     node->repeats_persist = false;
+    node->needs_binding = node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL &&
+                          node->memory.lease->is_placeholder;
     for (int i = 0; i < node->operand_count; i++) {
         const struct tess_array *operand = node->operand[i];
         node->steps = operand->steps > node->steps ? operand->steps : node->steps;
         node->may_change = node->may_change || operand->may_change;
         node->has_functions = node->has_functions || operand->has_functions;
+        node->needs_binding = node->needs_binding || operand->needs_binding;
         node->repeats_persist =
             node->repeats_persist || (operand->repeats_persist && !operand->kept);
         if (operand->burden.bytes > node->burden.bytes) {
@@ -449,6 +452,7 @@ tsi_node_become(struct tess_array *node, struct tess_array *same)
     node->steps = same->steps;
     node->may_change = same->may_change;
     node->has_functions = same->has_functions;
+    node->needs_binding = same->needs_binding;
     memcpy(node->grid.axis, same->grid.axis, sizeof node->grid.axis);
     (void)keep_bounds(node); // which are shared, so it takes no memory
     __atomic_store_n(&node->kind, TSI_NODE_VIEW, __ATOMIC_RELEASE);

@@ -74,6 +74,8 @@ struct tsi_node_lease {
     void *user;
     bool is_own;                 // the library allocated it (copy_to.c)
     bool is_copy;                // of a lease in another session
+    bool is_placeholder;         // `data` is NULL, except while a prepared compute runs
+    uint64_t placeholder_serial; // of the array that tess_placeholder() returned
     struct tsi_node_lease *next; // of those to be told, in the session
 };
 
@@ -234,6 +236,8 @@ struct tess_array {
     bool may_change : 1;
     // It is made of such an array that was persisted in another session, and is computed again.
     bool repeats_persist : 1;
+    // It is a placeholder or is made of one, so only a prepared compute may read its elements.
+    bool needs_binding : 1;
     bool has_functions;   // it is made of a call that has inputs and a tied array, or is one
     bool kept;            // a backend keeps its chunks
     bool is_cached;       // CUT: a backend keeps its chunks for as long as that is convenient

@@ -87,7 +87,8 @@ struct tess_session {
     bool is_local;            // the caller's memory is read where it is
     uint32_t disabled_passes; // of the optimizer (engine/optimize/optimize.h)
     struct tsi_backend *backend;
-    struct tess_future *futures; // that the user has not freed, of the runtime
+    struct tess_future *futures;    // that the user has not freed, of the runtime
+    struct tess_prepared *prepared; // likewise
     struct tess_report report;
     struct tess_worker_report *worker_reports; // of the same compute; each name follows in memory
     struct tsi_tally *tally;   // of the same; NULL until a scheduler was asked for it

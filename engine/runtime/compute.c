@@ -93,8 +93,9 @@ tsi_compute_check_all(const char *call, struct tess_array *const *arrays, int co
     return TESS_OK;
 }
 
-static tess_status
-check_output(const char *call, const struct tess_array *x, const void *out, size_t bytes)
+tess_status
+tsi_compute_check_output(const char *call, const struct tess_array *x, const void *out,
+                         size_t bytes)
 {
     char text[256];
     const size_t needed = tess_array_bytes(x);
@@ -205,23 +206,28 @@ tsi_compute_start(struct tess_future *future)
     future->backend->submit(future->backend, tsi_future_ref(future));
 }
 
-// Plans and starts. `*future` is set if the result is TESS_OK. With `is_awaited` the caller waits
-// for it at once, so this thread may do the work.
+void
+tsi_compute_start_into(struct tess_future *future, const struct tsi_future_output *outputs,
+                       bool is_awaited)
+{
+    for (int i = 0; i < future->target_count && outputs != NULL; i++) {
+        future->outputs[i] = outputs[i];
+    }
+    tsi_future_link_targets(future);
+    future->is_awaited = is_awaited && future->session->options.on_progress == NULL;
+    tsi_cut_job_start(future);
+}
+
+// Plans and starts. `*future` is set if the result is TESS_OK.
 static tess_status
 start(const char *call, const struct tsi_plan_target *targets, int count,
       const struct tsi_future_output *outputs, bool is_awaited, struct tess_future **future)
 {
     const tess_status status = tsi_compute_plan(call, TSI_PURPOSE_COMPUTE, targets, count, future);
-    if (status != TESS_OK) {
-        return status;
+    if (status == TESS_OK) {
+        tsi_compute_start_into(*future, outputs, is_awaited);
     }
-    for (int i = 0; i < count && outputs != NULL; i++) {
-        (*future)->outputs[i] = outputs[i];
-    }
-    tsi_future_link_targets(*future);
-    (*future)->is_awaited = is_awaited && targets[0].array->session->options.on_progress == NULL;
-    tsi_cut_job_start(*future);
-    return TESS_OK;
+    return status;
 }
 
 tess_status
@@ -254,9 +260,8 @@ finish(struct tess_future *future)
     return status;
 }
 
-// The chunks of a result do not show in the caller's memory, so a last rechunk is left out.
-static struct tess_array *
-without_last_rechunk(struct tess_array *x)
+struct tess_array *
+tsi_compute_without_last_rechunk(struct tess_array *x)
 {
     if (x->kind != TSI_NODE_VIEW || x->kept || !x->session->is_local) {
         return x;
@@ -294,10 +299,11 @@ start_compute(const char *call, struct tess_array *const *arrays, void *const *o
     for (int i = 0; i < count && status == TESS_OK; i++) {
         outputs[i] = (struct tsi_future_output){outs[i], bytes[i], sinks != NULL ? sinks[i] : NULL};
         targets[i] = (struct tsi_plan_target){
-            .array = outputs[i].sink != NULL ? arrays[i] : without_last_rechunk(arrays[i]),
+            .array =
+                outputs[i].sink != NULL ? arrays[i] : tsi_compute_without_last_rechunk(arrays[i]),
             .mode = TSI_TARGET_DELIVER};
         if (outputs[i].sink == NULL || outs[i] != NULL) {
-            status = check_output(call, arrays[i], outs[i], bytes[i]);
+            status = tsi_compute_check_output(call, arrays[i], outs[i], bytes[i]);
         }
     }
     if (status == TESS_OK) {

@@ -25,6 +25,17 @@ tess_status tsi_compute_check_all(const char *call, struct tess_array *const *ar
 // session, so no snapshots are taken for it.
 tess_status tsi_compute_persist_alone(struct tess_array *x);
 
+// Whether `out` has room for the sound array `x`.
+tess_status tsi_compute_check_output(const char *call, const struct tess_array *x, const void *out,
+                                     size_t bytes);
+
+// buffer.c: whether a buffer with elements of `dtype`, which may be unknown, can hold those of the
+// sound array `x`.
+tess_status tsi_compute_check_dtype(const char *call, const struct tess_array *x, tess_dtype dtype);
+
+// The array to plan for a result that goes to the caller's memory, where its chunks do not show.
+struct tess_array *tsi_compute_without_last_rechunk(struct tess_array *x);
+
 // buffer.c: warns, once a session, of a buffer that has just the size of wider elements than those
 // of its array. The arrays are sound.
 void tsi_compute_doubt_buffers(struct tess_array *const *arrays, const size_t *bytes, int count);
@@ -41,6 +52,11 @@ tess_status tsi_compute_plan(const char *call, enum tsi_purpose purpose,
 // failure, the compute that needs the arrays tries again.
 tess_status tsi_compute_cut_loops(struct tess_session *session);
 void tsi_compute_start(struct tess_future *future);
+
+// Starts a planned future with one output for each target, or with NULL. If `is_awaited`, the
+// caller waits for it at once, so this thread may do the work.
+void tsi_compute_start_into(struct tess_future *future, const struct tsi_future_output *outputs,
+                            bool is_awaited);
 
 // Tells the planner how much one task may read only to write longer spans of a file, and how much
 // of chunks that it uses in part: parts of the memory of these workers.

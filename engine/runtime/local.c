@@ -73,14 +73,9 @@ expected_bytes(const struct tsi_local *local)
 }
 
 static void
-local_submit(struct tsi_backend *backend, struct tess_future *future)
+submit_to_cores(struct tsi_local *local, struct tess_future *future)
 {
-    struct tsi_local *local = (struct tsi_local *)backend;
     struct tsi_local_job *job = tsi_calloc(1, sizeof *job);
-    tsi_exec_look_up(future->plan.program, NULL);
-    future->progress.workers = 1;
-    future->tally = tsi_tally_new(future->plan.program);
-    future->report.program_bytes = tsi_program_encoded_bytes(future->plan.program);
     tsi_cache_fit((uint64_t)expected_bytes(local)); // not to the sum of all open sessions
     tsi_pages_hold(1);
     pthread_mutex_lock(&local->lock);
@@ -97,7 +92,6 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
     job->future = future;
     job->refs = 1;
     job->plan = future->plan;
-    job->plan.program->is_embedded = true;
     future->plan_taken = true;
     job->used_by_sched = true;
     future->backend_data = job;
@@ -115,6 +109,25 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
         tsi_local_move(local);
     }
     tsi_local_help_and_unlock(local, future);
+}
+
+static void
+local_submit(struct tsi_backend *backend, struct tess_future *future)
+{
+    struct tsi_local *local = (struct tsi_local *)backend;
+    struct tsi_program *program = future->plan.program;
+    program->is_embedded = true;
+    tsi_exec_look_up(program, NULL);
+    future->progress.workers = 1;
+    future->tally = tsi_tally_new(program);
+    if (future->report.program_bytes == 0) { // a prepared compute remembers it
+        future->report.program_bytes = tsi_program_encoded_bytes(program);
+    }
+    if (tsi_local_run_directly(local, future)) {
+        tsi_future_unref(future);
+    } else {
+        submit_to_cores(local, future);
+    }
 }
 
 static void

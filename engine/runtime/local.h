@@ -155,6 +155,10 @@ struct tsi_buf *tsi_local_span_of(struct tsi_buf *chunk);
 void tsi_local_hand_over(struct tsi_local_job *job, struct tsi_attempt_slot *slot,
                          const tsi_key *keys);
 
+// local_direct.c: runs a small job on the session's thread and ends its future. Returns false if
+// the job needs the cores. The lock is not held.
+bool tsi_local_run_directly(struct tsi_local *local, struct tess_future *future);
+
 // local_tally.c: counts finished tasks, and after a round of the pump what threads waited for.
 void tsi_local_tally_done(struct tsi_local *local, const struct tsi_completion *items,
                           size_t count);
@@ -183,6 +187,7 @@ void tsi_local_settle_job(struct tsi_local *local, struct tsi_local_job *job);
 // The numbers by which the cores know the one worker and the one client.
 #define TSI_LOCAL_WORKER UINT32_C(1)
 #define TSI_LOCAL_CLIENT UINT32_C(2)
+#define TSI_LOCAL_WORKER_NAME "embedded"
 
 // local_thread.c: what each thread runs; `argument` is the struct tsi_local.
 void *tsi_local_thread(void *argument);

@@ -93,7 +93,7 @@ tsi_local_join_worker(struct tsi_local *local)
     event.worker_joined.threads = local->thread_count;
     event.worker_joined.memory_bytes = local->memory_bytes;
     event.worker_joined.spill_bytes = local->spill_bytes;
-    event.worker_joined.name = "embedded";
+    event.worker_joined.name = TSI_LOCAL_WORKER_NAME;
     local->joined = true; // until the core says otherwise
     tsi_local_sched_event(local, &event);
 }

@@ -274,6 +274,23 @@ warn_of_overwritten_sources(const struct tsi_cut_sources *sources)
     }
 }
 
+static tess_status
+check_placeholders(const struct tsi_planning *planning, const struct tsi_plan_target *targets,
+                   int count)
+{
+    const bool is_unbound =
+        tsi_planning_runs(planning) && planning->purpose != TSI_PURPOSE_PREPARED;
+    for (int i = 0; i < count && is_unbound; i++) {
+        if (targets[i].array->needs_binding) {
+            return tsi_error_set(planning->error, TESS_EINVAL,
+                                 "%s depends on a placeholder, which has values only during "
+                                 "tess_prepared_run()",
+                                 targets[i].array->name);
+        }
+    }
+    return TESS_OK;
+}
+
 tess_status
 tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *targets, int count)
 {
@@ -284,6 +301,9 @@ tsi_planning_run(struct tsi_planning *planning, const struct tsi_plan_target *ta
         tsi_cut_job_settle_all(session);
     } else if (planning->purpose == TSI_PURPOSE_COMPUTE) {
         planning->purpose = TSI_PURPOSE_PERSIST;
+    }
+    if (check_placeholders(planning, targets, count) != TESS_OK) {
+        return planning->error->status;
     }
     for (int i = 0; i < count && tsi_planning_runs(planning); i++) {
         warn_of_repeated_persist(session, targets[i].array);

@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/affinity.h"
 #include "engine/base/memory.h"
 #include "engine/kernel/kernel.h"
 #include "engine/runtime/compute.h"
 #include "engine/runtime/forked.h"
 #include "engine/runtime/outputs.h"
+#include "engine/runtime/prepared.h"
 #include "engine/runtime/variables.h"
 #include "engine/task/caller.h"
 
@@ -51,6 +53,24 @@ read_kept(struct tess_array *x, void *out, size_t bytes)
     return status == TESS_OK;
 }
 
+// `where` is NULL for the embedded runtime. Returns NULL after a failure.
+static struct tsi_backend *
+start_backend(const char *where, const struct tess_session_options *options,
+              struct tsi_error *error)
+{
+    cpu_set_t set;
+    const bool has_set = options->processor_count != 0;
+    if (has_set &&
+        tsi_affinity_make(&set, options->processors, options->processor_count, error) != TESS_OK) {
+        return NULL;
+    }
+    tsi_affinity_choose(has_set ? &set : NULL);
+    struct tsi_backend *backend =
+        where == NULL ? tsi_local_open(options, error) : tsi_remote_open(where, options, error);
+    tsi_affinity_choose(NULL);
+    return backend;
+}
+
 static void
 open_backend(struct tess_session *session, const char *where)
 {
@@ -61,8 +81,7 @@ open_backend(struct tess_session *session, const char *where)
     const bool is_embedded = !is_set(where) || strcmp(where, "embedded") == 0;
     if (tsi_kernel_check_processor(&error) == TESS_OK &&
         tsi_variables_apply(&session->options, is_embedded, &error) == TESS_OK) {
-        session->backend = is_embedded ? tsi_local_open(&session->options, &error)
-                                       : tsi_remote_open(where, &session->options, &error);
+        session->backend = start_backend(is_embedded ? NULL : where, &session->options, &error);
     }
     if (session->backend != NULL && !tsi_forked_watch(session)) {
         session->backend->close(session->backend);
@@ -119,6 +138,7 @@ tess_session_close(tess_session *session)
         session->status = TESS_ECLOSED;
     }
     tsi_future_orphan_all(session);
+    tsi_prepared_free_all(session);
     tsi_session_fini(session);
     tsi_free(session);
 }

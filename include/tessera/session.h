@@ -122,6 +122,17 @@ typedef struct tess_session_options {
     // that read and write stores. A crash is not an error in this sense: see the flag
     // `--allowed-failures` of tessera-scheduler.
     int64_t retries;
+
+    // The processors on which the threads of the session may run, numbered as in
+    // sched_setaffinity(). Use them to keep Tessera away from the cores of your own threads. If
+    // `processor_count` is 0, the threads may use all processors that are available to this
+    // process. The session fails with TESS_EINVAL if this process may not use one of them. The list
+    // need not outlive the call.
+    //
+    // The calling thread keeps its own affinity. Small computations run there, as does the work of
+    // opening and removing files.
+    const int *processors;
+    int64_t processor_count;
 } tess_session_options;
 
 #define TESS_RETRIES_MAX 32767
@@ -183,6 +194,13 @@ TESS_API const char *tess_session_error(const tess_session *session);
 
 // Returns TESS_OK if the session is usable, or otherwise the reason why it is not.
 TESS_API tess_status tess_session_status(const tess_session *session);
+
+// Passes all warnings of this process to `warn`, instead of printing them to standard error. NULL
+// restores the default. Once this function returns, the previous callback is no longer running.
+//
+// `warn` may be called on any thread, and on several at once. It must not call Tessera. `text` is
+// valid until it returns. The workers of a cluster write their warnings to their own logs.
+TESS_API void tess_on_warning(void (*warn)(void *user, const char *text), void *user);
 
 // Enables or disables the optimizer pass named `pass` for later computations of the session, or all
 // passes if `pass` is NULL. All passes are enabled in a new session; docs/internals/optimizer.md

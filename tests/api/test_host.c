@@ -83,6 +83,36 @@ Test(api_host, an_overwritten_buffer_causes_a_warning_only_if_its_old_array_is_r
     tess_session_close(s);
 }
 
+static void
+keep_warning(void *kept, const char *text)
+{
+    snprintf(kept, 256, "%s", text);
+}
+
+Test(api_host, a_callback_gets_the_warnings_in_place_of_standard_error)
+{
+    char kept[256] = "";
+    double wide[2];
+    tess_session *s = tess_session_open("embedded");
+    tess_array *narrow = tess_ones(s, TESS_SHAPE(2), TESS_CHUNKS_AUTO, TESS_F32);
+    capture_warnings();
+    tess_on_warning(keep_warning, kept);
+
+    tess_array *old = wrap_field(s, 1);
+    mean_of(tess_subtract(wrap_field(s, 2), old));
+    cr_assert(strncmp(kept, "the memory of an array", 22) == 0, "%s", kept);
+    cr_assert_eq(tess_compute_many(&narrow, (void *[]){wide}, (size_t[]){sizeof wide}, 1), TESS_OK);
+    cr_assert(strstr(kept, "buffer of another type?: buffer 0") != NULL, "%s", kept);
+    cr_assert(!has_warned(" "));
+
+    capture_warnings();
+    tess_on_warning(NULL, NULL);
+    tess_session_close(s);
+    setenv("TESSERA_NUM_THREADS", "many", 1);
+    tess_session_close(tess_session_open("embedded"));
+    cr_assert(has_warned("TESSERA_NUM_THREADS"));
+}
+
 Test(api_host, a_loop_over_one_array_of_a_changing_buffer_causes_a_warning)
 {
     tess_session *s = tess_session_open("embedded");
@@ -266,6 +296,49 @@ Test(api_host, the_environment_sets_the_number_of_threads)
     cr_assert_eq(count_threads() - before, 7);
     tess_session_close(s);
     tess_session_close(first);
+}
+
+static tess_status
+note_processors(tess_task *task)
+{
+    cpu_set_t set;
+    sched_getaffinity(0, sizeof set, &set);
+    *(double *)task->results->data = CPU_COUNT(&set) == 1 ? sched_getcpu() : -1;
+    return TESS_OK;
+}
+
+Test(api_host, the_threads_of_a_session_stay_on_its_processors)
+{
+    const int processors[] = {sched_getcpu(), CPU_SETSIZE - 1, -1};
+    const int before = tsi_machine_processors();
+    double found[8];
+    tess_session_options options = TESS_SESSION_OPTIONS_INIT;
+    options.processors = processors;
+    options.processor_count = 1;
+    tess_session *s = tess_session_open_with("embedded", &options);
+    cr_assert_eq(tess_function_register(&(tess_function){.name = "where", .run = note_processors}),
+                 TESS_OK);
+    tess_array *x = tess_zeros(s, TESS_SHAPE(8), TESS_CHUNKS(1), TESS_F64);
+    x = tess_map_blocks(&(tess_apply){.function = "where"}, &x, 1);
+    tess_future *future = tess_submit(&x, (void *[]){found}, (size_t[]){sizeof found}, 1);
+    cr_assert_eq(tess_future_wait(future, -1), TESS_OK);
+    tess_future_free(future);
+
+    tess_profile profile;
+    cr_assert(tess_session_profile(s, &profile) == TESS_OK && profile.threads == 1);
+    for (int i = 0; i < 8; i++) {
+        cr_assert_eq(found[i], processors[0]);
+    }
+    cr_assert_eq(tsi_machine_processors(), before);
+    tess_session_close(s);
+
+    for (int i = 1; i < 3; i++) {
+        options.processors = &processors[i];
+        s = tess_session_open_with("embedded", &options);
+        cr_assert_eq(tess_session_status(s), TESS_EINVAL);
+        cr_assert(strstr(tess_session_error(s), "is not available") != NULL);
+        tess_session_close(s);
+    }
 }
 
 Test(api_host, a_later_user_of_openblas_gets_its_usual_threads)

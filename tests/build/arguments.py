@@ -33,7 +33,7 @@ NO_AXES = {
     "steady_count",
 }
 # What macros call, after they have made the check.
-INNER = re.compile(r"tess_(number_\w+|compute_typed)")
+INNER = re.compile(r"tess_(number_\w+|\w+_typed)")
 
 HEAD = """
 extern float floats[4], cube[2][2][2][2];

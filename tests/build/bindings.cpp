@@ -176,6 +176,28 @@ netcdf_is_written(const tessera::array &x)
         throws(TESS_ESHAPE, "'x' has size 3", [&] { file.add("w", x[tessera::range(1)], "x"); }));
 }
 
+static void
+prepared_computes_read_their_buffers(const tessera::session &session)
+{
+    const auto x = session.placeholder<int>(TESS_SHAPE(3), TESS_CHUNKS(2));
+    tessera::prepared job(x * 2, max(x));
+    ints in{1, 5, 2};
+    int doubled[3] = {};
+    int largest = 0;
+    EXPECT(throws(TESS_EINVAL, "no buffer", [&] { job.run(); }));
+    std::vector<float> floats(3);
+    EXPECT(throws(TESS_EDTYPE, "float32", [&] { job.bind_input(x, floats); }));
+    EXPECT(throws(TESS_EBUFFER, "12 bytes", [&] { job.bind_output(0, &largest, 1); }));
+    job.bind_input(x, in);
+    job.bind_output(0, doubled);
+    job.bind_output(1, &largest, 1);
+    job.run();
+    EXPECT(doubled[2] == 4 && largest == 5);
+    in[2] = 9;
+    job.run();
+    EXPECT(doubled[2] == 18 && largest == 9);
+}
+
 int
 main()
 {
@@ -190,5 +212,6 @@ main()
     no_part_of_a_number_is_lost(x.home());
     arrays_pass_through_dlpack(x);
     netcdf_is_written(x);
+    prepared_computes_read_their_buffers(x.home());
     return failures > 0;
 }

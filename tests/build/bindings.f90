@@ -50,6 +50,7 @@ program bindings
     call tess_dlpack_free(tensor)
 
     call check_times()
+    call check_prepared()
 
     call expect(tess_get(x, turned) == TESS_ESHAPE, "another shape")
     call expect(index(tess_text(tess_session_error(session)), "(4, 3)") > 0, "its message")
@@ -114,6 +115,32 @@ contains
         if (holds) return
         print '(3a)', what, ": ", tess_text(tess_session_error(session))
         error stop
+    end subroutine
+
+    subroutine check_prepared()
+        integer, target :: field(3, 4), doubled(3, 4), wrong(4, 3)
+        integer(c_int64_t), target :: total
+        real, target :: floats(3, 4)
+        type(tess_array) :: input
+        type(tess_prepared) :: prepared
+        input = tess_placeholder(session, TESS_I32, shape(field), tess_chunks([2, 3]))
+        call expect(tess_prepare([input * 2, tess_sum(input, TESS_AXES_ALL)], prepared) == TESS_OK, "prepare")
+        wrong = 0
+        floats = 0
+        call expect(tess_bind(prepared, input, wrong) == TESS_ESHAPE, "an input of another shape")
+        call expect(tess_bind(prepared, input, floats) == TESS_EDTYPE, "an input of another type")
+        call expect(tess_bind(prepared, 0, wrong) == TESS_ESHAPE, "an output of another shape")
+        call expect(index(tess_text(tess_session_error(session)), "has shape (3, 4)") > 0, "its message")
+        field = a
+        call expect(tess_bind(prepared, input, field) == TESS_OK, "bind")
+        call expect(tess_bind(prepared, 0, doubled) == TESS_OK, "bind")
+        call expect(tess_bind(prepared, 1, total) == TESS_OK, "bind")
+        do i = 1, 3
+            field = field + i
+            call expect(tess_prepared_run(prepared) == TESS_OK, "run")
+            call expect(all(doubled == 2 * field) .and. total == sum(field), "prepared results")
+        end do
+        call tess_prepared_free(prepared)
     end subroutine
 
     subroutine check_times()

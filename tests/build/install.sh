@@ -41,4 +41,15 @@ cmake --build build >>"$room/log"
 test -s first
 cmp first second
 
-echo "installed $(pkg-config --modversion tessera), both programs ran"
+# The static library must bring all that it needs, with CMake and with pkg-config.
+# shellcheck disable=SC2046
+"$cc" normal_mean.c $(pkg-config --static --cflags --libs tessera | sed 's/-ltessera/-l:libtessera.a/') \
+    -o static
+for program in ./static ./build/normal_mean_static; do
+    LD_LIBRARY_PATH='' "$program" | cmp first -
+    if ldd "$program" | grep libtessera; then
+        exit 1
+    fi
+done
+
+echo "installed $(pkg-config --modversion tessera), all programs ran"

@@ -180,13 +180,11 @@ tsi_attempts_mark_crash(void)
     }
 }
 
-static void
-make_output(struct tsi_attempts *attempts, uint32_t run)
+void
+tsi_attempt_slot_execute(struct tsi_attempt_slot *slot, struct tsi_files *files)
 {
-    struct tsi_attempt_slot *slot = &attempts->slots[run];
     struct tsi_exec_task task;
-    tsi_discards_free(&attempts->discards);
-    if (!prepare_task(slot, attempts->files, &task)) {
+    if (!prepare_task(slot, files, &task)) {
         return;
     }
     if (slot->mark != NULL) {
@@ -205,7 +203,8 @@ static void
 execute(struct tsi_attempts *attempts, uint32_t run)
 {
     struct tsi_attempt_slot *slot = &attempts->slots[run];
-    make_output(attempts, run);
+    tsi_discards_free(&attempts->discards);
+    tsi_attempt_slot_execute(slot, attempts->files);
     if (slot->is_checked && slot->output != NULL) {
         slot->checksum = tsi_checksum(slot->output->data, slot->output_bytes) | 1;
     }

@@ -84,6 +84,9 @@ void tsi_attempts_start(struct tsi_attempts *attempts, uint32_t run);
 // Makes all that is executed, or was given to the threads, end soon.
 void tsi_attempts_cancel(struct tsi_attempts *attempts);
 
+// Executes the task of a slot, which need not be one of the runs, and sets its output and error.
+void tsi_attempt_slot_execute(struct tsi_attempt_slot *slot, struct tsi_files *files);
+
 // Executes a run on an extra thread, and notes how long it took.
 void tsi_attempts_execute_waiting(struct tsi_attempts *attempts, uint32_t run);
 

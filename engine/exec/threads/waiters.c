@@ -9,6 +9,7 @@
 #include <fenv.h>
 #include <time.h>
 
+#include "engine/base/affinity.h"
 #include "engine/base/check.h"
 #include "engine/base/clock.h"
 #include "engine/base/machine.h"
@@ -33,6 +34,7 @@ struct tsi_waiters {
     tsi_waiters_report *report;
     void *context;
     int cores;
+    cpu_set_t processors; // empty unless the program has chosen some
 
     pthread_mutex_t lock; // of all that follows
     pthread_cond_t work;
@@ -57,6 +59,9 @@ tsi_waiters_new(struct tsi_attempts *attempts, int cores, void (*prepare)(void),
     waiters->report = report;
     waiters->context = context;
     waiters->cores = cores;
+    if (tsi_affinity_chosen() != NULL) {
+        waiters->processors = *tsi_affinity_chosen();
+    }
     tsi_gate_init(&waiters->gate, cores);
     pthread_mutex_init(&waiters->lock, NULL);
     tsi_thread_condition_init(&waiters->work);
@@ -149,6 +154,9 @@ add_thread(struct tsi_waiters *waiters)
     }
     *waiter = (struct waiter){.all = waiters, .state = UNUSED};
     (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    if (CPU_COUNT(&waiters->processors) > 0) {
+        (void)pthread_attr_setaffinity_np(&attributes, sizeof(cpu_set_t), &waiters->processors);
+    }
     if (pthread_create(&waiter->thread, &attributes, run_thread, waiter) == 0) {
         waiter->state = ALIVE;
         waiters->alive_count++;

@@ -76,6 +76,9 @@ find_hindrance(const struct copying *copying, const struct tess_array *node)
         return "the state of a long loop cannot be moved, and its expression is no longer "
                "available";
     case TSI_NODE_MEMORY:
+        if (node->needs_binding) {
+            return "a placeholder can only be used in its own session";
+        }
         return node->memory.lease != NULL && !node->memory.lease->is_own && copying->keep == NULL
                    ? "it reads the caller's memory, and no owner of that memory was given"
                    : NULL;

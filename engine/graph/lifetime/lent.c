@@ -19,6 +19,7 @@
 #include "engine/graph/session.h"
 #include "tessera/create.h"
 #include "tessera/expression.h"
+#include "tessera/prepared.h"
 
 // Fills the strides of `memory`, given ones or those of C order. False if an element would lie
 // farther away than addresses reach.
@@ -47,6 +48,12 @@ set_strides(struct tsi_node_memory *memory, const struct tsi_grid *grid, tess_dt
     return true;
 }
 
+static bool
+is_placeholder(const struct tsi_node_lease *lease)
+{
+    return lease != NULL && lease->is_placeholder;
+}
+
 // Fills draft->memory; a failed array if the memory cannot be, else NULL.
 static struct tess_array *
 set_memory(struct tess_session *session, const void *data, const int64_t *strides,
@@ -57,7 +64,7 @@ set_memory(struct tess_session *session, const void *data, const int64_t *stride
     if (tsi_grid_element_count(&draft->grid) == 0) {
         return NULL;
     }
-    if (data == NULL) {
+    if (data == NULL && !is_placeholder(draft->memory.lease)) {
         return tsi_node_fail(session, TESS_EINVAL, draft->name, "%s: the data is NULL",
                              tsi_text_shape(text, shape.ndim, shape.size));
     }
@@ -111,8 +118,10 @@ make_array(struct tess_session *session, const void *data, tess_dtype dtype,
            const struct tess_shape *shape, const int64_t *strides, const struct tess_chunks *chunks,
            struct tsi_node_lease *lease)
 {
-    struct tess_array draft = {
-        .name = "from_memory", .kind = TSI_NODE_MEMORY, .dtype = dtype, .memory = {.lease = lease}};
+    struct tess_array draft = {.name = is_placeholder(lease) ? "placeholder" : "from_memory",
+                               .kind = TSI_NODE_MEMORY,
+                               .dtype = dtype,
+                               .memory = {.lease = lease}};
     struct tsi_arena scratch;
     tsi_arena_init(&scratch);
     struct tess_array *array =
@@ -133,16 +142,24 @@ tess_array *(tess_from_memory)(tess_session *session, const void *data, tess_dty
         tsi_cast_truth(make_array(session, data, dtype, &shape, strides, &chunks, NULL)));
 }
 
+// Complex numbers, 16-bit floats and booleans have further nodes above their memory.
+static struct tess_array *
+find_leaf(struct tess_array *x)
+{
+    while (tsi_node_input_count(x) == 1 && x->kind != TSI_NODE_CALL) {
+        x = x->operand[0];
+    }
+    return x;
+}
+
 void
 tess_array_set_constant(tess_array *x)
 {
     if (tess_array_status(x) != TESS_OK) {
         return;
     }
-    while (tsi_node_input_count(x) == 1 && x->kind != TSI_NODE_CALL) {
-        x = x->operand[0]; // complex numbers, 16-bit floats and booleans
-    }
-    if (x->kind == TSI_NODE_MEMORY && x->memory.lease != NULL) {
+    x = find_leaf(x);
+    if (x->kind == TSI_NODE_MEMORY && x->memory.lease != NULL && !x->needs_binding) {
         x->is_constant = true;
     }
 }
@@ -180,6 +197,22 @@ tsi_lent_array(struct tess_session *session, const void *data, tess_dtype dtype,
         terms.release(terms.user);
     }
     return tsi_owner_give(tsi_cast_truth(array));
+}
+
+// The lease makes each placeholder a node of its own.
+tess_array *(tess_placeholder)(tess_session *session, tess_dtype dtype, tess_shape shape,
+                               const int64_t *strides, tess_chunks chunks)
+{
+    struct tsi_node_lease lease = tsi_lent_share(tsi_free, NULL);
+    if (lease.user == NULL) {
+        return tsi_owner_give(tsi_node_fail(session, TESS_ENOMEM, "placeholder", "out of memory"));
+    }
+    lease.is_placeholder = true;
+    struct tess_array *x = tsi_lent_array(session, NULL, dtype, &shape, strides, &chunks, lease);
+    if (x->status == TESS_OK) {
+        find_leaf(x)->memory.lease->placeholder_serial = x->serial;
+    }
+    return x;
 }
 
 static struct tess_array *

@@ -192,7 +192,7 @@ void
 tsi_iteration_note(struct tess_array *node)
 {
     const struct tsi_iterations *iterations = &node->session->iterations;
-    if (iterations->pauses > 0 || node->kind == TSI_NODE_VIEW) {
+    if (iterations->pauses > 0 || node->kind == TSI_NODE_VIEW || node->needs_binding) {
         return;
     }
     const uint32_t round = iterations->round;
@@ -236,7 +236,8 @@ void
 tsi_iteration_declare(struct tess_array *x)
 {
     x = tsi_iteration_base(x);
-    x->marks.is_in_loop |= x->session->iterations.pauses == 0 && is_computed(x);
+    x->marks.is_in_loop |=
+        x->session->iterations.pauses == 0 && is_computed(x) && !x->needs_binding;
     tsi_iteration_list(x);
 }
 

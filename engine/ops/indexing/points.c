@@ -37,8 +37,8 @@ static int64_t *
 read_repeated(struct tsi_builder *builder, const tess_array *indices, const struct tsi_grid *grid)
 {
     const int64_t count = tsi_grid_element_count(grid);
-    if (indices->kind != TSI_NODE_MEMORY || indices->kept || indices->dtype != TESS_I64 ||
-        count > LISTED_MAX) {
+    if (indices->kind != TSI_NODE_MEMORY || indices->kept || indices->needs_binding ||
+        indices->dtype != TESS_I64 || count > LISTED_MAX) {
         return NULL;
     }
     int64_t *list = tsi_builder_alloc(builder, count, sizeof *list);

@@ -83,7 +83,7 @@ examine_source(struct search *search, struct tess_array *node)
 {
     struct tsi_error *error = search->error;
     uint64_t digest = 0;
-    bool is_known = !node->kept;
+    bool is_known = !node->kept && !node->needs_binding;
     tess_status status = TESS_OK;
     if (is_known && node->kind == TSI_NODE_MEMORY) {
         digest = digest_of_memory(node);

@@ -1,0 +1,449 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A run is an ordinary compute, during which the placeholders point to their buffers. A direct run
+// (local_direct.c) leaves the plan with its future, so the next run starts from that plan. The
+// scheduler takes the plan of any other job, and the next run makes a new one.
+
+#include "tessera/prepared.h"
+
+#include <stdio.h>
+
+#include "engine/base/memory.h"
+#include "engine/base/number.h"
+#include "engine/base/text.h"
+#include "engine/graph/lifetime/owner.h"
+#include "engine/graph/walk.h"
+#include "engine/runtime/compute.h"
+#include "engine/runtime/prepared.h"
+
+struct input {
+    struct tess_array *node; // the MEMORY of a placeholder
+    const void *data;
+    bool is_bound;
+};
+
+// A node that the plan reads. The optimizer may have made it of a placeholder, which is then its
+// operand.
+struct leaf {
+    struct tess_array *node;
+    uintptr_t offset; // from the first element of that placeholder
+    bool was_kept;
+};
+
+struct result {
+    struct tess_array *array;
+    bool is_bound;
+};
+
+struct tess_prepared {
+    struct tess_session *session;
+    struct tess_prepared *next; // in the session's list
+    TSI_VEC(struct input) inputs;
+    int count;
+    struct result *results;
+    struct tsi_future_output *outputs;
+    struct tsi_plan_target *targets;
+
+    struct tsi_plan plan; // without a program unless the last run has left it
+    TSI_VEC(struct leaf) leaves;
+    uint64_t program_bytes;
+    uint64_t epoch; // of the session when the plan was made, like the next field
+    uint32_t disabled_passes;
+};
+
+static void
+free_memory(struct tess_prepared *prepared)
+{
+    tsi_plan_fini(&prepared->plan);
+    tsi_vec_fini(&prepared->leaves);
+    tsi_vec_fini(&prepared->inputs);
+    tsi_free(prepared->targets);
+    tsi_free(prepared->outputs);
+    tsi_free(prepared->results);
+    tsi_free(prepared);
+}
+
+void
+tsi_prepared_free_all(struct tess_session *session)
+{
+    while (session->prepared != NULL) {
+        struct tess_prepared *prepared = session->prepared;
+        session->prepared = prepared->next;
+        free_memory(prepared);
+    }
+}
+
+static void
+forget_plan(struct tess_prepared *prepared)
+{
+    tsi_plan_fini(&prepared->plan);
+    while (prepared->leaves.count > 0) {
+        tsi_owner_leave(tsi_vec_pop(&prepared->leaves).node);
+    }
+}
+
+void
+tess_prepared_free(tess_prepared *prepared)
+{
+    // A closed session that still exists belongs to the parent of a fork.
+    if (prepared == NULL || prepared->session->status == TESS_ECLOSED) {
+        return;
+    }
+    struct tess_prepared **link = &prepared->session->prepared;
+    while (*link != prepared) {
+        link = &(*link)->next;
+    }
+    *link = prepared->next;
+    forget_plan(prepared);
+    for (int i = 0; i < prepared->count; i++) {
+        tsi_owner_unhold(prepared->results[i].array);
+    }
+    free_memory(prepared);
+}
+
+struct search {
+    struct tess_prepared *prepared;
+    bool has_memory;
+};
+
+static bool
+note_placeholder(void *context, const struct tess_array *node)
+{
+    struct search *search = context;
+    if (node->needs_binding && node->kind == TSI_NODE_MEMORY) {
+        const struct input input = {.node = (struct tess_array *)(uintptr_t)node};
+        search->has_memory = search->has_memory && tsi_vec_push(&search->prepared->inputs, input);
+    }
+    return node->needs_binding;
+}
+
+// Returns NULL when memory is out.
+static struct tess_prepared *
+new_prepared(struct tess_array *const *results, int count)
+{
+    struct tess_prepared *prepared = tsi_calloc(1, sizeof *prepared);
+    if (prepared == NULL) {
+        return NULL;
+    }
+    prepared->results = tsi_calloc((size_t)count, sizeof *prepared->results);
+    prepared->outputs = tsi_calloc((size_t)count, sizeof *prepared->outputs);
+    prepared->targets = tsi_calloc((size_t)count, sizeof *prepared->targets);
+    struct search search = {prepared, true};
+    if (prepared->results == NULL || prepared->outputs == NULL || prepared->targets == NULL ||
+        !tsi_walk_pruned(results, count, note_placeholder, &search) || !search.has_memory) {
+        free_memory(prepared);
+        return NULL;
+    }
+    prepared->session = results[0]->session;
+    prepared->next = prepared->session->prepared;
+    prepared->session->prepared = prepared;
+    prepared->count = count;
+    for (int i = 0; i < count; i++) {
+        prepared->results[i].array = results[i];
+        tsi_owner_hold(results[i]);
+    }
+    return prepared;
+}
+
+tess_status(tess_prepare)(tess_array *const *results, int count, tess_prepared **prepared)
+{
+    if (prepared != NULL) {
+        *prepared = NULL;
+    }
+    const tess_status status = tsi_compute_check_all("prepare", results, count);
+    if (status != TESS_OK) {
+        return status;
+    }
+    if (prepared == NULL) {
+        return tsi_compute_fail(results[0]->session, TESS_EINVAL, "prepare", "`prepared` is NULL");
+    }
+    *prepared = new_prepared(results, count);
+    return *prepared != NULL
+               ? TESS_OK
+               : tsi_compute_fail(results[0]->session, TESS_ENOMEM, "prepare", "out of memory");
+}
+
+static tess_status
+check_prepared(const char *call, const struct tess_prepared *prepared)
+{
+    return prepared != NULL ? tsi_compute_check(call, prepared->results[0].array) : TESS_EINVAL;
+}
+
+// `given` is NULL if the buffer has no shape.
+static tess_status
+check_shape(const char *call, const struct tess_array *x, bool is_transposed,
+            const tess_shape *given)
+{
+    tess_shape shape = {.ndim = x->grid.ndim};
+    bool is_same = given == NULL || given->ndim == shape.ndim;
+    for (int a = 0; a < shape.ndim && given != NULL; a++) {
+        shape.size[a] = x->grid.axis[is_transposed ? shape.ndim - 1 - a : a].size;
+        is_same = is_same && shape.size[a] == given->size[a];
+    }
+    if (is_same) {
+        return TESS_OK;
+    }
+    char text[256];
+    char first[TSI_SHAPE_TEXT_MAX];
+    char second[TSI_SHAPE_TEXT_MAX];
+    const int ndim = given->ndim >= 0 && given->ndim <= TESS_NDIM_MAX ? given->ndim : 0;
+    snprintf(text, sizeof text, "the array has shape %.100s, and the buffer %.100s",
+             tsi_text_shape(first, shape.ndim, shape.size),
+             tsi_text_shape(second, ndim, given->size));
+    return tsi_compute_fail(x->session, TESS_ESHAPE, call, text);
+}
+
+static struct input *
+find_input(const struct tess_prepared *prepared, const struct tess_array *placeholder)
+{
+    for (size_t i = 0; i < prepared->inputs.count && placeholder->needs_binding; i++) {
+        struct input *input = &prepared->inputs.items[i];
+        if (input->node->memory.lease->placeholder_serial == placeholder->serial) {
+            return input;
+        }
+    }
+    return NULL;
+}
+
+// The bytes from the first element to the end of the one with the highest address.
+static size_t
+count_input_bytes(const struct tess_array *node)
+{
+    size_t bytes = tess_dtype_bytes(node->dtype);
+    for (int a = 0; a < node->grid.ndim; a++) {
+        bytes +=
+            (size_t)tsi_number_larger(0, (node->grid.axis[a].size - 1) * node->memory.stride[a]);
+    }
+    return tsi_node_count(node) > 0 ? bytes : 0;
+}
+
+static tess_status
+check_input(const struct tess_array *placeholder, size_t needed, const void *data, size_t bytes,
+            tess_dtype dtype)
+{
+    char problem[96];
+    if (needed == 0) {
+        return TESS_OK;
+    }
+    tess_status status = TESS_OK;
+    if (data == NULL) {
+        status = TESS_EINVAL;
+        snprintf(problem, sizeof problem, "got a buffer that is NULL");
+    } else if (tsi_dtype_is_valid((int)dtype) && !TESS_BUFFER_FITS(dtype, placeholder->dtype)) {
+        status = TESS_EDTYPE;
+        snprintf(problem, sizeof problem, "got a buffer of %s", tess_dtype_name(dtype));
+    } else if (bytes < needed) {
+        status = TESS_EBUFFER;
+        snprintf(problem, sizeof problem, "needs %zu bytes, the buffer has %zu", needed, bytes);
+    } else {
+        return TESS_OK;
+    }
+    char text[256];
+    char shape[TSI_SHAPE_TEXT_MAX];
+    const tess_shape size = tess_array_shape(placeholder);
+    snprintf(text, sizeof text, "a placeholder of shape %.100s and dtype %s %s",
+             tsi_text_shape(shape, size.ndim, size.size), tess_dtype_name(placeholder->dtype),
+             problem);
+    return tsi_compute_fail(placeholder->session, status, "bind_input", text);
+}
+
+tess_status
+tess_prepared_bind_input_typed(tess_prepared *prepared, tess_array *placeholder, const void *data,
+                               size_t bytes, tess_dtype dtype, const tess_shape *shape)
+{
+    tess_status status = check_prepared("bind_input", prepared);
+    if (status != TESS_OK) {
+        return status;
+    }
+    struct input *input = placeholder != NULL ? find_input(prepared, placeholder) : NULL;
+    if (input == NULL) {
+        return tsi_compute_fail(prepared->session, TESS_EINVAL, "bind_input",
+                                "the array is not a placeholder that the results depend on");
+    }
+    status = check_shape("bind_input", placeholder, false, shape);
+    if (status == TESS_OK) {
+        status = check_input(placeholder, count_input_bytes(input->node), data, bytes, dtype);
+    }
+    input->data = data;
+    input->is_bound = status == TESS_OK;
+    return status;
+}
+
+tess_status(tess_prepared_bind_input)(tess_prepared *prepared, tess_array *placeholder,
+                                      const void *data, size_t bytes)
+{
+    return tess_prepared_bind_input_typed(prepared, placeholder, data, bytes, TESS_NONE, NULL);
+}
+
+tess_status
+tess_prepared_bind_output_typed(tess_prepared *prepared, int index, void *out, size_t bytes,
+                                tess_dtype dtype, const tess_shape *shape)
+{
+    tess_status status = check_prepared("bind_output", prepared);
+    if (status != TESS_OK) {
+        return status;
+    }
+    if (index < 0 || index >= prepared->count) {
+        char text[96];
+        snprintf(text, sizeof text, "there is no result %d; they are numbered from 0 to %d", index,
+                 prepared->count - 1);
+        return tsi_compute_fail(prepared->session, TESS_EINVAL, "bind_output", text);
+    }
+    const struct tess_array *x = prepared->results[index].array;
+    status = check_shape("bind_output", x, true, shape);
+    status = status == TESS_OK ? tsi_compute_check_dtype("bind_output", x, dtype) : status;
+    status = status == TESS_OK ? tsi_compute_check_output("bind_output", x, out, bytes) : status;
+    prepared->outputs[index] = (struct tsi_future_output){.out = out, .bytes = bytes};
+    prepared->results[index].is_bound = status == TESS_OK;
+    return status;
+}
+
+tess_status(tess_prepared_bind_output)(tess_prepared *prepared, int index, void *out, size_t bytes)
+{
+    return tess_prepared_bind_output_typed(prepared, index, out, bytes, TESS_NONE, NULL);
+}
+
+static tess_status
+check_bound(const struct tess_prepared *prepared)
+{
+    char text[512];
+    for (size_t i = 0; i < prepared->inputs.count; i++) {
+        const struct input *input = &prepared->inputs.items[i];
+        if (!input->is_bound) {
+            snprintf(text, sizeof text, "no buffer is bound to a placeholder%s%.400s",
+                     input->node->site[0] != '\0' ? " made at " : "", input->node->site);
+            return tsi_compute_fail(prepared->session, TESS_EINVAL, "prepared_run", text);
+        }
+    }
+    for (int i = 0; i < prepared->count; i++) {
+        if (!prepared->results[i].is_bound) {
+            snprintf(text, sizeof text, "no buffer is bound to result %d", i);
+            return tsi_compute_fail(prepared->session, TESS_EINVAL, "prepared_run", text);
+        }
+    }
+    return TESS_OK;
+}
+
+static bool
+is_part_of_placeholder(const struct tess_array *node)
+{
+    return node->needs_binding && node->operand_count > 0;
+}
+
+static void
+point_to_buffers(const struct tess_prepared *prepared)
+{
+    for (size_t i = 0; i < prepared->inputs.count; i++) {
+        prepared->inputs.items[i].node->memory.data = prepared->inputs.items[i].data;
+    }
+    for (size_t i = 0; i < prepared->leaves.count; i++) {
+        const struct leaf *leaf = &prepared->leaves.items[i];
+        if (is_part_of_placeholder(leaf->node)) {
+            const uintptr_t first = (uintptr_t)leaf->node->operand[0]->memory.data;
+            leaf->node->memory.data = (const unsigned char *)(first + leaf->offset);
+        }
+    }
+}
+
+// Persisting or releasing an array changes what a plan has to read.
+static bool
+is_plan_current(const struct tess_prepared *prepared)
+{
+    bool is_current = prepared->plan.program != NULL && !tsi_compute_is_dry() &&
+                      prepared->epoch == prepared->session->epoch &&
+                      prepared->disabled_passes == prepared->session->disabled_passes;
+    for (size_t i = 0; i < prepared->leaves.count && is_current; i++) {
+        is_current = prepared->leaves.items[i].node->kept == prepared->leaves.items[i].was_kept;
+    }
+    return is_current;
+}
+
+// Returns false when memory is out.
+static bool
+hold_leaves(struct tess_prepared *prepared, const struct tsi_plan *plan)
+{
+    for (int i = 0; i < plan->foreign_count + plan->kept_count; i++) {
+        struct tess_array *node =
+            i < plan->foreign_count ? plan->foreign[i] : plan->kept[i - plan->foreign_count];
+        struct leaf leaf = {.node = node, .was_kept = node->kept};
+        if (is_part_of_placeholder(node)) {
+            leaf.offset = (uintptr_t)node->memory.data - (uintptr_t)node->operand[0]->memory.data;
+        }
+        if (!tsi_vec_push(&prepared->leaves, leaf)) {
+            return false;
+        }
+        tsi_owner_use(node);
+    }
+    prepared->epoch = prepared->session->epoch;
+    prepared->disabled_passes = prepared->session->disabled_passes;
+    return true;
+}
+
+static tess_status
+plan_anew(struct tess_prepared *prepared, struct tess_future **future)
+{
+    forget_plan(prepared);
+    for (int i = 0; i < prepared->count; i++) {
+        prepared->targets[i] = (struct tsi_plan_target){
+            .array = tsi_compute_without_last_rechunk(prepared->results[i].array),
+            .mode = TSI_TARGET_DELIVER};
+    }
+    const tess_status status = tsi_compute_plan("prepared_run", TSI_PURPOSE_PREPARED,
+                                                prepared->targets, prepared->count, future);
+    if (status == TESS_OK && !hold_leaves(prepared, &(*future)->plan)) {
+        tsi_future_drop(*future);
+        return tsi_compute_fail(prepared->session, TESS_ENOMEM, "prepared_run", "out of memory");
+    }
+    return status;
+}
+
+static tess_status
+lend_plan(struct tess_prepared *prepared, struct tess_future **future)
+{
+    *future = tsi_future_new(prepared->session, prepared->count);
+    if (*future == NULL) {
+        return tsi_compute_fail(prepared->session, TESS_ENOMEM, "prepared_run", "out of memory");
+    }
+    (*future)->plan = prepared->plan;
+    (*future)->progress.tasks_total = prepared->plan.program->task_count;
+    (*future)->report.program_bytes = prepared->program_bytes;
+    prepared->plan = (struct tsi_plan){0};
+    return TESS_OK;
+}
+
+// Every plan that reads the state of a loop must check the sources of that loop.
+static void
+take_plan_back(struct tess_prepared *prepared, struct tess_future *future)
+{
+    if (prepared->session->is_local && !future->plan_taken && future->cut_job == NULL) {
+        prepared->plan = future->plan;
+        prepared->program_bytes = future->report.program_bytes;
+        future->plan_taken = true;
+    }
+}
+
+tess_status(tess_prepared_run)(tess_prepared *prepared)
+{
+    struct tess_future *future = NULL;
+    tess_status status = check_prepared("prepared_run", prepared);
+    status = status == TESS_OK ? check_bound(prepared) : status;
+    if (status != TESS_OK) {
+        return status;
+    }
+    point_to_buffers(prepared);
+    status =
+        is_plan_current(prepared) ? lend_plan(prepared, &future) : plan_anew(prepared, &future);
+    if (status == TESS_OK) {
+        tsi_compute_start_into(future, prepared->outputs, true);
+        status = tsi_future_finish(future, -1);
+        take_plan_back(prepared, future);
+        tsi_future_drop(future);
+    }
+    if (prepared->plan.program == NULL) {
+        forget_plan(prepared);
+    }
+    for (size_t i = 0; i < prepared->inputs.count; i++) {
+        prepared->inputs.items[i].node->memory.data = NULL;
+    }
+    return status;
+}
