@@ -295,7 +295,7 @@ inherit(struct tess_array *node)
     node->has_functions = tsi_node_is_tied(node);
     node->repeats_persist = false;
     node->needs_binding = node->kind == TSI_NODE_MEMORY && node->memory.lease != NULL &&
-                          node->memory.lease->is_placeholder;
+                          node->memory.lease->placeholder_dtype != TESS_NONE;
     for (int i = 0; i < node->operand_count; i++) {
         const struct tess_array *operand = node->operand[i];
         node->steps = operand->steps > node->steps ? operand->steps : node->steps;

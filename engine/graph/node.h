@@ -72,10 +72,12 @@ struct tsi_node_source {
 struct tsi_node_lease {
     void (*release)(void *user);
     void *user;
-    bool is_own;                 // the library allocated it (copy_to.c)
-    bool is_copy;                // of a lease in another session
-    bool is_placeholder;         // `data` is NULL, except while a prepared compute runs
-    uint64_t placeholder_serial; // of the array that tess_placeholder() returned
+    bool is_own;  // the library allocated it (copy_to.c)
+    bool is_copy; // of a lease in another session
+    // Of the array that tess_placeholder() returned, or else zero. Its `data` is NULL, except while
+    // a prepared compute runs.
+    tess_dtype placeholder_dtype;
+    uint64_t placeholder_serial;
     struct tsi_node_lease *next; // of those to be told, in the session
 };
 

@@ -12,11 +12,10 @@
 #include "engine/runtime/compute.h"
 #include "tessera/compute.h"
 
-// Whether elements of `dtype` mean the same in a buffer of `buffer`. An integer without a sign does
-// for one with, as long as it is not below 0, and programs count on that; a bool holds 0 and 1.
-// C has no floats of two bytes, so programs keep them in uint16_t.
-static bool
-takes(tess_dtype buffer, tess_dtype dtype)
+// An integer without a sign does for one with, as long as it is not below 0, and programs count on
+// that; a bool holds 0 and 1. C has no floats of two bytes, so programs keep them in uint16_t.
+bool
+tsi_compute_buffer_takes(tess_dtype buffer, tess_dtype dtype)
 {
     const bool are_whole =
         tsi_dtype_kind(buffer) != TSI_KIND_FLOAT && tsi_dtype_kind(dtype) != TSI_KIND_FLOAT;
@@ -25,26 +24,23 @@ takes(tess_dtype buffer, tess_dtype dtype)
             tess_dtype_bytes(buffer) == tess_dtype_bytes(dtype));
 }
 
-tess_status
-tsi_compute_check_dtype(const char *call, const struct tess_array *x, tess_dtype dtype)
+tess_status(tess_compute_typed)(tess_array *x, void *out, size_t out_bytes, tess_dtype dtype)
 {
-    if (tess_array_count(x) == 0 || !tsi_dtype_is_valid((int)dtype) || takes(dtype, x->dtype)) {
-        return TESS_OK;
+    if (tess_array_count(x) == 0 || !tsi_dtype_is_valid((int)dtype) ||
+        tsi_compute_buffer_takes(dtype, x->dtype)) {
+        return (tess_compute)(x, out, out_bytes);
     }
     char text[256];
     char shape[TSI_SHAPE_TEXT_MAX];
     const tess_shape size = tess_array_shape(x);
+    const tess_status status = tsi_compute_check("compute", x);
+    if (status != TESS_OK) {
+        return status;
+    }
     snprintf(text, sizeof text, "%s of shape %.100s and dtype %s into a buffer of %s", x->name,
              tsi_text_shape(shape, size.ndim, size.size), tess_dtype_name(x->dtype),
              tess_dtype_name(dtype));
-    return tsi_compute_fail(x->session, TESS_EDTYPE, call, text);
-}
-
-tess_status(tess_compute_typed)(tess_array *x, void *out, size_t out_bytes, tess_dtype dtype)
-{
-    tess_status status = tsi_compute_check("compute", x);
-    status = status == TESS_OK ? tsi_compute_check_dtype("compute", x, dtype) : status;
-    return status == TESS_OK ? (tess_compute)(x, out, out_bytes) : status;
+    return tsi_compute_fail(x->session, TESS_EDTYPE, "compute", text);
 }
 
 void

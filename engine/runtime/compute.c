@@ -93,9 +93,8 @@ tsi_compute_check_all(const char *call, struct tess_array *const *arrays, int co
     return TESS_OK;
 }
 
-tess_status
-tsi_compute_check_output(const char *call, const struct tess_array *x, const void *out,
-                         size_t bytes)
+static tess_status
+check_output(const char *call, const struct tess_array *x, const void *out, size_t bytes)
 {
     char text[256];
     const size_t needed = tess_array_bytes(x);
@@ -303,7 +302,7 @@ start_compute(const char *call, struct tess_array *const *arrays, void *const *o
                 outputs[i].sink != NULL ? arrays[i] : tsi_compute_without_last_rechunk(arrays[i]),
             .mode = TSI_TARGET_DELIVER};
         if (outputs[i].sink == NULL || outs[i] != NULL) {
-            status = tsi_compute_check_output(call, arrays[i], outs[i], bytes[i]);
+            status = check_output(call, arrays[i], outs[i], bytes[i]);
         }
     }
     if (status == TESS_OK) {

@@ -25,13 +25,9 @@ tess_status tsi_compute_check_all(const char *call, struct tess_array *const *ar
 // session, so no snapshots are taken for it.
 tess_status tsi_compute_persist_alone(struct tess_array *x);
 
-// Whether `out` has room for the sound array `x`.
-tess_status tsi_compute_check_output(const char *call, const struct tess_array *x, const void *out,
-                                     size_t bytes);
-
-// buffer.c: whether a buffer with elements of `dtype`, which may be unknown, can hold those of the
-// sound array `x`.
-tess_status tsi_compute_check_dtype(const char *call, const struct tess_array *x, tess_dtype dtype);
+// buffer.c: whether elements of `dtype` mean the same in an output buffer with elements of
+// `buffer`.
+bool tsi_compute_buffer_takes(tess_dtype buffer, tess_dtype dtype);
 
 // The array to plan for a result that goes to the caller's memory, where its chunks do not show.
 struct tess_array *tsi_compute_without_last_rechunk(struct tess_array *x);

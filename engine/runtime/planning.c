@@ -283,9 +283,8 @@ check_placeholders(const struct tsi_planning *planning, const struct tsi_plan_ta
     for (int i = 0; i < count && is_unbound; i++) {
         if (targets[i].array->needs_binding) {
             return tsi_error_set(planning->error, TESS_EINVAL,
-                                 "%s depends on a placeholder, which has values only during "
-                                 "tess_prepared_run()",
-                                 targets[i].array->name);
+                                 "the array depends on a placeholder, which has values only during "
+                                 "tess_prepared_run()");
         }
     }
     return TESS_OK;

@@ -7,6 +7,7 @@
 #include "tessera/prepared.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
@@ -169,28 +170,71 @@ check_prepared(const char *call, const struct tess_prepared *prepared)
     return prepared != NULL ? tsi_compute_check(call, prepared->results[0].array) : TESS_EINVAL;
 }
 
-// `given` is NULL if the buffer has no shape.
-static tess_status
-check_shape(const char *call, const struct tess_array *x, bool is_transposed,
-            const tess_shape *given)
+// What is known of a buffer that is being bound.
+struct buffer {
+    const void *data;
+    size_t bytes;
+    tess_dtype dtype;        // TESS_NONE if it is unknown
+    const tess_shape *shape; // NULL if it is unknown
+};
+
+// What an array needs of its buffer.
+struct need {
+    const char *role;
+    tess_shape shape;
+    tess_dtype dtype;
+    size_t bytes;
+    bool takes_dtype;
+};
+
+static bool
+is_same_shape(const tess_shape *a, const tess_shape *b)
 {
-    tess_shape shape = {.ndim = x->grid.ndim};
-    bool is_same = given == NULL || given->ndim == shape.ndim;
-    for (int a = 0; a < shape.ndim && given != NULL; a++) {
-        shape.size[a] = x->grid.axis[is_transposed ? shape.ndim - 1 - a : a].size;
-        is_same = is_same && shape.size[a] == given->size[a];
+    return a->ndim == b->ndim && memcmp(a->size, b->size, (size_t)a->ndim * sizeof *a->size) == 0;
+}
+
+// Returns the status, and describes a failure in `problem`.
+static tess_status
+find_problem(const struct need *need, const struct buffer *buffer, char *problem, size_t bytes)
+{
+    if (buffer->shape != NULL && !is_same_shape(&need->shape, buffer->shape)) {
+        char shape[TSI_SHAPE_TEXT_MAX];
+        const int ndim = (unsigned)buffer->shape->ndim <= TESS_NDIM_MAX ? buffer->shape->ndim : 0;
+        snprintf(problem, bytes, "got a buffer of shape %.100s",
+                 tsi_text_shape(shape, ndim, buffer->shape->size));
+        return TESS_ESHAPE;
     }
-    if (is_same) {
+    if (need->bytes > 0 && buffer->data == NULL) {
+        snprintf(problem, bytes, "got a buffer that is %s",
+                 buffer->shape != NULL ? "not contiguous" : "NULL");
+        return TESS_EINVAL;
+    }
+    if (need->bytes > 0 && !need->takes_dtype) {
+        snprintf(problem, bytes, "got a buffer of %s", tess_dtype_name(buffer->dtype));
+        return TESS_EDTYPE;
+    }
+    if (buffer->bytes < need->bytes) {
+        snprintf(problem, bytes, "needs %zu bytes, the buffer has %zu", need->bytes, buffer->bytes);
+        return TESS_EBUFFER;
+    }
+    return TESS_OK;
+}
+
+static tess_status
+check_buffer(struct tess_session *session, const char *call, const struct need *need,
+             const struct buffer *buffer)
+{
+    char problem[160];
+    const tess_status status = find_problem(need, buffer, problem, sizeof problem);
+    if (status == TESS_OK) {
         return TESS_OK;
     }
-    char text[256];
-    char first[TSI_SHAPE_TEXT_MAX];
-    char second[TSI_SHAPE_TEXT_MAX];
-    const int ndim = given->ndim >= 0 && given->ndim <= TESS_NDIM_MAX ? given->ndim : 0;
-    snprintf(text, sizeof text, "the array has shape %.100s, and the buffer %.100s",
-             tsi_text_shape(first, shape.ndim, shape.size),
-             tsi_text_shape(second, ndim, given->size));
-    return tsi_compute_fail(x->session, TESS_ESHAPE, call, text);
+    char text[384];
+    char shape[TSI_SHAPE_TEXT_MAX];
+    snprintf(text, sizeof text, "a %s of shape %.100s and dtype %s %s", need->role,
+             tsi_text_shape(shape, need->shape.ndim, need->shape.size),
+             tess_dtype_name(need->dtype), problem);
+    return tsi_compute_fail(session, status, call, text);
 }
 
 static struct input *
@@ -217,36 +261,6 @@ count_input_bytes(const struct tess_array *node)
     return tsi_node_count(node) > 0 ? bytes : 0;
 }
 
-static tess_status
-check_input(const struct tess_array *placeholder, size_t needed, const void *data, size_t bytes,
-            tess_dtype dtype)
-{
-    char problem[96];
-    if (needed == 0) {
-        return TESS_OK;
-    }
-    tess_status status = TESS_OK;
-    if (data == NULL) {
-        status = TESS_EINVAL;
-        snprintf(problem, sizeof problem, "got a buffer that is NULL");
-    } else if (tsi_dtype_is_valid((int)dtype) && !TESS_BUFFER_FITS(dtype, placeholder->dtype)) {
-        status = TESS_EDTYPE;
-        snprintf(problem, sizeof problem, "got a buffer of %s", tess_dtype_name(dtype));
-    } else if (bytes < needed) {
-        status = TESS_EBUFFER;
-        snprintf(problem, sizeof problem, "needs %zu bytes, the buffer has %zu", needed, bytes);
-    } else {
-        return TESS_OK;
-    }
-    char text[256];
-    char shape[TSI_SHAPE_TEXT_MAX];
-    const tess_shape size = tess_array_shape(placeholder);
-    snprintf(text, sizeof text, "a placeholder of shape %.100s and dtype %s %s",
-             tsi_text_shape(shape, size.ndim, size.size), tess_dtype_name(placeholder->dtype),
-             problem);
-    return tsi_compute_fail(placeholder->session, status, "bind_input", text);
-}
-
 tess_status
 tess_prepared_bind_input_typed(tess_prepared *prepared, tess_array *placeholder, const void *data,
                                size_t bytes, tess_dtype dtype, const tess_shape *shape)
@@ -255,15 +269,21 @@ tess_prepared_bind_input_typed(tess_prepared *prepared, tess_array *placeholder,
     if (status != TESS_OK) {
         return status;
     }
+    if (placeholder != NULL && placeholder->status != TESS_OK) {
+        return tsi_compute_fail(prepared->session, placeholder->status, "bind_input",
+                                placeholder->error);
+    }
     struct input *input = placeholder != NULL ? find_input(prepared, placeholder) : NULL;
     if (input == NULL) {
         return tsi_compute_fail(prepared->session, TESS_EINVAL, "bind_input",
                                 "the array is not a placeholder that the results depend on");
     }
-    status = check_shape("bind_input", placeholder, false, shape);
-    if (status == TESS_OK) {
-        status = check_input(placeholder, count_input_bytes(input->node), data, bytes, dtype);
-    }
+    const struct need need = {"placeholder", tsi_grid_shape(&placeholder->grid), placeholder->dtype,
+                              count_input_bytes(input->node),
+                              !tsi_dtype_is_valid((int)dtype) ||
+                                  TESS_BUFFER_FITS(dtype, placeholder->dtype)};
+    status = check_buffer(prepared->session, "bind_input", &need,
+                          &(struct buffer){data, bytes, dtype, shape});
     input->data = data;
     input->is_bound = status == TESS_OK;
     return status;
@@ -290,9 +310,14 @@ tess_prepared_bind_output_typed(tess_prepared *prepared, int index, void *out, s
         return tsi_compute_fail(prepared->session, TESS_EINVAL, "bind_output", text);
     }
     const struct tess_array *x = prepared->results[index].array;
-    status = check_shape("bind_output", x, true, shape);
-    status = status == TESS_OK ? tsi_compute_check_dtype("bind_output", x, dtype) : status;
-    status = status == TESS_OK ? tsi_compute_check_output("bind_output", x, out, bytes) : status;
+    struct need need = {"result", tsi_grid_shape(&x->grid), x->dtype, tess_array_bytes(x),
+                        !tsi_dtype_is_valid((int)dtype) ||
+                            tsi_compute_buffer_takes(dtype, x->dtype)};
+    for (int a = 0; a < x->grid.ndim && shape != NULL; a++) {
+        need.shape.size[a] = x->grid.axis[x->grid.ndim - 1 - a].size;
+    }
+    status = check_buffer(prepared->session, "bind_output", &need,
+                          &(struct buffer){out, bytes, dtype, shape});
     prepared->outputs[index] = (struct tsi_future_output){.out = out, .bytes = bytes};
     prepared->results[index].is_bound = status == TESS_OK;
     return status;
@@ -303,16 +328,29 @@ tess_status(tess_prepared_bind_output)(tess_prepared *prepared, int index, void 
     return tess_prepared_bind_output_typed(prepared, index, out, bytes, TESS_NONE, NULL);
 }
 
+// The memory of a complex placeholder has a further axis for the two parts.
+static tess_status
+fail_unbound(const struct tess_array *node)
+{
+    char text[640];
+    char shape[TSI_SHAPE_TEXT_MAX];
+    const tess_dtype dtype = node->memory.lease->placeholder_dtype;
+    const tess_shape size = tsi_grid_shape(&node->grid);
+    const int ndim = size.ndim - (dtype == TESS_C64 || dtype == TESS_C128);
+    snprintf(text, sizeof text,
+             "no buffer is bound to a placeholder of shape %.100s and dtype %s%s%.400s",
+             tsi_text_shape(shape, ndim, size.size), tess_dtype_name(dtype),
+             node->site[0] != '\0' ? " made at " : "", node->site);
+    return tsi_compute_fail(node->session, TESS_EINVAL, "prepared_run", text);
+}
+
 static tess_status
 check_bound(const struct tess_prepared *prepared)
 {
-    char text[512];
+    char text[64];
     for (size_t i = 0; i < prepared->inputs.count; i++) {
-        const struct input *input = &prepared->inputs.items[i];
-        if (!input->is_bound) {
-            snprintf(text, sizeof text, "no buffer is bound to a placeholder%s%.400s",
-                     input->node->site[0] != '\0' ? " made at " : "", input->node->site);
-            return tsi_compute_fail(prepared->session, TESS_EINVAL, "prepared_run", text);
+        if (!prepared->inputs.items[i].is_bound) {
+            return fail_unbound(prepared->inputs.items[i].node);
         }
     }
     for (int i = 0; i < prepared->count; i++) {
@@ -403,6 +441,9 @@ lend_plan(struct tess_prepared *prepared, struct tess_future **future)
     *future = tsi_future_new(prepared->session, prepared->count);
     if (*future == NULL) {
         return tsi_compute_fail(prepared->session, TESS_ENOMEM, "prepared_run", "out of memory");
+    }
+    for (int i = 0; i < prepared->plan.foreign_count; i++) {
+        tsi_overwrites_check(prepared->plan.foreign[i]);
     }
     (*future)->plan = prepared->plan;
     (*future)->progress.tasks_total = prepared->plan.program->task_count;

@@ -46,9 +46,9 @@ TESS_NODISCARD TESS_API tess_status tess_prepare(tess_array *const *results, int
 // `bytes` is the size of the buffer from there on. The buffer must be valid during those runs, and
 // you may change its contents between them. After a failure, the placeholder has no buffer.
 //
-// Fails with TESS_EINVAL if `data` is NULL or if `placeholder` is not a placeholder that the
-// results depend on, with TESS_EBUFFER if the buffer is too small, and with TESS_EDTYPE if the
-// compiler can tell that it has another element type.
+// Fails with TESS_EINVAL if `placeholder` is not a placeholder that the results depend on, or if it
+// has elements and `data` is NULL, with TESS_EBUFFER if the buffer is too small, and with
+// TESS_EDTYPE if the compiler can tell that it has another element type.
 TESS_NODISCARD TESS_API tess_status tess_prepared_bind_input(tess_prepared *prepared,
                                                              tess_array *placeholder,
                                                              const void *data, size_t bytes);
@@ -73,9 +73,9 @@ TESS_NODISCARD TESS_API tess_status tess_prepared_bind_output_typed(tess_prepare
                                                                     size_t bytes, tess_dtype dtype,
                                                                     const tess_shape *shape);
 
-// Computes the results into their buffers, with the same bits as tess_compute_many() gives for
-// arrays from tess_from_memory(). Fails as that function does, or with TESS_EINVAL if a placeholder
-// or a result has no buffer. You may run it again after a failure.
+// Computes the results into their buffers, with the same bits as tess_compute_many();
+// docs/guide/simulations.md has the exception. Fails as that function does, or with TESS_EINVAL if
+// a placeholder or a result has no buffer. You may run it again after a failure.
 //
 // In an embedded session, a small computation is planned once and runs on the calling thread. A
 // large one uses all threads, and one on a cluster uses its workers.

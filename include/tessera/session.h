@@ -126,7 +126,8 @@ typedef struct tess_session_options {
     // The processors on which the threads of the session may run, numbered as in
     // sched_setaffinity(). Use them to keep Tessera away from the cores of your own threads. If
     // `processor_count` is 0, the threads may use all processors that are available to this
-    // process. The session fails with TESS_EINVAL if this process may not use one of them. The list
+    // process. Listed processors may lie outside the affinity of the calling thread. The session
+    // fails with TESS_EINVAL if one does not exist or is outside the process's cpuset. The list
     // need not outlive the call.
     //
     // The calling thread keeps its own affinity. Small computations run there, as does the work of

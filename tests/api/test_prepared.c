@@ -93,6 +93,28 @@ Test(api_prepared, a_placeholder_may_have_strides_and_hold_indices)
     tess_session_close(s);
 }
 
+Test(api_prepared, computed_indices_work_on_an_axis_that_is_longer_than_a_chunk)
+{
+    enum { COUNT = (1 << 22) + 3 };
+    double *values = calloc(COUNT, sizeof *values);
+    double out[2];
+    tess_session *s = open_embedded(2);
+    tess_array *x = tess_placeholder(s, TESS_F64, TESS_SHAPE(COUNT), NULL, TESS_CHUNKS_AUTO);
+    tess_array *at = tess_argmax(x, TESS_AXES_ALL);
+    tess_array *both[] = {tess_take(tess_multiply(x, x), at, 0),
+                          tess_sum(tess_put(x, at, tess_scalar(s, 1), 0), TESS_AXES_ALL)};
+    tess_prepared *prepared = prepare(tess_stack(both, 2, 0), out);
+    bind(prepared, x, values);
+    values[5] = 3;
+    run(s, prepared);
+    cr_assert(out[0] == 9 && out[1] == 1);
+    values[COUNT - 1] = 4;
+    run(s, prepared);
+    cr_assert(out[0] == 16 && out[1] == 4);
+    tess_session_close(s);
+    free(values);
+}
+
 Test(api_prepared, an_output_may_be_an_input)
 {
     int32_t values[] = {1, 2, 3, 4, 5};
@@ -121,7 +143,7 @@ Test(api_prepared, a_wrong_binding_is_refused_and_leaves_no_buffer)
     tess_array *y = tess_negative(x);
     tess_prepared *p = prepare(y, out);
     expect_error(s, tess_prepared_run(p), TESS_EINVAL,
-                 "no buffer is bound to a placeholder made at");
+                 "placeholder of shape (3,) and dtype float64 made at");
     expect_error(s, tess_prepared_bind_input(p, y, in, sizeof in), TESS_EINVAL,
                  "not a placeholder");
     expect_error(s, tess_prepared_bind_input(p, vector(s, TESS_F64, 3), in, sizeof in), TESS_EINVAL,

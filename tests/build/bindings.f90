@@ -118,7 +118,7 @@ contains
     end subroutine
 
     subroutine check_prepared()
-        integer, target :: field(3, 4), doubled(3, 4), wrong(4, 3)
+        integer, target :: field(3, 4), doubled(3, 4), wrong(4, 3), ghosts(5, 4)
         integer(c_int64_t), target :: total
         real, target :: floats(3, 4)
         type(tess_array) :: input
@@ -130,7 +130,9 @@ contains
         call expect(tess_bind(prepared, input, wrong) == TESS_ESHAPE, "an input of another shape")
         call expect(tess_bind(prepared, input, floats) == TESS_EDTYPE, "an input of another type")
         call expect(tess_bind(prepared, 0, wrong) == TESS_ESHAPE, "an output of another shape")
-        call expect(index(tess_text(tess_session_error(session)), "has shape (3, 4)") > 0, "its message")
+        call expect(index(tess_text(tess_session_error(session)), "result of shape (3, 4)") > 0, "its message")
+        call expect(tess_bind(prepared, input, ghosts(2:4, :)) == TESS_EINVAL, "a section")
+        call expect(index(tess_text(tess_session_error(session)), "not contiguous") > 0, "its message")
         field = a
         call expect(tess_bind(prepared, input, field) == TESS_OK, "bind")
         call expect(tess_bind(prepared, 0, doubled) == TESS_OK, "bind")

@@ -51,7 +51,7 @@ set_strides(struct tsi_node_memory *memory, const struct tsi_grid *grid, tess_dt
 static bool
 is_placeholder(const struct tsi_node_lease *lease)
 {
-    return lease != NULL && lease->is_placeholder;
+    return lease != NULL && lease->placeholder_dtype != TESS_NONE;
 }
 
 // Fills draft->memory; a failed array if the memory cannot be, else NULL.
@@ -207,7 +207,7 @@ tess_array *(tess_placeholder)(tess_session *session, tess_dtype dtype, tess_sha
     if (lease.user == NULL) {
         return tsi_owner_give(tsi_node_fail(session, TESS_ENOMEM, "placeholder", "out of memory"));
     }
-    lease.is_placeholder = true;
+    lease.placeholder_dtype = dtype;
     struct tess_array *x = tsi_lent_array(session, NULL, dtype, &shape, strides, &chunks, lease);
     if (x->status == TESS_OK) {
         find_leaf(x)->memory.lease->placeholder_serial = x->serial;

@@ -38,7 +38,8 @@ put_computed(struct tsi_builder *builder, tess_array *x, tess_array *places, tes
 {
     const int64_t count = tsi_node_count(places);
     const int64_t longest = tsi_number_larger(count, x->grid.axis[axis].size);
-    if (longest > tsi_chunking_room(x) || count > tsi_chunking_room(places)) {
+    if ((longest > tsi_chunking_room(x) || count > tsi_chunking_room(places)) &&
+        tsi_shuffle_is_possible(places)) {
         return tsi_shuffle_put(builder, x, tess_ravel(places), values, axis);
     }
     struct tsi_grid grid = x->grid;

@@ -9,6 +9,13 @@
 
 #include "engine/ops/builder.h"
 
+// Places that depend on a placeholder cannot be counted, so their axis has to be made whole.
+static inline bool
+tsi_shuffle_is_possible(const tess_array *places)
+{
+    return !places->needs_binding;
+}
+
 // The grid of what tsi_shuffle_take() gives for `count` places.
 struct tsi_grid tsi_shuffle_grid(struct tsi_builder *builder, const tess_array *x, int axis,
                                  int64_t count);

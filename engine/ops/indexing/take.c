@@ -226,6 +226,10 @@ take_computed(struct tsi_builder *builder, tess_array *x, tess_array *const *ind
         // The kernel checks the indices of a single axis itself, and reads them in their own type.
         line = count == 1 ? line_up(builder, indices[0], indices[0]->dtype, &points->grid) : line;
         rows = tsi_points_gather(tsi_array_rechunk(points->line, &grid), line, axis);
+    } else if (!tsi_shuffle_is_possible(line)) {
+        const struct tsi_grid whole = whole_grid(builder, points->line, axis);
+        rows = tsi_points_gather(tsi_array_rechunk(points->line, &whole), line, axis);
+        rows = tsi_array_rechunk(rows, &grid);
     } else {
         rows = tsi_shuffle_take(builder, points->line, line, NULL, axis);
     }
