@@ -90,6 +90,12 @@ fill(struct work *work)
             ((float *)(void *)*arrays[i])[k] = (float)(k % 1000) / 1000.0F;
         }
     }
+    // The time of a decomposition depends on the values, so these are those of bench_job_input().
+    uint64_t state = 1;
+    for (int64_t i = 0; i < work->size * work->size && work->job >= CHOLESKY; i++) {
+        state = state * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
+        work->a[i] = (double)(state >> 11) * 0x1p-53;
+    }
     for (int64_t i = 0; i < work->size && work->job == CHOLESKY; i++) {
         work->a[i * work->size + i] += (double)work->size;
     }

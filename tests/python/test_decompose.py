@@ -154,6 +154,37 @@ def test_randomised_svd_of_a_large_matrix_can_compute_it_for_each_pass(dtype, mo
         linalg.svd_compressed(x, -1, compute=True)
 
 
+@pytest.mark.parametrize(
+    ("shape", "chunks"),
+    [
+        ((300, 260), 130),  # in panels
+        ((2, 100, 333), (1, 90, 90)),
+        ((129, 129), 128),
+        ((400, 130), 64),  # in tiles
+        ((200, 330), 64),
+    ],
+)
+@pytest.mark.parametrize("mode", ["reduced", "complete"])
+def test_qr_of_several_panels_or_tiles(shape, chunks, mode):
+    for a, x in each([(shape, chunks)], KINDS[:3]):
+        q, r = da.compute(*linalg.qr(x, mode=mode))
+        assert q.shape == np.linalg.qr(a, mode)[0].shape
+        orthonormal(q)
+        close(q @ r, a)
+        assert not np.tril(r, -1).any()
+
+
+@pytest.mark.parametrize("dtype", DTYPES)
+def test_cholesky_of_tiles_that_are_halved(dtype):
+    a = matrices((333, 333), dtype)
+    a = a @ adjoint(a) + np.eye(333, dtype=dtype)
+    lower = linalg.cholesky(da.from_array(np.tril(a), 210), lower=True).compute()
+    close(lower @ adjoint(lower), a)
+    a[300, 300] = -1
+    with pytest.raises(np.linalg.LinAlgError, match="first 301 rows"):
+        linalg.cholesky(da.from_array(a, 210), lower=True).compute()
+
+
 def test_eigenvalues():
     for a, x in each(SQUARE, KINDS[:1]):
         whole = a + adjoint(a)

@@ -94,8 +94,8 @@ find_by_triangle(const struct rotation *r, struct tsi_dense_job *job, void *spar
     const struct tsi_dense factors = take_matrix(job, k, r->x.columns);
     void *vh = tsi_dense_take(job, (int64_t)k * k);
     tsi_dense_copy(factors, r->x);
-    tsi_lapack_geqrt(job->dtype, factors.columns, k, (int)tsi_dense_qr_rows(k), factors.data, spare,
-                     r->work);
+    tsi_lapack_geqrt(job->dtype, factors.columns, k, (int)tsi_dense_qr_rows(k), factors.data,
+                     factors.columns, spare, r->work);
     tsi_dense_copy(r->square, factors);
     tsi_dense_clear_above(r->square);
     if (!tsi_dense_is_finite(r->square) || tsi_lapack_gesdd(job->dtype, 'S', k, k, r->square.data,
@@ -168,7 +168,7 @@ rotate(struct tsi_dense_job *job)
     bool rests = x.rows <= sweep->height || has_rested(x, sweep->rounds);
     if (!rests) {
         tsi_lapack_herk(x.dtype, 'L', x.rows, rotation.x.columns, 1, x.data, x.step, 0,
-                        rotation.square.data);
+                        rotation.square.data, x.rows);
         tsi_dense_clear_below(rotation.square);
         if (!tsi_dense_is_finite(rotation.square)) {
             return job->task->fail(job->task, TESS_EINVAL, "the matrix is not finite");

@@ -121,13 +121,13 @@ tsi_lapack_gemm(tess_dtype dtype, const char how[2], int m, int n, int k, double
 
 void
 tsi_lapack_herk(tess_dtype dtype, char triangle, int n, int k, double alpha, const void *a,
-                int a_step, double beta, void *c)
+                int a_step, double beta, void *c, int c_step)
 {
     const union number factors[2] = {number_of(dtype, alpha), number_of(dtype, beta)};
     herk *const of_reals = is_single(dtype) ? lapack.ssyrk_ : lapack.dsyrk_;
     herk *const of_pairs = is_single(dtype) ? lapack.cherk_ : lapack.zherk_;
     (is_complex(dtype) ? of_pairs : of_reals)(&triangle, "C", &n, &k, &factors[0], a, &a_step,
-                                              &factors[1], c, &n, 1, 1);
+                                              &factors[1], c, &c_step, 1, 1);
 }
 
 void
@@ -163,18 +163,20 @@ tsi_lapack_gesv(tess_dtype dtype, int n, int k, void *a, int *pivots, void *b)
 }
 
 void
-tsi_lapack_geqrt(tess_dtype dtype, int m, int n, int block, void *a, void *t, void *work)
+tsi_lapack_geqrt(tess_dtype dtype, int m, int n, int block, void *a, int step, void *t, void *work)
 {
     int info = 0;
-    CALL(dtype, geqrt_, &m, &n, &block, a, &m, t, &block, work, &info);
+    CALL(dtype, geqrt_, &m, &n, &block, a, &step, t, &block, work, &info);
 }
 
 void
-tsi_lapack_gemqrt(tess_dtype dtype, int m, int n, int k, int block, const void *v, const void *t,
-                  void *c, void *work)
+tsi_lapack_gemqrt(tess_dtype dtype, bool is_adjoint, int m, int n, int k, int block, const void *v,
+                  const void *t, void *c, int step, void *work)
 {
+    const char *how = !is_adjoint ? "N" : is_complex(dtype) ? "C" : "T";
     int info = 0;
-    CALL(dtype, gemqrt_, "L", "N", &m, &n, &k, &block, v, &m, t, &block, c, &m, work, &info, 1, 1);
+    CALL(dtype, gemqrt_, "L", how, &m, &n, &k, &block, v, &step, t, &block, c, &step, work, &info,
+         1, 1);
 }
 
 void

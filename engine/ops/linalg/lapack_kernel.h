@@ -26,18 +26,19 @@ void tsi_lapack_trsm(tess_dtype dtype, const char how[4], int m, int n, const vo
 
 // One triangle of c = alpha·aᴴ·a + beta·c, where `a` is k × n; syrk for real types.
 void tsi_lapack_herk(tess_dtype dtype, char triangle, int n, int k, double alpha, const void *a,
-                     int a_step, double beta, void *c);
+                     int a_step, double beta, void *c, int c_step);
 
 // Of the lower triangle.
 int tsi_lapack_potrf(tess_dtype dtype, int n, void *a);
 void tsi_lapack_getrf(tess_dtype dtype, int m, int n, void *a, int *pivots);
 int tsi_lapack_gesv(tess_dtype dtype, int n, int k, void *a, int *pivots, void *b);
 
-// Reflections in blocks of `block`, which is at most m and n; and c = Q·c by `k` of them. `work`
-// has block·n elements.
-void tsi_lapack_geqrt(tess_dtype dtype, int m, int n, int block, void *a, void *t, void *work);
-void tsi_lapack_gemqrt(tess_dtype dtype, int m, int n, int k, int block, const void *v,
-                       const void *t, void *c, void *work);
+// Reflections in blocks of `block`, which is at most m and n; and c = Q·c or Qᴴ·c by `k` of them.
+// `step` is that of `a`, `v` and `c`. `work` has block·n elements.
+void tsi_lapack_geqrt(tess_dtype dtype, int m, int n, int block, void *a, int step, void *t,
+                      void *work);
+void tsi_lapack_gemqrt(tess_dtype dtype, bool is_adjoint, int m, int n, int k, int block,
+                       const void *v, const void *t, void *c, int step, void *work);
 
 // The vector `y` has no gaps.
 void tsi_lapack_gemv(tess_dtype dtype, char how, int m, int n, double alpha, const void *a,

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// QR on any grid: one column of tiles after the other is factored as a tall matrix, and one
-// reflection takes it out of the rest.
+// QR on any grid. If a task cannot hold whole columns (qr_panels.h), one column of tiles after the
+// other is factored as a tall matrix, and one reflection takes it out of the rest.
 //
 // Let its orthonormal columns be Q, with the square Q₁ = U·Σ·Vᴴ above Q₂. The reflection that
 // exchanges Q with −U·Vᴴ above zeros is I − W·V·(I + Σ)⁻¹·Vᴴ·Wᴴ, where W is Q₁ + U·Vᴴ above Q₂.
 // I + Σ lies between 1 and 2 whatever the matrix, so this is as stable as Householder's of one
 // column, and it is all products of tiles.
 
+#include "engine/ops/linalg/qr_panels.h"
 #include "engine/ops/linalg/tall.h"
 
-// Each step forms the Q of its columns and waits for an SVD of their number, so narrow steps waste
-// less. But each step also passes over the rest of the matrix, so large matrices get wide ones.
-enum { WIDTH_MIN = 128, WIDTH_MAX = 512, STEPS_WANTED = 8 };
+// Each step waits for one SVD of this size.
+enum { WIDTH_MAX = 512 };
 
 struct reflection {
     tess_array *q;
@@ -95,10 +95,7 @@ static void
 factor_tiles(tess_array *x, int64_t added, tess_array *made[2])
 {
     const int64_t own = tsi_matrix_tile(x);
-    const int64_t longer = tsi_number_larger(tsi_matrix_rows(x), tsi_matrix_columns(x));
-    const int64_t width =
-        tsi_number_smaller(tsi_number_larger(longer / STEPS_WANTED, WIDTH_MIN), WIDTH_MAX);
-    const int64_t parts = tsi_matrix_shorter(x) <= own ? 1 : (own - 1) / width + 1;
+    const int64_t parts = tsi_matrix_shorter(x) <= own ? 1 : (own - 1) / WIDTH_MAX + 1;
     const int64_t tile = tsi_matrix_widen(x, (own - 1) / parts + 1);
     struct reflection reflections[TSI_MATRIX_STEPS_MAX];
     tess_array *rows[TSI_MATRIX_STEPS_MAX];
@@ -136,6 +133,8 @@ factor(tess_array *x, bool complete, tess_array *made[2])
         tsi_tall_factor(x, &tall);
         made[0] = tsi_tall_apply(&tall, tsi_matrix_eye(x, k, k));
         made[1] = tall.r;
+    } else if (tsi_qr_panels_suit(x)) {
+        tsi_qr_panels_factor(x, added, made);
     } else {
         factor_tiles(x, added, made);
     }

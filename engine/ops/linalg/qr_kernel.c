@@ -3,6 +3,9 @@
 // Householder's QR of one tile. Q is never formed: the factors stay as LAPACK has them, the matrix
 // column by column and behind it the triangles of its blocks of reflections. Such a chunk has the
 // shape of the tile with some more rows, and means something to the functions of this file alone.
+//
+// A *panel* has whole columns of a matrix as its rows, which is how LAPACK wants them. All its
+// reflections form one block.
 
 #include <string.h>
 
@@ -52,7 +55,7 @@ factor(struct tsi_dense_job *job)
     char *triangles = tsi_dense_at(factors, m, 0);
     memset(triangles, 0, (size_t)(tsi_dense_at(factors, factors.rows, 0) - triangles));
     tsi_dense_to_columns(job->matrix[0], factors.data, m);
-    tsi_lapack_geqrt(job->dtype, m, n, block, factors.data, triangles,
+    tsi_lapack_geqrt(job->dtype, m, n, block, factors.data, m, triangles,
                      tsi_dense_take(job, (int64_t)block * n));
     tsi_dense_copy(job->matrix[1], factors);
     return TESS_OK;
@@ -89,10 +92,83 @@ apply(struct tsi_dense_job *job)
     void *columns = tsi_dense_take(job, count);
     memset(columns, 0, (size_t)count * tess_dtype_bytes(job->dtype));
     tsi_dense_to_columns(c, columns, m);
-    tsi_lapack_gemqrt(job->dtype, m, c.columns, reflections, block, factors.data,
-                      tsi_dense_at(factors, m, 0), columns,
+    tsi_lapack_gemqrt(job->dtype, false, m, c.columns, reflections, block, factors.data,
+                      tsi_dense_at(factors, m, 0), columns, m,
                       tsi_dense_take(job, (int64_t)block * c.columns));
     tsi_dense_from_columns(job->matrix[2], columns, m);
     return TESS_OK;
 }
 TSI_DENSE_FUNCTION(qr_apply, apply, result_and_block)
+
+// The number of reflections of a panel that begins at row `first` of its matrix; 0 if there is no
+// such row.
+static int
+count_reflections(struct tsi_dense panel, int64_t first)
+{
+    return first >= 0 && first < panel.columns ? smaller(panel.columns - (int)first, panel.rows)
+                                               : 0;
+}
+
+static int64_t
+copy_and_square(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+{
+    (void)dtype;
+    (void)result;
+    return input.rows * (input.columns + 2 * input.rows);
+}
+
+// The panel with its factors in the place of its elements from `first` on, and their triangle.
+static tess_status
+factor_panel(struct tsi_dense_job *job)
+{
+    const int64_t first = TSI_PARAMETERS(dense_cholesky, job->task)->first;
+    struct tsi_dense panel = job->matrix[0];
+    struct tsi_dense triangle = job->matrix[2];
+    const int count = count_reflections(panel, first);
+    const int64_t square = (int64_t)panel.rows * panel.rows;
+    if (count == 0) {
+        return tsi_function_refuse(job->task);
+    }
+    panel.data = tsi_dense_take(job, (int64_t)panel.rows * panel.columns);
+    triangle.data = tsi_dense_take(job, square);
+    memset(triangle.data, 0, (size_t)square * tess_dtype_bytes(job->dtype));
+    tsi_dense_copy(panel, job->matrix[0]);
+    tsi_lapack_geqrt(job->dtype, panel.columns - (int)first, panel.rows, count,
+                     tsi_dense_at(panel, 0, (int)first), panel.step, triangle.data,
+                     tsi_dense_take(job, square));
+    tsi_dense_copy(job->matrix[1], panel);
+    tsi_dense_copy(job->matrix[2], triangle);
+    return TESS_OK;
+}
+TSI_DENSE_FUNCTION(qr_panel, factor_panel, copy_and_square)
+
+// A panel has no more reflections than it has elements in a row.
+static int64_t
+one_panel(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+{
+    (void)dtype;
+    (void)result;
+    return input.rows * input.columns;
+}
+
+// A panel after the reflections of another one. Inputs: that panel, and the results of
+// dense_qr_panel.
+static tess_status
+reflect(struct tsi_dense_job *job)
+{
+    const tsi_dense_qr_reflect_parameters *how = TSI_PARAMETERS(dense_qr_reflect, job->task);
+    const struct tsi_dense factors = job->matrix[1];
+    const struct tsi_dense result = job->matrix[3];
+    const int count = count_reflections(factors, how->first);
+    if (count == 0) {
+        return tsi_function_refuse(job->task);
+    }
+    const int first = (int)how->first;
+    tsi_dense_copy(result, job->matrix[0]);
+    tsi_lapack_gemqrt(job->dtype, how->is_adjoint, result.columns - first, result.rows, count,
+                      count, tsi_dense_at(factors, 0, first), job->matrix[2].data,
+                      tsi_dense_at(result, 0, first), result.step,
+                      tsi_dense_take(job, (int64_t)count * result.rows));
+    return TESS_OK;
+}
+TSI_DENSE_FUNCTION(qr_reflect, reflect, one_panel)

@@ -19,6 +19,21 @@ subtract_product(struct tsi_dense c, struct tsi_dense a, struct tsi_dense b, boo
                     c.step);
 }
 
+// The lower triangle of c −= a·aᴴ.
+static void
+subtract_square(struct tsi_dense c, struct tsi_dense a)
+{
+    tsi_lapack_herk(c.dtype, 'U', c.rows, a.columns, -1, a.data, a.step, 1, c.data, c.step);
+}
+
+static struct tsi_dense
+columns_of(struct tsi_dense x, int first, int count)
+{
+    x.data = tsi_dense_at(x, 0, first);
+    x.columns = count;
+    return x;
+}
+
 static void
 solve_triangle(struct tsi_dense a, bool is_lower, bool has_ones, struct tsi_dense b)
 {
@@ -56,8 +71,7 @@ subtract(struct tsi_dense_job *job)
     }
     tsi_dense_copy(result, job->matrix[0]);
     if (is_adjoint && is_on_diagonal(job)) {
-        tsi_lapack_herk(job->dtype, 'U', result.rows, a.columns, -1, a.data, a.step, 1,
-                        result.data);
+        subtract_square(result, a);
     } else {
         subtract_product(result, a, b, is_adjoint);
     }
@@ -86,37 +100,102 @@ substitute(struct tsi_dense_job *job)
 }
 TSI_DENSE_FUNCTION(substitute, substitute, NULL)
 
+// OpenBLAS solves and factors triangles at a third of the speed of its products. They are therefore
+// halved down to this size, so that products do most of the work.
+enum { SMALL_TRIANGLE = 64 };
+
+// The size of the first half, which is a multiple of the width of OpenBLAS's kernels.
+static int
+first_half(int size)
+{
+    const int unit = 16;
+    return (size / 2 + unit - 1) / unit * unit;
+}
+
+// Replaces `x` by x·l⁻ᴴ, where `l` is a lower triangle. The small ones are solved in a transposed
+// copy, for which OpenBLAS has a faster kernel.
+static void
+divide_by_adjoint(struct tsi_dense x, struct tsi_dense l, char *room)
+{
+    if (l.rows <= SMALL_TRIANGLE) {
+        char *columns = room + (size_t)SMALL_TRIANGLE * SMALL_TRIANGLE * tess_dtype_bytes(x.dtype);
+        tsi_dense_to_columns(l, room, l.rows);
+        tsi_dense_to_columns(x, columns, x.rows);
+        tsi_lapack_trsm(x.dtype, "RLCN", x.rows, x.columns, room, l.rows, columns, x.rows);
+        tsi_dense_from_columns(x, columns, x.rows);
+        return;
+    }
+    const int half = first_half(l.rows);
+    const int rest = l.rows - half;
+    const struct tsi_dense lower = tsi_dense_rows(l, half, rest);
+    divide_by_adjoint(columns_of(x, 0, half), columns_of(tsi_dense_rows(l, 0, half), 0, half),
+                      room);
+    subtract_product(columns_of(x, half, rest), columns_of(x, 0, half), columns_of(lower, 0, half),
+                     true);
+    divide_by_adjoint(columns_of(x, half, rest), columns_of(lower, half, rest), room);
+}
+
+// Replaces the lower triangle of `a` by its factor. Returns 0, or the number of the first rows that
+// are not positive definite.
+static int
+factor_in_place(struct tsi_dense a, void *room)
+{
+    if (a.rows <= SMALL_TRIANGLE) {
+        tsi_dense_to_columns(a, room, a.rows);
+        const int order = tsi_lapack_potrf(a.dtype, a.rows, room);
+        tsi_dense_from_columns(a, room, a.rows);
+        return order;
+    }
+    const int half = first_half(a.rows);
+    const int rest = a.rows - half;
+    const struct tsi_dense corner = columns_of(tsi_dense_rows(a, 0, half), 0, half);
+    const struct tsi_dense below = columns_of(tsi_dense_rows(a, half, rest), 0, half);
+    const struct tsi_dense last = columns_of(tsi_dense_rows(a, half, rest), half, rest);
+    int order = factor_in_place(corner, room);
+    if (order != 0) {
+        return order;
+    }
+    divide_by_adjoint(below, corner, room);
+    subtract_square(last, below);
+    order = factor_in_place(last, room);
+    return order != 0 ? half + order : 0;
+}
+
+static int64_t
+triangle_and_strip(tess_dtype dtype, struct tsi_dense_shape input, struct tsi_dense_shape result)
+{
+    (void)dtype;
+    (void)result;
+    return (SMALL_TRIANGLE + input.rows) * SMALL_TRIANGLE;
+}
+
 // The lower factor of a tile on the diagonal, which begins at row `first` of the whole matrix.
 static tess_status
 cholesky(struct tsi_dense_job *job)
 {
-    const int n = job->matrix[0].rows;
-    void *columns = tsi_dense_take_columns(job, job->matrix[0]);
-    const int order = tsi_lapack_potrf(job->dtype, n, columns);
+    const struct tsi_dense result = job->matrix[1];
+    tsi_dense_copy(result, job->matrix[0]);
+    const int order = factor_in_place(result, job->scratch);
     if (order != 0) {
         return job->task->fail(job->task, TESS_EINVAL,
                                "the matrix is not positive definite in its first %" PRIu64 " rows",
                                (uint64_t)TSI_PARAMETERS(dense_cholesky, job->task)->first +
                                    (uint64_t)order);
     }
-    tsi_dense_from_columns(job->matrix[1], columns, n);
-    tsi_dense_clear_above(job->matrix[1]);
+    tsi_dense_clear_above(result);
     return TESS_OK;
 }
-TSI_DENSE_FUNCTION(cholesky, cholesky, copy_and_row)
+TSI_DENSE_FUNCTION(cholesky, cholesky, triangle_and_strip)
 
 // a·l⁻ᴴ of a tile a and the factor l above it.
 static tess_status
 cholesky_below(struct tsi_dense_job *job)
 {
-    const struct tsi_dense l = job->matrix[1];
-    const struct tsi_dense result = job->matrix[2];
-    tsi_dense_copy(result, job->matrix[0]);
-    tsi_lapack_trsm(job->dtype, "LUCN", result.columns, result.rows, l.data, l.step, result.data,
-                    result.step);
+    tsi_dense_copy(job->matrix[2], job->matrix[0]);
+    divide_by_adjoint(job->matrix[2], job->matrix[1], job->scratch);
     return TESS_OK;
 }
-TSI_DENSE_FUNCTION(cholesky_below, cholesky_below, NULL)
+TSI_DENSE_FUNCTION(cholesky_below, cholesky_below, triangle_and_strip)
 
 // Whether elimination from row `first` of a panel on has so many pivots.
 static bool
