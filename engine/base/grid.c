@@ -275,7 +275,7 @@ tsi_grid_chunk_count(const struct tsi_grid *grid)
 
 // The product of one number an axis, where a zero wins over numbers that are too large; −1 if it
 // does not fit int64.
-static int64_t
+static inline int64_t
 product(const struct tsi_grid *grid, int64_t (*of)(const struct tsi_axis *axis))
 {
     int64_t count = 1;
@@ -285,7 +285,7 @@ product(const struct tsi_grid *grid, int64_t (*of)(const struct tsi_axis *axis))
         if (factor == 0) {
             return 0;
         }
-        fits = fits && tsi_mul_i64(count, factor, &count);
+        fits = fits && factor > 0 && !__builtin_mul_overflow(count, factor, &count);
     }
     return fits ? count : -1;
 }

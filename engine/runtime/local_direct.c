@@ -64,7 +64,12 @@ need_inputs(struct direct_run *run, int op, int64_t chunk)
     const struct tsi_chunk_op *reader = &run->program->ops[op];
     size_t count = 0;
     for (int i = 0; i < reader->input_count; i++) {
-        struct task *sources = run->tasks + run->program->ops[reader->inputs[i].op].task_base;
+        const struct tsi_chunk_op *input = &run->program->ops[reader->inputs[i].op];
+        if (input->work == TSI_WORK_FOREIGN) { // its chunks are there, so a bound is enough
+            count += input->task_count;
+            continue;
+        }
+        struct task *sources = run->tasks + input->task_base;
         struct tsi_chunk_set set = tsi_program_deps(run->program, (uint32_t)op, i, chunk);
         for (int64_t source = 0; tsi_chunk_set_next(&set, &source); count++) {
             sources[source].is_needed = true;
@@ -241,7 +246,7 @@ execute_if_possible(struct direct_run *run)
         return false;
     }
     struct tsi_attempt_slot slot = {.program = run->program};
-    slot.inputs = tsi_calloc(run->input_count_max + 1, sizeof *slot.inputs);
+    slot.inputs = tsi_alloc((run->input_count_max + 1) * sizeof *slot.inputs);
     if (slot.inputs == NULL) {
         return false;
     }

@@ -223,20 +223,20 @@ check_shape(const struct tess_shape *shape, tess_dtype dtype, struct tsi_error *
                              shape->ndim, TESS_NDIM_MAX);
     }
     char text[TSI_SHAPE_TEXT_MAX];
-    tsi_text_shape(text, shape->ndim, shape->size);
     int64_t bytes = (int64_t)tess_dtype_bytes(dtype);
     bool fits = true;
     for (int i = 0; i < shape->ndim; i++) {
         const int64_t size = shape->size[i];
         if (size < 0) {
             return tsi_error_set(error, TESS_ESHAPE, "%s: axis %d has the negative size %" PRId64,
-                                 text, i, size);
+                                 tsi_text_shape(text, shape->ndim, shape->size), i, size);
         }
         fits = fits && tsi_mul_i64(bytes, size > 0 ? size : 1, &bytes);
     }
     if (!fits) {
         return tsi_error_set(error, TESS_EOVERFLOW, "%s: the bytes in %s do not fit in 64 bits",
-                             text, tess_dtype_name(dtype));
+                             tsi_text_shape(text, shape->ndim, shape->size),
+                             tess_dtype_name(dtype));
     }
     return TESS_OK;
 }

@@ -67,6 +67,27 @@ next_cell(struct tsi_cell_slab *slab)
                               : (unsigned char *)slab + (slab->used + 1) * TSI_CELL_BYTES;
 }
 
+// Returns memory of the size of a cell from the heap, or NULL.
+static void *
+take_spare(struct tsi_cells *cells)
+{
+    if (cells->spare_count == 0) {
+        return tsi_alloc(TSI_CELL_BYTES);
+    }
+    return tsi_memory_may_take() ? cells->spares[--cells->spare_count] : NULL;
+}
+
+// All memory from the heap has at least the size of a cell, unless a sanitizer watches its end.
+static void
+give_spare(struct tsi_cells *cells, void *memory)
+{
+    if (cells->spare_count < TSI_CELL_SPARES_MAX && !TSI_MEMORY_IS_SANITIZED) {
+        cells->spares[cells->spare_count++] = memory;
+    } else {
+        tsi_free(memory);
+    }
+}
+
 void *
 tsi_cells_take(struct tsi_cells *cells, size_t bytes, bool *is_cell)
 {
@@ -77,7 +98,7 @@ tsi_cells_take(struct tsi_cells *cells, size_t bytes, bool *is_cell)
     struct tsi_cell_slab *slab = cells->open;
     *is_cell = fits && slab != NULL;
     if (!*is_cell) {
-        void *memory = tsi_alloc(bytes);
+        void *memory = fits ? take_spare(cells) : tsi_alloc(bytes);
         cells->outside_count += memory != NULL;
         return memory;
     }
@@ -103,7 +124,7 @@ tsi_cells_give(struct tsi_cells *cells, void *memory, bool is_cell)
 {
     if (!is_cell) {
         cells->outside_count--;
-        tsi_free(memory);
+        give_spare(cells, memory);
         return;
     }
     struct tsi_cell_slab *slab = (void *)((uintptr_t)memory / SLAB_BYTES * SLAB_BYTES);
@@ -130,4 +151,7 @@ tsi_cells_fini(struct tsi_cells *cells)
         tsi_free_pages(slab, SLAB_BYTES);
     }
     cells->empty_count = 0;
+    while (cells->spare_count > 0) {
+        tsi_free(cells->spares[--cells->spare_count]);
+    }
 }

@@ -12,13 +12,16 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { TSI_CELL_BYTES = 1280 };
+enum { TSI_CELL_BYTES = 1280, TSI_CELL_SPARES_MAX = 32 };
 
 // All zero is empty.
 struct tsi_cells {
     struct tsi_cell_slab *open; // the slabs that have room
     int empty_count;            // of those, the ones without a cell in use
     size_t outside_count;       // pieces of memory in use that are no cells
+    // Such pieces that are free. They are too large for the fast lists of malloc().
+    void *spares[TSI_CELL_SPARES_MAX];
+    int spare_count;
 };
 
 // Returns `bytes` of memory, or NULL. They are a cell only if they fit, and if much memory was
