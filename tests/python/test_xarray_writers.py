@@ -10,6 +10,7 @@ import tessera.array as da
 import xarray as xr
 from netcdf_readers import assert_same_file
 from tessera import _core
+from tessera._util import mode
 from test_store_program import in_a_room  # noqa: F401
 from test_xarray_to_netcdf import ENGINES, failing_while
 
@@ -80,5 +81,5 @@ def test_a_loaded_variable_is_compressed_by_the_engine(monkeypatch, engine, dtyp
     data.to_netcdf("made.nc", engine=engine, unlimited_dims="y")
     with tessera.config.set({"optimization.disable": ["write-loaded"]}):
         data.to_netcdf("wanted.nc", engine=engine, unlimited_dims="y")
-    assert len(commits) == 1
+    assert len(commits) == (1 if mode.is_dask else 0)  # a direct import leaves it to xarray
     assert_same_file("made.nc", "wanted.nc")

@@ -14,6 +14,7 @@ import zarr
 from calling import LOCAL
 from cuts import ALL_DTYPES, cases, cut, elements, same
 from rectilinear import BYTES, HAS_ZARR, axes_of, document_of, grid, read, write
+from tessera._util import mode
 from tessera.array._ops.io.destination import Destination
 from tessera.distributed import Client
 from test_resume import budget, contents, done_in, in_a_room  # noqa: F401
@@ -94,7 +95,8 @@ def test_the_array_and_its_entry_have_the_stored_chunks():
     write("a", A, AXES)
     write("s", A, AXES, shards([1, 4]))
     assert da.from_zarr("a").chunks == da.open_store("s").array().chunks == CHUNKS
-    assert da.from_zarr("s").chunksize == (1, 4)  # Dask has the chunks inside of shards
+    inner = da.from_array(A, (1, 4)).chunks  # Dask has the chunks inside of shards
+    assert da.from_zarr("s").chunks == (inner if mode.is_dask else CHUNKS)
     assert da.from_zarr("a", chunks="auto").numblocks == (1, 1)
     assert (da.open_store("a").chunks, da.open_store("a").shards) == ((CHUNKS[0], 8), None)
     assert (da.open_store("s").chunks, da.open_store("s").shards) == ((1, 4), (CHUNKS[0], 8))
