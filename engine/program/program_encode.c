@@ -9,6 +9,7 @@
 // closed form so take a few bytes, and a grid that was there before takes a byte for each axis.
 // What an operation does not use is not written.
 
+#include "engine/base/checksum.h"
 #include "engine/base/hash.h"
 #include "engine/program/codec.h"
 
@@ -32,16 +33,6 @@ struct encoder {
     struct tsi_map axis_index; // by hash; where two have one hash, of the first
     struct tsi_map text_index;
 };
-
-static uint64_t
-hash_text(const char *text)
-{
-    uint64_t hash = 0;
-    for (const char *at = text; *at != '\0'; at++) {
-        hash = tsi_hash_add(hash, (unsigned char)*at);
-    }
-    return hash;
-}
 
 static uint64_t
 hash_axis(const struct tsi_axis *axis)
@@ -68,7 +59,8 @@ is_same_axis(const struct tsi_axis *a, const struct tsi_axis *b)
 static void
 put_text(struct encoder *encoder, const char *text)
 {
-    const uint64_t hash = hash_text(text);
+    const size_t length = strlen(text);
+    const uint64_t hash = tsi_checksum(text, length);
     const uint64_t *known = tsi_map_get(&encoder->text_index, hash);
     if (known != NULL && strcmp(encoder->texts.items[*known], text) == 0) {
         tsi_packer_put_uint(&encoder->out, *known + 1);
@@ -80,7 +72,6 @@ put_text(struct encoder *encoder, const char *text)
         encoder->out.failed = true;
         return;
     }
-    const size_t length = strlen(text);
     tsi_packer_put_uint(&encoder->out, 0);
     tsi_packer_put_uint(&encoder->out, length);
     tsi_packer_put_bytes(&encoder->out, text, length);

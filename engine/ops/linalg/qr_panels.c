@@ -52,7 +52,7 @@ reflect(const struct step *step, bool is_adjoint, tess_array *x, int64_t skipped
     return tsi_matrix_make(&all, NULL);
 }
 
-// Factors the first panel of `*rest`, which loses that panel. It becomes NULL after its last one.
+// Factors the first panel of `*rest`, which loses that panel.
 static struct step
 factor_first(tess_array **rest, int64_t first, int64_t width)
 {
@@ -65,8 +65,7 @@ factor_first(tess_array **rest, int64_t first, int64_t width)
     tess_array *results[2];
     tsi_matrix_make(&panel, results);
     const struct step step = {results[0], results[1], first};
-    const bool is_last = (*rest)->status == TESS_OK && own == tsi_matrix_rows(*rest);
-    *rest = is_last ? NULL : reflect(&step, true, *rest, own, width);
+    *rest = reflect(&step, true, *rest, own, width);
     return step;
 }
 
@@ -101,7 +100,8 @@ tsi_qr_panels_factor(tess_array *x, int64_t added, tess_array *made[2])
         panels[count] = steps[count].factors;
     }
     panels[count] = rest;
-    tess_array *r = tess_swapaxes(tess_concatenate(panels, count + (rest != NULL), -2), -1, -2);
+    const bool has_rest = count * width < tsi_matrix_columns(x);
+    tess_array *r = tess_swapaxes(tess_concatenate(panels, count + has_rest, -2), -1, -2);
     tess_array *q = tess_swapaxes(form_q(x, steps, count, shorter + added, width), -1, -2);
     made[0] = tsi_matrix_cut(q, tile, tile);
     made[1] = tess_triu(tsi_matrix_cut(tsi_array_range(r, -2, 0, shorter), tile, tile), 0);
