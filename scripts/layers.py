@@ -91,6 +91,7 @@ LAYERS = [
     "_compat.dask",
     "xarray",
     "_timing",
+    "_verify",
     "__main__",
     "",
 ]

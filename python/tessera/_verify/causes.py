@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Notices, in the run on Dask, why results may differ from Tessera's although both are correct.
+
+The causes are random numbers and single precision. The run on Tessera does not use this module, so
+that nothing but the observed calls is changed there.
+"""
+
+from __future__ import annotations
+
+import functools
+import sys
+from collections.abc import Iterator
+from types import FrameType
+from typing import Any
+
+from tessera._util.imports import when_imported
+from tessera._util.libraries import is_library_file
+from tessera._verify.recording import Result
+
+SINGLE_PRECISION = ("float16", "float32", "complex64")
+
+
+def _is_in_random_module() -> bool:
+    frame: FrameType | None = sys._getframe(2)
+    while frame is not None and (name := str(frame.f_globals.get("__name__"))).startswith("dask."):
+        if name == "dask.array.random":
+            return True
+        frame = frame.f_back
+    return False
+
+
+def _leaves(value: Any) -> Iterator[Any]:
+    if isinstance(value, (list, tuple, set, dict)):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _leaves(item)
+    else:
+        yield value
+
+
+def _names_in(value: Any) -> Any:
+    """Return the names of the arrays from which a collection is computed, or a future's key."""
+    if type(value).__name__ == "Future":
+        return [value.key]
+    graph = value.__dask_graph__() if hasattr(type(value), "__dask_graph__") else None
+    if hasattr(graph, "layers"):
+        return graph.layers  # type: ignore[union-attr]
+    return (key[0] if isinstance(key, tuple) else key for key in graph or ())
+
+
+def _global_state() -> tuple[int, ...]:
+    """Return enough of the state of NumPy's global generator to notice that it was used."""
+    state = sys.modules["numpy.random"].get_state(legacy=False)["state"]
+    return (int(state["key"][0]), state["pos"]) if "key" in state else ()
+
+
+class Causes:
+    """What the program has done so far."""
+
+    def __init__(self) -> None:
+        self._random_names: set[Any] = set()
+        self._has_float32 = self._has_unseeded = False
+        self._unseeded_state: tuple[int, ...] | None = None
+        when_imported("dask.array.core", self._watch_arrays)
+        when_imported("numpy.random", self._watch_numpy)
+
+    def _watch_arrays(self) -> None:
+        array_class = sys.modules["dask.array.core"].Array
+        usual = array_class.__new__
+
+        @functools.wraps(usual)
+        def create(*args: Any, **keywords: Any) -> Any:
+            array = usual(*args, **keywords)
+            self._has_float32 |= getattr(array.dtype, "name", "") in SINGLE_PRECISION
+            if _is_in_random_module() or self.is_random(array):
+                self._random_names.add(array.name)  # which a persisted array keeps
+            return array
+
+        array_class.__new__ = staticmethod(create)
+
+    def _watch_numpy(self) -> None:
+        module: Any = sys.modules["numpy.random"]
+        self._unseeded_state = _global_state()
+        usual_seed, usual_generator = module.seed, module.default_rng
+
+        def seed(seed: Any = None) -> None:
+            self._check_global_generator()
+            usual_seed(seed)
+            self._unseeded_state = _global_state() if seed is None else None
+
+        def default_rng(seed: Any = None) -> Any:
+            if seed is None and not is_library_file(sys._getframe(1).f_code.co_filename):
+                self._has_unseeded = True
+            return usual_generator(seed)
+
+        for function, usual in (seed, usual_seed), (default_rng, usual_generator):
+            functools.update_wrapper(function, usual).__module__ = module.__name__  # for pickle
+            setattr(module, function.__name__, function)
+
+    def _check_global_generator(self) -> None:
+        if self._unseeded_state is not None:
+            self._has_unseeded |= _global_state() != self._unseeded_state
+
+    def is_random(self, arguments: Any) -> bool:
+        """Whether a collection or a future among the arguments depends on Dask's random numbers."""
+        names = self._random_names
+        return bool(names) and any(not names.isdisjoint(_names_in(x)) for x in _leaves(arguments))
+
+    def mark_futures(self, returned: Any) -> None:
+        """Remember that the futures which a call has returned stand for random values."""
+        self._random_names |= {x.key for x in _leaves(returned) if type(x).__name__ == "Future"}
+
+    def annotate(self, result: Result) -> None:
+        """Note in a result what came before it."""
+        self._check_global_generator()
+        result.follows_random = bool(self._random_names)
+        result.follows_unseeded = self._has_unseeded
+        result.follows_float32 = self._has_float32

@@ -1,0 +1,151 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Pairs the results of two runs by the lines that made them, and judges each pair."""
+
+from __future__ import annotations
+
+import collections
+import enum
+import itertools
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from tessera._verify import differences
+from tessera._verify.differences import Tolerance
+from tessera._verify.files import UNKNOWN_FORMAT
+from tessera._verify.recording import Recording, Result
+from tessera._verify.summaries import NoSummaryError
+
+CANDIDATES = 64  # how many unordered results are tried as the partner of one
+RANDOM = "it depends on random numbers, and Tessera's are not Dask's"
+UNSEEDED = "the program has drawn NumPy's random numbers without a seed"
+
+
+class Verdict(enum.IntEnum):
+    """A result has the highest verdict of its parts."""
+
+    EQUAL = enum.auto()
+    NOT_COMPARED = enum.auto()
+    DIFFERENT = enum.auto()
+
+
+class Finding(NamedTuple):
+    """The verdict on one result, with a line of text for each part that is not equal."""
+
+    result: Result
+    verdict: Verdict
+    remarks: list[str]
+    relative: float = 0.0  # the largest difference within the tolerance
+    follows_random: bool = False
+
+
+class _Remark(NamedTuple):
+    verdict: Verdict
+    text: str = ""
+    relative: float = 0.0
+
+
+def _of_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
+    if name not in dask.parts or name not in tessera.parts:
+        if "..." in dask.omitted or "..." in tessera.omitted:
+            return _Remark(Verdict.NOT_COMPARED)
+        text = f"only {'Dask' if name in dask.parts else 'Tessera'} has this"
+        is_by_chance = dask.is_random or dask.follows_unseeded
+        return _Remark(Verdict.NOT_COMPARED if is_by_chance else Verdict.DIFFERENT, text)
+    theirs, ours = dask.parts[name], tessera.parts[name]
+    if text := differences.of_types(theirs, ours):
+        # The dtype of a string depends on its length.
+        is_by_chance = (dask.is_random or dask.follows_unseeded) and theirs.dtype[:2] == "<U"
+        return _Remark(Verdict.NOT_COMPARED if is_by_chance else Verdict.DIFFERENT, text)
+    if dask.is_random:
+        return _Remark(Verdict.NOT_COMPARED)
+    try:
+        text, relative = differences.of_values(theirs, ours, tolerance, dask.follows_float32)
+    except NoSummaryError as reason:
+        return _Remark(Verdict.NOT_COMPARED, str(reason))
+    if not text:
+        return _Remark(Verdict.EQUAL, relative=relative)
+    if UNKNOWN_FORMAT in theirs.labels:
+        return _Remark(Verdict.NOT_COMPARED, "the bytes differ, and the format is unknown")
+    if dask.follows_unseeded:
+        return _Remark(Verdict.NOT_COMPARED, f"{UNSEEDED}; {text}")
+    return _Remark(Verdict.DIFFERENT, text)
+
+
+def _remarks(dask: Result, tessera: Result, tolerance: Tolerance) -> Iterator[tuple[str, _Remark]]:
+    if dask.raised != tessera.raised:
+        theirs, ours = (f"raised {x.raised}" if x.raised else "succeeded" for x in (dask, tessera))
+        yield "", _Remark(Verdict.DIFFERENT, f"the call {theirs} with Dask and {ours} with Tessera")
+        return
+    omitted = dask.omitted | tessera.omitted
+    for name in dask.parts | tessera.parts:
+        if name not in omitted:
+            yield name, _of_part(name, dask, tessera, tolerance)
+    for name, reason in omitted.items():
+        yield name.strip("."), _Remark(Verdict.NOT_COMPARED, reason)
+    if dask.is_random and not dask.raised:
+        yield "", _Remark(Verdict.NOT_COMPARED, RANDOM)
+
+
+def _judge(dask: Result | None, tessera: Result | None, tolerance: Tolerance) -> Finding:
+    if dask is None or tessera is None:
+        only = dask or tessera
+        assert only is not None
+        text = f"only the run on {'Dask' if dask else 'Tessera'} has this result"
+        return Finding(only, Verdict.NOT_COMPARED, [text])
+    remarks = list(_remarks(dask, tessera, tolerance))
+    verdict = max((x.verdict for _, x in remarks), default=Verdict.EQUAL)
+    texts = [
+        f"{name.strip().removeprefix('/')}: {x.text}" if name else x.text
+        for name, x in remarks
+        if x.text and x.verdict == verdict
+    ]
+    relative = max((x.relative for _, x in remarks), default=0.0)
+    return Finding(tessera, verdict, texts, relative, dask.follows_random)
+
+
+def _sort_key(result: Result) -> Any:
+    """Return a key by which results that are nearly equal come close to each other."""
+    return [
+        (name, x.dtype, x.shape, x.limits, x.values or [], x.digests)
+        for name, x in sorted(result.parts.items())
+    ]
+
+
+def _in_any_order(dask: list[Result], tessera: list[Result], tolerance: Tolerance) -> list[Finding]:
+    """Pair the results that are equal, and then the rest."""
+    findings: list[Finding] = []
+    misses = 0
+    remaining = sorted(dask, key=_sort_key)
+    for ours in sorted(tessera, key=_sort_key):
+        for i, theirs in enumerate(remaining[: CANDIDATES + misses]):
+            if (finding := _judge(theirs, ours, tolerance)).verdict is Verdict.EQUAL:
+                findings.append(finding)
+                del remaining[i]
+                break
+        else:
+            misses += 1
+            if misses > CANDIDATES:
+                break
+    paired = {finding.result.number for finding in findings}
+    rest = sorted((x for x in tessera if x.number not in paired), key=_sort_key)
+    return findings + [_judge(*pair, tolerance) for pair in itertools.zip_longest(remaining, rest)]
+
+
+def _by_site(recording: Recording) -> dict[Any, list[Result]]:
+    groups = collections.defaultdict(list)
+    for result in sorted(recording.results, key=lambda x: x.number):
+        groups[result.module, result.line, result.call].append(result)
+    return groups
+
+
+def compare(dask: Recording, tessera: Recording, tolerance: Tolerance) -> list[Finding]:
+    """Return a finding for each result of either run, in the order of the calls."""
+    all_theirs, all_ours = _by_site(dask), _by_site(tessera)
+    findings: list[Finding] = []
+    for site in all_theirs | all_ours:
+        theirs, ours = all_theirs.get(site, []), all_ours.get(site, [])
+        if any(result.is_unordered for result in theirs + ours):
+            findings += _in_any_order(theirs, ours, tolerance)
+        else:
+            findings += [_judge(*pair, tolerance) for pair in itertools.zip_longest(theirs, ours)]
+    return sorted(findings, key=lambda finding: finding.result.number)

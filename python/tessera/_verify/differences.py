@@ -1,0 +1,188 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compares the summary of an array from Dask with one from Tessera."""
+
+from __future__ import annotations
+
+import functools
+import math
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tessera._verify.recording import Summary
+from tessera._verify.summaries import (
+    NoSummaryError,
+    cell_counts,
+    cell_edges,
+    decoded,
+    typical_magnitude,
+)
+
+FLOAT64_RTOL = 1e-9
+FLOAT32_RTOL = 5e-4
+FLOAT16_RTOL = 1e-2
+PACKED_ATOL = 2.0  # rounding can move a packed value to the next integer
+OTHER_ORDER = "the same values are in another order"
+
+
+class Tolerance(NamedTuple):
+    """What the user allows. If `rtol` is None, it depends on the precision."""
+
+    rtol: float | None = None
+    atol: float = 0.0
+
+
+class Difference(NamedTuple):
+    """How two arrays differ. The text is empty if they agree within the tolerance."""
+
+    text: str = ""
+    relative: float = 0.0
+
+
+def _both(dask: object, tessera: object) -> str:
+    return f"{dask} with Dask and {tessera} with Tessera"
+
+
+def _is_integer(summary: Summary) -> bool:
+    return summary.dtype.lstrip("<>").startswith(("i", "u"))
+
+
+def _is_inexact(summary: Summary) -> bool:
+    return summary.dtype.lstrip("<>").startswith(("f", "c"))
+
+
+def _bounds(summary: Summary, tolerance: Tolerance, follows_float32: bool) -> tuple[float, float]:
+    """Return the relative and the absolute tolerance for an array."""
+    if _is_integer(summary):
+        return 0.0, max(tolerance.atol, PACKED_ATOL * ("scale_factor" in summary.labels))
+    if not _is_inexact(summary):
+        return 0.0, 0.0
+    if tolerance.rtol is not None:
+        return tolerance.rtol, tolerance.atol
+    bits = np.finfo(summary.dtype).bits
+    if bits == 16:
+        return FLOAT16_RTOL, tolerance.atol
+    return FLOAT32_RTOL if bits == 32 or follows_float32 else FLOAT64_RTOL, tolerance.atol
+
+
+def _elements(summary: Summary) -> NDArray[Any]:
+    if not _is_inexact(summary):
+        return np.array(summary.values, object)
+    numbers = np.array(summary.values, float)
+    return numbers.view(complex) if np.dtype(summary.dtype).kind == "c" else numbers
+
+
+def _small_errors(
+    dask: NDArray[Any], tessera: NDArray[Any], rtol: float, atol: float
+) -> tuple[NDArray[np.bool_], float]:
+    """Return which elements differ, and the largest relative difference."""
+    is_same = (dask == tessera) | ((dask != dask) & (tessera != tessera))
+    if not (rtol or atol):
+        return ~is_same, 0.0
+    if dask.dtype == object:
+        return abs(dask - tessera) > atol, 0.0
+    errors = np.where(is_same, 0, abs(dask - tessera))
+    sizes = np.where(np.isfinite(dask), np.maximum(typical_magnitude(dask), abs(dask)), 0)
+    relative = np.where((errors > atol) & (sizes > 0), errors / sizes, 0)
+    return ~(errors <= atol + rtol * sizes), float(relative.max(initial=0))
+
+
+def _of_small(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Difference:
+    theirs, ours = _elements(dask), _elements(tessera)
+    differs, relative = _small_errors(theirs, ours, rtol, atol)
+    if not differs.any():
+        return Difference(relative=relative)
+    if not _small_errors(np.sort(theirs), np.sort(ours), rtol, atol)[0].any():
+        return Difference(OTHER_ORDER)
+    first = int(differs.argmax())
+    values = _both(theirs[first], ours[first])
+    if not dask.shape:
+        return Difference(f"the value is {values}")
+    index = [int(i) for i in np.unravel_index(first, dask.shape)]
+    count = f"{differs.sum()} of {differs.size} elements differ"
+    return Difference(f"{count}; the one at {index} is {values}")
+
+
+def _edges(shape: list[int]) -> list[list[int]]:
+    return [cell_edges(*pair) for pair in zip(shape, cell_counts(shape), strict=True)]
+
+
+def _place(shape: list[int], differs: NDArray[np.bool_]) -> str:
+    """Describe the first of the cells that differ."""
+    cell = np.unravel_index(int(differs.argmax()), cell_counts(shape))
+    box = ", ".join(f"{e[i]}:{e[i + 1]}" for e, i in zip(_edges(shape), cell, strict=True))
+    if differs.sum() == 1:
+        return f"within [{box}]"
+    return f"in {differs.sum()} of {differs.size} regions, first within [{box}]"
+
+
+def _ranges(dask: Summary, tessera: Summary) -> str:
+    ranges = [" to ".join(f"{x:.7g}" for x in one.limits) or "empty" for one in (dask, tessera)]
+    return f"the range is {_both(*ranges)}"
+
+
+def _without_common_scale(dask: Summary, tessera: Summary, atol: float) -> Difference:
+    if max(map(abs, dask.limits + tessera.limits), default=0) * 2 <= atol:
+        return Difference()
+    if dask.limits == tessera.limits and dask.digests == tessera.digests:
+        raise NoSummaryError("the samples of its magnitudes differ, although its range is the same")
+    return Difference(f"the magnitudes differ; {_ranges(dask, tessera)}")
+
+
+def _of_sums(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Difference:
+    scale = min(dask.sums.keys() & tessera.sums.keys(), key=int, default=None)
+    if scale is None:
+        return _without_common_scale(dask, tessera, atol)
+    sizes = functools.reduce(np.multiply.outer, map(np.diff, _edges(dask.shape))).ravel()
+    errors = abs(decoded(dask.sums[scale], "<f8") - decoded(tessera.sums[scale], "<f8"))
+    errors /= np.sqrt(sizes)
+    allowed = rtol + atol * 2.0 ** -int(scale)
+    if errors.max() <= allowed:
+        return Difference(relative=0.0 if errors.max() > rtol else float(errors.max()))
+    # A change of order leaves the total as it was, apart from rounding.
+    change = abs(dask.totals[scale] - tessera.totals[scale]) / math.sqrt(sizes.sum())
+    if change < errors.max() * 1e-6 and dask.unordered_digest == tessera.unordered_digest:
+        return Difference(f"{OTHER_ORDER} {_place(dask.shape, errors > allowed)}")
+    place, size = _place(dask.shape, errors > allowed), f"by up to {errors.max():.1g} (relative)"
+    return Difference(f"the values differ {size} {place}; {_ranges(dask, tessera)}")
+
+
+def _of_large(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Difference:
+    differs = decoded(dask.digests, "<u8") != decoded(tessera.digests, "<u8")
+    if not differs.any():
+        return _of_sums(dask, tessera, rtol, atol) if _is_inexact(dask) else Difference()
+    if _is_integer(dask) and atol:
+        return _of_sums(dask, tessera, rtol, atol)
+    place = _place(dask.shape, differs)
+    if _is_inexact(dask):
+        counts = _both(f"{dask.not_finite:,}", f"{tessera.not_finite:,}")
+        return Difference(f"NaN or infinite values differ {place}; there are {counts}")
+    if dask.unordered_digest == tessera.unordered_digest:
+        return Difference(f"{OTHER_ORDER} {place}")
+    ranges = f"; {_ranges(dask, tessera)}" if dask.limits else ""
+    return Difference(f"the values differ {place}{ranges}")
+
+
+def of_types(dask: Summary, tessera: Summary) -> str:
+    """Describe a difference that does not depend on the values, if there is one."""
+    if dask.dtype != tessera.dtype:
+        return f"the dtype is {_both(dask.dtype, tessera.dtype)}"
+    for name in sorted(dask.labels.keys() | tessera.labels.keys()):
+        theirs, ours = (one.labels.get(name, "missing") for one in (dask, tessera))
+        if theirs != ours:
+            return f"{name} is {_both(theirs, ours)}"
+    return ""
+
+
+def of_values(
+    dask: Summary, tessera: Summary, tolerance: Tolerance, follows_float32: bool
+) -> Difference:
+    """Compare two arrays of the same dtype. Raise NoSummaryError if the summaries cannot tell."""
+    if dask.shape != tessera.shape:
+        return Difference(f"the shape is {_both(tuple(dask.shape), tuple(tessera.shape))}")
+    if dask == tessera:
+        return Difference()
+    compare = _of_large if dask.values is None else _of_small
+    with np.errstate(all="ignore"):
+        return compare(dask, tessera, *_bounds(dask, tolerance, follows_float32))

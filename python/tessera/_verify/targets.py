@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds out from the arguments of a call where it writes."""
+
+from __future__ import annotations
+
+import os
+from typing import Any, NamedTuple
+
+from tessera._verify.calls import Call
+
+# The position of the target among the arguments, and the names that libraries give it.
+TARGET_POSITIONS = {"to_npy_stack": 0}
+TARGET_NAMES = ("path", "paths", "store", "url", "filename", "filepath", "dirname", "raster_path")
+STORE_POSITIONS = {"targets": 1, "regions": 3, "compute": 4}
+
+
+class Target(NamedTuple):
+    """A local path, an array with a region, or else only a description."""
+
+    description: str
+    path: str = ""
+    array: Any = None
+    region: Any = None
+
+
+def _argument(call: Call, position: int, *names: str, default: Any = None) -> Any:
+    if position < len(call.args):
+        return call.args[position]
+    return next((call.keywords[name] for name in names if name in call.keywords), default)
+
+
+def _target_of(value: Any, region: Any = None) -> Target:
+    if hasattr(type(value), "__getitem__") and hasattr(value, "shape"):
+        return Target(f"a target of the type {type(value).__name__}", array=value, region=region)
+    if type(value).__name__ in ("LocalStore", "DirectoryStore"):  # zarr-python 3 and 2
+        value = getattr(value, "root", None) or value.path
+    if not isinstance(value, (str, os.PathLike)):
+        return Target(f"a target of the type {type(value).__name__}")
+    text = os.fsdecode(value).removeprefix("file://")
+    if "://" in text:
+        return Target(f"a target on {text.partition('://')[0].rpartition(':')[2]}")
+    return Target(text, os.path.abspath(os.path.expanduser(text)))
+
+
+def of_write(call: Call) -> list[Target]:
+    """Return the targets of a call that writes files."""
+    value = _argument(call, TARGET_POSITIONS.get(call.name, 1), *TARGET_NAMES)
+    if value is None:
+        return [Target("a target in memory")]
+    return [_target_of(one) for one in (value if isinstance(value, (list, tuple)) else [value])]
+
+
+def of_store(call: Call) -> list[Target]:
+    """Return the targets of `store`."""
+    targets = _argument(call, STORE_POSITIONS["targets"], "targets", "target")
+    regions = _argument(call, STORE_POSITIONS["regions"], "regions")
+    targets = targets if isinstance(targets, (list, tuple)) else [targets]
+    is_one_region = not regions or isinstance(regions, slice) or isinstance(regions[0], slice)
+    return list(map(_target_of, targets, [regions] * len(targets) if is_one_region else regions))
+
+
+def is_deferred(call: Call) -> bool:
+    """Whether a call only prepares its write."""
+    return not call.keywords.get("compute", True)
+
+
+def replaces(call: Call) -> bool:
+    """Whether a call discards what its targets held before."""
+    if any(call.keywords.get(name) for name in ("component", "append", "append_dim", "region")):
+        return False
+    if call.name in ("to_zarr", "to_hdf5", "to_parquet"):
+        is_whole = call.keywords.get("mode") == "w" and not call.keywords.get("group")
+        return is_whole or bool(call.keywords.get("overwrite"))
+    return str(_argument(call, 2, "mode")) not in ("a", "at")
