@@ -10,17 +10,16 @@ and no name leads to Dask's own `Client`, `Scheduler` or `Worker`.
 from __future__ import annotations
 
 import collections
+import dis
 import functools
 import importlib
 import importlib.util
-import opcode
 import os
 import re
 import sys
 import threading
-from collections.abc import Iterator
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from types import CodeType, ModuleType
+from types import ModuleType
 from typing import Any
 
 SHIMS = os.path.join(os.path.dirname(__file__), "shims")
@@ -29,8 +28,7 @@ PACKAGES = ("dask", "distributed", "dask_jobqueue")
 # The modules of dask.array import each other, which works only if this one comes first.
 CORE = "dask.array.core"
 
-# From Python 3.15 on, the argument of an import also says whether it is lazy.
-IMPORT_FLAG_BITS = 2 if sys.version_info >= (3, 15) else 0
+BINDING_STEPS = ("IMPORT_NAME", "IMPORT_FROM", "STORE_NAME", "STORE_GLOBAL")
 
 Place = tuple[str, str]  # a module and one of its names
 
@@ -79,17 +77,6 @@ def _words_of(name: str) -> frozenset[str]:
         return frozenset(re.findall(r"\w+", file.read()))
 
 
-def _named_steps(code: CodeType) -> Iterator[tuple[str, str]]:
-    """Yield the instructions that import or store a name. `dis` takes ten times as long."""
-    high = 0
-    for operation, low in zip(code.co_code[::2], code.co_code[1::2], strict=True):
-        argument, name = high | low, opcode.opname[operation]
-        high = argument << 8 if name == "EXTENDED_ARG" else 0
-        if name in ("IMPORT_NAME", "IMPORT_FROM", "STORE_NAME", "STORE_GLOBAL"):
-            flag_bits = IMPORT_FLAG_BITS if name == "IMPORT_NAME" else 0
-            yield name, code.co_names[argument >> flag_bits]
-
-
 @functools.cache
 def _bindings(module: str) -> dict[str, set[Place]]:
     """Return, for each global name of Dask's module, where it is defined or imported from.
@@ -100,7 +87,8 @@ def _bindings(module: str) -> dict[str, set[Place]]:
         return {}
     loader: Any = spec.loader
     found, source, imported = collections.defaultdict[str, set[Place]](set), "", None
-    for step, name in _named_steps(loader.get_code(module)):
+    steps = dis.get_instructions(loader.get_code(module))
+    for step, name in ((x.opname, x.argval) for x in steps if x.opname in BINDING_STEPS):
         if step == "IMPORT_NAME":
             source = name
         elif step != "IMPORT_FROM":

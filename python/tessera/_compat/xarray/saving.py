@@ -50,8 +50,7 @@ class SavedFile:
         ) as name:
             try:
                 yield name
-            except BaseException as error:
-                managers.abandon_unclosed(error)
+            except BaseException:
                 with contextlib.suppress(Exception):  # closing fails too if the disk is full
                     managers.close_writers(name)
                 raise

@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import contextlib
+import inspect
 import os
-import traceback
 import weakref
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -93,18 +95,21 @@ def close_readers(path: str) -> None:
                     manager.close()
 
 
-def abandon_unclosed(error: BaseException) -> None:
-    """Keep a dataset alive for ever if `error` comes from closing it.
+@contextlib.contextmanager
+def closing_once(manager: Any) -> Iterator[None]:
+    """If a manager fails to close its file, keep netCDF4 from closing it again.
 
-    netCDF4 would close it again when it is collected, which crashes with a NetCDF-3 file.
+    netCDF4 does that when the dataset is collected, and then crashes with a NetCDF-3 file.
     """
-    import ctypes
-
-    for frame, _ in traceback.walk_tb(error.__traceback__):
-        if frame.f_code.co_qualname == "CachingFileManager.close":
-            for value in frame.f_locals.values():
-                if type(value).__module__.startswith("netCDF4"):
-                    ctypes.pythonapi.Py_IncRef(ctypes.py_object(value))
+    is_writer = getattr(manager, "_mode", "r") != "r"
+    handle = manager._cache.get(manager._key) if is_writer else None
+    try:
+        yield
+    except BaseException:
+        if type(handle).__module__.startswith("netCDF4"):
+            # The dataset's own __setattr__ would write an attribute into the file.
+            inspect.getattr_static(handle, "_isopen").__set__(handle, 0)
+        raise
 
 
 def close_writers(path: str) -> None:
@@ -112,8 +117,4 @@ def close_writers(path: str) -> None:
     for opened in list(_opened.values()):
         if opened.path == path:
             for manager in list(opened.managers):
-                try:
-                    manager.close()
-                except Exception as error:
-                    abandon_unclosed(error)
-                    raise
+                manager.close()

@@ -16,7 +16,7 @@ from tessera._compat.releases import has, internal
 from tessera._compat.xarray.chunking.stores import with_storable_chunks
 from tessera._compat.xarray.guard import check_target, check_targets
 from tessera._compat.xarray.internals.engines import close_store
-from tessera._compat.xarray.internals.managers import note_manager, note_open_files
+from tessera._compat.xarray.internals.managers import closing_once, note_manager, note_open_files
 from tessera._compat.xarray.overwrite import overwrite
 from tessera._compat.xarray.saving import drafted
 from tessera._compat.xarray.writers import postponed
@@ -101,6 +101,12 @@ def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) ->
     """xarray does not remember which file it opened, only the path."""
     usual(manager, *args, **keywords)
     note_manager(manager, is_copy=keywords.get("manager_id") is not None)
+
+
+@wraps("xarray.backends:CachingFileManager.close")
+def _close_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) -> None:
+    with closing_once(manager):
+        usual(manager, *args, **keywords)
 
 
 note_open_files()
