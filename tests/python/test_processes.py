@@ -84,7 +84,7 @@ def test_an_exception_keeps_its_type_and_attributes():
         delayed(refuse)(7, "why").compute(scheduler="processes")
     with pytest.raises(Refused) as expected:
         refuse(7, "why")
-    assert "in refuse" in vars(caught.value).pop("__notes__")[0]
+    assert caught.traceback[-1].name == "refuse"
     assert (caught.value.args, vars(caught.value)) == (expected.value.args, vars(expected.value))
     with pytest.raises(KeyError, match="absent"):
         da.ones(2).map_blocks(lambda b: {}["absent"], dtype=int).compute(scheduler="processes")

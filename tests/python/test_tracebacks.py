@@ -9,7 +9,7 @@ import traceback
 import cloudpickle
 import pytest
 from calling import LOCAL, Refused
-from tessera._distributed.calls import tracebacks
+from tessera._serialize import tracebacks
 from tessera.distributed import Client
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a staged compute asks of a cluster. `executor.py` runs the tasks that stay in this process."""
+"""What a staged compute asks of a cluster. `executors` runs the tasks that stay in this process."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import Any
 
 from tessera._graph.annotations import NO_RESOURCES, NO_WORKERS, refuse_resources
 from tessera._graph.delayed import option_of
+from tessera._graph.executors.interface import Executor
 from tessera._graph.nodes import Node, Request
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Constant
@@ -19,7 +20,7 @@ Tick = Callable[[], None]
 NO_CLIENT = "only a Client can ask the workers whether they reach the target"
 
 
-class Queue:
+class Queue(Executor):
     """The Python tasks of one compute on a cluster.
 
     This class takes no tasks, like a cluster without a Client. A Client supplies a subclass.
@@ -78,11 +79,12 @@ class Queue:
         return contextlib.nullcontext()
 
     def submit(self, tasks: Sequence[Node]) -> None:
-        """Submit tasks whose other inputs are done or submitted."""
         raise NotImplementedError
 
+    def cancel(self, error: BaseException) -> None:
+        """No task has been submitted."""
+
     def finished(self) -> int:
-        """Return the number of Python tasks that have ended."""
         return 0
 
     def fetch(self, nodes: Sequence[Node], tick: Tick) -> None:

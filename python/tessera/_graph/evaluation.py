@@ -16,11 +16,10 @@ from tessera._graph.cluster import Queue, queue_of
 from tessera._graph.collections import Masked, has_grid, is_expression, tasks_of
 from tessera._graph.delayed import has_retries
 from tessera._graph.discovery import Choices, Discovery
-from tessera._graph.executor import TURN_SECONDS, Executor
+from tessera._graph.executors.threads import TURN_SECONDS, RunTask, ThreadExecutor
 from tessera._graph.expressions import handles_of
 from tessera._graph.nodes import DONE, DROPPED, NEW, Kind, Node, Request, function_of
 from tessera._graph.placement import key_of_task, only_assembles, retries_of_task
-from tessera._graph.processes.tasks import ProcessTasks
 from tessera._graph.program import Program
 from tessera._graph.results import Results
 from tessera._graph.retries import Retries, retried
@@ -63,7 +62,7 @@ def _is_working(node: Node) -> bool:
     return node.origin is not None and not only_assembles(node)
 
 
-def _run_with_retries(run: Callable[[Node], Any], default: Retries, node: Node) -> Any:
+def _run_with_retries(run: RunTask, default: Retries, node: Node) -> Any:
     return retried(retries_of_task(node, default), partial(run, node))
 
 
@@ -80,18 +79,8 @@ class Run:
         self._programs = [stage.program for stage in work.stages if stage.program is not None]
         self._working = list(filter(_is_working, work.tasks))
         self._names = _names(self._working) if self._how.observer else {}
-        self._run_node: Callable[[Node], Any] = Node.call
-        self._chained: set[Node] = set()  # they have no results of their own
-        if (processes := self._how.processes) is not None:
-            sent = ProcessTasks(work.tasks, work.graph.requests, self._how)
-            self._run_node, self._chained = sent.call, sent.chained
-        if self._how.retries or any(has_retries(node.origin) for node in self._working):
-            self._run_node = partial(_run_with_retries, self._run_node, self._how.retries)
-        if read_logs.active.get():
-            self._note_unobserved_tasks()
-            self._run_node = accesses.observed(self._run_node)
-        call = self._run_node if not self._names and self._memo.log is None else self._call
-        self._executor = Executor(call, self._tick, processes and processes.abort)
+        self._note_unobserved_tasks()
+        self._executor = self._local_executor()
         self._results = Results(work.graph.nodes.keys(), self._memo.log)
         for program in self._programs:
             for handle in program.handles.values():
@@ -112,11 +101,30 @@ class Run:
             ):
                 log.note_doubt(f"its workers could not write to {log.folder}")
 
-    def _call(self, node: Node) -> Any:
+    def _local_executor(self) -> ThreadExecutor:
+        if self._how.processes is None:
+            return ThreadExecutor(self._how.threads, self._around(Node.call), self._tick)
+        from tessera._graph.executors.processes import ProcessExecutor
+
+        return ProcessExecutor(self._work, self._around, self._tick)
+
+    def _around(self, run: RunTask) -> RunTask:
+        """Add what this compute needs to the function that runs a local task."""
+        if self._how.retries or any(has_retries(node.origin) for node in self._working):
+            run = partial(_run_with_retries, run, self._how.retries)
+        run = accesses.observed(run)
+        return partial(self._call, run) if self._names or self._memo.log is not None else run
+
+    def _call(self, run_task: RunTask, node: Node) -> Any:
         observer, log = self._how.observer, self._memo.log
-        run = partial(self._run_node, node)
+        run = partial(run_task, node)
         value = observer.run(self._names.get(node), run) if self._names else run()
-        if log is not None and log.is_open and _is_working(node) and node not in self._chained:
+        if (
+            log is not None
+            and log.is_open
+            and _is_working(node)
+            and not self._executor.is_fused(node)
+        ):
             log.add_task(node.origin._identity, value)
         return value
 
@@ -126,7 +134,7 @@ class Run:
         if self._listener is not None and (now := time.monotonic()) >= self._shown + TURN_SECONDS:
             if self._queue and not _core.is_called_back():  # or else its session is locked
                 self._remote_done = self._queue.finished()
-            count = self._executor.finished + self._remote_done
+            count = self._executor.finished() + self._remote_done
             share = (count + self._programs_done + done / max(total, 1)) / self._total
             scale, self._shown = max(self._total, 100), now
             self._listener(min(int(share * scale), scale - 1), scale, now - self._start)
@@ -140,7 +148,7 @@ class Run:
                 continue
             if self._queue:
                 self._queue.fetch([one for node in some for one in node.inputs], self._tick)
-            self._executor.run(some, 1 if all(map(only_assembles, some)) else self._how.threads)
+            self._executor.submit(some)
 
     def _run_program(self, program: Program) -> None:
         run = partial(program.run, self._work.graph, self._executor, self._results)
@@ -178,10 +186,11 @@ class Run:
     def _keep_results(self) -> None:
         """Put the results that still exist into the memo, for the next attempt."""
         memo, done = self._memo, [x for x in self._working if x.state in (DONE, DROPPED)]
+        is_fused = self._executor.is_fused
         memo.finished.update(
-            x.origin._identity for x in done if not x.is_remote and x not in self._chained
+            x.origin._identity for x in done if not x.is_remote and not is_fused(x)
         )
-        own = (x for x in self._work.tasks if x.origin is not None and x not in self._chained)
+        own = (x for x in self._work.tasks if x.origin is not None and not is_fused(x))
         for node in (x for x in own if x.state == DONE):
             if not self._queue or not self._queue.is_run(node.value):
                 memo.known[node.origin._identity] = holding(node.value)

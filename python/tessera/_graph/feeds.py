@@ -19,7 +19,7 @@ import numpy as np
 
 from tessera._graph import plan
 from tessera._graph.delayed import Delayed
-from tessera._graph.executor import Executor
+from tessera._graph.executors.threads import ThreadExecutor
 from tessera._graph.expressions import Cover, Layout, Source, lent
 from tessera._graph.nodes import Node, Request, _run_fused, fused, postorder, private_inputs
 from tessera._graph.placement import may_run_in_engine
@@ -88,7 +88,7 @@ class Collected:
             node.is_remote = is_remote
             self.inputs.append(Node(None, _spillable, [source, node, how]) if spills else node)
 
-    def arrays(self, executor: Executor, remote: Any) -> list[Any]:
+    def arrays(self, executor: ThreadExecutor, remote: Any) -> list[Any]:
         """Return an array for each result of the source."""
         boxes = []
         for node, box in zip(self.inputs, self._cover.boxes, strict=True):
@@ -143,7 +143,7 @@ class Streamed:
         order = postorder([last], lambda node: [x for x in node.inputs if x not in earlier])
         return fused(order, self.inputs)
 
-    def arrays(self, executor: Executor, remote: Any) -> list[Any]:
+    def arrays(self, executor: ThreadExecutor, remote: Any) -> list[Any]:
         """Return an array for each result of the source."""
         if remote is None:
             self._running += executor, self._tasks

@@ -13,7 +13,7 @@ from typing import Any
 from tessera import _core
 from tessera._graph import plan
 from tessera._graph.discovery import Discovery
-from tessera._graph.executor import Executor
+from tessera._graph.executors.threads import ThreadExecutor
 from tessera._graph.expressions import in_form_of, substituted
 from tessera._graph.feeds import Collected, Streamed, feed_for, leave_results, needed_tasks
 from tessera._graph.holds import Hold
@@ -95,7 +95,7 @@ class Program(Node):
         feeds = (feed for feed in self.feeds.values() if isinstance(feed, Collected))
         return [(x, i, node) for x in feeds for i, node in enumerate(x.inputs) if node.is_remote]
 
-    def _binder(self, graph: Discovery, executor: Executor, remote: Any) -> Bind:
+    def _binder(self, graph: Discovery, executor: ThreadExecutor, remote: Any) -> Bind:
         fed = {token: feed.arrays(executor, remote) for token, feed in self.feeds.items()}
         given = {(token, n): x for token, arrays in fed.items() for n, x in enumerate(arrays)}
         for token in self.handles.keys() & graph.stand_ins.keys():
@@ -143,7 +143,9 @@ class Program(Node):
                 values[request] = made[0]
         return [values[request] for request in self.requests]
 
-    def run(self, graph: Discovery, executor: Executor, results: Results, remote: Any) -> list[Any]:
+    def run(
+        self, graph: Discovery, executor: ThreadExecutor, results: Results, remote: Any
+    ) -> list[Any]:
         """Return the values of the requests. On a cluster, `remote` has the results of the queue."""
         with contextlib.ExitStack() as undo:
             undo.callback(results.given.clear)

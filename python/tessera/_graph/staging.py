@@ -21,7 +21,7 @@ from tessera._graph import feeds
 from tessera._graph.absorption import absorbed
 from tessera._graph.cluster import Queue
 from tessera._graph.discovery import Choices, Discovery
-from tessera._graph.executor import READERS_MAX
+from tessera._graph.executors.threads import READERS_MAX
 from tessera._graph.expressions import CHUNK, TARGET, handles_of, needed_chunks
 from tessera._graph.inlined import InlinedExpression
 from tessera._graph.nodes import Kind, Node, Request, postorder

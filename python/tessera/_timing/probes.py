@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Measures a running program, by timers around a few functions and by a sampling thread.
+"""Measures a running program, by timers around a few functions and by sampling.
 
 The timers are wrapped around the functions when their modules are imported, so the functions
-themselves contain no code for the report. Sampling alone would miss short tasks, because a sampling
-thread tends to get the interpreter's lock just when a task has ended.
+themselves contain no code for the report. Sampling alone would miss short tasks, because the sampler
+tends to get the interpreter's lock just when a task has ended.
 """
 
 from __future__ import annotations
@@ -24,10 +24,9 @@ from tessera._runtime import sessions
 from tessera._serialize.identity import Remembered
 from tessera._timing import text
 from tessera._timing.ledger import Account, Kind, Ledger, Site
-from tessera._timing.stacks import account_of, is_importing, site_of
+from tessera._timing.sampler import Sampler
+from tessera._timing.stacks import is_importing, site_of
 from tessera._util.imports import when_imported
-
-SAMPLE_SECONDS = 0.005
 
 Function = Callable[..., Any]
 
@@ -43,14 +42,6 @@ def _wrap(module: str, path: str, probe: Function) -> None:
         return probe(functools.partial(usual, *args, **options), *args)
 
     setattr(owner, name, probed)
-
-
-def _main_frame() -> Any:
-    return sys._current_frames().get(threading.main_thread().ident or 0)
-
-
-def _site() -> Site:
-    return site_of(sys._getframe()) or site_of(_main_frame()) or Site()
 
 
 def _own_kernel(kernel: Any) -> Any:
@@ -77,7 +68,10 @@ class Report:
         self._grids: dict[str, Account] = {}
         self._replayed: dict[int, Site] = {}  # the site of the call that a thread replays
         self._sizing: set[int] = set()  # the threads that are computing a size
-        self._ended = threading.Event()
+        self._sampler = Sampler(lambda account: self._ledger.sample(account))
+
+    def _site(self) -> Site:
+        return site_of(sys._getframe()) or self._sampler.site
 
     def _timed(self, account: Account, call: Function) -> Any:
         ledger, thread = self._ledger, threading.get_ident()
@@ -88,7 +82,7 @@ class Report:
             ledger.leave(thread)
 
     def _cause(self) -> Site:
-        return self._replayed.get(threading.get_ident()) or _site()
+        return self._replayed.get(threading.get_ident()) or self._site()
 
     def _record(self, call: Function, step: Any, *args: Any) -> None:
         call()
@@ -109,7 +103,12 @@ class Report:
     def _engine(self, call: Function, first: Any = None, *args: Any) -> Any:
         session = first if isinstance(first, _core.Session) else sessions.current()
         kind = Kind.ENGINE if sessions.is_local(session) else Kind.REMOTE_ENGINE
+        self._sampler.note_site()
         return self._timed(Account(kind), call)
+
+    def _stages(self, call: Function, *args: Any) -> Any:
+        self._sampler.note_site()
+        return call()
 
     def _new_function(self, call: Function, handle: Any, *args: Any) -> None:
         call()
@@ -121,18 +120,18 @@ class Report:
         call()
         account = self._notes(_own_kernel(handle.kernel)).account
         if obstacle and handle.remark:
-            self._obstacles[account.site if account else _site(), handle.remark] = None
+            self._obstacles[account.site if account else self._site(), handle.remark] = None
         elif not obstacle:
             self._created.pop(account, None)
 
     def _route(self, call: Function, *args: Any) -> Any:
         route = call()
-        self._routes[_site(), route.words] = None
+        self._routes[self._site(), route.words] = None
         return route
 
     def _decline(self, call: Function, name: str, reason: str) -> None:
         with self._ledger.lock:
-            self._declined[_site(), f"{name}: {reason}"] += 1
+            self._declined[self._site(), f"{name}: {reason}"] += 1
 
     def _new_call(self, call: Function, deferred: Any, *args: Any) -> None:
         call()
@@ -158,14 +157,14 @@ class Report:
     def _node(self, call: Function, node: Any) -> Any:
         return call() if node.origin is None else self._task(call, node.origin)
 
-    def _sent_node(self, call: Function, tasks: Any, node: Any, *args: Any) -> Any:
+    def _sent_node(self, call: Function, processes: Any, chain: Any, node: Any) -> Any:
         return self._node(call, node)
 
     def _size(self, call: Function, *args: Any) -> Any:
         if (thread := threading.get_ident()) in self._sizing or thread in self._replayed:
             return call()
         self._sizing.add(thread)
-        site, start = _site(), time.perf_counter()
+        site, start = self._site(), time.perf_counter()
         try:
             return call()
         finally:
@@ -176,14 +175,10 @@ class Report:
     def _size_of_grid(self, call: Function, grid: Any) -> Any:
         return call() if grid.is_sized else self._size(call)
 
-    def _sample(self) -> None:
-        while not self._ended.wait(SAMPLE_SECONDS):
-            self._ledger.sample(account_of(_main_frame()))
-
     def _print(self) -> None:
         if os.getpid() != self._pid:
             return
-        self._ended.set()
+        self._sampler.stop()
         with self._ledger.lock:
             self._ledger.sample(Account(Kind.PROGRAM))
             lines = list(text.lines(self._ledger, list(self._created), list(self._obstacles)))
@@ -201,8 +196,9 @@ class Report:
         routines = (f"routines.{name}" for name in _core.PARAMETERS)
         probes: list[tuple[str, str, Function]] = [
             *(("_core", name, self._engine) for name in ("compute", "persist", *routines)),
+            ("_graph.evaluation", "Run.values", self._stages),
             ("_graph.nodes", "Node.call", self._node),
-            ("_graph.processes.tasks", "ProcessTasks._send", self._sent_node),
+            ("_graph.executors.processes", "_send", self._sent_node),
             ("_graph.task_graph", "Deferred.__init__", self._new_call),
             ("_graph.tasks", "Task.__init__", self._new_task),
             ("_runtime.fast_paths", "note_declined", self._decline),
@@ -224,4 +220,4 @@ class Report:
             when_imported(module, functools.partial(_wrap, module, path, probe))
         os.register_at_fork(after_in_child=self._leave_parent)
         atexit.register(self._print)
-        threading.Thread(target=self._sample, name="tessera_report", daemon=True).start()
+        self._sampler.start()

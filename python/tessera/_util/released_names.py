@@ -16,7 +16,7 @@ MODULES = {
     "_batch.slurm": "_distributed.slurm.commands",
     "_calls": "_distributed.calls",
     "_calls.dispatch": "_distributed.calls.dispatch",
-    "_calls.failures": "_distributed.calls.failures",
+    "_calls.failures": "_serialize.failures",
     "_calls.graphs": "_distributed.client.graphs",
     "_calls.in_process": "_distributed.calls.in_process",
     "_calls.parcels": "_distributed.calls.payloads",
@@ -38,6 +38,9 @@ MODULES = {
     "_dask_graphs": "_graph.explicit",
     "_delayed": "_graph.delayed",
     "_describe": "array._functions.describe",
+    "_distributed.calls.failures": "_serialize.failures",
+    "_distributed.calls.tracebacks": "_serialize.tracebacks",
+    "_distributed.client.fusion": "_graph.executors.fusion",
     "_durations": "_runtime.clock",
     "_errors": "_runtime.errors",
     "_exceptions": "_runtime.exceptions",
@@ -218,6 +221,8 @@ MODULES = {
     "celery._serving": "celery._startup",
     "celery._soft_limit": "celery._execution",
     "celery._task_signatures": "celery._task_methods",
+    "_graph.executor": "_graph.executors.threads",
+    "_graph.processes.tasks": "_graph.executors.processes",
 }
 
 # Names that are not in the successor of their module, or have another name there.

@@ -96,7 +96,7 @@ class _Reader:
 
 
 def _described(error: BaseException) -> list[Any]:
-    from tessera._distributed.calls import failures
+    from tessera._serialize import failures
 
     with contextlib.suppress(Exception):
         if len(marshal.dumps(chain := failures.describe(error))) <= ERROR_BYTES_MAX:

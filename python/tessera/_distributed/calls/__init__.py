@@ -2,6 +2,6 @@
 """Calls of arbitrary Python functions through the task queue.
 
 On the client, `dispatch` decides where a call runs, and `task_state` follows it to its end.
-`threads` and `pickled` run calls. `payloads` and `failures` are the forms in which values and
-exceptions travel. `objects` has the results that stay in the process that made them.
+`threads` and `pickled` run calls. `payloads` has the forms in which values travel.
+`objects` has the results that stay in the process that made them.
 """

@@ -16,11 +16,11 @@ from collections.abc import Callable
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import failures, threads
+from tessera._distributed.calls import threads
 from tessera._distributed.calls.task_state import USUAL
 from tessera._distributed.status import SchedulerView
 from tessera._runtime import tickets
-from tessera._serialize import pickling
+from tessera._serialize import failures, pickling
 from tessera._util import joining
 
 NAME = "tessera.companion"

@@ -12,8 +12,8 @@ from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from tessera import _core
-from tessera._distributed.calls import failures
 from tessera._runtime import tickets
+from tessera._serialize import failures
 from tessera._serialize.values import TOKENS, PersistedArray
 
 NAME = "tessera.pickled#export"  # a bound function (scheduler/queue/queue_near.c)

@@ -22,10 +22,11 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import exports, failures, payloads, sizes, threads
+from tessera._distributed.calls import exports, payloads, sizes, threads
 from tessera._distributed.calls.cache import runner_bytes
 from tessera._distributed.calls.packs import Packer
 from tessera._runtime import tickets
+from tessera._serialize import failures
 from tessera._serialize.values import PersistedArray
 
 ABSENT = object()

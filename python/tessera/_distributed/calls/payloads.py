@@ -27,10 +27,10 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from tessera import _core
-from tessera._distributed.calls import exports, failures
+from tessera._distributed.calls import exports
 from tessera._distributed.calls.cache import cache
 from tessera._runtime import memory
-from tessera._serialize import pickling
+from tessera._serialize import failures, pickling
 from tessera._serialize.secrets import for_cluster
 from tessera._serialize.values import PersistedArray
 

@@ -15,10 +15,11 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from tessera import _core
-from tessera._distributed.calls import exports, failures, inputs, objects, payloads, threads
+from tessera._distributed.calls import exports, inputs, objects, payloads, threads
 from tessera._distributed.calls.cache import cache
 from tessera._distributed.calls.inputs import PAYLOAD, Input
 from tessera._runtime import memory, tickets
+from tessera._serialize import failures
 from tessera._serialize.values import PersistedArray
 
 NAME = "tessera.pickled"  # as in engine/task/runner.h

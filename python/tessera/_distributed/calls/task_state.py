@@ -21,10 +21,10 @@ from concurrent.futures import CancelledError
 from typing import Any, NamedTuple, TypeVar
 
 from tessera import _core
-from tessera._distributed.calls import exports, failures, payloads, threads
+from tessera._distributed.calls import exports, payloads, threads
 from tessera._distributed.calls.inputs import ELEMENTS, PAYLOAD, PLAIN
 from tessera._runtime import tickets
-from tessera._serialize import values
+from tessera._serialize import failures, values
 from tessera._serialize.values import PersistedArray
 
 LOCAL = 3  # a further form of a result: an object of this process

@@ -23,7 +23,6 @@ from tessera._distributed.calls import dispatch, pickled, task_state
 from tessera._distributed.calls.fused import _run_group
 from tessera._distributed.calls.task_state import LOSSES_MAX, Item, TaskState
 from tessera._distributed.client import shared_paths
-from tessera._distributed.client.fusion import Group, cut, groups_of
 from tessera._distributed.client.futures import Future
 from tessera._distributed.client.places import names_of
 from tessera._distributed.client.remote_values import RemoteValues
@@ -33,6 +32,7 @@ from tessera._graph.annotations import PLACEMENT, annotated
 from tessera._graph.cluster import Queue, Tick
 from tessera._graph.delayed import Delayed, _itself
 from tessera._graph.discovery import Choices, Discovery
+from tessera._graph.executors.fusion import Group, groups_of
 from tessera._graph.nodes import Node, Template, fused, postorder
 from tessera._graph.placement import needs_this_process, only_assembles, retries_of_task
 from tessera._graph.program import Program
@@ -83,6 +83,27 @@ def _constants(group: Group) -> dict[int, Any]:
     """Return the functions and constant arguments that may be large, by their ids."""
     parts = (x for node in group.tasks for x in (node.function, *node.args))
     return {id(x): x for x in parts if not isinstance(x, (Node, int, float, slice))}
+
+
+def _cut(group: Group, inputs_max: int) -> Iterator[Group]:
+    """Divide a group so that each part reads the results of few other calls.
+
+    Each part must be submitted before the next one is asked for.
+    """
+    tasks, start, runs = group.tasks, 0, set[TaskState]()
+    for end, node in enumerate([*tasks, Node()]):
+        own = {
+            x.value.task if type(x.value) is Item else x.value
+            for x in node.inputs
+            if type(x.value) in (Item, TaskState)
+        }
+        if start == 0 and end == len(tasks):
+            yield group
+        elif end == len(tasks) or (end > start and own and len(runs | own) > inputs_max):
+            read = {*group.outputs, *(x for later in tasks[end:] for x in later.inputs)}
+            yield Group(tasks[start:end], [x for x in tasks[start:end] if x in read])
+            start, runs = end, set()
+        runs |= own
 
 
 class ClientQueue(Queue):
@@ -145,14 +166,18 @@ class ClientQueue(Queue):
             self._gathered = {node for node in read if node.readers == 1}
         try:
             yield
-        except BaseException as error:  # only an interruption stops the calls that have started
-            for reference, _ in reversed(self._submitted):
-                one = reference()
-                if one is not None and one.handle is not None and one.status() == "pending":
-                    _stop(one, error)
+        except BaseException as error:
+            self.cancel(error)
             raise
         finally:
             self._memo.clear()
+
+    def cancel(self, error: BaseException) -> None:
+        """Only an interruption also stops the calls that have started."""
+        for reference, _ in reversed(self._submitted):
+            one = reference()
+            if one is not None and one.handle is not None and one.status() == "pending":
+                _stop(one, error)
 
     def _equivalent(self, x: Any) -> Any:
         """An object of xarray needs no copy of the expressions whose blocks its call takes."""
@@ -215,7 +240,7 @@ class ClientQueue(Queue):
     def submit(self, tasks: Sequence[Node]) -> None:
         groups = groups_of(tasks, self._gathered, self._group_count(len(tasks)))
         users = Counter(key for group in groups for key in _constants(group))
-        for group in (part for whole in groups for part in cut(whole, dispatch.INPUTS_MAX // 2)):
+        for group in (part for whole in groups for part in _cut(whole, dispatch.INPUTS_MAX // 2)):
             values = dict(zip(group.outputs, self._start(group, users), strict=True))
             for node in group.tasks:
                 node.finish(values.get(node))

@@ -14,11 +14,11 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-from tessera._distributed.calls import failures, plugins
+from tessera._distributed.calls import plugins
 from tessera._distributed.client.administration import awaitable
 from tessera._distributed.client.lifecycle import Lifecycle, _still_there
 from tessera._distributed.client.questions import Ask
-from tessera._serialize import pickling
+from tessera._serialize import failures, pickling
 from tessera._serialize.secrets import for_cluster
 
 Responses = dict[str, dict[str, str]]

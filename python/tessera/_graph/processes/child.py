@@ -16,11 +16,10 @@ import socket
 import struct
 import sys
 import threading
-import traceback
 from collections.abc import Callable
 from typing import Any
 
-from tessera._serialize import pickling
+from tessera._serialize import failures, pickling
 
 Message = list[Any]
 
@@ -62,46 +61,13 @@ def prepare(argv: list[str], authkey: bytes, initializer: Callable[[], Any] | No
         initializer()
 
 
-def _survives(value: Any) -> bool:
-    try:
-        pickling.loads(pickling.dumps(value))
-    except Exception:
-        return False
-    return True
-
-
-def _rebuilt(kind: Any, args: tuple[Any, ...], attributes: dict[str, Any]) -> Any:
-    error = kind.__new__(kind)
-    error.args = args
-    vars(error).update(attributes)
-    return error
-
-
-class _Parts:
-    """Pickles an exception without calling its constructor, and without what cannot be pickled."""
-
-    def __init__(self, error: BaseException) -> None:
-        self._error = error
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        args = tuple(one if _survives(one) else repr(one) for one in self._error.args)
-        attributes = {name: one for name, one in vars(self._error).items() if _survives(one)}
-        return _rebuilt, (type(self._error), args, attributes)
-
-
-def _failure(error: BaseException) -> Message:
-    trace = "".join(traceback.format_exception(error)).rstrip()
-    forms = (error, _Parts(error), RuntimeError(trace.rpartition("\n")[2]))
-    return packed((next(filter(_survives, forms)), trace))
-
-
 def _answer(message: Message) -> Message:
     try:
         function, args, keywords = pickling.loads(message[0], apart=message[1:])
         message.clear()
         return packed((function(*args, **keywords), None))
     except BaseException as error:
-        return _failure(error)
+        return packed((None, failures.describe(error)))
     finally:
         for stream in (sys.stdout, sys.stderr):
             with contextlib.suppress(Exception):  # the task has closed or replaced it

@@ -21,7 +21,7 @@ from concurrent.futures.process import BrokenProcessPool
 from typing import Any
 
 from tessera._graph.processes.child import Message, packed, prepare, receive, send, serve
-from tessera._serialize import pickling
+from tessera._serialize import failures, pickling
 
 EXIT_SECONDS = 5.0  # for the exit handlers and the threads of a child
 
@@ -95,11 +95,10 @@ def _packed(function: Callable[..., Any], args: Any, keywords: Any) -> Message:
 
 
 def _result(answer: Message) -> Any:
-    value, trace = pickling.loads(answer[0], apart=answer[1:])
-    if trace is None:
-        return value
-    value.add_note(f"\nIn the child process:\n{trace}")
-    raise value
+    value, failure = pickling.loads(answer[0], apart=answer[1:])
+    if failure is not None:
+        raise failures.rebuild(failure)
+    return value
 
 
 class Processes:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Groups the tasks of graphs into fewer tasks of the queue.
+"""Groups the tasks of graphs into fewer calls, for workers and for child processes.
 
 A task joins the nearest task through which all its uses pass, so a group has one result, and the
 others are never pickled. Small groups that have the same readers are then bundled. Both steps keep
@@ -13,10 +13,9 @@ from __future__ import annotations
 
 import operator
 from collections import Counter
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Callable, Container, Sequence
 from typing import NamedTuple
 
-from tessera._distributed.calls.task_state import Item, TaskState
 from tessera._graph import explicit
 from tessera._graph.nodes import Node, Template
 
@@ -88,11 +87,13 @@ def _post_dominators(readers: list[list[int]], is_exported: list[bool]) -> list[
     return parents
 
 
-def _heads(tasks: Sequence[Node], parents: list[int], size_max: int) -> list[int]:
+def _heads(
+    tasks: Sequence[Node], parents: list[int], may_fuse: Callable[[Node], bool], size_max: int
+) -> list[int]:
     """Return for each task the last one of its group."""
     count = len(tasks)
     sizes = [1] * (count + 1)  # of all that it post-dominates
-    is_fusable = [*map(_is_fusable, tasks), False]
+    is_fusable = [*map(may_fuse, tasks), False]
     is_whole = is_fusable.copy()  # all of those are fusable
     for number, parent in enumerate(parents):
         sizes[parent] += sizes[number]
@@ -104,6 +105,27 @@ def _heads(tasks: Sequence[Node], parents: list[int], size_max: int) -> list[int
         if is_link or (is_whole[parent] and sizes[parent] <= size_max):
             heads[number] = heads[parent]
     return heads
+
+
+def _readers(tasks: Sequence[Node], numbers: dict[Node, int]) -> tuple[list[list[int]], list[bool]]:
+    """Return for each task the numbers of its readers, and whether anything else reads it."""
+    readers: list[list[int]] = [[] for _ in tasks]
+    for number, node in enumerate(tasks):
+        for one in node.inputs:
+            if one in numbers:
+                readers[numbers[one]].append(number)
+    return readers, [node.readers > len(own) for node, own in zip(tasks, readers, strict=True)]
+
+
+def chains_of(tasks: Sequence[Node]) -> list[list[Node]]:
+    """Divide tasks, which follow their inputs, into linear chains."""
+    parents = _post_dominators(
+        *_readers(tasks, {node: number for number, node in enumerate(tasks)})
+    )
+    chains: dict[int, list[Node]] = {}
+    for node, head in zip(tasks, _heads(tasks, parents, lambda _: True, size_max=0), strict=True):
+        chains.setdefault(head, []).append(node)
+    return list(chains.values())
 
 
 def groups_of(tasks: Sequence[Node], gathered: Container[Node], count_min: int) -> list[Group]:
@@ -118,13 +140,8 @@ def groups_of(tasks: Sequence[Node], gathered: Container[Node], count_min: int) 
     size_max = min(len(tasks) // count_min, TASKS_MAX)
     numbers = {node: number for number, node in enumerate(tasks)}
     numbers |= {item: numbers[node] for item, node in sources.items()}
-    readers: list[list[int]] = [[] for _ in tasks]
-    for number, node in enumerate(tasks):
-        for one in node.inputs:
-            if one in numbers:
-                readers[numbers[one]].append(number)
-    is_exported = [node.readers > len(own) for node, own in zip(tasks, readers, strict=True)]
-    heads = _heads(tasks, _post_dominators(readers, is_exported), size_max)
+    readers, is_exported = _readers(tasks, numbers)
+    heads = _heads(tasks, _post_dominators(readers, is_exported), _is_fusable, size_max)
     members: dict[int, list[Node]] = {}
     bundles: dict[frozenset[int], Group] = {}  # those that may still grow, by their readers
     groups: list[Group] = []
@@ -150,24 +167,3 @@ def groups_of(tasks: Sequence[Node], gathered: Container[Node], count_min: int) 
         )
         for group in sorted(groups, key=lambda group: numbers[group.outputs[-1]])
     ]
-
-
-def cut(group: Group, inputs_max: int) -> Iterator[Group]:
-    """Divide a group so that each part reads the results of few other calls.
-
-    Each part must be submitted before the next one is asked for.
-    """
-    tasks, start, runs = group.tasks, 0, set[TaskState]()
-    for end, node in enumerate([*tasks, Node()]):
-        own = {
-            x.value.task if type(x.value) is Item else x.value
-            for x in node.inputs
-            if type(x.value) in (Item, TaskState)
-        }
-        if start == 0 and end == len(tasks):
-            yield group
-        elif end == len(tasks) or (end > start and own and len(runs | own) > inputs_max):
-            read = {*group.outputs, *(x for later in tasks[end:] for x in later.inputs)}
-            yield Group(tasks[start:end], [x for x in tasks[start:end] if x in read])
-            start, runs = end, set()
-        runs |= own

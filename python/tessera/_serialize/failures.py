@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exceptions of pickled calls, with their attributes, causes and tracebacks."""
+"""Exceptions that travel between processes by pickle, with their attributes, causes and tracebacks."""
 
 from __future__ import annotations
 
 import contextlib
 from typing import Any
 
-from tessera._distributed.calls import tracebacks
-from tessera._serialize import pickling
+from tessera._serialize import pickling, tracebacks
 
 CAUSES_MAX = 8
 

@@ -16,13 +16,17 @@ from typing import Any
 
 import numpy as np
 
+from tessera._graph.executors.interface import Executor
 from tessera._graph.nodes import ACTIVE, DONE, DROPPED, NEW, Node, postorder
+from tessera._graph.placement import only_assembles
 from tessera._runtime import progress
 
 TURN_SECONDS = 0.1  # between two looks at the progress
 READERS_MAX = 8  # of a result that is worth dropping early
 URGENT = 2**40
 REUSED_BYTES = 31 * 2**20  # just below the largest block that glibc adapts to
+
+RunTask = Callable[[Node], Any]
 
 
 @functools.cache
@@ -39,26 +43,22 @@ def _unstarted_inputs(node: Node) -> list[Node]:
     return [one for one in node.inputs if one.state in (NEW, DROPPED)]
 
 
-class Executor:
-    """The tasks of one compute.
+class ThreadExecutor(Executor):
+    """`call` runs a task, and `tick` reports the progress."""
 
-    `call` runs a task, `tick` reports the progress, and `abort` ends the running tasks if it can.
-    """
-
-    def __init__(
-        self,
-        call: Callable[[Node], Any],
-        tick: Callable[[], None],
-        abort: Callable[[], None] | None = None,
-    ) -> None:
-        self._call, self._tick, self._abort = call, tick, abort
+    def __init__(self, threads: int, call: RunTask, tick: Callable[[], None]) -> None:
+        self._threads, self._call, self._tick = threads, call, tick
         self._context = contextvars.copy_context()
         self._check = progress.checker()
         self._lock = threading.Lock()
         self._changed = threading.Condition(self._lock)
         self._ready: list[tuple[int, Node]] = []
-        self._active = self._idle = self.finished = 0
+        self._active = self._idle = self._finished = 0
         self._failure: BaseException | None = None
+
+    def is_fused(self, node: Node) -> bool:
+        """Whether a task runs as a part of its reader, so that it has no result of its own."""
+        return False
 
     def _activate(self, nodes: Sequence[Node]) -> None:
         for node in nodes:
@@ -82,7 +82,7 @@ class Executor:
                 heappush(self._ready, (one.position - urgency, one))
         node.dependents = None
         self._active -= 1
-        self.finished += 1
+        self._finished += 1
 
     def _next(self, target: Node | None) -> Node | None:
         """Wait for a task. Returns None when `target`, or without one every task, has ended."""
@@ -130,20 +130,23 @@ class Executor:
                     thread.join(TURN_SECONDS)
                     self._tick()
         except BaseException as error:
-            self._stop(error)
-            if self._abort is not None:
-                self._abort()
+            self.cancel(error)
             for thread in filter(threading.Thread.is_alive, threads):
                 thread.join()
             raise
 
-    def run(self, nodes: Sequence[Node], threads: int) -> None:
-        """Run tasks whose other inputs are done; on the calling thread if `threads` is 1."""
-        self._activate(nodes)
-        if threads == 1:
+    def cancel(self, error: BaseException) -> None:
+        self._stop(error)
+
+    def finished(self) -> int:
+        return self._finished
+
+    def submit(self, tasks: Sequence[Node]) -> None:
+        self._activate(tasks)
+        if self._threads == 1 or all(map(only_assembles, tasks)):
             self._work(tick=self._tick)
         else:
-            self._work_on_threads(min(threads, len(nodes)))
+            self._work_on_threads(min(self._threads, len(tasks)))
         if self._failure is not None:
             raise self._failure
 
