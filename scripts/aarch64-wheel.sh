@@ -14,8 +14,11 @@ source=$PWD
 home=$source/build/aarch64
 env=$home/python/env
 packages=$env/lib/python3.11/site-packages
-[ $# -gt 0 ] || set -- test_c_calendar.py test_c_series.py test_conversions.py test_dlpack.py \
-    test_everywhere.py test_half.py test_missing.py test_netcdf_writer.py test_xarray_to_netcdf.py
+[ $# -gt 0 ] || set -- array/classes/test_conversions.py array/classes/test_dlpack.py \
+    array/classes/test_everywhere.py array/encodings/test_half.py \
+    engine/interface/test_c_calendar.py engine/interface/test_c_series.py \
+    engine/interface/test_missing.py engine/interface/test_netcdf_writer.py \
+    compat/writers/test_xarray_to_netcdf.py
 
 emulated()
 {
@@ -52,4 +55,4 @@ ln -sfn . "$packages/tessera/lib"
 ln -sf "$packages"/tessera/libtessera.so.* "$packages/tessera/libtessera.so"
 cd tests/python
 export PYTHONDONTWRITEBYTECODE=1 OPENBLAS_NUM_THREADS=1 TESSERA_BIN="$packages/tessera/bin"
-emulated "$env/bin/python" -m pytest -q -ra -p no:cacheprovider -m 'not thorough' "$@"
+emulated "$env/bin/python" -m pytest -q "$@"

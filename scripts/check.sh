@@ -128,7 +128,7 @@ gate_direct()
 {
     sh scripts/test-programs.sh
     build test
-    (cd tests/python && printf '%s\n' test_*.py) |
+    (cd tests/python && find . -name 'test_*.py' | sort) |
         xargs -n 30 -P "$jobs" sh tests/python/run.sh --direct build/test -m "not thorough"
 }
 
@@ -137,8 +137,8 @@ gate_newest()
     sh scripts/python-releases.sh newest
     cmake --preset test
     cmake --build --preset test -j "$jobs" --target python_package
-    sh tests/python/run.sh --newest --direct build/test test_releases.py test_misfits.py
-    sh tests/python/run.sh --newest build/test test_releases.py -k "not test_process"
+    sh tests/python/run.sh --newest --direct build/test project/test_releases.py project/test_misfits.py
+    sh tests/python/run.sh --newest build/test project/test_releases.py -k "not test_process"
 }
 
 gate_nogil()
@@ -148,9 +148,10 @@ gate_nogil()
         -DPython3_EXECUTABLE="$PWD/build/python-free-threaded/bin/python"
     cmake --build build/nogil -j "$jobs" --target python_package
     sh tests/python/run.sh --free-threaded --direct build/nogil \
-        free_threaded.py test_many_threads.py \
-        test_handover.py test_processes.py test_ufunc_chunks.py test_outer_arrays.py \
-        test_run_once.py test_shortcuts.py test_mpi.py::test_sums_have_the_bits_of_rank_order \
+        free_threaded.py runtime/test_many_threads.py graph/test_processes.py \
+        array/functions/test_handover.py array/functions/test_ufunc_chunks.py \
+        array/functions/test_outer_arrays.py array/functions/test_run_once.py \
+        array/classes/test_shortcuts.py messages/test_mpi.py::test_sums_have_the_bits_of_rank_order \
         -k 'not same_as_with_dask'
 }
 
@@ -159,8 +160,8 @@ gate_cloud()
     sh scripts/cloud-servers.sh
     cmake --preset test
     cmake --build --preset test -j "$jobs" --target python_package
-    sh tests/python/run.sh --isolated --cloud build/test isolated_clouds.py \
-        test_worker_buckets.py
+    sh tests/python/run.sh --isolated --cloud build/test array/io/servers/isolated_clouds.py \
+        compat/writers/test_worker_buckets.py
 }
 
 gate_clang()

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Installs what tests/python/isolated_clouds.py needs: MinIO, Azurite and fake-gcs-server, and the
+# Installs what tests/python/array/io/servers/isolated_clouds.py needs: MinIO, Azurite and fake-gcs-server, and the
 # environment build/python-cloud with fsspec's file systems for them. It needs micromamba, npm and Go.
 
 set -eu

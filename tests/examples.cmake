@@ -11,7 +11,8 @@ set(arguments_of_out_of_core_mean ${PROJECT_BINARY_DIR}/examples/data.npy)
 set(arguments_of_netcdf_to_zarr ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/fuzz_hdf5/netcdf
     ${PROJECT_BINARY_DIR}/examples/copy.zarr 3 decoded v x)
 file(GLOB examples CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/examples/*.c)
-list(FILTER examples EXCLUDE REGEX "/climatology\\.c$") # python/test_c_examples.py gives it a file
+# python/engine/interface/test_c_examples.py gives this one a file.
+list(FILTER examples EXCLUDE REGEX "/climatology\\.c$")
 foreach(source IN LISTS examples)
     cmake_path(GET source STEM stem)
     tess_add_test(examples.${stem} examples COMMAND example_${stem} ${arguments_of_${stem}})

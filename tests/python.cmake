@@ -19,13 +19,16 @@ if(TESSERA_SANITIZE)
     # The files that reach all of the extension between them. They must not fork: under GCC 12's
     # AddressSanitizer, the child hangs if another thread was inside the allocator.
     tess_add_python_test(sanitized --direct ${PROJECT_BINARY_DIR}
-        test_client.py test_map_blocks.py test_messages.py test_persist_sessions.py
-        test_snapshots.py test_pickled_functions.py test_task_control.py test_tasks.py
-        test_outer_arrays.py test_worker.py)
+        array/functions/test_map_blocks.py array/functions/test_outer_arrays.py
+        array/functions/test_snapshots.py client/test_client.py client/test_persist_sessions.py
+        messages/test_messages.py tasks/test_task_control.py tasks/test_tasks.py
+        worker/test_pickled_functions.py worker/test_worker.py)
     tess_add_python_test(sanitized_arrays ${PROJECT_BINARY_DIR}
-        test_array.py test_conversions.py test_index.py test_keywords.py test_objects.py
-        test_requests.py test_routines.py test_select.py test_shortcuts.py test_store_objects.py
-        test_zarr.py)
+        array/classes/test_array.py array/classes/test_conversions.py array/classes/test_keywords.py
+        array/classes/test_requests.py array/classes/test_shortcuts.py
+        array/io/formats/test_objects.py array/io/formats/test_store_objects.py
+        array/io/zarr/test_zarr.py array/ops/indexing/test_index.py
+        array/ops/indexing/test_select.py array/ops/manipulation/test_routines.py)
     return()
 endif()
 
@@ -38,7 +41,7 @@ function(tess_add_python_tiers name)
 endfunction()
 
 # The files are dealt out to shards. Each shard takes some seconds to import the libraries.
-file(GLOB files CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/test_*.py)
+file(GLOB_RECURSE files CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/test_*.py)
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 math(EXPR shards "${cores} + 4")
 if(shards GREATER 32)
@@ -59,13 +62,14 @@ foreach(shard RANGE 1 ${shards})
 endforeach()
 
 # These files need Dask mode.
-file(GLOB served CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/served_*.py)
+file(GLOB_RECURSE served CONFIGURE_DEPENDS RELATIVE ${python_tests} ${python_tests}/served_*.py)
 tess_add_python_tiers(served ${PROJECT_BINARY_DIR} ${served})
 
 # The thorough tests of these files run in Dask mode too.
 tess_add_python_test(modes_thorough ${PROJECT_BINARY_DIR} -m thorough
-    test_dask_meanings.py test_dask_protocols.py test_identity.py test_run_once.py
-    test_scalars.py test_task_limit.py test_task_model.py test_xarray_chunk_types.py)
+    array/classes/test_scalars.py array/functions/test_run_once.py array/grid/test_task_limit.py
+    compat/dask/test_dask_meanings.py compat/dask/test_dask_protocols.py
+    compat/xarray/test_xarray_chunk_types.py graph/test_identity.py graph/test_task_model.py)
 tess_thorough(python.modes_thorough)
 
 # The tests of the direct import's own behaviour, and those that compare with the real Dask.
@@ -79,19 +83,21 @@ tess_add_python_test(collections_client --collections ${PROJECT_BINARY_DIR} --cl
 tess_thorough(python.collections_thorough python.collections_client)
 
 tess_add_python_tiers(credentials --isolated --direct ${PROJECT_BINARY_DIR}
-    isolated_credentials.py isolated_endpoints.py)
-tess_add_python_tiers(hosts --isolated ${PROJECT_BINARY_DIR} isolated_hosts.py)
+    array/io/servers/isolated_credentials.py array/io/servers/isolated_endpoints.py)
+tess_add_python_tiers(hosts --isolated ${PROJECT_BINARY_DIR} cluster/isolated_hosts.py)
 
 # Without Dask, flox and bottleneck.
-tess_add_python_test(bare --bare --direct ${PROJECT_BINARY_DIR} test_requests.py test_xarray.py)
+tess_add_python_test(bare --bare --direct ${PROJECT_BINARY_DIR}
+    array/classes/test_requests.py compat/xarray/test_xarray.py)
 tess_add_python_test(bare_thorough --bare --direct ${PROJECT_BINARY_DIR}
-    test_objects.py test_store_objects.py test_xarray_lazy.py test_xarray_values.py)
+    array/io/formats/test_objects.py array/io/formats/test_store_objects.py
+    compat/xarray/test_xarray_lazy.py compat/xarray/test_xarray_values.py)
 
 # The oldest supported releases of the libraries, and two of xarray that are older still.
 tess_add_python_test(oldest --oldest --direct ${PROJECT_BINARY_DIR}
-    test_releases.py unsupported_xarray.py)
-tess_add_python_test(oldest_served --oldest ${PROJECT_BINARY_DIR} test_releases.py
-    test_dask_protocols.py -k "not test_process")
+    project/test_releases.py unsupported_xarray.py)
+tess_add_python_test(oldest_served --oldest ${PROJECT_BINARY_DIR} project/test_releases.py
+    compat/dask/test_dask_protocols.py -k "not test_process")
 
 tess_add_test(python.install python COMMAND sh ${python_tests}/install.sh ${PROJECT_BINARY_DIR})
 tess_add_test(python.site python COMMAND sh ${python_tests}/site.sh ${PROJECT_BINARY_DIR})

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # The conda package, for rattler-build. scripts/release.sh builds it, and
-# tests/python/test_packaging.py checks that it agrees with environment.yml and pyproject.toml.
+# tests/python/project/test_packaging.py checks that it agrees with environment.yml and pyproject.toml.
 
 package:
   name: tessera-array

@@ -393,7 +393,8 @@ Test(api_complex, files_are_read)
     unlink(path);
 }
 
-// The file that NumPy would write; tests/python/test_complex.py reads it by NumPy.
+// The file that NumPy would write; tests/python/array/ops/elementwise/test_complex.py reads it by
+// NumPy.
 Test(api_complex, files_are_written)
 {
     char path[] = "/tmp/tessera-complex-XXXXXX";

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decompositions and solutions on several tiles. tests/python/test_decompose.py has the breadth.
+// Decompositions and solutions on several tiles. tests/python/array/ops/linalg/test_decompose.py
+// has the breadth.
 
 #include "engine/ops/linalg/jacobi.h"
 #include "tests/support/matrices.h"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Fourier transforms against their definition. tests/python/test_fft.py has the breadth.
+// Fourier transforms against their definition. tests/python/array/ops/signal/test_fft.py has the
+// breadth.
 
 #include "tests/support/matrices.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The functions of floats.h and choose.h by known values, and their failures.
-// tests/python/test_functions.py compares them with NumPy's on every dtype.
+// tests/python/array/ops/elementwise/test_functions.py compares them with NumPy's on every dtype.
 
 #include <float.h>
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // float16 and bfloat16 in C: values known from their formats, and every place where an array is
-// more than its elements. tests/python/test_half.py compares the operations with NumPy's.
+// more than its elements. tests/python/array/encodings/test_half.py compares the operations with
+// NumPy's.
 
 #include <unistd.h>
 

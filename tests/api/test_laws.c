@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Random laws in C: two moments from their formulas, extreme parameters, streams and failures.
-// tests/python/test_random.py compares whole distributions with NumPy's.
+// tests/python/array/ops/manipulation/test_random.py compares whole distributions with NumPy's.
 
 #include <float.h>
 

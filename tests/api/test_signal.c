@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Recursive filters and spectra against known results. tests/python/test_signal.py compares them
-// with SciPy.
+// Recursive filters and spectra against known results. tests/python/array/ops/signal/test_signal.py
+// compares them with SciPy.
 
 #include "tests/support/matrices.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The functions of text.h on files that this test writes. tests/python/test_text_variables.py
-// compares them with other libraries.
+// The functions of text.h on files that this test writes.
+// tests/python/engine/interface/test_text_variables.py compares them with other libraries.
 
 #include <unistd.h>
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TIFF files from C. Those of other libraries are compared in tests/python/test_tiff.py.
+// TIFF files from C. Those of other libraries are compared in
+// tests/python/array/io/formats/test_tiff.py.
 
 #include <unistd.h>
 

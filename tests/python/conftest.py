@@ -1,19 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Fixtures that all tests may use, the marks for slow tests and modes, and the option --seconds."""
+"""Fixtures that all tests may use, and the marks for slow tests and modes."""
 
 import collections
 import gc
 import os
 import random
 import signal
-import time
 
+import checkout  # noqa: F401
+
+# isort: split
 import pytest
 from calling import log  # noqa: F401
 from places import anywhere, cluster  # noqa: F401
 from tessera._util import mode, policy
 
-START = time.monotonic()
 # The libraries of cloud providers must not look for a metadata service.
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", NO_GCE_CHECK="true")
 # A fast path that fails must fail its test, also in a program that the test starts.
@@ -66,7 +67,7 @@ def translated_at_any_cost(request):
 
 
 def pytest_addoption(parser):
-    parser.addoption("--seconds", type=float, help="start no further test after this time")
+    parser.addoption("--direct", action="store_true", help="do not turn on Dask mode")
 
 
 def pytest_configure(config):
@@ -81,6 +82,8 @@ def pytest_configure(config):
 
 def pytest_ignore_collect(collection_path, config):
     """A run of the direct tests does not import the many files that have none."""
+    if collection_path.match("served_*.py") and not mode.is_dask:
+        return True
     if config.getoption("markexpr").startswith("direct and") and collection_path.match("test_*.py"):
         return "mark.direct" not in collection_path.read_text("utf-8") or None
     return None
@@ -113,12 +116,3 @@ def pytest_sessionfinish(session, exitstatus):
     is_by_marks = session.config.getoption("markexpr") and not session.config.getoption("keyword")
     if is_by_marks and exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
         session.exitstatus = pytest.ExitCode.OK  # a shard need not have any
-
-
-def pytest_runtest_protocol(item):
-    seconds = item.config.getoption("seconds")
-    if seconds is not None and time.monotonic() - START > seconds:
-        left = item.session.items[item.session.items.index(item) :]
-        files = " ".join(dict.fromkeys(test.path.name for test in left))
-        status = int(item.session.testsfailed > 0)
-        pytest.exit(f"the time is over; {len(left)} tests have not run, in {files}", status)

@@ -77,4 +77,4 @@ if [ -n "$collections" ]; then
     exit
 fi
 # shellcheck disable=SC2086
-"$python" $served -m pytest -q -ra -p no:cacheprovider -o faulthandler_timeout=600 "$@"
+"$python" $served -m pytest -q -m "" "$@"

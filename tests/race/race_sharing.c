@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A session of 64 threads shares each kind of large task, also while it is cancelled, and gets the
-// bits of one thread. tests/python/test_sharing.py compares the values with NumPy's.
+// bits of one thread. tests/python/engine/execution/test_sharing.py compares the values with
+// NumPy's.
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The limits and failures of a shared kernel. tests/python/test_shared_kernels.py checks results.
+// The limits and failures of a shared kernel. tests/python/engine/execution/test_shared_kernels.py
+// checks results.
 
 #include <criterion/criterion.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Fused operations and merged tile programs as they travel and fail. Their results for all dtypes
-// and chunkings are compared with NumPy's in tests/python/test_fusion_random.py.
+// and chunkings are compared with NumPy's in tests/python/engine/optimizer/test_fusion_random.py.
 
 #include "engine/program/fused.h"
 

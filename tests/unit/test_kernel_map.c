@@ -107,7 +107,8 @@ Test(kernel_map, every_operation_is_there_for_the_types_it_computes_in)
     }
 }
 
-// The special functions are compared with SciPy in tests/python/test_special.py.
+// The special functions are compared with SciPy in
+// tests/python/array/ops/elementwise/test_special.py.
 Test(kernel_map, computes_what_the_oracle_computes)
 {
     const struct tsi_kernel_table *table;

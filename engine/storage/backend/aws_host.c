@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A configured endpoint is used as it is. Otherwise the host follows from the region and from the
-// variant that the settings ask for. tests/python/isolated_endpoints.py compares the result with
-// botocore's, for every partition that botocore knows.
+// variant that the settings ask for. tests/python/array/io/servers/isolated_endpoints.py compares
+// the result with botocore's, for every partition that botocore knows.
 
 #include "engine/storage/backend/aws_host.h"
 

@@ -2,7 +2,7 @@
 """Docstrings and static types for functions and methods that are created at run time.
 
 Editors and type checkers see only source code. So a function that is created from a table of the C
-library also has a declaration: a `def` whose body is its docstring. tests/python/test_types.py
+library also has a declaration: a `def` whose body is its docstring. tests/python/project/test_types.py
 compares the declarations with the functions.
 """
 

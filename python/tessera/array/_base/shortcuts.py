@@ -3,7 +3,7 @@
 
 A shortcut takes the arguments of the public function of its name. It returns None if they are
 anything but plain and valid, and the function then handles them. The function defines the meaning,
-and tests/python/test_shortcuts.py checks that its shortcut agrees.
+and tests/python/array/classes/test_shortcuts.py checks that its shortcut agrees.
 
 Functions reach their shortcuts through this module, since a shortcut itself cannot be pickled.
 """

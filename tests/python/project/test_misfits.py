@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A release that Tessera does not fit gives one warning. Each such change needs its own process."""
+
+import pathlib
+import re
+import sys
+import tomllib
+import types
+
+import folders
+import pytest
+from other_arrays import warnings_of
+from tessera._compat import releases
+from tessera._compat.patches import wraps
+
+ROOT = folders.SOURCE
+OURS = "assert x.chunk(2, chunked_array_type='tessera').rolling(t=2).sum().values[-1] == 9"
+
+SEVERAL = """
+import flox, xarray
+del xarray.core.indexing.ArrayApiIndexingAdapter._vindex_get, flox.groupby_scan
+del xarray.core.duck_array_ops.least_squares
+usual = xarray.core.duck_array_ops.isnull
+xarray.core.duck_array_ops.isnull = lambda data, new=None: usual(data)
+"""
+ABSTRACT = """
+import abc, xarray
+from xarray.namedarray.daskmanager import ChunkManagerEntrypoint
+ChunkManagerEntrypoint.new = abc.abstractmethod(lambda self: None)
+abc.update_abstractmethods(ChunkManagerEntrypoint)
+"""
+CHANGES = {
+    "several functions": ("last", SEVERAL, OURS),
+    "module of patches": (
+        "last",
+        "sys.modules['tessera._compat.xarray.patches_objects'] = None",
+        OURS,
+    ),
+    "abstract method": ("last", ABSTRACT, ""),
+    "import of the backend": (
+        "last",
+        "import xarray; del xarray.backends.BackendArray",
+        "import pytest; pytest.raises(ImportError, xarray.open_dataset, 'a', engine='tessera')",
+    ),
+}
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", CHANGES)
+def test_changed_library_works_after_one_warning(tmp_path, name):
+    (warning,) = warnings_of(tmp_path, *CHANGES[name])
+    assert warning.startswith("Tessera is not compatible with ")
+
+
+@pytest.mark.thorough
+def test_changed_library_is_silent_in_a_program_without_tessera(tmp_path):
+    assert warnings_of(tmp_path, "never", ABSTRACT) == []
+
+
+@pytest.fixture
+def library(monkeypatch):
+    """A module to patch, in a process that has not yet warned."""
+    made = types.ModuleType("library")
+    monkeypatch.setitem(sys.modules, "library", made)
+    monkeypatch.setattr(releases, "_misfits", releases._Misfits())
+    return made
+
+
+def negated(usual, /, x, axis):
+    return -usual(x, axis)
+
+
+@pytest.mark.parametrize(
+    "function",
+    [
+        lambda x, dim: 1,
+        lambda axis, x: 1,
+        lambda x, axis, new=0: 1,
+        lambda x, axis, *, new=0: 1,
+        lambda *args: 1,
+    ],
+)
+def test_function_with_other_parameters_is_not_wrapped(library, function):
+    library.f = function
+    with pytest.warns(UserWarning, match="has other parameters for library:f"):
+        wraps("library:f")(negated)
+    assert library.f(0, 0) == 1
+
+
+def test_function_without_a_parameter_that_the_wrapper_reads_is_not_wrapped(library):
+    library.f = lambda *args, **keywords: 1
+    with pytest.warns(UserWarning, match="has other parameters for library:f"):
+        wraps("library:f", reads=["mode"])(lambda usual, *args, **keywords: 2)
+    assert library.f() == 1
+
+
+def test_only_a_missing_function_that_is_needed_is_reported(library):
+    wraps("library:unneeded", optional=True)(negated)
+    with pytest.warns(UserWarning, match="not compatible with library .* has no library:Some.gone"):
+        wraps("library:Some.gone")(negated)
+
+
+@pytest.mark.parametrize("everywhere", [False, True])
+def test_first_argument_is_passed_by_the_name_that_the_library_gives_it(library, everywhere):
+    library.f = lambda dates, axis: dates + axis
+    wraps("library:f", everywhere=everywhere)(negated)
+    assert library.f(axis=1, dates=2) == library.f(2, 1) == -3
+
+
+def test_wrapper_that_lacks_an_internal_leaves_the_call_to_the_library(library):
+    library.f = lambda x: x + 1
+    wraps("library:f")(lambda usual, x: x._gone)
+    with pytest.warns(UserWarning, match="lacks what the wrapper of library:f needs") as caught:
+        assert [library.f(1), library.f(2)] == [2, 3]
+    assert len(caught) == 1
+
+
+@pytest.mark.filterwarnings("error")
+def test_error_of_the_library_is_raised_without_a_second_call(library):
+    calls = []
+    library.f = lambda x, axis: calls.append(x).absent
+    wraps("library:f")(negated)
+    with pytest.raises(AttributeError, match="absent"):
+        library.f(1, 0)
+    assert calls == [1]
+
+
+def test_bounds_pins_and_manual_agree():
+    def versions(pattern, text):
+        found = re.findall(pattern, text, re.MULTILINE)
+        return {name.lower(): re.sub(r"(\.0)+$", "", version) for name, version in found}
+
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    needs = [
+        *project["dependencies"],
+        *(x for s in project["optional-dependencies"].values() for x in s),
+    ]
+    bounds = versions(r"^(\w+)>=([\d.]+)$", "\n".join(needs))
+    pins = versions(r"^(\w+)==(.+)$", (ROOT / "tests/python/requirements-oldest.txt").read_text())
+    manual = versions(r"^\| `(\w+)` \| ([\d.]+) \|", (ROOT / "docs/start/install.md").read_text())
+    assert len(bounds) == len(needs) and manual == bounds
+    del bounds["cloudpickle"]  # of which Dask needs a later release
+    assert bounds == {name: pins[name] for name in bounds}
