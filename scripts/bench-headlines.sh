@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Measures the README's figures, and writes bench/results/headlines, the README's table and chart,
+# Measures the README's figures, and writes bench/results/headlines, the README's table,
 # and the tables of docs/. Use an idle machine. The script takes about eleven minutes on two cores.
 #
 #   sh scripts/bench-headlines.sh [--quick] [BUILD]

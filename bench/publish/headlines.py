@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The README's figures. As a program, it prints the names of their rows."""
 
-import chart
+import statistics
+
 import runs
 from results import Documents, Json, best_peer, latest_rows, peers
-from tables import markdown, quantity, ratio
+from tables import markdown, ratio, summary_group, time_and_memory
 
 REPEATS = 5
-CHART = "docs/reference/headlines.svg"
-TITLE = "Tessera against the fastest peer"
 ROWS = {
     "python-main-rng": "Column means of 800 MB of random numbers",
     "job-ensemble-client": "Ensemble statistics, NetCDF to NetCDF, on workers",
@@ -33,14 +32,10 @@ PEERS = {
     "numba-parallel": "parallel Numba loops",
     "numpy": "NumPy",
 }
-# docs/PERFORMANCE.md has the sources of these figures, which bench-headlines.sh does not measure.
 CONTEXT = """\
-Our benchmark suites guided the development, so expect less from your own program.
-[Before any tuning for them](docs/PERFORMANCE.md#programs-that-did-not-guide-the-development), twenty new jobs
-ran a median of 1.7 times as fast as on Dask (1.4 with a client), and five later ones 3.5 times. These first
-timings are from earlier builds. On 28 of the 54 programs of [NPBench](docs/reference/benchmarks.md#npbench),
-whose loops work on whole arrays, Tessera is 2.9 times as fast as NumPy (geometric mean), and slower
-in six."""
+Our benchmark suites guided the development, so **expect less from your own program**. Over the {count}
+[jobs from files to files](docs/reference/benchmarks.md#jobs-from-files-to-files), the median speed-up is
+{speed_up:.1f} against Dask on threads. `tessera-bench run jobs --peers` [repeats that measurement](docs/PERFORMANCE.md#how-to-measure)."""
 
 
 def with_peers_of(row: Json, other: Json) -> Json:
@@ -66,36 +61,38 @@ def checked_rows(documents: Documents) -> list[Json]:
     return [rows[name] for name in ROWS]
 
 
-def figure(value: float, unit: str) -> str:
-    return f"{float(f'{value:.3g}'):,.0f} calls/s" if unit == "tasks/s" else quantity(value, unit)
+def cost(row: Json, side: Json) -> str:
+    """Return the time and the peak memory. The rows of calls measure only the client's memory."""
+    if row["unit"] == "tasks/s":
+        rate = float(f"{side['median']:.3g}")
+        return f"{rate:,.0f} calls/s"
+    return time_and_memory(side)
 
 
 def table_line(row: Json) -> dict[str, str]:
     peer = best_peer(row)
     return {
         "Work": ROWS[row["name"]],
-        "Tessera": figure(row["median"], row["unit"]),
-        "Fastest peer": f"{figure(peer['median'], row['unit'])} ({PEERS[peer['name']]})",
+        "Tessera": cost(row, row),
+        "Fastest peer": f"{cost(row, peer)} ({PEERS[peer['name']]})",
         "Speed-up": ratio(peer),
     }
 
 
-def block(documents: Documents) -> str:
+def block(documents: Documents, all_rows: list[Json]) -> str:
     table = markdown([table_line(row) for row in checked_rows(documents)])
     first = next(iter(documents.values()))
     origin = (
-        f"Medians of {REPEATS} runs by `sh scripts/bench-headlines.sh`: "
-        f"Tessera {first['versions']['Tessera']}, {runs.machine(first)}."
+        f"Median times and peak memory in {REPEATS} runs of `tessera-bench`, by "
+        f"`sh scripts/bench-headlines.sh`: Tessera {first['versions']['Tessera']}, "
+        f"{runs.machine(first)}."
     )
-    return "\n\n".join([f"![{TITLE}]({CHART})", table, origin, CONTEXT])
-
-
-def svg(documents: Documents) -> str:
-    bars = []
-    for row in checked_rows(documents):
-        peer = best_peer(row)
-        bars.append(chart.Bar(ROWS[row["name"]], PEERS[peer["name"]], peer["ratio"]))
-    return chart.draw(TITLE, bars)
+    jobs = [best_peer(row) for row in all_rows if summary_group(row) == "jobs"]
+    ratios = [peer["ratio"] for peer in jobs if peer]
+    if not ratios:
+        return f"{table}\n\n{origin}"
+    context = CONTEXT.format(count=len(ratios), speed_up=statistics.median(ratios))
+    return "\n\n".join([table, origin, context])
 
 
 if __name__ == "__main__":

@@ -69,8 +69,7 @@ def generated_files(documents: Documents) -> dict[str, str]:
     }
     files = {page: filled(page, blocks) for page, blocks in pages.items()}
     if for_readme := {path: one for path, one in documents.items() if path.parent == HEADLINES}:
-        files["README.md"] = filled("README.md", {"bench": headlines.block(for_readme)})
-        files[headlines.CHART] = headlines.svg(for_readme)
+        files["README.md"] = filled("README.md", {"bench": headlines.block(for_readme, rows)})
     return files
 
 

@@ -9,7 +9,6 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import xml.etree.ElementTree as ET
 
 from reports import bench, document, run, series, write
 
@@ -132,14 +131,14 @@ def check_headlines(room):
     (on_threads,) = (row for row in rows if row["name"] == "job-pyramid")
     on_threads.update(series([0.1] * 5))
     on_threads["rivals"][0].update(series([3.0] * 5), ratio=30.0)
+    rows[0]["peak_resident_bytes"], rows[0]["rivals"][1]["peak_resident_bytes"] = 7e7, 9e8
     answer = publish(room, part(*rows), options=["--headlines"])
     assert answer.returncode == 0, answer.stderr
     readme = pages(room)[0]
-    assert "| 1.00 s | 500 ms (JAX) | **0.50 ×** |" in readme and "commit abc1234" in readme
+    assert "| 1.00 s, 70 MB | 500 ms, 900 MB (JAX) | **0.50 ×** |" in readme
+    assert "commit abc1234" in readme
     assert "TIFF to Zarr, on workers | 1.00 s | 3.00 s (Dask on threads) | 3.00 × |" in readme
-    chart = "".join(ET.parse(room / "docs/reference/headlines.svg").getroot().itertext())
-    labels = "2.0 × slower", "3.0 × faster", "4.0 × faster"
-    assert [chart.count(label) for label in labels] == [1, 1, 7]
+    assert readme.count("| 4.00 × |") == 7
 
     later = part(*headline_rows(77.0, repeats=1), started="2026-03-01T00:00:00Z")
     assert publish(room, later).returncode == 0
