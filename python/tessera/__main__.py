@@ -104,6 +104,13 @@ def _tolerance(options: Options, name: str) -> float | None:
     return value
 
 
+def _fix_order_of_sets() -> None:
+    """Start again with a fixed hash seed. Otherwise, the order of sets differs between two runs."""
+    if not os.environ.get("PYTHONHASHSEED"):
+        words = [sys.executable, *sys.orig_argv[1:]]
+        os.execve(sys.executable, words, os.environ | {"PYTHONHASHSEED": "0"})
+
+
 def _run_observed(words: list[str], options: Options) -> int:
     from tessera._verify.commands import record, verify
     from tessera._verify.recording import RecordingError
@@ -130,13 +137,16 @@ def main(words: list[str]) -> None:
         sys.exit(2)
     if not has_operand and not os.path.exists(first):
         _refuse(f"there is no file {first}")
+    is_observed = "--record" in options or "--verify" in options
+    if is_observed:
+        _fix_order_of_sets()
     if "--report" in options:
         from tessera._timing.probes import Report
 
         Report().start()
     if "--record" not in options:
         modules.install()
-    if "--record" in options or "--verify" in options:
+    if is_observed:
         sys.exit(_run_observed(words, options))
     _run(words)
 

@@ -89,6 +89,7 @@ WATCHED: dict[str, list[tuple[str, Kind, str]]] = {
         ("FrameBase", Kind.COMPUTE, "compute head tail __len__"),
         ("FrameBase", Kind.WRITE, "to_csv to_parquet"),
     ],
+    "dask.distributed": CLIENT_CLASSES,
     "distributed": CLIENT_CLASSES,
     "tessera.array": ARRAY_CLASS,  # xarray can make arrays without importing dask.array
     "tessera._distributed.client.futures": [

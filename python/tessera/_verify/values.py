@@ -134,7 +134,7 @@ def _items_of(value: Any) -> Iterable[tuple[str, Any]] | None:
 
 def _is_lazy(value: Any) -> bool:
     """Whether a value stands for a result that the program may fetch later."""
-    modules = ("distributed", "tessera.distributed")
+    modules = ("concurrent.futures", "distributed", "tessera.distributed")
     return hasattr(value, "__dask_graph__") or any(
         _is_instance(value, x, "Future") for x in modules
     )

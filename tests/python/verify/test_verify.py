@@ -1,0 +1,212 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`python -m tessera --record` and `--verify` on whole programs.
+
+A fault is planted through the variable FAULT, which is set only in the run on Tessera.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import textwrap
+
+import folders
+import pytest
+
+EQUAL, DIFFERENT, USAGE, INCONCLUSIVE = range(4)
+START = """\
+import os
+import dask, dask.array as da, numpy as np
+FAULT = int(os.environ.get("FAULT", 0))
+x = da.arange(6000.0, chunks=700).reshape(60, 100) / 7
+"""
+
+
+@pytest.fixture(autouse=True)
+def room(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("PYTHONHASHSEED", raising=False)
+
+
+def tessera(*words, **variables):
+    command, env = [sys.executable, "-m", "tessera", *words], os.environ | variables
+    return subprocess.run(
+        command, env=env, capture_output=True, text=True, timeout=300, check=False
+    )
+
+
+def write_program(body):
+    with open("program.py", "w") as file:
+        file.write(START + textwrap.dedent(body).lstrip("\n"))
+
+
+def verified(body, *options):
+    """Return the status and the report for a program whose fifth line is the first of `body`."""
+    write_program(body)
+    recorded = tessera("--record", "dask.jsonl", *options, "program.py")
+    assert recorded.returncode == 0, recorded.stderr
+    run = tessera("--verify", "dask.jsonl", *options, "program.py", FAULT="1")
+    return run.returncode, run.stderr
+
+
+def lines_under(title, report):
+    """Return the remarks of one section of a report, by the number of the line."""
+    section = report.partition(f"\n{title}")[2].partition("\n\n")[0]
+    _, *pieces = re.split(r"(?m)^  \S*program\.py:(\d+)", section)
+    return dict(zip(map(int, pieces[::2]), pieces[1::2], strict=True))
+
+
+def test_each_run_uses_its_own_engine_and_equal_results_are_equal():
+    write_program("""
+        print(type(x).__module__.partition(".")[0], float(x.std()))
+        dask.compute(x.mean(0), {"sum": x.sum(), "text": dask.delayed(str)(5)})
+        np.asarray(da.sin(x.astype("f4")))
+        dask.delayed(list)(",".join(set("abcdefghij"))).compute()
+    """)
+    recorded = tessera("--record", "dask.jsonl", "program.py")
+    assert (recorded.returncode, recorded.stdout.split()[0]) == (0, "dask")
+    assert "Recorded 4 results" in recorded.stderr
+    run = tessera("--verify", "dask.jsonl", "program.py")
+    assert (run.returncode, run.stdout.split()[0]) == (EQUAL, "tessera"), run.stderr
+    assert "4 results: 4 equal" in run.stderr
+    assert re.search(
+        r"\nDask +\d+\.\d\d s +[1-9]\d+ MB\nTessera +\d+\.\d\d s +[1-9]\d+ MB", run.stderr
+    )
+
+
+def test_planted_faults_are_reported_from_the_first():
+    status, report = verified("""
+        x.sum().compute()
+        da.where(x == 3, x + FAULT / 1000, x).compute()
+        x.astype("f4" if FAULT else "f8").compute()
+        x[:: 1 - 2 * FAULT].compute()
+        x[FAULT:].compute()
+        [(x.max() + FAULT * (i == 2)).compute() for i in range(4)]
+    """)
+    assert status == DIFFERENT
+    assert "9 results: 5 different, 4 equal" in report
+    found = lines_under("Different", report)
+    assert list(found) == [6, 7, 8, 9, 10]
+    assert "da.where(x == 3" in found[6] and "the values differ" in found[6]
+    assert "the dtype is float64 with Dask and float32 with Tessera" in found[7]
+    assert "another order" in found[8]
+    assert "the shape is (60, 100) with Dask and (59, 100) with Tessera" in found[9]
+    assert "857.0 with Dask and 858.0 with Tessera" in found[10]
+
+
+def test_written_files_are_read_back():
+    status, report = verified("""
+        import xarray as xr, shutil
+        def data(fault): return xr.Dataset({"v": (("a", "b"), x + fault * (x == 3))})
+        data(0).to_netcdf("same.nc")
+        data(FAULT).to_netcdf("other.nc")
+        data(0).to_zarr("same.zarr", mode="w")
+        later = data(FAULT).to_zarr("later.zarr", mode="w", compute=False)
+        data(FAULT).to_zarr("removed.zarr"), shutil.rmtree("removed.zarr")
+        data(0).v.assign_attrs(units="mK"[FAULT]).to_netcdf("units.nc")
+        da.store(x + FAULT, np.zeros(x.shape))
+        later.compute()
+    """)
+    assert status == DIFFERENT
+    assert "7 results: 5 different, 2 equal" in report
+    found = lines_under("Different", report)
+    assert list(found) == [8, 10, 11, 12, 13]
+    assert "units is m with Dask and K with Tessera" in found[12]
+
+
+def test_what_cannot_be_compared_is_never_equal():
+    status, report = verified("""
+        x.sum().compute()
+        dask.delayed(object)().compute()
+        dask.delayed(print)().compute()
+        noise = da.random.default_rng(1).normal(size=100, chunks=30).persist()
+        (x + noise * 0).sum().compute()
+        x.max().compute()
+        (x + np.random.rand()).compute()
+    """)
+    assert status == INCONCLUSIVE
+    assert "6 results: 4 not compared, 2 equal" in report
+    found = lines_under("Not compared", report)
+    assert list(found) == [6, 7, 9, 11]
+    assert "it has the type object" in found[6]
+    assert "--output" in found[7]
+    assert "random numbers" in found[9]
+    assert "without a seed" in found[11]
+
+
+def test_a_program_without_results_is_inconclusive():
+    status, report = verified("pass")
+    assert status == INCONCLUSIVE
+    assert "nothing was compared" in report
+
+
+def test_a_failure_of_one_run_is_a_difference():
+    status, report = verified("dask.delayed(divmod)(1, 1 - FAULT).compute()")
+    assert status == DIFFERENT
+    assert "succeeded with Dask and raised ZeroDivisionError with Tessera" in report
+    assert "The run on Tessera ended with ZeroDivisionError." in report
+
+
+def test_named_outputs_are_compared_unless_the_other_run_has_left_them():
+    body = """
+        os.makedirs("out", exist_ok=True)
+        dask.delayed(np.save)("out/a.npy", x + FAULT).compute()
+        FAULT or np.save("stale.npy", np.ones(3))
+    """
+    status, report = verified(body, "--output", "out", "--output", "stale.npy")
+    assert status == DIFFERENT
+    assert re.search(r"--output of out\n +- a\.npy: ", report)
+    assert re.search(r"--output of stale\.npy\n +- it is older than the run", report)
+
+
+def test_tolerances_can_be_given():
+    assert verified("(x * (1 + FAULT * 1e-6)).compute()")[0] == DIFFERENT
+    run = tessera("--verify", "dask.jsonl", "--rtol=1e-5", "program.py", FAULT="1")
+    assert run.returncode == EQUAL
+    assert "Equal results differ by at most" in run.stderr
+
+
+def test_futures_are_compared_in_the_order_of_neither_run():
+    status, report = verified("""
+        import time
+        from dask.distributed import Client, as_completed
+        def square(i): return time.sleep(0.05 * abs(i - 3 * FAULT)) or i * i
+        with Client(processes=False, threads_per_worker=4, dashboard_address=None) as client:
+            assert sum(one.result() for one in as_completed(client.map(square, range(4)))) == 14
+            client.compute(x.sum() + FAULT).result()
+            client.gather(client.map(abs, [-1, -2 - FAULT]))
+    """)
+    assert status == DIFFERENT
+    assert list(lines_under("Different", report)) == [10, 11]
+    assert "Not compared" not in report
+
+
+def test_a_recording_of_version_1_can_be_used():
+    for name in "program.py", "dask.jsonl":
+        shutil.copy(folders.HELPERS / "verify/version-1" / f"{name}.txt", name)
+    assert tessera("--verify", "dask.jsonl", "program.py").returncode == EQUAL
+    run = tessera("--verify", "dask.jsonl", "program.py", FAULT="1")
+    assert "3 results: 3 different" in run.stderr
+
+
+@pytest.mark.parametrize(
+    ("words", "content", "message"),
+    [
+        ("--record file", "print(1)", "file exists and is not a recording"),
+        ("--record missing/file", "", "cannot write missing/file"),
+        ("--verify missing", "", "cannot read missing"),
+        ("--verify file", "print(1)", "file is not a recording"),
+        ("--verify file", '{"format": "tessera recording", "version": 1}', "incomplete"),
+        ("--verify file", '{"format": "tessera recording", "version": 2}', "a later release"),
+        ("--verify file --rtol -1", "", "--rtol needs a number"),
+        ("--record file --verify file", "", "cannot be combined"),
+        ("--rtol 1", "", "--rtol needs --verify"),
+    ],
+)
+def test_bad_arguments_are_refused_before_the_program_runs(tmp_path, words, content, message):
+    (tmp_path / "file").write_text(content)
+    run = tessera(*words.split(), "-c", "print('ran')")
+    assert (run.returncode, run.stdout) == (USAGE, "")
+    assert message in run.stderr
+    assert (tmp_path / "file").read_text() == content
