@@ -4,7 +4,7 @@
 # demonstration goes with the other programs as bin/tessera-demo; the rest are under examples/.
 
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cluster/*.c
-     ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+     ${CMAKE_CURRENT_SOURCE_DIR}/gallery/*.c ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 foreach(source IN LISTS sources)
     cmake_path(GET source STEM stem)
     add_executable(example_${stem} ${source})
