@@ -12,11 +12,11 @@
 #            and the static analyzer follows fewer paths
 #   python   ruff and mypy have no complaint (scripts/python-lint.sh)
 #   workflows  actionlint has no complaint about .github/workflows; it needs micromamba
-#   gcc      gcc builds everything, warnings are errors; the tests of scripts/test.sh pass, optimized
+#   gcc      gcc builds everything, warnings are errors; scripts/test.sh --all passes
 #   native   the C tests of units and of the interface pass with the kernels of this processor alone
 #   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
 #   files    random programs that read and write files give the results of Dask, 100 of each kind
-#   direct   the Python tests that test.sh runs under python -m tessera pass with a direct import
+#   direct   the Python tests that gcc runs under python -m tessera pass with a direct import
 #   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
 #            libraries (scripts/python-releases.sh); it needs micromamba
 #   nogil    the extensions leave the GIL of conda-forge's free-threaded Python off, and the tests
@@ -96,7 +96,7 @@ build()
 
 gate_gcc()
 {
-    sh scripts/test.sh
+    sh scripts/test.sh --all
 }
 
 gate_native()

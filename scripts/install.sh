@@ -40,8 +40,9 @@ need_dependencies python sh scripts/install.sh ${portable:+"$portable"} "$env"
 
 [ -x "$python" ] || python3 -m venv "$env"
 "$python" -m pip --version >/dev/null 2>&1 || "$python" -m ensurepip
-echo "Compiling Tessera for $env. This takes a few minutes."
+echo "Compiling Tessera for $env. The first time, this takes a few minutes."
 "$python" -m pip install --disable-pip-version-check \
+    --config-settings "build-dir=build/install/$kernels-{cache_tag}" \
     --config-settings cmake.define.TESSERA_KERNELS=$kernels .
 
 echo

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The entries of ctest. Those with the label `thorough` run only in scripts/check.sh.
+# The entries of ctest. Those with the label `thorough` run only in scripts/check.sh, and those
+# with the label `quick` are all that scripts/test.sh runs without --all.
 #
 #   unit/test_*.c, api/test_*.c   Criterion suites, one entry a file; with TESSERA_PLAIN_TESTS,
 #                                 without Criterion and under ThreadSanitizer, they are run by plain/
@@ -156,3 +157,6 @@ if(NOT TESSERA_FUZZ)
     include(crush.cmake)
 endif()
 include(fuzz.cmake)
+if(NOT TESSERA_FUZZ)
+    include(quick.cmake)
+endif()

@@ -125,6 +125,7 @@ def main(out):
         site.copy_page(path, endings.get(path, ""))
     for path in DOCS.rglob("*"):
         if path.suffix in IMAGES:
+            (out / site.page_of(path)).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(path, out / site.page_of(path))
     for path in MAN.glob("*.1"):
         site.write(site.page_of(path), man_pages.markdown(path.stem, path.read_text("utf-8")))

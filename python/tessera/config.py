@@ -2,7 +2,7 @@
 """Settings, with the interface of `dask.config`.
 
 Settings come from Dask's files, from `DASK_` environment variables, which override them, and from
-`set`, which overrides both. These have an effect:
+`set`, which overrides both. The manual has a page with all settings. The main ones are:
 
 - "array.chunk-size": the target size of an automatic chunk, in bytes or as text like "16 MiB".
 - "scheduler" and "num_workers": the defaults of these arguments of `compute`.
@@ -24,8 +24,8 @@ Settings come from Dask's files, from `DASK_` environment variables, which overr
 - "distributed.scheduler.allowed-failures": how often their tasks run again after a crash.
 - "jobqueue.slurm.*": the defaults of `SLURMCluster`.
 
-Other settings are stored, and those of Dask cause one warning. Hyphens and underscores in names are
-equivalent.
+Settings that have no effect are stored, and those of Dask cause one warning. Hyphens and
+underscores in names are equivalent.
 """
 
 from __future__ import annotations

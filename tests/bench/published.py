@@ -137,7 +137,7 @@ def check_headlines(room):
     readme = pages(room)[0]
     assert "| 1.00 s, 70 MB | 500 ms, 900 MB (JAX) | **0.50 ×** |" in readme
     assert "commit abc1234" in readme
-    assert "TIFF to Zarr, on workers | 1.00 s | 3.00 s (Dask on threads) | 3.00 × |" in readme
+    assert "on workers | 1.00 s, 10 MB | 3.00 s, 10 MB (Dask on threads) | 3.00 × |" in readme
     assert readme.count("| 4.00 × |") == 7
 
     later = part(*headline_rows(77.0, repeats=1), started="2026-03-01T00:00:00Z")

@@ -2,14 +2,17 @@
 """Fixtures that all tests may use, and the marks for slow tests and modes."""
 
 import collections
+import contextlib
 import gc
 import os
 import random
 import signal
+import sys
 
 import checkout  # noqa: F401
 
 # isort: split
+import folders
 import pytest
 from calling import log  # noqa: F401
 from places import anywhere, cluster  # noqa: F401
@@ -20,6 +23,15 @@ os.environ.update(AWS_EC2_METADATA_DISABLED="true", NO_GCE_CHECK="true")
 # A fast path that fails must fail its test, also in a program that the test starts.
 FAILED_PATH = "error:A fast path of Tessera has failed:UserWarning"
 os.environ["PYTHONWARNINGS"] = ",".join(filter(None, [os.getenv("PYTHONWARNINGS"), FAILED_PATH]))
+# Tests import fixtures from the files of other components.
+sys.path += map(str, folders.COMPONENTS)
+
+
+@pytest.fixture(autouse=True, scope="session")
+def in_folder_of_helpers():
+    """Programs that tests start import the helpers from their working directory."""
+    with contextlib.chdir(folders.HELPERS):
+        yield
 
 
 @pytest.fixture(params=["some", pytest.param("all", marks=pytest.mark.thorough)])
@@ -76,7 +88,7 @@ def pytest_configure(config):
     config.addinivalue_line("filterwarnings", FAILED_PATH)
     config.addinivalue_line("markers", "direct: needs the direct import, or the real Dask")
     config.addinivalue_line("markers", "any_dask: holds for the real Dask and for Dask mode")
-    config.addinivalue_line("markers", "thorough: a test that scripts/test.sh leaves to check.sh")
+    config.addinivalue_line("markers", "thorough: a test that test.sh --all leaves to check.sh")
     config.addinivalue_line("markers", "sample(count): all but `count` cases are thorough")
 
 

@@ -9,6 +9,7 @@ import time
 
 from tessera._runtime.programs import path_of
 
+HELPERS = os.path.dirname(os.path.abspath(__file__))
 PATIENCE = 120  # seconds; only a test that fails waits for so long
 
 
@@ -30,6 +31,8 @@ class Daemons:
             **os.environ,
             "XDG_RUNTIME_DIR": str(room),
             "TESSERA_PYTHON": sys.executable,
+            # A worker may load a test's own file, which imports the helpers.
+            "PYTHONPATH": os.pathsep.join(filter(None, [os.getenv("PYTHONPATH"), HELPERS])),
         }
 
     def words(self, program, *flags):

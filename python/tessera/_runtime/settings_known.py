@@ -26,6 +26,7 @@ SECTIONS = {
 
 HONOURED = {
     "array.chunk-size",
+    "array.chunk-size-tolerance",
     "array.resume",
     "distributed.comm.require-encryption",
     "distributed.comm.timeouts.connect",

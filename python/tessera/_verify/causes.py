@@ -20,13 +20,14 @@ from tessera._verify.recording import Result
 SINGLE_PRECISION = ("float16", "float32", "complex64")
 
 
-def _is_in_random_module() -> bool:
+def _callers_in_dask() -> list[str]:
+    """Return the full names of the functions of Dask that are creating an array."""
+    callers = []
     frame: FrameType | None = sys._getframe(2)
     while frame is not None and (name := str(frame.f_globals.get("__name__"))).startswith("dask."):
-        if name == "dask.array.random":
-            return True
+        callers.append(f"{name}.{frame.f_code.co_name}")
         frame = frame.f_back
-    return False
+    return callers
 
 
 def _leaves(value: Any) -> Iterator[Any]:
@@ -47,6 +48,10 @@ def _names_in(value: Any) -> Any:
     return (key[0] if isinstance(key, tuple) else key for key in graph or ())
 
 
+def _depends_on(names: set[Any], arguments: Any) -> bool:
+    return bool(names) and any(not names.isdisjoint(_names_in(x)) for x in _leaves(arguments))
+
+
 def _global_state() -> tuple[int, ...]:
     """Return enough of the state of NumPy's global generator to notice that it was used."""
     state = sys.modules["numpy.random"].get_state(legacy=False)["state"]
@@ -58,7 +63,8 @@ class Causes:
 
     def __init__(self) -> None:
         self._random_names: set[Any] = set()
-        self._has_float32 = self._has_unseeded = False
+        self._reread_names: set[Any] = set()  # of arrays that may hold written random numbers
+        self._has_float32 = self._has_unseeded = self._has_written_random = False
         self._unseeded_state: tuple[int, ...] | None = None
         when_imported("dask.array.core", self._watch_arrays)
         when_imported("numpy.random", self._watch_numpy)
@@ -71,8 +77,13 @@ class Causes:
         def create(*args: Any, **keywords: Any) -> Any:
             array = usual(*args, **keywords)
             self._has_float32 |= getattr(array.dtype, "name", "") in SINGLE_PRECISION
-            if _is_in_random_module() or self.is_random(array):
+            callers = _callers_in_dask()
+            is_drawn = any(x.startswith("dask.array.random.") for x in callers)
+            is_opened = any(x.startswith("dask.array.core.from_") for x in callers)
+            if is_drawn or _depends_on(self._random_names, array):
                 self._random_names.add(array.name)  # which a persisted array keeps
+            if (is_opened and self._has_written_random) or _depends_on(self._reread_names, array):
+                self._reread_names.add(array.name)
             return array
 
         array_class.__new__ = staticmethod(create)
@@ -100,14 +111,19 @@ class Causes:
         if self._unseeded_state is not None:
             self._has_unseeded |= _global_state() != self._unseeded_state
 
-    def is_random(self, arguments: Any) -> bool:
-        """Whether a collection or a future among the arguments depends on Dask's random numbers."""
-        names = self._random_names
-        return bool(names) and any(not names.isdisjoint(_names_in(x)) for x in _leaves(arguments))
+    def note_arguments(self, result: Result, arguments: Any) -> None:
+        """Note whether a collection or a future among a call's arguments has random numbers."""
+        result.is_random = _depends_on(self._random_names, arguments)
+        result.may_be_random = _depends_on(self._reread_names, arguments)
 
-    def mark_futures(self, returned: Any) -> None:
-        """Remember that the futures which a call has returned stand for random values."""
-        self._random_names |= {x.key for x in _leaves(returned) if type(x).__name__ == "Future"}
+    def note_return(self, result: Result, returned: Any, has_written: bool) -> None:
+        """Follow the random numbers of a call into the futures and files that it has made."""
+        self._has_written_random |= has_written and result.is_random
+        keys = {x.key for x in _leaves(returned) if type(x).__name__ == "Future"}
+        if result.is_random:
+            self._random_names |= keys
+        if result.may_be_random:
+            self._reread_names |= keys
 
     def annotate(self, result: Result) -> None:
         """Note in a result what came before it."""

@@ -18,6 +18,7 @@ from tessera._verify.summaries import NoSummaryError
 CANDIDATES = 64  # how many unordered results are tried as the partner of one
 RANDOM = "it depends on random numbers, and Tessera's are not Dask's"
 UNSEEDED = "the program has drawn NumPy's random numbers without a seed"
+REREAD = "its input was opened after the program had written random numbers"
 
 
 class Verdict(enum.IntEnum):
@@ -45,16 +46,17 @@ class _Remark(NamedTuple):
 
 
 def _of_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
+    doubt = REREAD if dask.may_be_random else UNSEEDED if dask.follows_unseeded else ""
     if name not in dask.parts or name not in tessera.parts:
         if "..." in dask.omitted or "..." in tessera.omitted:
             return _Remark(Verdict.NOT_COMPARED)
         text = f"only {'Dask' if name in dask.parts else 'Tessera'} has this"
-        is_by_chance = dask.is_random or dask.follows_unseeded
+        is_by_chance = dask.is_random or bool(doubt)
         return _Remark(Verdict.NOT_COMPARED if is_by_chance else Verdict.DIFFERENT, text)
     theirs, ours = dask.parts[name], tessera.parts[name]
     if text := differences.of_types(theirs, ours):
         # The dtype of a string depends on its length.
-        is_by_chance = (dask.is_random or dask.follows_unseeded) and theirs.dtype[:2] == "<U"
+        is_by_chance = (dask.is_random or bool(doubt)) and theirs.dtype[:2] == "<U"
         return _Remark(Verdict.NOT_COMPARED if is_by_chance else Verdict.DIFFERENT, text)
     if dask.is_random:
         return _Remark(Verdict.NOT_COMPARED)
@@ -66,8 +68,8 @@ def _of_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> 
         return _Remark(Verdict.EQUAL, relative=relative)
     if UNKNOWN_FORMAT in theirs.labels:
         return _Remark(Verdict.NOT_COMPARED, "the bytes differ, and the format is unknown")
-    if dask.follows_unseeded:
-        return _Remark(Verdict.NOT_COMPARED, f"{UNSEEDED}; {text}")
+    if doubt:
+        return _Remark(Verdict.NOT_COMPARED, f"{doubt}; {text}")
     return _Remark(Verdict.DIFFERENT, text)
 
 

@@ -101,13 +101,14 @@ class Observer:
             for path in args[: DESTROYING_EVENTS[event]] if calls.user_site() else ():
                 self._complete_files(os.path.abspath(os.fsdecode(path)))
 
-    def _note_write(self, call: Call, target: Target, is_random: bool) -> None:
+    def _note_write(self, call: Call, target: Target, of_call: Result) -> None:
         result = self._new_result(call.site, call.name, target.description)
         with self._lock:
             self._has_deferred_writes |= targets.is_deferred(call)
             if target.path:
                 result = self._files.setdefault(target.path, result)
-            result.is_random |= is_random
+            result.is_random |= of_call.is_random
+            result.may_be_random |= of_call.may_be_random
             if not target.path and targets.is_deferred(call):
                 self._arrays.append((result, target))
             elif not target.path:
@@ -128,9 +129,9 @@ class Observer:
             return call.function(*call.args, **call.keywords)
         self._has_completion_order |= call.kind is Kind.COMPLETE
         written = self._targets_of(call)
-        is_random = self._causes is not None and self._causes.is_random((call.args, call.keywords))
         result = self._new_result(call.site, call.name)
-        result.is_random = is_random
+        if self._causes is not None:
+            self._causes.note_arguments(result, (call.args, call.keywords))
         try:
             value = call.function(*call.args, **call.keywords)
         except StopIteration:
@@ -139,11 +140,12 @@ class Observer:
             result.raised = type(error).__name__
             self._complete(result, tuple)
             raise
-        if self._causes is not None and is_random:
-            self._causes.mark_futures(value)
-        if call.kind in (Kind.STORE, Kind.WRITE):
+        has_written = call.kind in (Kind.STORE, Kind.WRITE)
+        if self._causes is not None:
+            self._causes.note_return(result, value, has_written)
+        if has_written:
             for target in written or targets.of_store(call):
-                self._note_write(call, target, is_random)
+                self._note_write(call, target, result)
         else:
             self._complete_value(result, value)
         return value

@@ -53,6 +53,7 @@ class Result:
     is_unordered: bool = False  # its position among the results of its line depends on timing
     # Only a run on Dask fills in the remaining fields.
     is_random: bool = False
+    may_be_random: bool = False  # an input was opened after random numbers had been written
     follows_random: bool = False
     follows_unseeded: bool = False
     follows_float32: bool = False

@@ -6,11 +6,10 @@ run.sh --isolated gives this process the network namespace in which it makes the
 
 import sys
 import threading
-from pathlib import Path
 
 import cloudpickle
-import numpy as np
 import folders
+import numpy as np
 import pytest
 import tessera.array as da
 import xarray as xr

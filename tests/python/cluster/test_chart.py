@@ -8,8 +8,8 @@ import re
 import subprocess
 from pathlib import Path
 
-import numpy as np
 import folders
+import numpy as np
 import pytest
 import tessera.array as da
 import yaml

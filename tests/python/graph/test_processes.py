@@ -10,8 +10,8 @@ import threading
 import time
 from concurrent.futures.process import BrokenProcessPool
 
-import numpy as np
 import folders
+import numpy as np
 import pytest
 import tessera
 import tessera.array as da

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Names and queues between programs, for which clients stand here."""
 
-import pathlib
 import subprocess
 import sys
 
-import numpy as np
 import folders
+import numpy as np
 import pytest
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until

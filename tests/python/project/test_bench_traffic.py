@@ -2,7 +2,6 @@
 """The bytes that the Python side of tessera-bench counts, on Dask and on Tessera."""
 
 import os
-import pathlib
 import subprocess
 import sys
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A release that Tessera does not fit gives one warning. Each such change needs its own process."""
 
-import pathlib
 import re
 import sys
 import tomllib

@@ -4,7 +4,6 @@
 The scripts run in a copy, on a PATH that has only basic commands and mocks of the package managers.
 """
 
-import pathlib
 import shutil
 import subprocess
 import tomllib

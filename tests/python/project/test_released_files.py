@@ -16,9 +16,9 @@ import pathlib
 import subprocess
 from concurrent.futures import CancelledError
 
+import folders
 import numpy as np
 import offered_tasks as offered
-import folders
 import pytest
 import tessera
 import tessera.array as da

@@ -17,9 +17,9 @@ import re
 import subprocess
 import sys
 
+import folders
 import journaled_work as work
 import numpy as np
-import folders
 import pytest
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until

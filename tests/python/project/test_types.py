@@ -4,7 +4,6 @@
 import inspect
 import json
 import os
-import pathlib
 import re
 import runpy
 import shutil

@@ -50,6 +50,9 @@ def home(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setenv("DASK_ROOT_CONFIG", str(tmp_path / "root"))
     monkeypatch.setenv(_settings.WARNED_VARIABLE, "")
+    monkeypatch.setattr(
+        _settings, "is_for_dask", False
+    )  # other tests import the module that sets it
     for name, empty in {"assigned": {}, "origin": {}, "_loaded": []}.items():
         monkeypatch.setattr(_settings, name, empty)
     return tmp_path
@@ -197,6 +200,12 @@ with Client(n_workers=1, threads_per_worker=1, silence_logs=False) as client:
     done = run("-m", "tessera", "-c", code, **settings)
     assert done.stdout == f"{2**17}\n", done.stderr
     assert done.stderr.count("distributed.worker.memory.target") == 1
+
+
+def test_a_cluster_cannot_be_insecure_if_encryption_is_required(home):
+    write(home, "distributed: {comm: {require-encryption: true}}")
+    with pytest.raises(ValueError, match="require-encryption"):
+        LocalCluster(1, 1, insecure=True)
 
 
 def test_clusters_and_clients_follow_the_settings(home):

@@ -161,7 +161,7 @@ def test_other_threads_go_on_while_one_waits():
         runs.set()
         return block * may_end.wait(120)
 
-    x = da.ones(3).map_blocks(pause, dtype=float).sum()
+    x = da.ones(3).map_blocks(pause, meta=np.empty(0)).sum()  # `meta` avoids a trial call
     thread = threading.Thread(target=lambda: results.append(x.compute()))
     thread.start()
     assert runs.wait(120) and (x + 1).shape == ()

@@ -2,13 +2,12 @@
 """Every call of a task is delivered or reported, and so are its result and its failure."""
 
 import json
-import pathlib
 import subprocess
 import sys
 import time
 
-import offered_tasks as offered
 import folders
+import offered_tasks as offered
 import pytest
 from daemons import PATIENCE, Daemons, until
 from tessera import tasks

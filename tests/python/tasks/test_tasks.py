@@ -13,9 +13,9 @@ import sys
 import time
 from concurrent.futures import CancelledError
 
+import folders
 import numpy as np
 import offered_tasks as offered
-import folders
 import pytest
 import tessera.array as da
 from daemons import PATIENCE, Daemons, until

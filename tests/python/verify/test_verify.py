@@ -135,6 +135,17 @@ def test_what_cannot_be_compared_is_never_equal():
     assert "without a seed" in found[11]
 
 
+def test_random_numbers_that_pass_through_a_file_are_no_difference():
+    status, report = verified("""
+        da.random.default_rng(0).normal(size=10).to_zarr("noise.zarr", overwrite=True)
+        da.from_zarr("noise.zarr").persist().sum().compute()
+        (x + FAULT).sum().compute()
+    """)
+    assert status == DIFFERENT
+    assert list(lines_under("Different", report)) == [7]
+    assert list(lines_under("Not compared", report)) == [5, 6]
+
+
 def test_a_program_without_results_is_inconclusive():
     status, report = verified("pass")
     assert status == INCONCLUSIVE

@@ -22,6 +22,7 @@ from tessera._distributed.client.registration import Registration
 
 CONNECT_SECONDS = 2.0  # a client is often closed after its scheduler
 PACKAGES = ("tessera", "dask", "distributed", "cloudpickle", "numpy", "pandas")
+DISTRIBUTIONS = {"tessera": "tessera-array"}
 
 
 def _versions(packages: Sequence[str]) -> dict[str, Any]:
@@ -30,7 +31,7 @@ def _versions(packages: Sequence[str]) -> dict[str, Any]:
     found: dict[str, str | None] = dict.fromkeys((*PACKAGES, *packages))
     for name in found:
         with contextlib.suppress(ImportError):
-            found[name] = importlib.metadata.version(name)
+            found[name] = importlib.metadata.version(DISTRIBUTIONS.get(name, name))
     python, system = {"python": ".".join(map(str, sys.version_info))}, os.uname()
     host = {"OS": system.sysname, "OS-release": system.release, "machine": system.machine}
     return {"host": python | host, "packages": python | found}

@@ -82,6 +82,15 @@ def failure_flags(allowed: Any) -> list[str]:
     return [] if allowed is None else [f"--allowed-failures={min(int(allowed), RETRIES_MAX)}"]
 
 
+def security_flags(is_insecure: bool) -> list[str]:
+    """The flag that turns off authentication and encryption, unless a setting forbids that."""
+    if is_insecure and settings.get("distributed.comm.require-encryption", None):
+        raise ValueError(
+            "insecure=True contradicts the setting distributed.comm.require-encryption"
+        )
+    return ["--insecure"] if is_insecure else []
+
+
 def configured_scheduler_flags() -> list[str]:
     """The flags that the settings ask for. They come first, so that arguments override them."""
     settings.check_cluster()

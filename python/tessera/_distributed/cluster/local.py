@@ -32,6 +32,7 @@ from tessera._distributed.cluster.base import (
     failure_flags,
     listen_flags,
     log_flags,
+    security_flags,
 )
 from tessera._distributed.cluster.daemons import WorkDirectory
 from tessera._distributed.cluster.lifetime import Lifetime, Timer
@@ -260,8 +261,7 @@ class LocalCluster(Cluster):
         logs = log_flags(silence_logs)
         flags = listen_flags(host, scheduler_port, interface) + dashboard_flags(dashboard_address)
         flags += _scheduler_flags(dict(scheduler_kwargs or {}))
-        if insecure:
-            flags.append("--insecure")
+        flags += security_flags(insecure)
         local_directory = local_directory or settings.temporary_directory()
         if local_directory is not None:
             os.makedirs(absolute(local_directory), exist_ok=True)

@@ -133,8 +133,7 @@ class Scheduler(Server):
             host = host if host.partition(":")[0] else f"0.0.0.0{host}"
         page = (dashboard_address or "") if dashboard else dashboard_address
         flags = base.listen_flags(host, port, interface)
-        if insecure:
-            flags.append("--insecure")
+        flags += base.security_flags(insecure)
         flags += base.dashboard_flags(None if dashboard is False else page)
         flags += base.failure_flags(allowed_failures)
         flags += flags_of(idle_timeout=seconds_of(idle_timeout), worker_ttl=seconds_of(worker_ttl))

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Random expressions have the same chunks, dtypes and shapes on the real Dask and in Dask mode."""
 
-import pathlib
 import subprocess
 import sys
 

@@ -5,14 +5,14 @@ import asyncio
 import http.client
 import logging
 import os
-import pathlib
 import sys
 import threading
 import urllib.parse
 
-import numpy as np
 import folders
+import numpy as np
 import pytest
+import tessera
 import tessera.array as da
 from daemons import PATIENCE, until
 from tessera import config
@@ -203,6 +203,7 @@ def test_calls_of_deployment_scripts(caplog):
         with Client(scheduler_file="copy.json") as other:
             (theirs,) = other.get_versions(True, ["pytest"])["workers"].values()
         assert theirs["packages"]["pytest"] == pytest.__version__
+        assert theirs["packages"]["tessera"] == tessera.__version__
         assert theirs["host"]["python"].startswith(f"3.{sys.version_info.minor}.")
         client.forward_logging("library")
         client.submit(log, "heard").result()

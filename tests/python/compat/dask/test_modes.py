@@ -3,7 +3,6 @@
 
 import ast
 import operator
-import pathlib
 import re
 import subprocess
 import sys
@@ -12,8 +11,8 @@ import types
 import dask
 import dask.array
 import dask.graph_manipulation
-import numpy as np
 import folders
+import numpy as np
 import pytest
 import tessera
 import tessera.array as da
@@ -82,7 +81,8 @@ def test_only_warnings_and_reports_look_at_callers():
     found = files_with(r"\b_getframe\b|\bf_back\b|inspect\.(stack|currentframe)|extract_stack")
     # The log of reads does not warn of the directories that an import lists.
     allowed = {"_util/warnings.py", "_runtime/accesses.py"}
-    assert {path for path in found if not path.startswith("_timing/")} == allowed
+    reports = ("_timing/", "_verify/")
+    assert {path for path in found if not path.startswith(reports)} == allowed
 
 
 def test_dask_mode_reverses_every_policy():

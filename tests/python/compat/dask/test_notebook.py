@@ -4,11 +4,10 @@
 import json
 import os
 import re
-from pathlib import Path
 
+import folders
 import numpy as np
 import pandas as pd
-import folders
 import pytest
 import xarray as xr
 from daemons import PATIENCE, until

@@ -7,8 +7,8 @@ import sys
 import textwrap
 
 import cloudpickle
-import numpy as np
 import folders
+import numpy as np
 import pytest
 import tessera
 

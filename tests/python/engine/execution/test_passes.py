@@ -2,13 +2,12 @@
 """Anomalies of files that exceed the memory and the scratch space together take two passes."""
 
 import os
-import pathlib
 import shutil
 import subprocess
 import sys
 
-import numpy as np
 import folders
+import numpy as np
 import pytest
 import xarray as xr
 from daemons import PATIENCE

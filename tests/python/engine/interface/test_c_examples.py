@@ -5,8 +5,8 @@ import os
 import pathlib
 import subprocess
 
-import numpy as np
 import folders
+import numpy as np
 import pytest
 import xarray as xr
 from daemons import PATIENCE, Daemons, until

@@ -7,10 +7,10 @@ import re
 import warnings
 import weakref
 
+import folders
 import fsspec
 import h5py
 import numpy as np
-import folders
 import pytest
 import tessera
 import tessera.array as da

@@ -14,11 +14,11 @@ import subprocess
 import sys
 import time
 
+import folders
 import h5py
 import netCDF4
 import numcodecs
 import numpy as np
-import folders
 import pytest
 import tessera.array as da
 import xarray as xr

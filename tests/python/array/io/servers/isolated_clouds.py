@@ -12,10 +12,10 @@ import uuid
 from types import SimpleNamespace
 
 import dask.array as da
+import folders
 import fsspec
 import h5py
 import numpy as np
-import folders
 import pytest
 import xarray
 import zarr
