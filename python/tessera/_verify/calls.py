@@ -26,6 +26,8 @@ Function = Callable[..., Any]
 ENGINES = ("dask", "distributed", "tessera")
 REPLACED = (*ENGINES, "flox", "xarray")  # Tessera replaces parts of these
 TRANSPARENT = ("tessera._verify", "xarray.plot")
+# These methods of data frames and bags hand the results of their computes to the program.
+ITERATORS = ("__iter__", "iterrows", "itertuples")
 
 
 class Kind(enum.Enum):
@@ -83,11 +85,15 @@ WATCHED: dict[str, list[tuple[str, Kind, str]]] = {
     "dask.base": [("", Kind.COMPUTE, "compute")],
     "dask.array": ARRAY_CLASS + ARRAY_FUNCTIONS,
     "dask.array.core": ARRAY_FUNCTIONS,
-    "dask.bag.core": [("Bag", Kind.COMPUTE, "compute take"), ("Item", Kind.COMPUTE, "compute")],
+    "dask.bag.core": [
+        ("Bag", Kind.COMPUTE, "compute take"),
+        ("Bag", Kind.WRITE, "to_textfiles to_avro"),
+        ("Item", Kind.COMPUTE, "compute"),
+    ],
     "dask.dataframe": [("", Kind.COMPUTE, "compute")],
     "dask.dataframe.dask_expr._collection": [
         ("FrameBase", Kind.COMPUTE, "compute head tail __len__"),
-        ("FrameBase", Kind.WRITE, "to_csv to_parquet"),
+        ("FrameBase", Kind.WRITE, "to_csv to_parquet to_json to_hdf to_orc to_sql"),
     ],
     "dask.distributed": CLIENT_CLASSES,
     "distributed": CLIENT_CLASSES,
@@ -139,7 +145,8 @@ def user_site() -> Site | None:
     frame: FrameType | None = sys._getframe()
     while frame is not None and not (site and is_main_thread):
         module, path = _module_of(frame), frame.f_code.co_filename
-        if not module.startswith(TRANSPARENT):
+        is_iterator = module.startswith("dask.") and frame.f_code.co_name in ITERATORS
+        if not (module.startswith(TRANSPARENT) or is_iterator):
             if module.partition(".")[0] in (ENGINES if site else REPLACED):
                 return None
             is_generated = path.startswith("<") and module != "__main__"

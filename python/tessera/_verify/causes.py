@@ -64,7 +64,8 @@ class Causes:
     def __init__(self) -> None:
         self._random_names: set[Any] = set()
         self._reread_names: set[Any] = set()  # of arrays that may hold written random numbers
-        self._has_float32 = self._has_unseeded = self._has_written_random = False
+        self._float32_names: set[Any] = set()
+        self._has_unseeded = self._has_written_random = False
         self._unseeded_state: tuple[int, ...] | None = None
         when_imported("dask.array.core", self._watch_arrays)
         when_imported("numpy.random", self._watch_numpy)
@@ -76,7 +77,9 @@ class Causes:
         @functools.wraps(usual)
         def create(*args: Any, **keywords: Any) -> Any:
             array = usual(*args, **keywords)
-            self._has_float32 |= getattr(array.dtype, "name", "") in SINGLE_PRECISION
+            is_single = getattr(array.dtype, "name", "") in SINGLE_PRECISION
+            if is_single or _depends_on(self._float32_names, array):
+                self._float32_names.add(array.name)
             callers = _callers_in_dask()
             is_drawn = any(x.startswith("dask.array.random.") for x in callers)
             is_opened = any(x.startswith("dask.array.core.from_") for x in callers)
@@ -112,9 +115,10 @@ class Causes:
             self._has_unseeded |= _global_state() != self._unseeded_state
 
     def note_arguments(self, result: Result, arguments: Any) -> None:
-        """Note whether a collection or a future among a call's arguments has random numbers."""
+        """Note from what the collections and futures among a call's arguments are computed."""
         result.is_random = _depends_on(self._random_names, arguments)
         result.may_be_random = _depends_on(self._reread_names, arguments)
+        result.has_float32_input = _depends_on(self._float32_names, arguments)
 
     def note_return(self, result: Result, returned: Any, has_written: bool) -> None:
         """Follow the random numbers of a call into the futures and files that it has made."""
@@ -124,10 +128,12 @@ class Causes:
             self._random_names |= keys
         if result.may_be_random:
             self._reread_names |= keys
+        if result.has_float32_input:
+            self._float32_names |= keys
 
     def annotate(self, result: Result) -> None:
         """Note in a result what came before it."""
         self._check_global_generator()
         result.follows_random = bool(self._random_names)
         result.follows_unseeded = self._has_unseeded
-        result.follows_float32 = self._has_float32
+        result.follows_float32 = bool(self._float32_names)

@@ -12,13 +12,14 @@ from typing import Any, NamedTuple
 from tessera._verify import differences
 from tessera._verify.differences import Tolerance
 from tessera._verify.files import UNKNOWN_FORMAT
-from tessera._verify.recording import Recording, Result
+from tessera._verify.recording import Recording, Result, Summary
 from tessera._verify.summaries import NoSummaryError
 
 CANDIDATES = 64  # how many unordered results are tried as the partner of one
 RANDOM = "it depends on random numbers, and Tessera's are not Dask's"
 UNSEEDED = "the program has drawn NumPy's random numbers without a seed"
 REREAD = "its input was opened after the program had written random numbers"
+AFTER_FLOAT32 = "an earlier float32 array may explain so small a difference"
 
 
 class Verdict(enum.IntEnum):
@@ -45,31 +46,44 @@ class _Remark(NamedTuple):
     relative: float = 0.0
 
 
-def _of_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
-    doubt = REREAD if dask.may_be_random else UNSEEDED if dask.follows_unseeded else ""
-    if name not in dask.parts or name not in tessera.parts:
-        if "..." in dask.omitted or "..." in tessera.omitted:
-            return _Remark(Verdict.NOT_COMPARED)
-        text = f"only {'Dask' if name in dask.parts else 'Tessera'} has this"
-        is_by_chance = dask.is_random or bool(doubt)
-        return _Remark(Verdict.NOT_COMPARED if is_by_chance else Verdict.DIFFERENT, text)
-    theirs, ours = dask.parts[name], tessera.parts[name]
-    if text := differences.of_types(theirs, ours):
-        # The dtype of a string depends on its length.
-        is_by_chance = (dask.is_random or bool(doubt)) and theirs.dtype[:2] == "<U"
-        return _Remark(Verdict.NOT_COMPARED if is_by_chance else Verdict.DIFFERENT, text)
+def _doubt(dask: Result) -> str:
+    """Return why a difference of this result need not be an error, if there is a reason."""
+    return REREAD if dask.may_be_random else UNSEEDED if dask.follows_unseeded else ""
+
+
+def _of_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Tolerance) -> _Remark:
     if dask.is_random:
         return _Remark(Verdict.NOT_COMPARED)
     try:
-        text, relative = differences.of_values(theirs, ours, tolerance, dask.follows_float32)
+        text, relative = differences.of_values(theirs, ours, tolerance, dask.has_float32_input)
     except NoSummaryError as reason:
         return _Remark(Verdict.NOT_COMPARED, str(reason))
     if not text:
         return _Remark(Verdict.EQUAL, relative=relative)
     if UNKNOWN_FORMAT in theirs.labels:
         return _Remark(Verdict.NOT_COMPARED, "the bytes differ, and the format is unknown")
-    if doubt:
+    if doubt := _doubt(dask):
         return _Remark(Verdict.NOT_COMPARED, f"{doubt}; {text}")
+    if dask.follows_float32 and not differences.of_values(theirs, ours, tolerance, True).text:
+        return _Remark(Verdict.NOT_COMPARED, f"{AFTER_FLOAT32}; {text}")
+    return _Remark(Verdict.DIFFERENT, text)
+
+
+def _of_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
+    is_by_chance = dask.is_random or bool(_doubt(dask))
+    if name not in dask.parts or name not in tessera.parts:
+        if "..." in dask.omitted or "..." in tessera.omitted:
+            return _Remark(Verdict.NOT_COMPARED)
+        text = f"only {'Dask' if name in dask.parts else 'Tessera'} has this"
+        return _Remark(Verdict.NOT_COMPARED if is_by_chance else Verdict.DIFFERENT, text)
+    theirs, ours = dask.parts[name], tessera.parts[name]
+    text = differences.of_types(theirs, ours)
+    if not text:
+        return _of_values(theirs, ours, dask, tolerance)
+    if is_by_chance and theirs.dtype[:2] == "<U":  # the dtype of a string depends on its length
+        return _Remark(Verdict.NOT_COMPARED, text)
+    if differences.have_same_elements(theirs, ours) and not dask.is_random:
+        text += f"; {_of_values(theirs, ours, dask, tolerance).text or 'the values are equal'}"
     return _Remark(Verdict.DIFFERENT, text)
 
 

@@ -52,7 +52,7 @@ def _is_inexact(summary: Summary) -> bool:
     return summary.dtype.lstrip("<>").startswith(("f", "c"))
 
 
-def _bounds(summary: Summary, tolerance: Tolerance, follows_float32: bool) -> tuple[float, float]:
+def _bounds(summary: Summary, tolerance: Tolerance, is_from_float32: bool) -> tuple[float, float]:
     """Return the relative and the absolute tolerance for an array."""
     if _is_integer(summary):
         return 0.0, max(tolerance.atol, PACKED_ATOL * ("scale_factor" in summary.labels))
@@ -63,7 +63,7 @@ def _bounds(summary: Summary, tolerance: Tolerance, follows_float32: bool) -> tu
     bits = np.finfo(summary.dtype).bits
     if bits == 16:
         return FLOAT16_RTOL, tolerance.atol
-    return FLOAT32_RTOL if bits == 32 or follows_float32 else FLOAT64_RTOL, tolerance.atol
+    return FLOAT32_RTOL if bits == 32 or is_from_float32 else FLOAT64_RTOL, tolerance.atol
 
 
 def _elements(summary: Summary) -> NDArray[Any]:
@@ -118,8 +118,9 @@ def _place(shape: list[int], differs: NDArray[np.bool_]) -> str:
 
 
 def _ranges(dask: Summary, tessera: Summary) -> str:
+    """Return a clause with the ranges, unless they look the same."""
     ranges = [" to ".join(f"{x:.7g}" for x in one.limits) or "empty" for one in (dask, tessera)]
-    return f"the range is {_both(*ranges)}"
+    return "" if ranges[0] == ranges[1] else f"; the range is {_both(*ranges)}"
 
 
 def _without_common_scale(dask: Summary, tessera: Summary, atol: float) -> Difference:
@@ -127,7 +128,7 @@ def _without_common_scale(dask: Summary, tessera: Summary, atol: float) -> Diffe
         return Difference()
     if dask.limits == tessera.limits and dask.digests == tessera.digests:
         raise NoSummaryError("the samples of its magnitudes differ, although its range is the same")
-    return Difference(f"the magnitudes differ; {_ranges(dask, tessera)}")
+    return Difference(f"the magnitudes differ{_ranges(dask, tessera)}")
 
 
 def _of_sums(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Difference:
@@ -145,7 +146,7 @@ def _of_sums(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Diffe
     if change < errors.max() * 1e-6 and dask.unordered_digest == tessera.unordered_digest:
         return Difference(f"{OTHER_ORDER} {_place(dask.shape, errors > allowed)}")
     place, size = _place(dask.shape, errors > allowed), f"by up to {errors.max():.1g} (relative)"
-    return Difference(f"the values differ {size} {place}; {_ranges(dask, tessera)}")
+    return Difference(f"the values differ {size} {place}{_ranges(dask, tessera)}")
 
 
 def _of_large(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Difference:
@@ -155,13 +156,14 @@ def _of_large(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Diff
     if _is_integer(dask) and atol:
         return _of_sums(dask, tessera, rtol, atol)
     place = _place(dask.shape, differs)
+    if _is_inexact(dask) and dask.not_finite == tessera.not_finite:
+        return Difference(f"NaN or infinite values are in other places {place}")
     if _is_inexact(dask):
         counts = _both(f"{dask.not_finite:,}", f"{tessera.not_finite:,}")
         return Difference(f"NaN or infinite values differ {place}; there are {counts}")
     if dask.unordered_digest == tessera.unordered_digest:
         return Difference(f"{OTHER_ORDER} {place}")
-    ranges = f"; {_ranges(dask, tessera)}" if dask.limits else ""
-    return Difference(f"the values differ {place}{ranges}")
+    return Difference(f"the values differ {place}{_ranges(dask, tessera)}")
 
 
 def of_types(dask: Summary, tessera: Summary) -> str:
@@ -175,8 +177,15 @@ def of_types(dask: Summary, tessera: Summary) -> str:
     return ""
 
 
+def have_same_elements(dask: Summary, tessera: Summary) -> bool:
+    """Whether the dtypes are equal, apart from the byte order of numbers."""
+    if all(_is_integer(one) or _is_inexact(one) for one in (dask, tessera)):
+        return np.dtype(dask.dtype).name == np.dtype(tessera.dtype).name
+    return dask.dtype == tessera.dtype
+
+
 def of_values(
-    dask: Summary, tessera: Summary, tolerance: Tolerance, follows_float32: bool
+    dask: Summary, tessera: Summary, tolerance: Tolerance, is_from_float32: bool
 ) -> Difference:
     """Compare two arrays of the same dtype. Raise NoSummaryError if the summaries cannot tell."""
     if dask.shape != tessera.shape:
@@ -185,4 +194,4 @@ def of_values(
         return Difference()
     compare = _of_large if dask.values is None else _of_small
     with np.errstate(all="ignore"):
-        return compare(dask, tessera, *_bounds(dask, tolerance, follows_float32))
+        return compare(dask, tessera, *_bounds(dask, tolerance, is_from_float32))

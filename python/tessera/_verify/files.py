@@ -131,8 +131,10 @@ def _of_table(name: str, path: Path) -> Iterator[Part]:
         return iter([(name, NoSummaryError("the table is too large to read at once"))])
     pandas = importlib.import_module("pandas")
     with open(path, "rb") as file:
-        is_parquet = file.read(4) == b"PAR1"
-    return parts_of(name, pandas.read_parquet(path) if is_parquet else pandas.read_csv(path))
+        start = file.read(4)
+    if start.startswith(b'{"'):
+        return parts_of(name, pandas.read_json(path, lines=True))
+    return parts_of(name, pandas.read_parquet(path) if start == b"PAR1" else pandas.read_csv(path))
 
 
 def _of_bytes(name: str, path: Path) -> Iterator[Part]:

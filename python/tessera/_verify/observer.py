@@ -7,6 +7,7 @@ program ends, or just before it removes, renames or replaces the file.
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
 import os
 import sys
@@ -38,6 +39,8 @@ class Observer:
         self._pid, self._numbers, self._lock = os.getpid(), itertools.count(), threading.RLock()
         self._files: dict[str, Result] = {}  # by path, those that have no summary yet
         self._arrays: list[tuple[Result, Target]] = []  # the targets of deferred stores
+        self._opened: set[str] = set()  # what the program itself has opened for writing
+        self._read_back: list[str] = []
         self._has_deferred_writes = self._has_completion_order = False
         self._meter, self._start_ns = Meter(), time.clock_gettime_ns(CLOCK_OF_FILES)
         calls.observe(self._on_call)
@@ -68,6 +71,7 @@ class Observer:
             from tessera._verify.files import file_parts, stored_array
 
             if target.path:
+                self._read_back.append(target.path)
                 return file_parts(target.path, self._start_ns)
             if target.array is not None:
                 return stored_array("", target.array, target.region)
@@ -81,6 +85,8 @@ class Observer:
             from tessera._verify.values import parts_of
 
             found = list(parts_of("", value))
+            for target in targets.of_names((part for _, part in found), self._start_ns):
+                self._note_returned_file(result, target)
             if not found or any(part is not None for _, part in found):
                 return found
             if not (self._has_deferred_writes or self._outputs):
@@ -88,6 +94,13 @@ class Observer:
             return ()
 
         self._complete(result, parts)
+
+    def _note_returned_file(self, of_call: Result, target: Target) -> None:
+        result = dataclasses.replace(
+            of_call, number=next(self._numbers), file=target.description, parts={}, omitted={}
+        )
+        result.call = "output"
+        self._files.setdefault(target.path, result)
 
     def _complete_files(self, place: str) -> None:
         """Summarize the files that are affected if something at this path is destroyed."""
@@ -97,7 +110,10 @@ class Observer:
                     self._complete_target(self._files.pop(path), Target(path, path))
 
     def _on_event(self, event: str, args: tuple[Any, ...]) -> None:
-        if event in DESTROYING_EVENTS and self._files and os.getpid() == self._pid:
+        if event == "open" and args[2] & (os.O_WRONLY | os.O_RDWR):
+            if isinstance(args[0], str) and calls.user_site():
+                self._opened.add(os.path.abspath(args[0]))
+        elif event in DESTROYING_EVENTS and self._files and os.getpid() == self._pid:
             for path in args[: DESTROYING_EVENTS[event]] if calls.user_site() else ():
                 self._complete_files(os.path.abspath(os.fsdecode(path)))
 
@@ -109,6 +125,7 @@ class Observer:
                 result = self._files.setdefault(target.path, result)
             result.is_random |= of_call.is_random
             result.may_be_random |= of_call.may_be_random
+            result.has_float32_input |= of_call.has_float32_input
             if not target.path and targets.is_deferred(call):
                 self._arrays.append((result, target))
             elif not target.path:
@@ -150,6 +167,12 @@ class Observer:
             self._complete_value(result, value)
         return value
 
+    def _is_other_file(self, path: str) -> bool:
+        """Whether the program has left a file that was not compared, and is not a cache."""
+        if "/." in path or "/__pycache__/" in path or not os.path.isfile(path):
+            return False
+        return all(os.path.commonpath([path, place]) != place for place in self._read_back)
+
     def finish(self, failure: str) -> Outcome:
         """Summarize the files that the program has left, and return its outcome."""
         outcome = self._meter.stop(failure)
@@ -161,4 +184,5 @@ class Observer:
             for target in self._outputs:
                 result = Result(next(self._numbers), "", "", 0, "--output", target.description)
                 self._complete_target(result, target)
+        outcome.other_files = sorted(filter(self._is_other_file, self._opened))
         return outcome

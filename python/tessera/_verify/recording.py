@@ -57,6 +57,7 @@ class Result:
     follows_random: bool = False
     follows_unseeded: bool = False
     follows_float32: bool = False
+    has_float32_input: bool = False
 
 
 @dataclass
@@ -66,6 +67,7 @@ class Outcome:
     seconds: float
     peak_bytes: int
     failure: str = ""
+    other_files: list[str] = field(default_factory=list)  # written, but not summarized
 
 
 @dataclass

@@ -70,7 +70,8 @@ def _headline(findings: list[Finding]) -> str:
 
 def lines(findings: list[Finding], dask: Outcome, tessera: Outcome) -> Iterator[str]:
     """Yield the lines of the report."""
-    yield f"Tessera verification: {_headline(findings)}"
+    ending = ", but the program has failed" if dask.failure or tessera.failure else ""
+    yield f"Tessera verification: {_headline(findings)}{ending}"
     outcomes = {"Dask": dask, "Tessera": tessera}
     for name, outcome in outcomes.items():
         if outcome.failure:
@@ -82,6 +83,11 @@ def lines(findings: list[Finding], dask: Outcome, tessera: Outcome) -> Iterator[
     for verdict, title in titles.items():
         if details := list(_details(findings, verdict)):
             yield from ("", title, *details)
+    if files := tessera.other_files:
+        yield from ("", "The program has also written these files. To compare one, use --output:")
+        yield from (f"  {path}" for path in files[:PLACES_MAX])
+        if len(files) > PLACES_MAX:
+            yield f"  and {counted(len(files) - PLACES_MAX, 'more file')}"
     if equal := [finding for finding in findings if finding.verdict is Verdict.EQUAL]:
         largest = max(equal, key=lambda finding: finding.relative)
         if largest.relative:

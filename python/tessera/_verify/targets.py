@@ -1,17 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds out from the arguments of a call where it writes."""
+"""Finds out from the arguments or the result of a call where it writes."""
 
 from __future__ import annotations
 
+import contextlib
+import itertools
 import os
+from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from tessera._verify.calls import Call
 
 # The position of the target among the arguments, and the names that libraries give it.
-TARGET_POSITIONS = {"to_npy_stack": 0}
-TARGET_NAMES = ("path", "paths", "store", "url", "filename", "filepath", "dirname", "raster_path")
+TARGET_POSITIONS = {"to_npy_stack": 0, "to_sql": 2}
+TARGET_NAMES = (
+    *("path", "paths", "store", "url", "uri", "filename", "filepath"),
+    *("dirname", "raster_path", "path_or_buf"),
+)
 STORE_POSITIONS = {"targets": 1, "regions": 3, "compute": 4}
+NAMES_MAX = 10_000  # of the strings of one result that are tried as paths
 
 
 class Target(NamedTuple):
@@ -59,6 +66,17 @@ def of_store(call: Call) -> list[Target]:
     return list(map(_target_of, targets, [regions] * len(targets) if is_one_region else regions))
 
 
+def of_names(values: Iterable[Any], start_ns: int) -> list[Target]:
+    """Return the new files whose paths are among the values that tasks have returned."""
+    found = []
+    for value in itertools.islice((x for x in values if isinstance(x, str)), NAMES_MAX):
+        with contextlib.suppress(OSError, ValueError):
+            is_file = os.path.isfile(value) or (value.endswith(".zarr") and os.path.isdir(value))
+            if is_file and os.stat(value).st_ctime_ns >= start_ns:
+                found.append(_target_of(value))
+    return found
+
+
 def is_deferred(call: Call) -> bool:
     """Whether a call only prepares its write."""
     return not call.keywords.get("compute", True)
@@ -68,7 +86,7 @@ def replaces(call: Call) -> bool:
     """Whether a call discards what its targets held before."""
     if any(call.keywords.get(name) for name in ("component", "append", "append_dim", "region")):
         return False
-    if call.name in ("to_zarr", "to_hdf5", "to_parquet"):
+    if call.name in ("to_zarr", "to_hdf5", "to_parquet", "to_hdf"):
         is_whole = call.keywords.get("mode") == "w" and not call.keywords.get("group")
         return is_whole or bool(call.keywords.get("overwrite"))
     return str(_argument(call, 2, "mode")) not in ("a", "at")

@@ -6,6 +6,7 @@ from __future__ import annotations
 import dataclasses
 import datetime
 import numbers
+import pathlib
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -17,7 +18,7 @@ from tessera._verify.summaries import Box, NoSummaryError, Source, summarize
 
 SCALARS = (numbers.Number, str, bytes, np.generic, datetime.date, datetime.timedelta, type(None))
 SEPARATE_SCALARS = 64  # more scalars than this are summarized together
-PARTS_MAX = 1000
+PARTS_MAX = 10_000
 DEPTH_MAX = 20
 # These attributes change the meaning of the values. Others may hold the time of the run.
 ATTRIBUTES = ("units", "calendar", "scale_factor", "add_offset", "_FillValue", "missing_value")
@@ -144,6 +145,8 @@ def parts_of(name: str, value: Any, depth: int = 0) -> Iterator[Part]:
     """Yield the arrays and scalars in a value."""
     if isinstance(value, (Source, NoSummaryError, *SCALARS)):
         yield name, value
+    elif isinstance(value, pathlib.PurePath):
+        yield name, str(value)
     elif isinstance(value, np.ndarray):
         yield from _of_numpy(name, value)
     elif depth > DEPTH_MAX:

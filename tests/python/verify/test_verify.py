@@ -146,6 +146,57 @@ def test_random_numbers_that_pass_through_a_file_are_no_difference():
     assert list(lines_under("Not compared", report)) == [5, 6]
 
 
+def test_iteration_and_the_writers_of_frames_and_bags_are_observed():
+    status, report = verified("""
+        import pandas as pd, dask.dataframe as dd, dask.bag as db
+        frame = dd.from_pandas(pd.DataFrame({"a": range(4)}), npartitions=2) + FAULT
+        bag = db.from_sequence([f"{FAULT}a"] * 4, npartitions=2)
+        dask.config.set(scheduler="threads")
+        [row for row in frame.itertuples()]
+        for value in frame.a: pass
+        list(bag)
+        frame.to_json("rows")
+        bag.to_textfiles("lines")
+    """)
+    assert status == DIFFERENT
+    assert list(lines_under("Different", report)) == [9, 10, 11, 12, 13]
+
+
+def test_files_that_tasks_name_are_compared_and_other_files_are_listed():
+    status, report = verified("""
+        import pathlib
+        def save(path): return np.save(path, np.arange(9) + FAULT) or path
+        dask.compute([dask.delayed(save)(path) for path in ("a.npy", pathlib.Path("b.npy"))])
+        np.save("own.npy", x.compute())
+    """)
+    assert status == DIFFERENT
+    assert "4 results: 2 different, 2 equal" in report
+    assert "(output of a.npy)" in lines_under("Different", report)[7]
+    assert re.search(r"use --output:\n  \S+/own\.npy\n\n", report)
+
+
+def test_only_float32_inputs_widen_the_tolerance():
+    status, report = verified("""
+        single, factor = x.astype("f4"), 1 + FAULT * 1e-5
+        (single.astype("f8").persist() * factor).sum().compute()
+        (x * factor).sum().compute()
+    """)
+    assert status == INCONCLUSIVE
+    assert list(lines_under("Not compared", report)) == [7]
+
+
+def test_another_byte_order_does_not_hide_the_values():
+    status, report = verified("""
+        dtype = "<f8" if FAULT else ">f8"
+        dask.delayed(np.array)(x, dtype).compute()
+        dask.delayed(np.array)(x + FAULT, dtype).compute()
+    """)
+    found = lines_under("Different", report)
+    assert status == DIFFERENT
+    assert "with Tessera; the values are equal" in found[6]
+    assert "with Tessera; the values differ" in found[7]
+
+
 def test_a_program_without_results_is_inconclusive():
     status, report = verified("pass")
     assert status == INCONCLUSIVE
