@@ -40,9 +40,24 @@ need_dependencies python sh scripts/install.sh ${portable:+"$portable"} "$env"
 
 [ -x "$python" ] || python3 -m venv "$env"
 "$python" -m pip --version >/dev/null 2>&1 || "$python" -m ensurepip
+
+# Each environment keeps its build, so that the next installation compiles only what has changed.
+# That needs build tools in a fixed place, whereas pip would put them into a new one each time.
+build=$PWD/build/install/$(echo "$env $("$python" -V) $kernels" | cksum | cut -d ' ' -f 1)
+tools=$("$python" -c 'import tomllib
+print(*tomllib.load(open("pyproject.toml", "rb"))["build-system"]["requires"], sep="\n")')
+if [ "$tools" != "$(cat "$build/tools.txt" 2>/dev/null)" ]; then
+    rm -rf "$build"
+    mkdir -p "$build"
+    echo "$tools" >"$build/wanted.txt"
+    "$python" -m pip install --quiet --disable-pip-version-check --target "$build/tools" \
+        -r "$build/wanted.txt"
+    mv "$build/wanted.txt" "$build/tools.txt"
+fi
+
 echo "Compiling Tessera for $env. The first time, this takes a few minutes."
-"$python" -m pip install --disable-pip-version-check \
-    --config-settings "build-dir=build/install/$kernels-{cache_tag}" \
+PYTHONPATH=$build/tools "$python" -m pip install --disable-pip-version-check --no-build-isolation \
+    --config-settings "build-dir=$build/cmake" \
     --config-settings cmake.define.TESSERA_KERNELS=$kernels .
 
 echo
