@@ -66,6 +66,9 @@ def test_a_process_is_killed(tmp_path, options, place, kind, victim):  # noqa: F
         assert (tmp_path / "killed").exists(), errors
         assert (client.returncode == 0) == (victim == "worker" or bool(flags)), errors
         (found,) = until(lambda: elements(location, "v", given))
+    if kind == "append" and victim == "scheduler":  # the client lives to restore the old length
+        np.testing.assert_array_equal(found, VALUES[:OLD_ROWS])
+        return
     assert np.all((found == VALUES) | ((found == before) & (client.returncode != 0)))
     if kind == "tree" and client.returncode == 0:
         np.testing.assert_array_equal(*elements(location, "g/v", given), -VALUES)
