@@ -10,7 +10,7 @@ The program and its libraries get Tessera when they import dask or distributed.
   --verify FILE  compare the results with those in FILE; the exit status is 0 if all are
                  equal, 1 if one differs, and 3 if some could not be compared
   --output PATH  with --record and --verify, also compare this file or folder; can be repeated
-  --rtol NUMBER  with --verify, the relative tolerance (default: 1e-9, or 5e-4 for float32)
+  --rtol NUMBER  with --verify, the relative tolerance (default: 1e-9, or 1e-4 for float32)
   --atol NUMBER  with --verify, the absolute tolerance (default: 0)
 """
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Notices, in the run on Dask, why results may differ from Tessera's although both are correct.
 
-The causes are random numbers and single precision. The run on Tessera does not use this module, so
-that nothing but the observed calls is changed there.
+The causes are random numbers, single precision and factorizations. The run on Tessera does not use
+this module, so that nothing but the observed calls is changed there.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import Any
 
 from tessera._util.imports import when_imported
 from tessera._util.libraries import is_library_file
-from tessera._verify.recording import Result
+from tessera._verify.recording import TRAITS, Result
 
 SINGLE_PRECISION = ("float16", "float32", "complex64")
 
@@ -62,13 +62,25 @@ class Causes:
     """What the program has done so far."""
 
     def __init__(self) -> None:
-        self._random_names: set[Any] = set()
-        self._reread_names: set[Any] = set()  # of arrays that may hold written random numbers
-        self._float32_names: set[Any] = set()
+        # For each trait, the names of the arrays and futures that have it.
+        self._names: dict[str, set[Any]] = {trait: set() for trait in TRAITS}
         self._has_unseeded = self._has_written_random = False
         self._unseeded_state: tuple[int, ...] | None = None
         when_imported("dask.array.core", self._watch_arrays)
         when_imported("numpy.random", self._watch_numpy)
+
+    def _own_traits(self, array: Any, callers: list[str]) -> dict[str, bool]:
+        """Return which traits a new array has, regardless of its inputs."""
+
+        def is_made_in(prefix: str) -> bool:
+            return any(caller.startswith(f"dask.array.{prefix}") for caller in callers)
+
+        return {
+            "is_random": is_made_in("random."),
+            "may_be_random": self._has_written_random and is_made_in("core.from_"),
+            "has_float32_input": getattr(array.dtype, "name", "") in SINGLE_PRECISION,
+            "has_factorized_input": is_made_in("linalg.") and not is_made_in("linalg.norm"),
+        }
 
     def _watch_arrays(self) -> None:
         array_class = sys.modules["dask.array.core"].Array
@@ -77,16 +89,10 @@ class Causes:
         @functools.wraps(usual)
         def create(*args: Any, **keywords: Any) -> Any:
             array = usual(*args, **keywords)
-            is_single = getattr(array.dtype, "name", "") in SINGLE_PRECISION
-            if is_single or _depends_on(self._float32_names, array):
-                self._float32_names.add(array.name)
-            callers = _callers_in_dask()
-            is_drawn = any(x.startswith("dask.array.random.") for x in callers)
-            is_opened = any(x.startswith("dask.array.core.from_") for x in callers)
-            if is_drawn or _depends_on(self._random_names, array):
-                self._random_names.add(array.name)  # which a persisted array keeps
-            if (is_opened and self._has_written_random) or _depends_on(self._reread_names, array):
-                self._reread_names.add(array.name)
+            own = self._own_traits(array, _callers_in_dask())
+            for trait, names in self._names.items():
+                if own[trait] or _depends_on(names, array):
+                    names.add(array.name)  # which a persisted array keeps
             return array
 
         array_class.__new__ = staticmethod(create)
@@ -116,24 +122,20 @@ class Causes:
 
     def note_arguments(self, result: Result, arguments: Any) -> None:
         """Note from what the collections and futures among a call's arguments are computed."""
-        result.is_random = _depends_on(self._random_names, arguments)
-        result.may_be_random = _depends_on(self._reread_names, arguments)
-        result.has_float32_input = _depends_on(self._float32_names, arguments)
+        for trait, names in self._names.items():
+            setattr(result, trait, _depends_on(names, arguments))
 
     def note_return(self, result: Result, returned: Any, has_written: bool) -> None:
-        """Follow the random numbers of a call into the futures and files that it has made."""
+        """Follow the traits of a call into the futures and files that it has made."""
         self._has_written_random |= has_written and result.is_random
         keys = {x.key for x in _leaves(returned) if type(x).__name__ == "Future"}
-        if result.is_random:
-            self._random_names |= keys
-        if result.may_be_random:
-            self._reread_names |= keys
-        if result.has_float32_input:
-            self._float32_names |= keys
+        for trait, names in self._names.items():
+            if getattr(result, trait):
+                names.update(keys)
 
     def annotate(self, result: Result) -> None:
         """Note in a result what came before it."""
         self._check_global_generator()
-        result.follows_random = bool(self._random_names)
+        result.follows_random = bool(self._names["is_random"])
         result.follows_unseeded = self._has_unseeded
-        result.follows_float32 = bool(self._float32_names)
+        result.follows_float32 = bool(self._names["has_float32_input"])

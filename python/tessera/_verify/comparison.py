@@ -20,6 +20,8 @@ RANDOM = "it depends on random numbers, and Tessera's are not Dask's"
 UNSEEDED = "the program has drawn NumPy's random numbers without a seed"
 REREAD = "its input was opened after the program had written random numbers"
 AFTER_FLOAT32 = "an earlier float32 array may explain so small a difference"
+AMPLIFIED = "a factorization can amplify rounding errors to this size"
+AMPLIFICATION_MAX = 100
 
 
 class Verdict(enum.IntEnum):
@@ -66,6 +68,10 @@ def _of_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Toleranc
         return _Remark(Verdict.NOT_COMPARED, f"{doubt}; {text}")
     if dask.follows_float32 and not differences.of_values(theirs, ours, tolerance, True).text:
         return _Remark(Verdict.NOT_COMPARED, f"{AFTER_FLOAT32}; {text}")
+    if dask.has_factorized_input:
+        wider = tolerance._replace(factor=AMPLIFICATION_MAX)
+        if not differences.of_values(theirs, ours, wider, dask.has_float32_input).text:
+            return _Remark(Verdict.NOT_COMPARED, f"{AMPLIFIED}; {text}")
     return _Remark(Verdict.DIFFERENT, text)
 
 

@@ -20,7 +20,7 @@ from tessera._verify.summaries import (
 )
 
 FLOAT64_RTOL = 1e-9
-FLOAT32_RTOL = 5e-4
+FLOAT32_RTOL = 1e-4
 FLOAT16_RTOL = 1e-2
 PACKED_ATOL = 2.0  # rounding can move a packed value to the next integer
 OTHER_ORDER = "the same values are in another order"
@@ -31,6 +31,7 @@ class Tolerance(NamedTuple):
 
     rtol: float | None = None
     atol: float = 0.0
+    factor: float = 1.0  # by which the default of `rtol` is multiplied
 
 
 class Difference(NamedTuple):
@@ -63,7 +64,8 @@ def _bounds(summary: Summary, tolerance: Tolerance, is_from_float32: bool) -> tu
     bits = np.finfo(summary.dtype).bits
     if bits == 16:
         return FLOAT16_RTOL, tolerance.atol
-    return FLOAT32_RTOL if bits == 32 or is_from_float32 else FLOAT64_RTOL, tolerance.atol
+    rtol = FLOAT32_RTOL if bits == 32 or is_from_float32 else FLOAT64_RTOL
+    return rtol * tolerance.factor, tolerance.atol
 
 
 def _elements(summary: Summary) -> NDArray[Any]:

@@ -21,7 +21,7 @@ from tessera._verify import calls, targets
 from tessera._verify.calls import Call, Kind, Site
 from tessera._verify.causes import Causes
 from tessera._verify.meter import Meter
-from tessera._verify.recording import Outcome, Result
+from tessera._verify.recording import TRAITS, Outcome, Result
 from tessera._verify.targets import Target
 
 # The audit events that destroy files, with the number of their arguments that are paths.
@@ -123,9 +123,8 @@ class Observer:
             self._has_deferred_writes |= targets.is_deferred(call)
             if target.path:
                 result = self._files.setdefault(target.path, result)
-            result.is_random |= of_call.is_random
-            result.may_be_random |= of_call.may_be_random
-            result.has_float32_input |= of_call.has_float32_input
+            for trait in TRAITS:
+                setattr(result, trait, getattr(result, trait) or getattr(of_call, trait))
             if not target.path and targets.is_deferred(call):
                 self._arrays.append((result, target))
             elif not target.path:

@@ -15,6 +15,8 @@ from typing import Any
 
 FORMAT = "tessera recording"
 VERSION = 1
+# The fields of a result that it inherits from the arrays from which it is computed.
+TRAITS = ("is_random", "may_be_random", "has_float32_input", "has_factorized_input")
 
 
 class RecordingError(Exception):
@@ -58,6 +60,7 @@ class Result:
     follows_unseeded: bool = False
     follows_float32: bool = False
     has_float32_input: bool = False
+    has_factorized_input: bool = False
 
 
 @dataclass

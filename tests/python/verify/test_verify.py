@@ -185,6 +185,18 @@ def test_only_float32_inputs_widen_the_tolerance():
     assert list(lines_under("Not compared", report)) == [7]
 
 
+def test_only_a_small_difference_after_a_factorization_is_left_open():
+    status, report = verified("""
+        values = da.linalg.svd(x.T[:, :2].rechunk((50, 2)))[1]
+        (values * (1 + FAULT * 1e-8)).compute()
+        (values * (1 + FAULT * 1e-6)).compute()
+        (x * (1 + FAULT * 1e-8)).compute()
+    """)
+    assert status == DIFFERENT
+    assert list(lines_under("Not compared", report)) == [6]
+    assert list(lines_under("Different", report)) == [7, 8]
+
+
 def test_another_byte_order_does_not_hide_the_values():
     status, report = verified("""
         dtype = "<f8" if FAULT else ">f8"
