@@ -15,6 +15,7 @@ import threading
 import time
 import warnings
 from collections.abc import Callable, Iterable
+from pathlib import Path
 from typing import Any
 
 from tessera._verify import calls, targets
@@ -40,7 +41,8 @@ class Observer:
         self._files: dict[str, Result] = {}  # by path, those that have no summary yet
         self._arrays: list[tuple[Result, Target]] = []  # the targets of deferred stores
         self._opened: set[str] = set()  # what the program itself has opened for writing
-        self._read_back: list[str] = []
+        self._read_back: set[Path] = set()
+        self._directory = os.getcwd()  # it may itself be inside a hidden one
         self._has_deferred_writes = self._has_completion_order = False
         self._meter, self._start_ns = Meter(), time.clock_gettime_ns(CLOCK_OF_FILES)
         calls.observe(self._on_call)
@@ -71,7 +73,7 @@ class Observer:
             from tessera._verify.files import file_parts, stored_array
 
             if target.path:
-                self._read_back.append(target.path)
+                self._read_back.add(Path(target.path))
                 return file_parts(target.path, self._start_ns)
             if target.array is not None:
                 return stored_array("", target.array, target.region)
@@ -168,9 +170,12 @@ class Observer:
 
     def _is_other_file(self, path: str) -> bool:
         """Whether the program has left a file that was not compared, and is not a cache."""
-        if "/." in path or "/__pycache__/" in path or not os.path.isfile(path):
+        names = Path(os.path.relpath(path, self._directory)).parts
+        if any(name == "__pycache__" or (name[0] == "." and name != "..") for name in names):
             return False
-        return all(os.path.commonpath([path, place]) != place for place in self._read_back)
+        return os.path.isfile(path) and self._read_back.isdisjoint(
+            [Path(path), *Path(path).parents]
+        )
 
     def finish(self, failure: str) -> Outcome:
         """Summarize the files that the program has left, and return its outcome."""

@@ -162,12 +162,15 @@ def test_iteration_and_the_writers_of_frames_and_bags_are_observed():
     assert list(lines_under("Different", report)) == [9, 10, 11, 12, 13]
 
 
-def test_files_that_tasks_name_are_compared_and_other_files_are_listed():
+def test_files_that_tasks_name_are_compared_and_other_files_are_listed(tmp_path, monkeypatch):
+    (tmp_path / ".hidden").mkdir()
+    monkeypatch.chdir(tmp_path / ".hidden")
     status, report = verified("""
         import pathlib
         def save(path): return np.save(path, np.arange(9) + FAULT) or path
         dask.compute([dask.delayed(save)(path) for path in ("a.npy", pathlib.Path("b.npy"))])
         np.save("own.npy", x.compute())
+        np.save(".cache.npy", 0)
     """)
     assert status == DIFFERENT
     assert "4 results: 2 different, 2 equal" in report
