@@ -14,6 +14,7 @@
 #include "engine/base/excerpt.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/graph/calls/describe.h"
 #include "engine/optimize/rewrite.h"
 
 // Nodes that are looked at for one slice.
@@ -144,6 +145,7 @@ push_into_call(struct reading *reading, const struct tess_array *x)
         call->loop.axis[a] = reading->grid.axis[a];
     }
     reading->words->results[0].grid = call->loop;
+    tsi_describe_widen_workspace(call); // a task may now read more stored chunks
     return tsi_rewrite_call(reading->rewrite, x, call, NULL);
 }
 

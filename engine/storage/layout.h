@@ -131,6 +131,10 @@ struct tsi_layout_memory tsi_layout_write_memory(const struct tsi_layout *layout
 // How many chunks a task fetches at once.
 size_t tsi_layout_batch_count(const struct tsi_layout *layout);
 
+// Sets `batch_max` to the most chunks that a part of this size and step can touch, wherever it
+// starts. A smaller part therefore never needs more memory.
+void tsi_layout_limit_batch(struct tsi_layout *layout, const struct tsi_part *part);
+
 // Decodes `chunk` by `codecs`, and copies `part` out of it.
 tess_status tsi_layout_decode(const struct tsi_layout *layout, const struct tsi_codecs *codecs,
                               struct tsi_span chunk, unsigned char *spare,

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/storage/codec/irregular.h"
 #include "engine/storage/decoded.h"
@@ -95,10 +96,28 @@ tsi_layout_batch_count(const struct tsi_layout *layout)
                 : (layout->shape.size[a] + layout->chunk[a] - 1) / layout->chunk[a];
         chunk_count = tsi_saturate_multiply(chunk_count, (uint64_t)along);
     }
-    chunk_count = layout->batch_max > 0 ? (size_t)layout->batch_max : chunk_count;
+    if (layout->batch_max > 0 && (size_t)layout->batch_max < chunk_count) {
+        chunk_count = (size_t)layout->batch_max;
+    }
     size_t count = pool_bytes / layout->codecs.room_bytes;
     count = count < chunk_count ? count : chunk_count;
     return count < 1 ? 1 : count < TSI_OBJECTS_GETS_MAX ? count : TSI_OBJECTS_GETS_MAX;
+}
+
+void
+tsi_layout_limit_batch(struct tsi_layout *layout, const struct tsi_part *part)
+{
+    int64_t count = 1;
+    for (int a = 0; a < part->ndim && a < layout->shape.ndim; a++) {
+        const int64_t chunk = layout->chunk[a];
+        const int64_t reach = tsi_saturate_multiply_i64(part->size[a] - 1, part->step[a]);
+        const int64_t spanned = tsi_number_smaller(reach, layout->shape.size[a]) + chunk - 1;
+        const int64_t regular = tsi_number_smaller(spanned, layout->shape.size[a] - 1) / chunk + 1;
+        const int64_t along =
+            layout->is_rectilinear ? part->size[a] : tsi_number_smaller(regular, part->size[a]);
+        count = tsi_number_smaller(tsi_saturate_multiply_i64(count, along), TSI_OBJECTS_GETS_MAX);
+    }
+    layout->batch_max = (int)count;
 }
 
 struct tsi_layout_memory

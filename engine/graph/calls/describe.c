@@ -73,3 +73,13 @@ tsi_describe_call(struct tsi_call *call, const struct tsi_descriptor *descriptor
     call->waits = resources.waits;
     return true;
 }
+
+void
+tsi_describe_widen_workspace(struct tsi_call *call)
+{
+    const struct tsi_descriptor *descriptor = tsi_descriptor_find(call->function);
+    if (descriptor != NULL && descriptor->resources != NULL) {
+        call->workspace_bytes = tsi_number_larger_u64(
+            call->workspace_bytes, find_resources(call, descriptor, NULL).workspace_bytes);
+    }
+}

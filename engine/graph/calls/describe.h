@@ -13,6 +13,10 @@
 bool tsi_describe_call(struct tsi_call *call, const struct tsi_descriptor *descriptor,
                        const void *parameters, struct tsi_arena *arena);
 
+// Enlarges the workspace of a call if its new loop or arguments need that. Its resource rule gets
+// only the encoded arguments, and no parameters.
+void tsi_describe_widen_workspace(struct tsi_call *call);
+
 // The dtype of `input`, and on each axis the most elements that a task of `loop` reads.
 tess_box tsi_describe_box(const struct tsi_call_input *input, const struct tsi_grid *loop);
 

@@ -130,10 +130,15 @@ struct tsi_resources
 tsi_resources_read_chunks(const tess_task *task)
 {
     const bool writes = task->input_count > 0;
-    struct tsi_recipe recipe = recipe_of(task, writes ? task->inputs : task->results);
+    struct tsi_recipe recipe = {.source = &task->arguments};
+    const struct tsi_part part = take_part(&recipe, writes ? task->inputs : task->results);
     struct tsi_layout layout = {0};
     tsi_layout_pass(&recipe, &layout);
-    return recipe.has_failed ? (struct tsi_resources){0} : resources_of(task, &layout, writes);
+    if (recipe.has_failed) {
+        return (struct tsi_resources){0};
+    }
+    tsi_layout_limit_batch(&layout, &part);
+    return resources_of(task, &layout, writes);
 }
 
 struct tsi_resources
@@ -297,6 +302,7 @@ move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
     if (recipe.has_failed || layout.dtype != box->dtype || !is_inside(&part, &layout.shape)) {
         return tsi_function_refuse(task);
     }
+    tsi_layout_limit_batch(&layout, &part);
     unsigned char *workspace =
         task->take(task, (stored_bytes != NULL ? tsi_layout_write_memory(&layout)
                                                : tsi_layout_read_memory(&layout))

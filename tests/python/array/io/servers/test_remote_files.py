@@ -2,6 +2,7 @@
 """HDF5 and NetCDF by ranges of HTTP and S3. Every address is that of the test's server."""
 
 import itertools
+import re
 import threading
 
 import h5py
@@ -10,6 +11,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 import xarray as xr
+import zarr
 from cuts import ALL_DTYPES, cases, same
 from daemons import PATIENCE, Daemons
 from tessera._runtime.errors import UnsupportedError
@@ -171,3 +173,30 @@ def test_a_file_in_a_public_bucket_of_google(server, kind):
     (server.root / "open").mkdir()
     xr.Dataset({"a": (("y", "x"), A)}).to_netcdf(server.root / "open/a.nc", format=kind)
     np.testing.assert_array_equal(native("gs://open/a.nc", "a").compute(), A)
+
+
+def predicted_mib(x):
+    number, unit = re.search(r"predicted peak ([\d.]+) (\w+)", x.explain()).groups()
+    return float(number) * {"KiB": 2**-10, "MiB": 1, "GiB": 2**10}[unit]
+
+
+@pytest.mark.parametrize("name", ["maps.zarr", "maps.h5"])
+def test_a_task_has_buffers_only_for_the_chunks_that_it_reads(server, name):
+    maps = np.random.default_rng(0).integers(1000, size=(40, 256, 512), dtype="i4")
+    zarr.create_array(
+        server.root / "maps.zarr",
+        name="t",
+        data=maps,
+        chunks=(1, 256, 512),
+        compressors=zarr.codecs.BloscCodec(),
+    )
+    with h5py.File(server.root / "maps.h5", "w") as file:
+        file.create_dataset("t", data=maps, chunks=(1, 256, 512), compression="lzf")
+    x = da.open_store(f"{server.url}/{name}")["t"].array(chunks=(1, 256, 512))
+
+    # All 40 tasks may wait at once. Buffers for a full batch of maps would take 16 MiB each.
+    assert predicted_mib(x.sum(axis=0)) < 40 * 8
+    # The optimizer gives the tasks of the last two more stored chunks than they were made for.
+    for view in (lambda a: a, lambda a: a[::3, 5:200:7], lambda a: a[3:37, 100, 100]):
+        np.testing.assert_array_equal(view(x).sum(axis=0).compute(), view(maps).sum(axis=0))
+    np.testing.assert_array_equal(x.rechunk((-1, 32, 512)).compute(), maps)
