@@ -130,12 +130,12 @@ run_square(void *state)
     return seconds < 0 ? seconds : bytes / seconds;
 }
 
-// One row of chunks for each worker, each larger than the array that is read: so that a task goes
-// to where its row is, and not to where that array is.
+// Each worker gets one row that is longer than the broadcast array. A task reads nearly all of its
+// row, so it runs where that row is, and not where the array is.
 static void *
 open_broadcast(const struct bench_setup *setup)
 {
-    const int64_t n = setup->size + setup->size / 4;
+    const int64_t n = setup->size + setup->size / 8;
     struct bench_job *job = bench_job_open_on(setup, WORKERS, wire_of(setup));
     job = bench_job_output(job, WORKERS * sizeof(double));
     if (job == NULL) {
@@ -145,9 +145,9 @@ open_broadcast(const struct bench_setup *setup)
                                          0.0, 1.0));
 }
 
-// Makes an array in one chunk, which one worker has, and lets both read it whole: each adds the
-// first element of its row to all elements and sums them up. The array is new each time, since a
-// worker keeps what it has fetched.
+// Makes an array in one chunk, which one worker has, and lets both read it whole: each multiplies
+// it by the start of its own row and sums the products. The array is new each time, since a worker
+// keeps what it has fetched.
 static double
 run_broadcast(void *state)
 {
@@ -155,14 +155,14 @@ run_broadcast(void *state)
     const int64_t n = job->setup.size;
     tess_array *x =
         tess_random_uniform(job->session, TESS_SHAPE(1, n), TESS_CHUNKS(1, n), 0.0, 1.0);
-    tess_array *first =
-        tess_slice(job->kept[0], TESS_INDEX(TESS_RANGE(0, TESS_OPEN, 1), TESS_RANGE(0, 1, 1)));
+    tess_array *rows =
+        tess_slice(job->kept[0], TESS_INDEX(TESS_RANGE(0, TESS_OPEN, 1), TESS_RANGE(0, n, 1)));
     if (tess_persist(x) != TESS_OK) {
         return bench_job_fail(job);
     }
     const double start = bench_now();
     const double seconds =
-        bench_job_compute(job, tess_sum(tess_add(x, first), TESS_AXIS(1)), start);
+        bench_job_compute(job, tess_sum(tess_multiply(x, rows), TESS_AXIS(1)), start);
     tess_release(x);
     return seconds;
 }
@@ -263,9 +263,8 @@ static const struct bench benches[] = {
         .targets = {{BENCH_RATIO, "tcp-open", 0.7, 0}},
     },
     {
-        BROADCASTS("broadcast-100MB", "n float64 that one of 2 workers has, summed by both",
+        BROADCASTS("broadcast-100MB", "n float64 that one of 2 workers has, multiplied by both",
                    BENCH_IPC),
-        .rivals = {{BENCH_LIMIT, "memory-read", "bandwidth", "read-2", 0}},
     },
     {
         BROADCASTS("broadcast-100MB-curve", "broadcast-100MB encrypted, as between hosts",

@@ -29,7 +29,7 @@ static const struct bench benches[] = {
     ROW("xclim-spell", "xclim_spell", BENCH_NATIVE_READER | BENCH_CALLED),
     ROW("xskillscore", "xskillscore", BENCH_NATIVE_READER),
     ROW("xrft-spectrum", "xrft_spectrum", BENCH_PYTHON_READER | BENCH_CALLED),
-    ROW("xgcm-vorticity", "xgcm_vorticity", BENCH_PYTHON_READER | BENCH_TRANSLATED),
+    ROW("xgcm-vorticity", "xgcm_vorticity", BENCH_NATIVE_READER | BENCH_TRANSLATED),
     ROW("xhistogram", "xhistogram", BENCH_PYTHON_READER),
     ROW("ufunc-formula", "ufunc_formula", BENCH_NATIVE_READER | BENCH_TRANSLATED),
     ROW("ufunc-per-pixel", "ufunc_per_pixel", BENCH_NATIVE_READER | BENCH_TRANSLATED),
@@ -46,7 +46,7 @@ static const struct bench benches[] = {
     ROW("odc-reproject", "odc_reproject", BENCH_PYTHON_READER),
     ROW("xeofs", "xeofs", BENCH_NATIVE_READER),
     ROW("xarray-spatial", "xarray_spatial", BENCH_NATIVE_READER | BENCH_CALLED),
-    ROW("hyperspy-map", "hyperspy_map", BENCH_PYTHON_READER | BENCH_TRANSLATED),
+    ROW("hyperspy-map", "hyperspy_map", BENCH_NATIVE_READER | BENCH_TRANSLATED),
     {0},
 };
 

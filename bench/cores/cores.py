@@ -49,7 +49,8 @@ def measure(options, library, cores, scratch):
         "model": find_module(options.build, "cores-model") if options.simulate else None,
         "scheduler": find_module(options.build, "cores-scheduler") if options.worker else None,
     }
-    environment = os.environ | {"OPENBLAS_NUM_THREADS": "1"}
+    # A job is repeated, and must decode its files every time.
+    environment = os.environ | {"OPENBLAS_NUM_THREADS": "1", "TESSERA_CHUNK_CACHE": "0"}
     for name in ("TESSERA_NUM_THREADS", "TESSERA_SCHEDULER", "DASK_NUM_WORKERS", "DASK_SCHEDULER"):
         environment.pop(name, None)
     if options.simulate:

@@ -50,9 +50,12 @@ def run_job(room: Path, library: str, row: str) -> str:
 def compare(room: Path, row: str) -> None:
     import file_outputs  # its libraries may be missing, which `serve_suite` reports
 
-    if not outputs(room, "dask", row).exists():  # Dask is not a contestant
-        run_job(room, "dask", row)
-    file_outputs.compare(outputs(room, "tessera", row), outputs(room, "dask", row))
+    expected = outputs(room, "dask", row)
+    if not expected.exists():  # Dask is not a contestant, or has failed on its workers
+        on_threads = row.replace(" on workers", " on threads")
+        run_job(room, "dask", on_threads)
+        expected = outputs(room, "dask", on_threads)
+    file_outputs.compare(outputs(room, "tessera", row), expected)
 
 
 if __name__ == "__main__":

@@ -66,6 +66,10 @@ for bench in gather-1GB vector-add-80MB broadcast-100MB; do
     uses "$bench" ipc no yes
     uses "$bench-curve" tcp yes no
 done
+for bench in broadcast-100MB broadcast-100MB-curve; do
+    moved=$(sed -n 's/.* moved=\([0-9]*\)B$/\1/p' "$bench.log")
+    [ "$moved" -ge $((8 * elements)) ] || fail "$bench moved only $moved bytes"
+done
 for bench in gather-1GB vector-add-80MB; do
     uses "$bench-ipc" ipc no no
     uses "$bench-tcp" tcp no no
