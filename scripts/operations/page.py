@@ -85,7 +85,8 @@ def errors_of(function):
     )
 
 
-def row_of(function, family):
+def cells_of(function, family):
+    """Return the C name, the Python names, and the remaining cells of a function's row."""
     note = dict(family)
     for names, own in family.get("own", {}).items():
         note |= own if function.name in names.split() else {}
@@ -93,16 +94,31 @@ def row_of(function, family):
     if not dtypes:
         print(f"notes.toml should say the dtypes of tess_{function.name}", file=sys.stderr)
     is_described = function.name in _core.PARAMETERS
-    cells = (
-        f"`{function.name}`",
+    properties = (
         ", ".join(word for _, word, _ in parameters_of(function.name)) if is_described else "",
-        " ".join(f"`{name}`" for name in python_names(function.name)),
         dtypes,
         note["chunks"],
         f"{COSTS[function.name]} n" if function.name in COSTS else note["cost"],
         errors_of(function) if makes_floats else "",
     )
-    return f"| {' | '.join(cells)} |"
+    return function.name, python_names(function.name), properties
+
+
+def quoted(names):
+    return " ".join(f"`{name}`" for name in names)
+
+
+def rows_of(functions, family):
+    """Functions with equal properties share a row, unless Python has other names for them."""
+    groups = {}
+    for name, python, properties in (cells_of(function, family) for function in functions):
+        is_alike = [x.replace("random.", "random_").rpartition(".")[2] for x in python] == [name]
+        key = (properties, bool(python), name if python and not is_alike else "")
+        groups.setdefault(key, []).append((name, python))
+    for ((parameters, *others), _, _), members in groups.items():
+        c_names = quoted(name for name, _ in members)
+        python = quoted(name for _, names in members for name in names)
+        yield f"| {' | '.join([c_names, parameters, python, *others])} |"
 
 
 def section_of(title, family, functions):
@@ -111,7 +127,7 @@ def section_of(title, family, functions):
     )
     head = "| C | Parameters | Python | Dtypes | Input chunks | Cost | Error (ULP) |\n"
     head += "|---" * 7 + "|"
-    rows = "\n".join(row_of(function, family) for function in functions)
+    rows = "\n".join(rows_of(functions, family))
     return f"## {title}\n\n{links}\n\n{head}\n{rows}\n"
 
 
@@ -138,7 +154,7 @@ def main():
             chunk=probe.CHUNK,
             counts="\n".join(counts),
             sections="\n".join(sections),
-            others=" ".join(f"`{name}`" for name in sorted(others)),
+            others=quoted(sorted(others)),
         )
     )
     (headers.ROOT / "docs/reference/operations.md").write_text(page)
