@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes docs/reference/operations.md. Names come from the headers and the package, parameters
-from the descriptors, dtypes and errors from calls of the library, and the rest from notes.toml."""
+"""Writes docs/reference/operations.md. Names come from the headers and the package, dtypes
+and errors from calls of the library, and the rest from notes.toml."""
 
 import math
 import pathlib
@@ -12,8 +12,6 @@ import headers
 import probe
 import tessera.array as da
 import ulps
-from tessera import _core
-from tessera.array._ops.derived import parameters_of
 
 HERE = pathlib.Path(__file__).parent
 NOTES = tomllib.loads((HERE / "notes.toml").read_text())
@@ -93,9 +91,7 @@ def cells_of(function, family):
     dtypes, makes_floats = (note["dtypes"], False) if "dtypes" in note else dtypes_of(function)
     if not dtypes:
         print(f"notes.toml should say the dtypes of tess_{function.name}", file=sys.stderr)
-    is_described = function.name in _core.PARAMETERS
     properties = (
-        ", ".join(word for _, word, _ in parameters_of(function.name)) if is_described else "",
         dtypes,
         note["chunks"],
         f"{COSTS[function.name]} n" if function.name in COSTS else note["cost"],
@@ -115,18 +111,18 @@ def rows_of(functions, family):
         is_alike = [x.replace("random.", "random_").rpartition(".")[2] for x in python] == [name]
         key = (properties, bool(python), name if python and not is_alike else "")
         groups.setdefault(key, []).append((name, python))
-    for ((parameters, *others), _, _), members in groups.items():
+    for (properties, _, _), members in groups.items():
         c_names = quoted(name for name, _ in members)
         python = quoted(name for _, names in members for name in names)
-        yield f"| {' | '.join([c_names, parameters, python, *others])} |"
+        yield f"| {' | '.join([c_names, python, *properties])} |"
 
 
 def section_of(title, family, functions):
     links = ", ".join(
         f"[{x}.h](../../include/tessera/{x}.h)" for x in dict.fromkeys(f.header for f in functions)
     )
-    head = "| C | Parameters | Python | Dtypes | Input chunks | Cost | Error (ULP) |\n"
-    head += "|---" * 7 + "|"
+    head = "| C | Python | Dtypes | Input chunks | Cost | Error (ULP) |\n"
+    head += "|---" * 6 + "|"
     rows = "\n".join(rows_of(functions, family))
     return f"## {title}\n\n{links}\n\n{head}\n{rows}\n"
 
