@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy as np
 
-from tessera._graph.task_graph import ArrayReference, Calls, ResultReference
+from tessera._graph.task_graph import ArrayReference, Calls, ResultReference, is_tied
 from tessera._graph.tasks import ChunkIndex
 from tessera._util import policy
 from tessera._util.nested import mapped
@@ -112,6 +112,8 @@ class _Application:
         dtypes = [plain_type(kind) for kind, _ in results]
         is_strict = not any(type(kind) is ChunkType for kind, _ in results)
         self.run = partial(_run, own, lists, dtypes, is_strict and policy.checks_object_chunks)
+        if is_tied(kernel):
+            vars(self.run)["_needs_this_process"] = True
 
     def __dask_tokenize__(self) -> Any:
         return self.run, self.inputs, self.labels, self.deferred, repr(self.chunks)
