@@ -287,3 +287,23 @@ Test(api_prepared, a_million_runs_use_constant_memory)
     tess_session_close(s);
 }
 #endif
+
+// A program that takes the addresses of the functions does not go through their macros.
+Test(api_prepared, buffers_can_be_bound_without_their_types)
+{
+    tess_session *s = tess_session_open(NULL);
+    const int32_t in[] = {1, -2, 3};
+    int32_t out[3] = {0};
+    tess_array *x = vector(s, TESS_I32, 3);
+    tess_array *result = tess_negative(x);
+    tess_prepared *prepared = NULL;
+    cr_assert_eq(tess_prepare(&result, 1, &prepared), TESS_OK);
+    cr_assert_eq((tess_prepared_bind_input)(prepared, x, in, sizeof in - 1), TESS_EBUFFER);
+    cr_assert_eq((tess_prepared_bind_output)(prepared, 1, out, sizeof out), TESS_EINVAL);
+    cr_assert_eq((tess_prepared_bind_input)(prepared, x, in, sizeof in), TESS_OK);
+    cr_assert_eq((tess_prepared_bind_output)(prepared, 0, out, sizeof out), TESS_OK);
+    run(s, prepared);
+    cr_assert(out[0] == -1 && out[1] == 2 && out[2] == -3);
+    tess_prepared_free(prepared);
+    tess_session_close(s);
+}

@@ -17,7 +17,7 @@ from unittest import mock
 
 from celery_app import *  # noqa: F403
 from tessera.celery import chain, chord, group, signature
-from tessera.celery.result import AsyncResult, GroupResult
+from tessera.celery.result import AsyncResult, GroupResult, ResultSet
 from tessera.celery.schedules import crontab
 
 # ruff: noqa: F405
@@ -226,6 +226,27 @@ def groups():
     yield tried(get, result), result.get(timeout=PATIENCE, propagate=False), result.failed()
 
 
+def result_sets():
+    first, second, third = (add.delay(i, i) for i in (1, 2, 3))
+    # Celery returns None for a result that was still pending when it was added to a set.
+    yield get(first), get(second), get(third)
+    results = ResultSet([first], app=app)
+    results.add(second)
+    results.add(first)
+    results.update([second, third])
+    yield len(results), results[1] == second, results.get(timeout=PATIENCE), results.waiting()
+    yield sorted(meta["result"] for _, meta in results.iter_native(timeout=PATIENCE))
+    seen = []
+    results.get(timeout=PATIENCE, callback=lambda _, value: seen.append(value))
+    yield sorted(seen), results == ResultSet([first, second, third], app=app)
+    results.remove(second)
+    results.discard(second)
+    yield tried(results.remove, second), [result.result for result in results]
+    yield results.maybe_throw(), results.completed_count()
+    results.clear()
+    yield len(results), results.ready()
+
+
 def chords():
     result = chord(add.s(i, i) for i in range(10))(total.s())
     yield get(result), get(result.parent), get(chord([], total.s())())
@@ -290,7 +311,7 @@ def control():
 PROGRAMS = (
     *(first_steps, values, failures, requests, times, retries, states, handlers, revoking),
     *(signatures, links, chains, groups, chords, maps, replacing, schedules, control, limits),
-    *(subclasses, stopping_chains),
+    *(subclasses, stopping_chains, result_sets),
     eager,  # it changes the settings
 )
 

@@ -208,9 +208,51 @@ def communicators():
     say("dims", [MPI.Compute_dims(n, [0, 0, 0]) for n in (7, 24, 72)], MPI.Compute_dims(12, [0, 2]))
 
 
+def groups():
+    world = comm.Get_group()
+    even, backwards = world.Incl(range(0, size, 2)), world.Incl(range(last, -1, -1))
+    others = world.Excl([0])
+    made = [
+        even.Dup(),
+        MPI.Group.Union(others, even),
+        MPI.Group.Intersection(backwards, even),
+        MPI.Group.Difference(backwards, even),
+    ]
+    for group in made:
+        is_member = group.rank != MPI.UNDEFINED
+        say("group", group.size, is_member and group.rank, group.Translate_ranks(None, world))
+    places = world.Translate_ranks([last, 0], even)
+    say("places", [None if place == MPI.UNDEFINED else place for place in places])
+    names = {MPI.IDENT: "identical", MPI.SIMILAR: "similar", MPI.UNEQUAL: "unequal"}
+    say("compared", [names[world.Compare(group)] for group in (world.Dup(), backwards, even)])
+    refused("a rank outside", lambda: world.Incl([size]))
+    if rank % 2 == 0:
+        say("of a group", comm.Create_group(even).allgather(rank))
+
+
+def polling():
+    def until(poll):
+        while not (found := poll())[0]:
+            time.sleep(0.001)
+        return found
+
+    request, later = comm.isend("some", right, 4), receiving(4)
+    say("some", until(lambda: MPI.Request.testsome([later])), request.wait())
+    request, later = comm.isend("waited", right, 5), receiving(5)
+    say("waited", MPI.Request.waitsome([later]), request.wait())
+    request, later, status = comm.isend("any", right, 7), receiving(7), MPI.Status()
+    until(lambda: [later.Get_status(status)])
+    say("any", status.Get_source(), status.Get_tag(), MPI.Request.testany([later]), request.wait())
+    say("barrier", comm.Ibarrier().Wait())
+
+
+def receiving(tag):
+    return comm.irecv(source=left, tag=tag)
+
+
 if __name__ == "__main__":
     begun = MPI.Wtime()
-    for part in (buffers, messages, requests, operations, communicators):
+    for part in (buffers, messages, requests, operations, communicators, groups, polling):
         part()
         comm.Barrier()
     collectives(3)

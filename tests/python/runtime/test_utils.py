@@ -3,9 +3,11 @@
 
 import datetime
 import functools
+import pathlib
 import pickle
 import subprocess
 import sys
+import types
 
 import dask.utils
 import numpy as np
@@ -88,3 +90,29 @@ def test_the_module_delayed_does_not_hide_the_function():
     code = "from tessera.delayed import Delayed; import tessera; "
     code += "assert isinstance(tessera.delayed(abs)(-1), Delayed)"
     subprocess.run([sys.executable, "-c", code], check=True, timeout=120)
+
+
+@pytest.mark.parametrize("module", [utils, dask.utils], ids=["tessera", "dask"])
+def test_helpers_for_calls(module):
+    assert module.apply(int, ["11"], {"base": 2}) == 3 == module.apply(int, ["3"])
+    assert [module.has_keyword(np.isclose, name) for name in ("atol", "other")] == [True, False]
+    assert module.deepmap(pow, [[2, 3], [4]], [[1, 2], [3]]) == [[2, 9], [64]]
+    assert module.methodcaller("count")([1, 1, 2], 1) == 2 == module.M.index([1, 1, 2], 2)
+    assert pickle.loads(pickle.dumps(module.M.upper))("a") == "A"
+    given = {"a": 1}
+    assert module.ensure_dict(given) is given
+    assert module.ensure_dict(given, copy=True) is not given
+    assert module.ensure_dict(types.MappingProxyType(given)) == given
+    assert module.import_required("pickle", "unused") is pickle
+    with pytest.raises((RuntimeError, ImportError), match="install it"):
+        module.import_required("no_such_module", "install it")
+
+
+@pytest.mark.parametrize("module", [utils, dask.utils], ids=["tessera", "dask"])
+def test_temporary_paths_are_removed(module, tmp_path):
+    with module.tmpdir(tmp_path) as folder, module.tmpfile("csv", folder) as name:
+        path = pathlib.Path(name)
+        assert (path.is_relative_to(folder), path.suffix, path.exists()) == (True, ".csv", False)
+        path.mkdir()
+        (path / "part").touch()
+    assert list(tmp_path.iterdir()) == []

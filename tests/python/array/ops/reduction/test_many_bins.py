@@ -28,6 +28,17 @@ def test_arrays_in_memory_and_computed_ones_give_the_same_bits(size):
         assert np.allclose(first, np.bincount(labels, each, BINS)[:-1], 1e-14, 0)
 
 
+@pytest.mark.parametrize("bins", [2**20 + 3, BINS])
+@pytest.mark.parametrize("dtype", ["int64", "float64"])
+def test_weights_are_added_to_bins_that_exceed_the_cache(bins, dtype):
+    rng = np.random.default_rng(1)
+    labels, weights = rng.integers(0, bins, 3000) // 500 * 500, rng.integers(-9, 9, 3000, "i8")
+    x, y = da.from_array(labels, 700), da.from_array(weights.astype(dtype), 700)
+    expected = np.bincount(labels, weights, bins)
+    assert np.array_equal(da.bincount(x, y, length=bins).compute(), expected)
+    assert np.array_equal(da.histogram(x, bins, (0, bins), weights=y)[0].compute(), expected)
+
+
 def test_a_cluster_adds_in_the_same_order():
     labels, weights = sample(2**21 + 5)
     with Client(n_workers=2, threads_per_worker=1, dashboard_address=None):

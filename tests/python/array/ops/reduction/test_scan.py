@@ -83,3 +83,20 @@ def test_blocks_are_coarsened():
     same(got, a[1::2, :, 2::3])
     with pytest.raises(ValueError, match="do not align"):
         da.coarsen(np.max, a, {0: 2})
+
+
+@pytest.mark.parametrize("dtype", [dtype for dtype in ALL_DTYPES if dtype != "float16"])
+@pytest.mark.parametrize(("shape", "chunks"), [((5003,), 2100), ((9, 700), (9, 300))])
+def test_long_lines_are_scanned_in_parts(dtype, shape, chunks):
+    rng = np.random.default_rng(0)
+    trend = np.linspace(0, 60, shape[-1]) * rng.choice([-1, 1], (*shape[:-1], 1))
+    a = (rng.integers(60, 66, shape) + trend).astype(int).astype(dtype)
+    # Products of these factors are exact, and floats do not overflow.
+    factors = np.where(rng.random(shape) < 0.01, 2, 1).astype(dtype)
+    a = rng.random(shape) < 0.999 if dtype == "bool" else a
+    same(da.from_array(a, chunks).cumsum(-1), a.cumsum(-1))
+    same(da.from_array(factors, chunks).cumprod(-1), factors.cumprod(-1))
+    for values in () if a.dtype.kind == "c" else (a, a[..., ::-1]):
+        x = da.from_array(values, chunks)
+        same(da.cummin(x, -1), np.minimum.accumulate(values, -1))
+        same(da.cummax(x, -1), np.maximum.accumulate(values, -1))
