@@ -13,11 +13,6 @@ CAUSES = {
     "It expects an error for something that Tessera can do": [
         r"^(xarray|flox) \w+ .*DID NOT RAISE"
     ],
-    "It expects other chunks": [
-        r"^xarray test_rolling_construct_automatic_rechunk Assert",
-        r"^anndata test_chunking_.d_array assert",
-        r"^iris test_multidim assert \(\(\(",
-    ],
     "It expects exactly equal floats from `gradient` or `mean`, and the last bits differ": [
         r"^xarray test_(reduce_keepdims_dask|dask_gradient|differentiate\w*) Assert"
     ],
@@ -27,8 +22,8 @@ CAUSES = {
     "Lazily encoded times are int64 until xarray writes them, so that NaT survives": [
         r"^xarray test_encode_cf_\w+ .*dtype\('int64'\) =="
     ],
-    "`GaussianNB`, and soft voting on a data frame, declare a false shape, which raises an error": [
-        r"^dask-ml test_(smoke|soft_voting_frame) .*was declared"
+    "Soft voting on a data frame declares a false shape, which raises an error": [
+        r"^dask-ml test_soft_voting_frame .*shapes do not align"
     ],
     "The test passes an invalid dtype or `meta`, which Dask does not check": [
         r"Cannot interpret '20' as a data type|not FakeArray"
@@ -38,9 +33,6 @@ CAUSES = {
     ],
     'It expects a pickling error from `scheduler="processes"`, but Tessera writes in its own process': [
         r"^icechunk test_store_dask .*only accepts ForkSession"
-    ],
-    "`OneHotEncoder` declares dense chunks and makes sparse ones, and reading a block raises an error": [
-        r"^dask-ml test_basic_array .*returned a csr_matrix"
     ],
     "`svd_compressed` needs known sizes": [r"^dask-ml test_unknown_shapes .*nan is not a whole"],
     "It needs Dask's own scheduler and worker objects": ["scheduler and worker objects of Dask"],
