@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Programs that consist of Python tasks, on two threads and on two workers. Tessera and Dask run
-// the same file, peer/graph_programs.py or peer/spill_programs.py.
+// the same file, peer/graph_programs.py or peer/spill_programs.py. Dask is stopped after 170 s, so
+// compare the rows graph-* with --scale 10, and spill-* with --scale 35. The note `growth` is the
+// increase in the peak memory of the client and the scheduler together.
 
 #include "bench/bench.h"
 

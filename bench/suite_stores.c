@@ -3,6 +3,11 @@
 // Arrays in stores (bench_store.h); the size of a row is its number of maps. Every run opens the
 // store anew. The limit reads and decodes the same files, and does nothing with the elements.
 // A peer compares its result with the one that Tessera's run has left in the store.
+//
+// The limit reuses one buffer, whereas Tessera's decoded elements pass through memory to the task
+// that adds them. For HDF5, the limit does not undo the shuffle filter. For a time series, it
+// decodes all blocks, whereas Tessera needs one in eight. In the rows over HTTP, Tessera and
+// TensorStore use their default settings, and Dask uses automatic chunks, which are faster for it.
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,6 +5,11 @@ The data are k * k chunks of n * n uniform numbers, where n is SIZE and k is 16.
 cluster whose workers may together use a fifth of that. The time is that of computing the mean
 of the result. Afterwards the source is evaluated with a small n and k, and all elements are
 compared with those that NumPy computes from the same random numbers.
+
+Tessera can generate random numbers again, even in other chunks, instead of storing or moving them.
+Workloads that are meant to move data therefore read it through a Python function (`stored`), which
+is not translated. A worker tolerates 32 MiB for what such a function imports and allocates, so these
+rows can exceed the memory limit by a few percent.
 """
 
 import os

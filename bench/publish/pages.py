@@ -14,15 +14,24 @@ from results import HEADLINES, RESULTS, TOP, Documents, Json
 
 # These suites have a section of their own in benchmarks.md, with marks of the same name.
 SECTIONS = {
+    "expressions": tables.by_topic,
     "programs": tables.with_ratios,
     "solvers": tables.with_ratios,
-    "functions": tables.with_ratios,
-    "workloads": tables.with_ratios,
+    "functions": tables.by_topic,
     "workflows": tables.with_memory,
     "jobs": tables.with_memory,
     "formats": tables.with_memory,
     "large": tables.with_traffic,
+}
+# The remaining suites share one section. Those that are not listed here use `with_ratios`.
+OTHER_TABLES = {
+    "cluster": tables.by_topic,
+    "collectives": tables.by_topic,
+    "fft": tables.by_topic,
     "graphs": tables.with_memory,
+    "python": tables.by_topic,
+    "transfer": tables.by_topic,
+    "xarray": tables.with_memory,
 }
 
 
@@ -42,13 +51,12 @@ def of_suite(rows: list[Json], suite: str) -> list[Json]:
 
 
 def other_suites(rows: list[Json]) -> str:
-    """Return the tables of the expressions by topic, and of the suites that have no section."""
-    groups: dict[str, list[Json]] = {}
-    for row in of_suite(rows, "expressions"):
-        groups.setdefault(row["topic"], []).append(row)
-    for suite in sorted({row["suite"] for row in rows} - {*SECTIONS, "expressions", "xarray"}):
-        groups[f"Suite `{suite}`"] = of_suite(rows, suite)
-    return "\n\n".join(f"### {title}\n\n{tables.with_ratios(own)}" for title, own in groups.items())
+    """Return the tables of the suites that have no section."""
+    parts = []
+    for suite in sorted({row["suite"] for row in rows} - SECTIONS.keys()):
+        table = OTHER_TABLES.get(suite, tables.with_ratios)
+        parts += [f"### Suite `{suite}`", table(of_suite(rows, suite))]
+    return "\n\n".join(parts)
 
 
 def numbered_rows(documents: Documents) -> list[Json]:
@@ -60,12 +68,9 @@ def generated_files(documents: Documents) -> dict[str, str]:
     rows = numbered_rows(documents)
     details = {suite: table(of_suite(rows, suite)) for suite, table in SECTIONS.items()}
     details["bench"] = other_suites(rows)
-    if profile := os.environ.get("BENCH_PROFILE"):
-        details["profile"] = profile
     pages = {
         "docs/PERFORMANCE.md": {"summary": tables.summary(rows), "runs": runs.table(documents)},
         "docs/reference/benchmarks.md": details,
-        "docs/reference/xarray.md": {"xarray": tables.with_memory(of_suite(rows, "xarray"))},
     }
     files = {page: filled(page, blocks) for page, blocks in pages.items()}
     if for_readme := {path: one for path, one in documents.items() if path.parent == HEADLINES}:

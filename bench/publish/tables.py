@@ -84,8 +84,9 @@ def markdown(lines: list[dict[str, str]]) -> str:
     if not lines:
         return ""
     heads = [head for head in lines[0] if any(line[head] for line in lines)]
-    cells = [heads, ["---"] * len(heads), *([line[head] for head in heads] for line in lines)]
-    return "\n".join(f"| {' | '.join(line)} |" for line in cells)
+    cells = [heads, *([line[head] for head in heads] for line in lines)]
+    first, *others = (f"| {' | '.join(line)} |" for line in cells)
+    return "\n".join([first, "|---" * len(heads) + "|", *others])
 
 
 def name_cells(rows: list[Json]) -> list[str]:
@@ -121,6 +122,39 @@ def with_ratios(rows: list[Json]) -> str:
         }
         lines.append(line)
     return markdown(lines)
+
+
+def spread(rows: list[Json], peer: str) -> str:
+    """Return the median, the lowest and the highest ratio of the rows that a peer finished."""
+    found = [one for row in rows for one in peers(row) if one["name"] == peer]
+    ratios = [one["ratio"] for one in found if "ratio" in one]
+    if not ratios:
+        return ""
+    median = f"{digits(statistics.median(ratios))} ×"
+    if len(ratios) == 1:
+        return median
+    return f"{median} ({digits(min(ratios))} to {digits(max(ratios))})"
+
+
+def falls_short(row: Json) -> bool:
+    """Tell whether Tessera failed, was slower than a peer, or missed a target."""
+    peer = best_peer(row)
+    is_slower = peer is not None and peer["ratio"] < 1
+    return "median" not in row or is_slower or bool(missed_targets(row))
+
+
+def by_topic(rows: list[Json]) -> str:
+    """Return a line for each topic of a long suite, and then the rows that fall short."""
+    names = dict.fromkeys(peer["name"] for row in rows for peer in peers(row))
+    topics: dict[str, list[Json]] = {}
+    for row in rows:
+        topics.setdefault(row.get("topic", ""), []).append(row)
+    lines = [
+        {"Topic": topic, "Rows": str(len(own))} | {name: spread(own, name) for name in names}
+        for topic, own in topics.items()
+    ]
+    shortfalls = with_ratios([row for row in rows if falls_short(row)])
+    return "\n\n".join(filter(None, [markdown(lines), shortfalls]))
 
 
 def time_and_memory(side: Json) -> str:
@@ -189,6 +223,7 @@ def summary_group(row: Json) -> str | None:
 
 def summary(all_rows: list[Json]) -> str:
     lines = []
+    has_several_runs = len({row["run"] for row in all_rows}) > 1
     for group, title in SUMMARIZED.items():
         rows = [row for row in all_rows if summary_group(row) == group]
         best = {row["name"]: peer for row in rows if (peer := best_peer(row))}
@@ -197,6 +232,7 @@ def summary(all_rows: list[Json]) -> str:
         ratios = {name: peer["ratio"] for name, peer in best.items()}
         worst = min(ratios, key=ratios.__getitem__)
         winners = Counter(peer["name"] for peer in best.values()).most_common()
+        runs = sorted({row["run"] for row in rows}) if has_several_runs else []
         line = {
             "Benchmarks": f"{title} ({len(rows)})",
             "Best peer (rows)": ", ".join(f"{name} ({count})" for name, count in winners),
@@ -204,7 +240,7 @@ def summary(all_rows: list[Json]) -> str:
             "Tessera is slower in": f"{sum(one < 1 for one in ratios.values())} of {len(ratios)}",
             "Failed": str(sum(row["status"] == "failed" for row in rows) or ""),
             "Worst case": f"`{worst}` {digits(ratios[worst])} ×",
-            "Runs": ", ".join(map(str, sorted({row["run"] for row in rows}))),
+            "Runs": ", ".join(map(str, runs)),
         }
         lines.append(line)
     return markdown(lines)

@@ -17,7 +17,6 @@ PAGES = (
     "README.md",
     "docs/PERFORMANCE.md",
     "docs/reference/benchmarks.md",
-    "docs/reference/xarray.md",
 )
 
 
@@ -52,11 +51,9 @@ def part(*rows, **changes):
 
 def publish(room, *parts, options=(), commit="abc1234"):
     paths = [write(room, f"{i}.json", one) for i, one in enumerate(parts)]
-    environment = {name: text for name, text in os.environ.items() if name != "TESSERA_BENCH"}
-    environment["BENCH_COMMIT"] = commit
     return subprocess.run(
         ["sh", room / "scripts/bench-tables.sh", *options, *paths],
-        env=environment,
+        env=os.environ | {"BENCH_COMMIT": commit},
         capture_output=True,
         text=True,
         check=False,
@@ -86,17 +83,19 @@ def check_tables(room):
     first = part(
         expression("lost", 0.1, 0.1),
         expression("won", 8.0, 9.0),
-        expression("alone", slow, 3.0),
+        expression("alone", slow, 3.0) | {"targets": [{"text": "≥ 4 × numpy", "met": False}]},
         expression("unmatched", failed, failed),
     )
     again = part(expression("lost", 2.0, 0.5), started="2026-01-01T01:00:00Z")
     answer = publish(room, again, first)
     assert answer.returncode == 0, answer.stderr
-    _, summary, page, _ = pages(room)
+    _, summary, page = pages(room)
     assert "| 1 | 1.0 at commit abc1234 | 2026-01-01 |" in summary
-    assert "(4) | numpy (2), dask-threads (1) | 3.00 × | 1 of 3 | `lost` 0.50 × | 1 |" in summary
+    assert "(4) | numpy (2), dask-threads (1) | 3.00 × | 1 of 3 | `lost` 0.50 × |\n" in summary
+    assert "| Sums | 4 | 5.00 × (2.00 to 8.00) | 3.00 × (0.50 to 9.00) |" in page
+    assert "`won`" not in page and "`unmatched`" not in page
     assert "| `lost` | `a \\| b` | 1.00 s | 1.50 ms | 2.00 × | **0.50 ×** |" in page
-    assert "| more than 20 s | 3.00 × |" in page
+    assert "| more than 20 s | 3.00 × | ≥ 4 × numpy |" in page
     for path, content in stored(room).items():
         run("report", path, "--baseline", path)
         assert b"/elsewhere" not in content
@@ -108,13 +107,13 @@ def beside_dask(suite, name, ratio, repeats=1):
 
 
 def check_one_row_is_replaced(room):
-    later = part(expression("lost", 5.0, 4.0), started="2026-02-03T00:00:00Z")
+    later = part(expression("lost", 5.0, 0.9), started="2026-02-03T00:00:00Z")
     answer = publish(room, later, commit="def5678")
     assert answer.returncode == 0, answer.stderr
-    _, summary, page, _ = pages(room)
-    assert "| 4.00 × | 0 of 3 | `alone` 3.00 × | 1, 2 |" in summary
+    _, summary, page = pages(room)
+    assert "| 3.00 × | 1 of 3 | `lost` 0.90 × | 1, 2 |" in summary
     assert "| 2 | 1.0 at commit def5678 | 2026-02-03 |" in summary
-    assert "`lost`<sup>2</sup>" in page and "`won`<sup>1</sup>" in page
+    assert "`lost`<sup>2</sup>" in page and "`alone`<sup>1</sup>" in page
     names = [row["name"] for one in stored(room).values() for row in json.loads(one)["benches"]]
     assert sorted(names) == ["alone", "lost", "unmatched", "won"]
 
@@ -143,6 +142,14 @@ def check_headlines(room):
     later = part(*headline_rows(77.0, repeats=1), started="2026-03-01T00:00:00Z")
     assert publish(room, later).returncode == 0
     assert pages(room)[0] == readme and "77.0 ×" in pages(room)[2]
+
+
+def check_a_failed_row_is_listed(room):
+    broken = expression("broken", {"status": "absent"}, {"status": "absent"})
+    del broken["median"]
+    answer = publish(room, part(broken | {"status": "failed", "why": "a wrong result"}))
+    assert answer.returncode == 0, answer.stderr
+    assert "| `broken`<sup>1</sup> | `a \\| b` | a wrong result |" in pages(room)[2]
 
 
 def check_graphs_have_their_own_table(room):
@@ -206,6 +213,7 @@ def main():
         shutil.rmtree(room / "bench/results")
         check_tables(room)
         check_one_row_is_replaced(room)
+        check_a_failed_row_is_listed(room)
         check_graphs_have_their_own_table(room)
         check_only_unequal_outputs_are_shown(room)
         check_headlines(room)
