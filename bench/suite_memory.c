@@ -59,7 +59,7 @@ static const struct bench benches[] = {
     },
     {
         .name = "centred-8GB",
-        .work = "peak of (x - x.mean(axis 0)).std(axis 0) of one, with 2 x 8 MB that it needs",
+        .work = "peak of (x - x.mean(axis 0)).std(axis 0) of such an array",
         .unit = "B",
         .once = true,
         .size = 1000,

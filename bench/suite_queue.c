@@ -227,7 +227,7 @@ static const struct bench benches[] = {
     },
     {
         .name = "watch-cost",
-        .work = "the scheduler's processor time for a status of n workers, after 5000 n tasks",
+        .work = "the scheduler's time for one status of n workers",
         .unit = "s",
         .once = true,
         .size = 200,
@@ -241,7 +241,7 @@ static const struct bench benches[] = {
     },
     {
         .name = "watch-busy",
-        .work = "the scheduler's time in a second for a status a second, while 5000 n tasks run",
+        .work = "the same for one status per second, while tasks run",
         .unit = "s",
         .once = true,
         .size = 200,

@@ -8,6 +8,7 @@
 // that adds them. For HDF5, the limit does not undo the shuffle filter. For a time series, it
 // decodes all blocks, whereas Tessera needs one in eight. In the rows over HTTP, Tessera and
 // TensorStore use their default settings, and Dask uses automatic chunks, which are faster for it.
+// The peers add up the maps with NumPy. In the climatology, Dask's time excludes its imports.
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -35,8 +35,8 @@ PEERS = {
 CONTEXT = """\
 Our benchmark suites guided the development, so **expect less from your own program**. Over the {count}
 [jobs from files to files](docs/reference/benchmarks.md#jobs-from-files-to-files), the median speed-up is
-{speed_up:.1f} against Dask on threads. `tessera-bench run jobs --peers`
-[repeats that measurement](docs/PERFORMANCE.md#how-to-measure)."""
+{speed_up:.1f} against Dask on threads. Most of these jobs ran once; you can
+[repeat them](docs/PERFORMANCE.md#how-to-measure) with `tessera-bench`."""
 
 
 def with_peers_of(row: Json, other: Json) -> Json:

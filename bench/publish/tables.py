@@ -188,6 +188,7 @@ def with_memory(rows: list[Json]) -> str:
             "Speed-up": "".join(ratio(peer) for peer in peers(row) if "ratio" in peer),
             "Moved": moved(row),
             "Written by Dask, Tessera": unequal_outputs(row),
+            "Missed targets": missed_targets(row),
         }
         for name, row in zip(name_cells(rows), rows, strict=True)
     ]
