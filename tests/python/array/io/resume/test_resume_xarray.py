@@ -226,3 +226,28 @@ def test_a_killed_program_resumes_unless_a_file_has_changed():
     run(kill_at=32)
     os.utime("in1.nc")
     assert "cannot resume" in run()[0].stderr
+
+
+@pytest.mark.parametrize("changes", [False, True])
+def test_a_write_from_many_files_resumes_unless_one_has_changed(budget, changes):
+    def save(year, offset=0):
+        data = later(DATA[["a"]], year) + year + offset
+        data.to_netcdf(f"{year}.nc")
+        return data
+
+    def write():
+        names = [f"{year}.nc" for year in range(8)]
+        with xarray.open_mfdataset(names, chunked_array_type="tessera") as data:
+            assert data.a.data.explain().count("native reader") == 1  # one source for all files
+            data.assign(a=data.a.copy(data=budget.on(data.a.data))).to_zarr("s")
+
+    expected = xarray.concat([save(year) for year in range(8)], "t")
+    budget.interrupt(write, (5, 0))
+    if changes:
+        save(3, offset=1)
+        with pytest.raises(ValueError, match="has changed since it began"):
+            write()
+    else:
+        write()
+        assert (5, 0) in budget.calls and (0, 0) not in budget.calls
+        xarray.testing.assert_equal(xarray.open_zarr("s", chunks=None).load(), expected)
