@@ -80,10 +80,11 @@ def check_the_pages_show_the_published_results(room):
 def check_tables(room):
     slow = {"status": "slow", "why": "more than 20 s"}
     failed = {"status": "failed", "why": "no file /elsewhere/x.npy"}
+    missed = {"text": "≥ 4 × numpy", "found": "3.00", "met": False}
     first = part(
         expression("lost", 0.1, 0.1),
         expression("won", 8.0, 9.0),
-        expression("alone", slow, 3.0) | {"targets": [{"text": "≥ 4 × numpy", "met": False}]},
+        expression("alone", slow, 3.0) | {"targets": [missed]},
         expression("unmatched", failed, failed),
     )
     again = part(expression("lost", 2.0, 0.5), started="2026-01-01T01:00:00Z")

@@ -242,7 +242,8 @@ class Destination:
         if is_for_workers:
             writer.turn = contextlib.nullcontext()
         kernel = partial(_write_and_give_target, writer, os.urandom(16), os.getpid())
-        vars(kernel)["_needs_this_process"] = not is_for_workers  # which has the target and its locks
+        # Without workers, only this process has the target and its locks.
+        vars(kernel)["_needs_this_process"] = not is_for_workers
         return apply(kernel, own.parts, [(ChunkType(np.dtype(object), None), own.chunks)])[0]
 
     def stored(self) -> Any:
