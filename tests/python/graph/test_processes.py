@@ -15,7 +15,6 @@ import numpy as np
 import pytest
 import tessera
 import tessera.array as da
-import zarr
 from calling import Refused, refuse
 from tessera import config, delayed
 from tessera.distributed import Client
@@ -78,17 +77,6 @@ def test_sources_and_targets_stay_in_this_process():
     x = da.from_array(source, 3).map_blocks(lambda b: b + os.getppid(), dtype=int)
     da.store(x, target, compute=False).compute(scheduler="multiprocessing", num_workers=1)
     assert list(target.data) == list(source.data + os.getpid())
-
-
-@pytest.mark.parametrize("kind", ["numpy", "zarr"])
-def test_tasks_that_give_their_target_write_in_this_process(tmp_path, kind):
-    # The region covers only a part of each stored chunk, so its writes have to take turns.
-    stored = zarr.create_array(tmp_path, shape=(5, 7), chunks=(3, 6), dtype=float)
-    target = stored if kind == "zarr" else np.zeros((5, 7))
-    options = {"compute": False, "return_stored": True, "load_stored": False}
-    written = da.store(da.ones((1, 7), chunks=3), target, regions=np.s_[4:5, :], **options)
-    tessera.compute(list(written.to_delayed().flat), scheduler="processes")
-    np.testing.assert_array_equal(target[:], np.outer(np.arange(5) == 4, np.ones(7)))
 
 
 @pytest.mark.thorough

@@ -387,3 +387,14 @@ def test_damaged_consolidated_metadata_is_made_anew(tmp_path):
     da.consolidate_zarr(tmp_path)
     equal(zarr.open_consolidated(tmp_path)["a"][...], A)
     assert (tmp_path / "a/0/0").is_file()
+
+
+@pytest.mark.parametrize("kind", ["numpy", "zarr"])
+def test_tasks_that_give_their_target_write_in_this_process(tmp_path, kind):
+    # The region covers only a part of each stored chunk, so its writes have to take turns.
+    stored = zarr.create_array(tmp_path, shape=(5, 7), chunks=(3, 6), dtype=float)
+    target = stored if kind == "zarr" else np.zeros((5, 7))
+    options = {"compute": False, "return_stored": True, "load_stored": False}
+    written = da.store(da.ones((1, 7), chunks=3), target, regions=np.s_[4:5, :], **options)
+    tessera.compute(list(written.to_delayed().flat), scheduler="processes")
+    np.testing.assert_array_equal(target[:], np.outer(np.arange(5) == 4, np.ones(7)))
