@@ -239,8 +239,7 @@ def store(
         If false, and `return_stored` is true while `compute` is false, each chunk of the result is
         the target as the writing task left it. Transactional stores collect their changes this way.
     **options
-        Options of `compute`, such as `scheduler`. Other keywords, including Dask's `load_stored`,
-        cause a warning.
+        Options of `compute`, such as `scheduler`. Other keywords cause a warning.
 
     Returns
     -------
