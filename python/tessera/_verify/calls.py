@@ -36,6 +36,7 @@ class Kind(enum.Enum):
     COMPUTE = enum.auto()
     LOAD = enum.auto()  # computes if its xarray object has chunks
     COMPLETE = enum.auto()  # returns futures in the order in which they end
+    PERSIST = enum.auto()
     STORE = enum.auto()
     WRITE = enum.auto()
 
@@ -64,16 +65,19 @@ LOADS = f"compute load values to_numpy as_numpy item {CONVERSIONS}"
 TO_PANDAS = "to_pandas to_series to_dataframe to_masked_array to_dict"
 ARRAY_CLASS = [
     ("Array", Kind.COMPUTE, f"compute __index__ {CONVERSIONS}"),
+    ("Array", Kind.PERSIST, "persist"),
     ("Array", Kind.STORE, "store"),
     ("Array", Kind.WRITE, "to_zarr to_hdf5"),
 ]
+FUNCTIONS = [("", Kind.COMPUTE, "compute"), ("", Kind.PERSIST, "persist")]
 ARRAY_FUNCTIONS = [
-    ("", Kind.COMPUTE, "compute"),
+    *FUNCTIONS,
     ("", Kind.STORE, "store"),
     ("", Kind.WRITE, "to_zarr to_hdf5 to_npy_stack"),
 ]
 CLIENT_CLASSES = [
     ("Client", Kind.COMPUTE, "compute gather get"),
+    ("Client", Kind.PERSIST, "persist"),
     ("Future", Kind.COMPUTE, "result"),
     ("as_completed", Kind.COMPLETE, "__next__ next_batch"),
 ]
@@ -81,8 +85,12 @@ CLIENT_CLASSES = [
 # For each module, the class (or "" for the module itself), the kind and the names of the calls.
 # Names that a class lacks are skipped.
 WATCHED: dict[str, list[tuple[str, Kind, str]]] = {
-    "dask": [("", Kind.COMPUTE, "compute"), ("dask.delayed:Delayed", Kind.COMPUTE, "compute")],
-    "dask.base": [("", Kind.COMPUTE, "compute")],
+    "dask": [
+        *FUNCTIONS,
+        ("dask.delayed:Delayed", Kind.COMPUTE, "compute"),
+        ("dask.delayed:Delayed", Kind.PERSIST, "persist"),
+    ],
+    "dask.base": FUNCTIONS,
     "dask.array": ARRAY_CLASS + ARRAY_FUNCTIONS,
     "dask.array.core": ARRAY_FUNCTIONS,
     "dask.bag.core": [

@@ -21,6 +21,7 @@ from typing import Any
 from tessera._verify import calls, targets
 from tessera._verify.calls import Call, Kind, Site
 from tessera._verify.causes import Causes
+from tessera._verify.deferred import DeferredWrites
 from tessera._verify.meter import Meter
 from tessera._verify.recording import TRAITS, Outcome, Result
 from tessera._verify.targets import Target
@@ -43,7 +44,8 @@ class Observer:
         self._opened: set[str] = set()  # what the program itself has opened for writing
         self._read_back: set[Path] = set()
         self._directory = os.getcwd()  # it may itself be inside a hidden one
-        self._has_deferred_writes = self._has_completion_order = False
+        self._deferred = DeferredWrites()
+        self._has_completion_order = False
         self._meter, self._start_ns = Meter(), time.clock_gettime_ns(CLOCK_OF_FILES)
         calls.observe(self._on_call)
         sys.addaudithook(self._on_event)
@@ -82,16 +84,16 @@ class Observer:
 
         self._complete(result, parts)
 
-    def _complete_value(self, result: Result, value: Any) -> None:
+    def _complete_value(self, result: Result, call: Call, value: Any) -> None:
         def parts() -> Iterable[Any]:
             from tessera._verify.values import parts_of
 
-            found = list(parts_of("", value))
+            found = list(parts_of("", self._deferred.follow(call, value)))
             for target in targets.of_names((part for _, part in found), self._start_ns):
                 self._note_returned_file(result, target)
             if not found or any(part is not None for _, part in found):
                 return found
-            if not (self._has_deferred_writes or self._outputs):
+            if not self._outputs:
                 result.omitted[""] = NO_VALUE
             return ()
 
@@ -122,7 +124,6 @@ class Observer:
     def _note_write(self, call: Call, target: Target, of_call: Result) -> None:
         result = self._new_result(call.site, call.name, target.description)
         with self._lock:
-            self._has_deferred_writes |= targets.is_deferred(call)
             if target.path:
                 result = self._files.setdefault(target.path, result)
             for trait in TRAITS:
@@ -145,6 +146,10 @@ class Observer:
     def _on_call(self, call: Call) -> Any:
         if os.getpid() != self._pid:
             return call.function(*call.args, **call.keywords)
+        if call.kind is Kind.PERSIST:
+            persisted = call.function(*call.args, **call.keywords)
+            self._deferred.follow(call, persisted)
+            return persisted
         self._has_completion_order |= call.kind is Kind.COMPLETE
         written = self._targets_of(call)
         result = self._new_result(call.site, call.name)
@@ -164,8 +169,10 @@ class Observer:
         if has_written:
             for target in written or targets.of_store(call):
                 self._note_write(call, target, result)
+            if targets.is_deferred(call) and not targets.returns_stored(call):
+                self._deferred.add(value)
         else:
-            self._complete_value(result, value)
+            self._complete_value(result, call, value)
         return value
 
     def _is_other_file(self, path: str) -> bool:

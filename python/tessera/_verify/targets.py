@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds out from the arguments or the result of a call where it writes."""
+"""Finds out from the arguments or the result of a call what it computes and where it writes."""
 
 from __future__ import annotations
 
@@ -11,13 +11,14 @@ from typing import Any, NamedTuple
 
 from tessera._verify.calls import Call
 
-# The position of the target among the arguments, and the names that libraries give it.
-TARGET_POSITIONS = {"to_npy_stack": 0, "to_sql": 2}
+# The position of the target among the arguments if it is not 1, and the names that it may have.
+FUNCTION_TARGET_POSITIONS = {"to_hdf5": 0, "to_npy_stack": 0}
+METHOD_TARGET_POSITIONS = {"to_sql": 2}
 TARGET_NAMES = (
     *("path", "paths", "store", "url", "uri", "filename", "filepath"),
     *("dirname", "raster_path", "path_or_buf"),
 )
-STORE_POSITIONS = {"targets": 1, "regions": 3, "compute": 4}
+STORE_POSITIONS = {"targets": 1, "regions": 3, "compute": 4, "return_stored": 5}
 NAMES_MAX = 10_000  # of the strings of one result that are tried as paths
 
 
@@ -36,6 +37,20 @@ def _argument(call: Call, position: int, *names: str, default: Any = None) -> An
     return next((call.keywords[name] for name in names if name in call.keywords), default)
 
 
+def _is_method(call: Call) -> bool:
+    """Whether the first argument of a call is the object that it belongs to."""
+    method = getattr(type(call.args[0]), call.name, None) if call.args else None
+    return getattr(method, "__wrapped__", None) is call.function
+
+
+def computed_by(call: Call) -> Any:
+    """Return the collections or futures of a call, in the containers in which it returns values."""
+    if not _is_method(call):
+        return call.args
+    is_of_client = hasattr(type(call.args[0]), "gather")
+    return _argument(call, 1, "collections", "futures") if is_of_client else call.args[0]
+
+
 def _target_of(value: Any, region: Any = None) -> Target:
     if hasattr(type(value), "__getitem__") and hasattr(value, "shape"):
         return Target(f"a target of the type {type(value).__name__}", array=value, region=region)
@@ -51,7 +66,8 @@ def _target_of(value: Any, region: Any = None) -> Target:
 
 def of_write(call: Call) -> list[Target]:
     """Return the targets of a call that writes files."""
-    value = _argument(call, TARGET_POSITIONS.get(call.name, 1), *TARGET_NAMES)
+    positions = METHOD_TARGET_POSITIONS if _is_method(call) else FUNCTION_TARGET_POSITIONS
+    value = _argument(call, positions.get(call.name, 1), *TARGET_NAMES)
     if value is None:
         return [Target("a target in memory")]
     return [_target_of(one) for one in (value if isinstance(value, (list, tuple)) else [value])]
@@ -77,9 +93,19 @@ def of_names(values: Iterable[Any], start_ns: int) -> list[Target]:
     return found
 
 
+def _option(call: Call, name: str, default: bool) -> bool:
+    position = STORE_POSITIONS[name] if call.name == "store" else len(call.args)
+    return bool(_argument(call, position, name, default=default))
+
+
 def is_deferred(call: Call) -> bool:
     """Whether a call only prepares its write."""
-    return not call.keywords.get("compute", True)
+    return not _option(call, "compute", True)
+
+
+def returns_stored(call: Call) -> bool:
+    """Whether a write returns arrays with the values that it stores."""
+    return _option(call, "return_stored", False)
 
 
 def replaces(call: Call) -> bool:

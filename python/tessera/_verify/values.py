@@ -133,7 +133,7 @@ def _items_of(value: Any) -> Iterable[tuple[str, Any]] | None:
     return None
 
 
-def _is_lazy(value: Any) -> bool:
+def is_lazy(value: Any) -> bool:
     """Whether a value stands for a result that the program may fetch later."""
     modules = ("concurrent.futures", "distributed", "tessera.distributed")
     return hasattr(value, "__dask_graph__") or any(
@@ -160,7 +160,7 @@ def parts_of(name: str, value: Any, depth: int = 0) -> Iterator[Part]:
     elif (items := _items_of(value)) is not None:
         for suffix, item in items:
             yield from parts_of(name + suffix, item, depth + 1)
-    elif not _is_lazy(value):
+    elif not is_lazy(value):
         yield name, NoSummaryError(f"it has the type {type(value).__name__}")
 
 

@@ -115,6 +115,52 @@ def test_written_files_are_read_back():
     assert "units is m with Dask and K with Tessera" in found[12]
 
 
+def test_every_form_of_to_hdf5_is_read_back():
+    status, report = verified("""
+        da.to_hdf5("same.h5", {"/a": x, "/b": x.T})
+        da.to_hdf5("several.h5", {"/a": x, "/b": x + FAULT})
+        da.to_hdf5("function.h5", "/a", x + FAULT)
+        (x + FAULT).to_hdf5("method.h5", "/a")
+    """)
+    assert status == DIFFERENT
+    assert "4 results: 3 different, 1 equal" in report
+    assert list(lines_under("Different", report)) == [6, 7, 8]
+
+
+def test_a_deferred_write_is_one_result_however_it_is_computed():
+    status, report = verified("""
+        import tempfile, xarray as xr
+        from dask.distributed import Client
+        data = xr.DataArray(x, name="v")
+        def plain(): return x.rechunk(30).to_zarr(tempfile.mkdtemp(dir="."), compute=False)
+        def named(): return data.to_netcdf(os.urandom(8).hex(), compute=False)
+        plain().compute(), named().compute()
+        dask.compute(plain(), {"sum": x.sum(), "writes": [named()]})
+        da.store([x, x], [np.zeros(x.shape), np.zeros(x.shape)], True, None, False)
+        dask.persist(plain())[0].compute(), named().persist().compute()
+        with Client(processes=False, dashboard_address=None) as client:
+            client.compute(client.persist(plain())).result()
+            client.gather(client.compute([plain(), named()]))
+    """)
+    assert status == EQUAL, report
+    assert "12 results: 12 equal" in report
+
+
+def test_a_deferred_write_hides_no_other_result():
+    status, report = verified("""
+        def write(path): return x.rechunk(30).to_zarr(path, compute=False, overwrite=True)
+        write("a.zarr").compute()
+        dask.delayed(np.save)("task.npy", x + FAULT).compute()
+        dask.compute(write("b.zarr"), dask.delayed(print)())
+        dask.compute(write("c.zarr"), x.sum() + FAULT)
+        stored = da.store(x + FAULT, np.zeros(x.shape), compute=False, return_stored=True)
+        stored.compute()
+    """)
+    assert status == DIFFERENT
+    assert list(lines_under("Not compared", report)) == [7, 8]
+    assert list(lines_under("Different", report)) == [9, 10, 11]
+
+
 def test_what_cannot_be_compared_is_never_equal():
     status, report = verified("""
         x.sum().compute()
