@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from tessera._verify import differences
-from tessera._verify.differences import Tolerance
+from tessera._verify.differences import Tolerance, Tolerated
 from tessera._verify.files import UNKNOWN_FORMAT
 from tessera._verify.recording import Recording, Result, Summary
 from tessera._verify.summaries import NoSummaryError
@@ -38,14 +38,14 @@ class Finding(NamedTuple):
     result: Result
     verdict: Verdict
     remarks: list[str]
-    relative: float = 0.0  # the largest difference within the tolerance
+    tolerated: Tolerated = Tolerated()
     follows_random: bool = False
 
 
 class _Remark(NamedTuple):
     verdict: Verdict
     text: str = ""
-    relative: float = 0.0
+    tolerated: Tolerated = Tolerated()
 
 
 def _doubt(dask: Result) -> str:
@@ -57,11 +57,11 @@ def _of_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Toleranc
     if dask.is_random:
         return _Remark(Verdict.NOT_COMPARED)
     try:
-        text, relative = differences.of_values(theirs, ours, tolerance, dask.has_float32_input)
+        text, tolerated = differences.of_values(theirs, ours, tolerance, dask.has_float32_input)
     except NoSummaryError as reason:
         return _Remark(Verdict.NOT_COMPARED, str(reason))
     if not text:
-        return _Remark(Verdict.EQUAL, relative=relative)
+        return _Remark(Verdict.EQUAL, tolerated=tolerated)
     if UNKNOWN_FORMAT in theirs.labels:
         return _Remark(Verdict.NOT_COMPARED, "the bytes differ, and the format is unknown")
     if doubt := _doubt(dask):
@@ -121,8 +121,11 @@ def _judge(dask: Result | None, tessera: Result | None, tolerance: Tolerance) ->
         for name, x in remarks
         if x.text and x.verdict == verdict
     ]
-    relative = max((x.relative for _, x in remarks), default=0.0)
-    return Finding(tessera, verdict, texts, relative, dask.follows_random)
+    tolerated = Tolerated(
+        max((x.tolerated.relative for _, x in remarks), default=0.0),
+        max((x.tolerated.absolute for _, x in remarks), default=0.0),
+    )
+    return Finding(tessera, verdict, texts, tolerated, dask.follows_random)
 
 
 def _sort_key(result: Result) -> Any:

@@ -34,11 +34,18 @@ class Tolerance(NamedTuple):
     factor: float = 1.0  # by which the default of `rtol` is multiplied
 
 
+class Tolerated(NamedTuple):
+    """The largest differences that the relative and the absolute tolerance have allowed."""
+
+    relative: float = 0.0
+    absolute: float = 0.0
+
+
 class Difference(NamedTuple):
     """How two arrays differ. The text is empty if they agree within the tolerance."""
 
     text: str = ""
-    relative: float = 0.0
+    tolerated: Tolerated = Tolerated()
 
 
 def _both(dask: object, tessera: object) -> str:
@@ -77,24 +84,27 @@ def _elements(summary: Summary) -> NDArray[Any]:
 
 def _small_errors(
     dask: NDArray[Any], tessera: NDArray[Any], rtol: float, atol: float
-) -> tuple[NDArray[np.bool_], float]:
-    """Return which elements differ, and the largest relative difference."""
+) -> tuple[NDArray[np.bool_], Tolerated]:
+    """Return which elements differ, and what is tolerated if none does."""
     is_same = (dask == tessera) | ((dask != dask) & (tessera != tessera))
     if not (rtol or atol):
-        return ~is_same, 0.0
+        return ~is_same, Tolerated()
     if dask.dtype == object:
-        return abs(dask - tessera) > atol, 0.0
+        errors = abs(dask - tessera)
+        return errors > atol, Tolerated(absolute=float(errors.max(initial=0)))
     errors = np.where(is_same, 0, abs(dask - tessera))
     sizes = np.where(np.isfinite(dask), np.maximum(typical_magnitude(dask), abs(dask)), 0)
-    relative = np.where((errors > atol) & (sizes > 0), errors / sizes, 0)
-    return ~(errors <= atol + rtol * sizes), float(relative.max(initial=0))
+    is_relative = (errors <= rtol * sizes) & (sizes > 0)
+    relative = (errors / sizes).max(where=is_relative, initial=0)
+    absolute = errors.max(where=~is_relative, initial=0)
+    return ~(errors <= atol + rtol * sizes), Tolerated(float(relative), float(absolute))
 
 
 def _of_small(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Difference:
     theirs, ours = _elements(dask), _elements(tessera)
-    differs, relative = _small_errors(theirs, ours, rtol, atol)
+    differs, tolerated = _small_errors(theirs, ours, rtol, atol)
     if not differs.any():
-        return Difference(relative=relative)
+        return Difference(tolerated=tolerated)
     if not _small_errors(np.sort(theirs), np.sort(ours), rtol, atol)[0].any():
         return Difference(OTHER_ORDER)
     first = int(differs.argmax())
@@ -126,8 +136,9 @@ def _ranges(dask: Summary, tessera: Summary) -> str:
 
 
 def _without_common_scale(dask: Summary, tessera: Summary, atol: float) -> Difference:
-    if max(map(abs, dask.limits + tessera.limits), default=0) * 2 <= atol:
-        return Difference()
+    largest = max(map(abs, dask.limits + tessera.limits), default=0)
+    if largest * 2 <= atol:
+        return Difference(tolerated=Tolerated(absolute=largest))
     if dask.limits == tessera.limits and dask.digests == tessera.digests:
         raise NoSummaryError("the samples of its magnitudes differ, although its range is the same")
     return Difference(f"the magnitudes differ{_ranges(dask, tessera)}")
@@ -140,22 +151,31 @@ def _of_sums(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Diffe
     sizes = functools.reduce(np.multiply.outer, map(np.diff, _edges(dask.shape))).ravel()
     errors = abs(decoded(dask.sums[scale], "<f8") - decoded(tessera.sums[scale], "<f8"))
     errors /= np.sqrt(sizes)
-    allowed = rtol + atol * 2.0 ** -int(scale)
-    if errors.max() <= allowed:
-        return Difference(relative=0.0 if errors.max() > rtol else float(errors.max()))
+    largest, unit = float(errors.max()), 2.0 ** int(scale)
+    allowed = rtol + atol / unit
+    if largest <= rtol:
+        return Difference(tolerated=Tolerated(relative=largest))
+    if largest <= allowed:
+        return Difference(tolerated=Tolerated(absolute=largest * unit))
     # A change of order leaves the total as it was, apart from rounding.
     change = abs(dask.totals[scale] - tessera.totals[scale]) / math.sqrt(sizes.sum())
-    if change < errors.max() * 1e-6 and dask.unordered_digest == tessera.unordered_digest:
+    if change < largest * 1e-6 and dask.unordered_digest == tessera.unordered_digest:
         return Difference(f"{OTHER_ORDER} {_place(dask.shape, errors > allowed)}")
-    place, size = _place(dask.shape, errors > allowed), f"by up to {errors.max():.1g} (relative)"
+    place, size = _place(dask.shape, errors > allowed), f"by about {largest:.1g} (relative)"
     return Difference(f"the values differ {size} {place}{_ranges(dask, tessera)}")
+
+
+def _have_close_limits(dask: Summary, tessera: Summary, atol: float) -> bool:
+    """Whether the smallest and the largest integers agree, apart from their rounding to floats."""
+    pairs = zip(dask.limits, tessera.limits, strict=True)
+    return all(abs(a - b) <= atol + math.ulp(max(abs(a), abs(b))) for a, b in pairs)
 
 
 def _of_large(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Difference:
     differs = decoded(dask.digests, "<u8") != decoded(tessera.digests, "<u8")
     if not differs.any():
         return _of_sums(dask, tessera, rtol, atol) if _is_inexact(dask) else Difference()
-    if _is_integer(dask) and atol:
+    if _is_integer(dask) and atol and _have_close_limits(dask, tessera, atol):
         return _of_sums(dask, tessera, rtol, atol)
     place = _place(dask.shape, differs)
     if _is_inexact(dask) and dask.not_finite == tessera.not_finite:

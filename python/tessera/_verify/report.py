@@ -13,6 +13,7 @@ EQUAL, DIFFERENT, INCONCLUSIVE = 0, 1, 3
 PLACES_MAX = 10
 REMARKS_MAX = 5
 AFTER_RANDOM = "The program has drawn random numbers before this line, which may be the cause."
+TOLERATED = "Largest tolerated difference (in a large array, the root mean square of a region):"
 
 
 def counted(count: int, noun: str) -> str:
@@ -55,6 +56,15 @@ def _details(findings: list[Finding], verdict: Verdict) -> Iterator[str]:
         yield f"  and {counted(len(by_site) - PLACES_MAX, 'more line')}"
 
 
+def _tolerated(findings: list[Finding]) -> Iterator[str]:
+    """Describe the largest relative and the largest absolute difference of the equal results."""
+    equal = [finding for finding in findings if finding.verdict is Verdict.EQUAL]
+    for kind in ("relative", "absolute"):
+        sizes = [getattr(finding.tolerated, kind) for finding in equal]
+        if largest := max(sizes, default=0):
+            yield f"  {largest:.1g} ({kind}) at {_place(equal[sizes.index(largest)].result)}"
+
+
 def _headline(findings: list[Finding]) -> str:
     if not findings:
         return "nothing was compared, because the program has computed and written no result"
@@ -88,12 +98,8 @@ def lines(findings: list[Finding], dask: Outcome, tessera: Outcome) -> Iterator[
         yield from (f"  {path}" for path in files[:PLACES_MAX])
         if len(files) > PLACES_MAX:
             yield f"  and {counted(len(files) - PLACES_MAX, 'more file')}"
-    if equal := [finding for finding in findings if finding.verdict is Verdict.EQUAL]:
-        largest = max(equal, key=lambda finding: finding.relative)
-        if largest.relative:
-            where = _place(largest.result)
-            yield ""
-            yield f"Equal results differ by at most {largest.relative:.1g} (relative), at {where}."
+    if tolerated := list(_tolerated(findings)):
+        yield from ("", TOLERATED, *tolerated)
     yield from ("", f"{'':8}{'Time':>12}{'Peak memory':>14}")
     for name, outcome in outcomes.items():
         yield f"{name:8}{outcome.seconds:>10.2f} s{outcome.peak_bytes / 1e6:>11,.0f} MB"

@@ -100,6 +100,25 @@ def test_large_integers_are_exact(size):
     assert difference(array, changed) != ""
 
 
+@pytest.mark.parametrize("start", [0, 2**62 + 511])
+def test_an_integer_outside_of_the_range_exceeds_an_absolute_tolerance(start):
+    array = np.full((500, 500), start + 1)
+    changed = array.copy()
+    changed[5, 5] += 1
+    assert difference(array, changed, atol=1) == ""
+    changed[5, 5] += 5 if start == 0 else 5000
+    assert "the values differ within" in difference(array, changed, atol=1)
+
+
+@pytest.mark.parametrize("dtype", ["i2", "f4", "f8", "c16"])
+@pytest.mark.parametrize("size", [100, 20000])
+def test_what_an_absolute_tolerance_allows_is_reported(size, dtype):
+    array = made((size,), dtype)
+    found = of_values(summary_of(array), summary_of(array + 2), Tolerance(atol=30), False)
+    assert found.text == ""
+    assert 1 < found.tolerated.absolute < 10
+
+
 def test_a_fill_value_does_not_hide_its_neighbours():
     array = made((100, 100), "f4")
     array[::3] = 9.96921e36

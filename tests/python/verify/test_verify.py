@@ -287,7 +287,10 @@ def test_tolerances_can_be_given():
     assert verified("(x * (1 + FAULT * 1e-6)).compute()")[0] == DIFFERENT
     run = tessera("--verify", "dask.jsonl", "--rtol=1e-5", "program.py", FAULT="1")
     assert run.returncode == EQUAL
-    assert "Equal results differ by at most" in run.stderr
+    assert re.search(r"Largest tolerated.*\n  [12]e-06 \(relative\) at \S*program.py:5", run.stderr)
+    run = tessera("--verify", "dask.jsonl", "--atol=0.1", "program.py", FAULT="1")
+    assert run.returncode == EQUAL
+    assert re.search(r"Largest tolerated.*\n  0.000\d \(absolute\) at \S*program.py:5", run.stderr)
 
 
 def test_futures_are_compared_in_the_order_of_neither_run():
