@@ -15,8 +15,9 @@ enum {
     WAITING_OF_THREAD_MAX = 4096,
 };
 
-// Chunks on their way to a client may take at least this much.
-static const uint64_t deliver_bytes_min = (uint64_t)64 << 20;
+// Chunks on their way to a client may take a quarter of the memory. If that is too little for one
+// chunk for each thread and one for the client, they may take up to this much.
+static const uint64_t deliver_bytes_for_threads = (uint64_t)64 << 20;
 
 static bool
 is_leaf(void *context, uint32_t op, uint32_t task)
@@ -99,9 +100,11 @@ tsi_sched_order_may_deliver(const struct tsi_sched *sched, const struct tsi_sche
         tsi_sched_job_is_opened(job, task)) {
         return true;
     }
-    const uint64_t most = tsi_number_larger_u64(sched->memory_bytes / 4, deliver_bytes_min);
+    const uint64_t bytes = job->deliver_bytes + tsi_sched_job_bytes(job, op, task);
+    const bool is_for_thread =
+        job->deliver_count <= sched->threads && bytes <= deliver_bytes_for_threads;
     return job->deliver_count < DELIVER_COUNT_MAX + job->grain.reserve &&
-           job->deliver_bytes + tsi_sched_job_bytes(job, op, task) <= most;
+           (bytes <= sched->memory_bytes / 4 || is_for_thread);
 }
 
 // Only sources wait for bytes, since the tasks between two of them free memory.

@@ -396,30 +396,40 @@ Test(sched_job, two_clients_share)
     sched_case_fini(&c, 2);
 }
 
-Test(sched_job, a_slow_client_holds_activation_back)
+// One worker with four threads makes chunks for a client, which takes none at first.
+static void
+check_chunks_ahead_of_client(uint64_t memory_mib, int64_t chunk_mib, uint64_t expected)
 {
     struct sched_case c;
     sched_case_init(&c, NULL);
     c.shallow = true;
     const uint32_t client = sched_case_client(&c);
-    sched_case_worker(&c, 4, (uint64_t)8 << 20);
+    sched_case_worker(&c, 4, memory_mib << 20);
     struct test_build build = test_build_start();
-    const struct tsi_grid grid = {.ndim = 1, .axis = {tsi_axis_regular(4000 * 131072, 131072)}};
-    test_build_target(&build, test_build_normal(&build, &grid), TSI_TARGET_DELIVER); // 1 MiB each
+    const int64_t length = chunk_mib * 131072;
+    const struct tsi_grid grid = {.ndim = 1, .axis = {tsi_axis_regular(4000 * length, length)}};
+    test_build_target(&build, test_build_normal(&build, &grid), TSI_TARGET_DELIVER);
     const uint32_t job = sched_case_submit(&c, client, test_build_finish(&build));
     for (int i = 0; i < 200; i++) {
         sched_case_work(&c, 8, false);
     }
-    // 64 MiB may be on their way; one worker of 8 MiB goes on with one at a time.
-    cr_assert(c.run_count >= 60 && c.run_count <= 64, "%lu", (unsigned long)c.run_count);
-    for (uint32_t task = 0; task < 10; task++) {
+    cr_assert(c.run_count == expected, "%lu", (unsigned long)c.run_count);
+    for (uint32_t task = 0; task < 2; task++) {
         sched_case_take(&c, client, job, task);
     }
     for (int i = 0; i < 50; i++) {
         sched_case_work(&c, 8, false);
     }
-    cr_assert(c.run_count >= 70 && c.run_count <= 74, "%lu", (unsigned long)c.run_count);
+    cr_assert(c.run_count == expected + 2, "%lu", (unsigned long)c.run_count);
     sched_case_fini(&c, 1);
+}
+
+Test(sched_job, a_slow_client_holds_activation_back)
+{
+    check_chunks_ahead_of_client(256, 1, 64); // a quarter of the memory
+    check_chunks_ahead_of_client(40, 1, 10);
+    check_chunks_ahead_of_client(8, 1, 5);    // one for each thread, and one for the client
+    check_chunks_ahead_of_client(200, 30, 2); // but no more than 64 MiB
 }
 
 Test(sched_job, equal_histories_have_equal_digests)
