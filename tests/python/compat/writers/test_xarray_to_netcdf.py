@@ -261,15 +261,16 @@ def test_names_are_normalized_as_by_the_engine(engine, compute):
 
 
 def test_no_task_writes_after_the_compute_has_failed():
-    began, ended = threading.Event(), threading.Event()
+    first, ended = threading.Lock(), threading.Event()
 
     class Target:
         def __setitem__(self, key, block):
-            if began.is_set():
+            if not first.acquire(blocking=False):
                 raise ZeroDivisionError
-            began.set()
-            ended.wait(0.5)
-            ended.set()
+            try:
+                ended.wait(0.5)
+            finally:  # a task of a failed compute is interrupted after about that time
+                ended.set()
 
     with pytest.raises(ZeroDivisionError):
         da.store(da.ones(2, chunks=1), Target(), lock=False, num_workers=2)
