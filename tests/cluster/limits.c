@@ -42,7 +42,7 @@ enum {
     // Addresses that a worker takes beside chunks: stacks, heaps, libraries.
     ADDRESSES_KB = 256 * 1024,
     // What a process begins with more if it has a sanitizer.
-    SANITIZER_KB = 64 * 1024,
+    SANITIZER_KB = 76 * 1024,
 };
 
 static long limit_kb;
