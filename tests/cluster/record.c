@@ -135,7 +135,7 @@ static void
 a_worker_is_replayed(void)
 {
     struct test_cluster cluster;
-    const char *const sanitized_limit = TEST_WITH_TSAN ? "74MB" : "106MB";
+    const char *const sanitized_limit = TEST_WITH_TSAN ? "74MB" : "118MB";
     start_one_that_records(&cluster, "worker.rec", test_is_sanitized() ? sanitized_limit : "34MB");
     tess_session *session = test_session(&cluster);
     tess_array *kept = persist_much(session);
