@@ -58,7 +58,7 @@ def verify(room: Path, name: str, program: list[object]) -> bool:
         if run.returncode != 0:
             break
     report = run.stderr.rpartition("Tessera verification: ")[2]
-    largest = re.search(r"by at most (\S+)", report)
+    largest = re.search(r"^  (\S+) \(relative\) at ", report, re.MULTILINE)
     headline = report.partition("\n")[0] + (f" (within {largest[1]})" if largest else "")
     print(f"{name:28}{report if run.returncode else headline}", flush=True)
     return run.returncode in (0, INCONCLUSIVE)
