@@ -10,6 +10,7 @@ from __future__ import annotations
 import inspect
 from typing import Any
 
+from tessera._util.nested import leaves
 from tessera._verify import targets
 from tessera._verify.calls import Call
 
@@ -35,11 +36,7 @@ class DeferredWrites:
 
     def add(self, value: Any) -> None:
         """Note what a deferred write has returned."""
-        if isinstance(value, (list, tuple)):
-            for item in value:
-                self.add(item)
-        elif identity := _identity(value):
-            self._identities.add(identity)
+        self._identities.update(filter(None, map(_identity, leaves(value, object))))
 
     def follow(self, call: Call, value: Any) -> Any:
         """Note which futures and persisted collections in the value of a call stand for writes.
