@@ -5,7 +5,7 @@
 
 package:
   name: tessera-array
-  version: 0.5.0
+  version: 0.6.0
 
 source:
   path: ../..
