@@ -94,15 +94,25 @@ tsi_worker_loop_lookup(void *context, tsi_key key, const char **text)
     return chunk != NULL ? tsi_buf_ref(chunk) : NULL;
 }
 
-// Inputs that came inside the message are chunks like those that were fetched.
+// An input that came inside the message is like one that was fetched. It has no peer, or the core
+// would take it for the late answer to a fetch, and ask its holder for it.
 static void
 take_inline(struct tsi_worker_loop *loop, const struct tsi_location *location)
 {
     struct tsi_buf *chunk = tsi_buf_new(location->bytes);
-    if (chunk != NULL && location->bytes > 0) {
+    if (chunk == NULL) {
+        return; // the core fetches it instead
+    }
+    if (location->bytes > 0) {
         memcpy(chunk->data, location->data, location->bytes);
     }
-    tsi_worker_loop_fetched(loop, location->key, location->peer, chunk, "out of memory");
+    loop->fetched_bytes += chunk->bytes;
+    tsi_meter_fetched(&loop->meter, location->peer, chunk->bytes);
+    struct tsi_worker_event event = {.kind = TSI_WORKER_FETCHED};
+    event.fetched.key = location->key;
+    event.fetched.handle = chunk;
+    event.fetched.bytes = chunk->bytes;
+    tsi_worker_loop_event(loop, &event);
 }
 
 static void
@@ -187,7 +197,7 @@ take_welcome(struct tsi_worker_loop *loop, const struct tsi_message *message)
     }
     if (message->welcome.heartbeat_ms >= 10 && message->welcome.heartbeat_ms <= 60000) {
         loop->heartbeat_ns = message->welcome.heartbeat_ms * TSI_MILLISECOND;
-        loop->next_heartbeat_ns = loop->heard_ns + loop->heartbeat_ns;
+        loop->next_heartbeat_ns = loop->heard_ns;
     }
     struct tsi_message heartbeat = {.type = TSI_MESSAGE_HEARTBEAT};
     tsi_link_send(loop, &heartbeat); // whoever knows its number is a member
