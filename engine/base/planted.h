@@ -20,6 +20,9 @@
     X(missed_wakeup, "a worker that was turned away for lack of memory is never looked at again")  \
     X(uncounted_kill, "the death of a worker is not held against the task that it ran")            \
     X(held_up, "tasks stay with a worker whose threads are held, though another one is idle")      \
+    X(awaited_straggler, "the tasks of a silent or slow worker are not repeated")                  \
+    X(repeated_function, "an overdue function of a user is repeated, though it has no retries")    \
+    X(retried_in_place, "a task that has failed is retried on the same worker")                    \
     X(blamed_neighbor, "a task keeps running beside the function that has killed its worker")      \
     X(forgotten_users, "users of a lost chunk that were ready stay ready")                         \
     X(lost_retry, "a task that failed is not tried again")                                         \

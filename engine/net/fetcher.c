@@ -400,6 +400,7 @@ tsi_fetcher_turn(struct tsi_fetcher *fetcher, uint64_t now_ns)
     for (size_t i = 0; i < fetcher->active.count; i++) {
         struct tsi_source *source = fetcher->active.items[i];
         tsi_fetcher_steer(fetcher, source);
+        tsi_fetcher_give_up_suspended(fetcher, source);
         if (checks) {
             check(fetcher, source, now_ns);
         }
@@ -459,6 +460,13 @@ bool
 tsi_fetcher_is_cut(const struct tsi_fetcher *fetcher)
 {
     return fetcher->is_cut;
+}
+
+bool
+tsi_fetcher_is_silent(const struct tsi_fetcher *fetcher, uint32_t peer)
+{
+    const struct tsi_source *source = tsi_fetcher_source(fetcher, peer);
+    return source != NULL && source->route.is_silent;
 }
 
 void

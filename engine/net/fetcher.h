@@ -76,6 +76,8 @@ void tsi_fetcher_tell_relay(struct tsi_fetcher *fetcher, const struct tsi_source
 void tsi_fetcher_steer(struct tsi_fetcher *fetcher, struct tsi_source *source);
 // Connects again, or gives up a silent peer. It is called every second.
 void tsi_fetcher_check_route(struct tsi_fetcher *fetcher, struct tsi_source *source);
+// Gives up a silent peer that the scheduler does not hear either. It is called in every turn.
+void tsi_fetcher_give_up_suspended(struct tsi_fetcher *fetcher, struct tsi_source *source);
 // Closes the stream and the circuit, and forgets what was under way.
 void tsi_fetcher_disconnect(struct tsi_source *source);
 // When any route needs a turn at the latest.
@@ -88,6 +90,8 @@ bool tsi_fetcher_borrow(struct tsi_fetcher *fetcher, struct tsi_source *source,
                         struct tsi_fetch *fetch);
 // Asks for more, if there is room.
 void tsi_fetcher_ask_lender(struct tsi_fetcher *fetcher, struct tsi_source *source);
+// Fetches in segments what is waiting to be borrowed. Later chunks are borrowed again.
+void tsi_fetcher_stop_borrowing(struct tsi_fetcher *fetcher, struct tsi_source *source);
 // What was to be borrowed comes in segments from here on.
 void tsi_fetcher_lose_lender(struct tsi_fetcher *fetcher, struct tsi_source *source);
 void tsi_fetcher_let_borrower_go(struct tsi_fetcher *fetcher, struct tsi_source *source);

@@ -27,6 +27,14 @@ give_up_borrowing(struct tsi_fetcher *fetcher, struct tsi_source *source, struct
 }
 
 void
+tsi_fetcher_stop_borrowing(struct tsi_fetcher *fetcher, struct tsi_source *source)
+{
+    while (source->wanted_first != NULL) {
+        give_up_borrowing(fetcher, source, source->wanted_first);
+    }
+}
+
+void
 tsi_fetcher_let_borrower_go(struct tsi_fetcher *fetcher, struct tsi_source *source)
 {
     if (source->borrower != NULL) {
@@ -43,9 +51,7 @@ tsi_fetcher_lose_lender(struct tsi_fetcher *fetcher, struct tsi_source *source)
 {
     tsi_fetcher_let_borrower_go(fetcher, source);
     source->may_borrow = false;
-    while (source->wanted_first != NULL) {
-        give_up_borrowing(fetcher, source, source->wanted_first);
-    }
+    tsi_fetcher_stop_borrowing(fetcher, source);
 }
 
 void

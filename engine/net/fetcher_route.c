@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/descriptors.h"
 #include "engine/base/log.h"
+#include "engine/base/number.h"
 #include "engine/net/fetcher.h"
 #include "engine/net/ipc.h"
 
@@ -32,7 +33,7 @@ enum {
 #define SHORT_GRACE_NS (250 * TSI_MILLISECOND)
 
 // The silence after which a peer is given up if the scheduler does not hear it either.
-#define SUSPENDED_NS (1 * TSI_SECOND)
+#define SUSPENDED_NS (300 * TSI_MILLISECOND)
 
 // Between attempts to replace the relay by a stream.
 #define RETRY_NS (30 * TSI_SECOND)
@@ -212,12 +213,26 @@ give_up(struct tsi_fetcher *fetcher, struct tsi_source *source)
     use_relay(source, false); // whoever asks again tries everything again
 }
 
-// The relay would not reach it either, and the scheduler runs the tasks again when it wakes.
-static void
-give_up_suspended(struct tsi_fetcher *fetcher, struct tsi_source *source)
+// When a peer that the scheduler does not hear is given up; UINT64_MAX if that does not apply.
+static uint64_t
+suspended_ns(const struct tsi_source *source)
+{
+    const struct tsi_fetch *oldest = source->first != NULL ? source->first : source->wanted_first;
+    return source->route.is_silent && oldest != NULL
+               ? tsi_number_larger_u64(source->probe.heard_ns, oldest->heard_ns) + SUSPENDED_NS
+               : UINT64_MAX;
+}
+
+// The relay would not reach it either. The scheduler finds another way, or waits until it wakes.
+void
+tsi_fetcher_give_up_suspended(struct tsi_fetcher *fetcher, struct tsi_source *source)
 {
     char text[TSI_ERROR_TEXT_MAX];
     const struct tsi_route_to *route = &source->route;
+    if (fetcher->now_ns < suspended_ns(source)) {
+        return;
+    }
+    tsi_fetcher_stop_borrowing(fetcher, source);
     snprintf(text, sizeof text, "%s at %s is suspended or does not answer",
              route->name != NULL ? route->name : "the peer", route->endpoint);
     tsi_fetcher_cut(fetcher, source, text);
@@ -235,10 +250,7 @@ tsi_fetcher_check_route(struct tsi_fetcher *fetcher, struct tsi_source *source)
     const bool is_broken = tsi_route_is_broken(route) && !route->is_relayed;
     source->breaks += is_broken && tsi_stream_was_connected(route->stream) ? 1 : 0;
     const uint64_t patience_ns = is_reached ? fetcher->busy_silence_ns : fetcher->silence_ns;
-    if (route->is_silent && tsi_probe_is_silent(source, SUSPENDED_NS, fetcher->now_ns)) {
-        give_up_suspended(fetcher, source);
-    } else if (tsi_probe_is_silent(source, patience_ns, fetcher->now_ns) ||
-               source->breaks > BREAKS_MAX) {
+    if (tsi_probe_is_silent(source, patience_ns, fetcher->now_ns) || source->breaks > BREAKS_MAX) {
         give_up(fetcher, source);
     } else if (is_broken) {
         tsi_fetcher_disconnect(source);
@@ -285,6 +297,7 @@ tsi_fetcher_route_deadline(const struct tsi_fetcher *fetcher)
         if (source->first != NULL && late_ns(fetcher, route) < due_ns) {
             due_ns = late_ns(fetcher, route);
         }
+        due_ns = tsi_number_smaller_u64(due_ns, suspended_ns(source));
         lacks_stream = lacks_stream || (source->asking != NULL && route->stream == NULL &&
                                         !route->is_relayed && !source->waits);
     }

@@ -120,6 +120,9 @@ void tsi_fetcher_turn(struct tsi_fetcher *fetcher, uint64_t now_ns);
 // may be well. Another may reach it.
 bool tsi_fetcher_is_cut(const struct tsi_fetcher *fetcher);
 
+// Whether the scheduler has said that it does not hear the peer at present.
+bool tsi_fetcher_is_silent(const struct tsi_fetcher *fetcher, uint32_t peer);
+
 // Has a peer count as out of reach after so much silence. Without a call it is some seconds, and
 // longer if the peer's host still acknowledges what is sent.
 void tsi_fetcher_set_silence(struct tsi_fetcher *fetcher, uint64_t silence_ns);

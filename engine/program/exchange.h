@@ -147,7 +147,7 @@ enum tsi_attempt_end {
     TSI_ATTEMPT_FAILED,       // the task itself: the status and text say why
     TSI_ATTEMPT_FETCH_FAILED, // an input could not be had: `input` and `peer` say which and from
                               // whom
-    TSI_ATTEMPT_REFUSED,      // no memory for it now
+    TSI_ATTEMPT_REFUSED,      // no memory for it now; with TESS_EIO, because the disk is full
     TSI_ATTEMPT_RETRACTED,    // given back before it started, as asked
 };
 

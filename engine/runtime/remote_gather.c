@@ -17,8 +17,8 @@
 #define FETCHING_BYTES_MAX ((uint64_t)256 << 20)
 #define TAKEN_BATCH 512
 
-// Fetches of one job that may fail before it does, those that may for a wrong checksum, and the
-// pause after each.
+// The rounds of failed fetches after which a job fails, the number of wrong checksums after which
+// it does, and the pause after each round.
 #define FAILURES_MAX 300
 #define DAMAGES_MAX 8
 #define CUTS_MAX 3 // of one chunk that may for silence
@@ -124,7 +124,7 @@ note_taken(struct tsi_remote *remote, struct tsi_remote_job *job, uint32_t task)
 static void
 forget_wanted(struct tsi_remote_job *job, uint32_t task)
 {
-    if (job->failures == 0) {
+    if (job->ask_again_ns == 0) {
         return;
     }
     size_t kept = job->wanted_taken;
@@ -279,10 +279,13 @@ fetch_failed(struct tsi_remote *remote, struct tsi_remote_job *job, uint32_t tas
     if ((job->delivered[task / 64] >> task % 64 & 1) != 0) {
         return; // it came from elsewhere
     }
-    if (tsi_fetcher_is_cut(remote->fetcher) && !go_around(remote, job, task, peer, why)) {
+    // The scheduler has the chunks of a silent worker made again, or waits for it.
+    const bool is_excused = tsi_fetcher_is_silent(remote->fetcher, peer);
+    if (!is_excused && tsi_fetcher_is_cut(remote->fetcher) &&
+        !go_around(remote, job, task, peer, why)) {
         return;
     }
-    job->failures++;
+    job->failures += !is_excused && tsi_clock_ns() >= job->ask_again_ns ? 1 : 0;
     job->damages += was_damaged(remote) ? 1 : 0;
     if (job->failures > FAILURES_MAX || job->damages > DAMAGES_MAX ||
         !tsi_vec_push(&job->wanted, chunk)) {

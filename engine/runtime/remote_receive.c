@@ -256,7 +256,7 @@ note_memory(struct tsi_remote *remote, uint64_t bytes)
 }
 
 static void
-take_news(struct tsi_remote *remote, const struct tsi_peer_news *news)
+count_peer(struct tsi_remote *remote, const struct tsi_peer_news *news)
 {
     pthread_mutex_lock(&remote->lock);
     remote->worker_threads += news->is_there ? news->threads : 0u - news->threads;
@@ -269,6 +269,15 @@ take_news(struct tsi_remote *remote, const struct tsi_peer_news *news)
         remote->workers--;
     }
     pthread_mutex_unlock(&remote->lock);
+}
+
+static void
+take_news(struct tsi_remote *remote, const struct tsi_peer_news *news)
+{
+    // The news of a worker comes again when it falls silent or wakes.
+    if (!news->is_there || news->is_silent == tsi_fetcher_is_silent(remote->fetcher, news->peer)) {
+        count_peer(remote, news);
+    }
     if (news->is_there) {
         tsi_fetcher_meet(remote->fetcher, news, strcmp(news->host, remote->host) == 0, true);
     } else {

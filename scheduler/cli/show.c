@@ -43,6 +43,9 @@ write_activity(const json_t *worker, const char *key, struct tsi_text *out)
     if (strcmp(text_of(worker, "state"), "up") != 0) {
         tsi_text_add(out, "%s", text_of(worker, "state"));
     }
+    if (*text_of(worker, "set_aside_because") != '\0') {
+        tsi_text_add(out, " (%s)", text_of(worker, "set_aside_because"));
+    }
     if (*text_of(worker, "waits_for") != '\0') {
         tsi_text_add(out, "%swaits for %s", out->count > 0 ? ", " : "",
                      text_of(worker, "waits_for"));
@@ -207,6 +210,9 @@ write_totals(const json_t *status, struct tsi_text *out)
     if (chunks + tasks + calls > 0) {
         tsi_text_add(out, "; chunks lost %.0f, tasks retried %.0f, calls retried %.0f", chunks,
                      tasks, calls);
+    }
+    if (number_of(status, "tasks_repeated") > 0) {
+        tsi_text_add(out, "; overdue tasks repeated %.0f", number_of(status, "tasks_repeated"));
     }
     tsi_text_add(out, "\n");
 }

@@ -5,11 +5,16 @@
 
 #include "scheduler/core/sched.h"
 
+#include "scheduler/core/sched_fair.h"
 #include "scheduler/core/sched_lineage.h"
+#include "scheduler/core/sched_silent.h"
 #include "scheduler/core/sched_state.h"
 
 // Rounds of activating and assigning for one action asked for.
 enum { POLICY_ROUNDS_MAX = 1000 };
+
+// Workers compare ranks without wrapping around, so head starts need room below the first one.
+enum { RANK_FIRST = 1 << 24 };
 
 // This allows 100,000 messages a second that only free chunks, whatever the number of workers.
 static const uint64_t free_pause_ns = 10000;
@@ -18,8 +23,9 @@ struct tsi_sched_config
 tsi_sched_config_default(void)
 {
     return (struct tsi_sched_config){
-        .suspect_ns = UINT64_C(5000000000),
+        .suspect_ns = UINT64_C(1000000000),
         .lost_ns = UINT64_C(15000000000),
+        .overdue_ns = UINT64_C(500000000),
         .kills_max = 3,
         .retries_max = 2,
         .retry_pause_ns = UINT64_C(100000000),
@@ -46,6 +52,8 @@ tsi_sched_new(const struct tsi_sched_config *config)
     sched->frees_due_ns = UINT64_MAX;
     sched->free_pause_ns = free_pause_ns;
     sched->refused_due_ns = UINT64_MAX;
+    sched->health_due_ns = UINT64_MAX;
+    sched->rank_now = RANK_FIRST;
     sched->stripes.unused = TSI_STRIPE_NONE;
     sched->stripes.first = TSI_STRIPE_NONE;
     sched->stripes.last = TSI_STRIPE_NONE;
@@ -108,12 +116,10 @@ hear(struct tsi_sched *sched, uint32_t peer)
 {
     struct tsi_sched_worker *worker = tsi_sched_peer_worker(sched, peer);
     if (worker != NULL) {
-        worker->heard_ns = sched->now_ns;
         if (worker->suspect) {
-            worker->suspect = false;
-            worker->returned_ns = sched->now_ns;
-            tsi_sched_wake(sched, worker->slot);
+            tsi_sched_silent_end(sched, worker);
         }
+        worker->heard_ns = sched->now_ns;
     }
 }
 
@@ -165,6 +171,9 @@ tsi_sched_step(struct tsi_sched *sched, const struct tsi_sched_event *event)
 static void
 run_policy(struct tsi_sched *sched)
 {
+    if (sched->clients.count > 1 || sched->is_shared) {
+        tsi_sched_fair_review(sched);
+    }
     for (int i = 0; i < POLICY_ROUNDS_MAX; i++) {
         sched->policy_due = false;
         tsi_sched_lineage_run(sched);

@@ -25,10 +25,13 @@ struct tsi_sched;
 #define TSI_SCHED_COMMONS (UINT32_MAX - 1)
 
 struct tsi_sched_config {
-    // Silence after which a worker is suspected (gets nothing new) and lost (its tasks run
-    // elsewhere). 0: never, as in the embedded runtime.
+    // Silence after which a worker is suspected (sched_silent.h) and lost. 0: never, as in the
+    // embedded runtime.
     uint64_t suspect_ns;
     uint64_t lost_ns;
+    // How much longer than expected an attempt must take to be repeated (sched_repeat.h). 0: work
+    // is never repeated.
+    uint64_t overdue_ns;
     // A job fails when this many workers were lost while they ran the same task. It fails at once
     // if the task's function has certainly ended one, unless `retries_crashes` is set here or in
     // the task's operation.
@@ -100,6 +103,7 @@ struct tsi_sched_event {
             int threads;
             uint64_t memory_bytes;
             const char *name;
+            const char *host;     // for messages; NULL for the worker of an embedded session
             uint64_t spill_bytes; // of chunks that it may have on disk besides
             uint32_t delay_us;    // that a message to it and the answer take, at most; 0: none
             bool allows_pickle;
@@ -170,7 +174,9 @@ enum tsi_sched_action_kind {
     TSI_SCHED_JOB_PROGRESS,   // to a client, at most ten times a second
     TSI_SCHED_JOB_ENDED, // to a client, or to nobody if it is detached and its client has left; of
                          // a job with kept chunks it means that they are all there
-    TSI_SCHED_JOB_DROPPED, // nothing of the job is left: the program is the driver's again
+    TSI_SCHED_JOB_DROPPED,   // nothing of the job is left: the program is the driver's again
+    TSI_SCHED_WORKER_SILENT, // to all other members: stop fetching from the worker, or go on
+    TSI_SCHED_WORKER_ASIDE,  // to nobody: the worker has been set aside (sched_health.h)
 };
 
 // A target chunk and who has it. `data` as in a completion.
@@ -200,6 +206,7 @@ struct tsi_sched_action {
         struct {
             const char *text;
         } drop_worker;
+        bool is_silent;
         struct {
             uint64_t token;
         } accepted;

@@ -20,6 +20,7 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "scheduler/core/sched_active.h"
+#include "scheduler/core/sched_fair.h"
 #include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_order.h"
 #include "scheduler/core/sched_place.h"
@@ -75,8 +76,12 @@ choose_worker(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, u
             return slot;
         }
     }
-    return tsi_sched_walk_has_deps(job, op) ? tsi_sched_place_best(sched, job, op, task)
-                                            : TSI_SLOT_NONE;
+    const uint32_t best = tsi_sched_walk_has_deps(job, op)
+                              ? tsi_sched_place_best(sched, job, op, task)
+                              : TSI_SLOT_NONE;
+    const bool moves = sched->is_shared && !is_new && best != TSI_SLOT_NONE &&
+                       tsi_sched_fair_should_move(sched, job, op, task, best);
+    return moves ? TSI_SLOT_NONE : best;
 }
 
 // A task of which all inputs are there finds its place. With `is_new` it may go into a stripe,
@@ -320,7 +325,7 @@ static void
 catch_up(struct tsi_sched *sched, struct tsi_sched_job *job)
 {
     if (job->counts[TSI_TASK_QUEUED] == 0) {
-        const uint32_t front = tsi_sched_ready_front(sched);
+        const uint32_t front = tsi_sched_fair_front(sched, job);
         const bool is_idle = job->counts[TSI_TASK_WAITING] + job->counts[TSI_TASK_ASSIGNED] == 0;
         if (is_idle || tsi_sched_rank_before(job->next_rank, front)) {
             job->next_rank = front;
@@ -333,8 +338,10 @@ static uint32_t
 new_rank(struct tsi_sched_job *job, uint32_t op)
 {
     const uint32_t rank = job->next_rank;
-    const uint32_t steps = job->ops[op].duration_us / RANK_US;
-    job->next_rank += steps < 1 ? 1 : steps < RANK_STEPS_MAX ? steps : RANK_STEPS_MAX;
+    const uint32_t time = job->ops[op].duration_us / RANK_US;
+    const uint32_t steps = time < 1 ? 1 : time < RANK_STEPS_MAX ? time : RANK_STEPS_MAX;
+    job->next_rank += steps;
+    job->head_start -= steps < job->head_start ? steps : job->head_start;
     return rank;
 }
 

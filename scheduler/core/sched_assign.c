@@ -16,10 +16,13 @@
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
 #include "scheduler/core/sched_broadcast.h"
+#include "scheduler/core/sched_fair.h"
 #include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_link.h"
 #include "scheduler/core/sched_pickle.h"
 #include "scheduler/core/sched_place.h"
+#include "scheduler/core/sched_share.h"
+#include "scheduler/core/sched_silent.h"
 #include "scheduler/core/sched_steal.h"
 #include "scheduler/core/sched_trouble.h"
 
@@ -49,10 +52,11 @@ has_room(uint64_t whole, uint64_t taken, uint64_t bytes)
 
 // What tasks need has to fit the memory; what the worker holds besides may be on its disk.
 static bool
-fits(const struct tsi_sched_worker *worker, uint64_t bytes)
+fits(const struct tsi_sched *sched, const struct tsi_sched_worker *worker, uint64_t bytes)
 {
     const uint64_t taken = worker->held_bytes + worker->reserved_bytes;
-    const uint64_t all = tsi_saturate_add(worker->memory_bytes, worker->spill_bytes);
+    const uint64_t all =
+        tsi_saturate_add(worker->memory_bytes, tsi_sched_share_disk_bytes(sched, worker));
     return worker->outstanding == 0 ||
            (has_room(worker->memory_bytes, worker->reserved_bytes, bytes) &&
             has_room(all, taken, bytes));
@@ -81,6 +85,10 @@ is_early(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
     if (op->waits > 0) {
         return !may_wait(worker, op, bytes);
     }
+    if (sched->is_shared && tsi_sched_worker_busy(worker) >= (uint32_t)worker->threads &&
+        tsi_sched_fair_is_long(worker, op)) {
+        return true;
+    }
     // Beside reads from a server, a task that is held back would delay those after it.
     return most > 0 && bytes - fetched_bytes > most && worker->waiting == 0 &&
            worker->outstanding >= (uint32_t)worker->threads;
@@ -97,6 +105,10 @@ estimate(const struct tsi_sched_op *op, const struct tsi_sched_worker *worker, u
     if ((op->gathers || !op->is_measured) && filling_us > op->duration_us &&
         filling_us > UNKNOWN_US) {
         return (uint32_t)tsi_number_smaller_u64(filling_us, UINT32_MAX);
+    }
+    if (tsi_sched_pace_is_slow(&worker->pace)) {
+        const double slow_us = op->duration_us * tsi_sched_pace_factor(&worker->pace);
+        return (uint32_t)tsi_number_smaller_u64((uint64_t)slow_us + UNKNOWN_US, UINT32_MAX);
     }
     if (op->is_measured || op->duration_us > UNKNOWN_US) {
         return op->duration_us;
@@ -124,7 +136,9 @@ record_assignment(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         .is_apart = job->attempts.count > 0 && tsi_sched_trouble_get(job, task).is_apart,
         .waits = job->ops[op].waits > 0,
         .gathers = job->ops[op].gathers,
+        .is_long = tsi_sched_fair_is_long(worker, &job->ops[op]),
         .bytes = bytes,
+        .since_ns = sched->now_ns,
     };
     if (worker->outstanding == 0 && worker->delay_us > 0) {
         worker->delay_sequence = attempt.sequence;
@@ -155,23 +169,28 @@ record_assignment(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     return true;
 }
 
-// Leaves a task to a worker that can have its inputs, if this one cannot.
-static bool
-steer_away(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
-           const struct tsi_sched_pick *pick, uint32_t op)
+// The slot of the worker to which a task should go instead, or TSI_SLOT_NONE: one that has an input
+// and is silent, one that can have the inputs, or one on which the task has not failed.
+static uint32_t
+find_other_worker(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+                  const struct tsi_sched_pick *pick, uint32_t op)
 {
-    if (pick->source == TSI_PICK_STEERED ||
-        tsi_sched_link_reaches(sched, pick->job, op, pick->task, worker)) {
-        return false;
+    struct tsi_sched_job *job = pick->job;
+    uint32_t slot = TSI_SLOT_NONE;
+    if (pick->source == TSI_PICK_STEERED) {
+        return slot;
     }
-    const uint32_t slot = tsi_sched_place_roomiest(sched, pick->job, op, pick->task, 0);
-    if (slot == TSI_SLOT_NONE || slot == worker->slot) {
-        return false;
+    if (sched->silent_count > 0) {
+        slot = tsi_sched_silent_holder(sched, job, op, pick->task);
     }
-    if (!tsi_sched_ready_steer(sched, pick->job, pick->task, slot)) {
-        tsi_sched_job_doom_memory(sched, pick->job);
+    if (slot == TSI_SLOT_NONE && sched->links.count > 0 &&
+        !tsi_sched_link_reaches(sched, job, op, pick->task, worker)) {
+        slot = tsi_sched_place_roomiest(sched, job, op, pick->task, 0);
     }
-    return true;
+    if (slot == TSI_SLOT_NONE && job->failures.count > 0) {
+        slot = tsi_sched_health_find_better(sched, worker, job, pick->task);
+    }
+    return slot != worker->slot ? slot : TSI_SLOT_NONE;
 }
 
 // Leaves a task to any other worker. If it is left to them already, or must go to this one, the
@@ -196,10 +215,67 @@ note_fetches(struct tsi_sched *sched, struct tsi_sched_worker *worker,
              const struct tsi_sched_missing *missing)
 {
     const uint32_t sequence = worker->attempts.items[worker->attempt_last].sequence;
+    worker->attempts.items[worker->attempt_last].fetches = true;
     tsi_sched_steal_begin_fetch(sched, worker, sequence, missing->bytes);
     if (missing->broadcast.key != 0) {
         tsi_sched_broadcast_begin(sched, worker, missing->broadcast, sequence);
     }
+}
+
+// Whether a worker that is short of memory should leave the task to others. It keeps those whose
+// inputs it holds, unless they add to a persisted array.
+static bool
+should_decline(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+               const struct tsi_sched_pick *pick, uint32_t op)
+{
+    const bool is_own =
+        pick->source == TSI_PICK_STEERED ||
+        (pick->source == TSI_PICK_OWN && pick->job->ops[op].target_mode != TSI_TARGET_KEEP);
+    return !is_own && tsi_sched_share_is_full(sched, worker, pick->job);
+}
+
+// Decides whether a task should run on another worker. If so, it returns true and sets `*outcome`.
+static bool
+pass_on(struct tsi_sched *sched, struct tsi_sched_worker *worker, const struct tsi_sched_pick *pick,
+        uint32_t op, enum outcome *outcome)
+{
+    struct tsi_sched_job *job = pick->job;
+    *outcome = GIVEN;
+    if (!tsi_sched_pickle_admits(worker, job)) {
+        tsi_sched_pickle_pass_on(sched, worker, pick);
+        return true;
+    }
+    const uint32_t other = find_other_worker(sched, worker, pick, op);
+    if (other != TSI_SLOT_NONE) {
+        tsi_sched_ready_take(sched, worker, pick);
+        if (!tsi_sched_ready_steer(sched, job, pick->task, other)) {
+            tsi_sched_job_doom_memory(sched, job);
+        }
+        return true;
+    }
+    if ((worker->apart > 0 || job->attempts.count > 0) &&
+        tsi_sched_blame_separates(sched, worker, job, pick->task)) {
+        *outcome = leave_to_others(sched, worker, pick);
+        return true;
+    }
+    if (sched->worker_count > 1 && should_decline(sched, worker, pick, op)) {
+        *outcome = pick->source == TSI_PICK_OWN ? leave_to_others(sched, worker, pick) : NOTHING;
+        tsi_sched_share_decline(sched, worker, job);
+        return true;
+    }
+    return false;
+}
+
+static enum tsi_sched_steal
+choose_steal(const struct tsi_sched_worker *worker)
+{
+    if (worker->declined_job != TSI_JOB_NONE) {
+        return TSI_STEAL_NOTHING;
+    }
+    if (tsi_sched_worker_busy(worker) < (uint32_t)worker->threads) {
+        return TSI_STEAL_ALL;
+    }
+    return tsi_sched_link_is_long(worker->delay_us) ? TSI_STEAL_STRIPES : TSI_STEAL_NOTHING;
 }
 
 // Gives a worker the best task there is for it.
@@ -207,25 +283,14 @@ static enum outcome
 give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 {
     struct tsi_sched_pick pick;
-    const enum tsi_sched_steal steal =
-        tsi_sched_worker_busy(worker) < (uint32_t)worker->threads ? TSI_STEAL_ALL
-        : tsi_sched_link_is_long(worker->delay_us)                ? TSI_STEAL_STRIPES
-                                                                  : TSI_STEAL_NOTHING;
-    if (!tsi_sched_ready_peek(sched, worker, steal, &pick)) {
+    if (!tsi_sched_ready_peek(sched, worker, choose_steal(worker), &pick)) {
         return NOTHING;
     }
     struct tsi_sched_job *job = pick.job;
     const uint32_t op = tsi_sched_job_op(job, pick.task);
-    if (!tsi_sched_pickle_admits(worker, job)) {
-        tsi_sched_pickle_pass_on(sched, worker, &pick);
-        return GIVEN;
-    }
-    if (sched->links.count > 0 && steer_away(sched, worker, &pick, op)) {
-        return GIVEN;
-    }
-    if ((worker->apart > 0 || job->attempts.count > 0) &&
-        tsi_sched_blame_separates(sched, worker, job, pick.task)) {
-        return leave_to_others(sched, worker, &pick);
+    enum outcome outcome;
+    if (pass_on(sched, worker, &pick, op, &outcome)) {
+        return outcome;
     }
     const size_t location_first = worker->locations.count;
     struct tsi_sched_missing missing = {0};
@@ -238,7 +303,7 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
         worker->locations.count = location_first;
         return NOTHING;
     }
-    if (!listed || !fits(worker, bytes)) {
+    if (!listed || !fits(sched, worker, bytes)) {
         worker->locations.count = location_first;
         if (listed) {
             worker->unfit = (struct tsi_sched_unfit){job->id, op, worker->next_sequence};
@@ -306,7 +371,7 @@ fill(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t most, bo
     const uint32_t waiting_max = worker->waiting + (uint32_t)worker->threads;
     bool any = false;
     while (worker->outstanding < most && worker->waiting < waiting_max &&
-           !is_busy_for_long(worker)) {
+           !is_busy_for_long(worker) && !(sched->is_shared && tsi_sched_fair_is_occupied(worker))) {
         const enum outcome outcome = give_next(sched, worker);
         if (outcome == GIVEN) {
             any = true;
@@ -355,6 +420,7 @@ tsi_sched_assign_run(struct tsi_sched *sched)
 {
     bool any = false;
     tsi_sched_broadcast_wake(sched);
+    tsi_sched_share_review(sched);
     sched->steals_pay = sched->splits_pay = true;
     const bool has_offer = sched->has_offer;
     sched->has_offer = false;

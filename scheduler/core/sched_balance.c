@@ -23,20 +23,27 @@ find_newest(const struct tsi_sched_worker *worker)
     return at;
 }
 
+bool
+tsi_sched_assign_retract(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t at)
+{
+    struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
+    if (attempt->retracting || !tsi_vec_push(&worker->retracts, attempt->sequence)) {
+        return false;
+    }
+    attempt->retracting = true;
+    worker->retracting++;
+    tsi_sched_bits_set(sched->outbox.items, worker->slot);
+    return true;
+}
+
 // Asks for the newest attempt of a worker that is not running and was not asked for; false if there
 // is none.
 static bool
 retract_one(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 {
     const uint32_t at = find_newest(worker);
-    if (at == TSI_ATTEMPT_NONE || tsi_sched_worker_may_run(worker, at) ||
-        !tsi_vec_push(&worker->retracts, worker->attempts.items[at].sequence)) {
-        return false;
-    }
-    worker->attempts.items[at].retracting = true;
-    worker->retracting++;
-    tsi_sched_bits_set(sched->outbox.items, worker->slot);
-    return true;
+    return at != TSI_ATTEMPT_NONE && !tsi_sched_worker_may_run(worker, at) &&
+           tsi_sched_assign_retract(sched, worker, at);
 }
 
 // How long the newest task of a worker takes, by what is known now.
@@ -45,7 +52,8 @@ newest_us(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
 {
     const struct tsi_sched_attempt *newest = &worker->attempts.items[worker->attempt_last];
     struct tsi_sched_job *job = sched->jobs.items[newest->job_slot];
-    return job->ops[tsi_sched_job_op(job, newest->task)].duration_us;
+    const uint32_t usual_us = job->ops[tsi_sched_job_op(job, newest->task)].duration_us;
+    return (uint64_t)(usual_us * tsi_sched_pace_factor(&worker->pace));
 }
 
 // Whether the newest task of a worker cuts a chunk, which is done where the chunk is, or gathers
@@ -88,6 +96,16 @@ is_worth_moving(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
                                 worker);
 }
 
+uint32_t
+tsi_sched_assign_idle_threads(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
+{
+    const uint64_t *starving = sched->starving[TSI_NEEDS_RESERVE].items;
+    const bool starves = (starving[worker->slot / 64] >> (worker->slot % 64) & 1) != 0;
+    return starves && !worker->is_blocked && worker->outstanding < (uint32_t)worker->threads
+               ? (uint32_t)worker->threads - worker->outstanding
+               : 0;
+}
+
 // Counts the tasks that workers that found nothing could run, and those that others were asked for
 // already. Returns one of the idle workers, or NULL.
 static const struct tsi_sched_worker *
@@ -98,14 +116,13 @@ count_idle(const struct tsi_sched *sched, uint32_t *idle, uint32_t *asked)
     *asked = 0;
     for (size_t i = 0; i < sched->workers.count; i++) {
         const struct tsi_sched_worker *worker = sched->workers.items[i];
-        const bool starves =
-            (sched->starving[TSI_NEEDS_RESERVE].items[i / 64] >> (i % 64) & 1) != 0;
-        if (worker->peer != TSI_PEER_NONE && !worker->is_sidelined) {
+        if (worker->peer != TSI_PEER_NONE && !worker->suspect &&
+            !tsi_sched_worker_is_avoided(worker)) {
             *asked += worker->retracting;
         }
-        if (starves && !worker->is_blocked && tsi_sched_worker_is_open(sched, worker) &&
-            worker->outstanding < (uint32_t)worker->threads) {
-            *idle += (uint32_t)worker->threads - worker->outstanding;
+        const uint32_t threads = tsi_sched_assign_idle_threads(sched, worker);
+        if (threads > 0 && tsi_sched_worker_is_open(sched, worker)) {
+            *idle += threads;
             thief = worker;
         }
     }
@@ -153,16 +170,21 @@ tsi_sched_assign_balance(struct tsi_sched *sched)
 }
 
 void
-tsi_sched_assign_retract_all(struct tsi_sched *sched, struct tsi_sched_worker *worker)
+tsi_sched_assign_withdraw(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 {
-    uint32_t at = worker->attempt_first;
-    for (; at != TSI_ATTEMPT_NONE; at = worker->attempts.items[at].next) {
-        struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
-        if (attempt->retracting || !tsi_vec_push(&worker->retracts, attempt->sequence)) {
-            continue;
-        }
-        attempt->retracting = true;
-        worker->retracting++;
-        tsi_sched_bits_set(sched->outbox.items, worker->slot);
+    tsi_sched_ready_disown(sched, worker);
+    sched->policy_due = true;
+    const bool has_unasked = worker->retracting < worker->outstanding;
+    for (uint32_t at = worker->attempt_first; at != TSI_ATTEMPT_NONE && has_unasked;
+         at = worker->attempts.items[at].next) {
+        (void)tsi_sched_assign_retract(sched, worker, at);
     }
+}
+
+void
+tsi_sched_assign_pause(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint64_t ns)
+{
+    worker->refused_until_ns = sched->now_ns + ns;
+    sched->refused_due_ns = tsi_number_smaller_u64(sched->refused_due_ns, worker->refused_until_ns);
+    sched->policy_due = true;
 }

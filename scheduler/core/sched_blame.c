@@ -13,7 +13,6 @@
 #include <stdio.h>
 
 #include "engine/base/planted.h"
-#include "engine/program/user.h"
 #include "scheduler/core/sched_state.h"
 #include "scheduler/core/sched_trouble.h"
 
@@ -118,6 +117,9 @@ tsi_sched_blame(struct tsi_sched *sched, const struct tsi_sched_worker *worker, 
          at = worker->attempts.items[at].next) {
         const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
         struct tsi_sched_job *job = sched->jobs.items[attempt->job_slot];
+        if (!tsi_sched_task_is_pending(tsi_sched_task_state(&job->tasks[attempt->task]))) {
+            continue; // its repeat has succeeded
+        }
         if (suspects.count > 0 ? is_among(suspects, tsi_key_of(job->id, attempt->task))
                                : tsi_sched_worker_may_run(worker, at)) {
             blame(sched, job, attempt->task, worker, text, verdict);
@@ -128,7 +130,7 @@ tsi_sched_blame(struct tsi_sched *sched, const struct tsi_sched_worker *worker, 
 static bool
 calls_user(struct tsi_sched_job *job, uint32_t task)
 {
-    return tsi_user_is_called(&job->program->ops[tsi_sched_job_op(job, task)]);
+    return job->ops[tsi_sched_job_op(job, task)].calls_user;
 }
 
 bool

@@ -55,8 +55,7 @@ tsi_sched_blocked_relieve(struct tsi_sched *sched)
         struct tsi_sched_worker *worker = sched->workers.items[i];
         if (worker->peer != TSI_PEER_NONE && worker->is_blocked && !worker->is_sidelined) {
             worker->is_sidelined = true;
-            tsi_sched_ready_disown(sched, worker);
-            tsi_sched_assign_retract_all(sched, worker);
+            tsi_sched_assign_withdraw(sched, worker);
             any = true;
         }
     }

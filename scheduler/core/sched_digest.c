@@ -28,6 +28,9 @@ mix_worker(uint64_t hash, const struct tsi_sched_worker *worker)
     hash = tsi_hash_add(hash, worker->heard_ns);
     hash = tsi_hash_add(hash, worker->returned_ns);
     hash = tsi_hash_add(hash, worker->refused_until_ns);
+    hash = tsi_hash_add(hash, worker->health.aside_until_ns);
+    hash = tsi_hash_add(hash, (uint64_t)worker->health.failures << 32 | worker->declined_job);
+    hash = tsi_hash_add(hash, worker->disk_full_until_ns);
     hash =
         tsi_hash_add(hash, (worker->suspect ? 1U : 0U) | (worker->draining ? 2U : 0U) |
                                (worker->drained_told ? 4U : 0U) | (worker->drained_due ? 8U : 0U) |
@@ -43,7 +46,8 @@ mix_worker(uint64_t hash, const struct tsi_sched_worker *worker)
         const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
         hash = tsi_hash_add(hash, (uint64_t)attempt->sequence << 32 | attempt->task);
         hash = tsi_hash_add(hash, (uint64_t)attempt->job_slot << 32 | attempt->rank);
-        hash = tsi_hash_add(hash, (attempt->retracting ? 1U : 0U) | (attempt->has_copy ? 2U : 0U));
+        hash = tsi_hash_add(hash, (attempt->retracting ? 1U : 0U) | (attempt->has_copy ? 2U : 0U) |
+                                      (attempt->is_superseded ? 4U : 0U));
         at = attempt->next;
     }
     hash = tsi_hash_add(hash, worker->frees.count - worker->frees_sent);

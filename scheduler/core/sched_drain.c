@@ -260,9 +260,8 @@ tsi_sched_drain_run(struct tsi_sched *sched)
     }
 }
 
-// A worker has a copy of one chunk.
-static void
-on_copy(struct tsi_sched *sched, struct tsi_sched_worker *worker, tsi_key key)
+void
+tsi_sched_drain_copied(struct tsi_sched *sched, struct tsi_sched_worker *worker, tsi_key key)
 {
     const struct tsi_sched_copy *copy = find_copy(sched, key);
     struct tsi_sched_worker *from = NULL;
@@ -317,6 +316,6 @@ tsi_sched_on_copied(struct tsi_sched *sched, const struct tsi_sched_event *event
         return;
     }
     for (size_t i = 0; i < event->copied.count; i++) {
-        on_copy(sched, worker, event->copied.keys[i]);
+        tsi_sched_drain_copied(sched, worker, event->copied.keys[i]);
     }
 }

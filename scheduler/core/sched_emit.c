@@ -184,15 +184,33 @@ emit_refused(struct tsi_sched *sched, struct tsi_sched_action *action)
     return true;
 }
 
+// Tells of a change in the state of a worker; false if there is none.
 static bool
-emit_drained(struct tsi_sched *sched, struct tsi_sched_action *action)
+emit_state(struct tsi_sched_worker *worker, struct tsi_sched_action *action)
+{
+    if (worker->drained_due) {
+        worker->drained_due = false;
+        action->kind = TSI_SCHED_WORKER_DRAINED;
+    } else if (worker->suspect != worker->is_told_silent) {
+        action->kind = TSI_SCHED_WORKER_SILENT;
+        action->is_silent = worker->is_told_silent = worker->suspect;
+    } else if (worker->health.aside_until_ns > worker->told_aside_ns) {
+        worker->told_aside_ns = worker->health.aside_until_ns;
+        action->kind = TSI_SCHED_WORKER_ASIDE;
+    } else {
+        return false;
+    }
+    action->peer = worker->peer;
+    action->job = TSI_JOB_NONE;
+    return true;
+}
+
+static bool
+emit_states(struct tsi_sched *sched, struct tsi_sched_action *action)
 {
     for (size_t i = 0; i < sched->workers.count; i++) {
         struct tsi_sched_worker *worker = sched->workers.items[i];
-        if (worker->peer != TSI_PEER_NONE && worker->drained_due) {
-            worker->drained_due = false;
-            action->kind = TSI_SCHED_WORKER_DRAINED;
-            action->peer = worker->peer;
+        if (worker->peer != TSI_PEER_NONE && emit_state(worker, action)) {
             return true;
         }
     }
@@ -378,7 +396,7 @@ tsi_sched_emit(struct tsi_sched *sched, struct tsi_sched_action *action)
             return true;
         }
     }
-    if (emit_drained(sched, action)) {
+    if (emit_states(sched, action)) {
         return true;
     }
     sched->emit_due = false;

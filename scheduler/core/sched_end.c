@@ -23,8 +23,8 @@ drop_attempts(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t
         const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
         const uint32_t next = attempt->next;
         if (attempt->job_slot == job_slot) {
+            sched->tasks_assigned -= attempt->is_superseded ? 0 : 1;
             tsi_sched_worker_remove_attempt(worker, at);
-            sched->tasks_assigned--;
             tsi_sched_wake(sched, worker->slot);
         }
         at = next;

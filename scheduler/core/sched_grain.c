@@ -94,6 +94,13 @@ tsi_sched_grain_init(struct tsi_sched_job *job, const struct tsi_streams_op *str
         }
     }
     grain->reads_kept = kept_bytes > grain->source_bytes / KEPT_PART;
+    for (int i = 0; i < job->program->op_count; i++) {
+        const struct tsi_sched_op *op = &job->ops[i];
+        if (op->target_mode == TSI_TARGET_KEEP ||
+            (op->work == TSI_WORK_KEPT && grain->reads_kept)) {
+            grain->kept_chunk_bytes = tsi_number_larger_u64(grain->kept_chunk_bytes, op->bytes_max);
+        }
+    }
     if (grain->border_bytes < BORDER_BYTES_MIN || grain->source_bytes == 0) {
         grain->border_bytes = 0;
     }

@@ -21,8 +21,10 @@ struct tsi_sched_grain {
     uint64_t border_bytes; // that a border between two stripes may move; 0: too few to matter
     uint64_t source_bytes; // of all tasks that go into stripes
     uint64_t source_count;
-    bool keeps;      // the job persists large chunks
-    bool reads_kept; // or streams through such
+    uint64_t
+        kept_chunk_bytes; // the largest chunk that it persists or streams from a persisted array
+    bool keeps;           // the job persists large chunks
+    bool reads_kept;      // or streams through such
 
     // For the present workers.
     uint32_t workers;

@@ -128,23 +128,40 @@ tsi_sched_inputs_locate(struct tsi_sched *sched, struct tsi_sched_worker *worker
     return true;
 }
 
-// The claims of the task on its inputs are not dropped yet, so these are there, unless they were
-// lost since. In that case the copy is of no use.
+// A superseded attempt may end after its job has let go of the persisted arrays that it read.
+static void
+adopt_unlinked(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+               const struct tsi_sched_walk *walk, uint32_t dep)
+{
+    const struct tsi_chunk_op *alias = &walk->job->program->ops[walk->op];
+    if (measure_excerpt(walk, dep) == 0) {
+        const uint32_t task = alias->kept.base + (dep - alias->task_base);
+        tsi_sched_drain_copied(sched, worker, tsi_key_of((uint32_t)alias->kept.job, task));
+    }
+}
+
+// An input is not there if it was lost meanwhile, or if a repeat of the task has ended its claim.
+// In that case the copy is of no use.
 void
 tsi_sched_inputs_adopt(struct tsi_sched *sched, struct tsi_sched_worker *worker,
-                       struct tsi_sched_job *job, uint32_t op, uint32_t task)
+                       struct tsi_sched_job *job, uint32_t op, uint32_t task, bool is_doubted)
 {
     struct tsi_sched_walk walk;
     uint32_t dep = 0;
     tsi_sched_walk_deps(&walk, job, op, task);
     while (tsi_sched_walk_next_dep(&walk, &dep)) {
+        if (job->ops[walk.op].work == TSI_WORK_KEPT &&
+            job->ops[walk.op].kept_slot == TSI_SLOT_NONE) {
+            adopt_unlinked(sched, worker, &walk, dep);
+            continue;
+        }
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
         const bool is_there = tsi_sched_task_is_there(chunk.record);
         if ((is_there && tsi_sched_chunk_is_at(sched, chunk.record, worker->slot)) ||
             measure_excerpt(&walk, dep) > 0) {
             continue;
         }
-        if (!is_there) {
+        if (!is_there || is_doubted) {
             tsi_sched_chunk_stray(sched, &chunk, worker->slot);
         } else if (!tsi_sched_worker_know(worker, chunk.job) ||
                    !tsi_sched_chunk_add(sched, &chunk, worker->slot)) {

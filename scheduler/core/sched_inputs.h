@@ -21,8 +21,9 @@ bool tsi_sched_inputs_locate(struct tsi_sched *sched, struct tsi_sched_worker *w
                              struct tsi_sched_job *job, uint32_t op, uint32_t task,
                              struct tsi_sched_missing *missing);
 
-// Notes that a worker holds the inputs of a task that it has finished.
+// Notes that a worker holds the inputs of a task that it has finished. If `is_doubted`, it may
+// have been told to free them meanwhile, so it is told again instead.
 void tsi_sched_inputs_adopt(struct tsi_sched *sched, struct tsi_sched_worker *worker,
-                            struct tsi_sched_job *job, uint32_t op, uint32_t task);
+                            struct tsi_sched_job *job, uint32_t op, uint32_t task, bool is_doubted);
 
 #endif

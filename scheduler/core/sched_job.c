@@ -12,6 +12,7 @@
 #include "engine/base/check.h"
 #include "engine/base/text.h"
 #include "engine/program/move.h"
+#include "engine/program/user.h"
 #include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_order.h"
 #include "scheduler/core/sched_pickle.h"
@@ -57,15 +58,26 @@ active_bytes(const struct tsi_sched_job *job)
            sizeof *job->active;
 }
 
-// Whether it is fair to take every chunk of the operation for the largest one.
+// Whether it is fair to take each of the `count` chunks of a grid for the largest one.
 static bool
-is_even(const struct tsi_chunk_op *op)
+is_even(const struct tsi_grid *grid, uint32_t count)
 {
-    const int64_t elements = tsi_grid_element_count(&op->array);
-    const int64_t largest = tsi_grid_chunk_elements_max(&op->array);
+    const int64_t elements = tsi_grid_element_count(grid);
+    const int64_t largest = tsi_grid_chunk_elements_max(grid);
     int64_t most = 0;
-    return !tsi_mul_i64(largest, (int64_t)op->task_count, &most) || elements < 0 ||
-           most / 2 <= elements;
+    return !tsi_mul_i64(largest, (int64_t)count, &most) || elements < 0 || most / 2 <= elements;
+}
+
+// Whether all tasks of the operation do about the same arithmetic, and touch no file.
+static bool
+is_regular(const struct tsi_program *program, const struct tsi_chunk_op *op)
+{
+    bool regular = (op->work == TSI_WORK_TILE || op->work == TSI_WORK_MATMUL) &&
+                   op->temporary == NULL && is_even(&op->loop, op->task_count);
+    for (int i = 0; i < op->input_count && regular; i++) {
+        regular = program->ops[op->inputs[i].op].work != TSI_WORK_FILE;
+    }
+    return regular;
 }
 
 static void
@@ -80,7 +92,9 @@ describe_op(struct tsi_sched_job *job, uint32_t i)
     info->is_read_again = tsi_chunk_op_is_read_again(op);
     info->target_mode = TSI_SCHED_NO_TARGET;
     info->waits = (uint8_t)tsi_chunk_op_waits(job->program, op);
-    info->is_even = is_even(op);
+    info->is_even = is_even(&op->array, op->task_count);
+    info->calls_user = tsi_user_is_called(op);
+    info->is_regular = is_regular(job->program, op);
     info->bytes_max = tsi_chunk_op_bytes_max(op);
     info->workspace = tsi_chunk_op_workspace_max(job->program, op);
     info->duration_us = cost_us < UINT32_MAX / 2 ? (uint32_t)cost_us + 1 : UINT32_MAX / 2;
@@ -244,6 +258,7 @@ tsi_sched_job_free(struct tsi_sched_job *job)
     tsi_vec_fini(&job->deaths);
     tsi_map_fini(&job->checksums);
     tsi_map_fini(&job->attempts);
+    tsi_map_fini(&job->failures);
     tsi_map_fini(&job->fetch_failures);
     tsi_free(job);
 }

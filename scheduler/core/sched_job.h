@@ -15,6 +15,7 @@
 #include "engine/program/program.h"
 #include "engine/program/traversal.h"
 #include "scheduler/core/sched_grain.h"
+#include "scheduler/core/sched_pace.h"
 #include "scheduler/core/sched_task.h"
 
 struct tsi_sched;
@@ -32,15 +33,18 @@ struct tsi_sched_op {
     uint32_t edge_count;
     uint32_t input_first; // of `inputs` of the job: whether input i is an identity
     uint8_t work;
-    uint8_t target_mode;  // or TSI_SCHED_NO_TARGET
-    bool is_even;         // all chunks are taken to have bytes_max
-    bool cuts;            // a task makes a part of its chunks, and does nothing else (move.h)
-    bool gathers;         // several such parts
-    bool reads_parts;     // some of its inputs may be excerpts
-    bool is_source;       // it has no streams as inputs (streams.h)
-    bool is_root;         // likewise from streams.h
-    bool is_read_again;   // another pass reads the same store
-    uint8_t waits;        // tasks that may wait for a server for each thread; 0: they do not wait
+    uint8_t target_mode; // or TSI_SCHED_NO_TARGET
+    bool is_even;        // all chunks are taken to have bytes_max
+    bool cuts;           // a task makes a part of its chunks, and does nothing else (move.h)
+    bool gathers;        // several such parts
+    bool reads_parts;    // some of its inputs may be excerpts
+    bool is_source;      // it has no streams as inputs (streams.h)
+    bool is_root;        // likewise from streams.h
+    bool is_read_again;  // another pass reads the same store
+    uint8_t waits;       // tasks that may wait for a server for each thread; 0: they do not wait
+    bool calls_user;     // its tasks run a user's function
+    bool is_regular;     // the cost of its tasks does not depend on their data
+    struct tsi_sched_norm norm;
     bool is_measured;     // duration_us is not only from the cost model
     uint32_t duration_us; // of its tasks, averaged; from the cost model at first
     uint32_t kept_slot;   // of the job that made the chunks, if KEPT
@@ -122,7 +126,9 @@ struct tsi_sched_job {
     uint32_t open_stripe; // takes more tasks, or TSI_STRIPE_NONE; it may have an owner already
     struct tsi_sched_stripe_length stripe_length; // that was asked for last
     struct tsi_sched_grain grain;
-    uint32_t next_rank; // of the next task that is opened
+    uint32_t next_rank;  // of the next task that is opened
+    uint32_t head_start; // the ranks that are left of it (sched_fair.h)
+    bool has_begun;      // it has been given its first rank
 
     struct tsi_sched_task *tasks;
     uint64_t *retired;   // one bit a task: nobody will need it, unless a chunk is lost
@@ -155,6 +161,8 @@ struct tsi_sched_job {
 
     struct tsi_map checksums;      // of the chunks of checked operations, by task
     struct tsi_map attempts;       // trouble of tasks
+    struct tsi_map failures;       // where tasks have failed (sched_health.c)
+    uint32_t give_ups;             // how often its chunks on a silent worker were given up
     struct tsi_map fetch_failures; // by task and slot of the holder: reports
     TSI_VEC(struct tsi_sched_death) deaths;
     TSI_VEC(struct tsi_sched_waiter) waiters; // emptied when no chunk is awaited
@@ -164,6 +172,7 @@ struct tsi_sched_job {
     uint64_t tasks_total;
     uint64_t tasks_done;
     uint64_t tasks_run;
+    uint64_t work_us;                      // the time of those that succeeded
     uint64_t peak_bytes;                   // of workers that left, and of all once it has ended
     uint64_t peak_bytes_measured;          // as workers reported it
     TSI_VEC(struct tsi_worker_peak) peaks; // each worker's, likewise; the names are the job's

@@ -28,9 +28,12 @@ tsi_sched_lost_attempt(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     struct tsi_sched_job *job = sched->jobs.items[gone.job_slot];
     const uint32_t op = tsi_sched_job_op(job, gone.task);
     tsi_sched_worker_remove_attempt(worker, attempt);
-    sched->tasks_assigned--;
     tsi_sched_wake(sched, worker->slot);
-    tsi_sched_job_move(job, op, gone.task, to);
+    sched->drain_due = sched->drain_due || gone.is_superseded;
+    if (!gone.is_superseded) {
+        sched->tasks_assigned--;
+        tsi_sched_job_move(job, op, gone.task, to);
+    }
 }
 
 // The users of a chunk that is not there any more wait for it. Gives the lowest rank of those that
@@ -142,6 +145,14 @@ forget_holder(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
     }
 }
 
+void
+tsi_sched_lost_holder(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
+                      struct tsi_sched_worker *holder)
+{
+    tsi_sched_chunk_tell_free(sched, holder->slot, tsi_key_of(job->id, task));
+    forget_holder(sched, job, task, holder->slot);
+}
+
 // The worker gave a chunk up that the books have there. Whoever makes it again may have to give it
 // up again, so that is counted, and ends.
 static void
@@ -207,8 +218,10 @@ requeue_attempts(struct tsi_sched *sched, struct tsi_sched_worker *worker)
         const struct tsi_sched_attempt attempt = worker->attempts.items[worker->attempt_last];
         struct tsi_sched_job *job = sched->jobs.items[attempt.job_slot];
         tsi_sched_lost_attempt(sched, worker, worker->attempt_last, TSI_TASK_RELEASED);
-        tsi_sched_activate_demand(sched, job, attempt.task, attempt.rank, true);
-        sched->attempts_lost++;
+        if (!attempt.is_superseded) {
+            tsi_sched_activate_demand(sched, job, attempt.task, attempt.rank, true);
+            sched->attempts_lost++;
+        }
     }
 }
 
@@ -239,6 +252,7 @@ tsi_sched_lost_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker, 
     TSI_CHECK(worker->held_bytes == 0 && worker->reserved_bytes == 0);
     tsi_sched_peer_remove_worker(sched, worker);
     tsi_sched_peer_sum(sched);
+    tsi_sched_health_review(sched);
     sched->policy_due = true;
     sched->drain_due = true;
     sched->emit_due = true;

@@ -4,18 +4,16 @@
 //
 // A report is accepted if it names the attempt that the task is assigned to now: the worker is the
 // one in the task's record, and its sequence is the one of the attempt that the record points to.
+// The completion of a superseded attempt is accepted too, if it comes before that of the repeat.
 // Any other report is about the past. What a late completion left behind on its worker is freed.
 
-#include <stdio.h>
-
-#include "engine/base/check.h"
 #include "engine/base/planted.h"
-#include "engine/base/saturate.h"
-#include "engine/base/status.h"
-#include "engine/program/user.h"
 #include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_lineage.h"
 #include "scheduler/core/sched_order.h"
+#include "scheduler/core/sched_repeat.h"
+#include "scheduler/core/sched_share.h"
+#include "scheduler/core/sched_silent.h"
 #include "scheduler/core/sched_steal.h"
 #include "scheduler/core/sched_trouble.h"
 
@@ -24,11 +22,9 @@ enum {
     CUTS_MAX = 3,        // that may for a link over which nothing comes: each takes some seconds
     REFUSALS_MAX = 50,   // by workers with nothing else to do
     REPORTS_OF_LOSS = 2, // that make a holder no holder
-    RETRY_DOUBLINGS_MAX = 6,
 };
 
 static const uint64_t refused_pause_ns = 20000000;
-static const uint64_t ns_in_ms = 1000000;
 
 // The attempt that a report is about; TSI_ATTEMPT_NONE if it is about the past.
 static uint32_t
@@ -118,33 +114,70 @@ store_output(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct ts
 }
 
 static void
-on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
-        const struct tsi_completion *completion)
+note_times(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct tsi_sched_job *job,
+           uint32_t op, const struct tsi_completion *completion)
 {
-    struct tsi_sched_job *job = tsi_sched_job_find(sched, completion->job);
-    const uint32_t attempt = find_attempt(worker, job, completion->task, completion->sequence);
-    if (attempt == TSI_ATTEMPT_NONE) {
-        on_stale(sched, worker, job, completion);
-        return;
+    job->work_us += completion->duration_us;
+    // A slow worker must not make the tasks of the others look long.
+    const bool is_slow = tsi_sched_pace_is_slow(&worker->pace) && job->ops[op].is_measured;
+    if (!is_slow) {
+        note_duration(sched, &job->ops[op], completion->duration_us);
     }
-    sched->last_job = job->slot;
-    const uint32_t task = completion->task;
-    const uint32_t op = tsi_sched_job_op(job, task);
-    struct tsi_sched_task *record = &job->tasks[task];
-    tsi_sched_worker_remove_attempt(worker, attempt);
-    tsi_sched_wake(sched, worker->slot);
-    sched->tasks_assigned--;
-    sched->tasks_done++;
-    job->tasks_done++;
-    job->tasks_run++;
-    tsi_sched_steal_note_duration(worker, &job->ops[op], completion->duration_us);
-    note_duration(sched, &job->ops[op], completion->duration_us);
     if (completion->sequence == worker->delay_sequence) {
         note_delay(sched, worker, completion->duration_us);
     }
     if (completion->sequence == worker->timed.sequence) {
         tsi_sched_steal_end_fetch(sched, worker, completion->duration_us);
     }
+}
+
+// The attempt that a completion is about, if its chunk is still wanted. Otherwise the completion is
+// dealt with here, and the result is TSI_ATTEMPT_NONE.
+static uint32_t
+accept_late(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct tsi_sched_job *job,
+            const struct tsi_completion *completion)
+{
+    const uint32_t task = completion->task;
+    const uint32_t late = tsi_sched_repeat_find(worker, job, task, completion->sequence);
+    if (late != TSI_ATTEMPT_NONE && tsi_sched_repeat_reinstate(sched, worker, late)) {
+        return late;
+    }
+    if (late != TSI_ATTEMPT_NONE) {
+        const uint32_t op = tsi_sched_job_op(job, task);
+        job->tasks_run++;
+        tsi_sched_pace_note(sched, worker, &job->ops[op], completion->duration_us);
+        tsi_sched_lost_attempt(sched, worker, late, TSI_TASK_RELEASED);
+        tsi_sched_inputs_adopt(sched, worker, job, op, task,
+                               completion->sequence < worker->doubted_sequence);
+    }
+    on_stale(sched, worker, job, completion);
+    return TSI_ATTEMPT_NONE;
+}
+
+static void
+on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+        const struct tsi_completion *completion)
+{
+    struct tsi_sched_job *job = tsi_sched_job_find(sched, completion->job);
+    uint32_t attempt = find_attempt(worker, job, completion->task, completion->sequence);
+    attempt = attempt != TSI_ATTEMPT_NONE ? attempt : accept_late(sched, worker, job, completion);
+    if (attempt == TSI_ATTEMPT_NONE) {
+        return;
+    }
+    sched->last_job = job->slot;
+    const uint32_t task = completion->task;
+    const uint32_t op = tsi_sched_job_op(job, task);
+    struct tsi_sched_task *record = &job->tasks[task];
+    if (sched->worker_count > 1) {
+        tsi_sched_pace_note(sched, worker, &job->ops[op], completion->duration_us);
+    }
+    tsi_sched_worker_remove_attempt(worker, attempt);
+    tsi_sched_wake(sched, worker->slot);
+    sched->tasks_assigned--;
+    sched->tasks_done++;
+    job->tasks_done++;
+    job->tasks_run++;
+    note_times(sched, worker, job, op, completion);
     tsi_sched_peak_measured(worker, job, completion->peak_bytes);
     if (job->ops[op].is_checked) {
         tsi_sched_replay_check(sched, job, task, completion->checksum);
@@ -153,8 +186,12 @@ on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         tsi_sched_order_check_read(sched, job, op, task, completion->checksum);
     }
     store_output(sched, worker, job, op, completion);
+    if (job->failures.count > 0) {
+        tsi_sched_health_note_success(sched, worker, job, op, task);
+    }
     if (tsi_sched_walk_has_deps(job, op)) {
-        tsi_sched_inputs_adopt(sched, worker, job, op, task);
+        tsi_sched_inputs_adopt(sched, worker, job, op, task,
+                               completion->sequence < worker->doubted_sequence);
         tsi_sched_hold_drop_inputs(sched, job, op, task);
     }
     if (record->users_left == 0) {
@@ -169,6 +206,22 @@ on_done(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     }
 }
 
+static void
+note_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+           const struct tsi_completions *done)
+{
+    const struct tsi_completion *first = &done->items[0];
+    const uint32_t attempt =
+        find_attempt(worker, tsi_sched_job_find(sched, first->job), first->task, first->sequence);
+    uint64_t work_us = 0;
+    for (size_t i = 0; i < done->count; i++) {
+        work_us += done->items[i].duration_us;
+    }
+    if (attempt != TSI_ATTEMPT_NONE) {
+        tsi_sched_pace_note_reply(sched, worker, attempt, work_us);
+    }
+}
+
 void
 tsi_sched_on_tasks_done(struct tsi_sched *sched, const struct tsi_sched_event *event)
 {
@@ -177,123 +230,14 @@ tsi_sched_on_tasks_done(struct tsi_sched *sched, const struct tsi_sched_event *e
         sched->stale_reports += event->done.count;
         return;
     }
+    if (sched->worker_count > 1 && event->done.count > 0) {
+        note_reply(sched, worker, &event->done);
+    }
+    worker->done_ns = sched->now_ns;
     for (size_t i = 0; i < event->done.count; i++) {
         on_done(sched, worker, &event->done.items[i]);
     }
     sched->drain_due = sched->drain_due || worker->draining;
-}
-
-// The task is tried again after a pause.
-static void
-retry_later(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task, uint32_t rank,
-            uint64_t pause_ns)
-{
-    const struct tsi_sched_retry retry = {tsi_saturate_add(sched->now_ns, pause_ns), job->id, task,
-                                          rank};
-    if (!tsi_vec_push(&sched->retries, retry)) {
-        tsi_sched_job_doom_memory(sched, job);
-        return;
-    }
-    if (retry.due_ns < sched->retry_due_ns) {
-        sched->retry_due_ns = retry.due_ns;
-    }
-}
-
-// Whether another attempt would end with the same status. Such errors report a result that does not
-// fit its declaration, or a limit.
-static bool
-is_final(tess_status status)
-{
-    return status == TESS_ESHAPE || status == TESS_EDTYPE || status == TESS_ELIMIT ||
-           status == TESS_EMEMLIMIT || status == TESS_ECANCELLED;
-}
-
-// How many retries a task of `op` gets if it fails with `status`. Built-in operations are
-// deterministic, so only their errors of input and output are retried.
-static int
-allowed_retries(const struct tsi_sched *sched, const struct tsi_chunk_op *op, tess_status status)
-{
-    const int own = TSI_PLANTED(ignored_retries) ? 0 : op->retries;
-    if (status == TESS_EIO) {
-        return own > sched->config.retries_max ? own : sched->config.retries_max;
-    }
-    return tsi_user_is_called(op) && !is_final(status) ? own : 0;
-}
-
-// Whether the task is tried again after it failed; counts that.
-static bool
-may_retry(struct tsi_sched *sched, struct tsi_sched_job *job, const struct tsi_attempt *end)
-{
-    struct tsi_sched_trouble trouble = tsi_sched_trouble_get(job, end->task);
-    const struct tsi_chunk_op *op = &job->program->ops[tsi_sched_job_op(job, end->task)];
-    if ((int)trouble.retries >= allowed_retries(sched, op, end->status)) {
-        return false;
-    }
-    trouble.retries++;
-    return tsi_sched_trouble_put(job, end->task, trouble);
-}
-
-// The pause after the failure of which the task is tried for the `retry`th time again, from 1 on.
-static uint64_t
-retry_pause(const struct tsi_sched *sched, int retry)
-{
-    const int doublings = retry - 1 < RETRY_DOUBLINGS_MAX ? retry - 1 : RETRY_DOUBLINGS_MAX;
-    return sched->config.retry_pause_ns << doublings;
-}
-
-// What was done about the failure of a task, in words.
-static void
-tell_tries(const struct tsi_sched *sched, const struct tsi_chunk_op *op, tess_status status,
-           int retries, char *out, size_t bytes)
-{
-    const unsigned long long first = retry_pause(sched, 1) / ns_in_ms;
-    if (status != TESS_EIO && retries > 0) {
-        snprintf(out, bytes, "tried %d times", retries + 1);
-    } else if (status != TESS_EIO && tsi_user_is_called(op) && !is_final(status)) {
-        snprintf(out, bytes, "not tried again: retries is 0");
-    } else if (status != TESS_EIO) {
-        snprintf(out, bytes, "not tried again: it would fail the same way");
-    } else if (retries == 0) {
-        snprintf(out, bytes, "tried once");
-    } else if (retries == 1) {
-        snprintf(out, bytes, "tried 2 times, with a pause of %llu ms", first);
-    } else {
-        snprintf(out, bytes, "tried %d times, with pauses that grew from %llu ms to %llu ms",
-                 retries + 1, first, (unsigned long long)(retry_pause(sched, retries) / ns_in_ms));
-    }
-}
-
-// The task itself failed.
-static void
-on_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t attempt,
-          const struct tsi_attempt *end)
-{
-    struct tsi_sched_job *job = sched->jobs.items[worker->attempts.items[attempt].job_slot];
-    const uint32_t rank = worker->attempts.items[attempt].rank;
-    job->tasks_run++;
-    const bool is_retried = may_retry(sched, job, end);
-    const int retries = (int)tsi_sched_trouble_get(job, end->task).retries;
-    if (is_retried) {
-        tsi_sched_lost_attempt(sched, worker, attempt, TSI_TASK_RELEASED);
-        if (end->status == TESS_EIO) {
-            retry_later(sched, job, end->task, rank, retry_pause(sched, retries));
-        } else {
-            tsi_sched_activate_again(sched, job, end->task, rank);
-        }
-        return;
-    }
-    tsi_sched_lost_attempt(sched, worker, attempt, TSI_TASK_ERRED);
-    const tess_status status = tsi_status_is_error(end->status) ? end->status : TESS_EINTERNAL;
-    char place[TSI_ERROR_TEXT_MAX / 2];
-    char tries[96];
-    tell_tries(sched, &job->program->ops[tsi_sched_job_op(job, end->task)], status, retries, tries,
-               sizeof tries);
-    if (end->text != NULL && end->text[0] != '\0') {
-        tsi_sched_job_doom(sched, job, status, "%s (%s)", end->text, tries);
-        return;
-    }
-    tsi_sched_job_place(job, end->task, place, sizeof place);
-    tsi_sched_job_doom(sched, job, status, "%s: %s (%s)", place, tess_status_text(status), tries);
 }
 
 // Counts a report that a holder does not have a chunk; true if it is no holder any more.
@@ -311,24 +255,6 @@ count_report(struct tsi_sched *sched, struct tsi_sched_job *maker, uint32_t task
         tsi_sched_job_doom_memory(sched, maker);
     }
     return false;
-}
-
-// A worker has a chunk no more, whatever the books say.
-static void
-strike_holder(struct tsi_sched *sched, struct tsi_sched_job *maker, uint32_t task,
-              struct tsi_sched_worker *holder)
-{
-    struct tsi_sched_task *record = &maker->tasks[task];
-    const uint32_t op = tsi_sched_job_op(maker, task);
-    const struct tsi_sched_chunk chunk = {maker, op, task, record};
-    uint32_t bytes = 0;
-    tsi_sched_chunk_remove(sched, &chunk, holder->slot);
-    tsi_sched_chunk_tell_free(sched, holder->slot, tsi_key_of(maker->id, task));
-    if (tsi_sched_chunk_holder(sched, record, 0) == TSI_SLOT_NONE &&
-        maker->ops[op].work != TSI_WORK_FOREIGN &&
-        tsi_sched_chunk_data(sched, record, &bytes) == NULL) {
-        tsi_sched_lost_chunk(sched, maker, task);
-    }
 }
 
 // An input could not be had from its holder: after two reports it is no holder any more. Without a
@@ -349,7 +275,7 @@ suspect_holder(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     if (tsi_sched_task_is_there(record) && maker->ops[op].work != TSI_WORK_KEPT &&
         tsi_sched_chunk_is_at(sched, record, holder->slot) &&
         (is_own || count_report(sched, maker, task, holder->slot))) {
-        strike_holder(sched, maker, task, holder);
+        tsi_sched_lost_holder(sched, maker, task, holder);
     }
 }
 
@@ -418,7 +344,11 @@ on_fetch_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32
     struct tsi_sched_trouble trouble = tsi_sched_trouble_get(job, task);
     if (is_silent_client(sched, end->peer)) {
         job->awaits_client = true;
-        retry_later(sched, job, task, rank, UINT64_MAX);
+        tsi_sched_failure_retry_later(sched, job, task, rank, UINT64_MAX);
+        return;
+    }
+    if (end->status == TESS_ETIMEOUT && tsi_sched_silent_explains(sched, end->peer)) {
+        tsi_sched_activate_again(sched, job, task, rank);
         return;
     }
     if (end->status == TESS_ETIMEOUT) {
@@ -452,7 +382,7 @@ on_fetch_failed(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32
     if (trouble.fetches <= REPORTS_OF_LOSS) {
         tsi_sched_activate_again(sched, job, task, rank);
     } else {
-        retry_later(sched, job, task, rank, sched->config.retry_pause_ns);
+        tsi_sched_failure_retry_later(sched, job, task, rank, sched->config.retry_pause_ns);
     }
 }
 
@@ -461,10 +391,7 @@ static void
 on_refused(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct tsi_sched_job *job,
            uint32_t task, uint32_t rank, const char *text)
 {
-    worker->refused_until_ns = sched->now_ns + refused_pause_ns;
-    if (worker->refused_until_ns < sched->refused_due_ns) {
-        sched->refused_due_ns = worker->refused_until_ns;
-    }
+    tsi_sched_assign_pause(sched, worker, refused_pause_ns);
     if (worker->outstanding == 0) {
         struct tsi_sched_trouble trouble = tsi_sched_trouble_get(job, task);
         trouble.refusals++;
@@ -484,36 +411,63 @@ on_refused(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct tsi_
     tsi_sched_activate_again(sched, job, task, rank);
 }
 
+// The end of an attempt that is not the current one of its task.
+static void
+on_stale_end(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct tsi_sched_job *job,
+             const struct tsi_attempt *end)
+{
+    const uint32_t late = tsi_sched_repeat_find(worker, job, end->task, end->sequence);
+    if (late == TSI_ATTEMPT_NONE) {
+        sched->stale_reports += tsi_sched_drain_failed(sched, worker, end) ? 0 : 1;
+        return;
+    }
+    if (worker->attempts.items[late].has_copy) {
+        tsi_sched_chunk_tell_free(sched, worker->slot, tsi_key_of(job->id, end->task));
+    }
+    tsi_sched_lost_attempt(sched, worker, late, TSI_TASK_RELEASED);
+}
+
+// A full spill disk is a limit of one worker. It makes the task fail only if all disks are full.
+static bool
+is_failure(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+           const struct tsi_sched_job *job, const struct tsi_attempt *end)
+{
+    const bool is_disk_full = end->end == TSI_ATTEMPT_REFUSED && end->status == TESS_EIO;
+    return end->end == TSI_ATTEMPT_FAILED ||
+           (is_disk_full && !tsi_sched_share_note_full_disk(sched, worker, job));
+}
+
 void
 tsi_sched_on_attempt_ended(struct tsi_sched *sched, const struct tsi_sched_event *event)
 {
     const struct tsi_attempt *end = &event->attempt;
     struct tsi_sched_worker *worker = tsi_sched_peer_worker(sched, event->peer);
     struct tsi_sched_job *job = tsi_sched_job_find(sched, end->job);
-    const uint32_t attempt =
-        worker == NULL ? TSI_ATTEMPT_NONE : find_attempt(worker, job, end->task, end->sequence);
     const bool is_cut = end->end == TSI_ATTEMPT_FETCH_FAILED && end->status == TESS_ETIMEOUT;
     if (is_cut && tsi_sched_peer_client(sched, event->peer) != NULL) {
         tsi_sched_link_of_client(sched, event->peer, end);
         return;
     }
-    if (is_cut && worker != NULL && tsi_map_get(&sched->peers, end->peer) != NULL &&
-        !is_silent_client(sched, end->peer)) {
+    if (worker == NULL) {
+        sched->stale_reports++;
+        return;
+    }
+    if (is_cut && tsi_map_get(&sched->peers, end->peer) != NULL &&
+        !is_silent_client(sched, end->peer) && !tsi_sched_silent_explains(sched, end->peer)) {
         tsi_sched_link_note(sched, event->peer, end->peer);
     }
+    sched->drain_due = sched->drain_due || worker->draining;
+    const uint32_t attempt = find_attempt(worker, job, end->task, end->sequence);
     if (attempt == TSI_ATTEMPT_NONE) {
-        if (worker == NULL || !tsi_sched_drain_failed(sched, worker, end)) {
-            sched->stale_reports++;
-        }
+        on_stale_end(sched, worker, job, end);
         return;
     }
     const uint32_t rank = worker->attempts.items[attempt].rank;
-    sched->drain_due = sched->drain_due || worker->draining;
     if (worker->attempts.items[attempt].has_copy) {
         tsi_sched_chunk_tell_free(sched, worker->slot, tsi_key_of(job->id, end->task));
     }
-    if (end->end == TSI_ATTEMPT_FAILED) {
-        on_failed(sched, worker, attempt, end);
+    if (is_failure(sched, worker, job, end)) {
+        tsi_sched_failure_end(sched, worker, attempt, end);
         return;
     }
     tsi_sched_lost_attempt(sched, worker, attempt, TSI_TASK_RELEASED);

@@ -10,13 +10,15 @@
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
 #include "scheduler/core/sched_active.h"
+#include "scheduler/core/sched_repeat.h"
+#include "scheduler/core/sched_silent.h"
 
 // How many times within suspect_ns silence is looked for.
 enum { LOOKS = 5 };
 
-// The cluster counts as overloaded if so many workers were suspect lately and then answered. Silent
-// workers then get a multiple of the usual time, because repeating their work would add to the
-// load.
+// The cluster counts as overloaded if so many workers have lately answered after a long silence.
+// Silent workers then get a multiple of the usual time, because repeating their work would add to
+// the load.
 enum { OVERLOAD_WORKERS = 4, OVERLOAD_PATIENCE = 8 };
 
 static const uint64_t progress_pause_ns = 100000000;
@@ -51,19 +53,11 @@ tsi_sched_timer_advance(struct tsi_sched *sched, uint64_t now_ns)
     }
     for (size_t i = 0; i < sched->workers.count; i++) {
         sched->workers.items[i]->heard_ns += TSI_PLANTED(blamed_silence) ? 0 : gap;
+        sched->workers.items[i]->done_ns = now;
     }
     for (size_t i = 0; i < sched->clients.count; i++) {
         struct tsi_sched_client *client = &sched->clients.items[i];
         client->lease_ns = tsi_saturate_add(client->lease_ns, gap);
-    }
-}
-
-static void
-suspect(struct tsi_sched *sched, struct tsi_sched_worker *worker)
-{
-    if (!worker->suspect) {
-        worker->suspect = true;
-        tsi_sched_ready_disown(sched, worker);
     }
 }
 
@@ -107,8 +101,9 @@ look_for_silence(struct tsi_sched *sched)
         const uint64_t silence = sched->now_ns - worker->heard_ns;
         if (fatal_ns > 0 && silence >= fatal_ns) {
             lose_worker(sched, worker);
-        } else if (sched->config.suspect_ns > 0 && silence >= sched->config.suspect_ns) {
-            suspect(sched, worker);
+        } else if (sched->config.suspect_ns > 0 && silence >= sched->config.suspect_ns &&
+                   !worker->suspect) {
+            tsi_sched_silent_begin(sched, worker);
         }
     }
 }
@@ -202,6 +197,10 @@ tsi_sched_on_timer(struct tsi_sched *sched)
     }
     sched->timer_due_ns = sched->now_ns + grain_ns;
     look_for_silence(sched);
+    tsi_sched_repeat_look(sched);
+    if (sched->health_due_ns <= sched->now_ns) {
+        tsi_sched_health_review(sched);
+    }
     retry(sched);
     end_leases(sched);
     end_refusals(sched);
@@ -228,6 +227,8 @@ tsi_sched_timer_deadline(const struct tsi_sched *sched)
     uint64_t due = tsi_number_smaller_u64(sched->retry_due_ns, sched->refused_due_ns);
     due = tsi_number_smaller_u64(due, tsi_sched_result_deadline(sched));
     due = tsi_number_smaller_u64(due, sched->frees_due_ns);
+    due = tsi_number_smaller_u64(due, tsi_sched_repeat_deadline(sched));
+    due = tsi_number_smaller_u64(due, sched->health_due_ns);
     if (watches(sched) && sched->worker_count > 0) {
         due = tsi_number_smaller_u64(due, sched->liveness_due_ns);
     }

@@ -27,8 +27,8 @@ tsi_sched_on_worker_joined(struct tsi_sched *sched, const struct tsi_sched_event
         sched->stale_reports++;
         return;
     }
-    struct tsi_sched_worker *worker =
-        tsi_sched_peer_add_worker(sched, event->peer, event->worker_joined.name);
+    struct tsi_sched_worker *worker = tsi_sched_peer_add_worker(
+        sched, event->peer, event->worker_joined.name, event->worker_joined.host);
     if (worker == NULL) {
         if (sched->turned_away_count < TSI_SCHED_TURNED_AWAY_MAX) {
             sched->turned_away[sched->turned_away_count++] = event->peer;
@@ -66,8 +66,8 @@ tsi_sched_on_worker_draining(struct tsi_sched *sched, const struct tsi_sched_eve
         return;
     }
     worker->draining = true;
-    tsi_sched_ready_disown(sched, worker);
-    tsi_sched_assign_retract_all(sched, worker);
+    tsi_sched_assign_withdraw(sched, worker);
+    tsi_sched_health_review(sched);
     sched->drain_due = true;
 }
 

@@ -34,6 +34,7 @@ void
 tsi_sched_worker_free(struct tsi_sched_worker *worker)
 {
     tsi_free(worker->name);
+    tsi_free(worker->host);
     tsi_vec_fini(&worker->attempts);
     tsi_vec_fini(&worker->heap.places);
     tsi_vec_fini(&worker->steered.places);
@@ -112,6 +113,7 @@ reset_worker(struct tsi_sched_worker *worker)
     fresh.retracts = worker->retracts;
     fresh.copies = worker->copies;
     tsi_free(worker->name);
+    tsi_free(worker->host);
     *worker = fresh;
     worker->attempts.count = 0;
     worker->attempt_unused = TSI_ATTEMPT_NONE;
@@ -126,17 +128,22 @@ reset_worker(struct tsi_sched_worker *worker)
 }
 
 struct tsi_sched_worker *
-tsi_sched_peer_add_worker(struct tsi_sched *sched, uint32_t peer, const char *name)
+tsi_sched_peer_add_worker(struct tsi_sched *sched, uint32_t peer, const char *name,
+                          const char *host)
 {
     char *copy = tsi_strdup(name == NULL ? "" : name);
-    struct tsi_sched_worker *worker = copy == NULL ? NULL : free_slot(sched);
+    char *host_copy = host != NULL ? tsi_strdup(host) : NULL;
+    const bool has_texts = copy != NULL && (host == NULL || host_copy != NULL);
+    struct tsi_sched_worker *worker = has_texts ? free_slot(sched) : NULL;
     if (worker == NULL || !tsi_vec_reserve(&sched->drops, sched->workers.count) ||
         !tsi_map_put(&sched->peers, peer, worker->slot)) {
         tsi_free(copy);
+        tsi_free(host_copy);
         return NULL;
     }
     reset_worker(worker);
     worker->name = copy;
+    worker->host = host_copy;
     worker->peer = peer;
     sched->worker_count++;
     return worker;
@@ -155,6 +162,7 @@ tsi_sched_peer_remove_worker(struct tsi_sched *sched, struct tsi_sched_worker *w
     tsi_sched_link_forget(sched, worker->peer);
     worker->peer = TSI_PEER_NONE;
     sched->worker_count--;
+    sched->silent_count -= worker->suspect ? 1 : 0;
 }
 
 struct tsi_sched_client *
@@ -208,7 +216,7 @@ bool
 tsi_sched_worker_is_open(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
 {
     return worker->peer != TSI_PEER_NONE && !worker->suspect && !worker->draining &&
-           !worker->is_sidelined && worker->refused_until_ns <= sched->now_ns;
+           !tsi_sched_worker_is_avoided(worker) && worker->refused_until_ns <= sched->now_ns;
 }
 
 uint32_t
@@ -239,6 +247,7 @@ tsi_sched_worker_add_attempt(struct tsi_sched_worker *worker,
     worker->waiting += attempt->waits ? 1 : 0;
     worker->apart += attempt->is_apart ? 1 : 0;
     worker->gathering += attempt->gathers ? 1 : 0;
+    worker->long_count += attempt->is_long ? 1 : 0;
     worker->queued_us += attempt->estimate_us;
     worker->reserved_bytes += attempt->bytes;
     tsi_sched_peak_note(worker);
@@ -265,6 +274,8 @@ tsi_sched_worker_remove_attempt(struct tsi_sched_worker *worker, uint32_t attemp
     worker->apart -= gone->is_apart ? 1 : 0;
     worker->gathering -= gone->gathers ? 1 : 0;
     worker->retracting -= gone->retracting ? 1 : 0;
+    worker->long_count -= gone->is_long ? 1 : 0;
+    worker->superseded -= gone->is_superseded ? 1 : 0;
     worker->queued_us -= gone->estimate_us;
     worker->reserved_bytes -= TSI_PLANTED(leaked_reservation) ? 0 : gone->bytes;
     if (worker->arrival.sequence == gone->sequence) {

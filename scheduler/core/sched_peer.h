@@ -11,6 +11,8 @@
 
 #include "engine/base/vec.h"
 #include "scheduler/core/sched.h"
+#include "scheduler/core/sched_health.h"
+#include "scheduler/core/sched_pace.h"
 #include "scheduler/core/sched_ready.h"
 
 struct tsi_sched;
@@ -28,17 +30,23 @@ struct tsi_sched_attempt {
     uint32_t next;
     uint32_t estimate_us;
     bool retracting;
-    bool is_apart;  // no function of another job may run beside it
-    bool waits;     // for a server, without a thread
-    bool gathers;   // its operation does
-    bool has_copy;  // the worker has what is to be made, from elsewhere
-    uint64_t bytes; // reserved for it, and of the copy
+    bool is_apart;      // no function of another job may run beside it
+    bool waits;         // for a server, without a thread
+    bool gathers;       // its operation does
+    bool has_copy;      // the worker has what is to be made, from elsewhere
+    bool fetches;       // the worker lacked some of its inputs
+    bool is_long;       // of sched_fair.h
+    bool is_superseded; // of sched_repeat.h; its task's record does not point to it
+    uint64_t bytes;     // reserved for it, and of the copy
+    uint64_t since_ns;  // when it was assigned
 };
 
 // A job that a worker was told of.
 struct tsi_sched_known {
     uint32_t job;
     bool has_program;
+    bool has_failed;     // a task of the job has failed there
+    bool is_given_up;    // in its present silence, its chunks of the job were dealt with
     uint64_t peak_bytes; // of the books, from when it was told to the last call of sched_peak.c
     uint64_t peak_bytes_measured; // as the worker reported it
     uint64_t assigned;            // attempts of the job that make large chunks
@@ -62,15 +70,25 @@ struct tsi_sched_worker {
     uint32_t peer; // TSI_PEER_NONE: the slot is free
     uint32_t slot;
     char *name;
+    char *host; // NULL in an embedded session
     int threads;
-    uint64_t memory_bytes;      // that chunks may take; UINT64_MAX: no limit
-    uint64_t memory_bytes_most; // the same, at most since it joined
-    uint64_t spill_bytes;       // that chunks may take on its disk besides
+    uint64_t memory_bytes;       // that chunks may take; UINT64_MAX: no limit
+    uint64_t memory_bytes_most;  // the same, at most since it joined
+    uint64_t spill_bytes;        // that chunks may take on its disk besides
+    uint64_t disk_full_bytes;    // that it had there when the disk was full
+    uint64_t disk_full_until_ns; // until when that counts as its limit
+    uint32_t declined_job;       // of sched_share.h, or TSI_JOB_NONE
     uint64_t heard_ns;
-    uint64_t returned_ns; // when it last answered while it was suspect; 0: never
+    uint64_t done_ns;     // when it last finished a task
+    uint64_t woke_ns;     // when it last answered while it was suspect; 0: never
+    uint64_t returned_ns; // the same, after a third of the silence that means its loss
+    // Attempts before this one may have pinned inputs that the worker has since been told to free.
+    uint32_t doubted_sequence;
     bool suspect;
-    bool is_blocked;   // tasks that do not end have all its threads
-    bool is_sidelined; // it is blocked, and has been relieved of all other tasks
+    bool is_told_silent;    // what the other members were told last
+    uint64_t told_aside_ns; // the end of the last rest of which the driver was told
+    bool is_blocked;        // tasks that do not end have all its threads
+    bool is_sidelined;      // it is blocked, and has been relieved of all other tasks
     bool allows_pickle;
     bool is_unsure; // it may have what the books do not know of: it had an earlier life, or was to
                     // copy what was given up meanwhile
@@ -85,6 +103,8 @@ struct tsi_sched_worker {
         uint32_t sequence;
     } unfit;
 
+    struct tsi_sched_health health;
+    struct tsi_sched_pace pace;
     struct tsi_sched_timed_fetch timed;
     struct tsi_sched_arrival arrival;
     bool awaits_broadcast;
@@ -97,10 +117,11 @@ struct tsi_sched_worker {
     uint32_t waiting;   // of those, the attempts that wait for a server
     uint32_t apart;     // likewise, those that run apart
     uint32_t gathering; // and those that gather parts
+    uint32_t long_count;
+    uint32_t superseded;
     uint32_t retracting;
     uint32_t next_sequence;
     uint64_t queued_us;
-    double lag;              // its tasks take 1 + lag times the average of their operations
     uint32_t delay_us;       // that it takes to hear from it after a task was given; the shortest
     uint32_t delay_sequence; // of the assignment by which that is measured; 0: none
     uint64_t delay_from_ns;  // when it was made
@@ -143,13 +164,20 @@ struct tsi_sched_client *tsi_sched_peer_client(const struct tsi_sched *sched, ui
 
 // Makes the record of a worker or client; NULL when memory is out.
 struct tsi_sched_worker *tsi_sched_peer_add_worker(struct tsi_sched *sched, uint32_t peer,
-                                                   const char *name);
+                                                   const char *name, const char *host);
 struct tsi_sched_client *tsi_sched_peer_add_client(struct tsi_sched *sched, uint32_t peer);
 
 // Takes the record of a worker away; nothing refers to its slot any more.
 void tsi_sched_peer_remove_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker);
 void tsi_sched_peer_remove_client(struct tsi_sched *sched, uint32_t peer);
 void tsi_sched_worker_free(struct tsi_sched_worker *worker);
+
+// Whether it should get only tasks that can run nowhere else.
+static inline bool
+tsi_sched_worker_is_avoided(const struct tsi_sched_worker *worker)
+{
+    return worker->is_sidelined || worker->superseded > 0 || worker->health.aside_until_ns > 0;
+}
 
 // Whether it may get new tasks at all.
 bool tsi_sched_worker_is_open(const struct tsi_sched *sched, const struct tsi_sched_worker *worker);
@@ -164,6 +192,13 @@ static inline uint32_t
 tsi_sched_worker_busy(const struct tsi_sched_worker *worker)
 {
     return worker->outstanding - worker->waiting;
+}
+
+// Whether some of its chunks have to be on disk.
+static inline bool
+tsi_sched_worker_spills(const struct tsi_sched_worker *worker)
+{
+    return worker->held_bytes + worker->reserved_bytes > worker->memory_bytes;
 }
 
 // Whether an attempt may be running: it needs no thread, or is among the first that get one.

@@ -24,7 +24,7 @@ tsi_sched_pickle_is_needed(const struct tsi_program *program)
 }
 
 // The slot of the worker that allows pickle and has the fewest tasks for each thread. A silent or
-// blocked one is the last choice.
+// avoided one is the last choice.
 static uint32_t
 least_loaded_that_allows(const struct tsi_sched *sched)
 {
@@ -36,7 +36,7 @@ least_loaded_that_allows(const struct tsi_sched *sched)
             continue;
         }
         const uint64_t tasks = worker->outstanding + worker->steered.places.count;
-        const uint64_t load = worker->suspect || worker->is_sidelined
+        const uint64_t load = worker->suspect || tsi_sched_worker_is_avoided(worker)
                                   ? UINT32_MAX
                                   : tasks / (uint64_t)worker->threads;
         best = load < least ? slot : best;

@@ -8,7 +8,7 @@
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "scheduler/core/sched_pickle.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_share.h"
 
 enum {
     HOLDERS_MAX = 8,
@@ -221,12 +221,14 @@ slack(uint64_t whole, uint64_t taken)
 // The room that a worker has for a task that needs `bytes` in memory: beside nothing else in
 // memory, and beside all that it holds in memory and on disk.
 static uint64_t
-room_for(const struct tsi_sched_worker *worker, uint64_t bytes, uint64_t fresh)
+room_for(const struct tsi_sched *sched, const struct tsi_sched_worker *worker, uint64_t bytes,
+         uint64_t fresh)
 {
     const uint64_t memory = slack(worker->memory_bytes, bytes);
     const uint64_t taken =
         tsi_saturate_add(tsi_saturate_add(worker->held_bytes, worker->reserved_bytes), fresh);
-    const uint64_t all = slack(tsi_saturate_add(worker->memory_bytes, worker->spill_bytes), taken);
+    const uint64_t disk = tsi_sched_share_disk_bytes(sched, worker);
+    const uint64_t all = slack(tsi_saturate_add(worker->memory_bytes, disk), taken);
     return memory < all ? memory : all;
 }
 
@@ -252,10 +254,10 @@ score_room(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
             tsi_sched_pickle_admits(worker, job) &&
             (is_any || tsi_sched_link_reaches(sched, job, op, task, worker))) {
             const uint64_t missing = tsi_sched_place_lack(sched, job, op, task, slot).bytes;
-            // One that is blocked is the last choice among those that have room.
-            const uint64_t room =
-                tsi_number_smaller_u64(room_for(worker, bytes, tsi_saturate_add(own, missing)),
-                                       worker->is_sidelined ? slack(0, 0) : UINT64_MAX);
+            // One that is avoided is the last choice among those that have room.
+            const uint64_t room = tsi_number_smaller_u64(
+                room_for(sched, worker, bytes, tsi_saturate_add(own, missing)),
+                tsi_sched_worker_is_avoided(worker) ? slack(0, 0) : UINT64_MAX);
             // Of equals, rather one that has not just refused something.
             sched->scores.items[slot] = room - (worker->refused_until_ns > 0 && room > 1 ? 1 : 0);
             count++;

@@ -55,6 +55,7 @@ tsi_sched_ready_steer(struct tsi_sched *sched, struct tsi_sched_job *job, uint32
                       uint32_t slot)
 {
     tsi_sched_wake(sched, slot);
+    tsi_sched_health_recall(sched, sched->workers.items[slot]);
     return push_heap(sched, &sched->workers.items[slot]->steered, job, task);
 }
 
@@ -203,15 +204,20 @@ prefer_scattered(struct tsi_sched *sched, const struct tsi_sched_worker *worker,
 // Whether the worker should take a stripe: it has nothing (`pick` NULL), or another job's turn is
 // earlier than that of the task that it would run.
 static bool
-wants_stripe(const struct tsi_sched *sched, const struct tsi_sched_pick *pick)
+wants_stripe(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+             const struct tsi_sched_pick *pick)
 {
     const uint32_t at = sched->stripes.first;
-    if (at == TSI_STRIPE_NONE || pick == NULL) {
-        return at != TSI_STRIPE_NONE;
+    if (at == TSI_STRIPE_NONE) {
+        return false;
     }
     const struct tsi_sched_stripe *stripe = &sched->stripes.items.items[at];
-    return stripe->job_slot != pick->job->slot &&
-           tsi_sched_rank_before(stripe->rank, tsi_sched_pick_rank(pick));
+    const struct tsi_sched_job *job = sched->jobs.items[stripe->job_slot];
+    if (job != NULL && job->id == worker->declined_job) {
+        return false;
+    }
+    return pick == NULL || (stripe->job_slot != pick->job->slot &&
+                            tsi_sched_rank_before(stripe->rank, tsi_sched_pick_rank(pick)));
 }
 
 bool
@@ -219,7 +225,8 @@ tsi_sched_ready_peek(struct tsi_sched *sched, struct tsi_sched_worker *worker,
                      enum tsi_sched_steal steal, struct tsi_sched_pick *pick)
 {
     bool any = peek_own(sched, worker, pick);
-    while (wants_stripe(sched, any ? pick : NULL) && tsi_sched_stripes_take_free(sched, worker)) {
+    while (wants_stripe(sched, worker, any ? pick : NULL) &&
+           tsi_sched_stripes_take_free(sched, worker)) {
         any = peek_own(sched, worker, pick);
     }
     if (sched->scattered.places.count > 0 && prefer_scattered(sched, worker, any, pick)) {

@@ -93,6 +93,7 @@ struct tsi_sched {
     uint32_t last_job;                          // slot of one that is looked up often
     uint32_t next_job;
     uint32_t worker_count;
+    uint32_t silent_count; // of suspect workers
     uint32_t threads;
     uint64_t memory_bytes; // of all workers, saturated
     uint64_t memory_max;   // of the largest
@@ -140,6 +141,11 @@ struct tsi_sched {
     uint64_t liveness_due_ns;
     uint64_t timer_due_ns; // nothing is due by the time alone before
     uint64_t refused_due_ns;
+    uint64_t repeat_due_ns;
+    uint64_t health_due_ns;
+    bool is_shared;             // of sched_fair.h
+    bool has_declined;          // some worker may have (sched_share.h)
+    bool are_all_full;          // no worker had room, earlier in this run of the policy
     uint64_t balance_due_ns;    // 0: nothing is due
     uint64_t balance_looked_ns; // when loads were compared last
     uint32_t crowded_age;       // times that `crowded` was taken as it was
@@ -170,6 +176,7 @@ struct tsi_sched {
     uint64_t workers_lost;
     uint64_t chunks_lost;
     uint64_t attempts_lost;
+    uint64_t attempts_repeated;
     struct {
         uint32_t peer;
         uint64_t chunks;
@@ -255,8 +262,17 @@ bool tsi_sched_turn_run(struct tsi_sched *sched);
 bool tsi_sched_assign_run(struct tsi_sched *sched);
 // Takes waiting tasks back from workers that have more than they need while others have nothing.
 void tsi_sched_assign_balance(struct tsi_sched *sched);
-// Asks a worker for all that it has not started.
-void tsi_sched_assign_retract_all(struct tsi_sched *sched, struct tsi_sched_worker *worker);
+// Asks a worker for an attempt, in case it has not started. Returns false if it was asked before,
+// or memory is out.
+bool tsi_sched_assign_retract(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+                              uint32_t attempt);
+// Leaves to others all that is queued for a worker, and asks it for all that it has not started.
+void tsi_sched_assign_withdraw(struct tsi_sched *sched, struct tsi_sched_worker *worker);
+// Gives a worker nothing new for a short time.
+void tsi_sched_assign_pause(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint64_t ns);
+// The threads of an open worker for which no task was found.
+uint32_t tsi_sched_assign_idle_threads(const struct tsi_sched *sched,
+                                       const struct tsi_sched_worker *worker);
 
 // sched_hold.c: claims, and when chunks are freed
 
@@ -277,11 +293,15 @@ void tsi_sched_hold_restore_inputs(struct tsi_sched_job *job, uint32_t op, uint3
 
 // sched_lost.c
 
-// Ends an attempt: the worker's ledger is as if it had never been, the task goes to state `to`.
+// Ends an attempt: the worker's ledger is as if it had never been, and the task goes to state `to`
+// unless the attempt was superseded.
 void tsi_sched_lost_attempt(struct tsi_sched *sched, struct tsi_sched_worker *worker,
                             uint32_t attempt, enum tsi_task_state to);
 // A chunk that has no holder any more.
 void tsi_sched_lost_chunk(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task);
+// Takes a chunk from one of its holders, which is told to free it.
+void tsi_sched_lost_holder(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
+                           struct tsi_sched_worker *holder);
 // A worker says that it has chunks no more.
 void tsi_sched_on_dropped(struct tsi_sched *sched, const struct tsi_sched_event *event);
 // The worker is gone, with all that it had. `text` says how, for messages; NULL if it went cleanly.
@@ -297,6 +317,15 @@ void tsi_sched_blame(struct tsi_sched *sched, const struct tsi_sched_worker *wor
 // Whether a task must not run beside what the worker has, since one of them runs apart.
 bool tsi_sched_blame_separates(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
                                struct tsi_sched_job *job, uint32_t task);
+
+// sched_failure.c
+
+// Has a task activated again after a pause.
+void tsi_sched_failure_retry_later(struct tsi_sched *sched, struct tsi_sched_job *job,
+                                   uint32_t task, uint32_t rank, uint64_t pause_ns);
+// Ends an attempt whose task has failed. The task is retried, or its job is doomed.
+void tsi_sched_failure_end(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+                           uint32_t attempt, const struct tsi_attempt *end);
 
 // sched_blocked.c
 
@@ -359,6 +388,8 @@ void tsi_sched_drain_run(struct tsi_sched *sched);
 // be now.
 bool tsi_sched_drain_copy(struct tsi_sched *sched, const struct tsi_sched_worker *from,
                           const struct tsi_sched_chunk *chunk, struct tsi_sched_worker *to);
+// A worker has a copy of a chunk. It becomes a holder, or is told to free the copy.
+void tsi_sched_drain_copied(struct tsi_sched *sched, struct tsi_sched_worker *worker, tsi_key key);
 // Gives up copies that take too long.
 void tsi_sched_drain_timeout(struct tsi_sched *sched);
 // Forgets the copies to and from a worker that is gone.

@@ -28,19 +28,7 @@ enum {
     BEHIND_US = 250000,
     BEHIND_TRANSFERS = 32,
     FOLLOWERS_MAX = 8,
-    // Shorter durations say little about a worker.
-    TIMED_US_MIN = 100,
 };
-
-void
-tsi_sched_steal_note_duration(struct tsi_sched_worker *worker, const struct tsi_sched_op *op,
-                              uint32_t duration_us)
-{
-    if (op->is_measured && op->duration_us >= TIMED_US_MIN) {
-        const double ratio = (double)duration_us / op->duration_us;
-        worker->lag += ((ratio < 3 ? ratio : 3) - 1 - worker->lag) / 64;
-    }
-}
 
 static double
 us_per_byte(const struct tsi_sched *sched)
@@ -103,7 +91,8 @@ static bool
 evens_shares(const struct tsi_sched_job *job, const struct tsi_sched_worker *thief,
              const struct tsi_sched_worker *victim)
 {
-    const double ratio = (1 + victim->lag) / (1 + thief->lag);
+    const double ratio =
+        tsi_sched_pace_slowness(&victim->pace) / tsi_sched_pace_slowness(&thief->pace);
     const double slowness = ratio > 1.5 || ratio < 1 / 1.25 ? ratio : 1;
     return (job->grain.keeps || job->grain.reads_kept) &&
            count_share(thief, job, 1) < 0.95 * slowness * count_share(victim, job, 0);
@@ -113,6 +102,9 @@ bool
 tsi_sched_steal_pays(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
                      const struct tsi_sched_worker *thief, const struct tsi_sched_worker *victim)
 {
+    if (thief->declined_job == job->id) {
+        return false;
+    }
     if (!tsi_sched_worker_is_open(sched, victim)) {
         return true;
     }
@@ -124,8 +116,8 @@ tsi_sched_steal_pays(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     }
     const struct tsi_sched_lack here = tsi_sched_place_lack(sched, job, op, task, thief->slot);
     const struct tsi_sched_lack there = tsi_sched_place_lack(sched, job, op, task, victim->slot);
-    const double work_us =
-        estimate_work_us(job, op) + GAIN_MIN * (double)there.stream_bytes * us_per_byte(sched);
+    const double work_us = estimate_work_us(job, op) * tsi_sched_pace_factor(&victim->pace) +
+                           GAIN_MIN * (double)there.stream_bytes * us_per_byte(sched);
     const double queue_us =
         ((double)victim->queued_us + (double)victim->heap.places.count * work_us) / victim->threads;
     // The output of a source would have to go back to its neighbours.
@@ -154,6 +146,6 @@ tsi_sched_steal_splits(const struct tsi_sched *sched, struct tsi_sched_job *job,
     const double own_bytes = (double)count * (double)job->ops[op].bytes_max;
     const double border = (double)job->grain.border_bytes;
     const double bytes = tsi_sched_job_has_demands(job) || own_bytes > border ? border : own_bytes;
-    return (double)count * estimate_work_us(job, op) / victim->threads >=
-           GAIN_MIN * bytes * us_per_byte(sched);
+    const double work_us = estimate_work_us(job, op) * tsi_sched_pace_factor(&victim->pace);
+    return (double)count * work_us / victim->threads >= GAIN_MIN * bytes * us_per_byte(sched);
 }

@@ -16,10 +16,6 @@ bool tsi_sched_steal_pays(struct tsi_sched *sched, struct tsi_sched_job *job, ui
 bool tsi_sched_steal_splits(const struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t task,
                             size_t count, const struct tsi_sched_worker *victim);
 
-// Compares the time that a worker took for a task with the average of its operation.
-void tsi_sched_steal_note_duration(struct tsi_sched_worker *worker, const struct tsi_sched_op *op,
-                                   uint32_t duration_us);
-
 // Times the fetch of `bytes` for the attempt `sequence`, which the worker has just got, if that
 // tells the speed of the links.
 void tsi_sched_steal_begin_fetch(const struct tsi_sched *sched, struct tsi_sched_worker *worker,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Six counters and a flag in the 64 bits of a map's value.
+// Eight counters and a flag in the 64 bits of a map's value.
 
 #include "scheduler/core/sched_trouble.h"
 
@@ -18,7 +18,9 @@ tsi_sched_trouble_get(const struct tsi_sched_job *job, uint32_t task)
         .fetches = (uint8_t)(bits >> 32),
         .refusals = (uint8_t)(bits >> 40),
         .drops = (uint8_t)(bits >> 48),
-        .cuts = (uint8_t)(bits >> 56),
+        .cuts = (uint8_t)(bits >> 56 & 3),
+        .moves = (uint8_t)(bits >> 58 & 15),
+        .repeats = (uint8_t)(bits >> 62),
     };
 }
 
@@ -28,7 +30,8 @@ tsi_sched_trouble_put(struct tsi_sched_job *job, uint32_t task, struct tsi_sched
     const uint64_t bits = (uint64_t)trouble.kills | (uint64_t)(trouble.retries & INT16_MAX) << 16 |
                           (uint64_t)trouble.is_apart << 31 | (uint64_t)trouble.fetches << 32 |
                           (uint64_t)trouble.refusals << 40 | (uint64_t)trouble.drops << 48 |
-                          (uint64_t)trouble.cuts << 56;
+                          (uint64_t)(trouble.cuts & 3) << 56 |
+                          (uint64_t)(trouble.moves & 15) << 58 | (uint64_t)trouble.repeats << 62;
     return tsi_map_put(&job->attempts, task, bits);
 }
 

@@ -14,10 +14,12 @@ struct tsi_sched_trouble {
     uint16_t kills;   // workers lost while they may have run it
     uint16_t retries; // after errors of the task itself
     bool is_apart;    // a worker died while it ran beside a function of another job
+    uint8_t repeats;  // attempts that were superseded; at most 3
+    uint8_t moves;    // to other workers, after its retries were used up; at most 15
     uint8_t fetches;  // attempts that ended since an input could not be had
     uint8_t refusals; // attempts that a worker with nothing else to do had no memory for
     uint8_t drops;    // how often its chunk was lost, since its holder gave it up
-    uint8_t cuts;     // attempts that ended since nothing came from who has an input
+    uint8_t cuts;     // attempts that ended since nothing came from who has an input; at most 3
 };
 
 struct tsi_sched_trouble tsi_sched_trouble_get(const struct tsi_sched_job *job, uint32_t task);

@@ -4,7 +4,8 @@
 // ones by what is active.
 //
 //   I1  sequences rise: in the list of a worker's attempts, below the next one
-//   I2  attempts are assigned: an attempt's task is ASSIGNED, and its record points to the attempt
+//   I2  attempts are assigned: an attempt's task is ASSIGNED, and its record points to the attempt;
+//       the task of a superseded attempt is not assigned to the same worker
 //   I4  claims on jobs add up: uses of kept chunks
 //   I5  reserved bytes add up: of attempts, and of copies under way
 //       outstanding counts add up: of attempts, estimates, tasks in ASSIGNED
@@ -51,9 +52,9 @@ check_attempt(struct tsi_verify *verify, const struct tsi_sched_worker *worker, 
         return;
     }
     const struct tsi_sched_task *record = &job->tasks[attempt->task];
-    tsi_verify_that(verify,
-                    tsi_sched_task_state(record) == TSI_TASK_ASSIGNED &&
-                        record->where == worker->slot && record->link == at,
+    const bool is_here =
+        tsi_sched_task_state(record) == TSI_TASK_ASSIGNED && record->where == worker->slot;
+    tsi_verify_that(verify, attempt->is_superseded ? !is_here : is_here && record->link == at,
                     "I2: attempts are assigned");
     const bool rises = attempt->previous == TSI_ATTEMPT_NONE ||
                        worker->attempts.items[attempt->previous].sequence < attempt->sequence;
@@ -80,6 +81,8 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
     uint32_t retracting = 0;
     uint32_t waiting = 0;
     uint32_t gathering = 0;
+    uint32_t long_count = 0;
+    uint32_t superseded = 0;
     uint32_t at = worker->attempt_first;
     while (at != TSI_ATTEMPT_NONE && verify->broken == NULL) {
         check_attempt(verify, worker, at);
@@ -88,6 +91,8 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
         retracting += worker->attempts.items[at].retracting ? 1 : 0;
         waiting += worker->attempts.items[at].waits ? 1 : 0;
         gathering += worker->attempts.items[at].gathers ? 1 : 0;
+        long_count += worker->attempts.items[at].is_long ? 1 : 0;
+        superseded += worker->attempts.items[at].is_superseded ? 1 : 0;
         count++;
         at = worker->attempts.items[at].next;
     }
@@ -95,9 +100,10 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
     tsi_verify_that(verify,
                     count == worker->outstanding && estimates == worker->queued_us &&
                         retracting == worker->retracting && waiting == worker->waiting &&
-                        waiting <= TSI_WAITS_MAX && gathering == worker->gathering,
+                        waiting <= TSI_WAITS_MAX && gathering == worker->gathering &&
+                        long_count == worker->long_count && superseded == worker->superseded,
                     "I5: outstanding counts add up");
-    return count;
+    return count - superseded;
 }
 
 static void

@@ -4,7 +4,13 @@
 
 #include "scheduler/core/sched_view.h"
 
-#include "scheduler/core/sched_state.h"
+#include <stdio.h>
+
+#include "engine/base/number.h"
+#include "scheduler/core/sched_repeat.h"
+
+// The attempts of each worker that are looked at.
+enum { VIEWED_MAX = 64 };
 
 uint32_t
 tsi_sched_view_slots(const struct tsi_sched *sched)
@@ -36,10 +42,25 @@ tsi_sched_view_worker(const struct tsi_sched *sched, uint32_t peer)
     if (worker == NULL) {
         return (struct tsi_sched_worker_view){0};
     }
-    return (struct tsi_sched_worker_view){.is_suspect = worker->suspect,
-                                          .is_draining = worker->draining,
-                                          .assigned = worker->outstanding,
-                                          .stall = tsi_sched_view_stall(sched, worker->slot)};
+    const struct tsi_sched_health *health = &worker->health;
+    struct tsi_sched_worker_view view = {.is_suspect = worker->suspect,
+                                         .is_draining = worker->draining,
+                                         .host = worker->host,
+                                         .slowness = tsi_sched_pace_slowness(&worker->pace),
+                                         .assigned = worker->outstanding,
+                                         .stall = tsi_sched_view_stall(sched, worker->slot)};
+    if (health->aside_until_ns <= sched->now_ns) {
+        return view;
+    }
+    view.aside_ns = health->aside_until_ns - sched->now_ns;
+    if (health->is_slow) {
+        snprintf(view.why_aside, sizeof view.why_aside, "it takes %.0f times as long as it should",
+                 tsi_sched_pace_handicap(&worker->pace));
+    } else {
+        snprintf(view.why_aside, sizeof view.why_aside, "its tasks fail and succeed elsewhere: %s",
+                 health->error);
+    }
+    return view;
 }
 
 static const char *
@@ -92,6 +113,60 @@ explain_wait(const struct tsi_sched *sched, const struct tsi_sched_job *job)
                                   : "its turn: other jobs have the threads";
 }
 
+// How a worker holds a job up, from least to most.
+enum hold { NOT_AT_ALL, HAS_TASKS, OVERDUE, SILENT };
+
+static enum hold
+find_hold(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+          const struct tsi_sched_job *job)
+{
+    enum hold hold = NOT_AT_ALL;
+    uint32_t at = worker->attempt_first;
+    for (int i = 0; i < VIEWED_MAX && at != TSI_ATTEMPT_NONE && hold == NOT_AT_ALL; i++) {
+        const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
+        if (attempt->job_slot == job->slot && !attempt->is_superseded) {
+            hold = tsi_sched_repeat_is_overdue(sched, worker, attempt) ? OVERDUE : HAS_TASKS;
+        }
+        at = attempt->next;
+    }
+    const struct tsi_sched_heap *steered = &worker->steered;
+    for (size_t i = 0; i < tsi_number_smaller_u64(steered->places.count, VIEWED_MAX); i++) {
+        hold =
+            hold == NOT_AT_ALL && steered->places.items[i].job_slot == job->slot ? HAS_TASKS : hold;
+    }
+    const bool has_results =
+        job->deliver_count > 0 && worker->held_bytes > 0 && tsi_sched_worker_knows(worker, job);
+    return worker->suspect && (hold != NOT_AT_ALL || has_results) ? SILENT : hold;
+}
+
+// A job waits for a worker that is silent or overdue, or that alone has what is left of it.
+static void
+find_awaited(const struct tsi_sched *sched, const struct tsi_sched_job *job,
+             struct tsi_sched_job_view *view)
+{
+    static const char *const texts[] = {[HAS_TASKS] = "it has the only tasks that can run",
+                                        [OVERDUE] = "its task is overdue",
+                                        [SILENT] = "it does not answer"};
+    const struct tsi_sched_worker *worst = NULL;
+    enum hold most = NOT_AT_ALL;
+    uint32_t holders = 0;
+    for (size_t i = 0; i < sched->workers.count; i++) {
+        const struct tsi_sched_worker *worker = sched->workers.items[i];
+        const enum hold hold =
+            worker->peer != TSI_PEER_NONE ? find_hold(sched, worker, job) : NOT_AT_ALL;
+        holders += hold != NOT_AT_ALL ? 1 : 0;
+        worst = hold > most ? worker : worst;
+        most = hold > most ? hold : most;
+    }
+    const bool is_alone =
+        holders == 1 && sched->worker_count > 1 && job->counts[TSI_TASK_QUEUED] == 0;
+    if (worst != NULL && (most > HAS_TASKS || is_alone)) {
+        view->worker = worst->name;
+        snprintf(view->why_worker, sizeof view->why_worker, "worker %s on %s: %s", worst->name,
+                 worst->host != NULL ? worst->host : "this host", texts[most]);
+    }
+}
+
 struct tsi_sched_job_view
 tsi_sched_view_job(const struct tsi_sched *sched, uint32_t number)
 {
@@ -99,12 +174,20 @@ tsi_sched_view_job(const struct tsi_sched *sched, uint32_t number)
     if (job == NULL) {
         return (struct tsi_sched_job_view){0};
     }
-    return (struct tsi_sched_job_view){.tasks_total = job->tasks_total,
-                                       .tasks_done = job->tasks_done,
-                                       .blocked = job->counts[TSI_TASK_WAITING],
-                                       .ready = job->counts[TSI_TASK_QUEUED],
-                                       .assigned = job->counts[TSI_TASK_ASSIGNED],
-                                       .why = explain_wait(sched, job)};
+    struct tsi_sched_job_view view = {.tasks_total = job->tasks_total,
+                                      .tasks_done = job->tasks_done,
+                                      .blocked = job->counts[TSI_TASK_WAITING],
+                                      .ready = job->counts[TSI_TASK_QUEUED],
+                                      .assigned = job->counts[TSI_TASK_ASSIGNED],
+                                      .why = explain_wait(sched, job)};
+    find_awaited(sched, job, &view);
+    return view;
+}
+
+uint64_t
+tsi_sched_view_repeats(const struct tsi_sched *sched)
+{
+    return sched->attempts_repeated;
 }
 
 struct tsi_sched_lost_work

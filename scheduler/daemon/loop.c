@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
+#include "engine/base/number.h"
 #include "scheduler/record/record.h"
 #include "tessera/version.h"
 
@@ -94,7 +95,7 @@ make_core(struct tsi_loop *loop, struct tsi_error *error)
 {
     struct tsi_sched_config config = tsi_sched_config_default();
     config.lost_ns = loop->options->worker_ttl_ns;
-    config.suspect_ns = config.lost_ns / 3;
+    config.suspect_ns = tsi_number_smaller_u64(config.suspect_ns, config.lost_ns / 3);
     if (loop->options->losses_max > 0) {
         config.kills_max = loop->options->losses_max;
         config.retries_crashes = true;

@@ -244,6 +244,8 @@ void tsi_members_bury(struct tsi_loop *loop, const struct tsi_obituary *obituary
 
 // Counts a frame that cannot be read; after too many the member leaves.
 void tsi_members_count_bad(struct tsi_loop *loop, struct tsi_member *member);
+// Tells those who fetch from a member that it has fallen silent, or is heard again.
+void tsi_members_tell_silence(struct tsi_loop *loop, struct tsi_member *member, bool is_silent);
 // Sends everyone a sign of life; who cannot be reached any more, does not read, or has not
 // confirmed in time leaves.
 void tsi_members_probe(struct tsi_loop *loop);

@@ -276,6 +276,15 @@ act_for_client(struct tsi_loop *loop, struct tsi_member *member,
 }
 
 static void
+log_aside(const struct tsi_loop *loop, const struct tsi_member *member)
+{
+    const struct tsi_sched_worker_view view = tsi_sched_view_worker(loop->sched, member->peer);
+    tsi_log(TSI_LOG_WARNING, "worker set aside", "peer=%u name=%s host=%s seconds=%.0f why=%s",
+            member->peer, member->name, view.host, (double)view.aside_ns / TSI_SECOND,
+            view.why_aside);
+}
+
+static void
 act_for_worker(struct tsi_loop *loop, struct tsi_member *member,
                const struct tsi_sched_action *action)
 {
@@ -316,6 +325,12 @@ act_for_worker(struct tsi_loop *loop, struct tsi_member *member,
     case TSI_SCHED_WORKER_DRAINED:
         message.type = TSI_MESSAGE_DRAINED;
         break;
+    case TSI_SCHED_WORKER_SILENT:
+        tsi_members_tell_silence(loop, member, action->is_silent);
+        return;
+    case TSI_SCHED_WORKER_ASIDE:
+        log_aside(loop, member);
+        return;
     default:
         return;
     }

@@ -11,9 +11,11 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "engine/net/address.h"
 
 // Frames that cannot be read after which a member is no longer one.
 #define BAD_FRAMES_MAX 64
@@ -146,9 +148,20 @@ new_member(struct tsi_loop *loop, const struct tsi_route *route, const struct ts
     return member;
 }
 
+// A worker without a network address is on the scheduler's host.
+static void
+name_host(const struct tsi_member *worker, char host[TSI_WIRE_ENDPOINT_MAX])
+{
+    tsi_address_host(worker->endpoint, host, TSI_WIRE_ENDPOINT_MAX);
+    if (host[0] == '\0') {
+        (void)gethostname(host, TSI_WIRE_ENDPOINT_MAX - 1);
+    }
+}
+
 static void
 introduce(struct tsi_loop *loop, const struct tsi_member *member)
 {
+    char host[TSI_WIRE_ENDPOINT_MAX] = "";
     struct tsi_sched_event event = {.peer = member->peer};
     if (member->role == TSI_ROLE_WORKER) {
         event.kind = TSI_SCHED_WORKER_JOINED;
@@ -156,6 +169,8 @@ introduce(struct tsi_loop *loop, const struct tsi_member *member)
         event.worker_joined.memory_bytes = member->memory_bytes;
         event.worker_joined.spill_bytes = member->spill_bytes;
         event.worker_joined.name = member->name;
+        name_host(member, host);
+        event.worker_joined.host = host;
         event.worker_joined.allows_pickle = member->allows_pickle;
         // From the welcome to its first word.
         const uint64_t delay_us = (tsi_clock_ns() - member->joined_ns) / 1000;
@@ -194,21 +209,31 @@ tsi_members_join(struct tsi_loop *loop, const struct tsi_route *route,
     tsi_loop_send(loop, member, &welcome);
 }
 
+// Other members then stop waiting for its chunks, which frees them for other work.
+void
+tsi_members_tell_silence(struct tsi_loop *loop, struct tsi_member *member, bool is_silent)
+{
+    const bool is_worker = member->role == TSI_ROLE_WORKER;
+    const char *silent = is_worker ? "worker silent" : "client silent";
+    const char *heard = is_worker ? "worker heard again" : "client heard again";
+    member->is_silent = is_silent;
+    tsi_log(TSI_LOG_INFO, is_silent ? silent : heard, "peer=%u name=%s", member->peer,
+            member->name);
+    for (size_t i = 0; i < loop->members.count; i++) {
+        struct tsi_member *other = loop->members.items[i];
+        if (other->confirmed && needs_news(other, member)) {
+            send_news(loop, other, member, true);
+        }
+    }
+}
+
 static void
 set_silent(struct tsi_loop *loop, struct tsi_member *client, bool is_silent)
 {
-    if (client->is_silent != is_silent) {
+    if (client->role == TSI_ROLE_CLIENT && client->is_silent != is_silent) {
         struct tsi_sched_event event = {
             .kind = TSI_SCHED_CLIENT_SILENT, .peer = client->peer, .is_silent = is_silent};
-        client->is_silent = is_silent;
-        tsi_log(TSI_LOG_INFO, is_silent ? "client silent" : "client heard again", "peer=%u",
-                client->peer);
-        // Workers then stop waiting for its chunks, which frees them for the jobs of others.
-        for (size_t i = 0; i < loop->members.count; i++) {
-            if (tsi_member_is_worker(loop->members.items[i])) {
-                send_news(loop, loop->members.items[i], client, true);
-            }
-        }
+        tsi_members_tell_silence(loop, client, is_silent);
         tsi_loop_event(loop, &event);
     }
 }

@@ -89,6 +89,8 @@ write_cluster(const struct tsi_loop *loop, struct tsi_text *out)
         {{"chunks_lost_total", "counter", "Chunks whose last copy was lost."}, lost.chunks},
         {{"tasks_retried_total", "counter", "Tasks of arrays whose worker left before they ended."},
          lost.tasks},
+        {{"tasks_repeated_total", "counter", "Overdue tasks that another worker was to repeat."},
+         tsi_sched_view_repeats(loop->sched)},
         {{"calls_retried_total", "counter", "Calls that were queued again after a runner died."},
          tsi_queue_stats(loop->tasks.queue).retried_after_loss},
         {{"fetched_bytes_total", "counter", "Chunks that present and former workers have fetched."},

@@ -95,9 +95,13 @@ write_worker(const struct tsi_loop *loop, const struct tsi_member *worker, struc
     tsi_json_string(out, "address", worker->endpoint);
     tsi_json_number(out, "pid", worker->pid);
     tsi_json_string(out, "state",
-                    view.is_suspect    ? "silent"
-                    : view.is_draining ? "draining"
-                                       : "up");
+                    view.is_suspect     ? "silent"
+                    : view.is_draining  ? "draining"
+                    : view.aside_ns > 0 ? "set aside"
+                                        : "up");
+    tsi_json_string(out, "host", view.host);
+    tsi_json_string(out, "set_aside_because", view.aside_ns > 0 ? view.why_aside : NULL);
+    tsi_json_number(out, "task_time_percent", (uint64_t)(100 * view.slowness));
     tsi_json_bool(out, "allows_pickle", worker->allows_pickle);
     tsi_json_bool(out, "has_nanny", worker->is_watched);
     write_resources(worker, out);
@@ -211,7 +215,10 @@ write_jobs(const struct tsi_loop *loop, struct tsi_text *out)
         tsi_json_number(out, "tasks_assigned", view.assigned);
         tsi_json_number(out, "tasks_ready", view.ready);
         tsi_json_number(out, "tasks_blocked", view.blocked);
-        tsi_json_string(out, "waits_for", explain_wait(loop, job->number, view.why));
+        tsi_json_string(out, "waits_for",
+                        view.worker != NULL ? view.why_worker
+                                            : explain_wait(loop, job->number, view.why));
+        tsi_json_string(out, "waits_for_worker", view.worker);
         write_operations(job->tally, true, out);
         tsi_json_close(out, '}');
     }
@@ -301,6 +308,7 @@ tsi_watch_write_status(const struct tsi_loop *loop, struct tsi_text *out)
     tsi_json_number(out, "tasks_done", stats.tasks_done);
     tsi_json_number(out, "workers_lost", stats.workers_lost);
     tsi_watch_write_losses(loop, out);
+    tsi_json_number(out, "tasks_repeated", tsi_sched_view_repeats(loop->sched));
     tsi_json_number(out, "fetched_bytes", loop->watch.fetched_bytes);
     tsi_json_open(out, "workers", '[');
     for (size_t i = 0; i < loop->members.count; i++) {

@@ -67,7 +67,8 @@ const TABLES = {
     ["Details", "", links],
   ],
   workers: [
-    ["Worker", "name", w => [w.name, marked("warning", w.state !== "up" && w.state)]],
+    ["Worker", "name", w => [w.name, marked("warning", w.state !== "up" && w.state),
+                             marked("warning", w.set_aside_because)]],
     ["CPU", "number", w => `${w.cpu_percent} %`],
     ["Process", "number", w => bytes(w.process_bytes)],
     ["Runners", "number", w => bytes(w.runner_bytes)],
@@ -168,6 +169,7 @@ function describeLosses(status) {
     ["Workers lost", status.workers_lost],
     ["Chunks lost, and computed again if needed", status.chunks_lost],
     ["Tasks retried", status.tasks_retried],
+    ["Overdue tasks repeated", status.tasks_repeated],
     ["Calls retried", status.calls_retried],
   ].filter(([, number]) => number > 0).map(([title, number]) => `${title}: ${count(number)}`).join(" · ");
 }

@@ -21,7 +21,7 @@
 #include "scheduler/wire/cursor.h"
 #include "worker/core/worker.h"
 
-#define TSI_RECORD_VERSION 9
+#define TSI_RECORD_VERSION 10
 
 enum {
     TSI_RECORD_HEAD = 16,  // bytes before the first block

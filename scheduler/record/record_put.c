@@ -36,6 +36,7 @@ put_config(struct tsi_put *put, const struct tsi_sched_config *config)
 {
     tsi_put_u64(put, config->suspect_ns);
     tsi_put_u64(put, config->lost_ns);
+    tsi_put_u64(put, config->overdue_ns);
     tsi_put_u32(put, (uint32_t)config->kills_max);
     tsi_put_u8(put, config->retries_crashes);
     tsi_put_u32(put, (uint32_t)config->retries_max);
@@ -155,6 +156,7 @@ put_joined(struct tsi_put *put, const struct tsi_sched_event *event)
     tsi_put_u32(put, event->worker_joined.delay_us);
     tsi_put_u8(put, event->worker_joined.allows_pickle ? 1 : 0);
     tsi_record_put_text(put, event->worker_joined.name);
+    tsi_record_put_text(put, event->worker_joined.host);
 }
 
 static void
@@ -347,6 +349,9 @@ mix_action(uint64_t hash, const struct tsi_sched_action *action)
         return tsi_hash_add(hash, action->ended.costs.peak_bytes_predicted);
     case TSI_SCHED_JOB_DROPPED:
         return tsi_hash_add(hash, (uint64_t)action->program.status);
+    case TSI_SCHED_WORKER_SILENT:
+        return tsi_hash_add(hash, action->is_silent ? 1 : 0);
+    case TSI_SCHED_WORKER_ASIDE:
     case TSI_SCHED_SEND_PROGRAM:
     case TSI_SCHED_DROP_JOB:
     case TSI_SCHED_DROP_WORKER:

@@ -54,6 +54,7 @@ take_config(struct tsi_take *take, struct tsi_sched_config *config)
 {
     config->suspect_ns = tsi_take_u64(take);
     config->lost_ns = tsi_take_u64(take);
+    config->overdue_ns = tsi_take_u64(take);
     config->kills_max = (int)tsi_take_u32(take);
     config->retries_crashes = tsi_take_u8(take) != 0;
     config->retries_max = (int)tsi_take_u32(take);
@@ -186,6 +187,7 @@ take_joined(struct tsi_take *take, struct tsi_sched_event *event)
     event->worker_joined.delay_us = tsi_take_u32(take);
     event->worker_joined.allows_pickle = tsi_take_u8(take) != 0;
     event->worker_joined.name = tsi_record_take_text(take);
+    event->worker_joined.host = tsi_record_take_text(take);
 }
 
 static void

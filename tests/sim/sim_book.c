@@ -4,7 +4,7 @@
 // from the messages alone, so it does not share the mistakes of the core's own books.
 //
 //   I1   the sequences that a worker is sent rise
-//   I2   a task has one attempt at a time
+//   I2   a worker has one attempt of a task at a time
 //   I4   a chunk is freed only where it may be, and once for each time that it came there; what a
 //        worker holds that has nothing to do, the scheduler knows of
 //   I9   no action refers to a peer that has left
@@ -23,7 +23,7 @@
 // books), worker/core/worker_verify.c (W1 to W7), sim_worker.c (I6: a worker that has tasks does
 // something; I11), sim_client.c (I11: results are the oracle's) and sim_run.c (I8: all ends);
 // sim_detached.c and sim_commons.c have I15 and I16, sim_loop.c I17 and I18, sim_unruly.c I20 and
-// I21.
+// I21, sim_sick.c I22 to I24.
 
 #include <stdlib.h>
 
@@ -53,7 +53,7 @@ job_of(const struct sim_world *world, uint32_t number)
 static uint64_t
 count_mishaps(const struct sim_world *world)
 {
-    return world->losses + world->leaves + world->fetch_failures + world->drops;
+    return world->losses + world->leaves + world->fetch_failures + world->drops + world->repeats;
 }
 
 static void
@@ -76,16 +76,24 @@ note_assignment(struct sim_world *world, struct sim_link *link, uint32_t peer,
         sim_fail(world, "I1: peer %u: sequence %u after %u", peer, item->sequence,
                  link->last_sequence);
     }
-    if (job->assigned_to[item->task] != TSI_PEER_NONE) {
-        sim_fail(world, "I2: %u:%u is given to peer %u while peer %u has it", item->job, item->task,
-                 peer, job->assigned_to[item->task]);
+    for (size_t i = 0; i < link->live.count && job->attempts[item->task] > 0; i++) {
+        if (link->live.items[i].job == job && link->live.items[i].task == item->task) {
+            sim_fail(world, "I2: %u:%u is given to peer %u twice", item->job, item->task, peer);
+        }
+    }
+    if (job->attempts[item->task] > 0) {
+        sim_sick_check_repeat(world, job, item->task);
+        world->repeats++;
+    }
+    if (job->failed_on[item->task] == peer) {
+        sim_sick_check_retry(world, job, item->task);
     }
     if (job->is_pickled && !link->worker->allows_pickle) {
         sim_fail(world, "I19: %u:%u is pickled, which peer %u does not allow", item->job,
                  item->task, peer);
     }
     link->last_sequence = item->sequence;
-    job->assigned_to[item->task] = peer;
+    job->attempts[item->task]++;
     if (job->paused_at[item->task] != 0) {
         job->comebacks[item->task] += count_mishaps(world) >= job->paused_at[item->task] ? 1 : 0;
         job->paused_at[item->task] = 0;
@@ -206,6 +214,7 @@ note_pause(const struct sim_world *world, const struct sim_link *link,
     for (size_t i = 0; ended->end == TSI_ATTEMPT_FAILED && i < link->live.count; i++) {
         const struct sim_attempt *attempt = &link->live.items[i];
         if (attempt->sequence == ended->sequence) {
+            attempt->job->failed_on[attempt->task] = (uint32_t)(link - world->links.items);
             attempt->job->paused_at[attempt->task] = 1 + count_mishaps(world);
         }
     }
@@ -218,7 +227,7 @@ end_attempt(struct sim_link *link, uint32_t sequence)
     for (size_t i = 0; i < link->live.count; i++) {
         const struct sim_attempt attempt = link->live.items[i];
         if (attempt.sequence == sequence) {
-            attempt.job->assigned_to[attempt.task] = TSI_PEER_NONE;
+            attempt.job->attempts[attempt.task] -= attempt.job->attempts[attempt.task] > 0 ? 1 : 0;
             link->live.items[i] = tsi_vec_last(&link->live);
             link->live.count--;
             return;
@@ -479,7 +488,7 @@ void
 sim_book_executed(struct sim_world *world, struct sim_job *job, uint32_t task)
 {
     const uint64_t explained = 1 + count_mishaps(world) + world->rebirths * (world->rebirths + 1);
-    const uint64_t most = world->faults.none ? 1 : explained;
+    const uint64_t most = world->faults.none ? 1 + world->repeats : explained;
     if (++job->executed[task] > most &&
         job->executed[task] > most + count_comebacks(world, job, task)) {
         sim_fail(world, "I12: %u:%u was made %u times, for no reason", job->number, task,

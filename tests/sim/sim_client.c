@@ -488,7 +488,8 @@ is_cut_off(const struct sim_world *world)
     const struct sim_faults *faults = &world->faults;
     const bool may_workers_go = faults->crash || faults->silent || faults->partition ||
                                 faults->freeze || faults->drain || faults->kernel_kill ||
-                                faults->tight || faults->squeeze || faults->kernel_memory;
+                                faults->tight || faults->squeeze || faults->kernel_memory ||
+                                faults->pause;
     return world->blocks.count > (may_workers_go ? 0 : 1);
 }
 
@@ -517,7 +518,7 @@ sim_client_explains(const struct sim_world *world, const struct sim_job *job, te
     case TESS_ENOMEM:
         return world->faults.kernel_memory;
     case TESS_EIO:
-        return world->faults.disk;
+        return world->faults.disk || sim_sick_explains(world);
     case TESS_ECONNECT:
         return is_cut_off(world);
     case TESS_EMEMLIMIT:

@@ -97,6 +97,15 @@ freeze(struct sim_world *world)
 }
 
 static void
+pause_worker(struct sim_world *world)
+{
+    struct sim_worker *worker = pick_worker(world);
+    if (worker != NULL && worker->frozen_until <= world->now) {
+        sim_sick_pause(worker);
+    }
+}
+
+static void
 drain(struct sim_world *world)
 {
     struct sim_worker *worker = pick_worker(world);
@@ -287,12 +296,13 @@ sim_fault_happen(struct sim_world *world)
         bool on;
         void (*happen)(struct sim_world *world);
     } kinds[] = {
-        {world->faults.crash, crash_seen}, {world->faults.silent, crash_unseen},
-        {world->faults.freeze, freeze},    {world->faults.drain, drain},
-        {world->faults.late, join_late},   {world->faults.vanish, vanish},
-        {world->faults.partition, part},   {world->faults.stall, stall},
-        {world->faults.clock, jump},       {world->faults.corrupt, corrupt},
-        {world->faults.squeeze, squeeze},  {world->faults.block, block},
+        {world->faults.crash, crash_seen},   {world->faults.silent, crash_unseen},
+        {world->faults.freeze, freeze},      {world->faults.drain, drain},
+        {world->faults.late, join_late},     {world->faults.vanish, vanish},
+        {world->faults.partition, part},     {world->faults.stall, stall},
+        {world->faults.clock, jump},         {world->faults.corrupt, corrupt},
+        {world->faults.squeeze, squeeze},    {world->faults.block, block},
+        {world->faults.pause, pause_worker},
     };
     const size_t count = sizeof kinds / sizeof *kinds;
     const size_t first = sim_below(&world->random, count);

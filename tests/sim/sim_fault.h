@@ -31,6 +31,9 @@ struct sim_faults {
     bool corrupt;       // records with broken fields
     bool block;         // nothing that one member asks of another comes through
     bool overrun;       // some tasks take many seconds
+    bool pause;         // workers stop for so long that their work is repeated
+    bool slow;          // some workers take twenty times as long
+    bool unreadable;    // some workers fail every read
     bool rebirth;       // the scheduler dies and is started again with its journal
     bool none;
 };

@@ -148,7 +148,8 @@ sim_job_new(struct sim_world *world, struct sim_client *client, struct tsi_progr
     job->values = sim_alloc(sizeof *job->values * program->task_count);
     job->failures_left = sim_alloc(program->task_count);
     job->executed = sim_alloc(sizeof *job->executed * program->task_count);
-    job->assigned_to = sim_alloc(sizeof *job->assigned_to * program->task_count);
+    job->failed_on = sim_alloc(sizeof *job->failed_on * program->task_count);
+    job->attempts = sim_alloc(sizeof *job->attempts * program->task_count);
     job->paused_at = sim_alloc(sizeof *job->paused_at * program->task_count);
     job->comebacks = sim_alloc(sizeof *job->comebacks * program->task_count);
     job->taken = sim_alloc(program->task_count);
@@ -178,7 +179,8 @@ sim_job_free(struct sim_job *job)
     free(job->values);
     free(job->failures_left);
     free(job->executed);
-    free(job->assigned_to);
+    free(job->attempts);
+    free(job->failed_on);
     free(job->paused_at);
     free(job->comebacks);
     free(job->taken);

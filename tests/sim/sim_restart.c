@@ -182,7 +182,7 @@ restore_job(struct sim_world *world, const struct tsi_journal_job *record, uint3
         job->dropped = false; // that it went is forgotten
         job->refs++;
     }
-    memset(job->assigned_to, 0, sizeof *job->assigned_to * job->program->task_count);
+    memset(job->attempts, 0, sizeof *job->attempts * job->program->task_count);
     memset(job->paused_at, 0, sizeof *job->paused_at * job->program->task_count);
     const struct tsi_sched_event event = {.kind = TSI_SCHED_JOB_RESTORED,
                                           .peer = ghost,
@@ -265,7 +265,7 @@ sim_restart_parted(const struct sim_event *event)
 static uint64_t
 mishaps(const struct sim_world *world)
 {
-    return world->losses + world->leaves + world->fetch_failures + world->rebirths;
+    return world->losses + world->leaves + world->fetch_failures + world->rebirths + world->repeats;
 }
 
 // A task that is given to somebody when its chunk is offered may be begun all the same.

@@ -36,6 +36,7 @@ draw_config(struct sim_world *world)
     if (world->config.is_tiny) {
         world->sched_config.suspect_ns = 0;
         world->sched_config.lost_ns = 0;
+        world->sched_config.overdue_ns = 0;
         world->sched_config.prefetch = 0;
     }
     world->fault_end = is_big ? 0 : sim_below(random, 2 * TSI_SECOND) + TSI_SECOND / 10;
@@ -370,6 +371,7 @@ sim_open(const struct sim_config *config)
     }
     sim_restart_draw(world);
     sim_unruly_draw(world);
+    sim_sick_draw(world);
     populate(world);
     sim_commons_draw(world);
     return world;

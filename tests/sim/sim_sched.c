@@ -232,6 +232,12 @@ act(struct sim_world *world, const struct tsi_sched_action *action)
         sim_book_drained(world, action->peer);
         sim_mail_send(world, sim_mail_new(world, SIM_MAIL_GO, action->peer));
         break;
+    case TSI_SCHED_WORKER_SILENT:
+        sim_sick_tell_silence(world, action);
+        break;
+    case TSI_SCHED_WORKER_ASIDE:
+        sim_trace(world, "  worker %u is set aside", action->peer);
+        break;
     case TSI_SCHED_JOB_ACCEPTED:
     case TSI_SCHED_TARGETS_READY:
     case TSI_SCHED_JOB_PROGRESS:

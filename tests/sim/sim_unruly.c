@@ -109,7 +109,7 @@ sim_unruly_start(struct sim_worker *worker, uint32_t index)
 {
     struct sim_world *world = worker->world;
     struct sim_run *run = &worker->runs[index];
-    uint64_t ns = sim_delay(world, world->task_ns);
+    uint64_t ns = sim_delay(world, world->task_ns) * sim_sick_slowness(worker);
     run->is_parked = world->faults.overrun && is_held(worker);
     if (run->is_parked) {
         return;
@@ -123,6 +123,7 @@ sim_unruly_start(struct sim_worker *worker, uint32_t index)
     } else if (world->has_nannies && calls_user(run) && !run->kills) {
         ns *= 20; // so that it meets those that kill
     }
+    run->ns = ns;
     struct sim_event *end = sim_at(world, world->now + ns, SIM_RUN_END);
     end->worker = worker;
     end->run = index;
@@ -175,7 +176,7 @@ is_orderly(const struct sim_world *world)
     const struct sim_faults *faults = &world->faults;
     return !(faults->partition || faults->freeze || faults->stall || faults->clock ||
              faults->block || faults->tight || faults->squeeze || faults->silent ||
-             faults->rebirth || world->config.is_mixed);
+             faults->rebirth || faults->pause || world->config.is_mixed);
 }
 
 static bool

@@ -186,6 +186,7 @@ sim_worker_heartbeat(struct sim_worker *worker)
     mail->to_sched.kind = TSI_SCHED_WORKER_HEARD;
     sim_mail_send(world, mail);
     sim_unruly_beat(worker);
+    sim_sick_beat(worker);
     struct sim_event *beat = sim_at(world, world->now + TSI_SECOND, SIM_HEARTBEAT);
     beat->worker = worker;
     beat->epoch = worker->epoch;
@@ -272,6 +273,7 @@ execute(struct sim_worker *worker, const struct tsi_worker_action *action)
     if (run->status == TESS_OK && world->faults.kernel_memory && sim_chance(&world->random, 20)) {
         run->status = TESS_ENOMEM;
     }
+    sim_sick_start(worker, run);
     world->executions++;
     sim_trace(world, "worker %d: run %u is task %u:%u", worker->id, index, action->execute.job,
               task);
@@ -293,7 +295,7 @@ sim_worker_run_end(struct sim_worker *worker, const struct sim_event *event)
     struct tsi_worker_event ended = {.kind = TSI_WORKER_EXECUTED};
     ended.executed.run = event->run;
     ended.executed.status = run->cancelled ? TESS_ECANCELLED : run->status;
-    ended.executed.duration_us = 10;
+    ended.executed.duration_us = worker->world->faults.slow ? (uint32_t)(run->ns / 1000) : 10;
     ended.executed.checksum = run->is_checked ? run->value | 1 : 0;
     ended.executed.text = "as drawn";
     if (ended.executed.status == TESS_OK) {
@@ -361,11 +363,12 @@ may_fetches_fail(const struct sim_world *world)
 {
     const struct sim_faults *faults = &world->faults;
     const bool may_workers_go = faults->crash || faults->silent || faults->partition ||
-                                faults->freeze || faults->drain || faults->kernel_kill;
+                                faults->freeze || faults->drain || faults->kernel_kill ||
+                                faults->pause;
     const bool may_jobs_go =
         faults->kernel_poison || faults->kernel_memory || faults->cancel || faults->vanish;
     return may_workers_go || may_jobs_go || faults->fetch || faults->block || faults->rebirth ||
-           faults->disk || faults->squeeze || world->early;
+           faults->disk || faults->squeeze || world->early || world->repeats > 0;
 }
 
 static void

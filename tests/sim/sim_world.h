@@ -24,6 +24,7 @@
 #include "tests/sim/sim_loop.h"
 #include "tests/sim/sim_program.h"
 #include "tests/sim/sim_random.h"
+#include "tests/sim/sim_sick.h"
 #include "tests/sim/sim_unruly.h"
 #include "worker/core/worker.h"
 
@@ -55,7 +56,8 @@ struct sim_job {
     uint64_t *values;          // of all tasks, from the oracle
     uint8_t *failures_left;    // of each task
     uint32_t *executed;        // of each task, how often
-    uint32_t *assigned_to;     // of each task, the peer that it is given to
+    uint32_t *attempts;        // of each task, those that have not been reported
+    uint32_t *failed_on;       // of each task, the peer that reported its last failure
     uint64_t *paused_at;       // of each task that failed, one more than the mishaps so far
     uint32_t *comebacks;       // of each task, how often from a pause in which there was a mishap
     uint8_t *taken;            // of each target
@@ -237,6 +239,7 @@ struct sim_run {
     uint32_t task;
     uint64_t value;
     uint64_t bytes;
+    uint64_t ns; // that it takes
     tess_status status;
     uint64_t number;  // of the event that ends it
     uint64_t started; // in this step; 0: for a scheduler that was dead already
@@ -249,6 +252,7 @@ struct sim_worker {
     bool alive;
     bool draining;
     bool allows_pickle;
+    uint64_t frozen_from;
     uint64_t frozen_until;
     uint64_t delay_ns;  // that it takes to hear from it, as the scheduler is told
     int64_t skew_ns;    // what its clock is ahead
@@ -342,6 +346,7 @@ struct sim_world {
     uint64_t losses;         // workers that died or were lost
     uint64_t leaves;         // workers that left as they wanted to, with what nobody could take
     uint64_t fetch_failures; // reported
+    uint64_t repeats;        // attempts that were superseded, and workers that fell silent
     uint64_t executions;
     uint64_t steps_sched;
     uint64_t steps_worker;

@@ -194,6 +194,21 @@ sched_case_wait(struct sched_case *c, uint64_t ns)
     }
 }
 
+void
+sched_case_wait_beating(struct sched_case *c, uint64_t ns, uint32_t silent)
+{
+    const uint64_t beat_ns = 10 * TSI_MILLISECOND;
+    for (uint64_t passed = 0; passed < ns; passed += beat_ns) {
+        c->now_ns += beat_ns;
+        for (int i = 0; i < c->worker_count; i++) {
+            if (c->workers[i].peer != silent && !c->workers[i].gone) {
+                sched_case_feed(c, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_HEARD,
+                                                            .peer = c->workers[i].peer});
+            }
+        }
+    }
+}
+
 uint32_t
 sched_case_worker(struct sched_case *c, int threads, uint64_t memory_bytes)
 {
@@ -204,10 +219,13 @@ sched_case_worker(struct sched_case *c, int threads, uint64_t memory_bytes)
     char name[32];
     snprintf(name, sizeof name, "w%u", peer);
     c->workers[c->worker_count++] = (struct sched_case_worker){.peer = peer};
-    sched_case_feed(
-        c, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
-                                    .peer = peer,
-                                    .worker_joined = {threads, memory_bytes, name, 0, 0, false}});
+    sched_case_feed(c, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
+                                                .peer = peer,
+                                                .worker_joined = {.threads = threads,
+                                                                  .memory_bytes = memory_bytes,
+                                                                  .name = name,
+                                                                  .host = c->host,
+                                                                  .spill_bytes = c->spill_bytes}});
     return peer;
 }
 

@@ -59,6 +59,8 @@ struct sched_case {
     int worker_count;
     bool had_losses;      // a worker left
     bool inline_data;     // the crew sends small outputs with its reports
+    uint64_t spill_bytes; // of workers that join from now on
+    const char *host;     // likewise
     uint32_t duration_us; // of every task
     uint64_t checksum;    // likewise
     struct tsi_map runs;  // how often each key was run
@@ -80,6 +82,9 @@ void sched_case_feed(struct sched_case *c, struct tsi_sched_event event);
 void sched_case_poll(struct sched_case *c);
 // Moves the time on, by steps that a driver would make.
 void sched_case_wait(struct sched_case *c, uint64_t ns);
+
+// The same, while all workers except `silent` send heartbeats.
+void sched_case_wait_beating(struct sched_case *c, uint64_t ns, uint32_t silent);
 
 // A member of the crew joins; `memory_bytes` 0: no limit.
 uint32_t sched_case_worker(struct sched_case *c, int threads, uint64_t memory_bytes);
@@ -123,6 +128,8 @@ bool sched_case_freed(const struct sched_case *c, uint32_t worker, tsi_key key);
 // The crew: what the last poll said is done. Each worker finishes up to `tasks` tasks; targets that
 // are ready are taken at once if `take`. False if nothing was left to do.
 bool sched_case_work(struct sched_case *c, size_t tasks, bool take);
+// A member of the crew finishes the task at this place in its list.
+void sched_case_finish(struct sched_case *c, struct sched_case_worker *worker, size_t at);
 // Until nothing is left to do.
 void sched_case_play(struct sched_case *c);
 // Polls, and lets the crew hear what it is told, without finishing anything.

@@ -281,18 +281,12 @@ store_input(void *context, tsi_key key)
 }
 
 // Finishes the task of the lowest rank.
-static void
-finish_one(struct sched_case *c, struct sched_case_worker *worker)
+void
+sched_case_finish(struct sched_case *c, struct sched_case_worker *worker, size_t at)
 {
-    size_t best = 0;
-    for (size_t i = 1; i < worker->tasks.count; i++) {
-        if (worker->tasks.items[i].rank < worker->tasks.items[best].rank) {
-            best = i;
-        }
-    }
-    const struct tsi_assignment task = worker->tasks.items[best];
-    memmove(&worker->tasks.items[best], &worker->tasks.items[best + 1],
-            (worker->tasks.count - best - 1) * sizeof task);
+    const struct tsi_assignment task = worker->tasks.items[at];
+    memmove(&worker->tasks.items[at], &worker->tasks.items[at + 1],
+            (worker->tasks.count - at - 1) * sizeof task);
     worker->tasks.count--;
     each_input(c, &task, false, store_input, worker);
     put(&worker->store, tsi_key_of(task.job, task.task));
@@ -304,6 +298,18 @@ finish_one(struct sched_case *c, struct sched_case_worker *worker)
     const size_t bytes = tsi_chunk_op_bytes(op, task.task - op->task_base);
     const bool is_inline = c->inline_data && bytes <= sizeof data;
     sched_case_done_with(c, worker->peer, &task, is_inline ? data : NULL, bytes);
+}
+
+static void
+finish_one(struct sched_case *c, struct sched_case_worker *worker)
+{
+    size_t best = 0;
+    for (size_t i = 1; i < worker->tasks.count; i++) {
+        if (worker->tasks.items[i].rank < worker->tasks.items[best].rank) {
+            best = i;
+        }
+    }
+    sched_case_finish(c, worker, best);
 }
 
 static void

@@ -26,6 +26,17 @@ sched_program_leaves(int64_t n, enum tsi_target_mode mode)
 }
 
 struct tsi_program *
+sched_program_calls(int64_t n, const char *function)
+{
+    struct test_build build = test_build_start();
+    const struct tsi_grid grid = line(n);
+    const int op = test_build_op(&build, TSI_WORK_CALL, TESS_F64, &grid, &grid);
+    test_build_at(&build, op)->call.function = function;
+    test_build_target(&build, op, TSI_TARGET_RUN);
+    return test_build_finish(&build);
+}
+
+struct tsi_program *
 sched_program_chain(int64_t n, int length, enum tsi_target_mode mode)
 {
     struct test_build build = test_build_start();

@@ -15,6 +15,10 @@ enum { SCHED_CHUNK_BYTES = 80 };
 // Tasks 0 … n−1 make chunks; a target of `mode`.
 struct tsi_program *sched_program_leaves(int64_t n, enum tsi_target_mode mode);
 
+// Tasks 0 … n−1 call `function`, and are run. It is a user's function unless its name is one of
+// ours.
+struct tsi_program *sched_program_calls(int64_t n, const char *function);
+
 // Operation i + 1 reads chunk c of operation i; tasks i·n + c. The last of `length` is a target.
 struct tsi_program *sched_program_chain(int64_t n, int length, enum tsi_target_mode mode);
 

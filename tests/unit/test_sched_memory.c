@@ -99,7 +99,7 @@ join(struct run *run)
     for (int i = 0; i < WORKERS; i++) {
         feed(run, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
                                            .peer = (uint32_t)i + 10,
-                                           .worker_joined = {2, 0, "w", 0, 0, false}});
+                                           .worker_joined = {.threads = 2, .name = "w"}});
     }
     feed(run, (struct tsi_sched_event){.kind = TSI_SCHED_CLIENT_JOINED, .peer = 1});
 }
@@ -250,7 +250,7 @@ Test(sched_memory, a_worker_that_there_is_no_memory_for_is_sent_away)
         tsi_memory_fail_after(left);
         feed(run, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
                                            .peer = 10,
-                                           .worker_joined = {2, 0, "w", 0, 0, false}});
+                                           .worker_joined = {.threads = 2, .name = "w"}});
         tsi_memory_fail_after(-1);
         struct tsi_sched_action action;
         if (tsi_sched_stats(run->sched).workers == 0) {
@@ -260,7 +260,7 @@ Test(sched_memory, a_worker_that_there_is_no_memory_for_is_sent_away)
         // Another one finds its place.
         feed(run, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
                                            .peer = 11,
-                                           .worker_joined = {2, 0, "w", 0, 0, false}});
+                                           .worker_joined = {.threads = 2, .name = "w"}});
         feed(run, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_LEFT, .peer = 11});
         feed(run, (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_LEFT, .peer = 10});
         tsi_sched_free(run->sched);

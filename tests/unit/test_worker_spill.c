@@ -198,7 +198,7 @@ Test(worker_spill, a_ready_task_of_later_rank_gives_its_input_up_and_gets_it_bac
     worker_case_fini(&c);
 }
 
-Test(worker_spill, a_full_disk_fails_the_task_that_needs_room_and_nothing_else)
+Test(worker_spill, a_full_disk_refuses_the_task_that_needs_room_and_nothing_else)
 {
     struct worker_case c;
     init(&c, 2);
@@ -211,7 +211,7 @@ Test(worker_spill, a_full_disk_fails_the_task_that_needs_room_and_nothing_else)
         worker_case_poll(&c);
     }
     const struct tsi_attempt *ended = &expect(&c, TSI_WORKER_REPORT_ENDED)->action.ended;
-    cr_assert_eq(ended->end, TSI_ATTEMPT_FAILED);
+    cr_assert_eq(ended->end, TSI_ATTEMPT_REFUSED);
     cr_assert_eq(ended->status, TESS_EIO);
     cr_assert_eq(tsi_worker_stats(c.worker).chunks, 2);
     // The next one tries again.

@@ -8,10 +8,10 @@
 //
 // Tasks are given back then, those that run last first, since what was fetched for them goes with
 // them. The last one that is left has all of the memory that can be had. If it does not suffice it
-// is refused, or fails with the error of the disk if there was one. The worker lives on.
+// is refused, with the error of the disk if there was one. The worker lives on.
 //
-// After such a failure, all tasks that get stuck fail at once, until one can start. Refusals would
-// not use up their retries, so the job could go on for minutes.
+// After such an error, all tasks that get stuck are refused with it at once, until one can start.
+// The scheduler gives them to other workers, or counts them as failed if all disks are full.
 
 #include <stdio.h>
 
@@ -45,12 +45,12 @@ last_task(const struct tsi_worker *worker, size_t *count)
 }
 
 static void
-fail_waiting_tasks(struct tsi_worker *worker)
+refuse_for_disk(struct tsi_worker *worker)
 {
     size_t count = 0;
     for (struct tsi_worker_task *task; (task = last_task(worker, &count)) != NULL;) {
         tsi_worker_task_withdraw(worker, task);
-        tsi_worker_task_end(worker, task, TSI_ATTEMPT_FAILED, TESS_EIO, worker->spill_text);
+        tsi_worker_task_end(worker, task, TSI_ATTEMPT_REFUSED, TESS_EIO, worker->spill_text);
     }
     worker->is_disk_full = true;
     worker->spill_failed = false; // the next task may try again
@@ -118,7 +118,7 @@ tsi_worker_stuck_relieve(struct tsi_worker *worker)
     if (last == NULL) {
         give_up_fetch(worker);
     } else if (has_disk_error && (count == 1 || worker->is_disk_full)) {
-        fail_waiting_tasks(worker);
+        refuse_for_disk(worker);
     } else {
         give_back(worker, last, count == 1);
     }
