@@ -93,5 +93,9 @@ class _Package(ModuleType):
         if name != "delayed" or not isinstance(value, ModuleType):
             super().__setattr__(name, value)
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        # cloudpickle knows only plain modules, and functions may refer to this one.
+        return importlib.import_module, (self.__name__,)
+
 
 sys.modules[__name__].__class__ = _Package
