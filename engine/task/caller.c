@@ -66,6 +66,10 @@ join(void *context, bool is_first)
     struct tsi_caller *caller = context;
     size_t cursor = 0;
     tess_ticket *ticket;
+    if (!is_first && caller->has_owned &&
+        !tsi_channel_say(&caller->channel, TSI_NOTE_CLIENT, caller->client)) {
+        caller->channel.guest.is_broken = true;
+    }
     while (!is_first && (ticket = next_ticket(caller, &cursor)) != NULL) {
         ticket->unoffered_ns = 0;
         ticket->is_finished = false;
@@ -201,8 +205,10 @@ tsi_caller_open(const struct tsi_caller_config *config)
     caller->channel.context = caller;
     caller->channel.guest.place = caller->place;
     caller->channel.guest.insecure = config->insecure;
-    if (getrandom(&caller->next_id, sizeof(uint64_t), 0) != (ssize_t)sizeof(uint64_t) ||
-        !tsi_channel_start(&caller->channel)) {
+    const bool has_id =
+        getrandom(&caller->next_id, sizeof(uint64_t), 0) == (ssize_t)sizeof(uint64_t);
+    caller->client = caller->next_id | 1;
+    if (!has_id || !tsi_channel_start(&caller->channel)) {
         tsi_free(caller);
         return NULL;
     }
@@ -300,6 +306,19 @@ vacate(struct tsi_caller *caller, uint64_t id)
     return NULL;
 }
 
+// A call that a running task submits shares the turns of that task.
+static struct tsi_note
+submission(const tess_ticket *ticket)
+{
+    struct tsi_note note = {.kind = TSI_NOTE_SUBMIT, .id = ticket->id};
+    if (ticket->is_owned) {
+        const uint32_t inherited = tsi_runner_lane();
+        note.time_ns = ticket->caller->client;
+        note.number = inherited != 0 ? inherited : tsi_note_lane_of(note.time_ns);
+    }
+    return note;
+}
+
 static tess_ticket *
 submit(struct tsi_caller *caller, uint64_t id, const struct tsi_order *order,
        const tess_value *value)
@@ -328,8 +347,10 @@ submit(struct tsi_caller *caller, uint64_t id, const struct tsi_order *order,
     tsi_handover_return_all(caller, value);
     ticket->verb = order->verb;
     ticket->is_detached = (order->options.not_before_ms & TESS_CALL_DETACHED) != 0;
-    if (tsi_channel_put(channel, (struct tsi_note){.kind = TSI_NOTE_SUBMIT, .id = ticket->id},
-                        order, value, &error) != TESS_OK) {
+    ticket->is_owned =
+        (order->options.not_before_ms & TESS_CALL_OWNED) != 0 && !ticket->is_detached;
+    caller->has_owned = caller->has_owned || ticket->is_owned;
+    if (tsi_channel_put(channel, submission(ticket), order, value, &error) != TESS_OK) {
         tsi_map_remove(&caller->tickets, ticket->id);
         tsi_free(ticket);
         return tsi_ticket_failed(error.status, "%s: %s", order->name, error.text);
@@ -393,6 +414,7 @@ tsi_caller_attach(struct tsi_caller *caller, uint64_t id)
         ticket = add_ticket(caller, id, "");
     }
     if (ticket != NULL) {
+        (void)tsi_ticket_release(ticket, TSI_DETACH_RESULT);
         ticket->is_detached = true;
     }
     const bool is_known = ticket == NULL || tsi_ticket_refresh(ticket, TSI_STATE_USUAL);

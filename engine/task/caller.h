@@ -28,6 +28,8 @@ struct tsi_caller {
     struct tsi_caller_config config;
     unsigned generation; // of processes: each fork() begins one
     uint64_t next_id;
+    uint64_t client; // the id under which it owns calls, on each of its connections
+    bool has_owned;
     struct tsi_map tickets; // by id
     uint64_t unsure_until;  // the bytes of the channel up to the end of the last order
     bool is_closed;
@@ -55,6 +57,7 @@ struct tess_ticket {
     char *text;              // of its failure
     char *unoffered;         // the same of a wait that was given up for that
     const char *why;         // the last wait was given up
+    bool is_owned;           // it was submitted with TESS_CALL_OWNED, and has not been detached
     bool is_detached;
     bool is_cancelled;
     bool is_forgotten;
@@ -95,6 +98,10 @@ tess_status tsi_ticket_sync(tess_ticket *ticket);
 
 // With the lock: brings an open ticket up to date. False if the scheduler does not answer.
 bool tsi_ticket_refresh(tess_ticket *ticket, enum tsi_ask_state question);
+
+// With the lock: tells the scheduler what of an owned task outlives its caller. False when memory
+// is out.
+bool tsi_ticket_release(tess_ticket *ticket, enum tsi_detach what);
 
 // handover.c; these need the lock.
 

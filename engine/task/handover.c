@@ -36,6 +36,7 @@ tsi_handover_return(tess_ticket *ticket)
     struct tsi_note note =
         tsi_note_failure(ticket->id, ticket->status, ticket->text != NULL ? ticket->text : "");
     note.kind = TSI_NOTE_STORED;
+    note.time_ns = ticket->is_owned ? ticket->caller->client : 0;
     ticket->is_handed_over =
         tsi_channel_put(&ticket->caller->channel, note, NULL, ticket->result, NULL) != TESS_OK;
 }

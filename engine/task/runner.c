@@ -63,7 +63,7 @@ tsi_runner_return_job(struct tsi_runner_job *job, uint64_t pause_ns)
         tsi_runner_tell(
             job->runner,
             (struct tsi_note){.kind = TSI_NOTE_RETURN, .id = job->request.id, .time_ns = pause_ns});
-        job->has_ended = true;
+        job->has_ended = job->is_returned = true;
     }
 }
 
@@ -209,6 +209,9 @@ take_task(struct tsi_runner *runner, const struct tsi_note *note)
 {
     struct tsi_take take = tsi_take_of(note->bytes, note->count);
     struct tsi_order order;
+    if (tsi_runner_take_again(runner, note)) {
+        return;
+    }
     const tess_offer *offer = tsi_order_take(&take, &order) && order.verb == TSI_VERB_CALL
                                   ? find_offer(runner->offers, runner->offer_count, order.name)
                                   : NULL;
@@ -220,31 +223,53 @@ take_task(struct tsi_runner *runner, const struct tsi_note *note)
                                          "the runner cannot take the task"));
         return;
     }
-    *job = (struct tsi_runner_job){.request = {.id = note->id,
-                                               .retries = note->number,
-                                               .user = offer->user,
-                                               .give = give,
-                                               .fail = fail,
-                                               .is_cancelled = is_cancelled,
-                                               .is_queue_crowded = note->time_ns != 0},
-                                   .calls = &tsi_runner_request_calls,
-                                   .is_waiting = tsi_runner_is_pickled(offer),
-                                   .runner = runner,
-                                   .offer = offer,
-                                   .options = order.options,
-                                   .exit_ns = UINT64_MAX,
-                                   .count = tsi_take_left(&take)};
+    *job = (struct tsi_runner_job){
+        .request = {.id = note->id,
+                    .retries = note->number,
+                    .user = offer->user,
+                    .give = give,
+                    .fail = fail,
+                    .is_cancelled = is_cancelled,
+                    .is_queue_crowded = (note->time_ns & TSI_RUN_CROWDED) != 0},
+        .lane = (uint32_t)note->time_ns,
+        .calls = &tsi_runner_request_calls,
+        .is_waiting = tsi_runner_is_pickled(offer),
+        .runner = runner,
+        .offer = offer,
+        .options = order.options,
+        .exit_ns = UINT64_MAX,
+        .count = tsi_take_left(&take)};
     memcpy(job->arguments, take.at, job->count);
     STAILQ_INSERT_TAIL(&runner->waiting, job, of_runner);
+}
+
+static struct tsi_runner_job *
+find_waiting(const struct tsi_runner *runner, uint64_t id)
+{
+    struct tsi_runner_job *job = STAILQ_FIRST(&runner->waiting);
+    while (job != NULL && job->request.id != id) {
+        job = STAILQ_NEXT(job, of_runner);
+    }
+    return job;
+}
+
+static void
+give_back(struct tsi_runner *runner, uint64_t id)
+{
+    struct tsi_runner_job *job = find_waiting(runner, id);
+    if (job != NULL) {
+        STAILQ_REMOVE(&runner->waiting, job, tsi_runner_job, of_runner);
+        tsi_runner_return_job(job, 0);
+        tsi_free(job);
+    } else if ((job = runner->current) != NULL && job->request.id == id && job->is_waiting) {
+        tsi_runner_return_job(job, 0);
+    }
 }
 
 static void
 cancel(struct tsi_runner *runner, const struct tsi_note *note)
 {
-    struct tsi_runner_job *job = STAILQ_FIRST(&runner->waiting);
-    while (job != NULL && job->request.id != note->id) {
-        job = STAILQ_NEXT(job, of_runner);
-    }
+    struct tsi_runner_job *job = find_waiting(runner, note->id);
     job = job != NULL || note->number == TSI_CANCEL_UNSTARTED ? job : runner->current;
     if (job == NULL || job->request.id != note->id) {
         return;
@@ -264,6 +289,8 @@ hear(void *context, const struct tsi_note *note)
         runner->is_stopping = runner->is_stopping || runner->is_sentinel;
     } else if (note->kind == TSI_NOTE_CANCEL) {
         cancel(runner, note);
+    } else if (note->kind == TSI_NOTE_RETURN) {
+        give_back(runner, note->id);
     } else if (note->kind == TSI_NOTE_OBJECT) {
         tsi_objects_release(note->id);
     }

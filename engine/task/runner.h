@@ -27,6 +27,9 @@ void tsi_runner_await(const tess_offer *offers, size_t count, const tess_serve_o
 bool tsi_runner_is_in_task(void);
 bool tsi_runner_has_substitute(void);
 
+// The lane of the task that the calling thread runs; 0 if it runs none.
+uint32_t tsi_runner_lane(void);
+
 // Starts that other thread, if the calling thread runs a task and has none.
 void tsi_runner_substitute(void);
 

@@ -10,11 +10,45 @@
 _Static_assert(offsetof(struct tsi_runner_job, calls) == offsetof(struct tsi_request, calls),
                "a job starts like a request");
 
+// How long a thread keeps its turn for a task that it has asked to get back.
+#define RECLAIM_NS (100 * TSI_MILLISECOND)
+
+bool
+tsi_runner_take_again(struct tsi_runner *runner, const struct tsi_note *run)
+{
+    struct tsi_runner_job *job = runner->current;
+    if (job == NULL || !job->is_returned || !job->is_waiting || job->is_cancelled ||
+        job->request.id != run->id || job->request.retries != run->number) {
+        return false;
+    }
+    job->has_ended = job->is_returned = false;
+    job->start_ns = tsi_clock_ns();
+    pthread_cond_broadcast(&runner->channel.changed);
+    return true;
+}
+
+// The task went back while this thread waited for its turn. If no other runner has begun it, it
+// runs here after all; otherwise it would have to wait for another turn.
+static void
+reclaim(struct tsi_runner_job *job)
+{
+    struct tsi_runner *runner = job->runner;
+    const uint64_t until_ns = tsi_clock_ns() + RECLAIM_NS;
+    tsi_runner_tell(runner, (struct tsi_note){.kind = TSI_NOTE_RUN, .id = job->request.id});
+    tsi_channel_wake(&runner->channel);
+    while (job->has_ended && tsi_clock_ns() < until_ns) {
+        tsi_channel_sleep(&runner->channel, until_ns);
+    }
+}
+
 static bool
 begin(tess_request *request)
 {
     struct tsi_runner_job *job = (struct tsi_runner_job *)request;
     pthread_mutex_lock(&job->runner->channel.lock);
+    if (job->is_returned && !job->is_cancelled && !job->runner->is_stopping) {
+        reclaim(job);
+    }
     const bool may_run = !job->has_ended;
     job->is_waiting = false;
     job->runner->returns = may_run ? 0 : job->runner->returns;

@@ -33,10 +33,12 @@ struct tsi_runner_job {
     _Atomic uint64_t terminated_ns; // when it was told to stop at once; 0: it was not
     TSI_VEC(uint64_t) objects;      // tokens of which the queue has yet to hear
     tess_call_options options;
+    uint32_t lane; // in which the queue gives it turns
     atomic_bool is_cancelled;
     bool is_waiting; // its function has not yet said that it begins
     bool has_ended;
-    bool is_overdue; // it had to end, but that would have ended the leader's task
+    bool is_returned; // that is how it has ended
+    bool is_overdue;  // it had to end, but that would have ended the leader's task
     size_t count;
     unsigned char arguments[];
 };
@@ -80,6 +82,9 @@ tsi_runner_is_pickled(const tess_offer *offer)
 // runner_request.c
 
 extern const struct tsi_request_calls tsi_runner_request_calls;
+
+// With the lock: whether a RUN gives the current task back, after the runner has returned it.
+bool tsi_runner_take_again(struct tsi_runner *runner, const struct tsi_note *run);
 
 // Whether a value has tokens of persisted arrays. Those of objects are negative.
 bool tsi_runner_has_arrays(const tess_value *value);

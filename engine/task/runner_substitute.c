@@ -51,6 +51,12 @@ tsi_runner_is_in_task(void)
     return running != NULL;
 }
 
+uint32_t
+tsi_runner_lane(void)
+{
+    return running != NULL ? running->current->lane : 0;
+}
+
 // One whose task is overdue may never take another.
 bool
 tsi_runner_has_substitute(void)

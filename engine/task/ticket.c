@@ -363,6 +363,35 @@ tess_ticket_forget(tess_ticket *ticket)
     }
 }
 
+bool
+tsi_ticket_release(tess_ticket *ticket, enum tsi_detach what)
+{
+    struct tsi_channel *channel = &ticket->caller->channel;
+    const struct tsi_note note = {.kind = TSI_NOTE_DETACH, .id = ticket->id, .number = what};
+    if (!ticket->is_owned) {
+        return true;
+    }
+    if (tsi_channel_put(channel, note, NULL, NULL, NULL) != TESS_OK) {
+        return false;
+    }
+    ticket->is_owned = what != TSI_DETACH_RESULT;
+    ticket->caller->unsure_until = channel->dropped + channel->notes.count;
+    tsi_channel_wake(channel);
+    return true;
+}
+
+void
+tess_ticket_disown(tess_ticket *ticket)
+{
+    static const char why[] = "there was no memory to disown it";
+    if (tess_ticket_poll(ticket) == TESS_RUNNING && tsi_ticket_lock(ticket)) {
+        if (!tsi_ticket_release(ticket, TSI_DETACH_CALL)) {
+            tsi_delivery_lose(ticket->caller, why, sizeof why);
+        }
+        unlock(ticket);
+    }
+}
+
 tess_status
 tess_ticket_detach(tess_ticket *ticket, char id[TESS_DETACHED_ID_BYTES])
 {
@@ -372,7 +401,11 @@ tess_ticket_detach(tess_ticket *ticket, char id[TESS_DETACHED_ID_BYTES])
     id[0] = '\0';
     if (tsi_ticket_lock(ticket)) {
         tsi_handover_return(ticket);
+        const bool is_released = tsi_ticket_release(ticket, TSI_DETACH_RESULT);
         unlock(ticket);
+        if (!is_released) {
+            return TESS_ENOMEM;
+        }
     }
     const tess_status status = tsi_ticket_sync(ticket);
     if (status == TESS_OK && tsi_ticket_lock(ticket)) {

@@ -62,6 +62,11 @@ typedef struct tess_call_options {
 // Flag for `not_before_ms`: act like TESS_CALL_CONFIRM, but only while the session knows that it
 // has no scheduler.
 #define TESS_CALL_CONFIRM_IF_AWAY (UINT64_C(1) << 57)
+// Flag for `not_before_ms`: the session owns the task, as a client of Dask owns its futures. The
+// task and its result are dropped when the session is closed or its process dies, unless the task
+// is detached or disowned, or another task that remains takes its result. Sessions take turns for
+// the tasks that they own, and `priority` applies only among those of one session.
+#define TESS_CALL_OWNED (UINT64_C(1) << 56)
 
 // The state of a task. The values are part of the wire protocol, so new ones are only appended.
 typedef enum tess_ticket_state {
@@ -175,6 +180,10 @@ TESS_API void tess_ticket_free(tess_ticket *ticket);
 // was invalid or rejected.
 TESS_NODISCARD TESS_API tess_status tess_ticket_detach(tess_ticket *ticket,
                                                        char id[TESS_DETACHED_ID_BYTES]);
+
+// Lets a task with TESS_CALL_OWNED run even if its session ends. Unlike tess_ticket_detach(), this
+// does not retain the result, and does not wait for the scheduler.
+TESS_API void tess_ticket_disown(tess_ticket *ticket);
 
 // Returns a detached ticket for the task with the given id. Any number of sessions may attach to a
 // task. This function queries the scheduler, so the ticket of a finished task is already complete.

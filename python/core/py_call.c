@@ -260,6 +260,14 @@ ticket_detach(PyObject *module, PyObject *capsule)
 }
 
 static PyObject *
+ticket_disown(PyObject *module, PyObject *capsule)
+{
+    (void)module;
+    tess_ticket_disown(ticket_of(capsule));
+    return PyErr_Occurred() == NULL ? Py_NewRef(Py_None) : NULL;
+}
+
+static PyObject *
 ticket_cancel(PyObject *module, PyObject *capsule)
 {
     (void)module;
@@ -387,6 +395,7 @@ PyMethodDef tsi_py_call_methods[] = {
      "Return its result if it succeeds in time, else `otherwise`."},
     {"ticket_ask", ticket_ask, METH_O, "Whether a runner has the task."},
     {"ticket_detach", ticket_detach, METH_O, "The name by which its result is kept."},
+    {"ticket_disown", ticket_disown, METH_O, "Let its task run even if the session ends."},
     {"ticket_cancel", ticket_cancel, METH_O, "Ends its task soon."},
     {"ticket_revoke", ticket_revoke, METH_O, "Cancel its task unless that has started."},
     {"ticket_terminate", ticket_terminate, METH_VARARGS,

@@ -117,15 +117,12 @@ def _configured_address(cluster: dict[str, Any]) -> str | None:
     return str(address) if address and not cluster else None
 
 
-def _warn_of_unfinished(cluster: Cluster) -> None:
+def _count_unfinished(session: _core.Session) -> int:
     with contextlib.suppress(OSError, ValueError):  # the scheduler may be gone already
-        with contextlib.closing(_core.Session(cluster.scheduler_file, timeout_ms=5000)) as session:
+        if _tickets.synchronize(session, 5):
             functions = json.loads(_core.cluster(session))["functions"]
-        if count := sum(one["waiting"] + one["running"] for one in functions):
-            warn(
-                f"Client: closing its cluster with {count} unfinished tasks; "
-                "wait for their results first"
-            )
+            return sum(one["waiting"] + one["running"] for one in functions)
+    return 0
 
 
 class Client(Work, Deployment):
@@ -371,10 +368,15 @@ class Client(Work, Deployment):
             vars(self).pop("loop").close()
         close_sessions(self._dispatcher.address)
         has_called = self.session in _tickets._calling and not self.session.closed
+        cares = self._own and (self._dispatcher.has_forgotten_calls or not self._is_dask)
+        count = _count_unfinished(self.session) if has_called and cares else 0
         self.session.close()
         if self._own and self.cluster is not None:
-            if has_called and (self._dispatcher.has_forgotten_calls or not self._is_dask):
-                _warn_of_unfinished(self.cluster)
+            if count:
+                warn(
+                    f"Client: closing its cluster with {count} unfinished tasks; "
+                    "wait for their results first"
+                )
             self.cluster.close()
 
     def __enter__(self) -> Self:

@@ -12,6 +12,10 @@
 
 #define PAUSE_MIN_NS (10 * TSI_MILLISECOND)
 
+// How long a client may take to connect again. With a journal, its calls wait as long as its jobs.
+#define GRACE_NS (3 * TSI_SECOND)
+#define JOURNAL_GRACE_NS (30 * TSI_SECOND)
+
 tess_status
 tsi_tasks_open(struct tsi_loop *loop, struct tsi_error *error)
 {
@@ -21,7 +25,9 @@ tsi_tasks_open(struct tsi_loop *loop, struct tsi_error *error)
                                             .on_kept = tsi_shared_hold,
                                             .context = loop,
                                             .has_worker = tsi_locate_has_worker,
-                                            .losses_max = (uint32_t)loop->options->losses_max};
+                                            .losses_max = (uint32_t)loop->options->losses_max,
+                                            .client_grace_ns =
+                                                loop->has_journal ? JOURNAL_GRACE_NS : GRACE_NS};
     tasks->first_new_job = loop->next_job;
     tasks->offset_ns = tsi_clock_wall_ns() - tsi_clock_ns();
     tasks->missed_ns = tsi_clock_missed_ns();

@@ -52,10 +52,16 @@ meld_all(struct tsi_heap_node *first)
 }
 
 void
-tsi_heap_push(struct tsi_heap_node **heap, struct tsi_heap_node *node)
+tsi_heap_push(struct tsi_heap_node **heap, struct tsi_heap_node *node, const void *group)
 {
-    node->child = node->next = NULL;
+    while (*heap != NULL && (*heap)->group != group) {
+        heap = &(*heap)->next;
+    }
+    struct tsi_heap_node *others = *heap != NULL ? (*heap)->next : NULL;
+    node->group = group;
+    node->child = NULL;
     hang(heap, meld(node, *heap));
+    hang(&(*heap)->next, others);
 }
 
 void

@@ -20,6 +20,17 @@ tsi_queue_new(const struct tsi_queue_config *config)
     return queue;
 }
 
+static void
+free_records(struct tsi_map *map)
+{
+    uint64_t key;
+    uint64_t record;
+    for (size_t cursor = 0; tsi_map_next(map, &cursor, &key, &record);) {
+        tsi_free((void *)(uintptr_t)record);
+    }
+    tsi_map_fini(map);
+}
+
 void
 tsi_queue_free(struct tsi_queue *queue)
 {
@@ -38,17 +49,16 @@ tsi_queue_free(struct tsi_queue *queue)
     for (size_t cursor = 0; tsi_map_next(&queue->names, &cursor, &key, &record);) {
         tsi_queue_name_free((void *)(uintptr_t)record);
     }
-    for (size_t cursor = 0; tsi_map_next(&queue->stocks, &cursor, &key, &record);) {
-        tsi_free((void *)(uintptr_t)record);
-    }
     for (size_t cursor = 0; tsi_map_next(&queue->peers, &cursor, &key, &record);) {
         tsi_queue_peer_free((void *)(uintptr_t)record);
     }
     tsi_queue_process_fini(queue);
+    free_records(&queue->stocks);
+    free_records(&queue->clients);
+    free_records(&queue->lanes);
     tsi_map_fini(&queue->tasks);
     tsi_map_fini(&queue->names);
     tsi_map_fini(&queue->peers);
-    tsi_map_fini(&queue->stocks);
     tsi_map_fini(&queue->kept);
     tsi_free(queue->scratch.bytes);
     tsi_free(queue);

@@ -23,7 +23,8 @@ struct tsi_queue_config {
     void *context;
     // Whether a worker of this name is in the cluster. NULL: only its runners show that.
     bool (*has_worker)(void *context, const char *name);
-    uint32_t losses_max; // a task fails when this many runners have died with it; 0: five
+    uint32_t losses_max;      // a task fails when this many runners have died with it; 0: five
+    uint64_t client_grace_ns; // how long the calls of a client are kept after its connection broke
 };
 
 // NULL when memory is out.
@@ -35,14 +36,15 @@ void tsi_queue_free(struct tsi_queue *queue);
 bool tsi_queue_receive(struct tsi_queue *queue, uint32_t peer, const unsigned char *bytes,
                        size_t count, uint64_t now_ns);
 
-// The tasks of a runner are given to others; unless it said goodbye, they are suspected.
+// The tasks of a runner are given to others; unless it said goodbye, they are suspected. The calls
+// of a client are dropped; unless it said goodbye, it has some time to come back.
 void tsi_queue_leave(struct tsi_queue *queue, uint32_t peer, bool is_clean, uint64_t now_ns);
 
 // Whether the peer is a runner, has taken a lease or waits for a message, so that its silence would
 // hold up others.
 bool tsi_queue_relies_on(const struct tsi_queue *queue, uint32_t peer);
 
-// The queue could not be reached for `pause_ns`, which does not count against any result.
+// The queue could not be reached for `pause_ns`, which does not count against any result or client.
 void tsi_queue_extend_leases(struct tsi_queue *queue, uint64_t pause_ns);
 
 // A function on chunks has just ended a worker. Runners that died with that are no reason to

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What outlives the process: orders, retries, results, and that they were forgotten. Who ran a task
-// is not among it: after a restart all that had no result are given out again. The time for which a
-// result is kept begins anew then.
+// What outlives the process: orders with their owners, retries, results, and that they were
+// detached or forgotten. Who ran a task is not among it: after a restart all that had no result are
+// given out again. The time for which a result is kept begins anew then.
 
 #include "scheduler/queue/queue_state.h"
 
@@ -30,19 +30,29 @@ tsi_queue_retry_note(const struct tsi_queue_task *task)
 static void
 put_task(const struct tsi_queue_task *task, struct tsi_put *put)
 {
+    const uint64_t owner = task->owner != NULL ? task->owner->id : 0;
     if (task->state == TESS_TICKET_ENDED) {
         struct tsi_note stored = tsi_queue_task_result(task);
         stored.kind = TSI_NOTE_STORED;
+        stored.time_ns = owner;
         tsi_note_put(put, &stored);
     } else if (!tsi_verb_takes(task->verb)) {
         const struct tsi_note retry = tsi_queue_retry_note(task);
-        const size_t start =
-            tsi_note_put(put, &(struct tsi_note){.kind = TSI_NOTE_SUBMIT, .id = task->id});
+        const struct tsi_note submit = {.kind = TSI_NOTE_SUBMIT,
+                                        .id = task->id,
+                                        .number = task->lane->number,
+                                        .time_ns = owner};
+        const size_t start = tsi_note_put(put, &submit);
         tsi_order_put(put, &(struct tsi_order){task->verb, task->options, task->name->text});
         tsi_put_bytes(put, task->value.bytes, task->value.count);
         tsi_note_close(put, start);
         if (task->retries > 0 || task->state == TESS_TICKET_DELAYED) {
             tsi_note_put(put, &retry);
+        }
+        if (task->must_run && owner != 0) {
+            tsi_note_put(put, &(struct tsi_note){.kind = TSI_NOTE_DETACH,
+                                                 .id = task->id,
+                                                 .number = TSI_DETACH_CALL});
         }
     }
 }
@@ -105,6 +115,11 @@ replay_note(struct tsi_queue *queue, const struct tsi_note *note)
     case TSI_NOTE_FORGET:
         if (task != NULL) {
             tsi_queue_task_forget(queue, task);
+        }
+        return true;
+    case TSI_NOTE_DETACH:
+        if (task != NULL) {
+            tsi_queue_client_detach(queue, task, note);
         }
         return true;
     default:

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Calls go to the process that holds most of their objects. If it is busy while another one is
-// free, a call is *parked* there, and is taken before any other. Once it has waited as long as a
-// copy of those objects would take, it may also go to a runner that has nothing else to do.
+// free, a call is *parked* there, and is taken before any other of its lane. Once it has waited as
+// long as a copy of those objects would take, it may also go to a runner that has nothing else to
+// do.
 //
 // A call stays parked for good if an object cannot be copied, or if its function is *bound* to the
 // first object in its arguments. Such calls are parked at the newest runner that offers the
@@ -40,10 +41,10 @@ park(struct tsi_queue *queue, struct tsi_queue_task *task, const struct choice *
     task->near.order = task->node.order;
     tsi_heap_remove(&task->node);
     tsi_heap_push(task->name->is_bound ? &home->runner->parked : &home->process->parked,
-                  &task->near);
+                  &task->near, task->lane);
     if (wait_ns != UINT64_MAX) {
         task->node.key = queue->now_ns + wait_ns;
-        tsi_heap_push(&queue->delayed, &task->node);
+        tsi_heap_push(&queue->delayed, &task->node, NULL);
     }
     if (!home->process->is_awaited) {
         home->process->is_awaited = true;
@@ -56,7 +57,7 @@ tsi_queue_near_time_out(struct tsi_queue *queue, struct tsi_queue_task *task)
 {
     tsi_heap_remove(&task->node);
     task->node.key = UINT64_MAX;
-    tsi_heap_push(&task->name->ready, &task->node);
+    tsi_heap_push(&task->name->ready, &task->node, task->lane);
     tsi_queue_name_wake(queue, task->name);
 }
 

@@ -108,7 +108,9 @@ bool
 tsi_queue_peer_relieve(struct tsi_queue *queue, struct tsi_queue_task *task)
 {
     const bool is_open = task->state != TESS_TICKET_ENDED;
-    if (task == TAILQ_FIRST(&task->runner->tasks)) {
+    const bool is_first = task == TAILQ_FIRST(&task->runner->tasks);
+    tsi_queue_turn_settle(task, is_first ? queue->now_ns - task->runner->first_since_ns : 0);
+    if (is_first) {
         task->runner->first_since_ns = queue->now_ns;
     }
     TAILQ_REMOVE(&task->runner->tasks, task, of_runner);
@@ -220,6 +222,7 @@ tsi_queue_leave(struct tsi_queue *queue, uint32_t number, bool is_clean, uint64_
     }
     queue->now_ns = now_ns;
     tsi_map_remove(&queue->peers, number);
+    tsi_queue_client_leave(queue, peer, is_clean);
     tsi_queue_process_leave(queue, peer);
     take_tasks_back(queue, peer, is_clean);
     withdraw_offers(queue, peer);

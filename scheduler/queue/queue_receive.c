@@ -14,7 +14,8 @@
 enum { LOOKS_MAX = 100000 };
 
 #define UNKNOWN                                                                                    \
-    "it was refused or forgotten, has expired, or was lost in a restart without a journal"
+    "it was refused or forgotten, has expired, was dropped while its client was away, or was "     \
+    "lost in a restart without a journal"
 
 // The refusal names an unknown input, since its caller may know why that is missing.
 static void
@@ -196,6 +197,10 @@ take_result(struct tsi_queue *queue, const struct tsi_queue_peer *runner,
             struct tsi_queue_task *task, const struct tsi_note *note)
 {
     const uint64_t since_ns = runner->first_since_ns;
+    if (task->runner == runner) {
+        tsi_queue_recall(queue, task,
+                         note->number == TESS_OK ? note->time_ns : queue->now_ns - since_ns);
+    }
     const bool counts = task->runner == runner
                             ? tsi_queue_peer_relieve(queue, task)
                             : note->number == TESS_OK && task->verb == TSI_VERB_CALL &&
@@ -235,6 +240,24 @@ take_progress(struct tsi_queue *queue, struct tsi_queue_task *task, const struct
     }
 }
 
+// The task goes straight to a runner that has reclaimed it meanwhile.
+static void
+take_back(struct tsi_queue *queue, struct tsi_queue_peer *runner, struct tsi_queue_task *task,
+          uint64_t pause_ns)
+{
+    struct tsi_queue_peer *heir = tsi_queue_find(&queue->peers, task->heir);
+    if (task->name->is_bound) {
+        tsi_queue_near_unbind(queue, runner); // so that the later calls do not overtake it
+    }
+    task->heir = 0;
+    task->pins++;
+    tsi_queue_task_postpone(queue, task, pause_ns);
+    if (heir != NULL) {
+        tsi_queue_reclaim(queue, task, heir);
+    }
+    tsi_queue_task_unpin(queue, task);
+}
+
 static void
 take_about_task(struct tsi_queue *queue, struct tsi_queue_peer *peer, struct tsi_queue_task *task,
                 const struct tsi_note *note)
@@ -253,10 +276,11 @@ take_about_task(struct tsi_queue *queue, struct tsi_queue_peer *peer, struct tsi
         tsi_queue_task_cancel(queue, task, (enum tsi_cancel)note->number, note->time_ns);
     } else if (note->kind == TSI_NOTE_RETURN && task->runner == peer &&
                tsi_queue_peer_relieve(queue, task)) {
-        if (task->name->is_bound) {
-            tsi_queue_near_unbind(queue, peer); // so that the later calls do not overtake it
-        }
-        tsi_queue_task_postpone(queue, task, note->time_ns);
+        take_back(queue, peer, task, note->time_ns);
+    } else if (note->kind == TSI_NOTE_RUN) {
+        tsi_queue_reclaim(queue, task, peer);
+    } else if (note->kind == TSI_NOTE_DETACH) {
+        tsi_queue_client_detach(queue, task, note);
     }
 }
 
@@ -269,9 +293,13 @@ take_note(struct tsi_queue *queue, struct tsi_queue_peer *peer, const struct tsi
     }
     switch (note->kind) {
     case TSI_NOTE_STORED:
-        return tsi_queue_task_store(queue, note) == TESS_OK && hold(queue, peer, note->id);
+        return tsi_queue_client_greet(queue, peer, note->time_ns) &&
+               tsi_queue_task_store(queue, note) == TESS_OK && hold(queue, peer, note->id);
     case TSI_NOTE_SUBMIT:
-        return task == NULL ? submit(queue, peer, note) : watch(queue, peer, note->id);
+        return tsi_queue_client_greet(queue, peer, note->time_ns) &&
+               (task == NULL ? submit(queue, peer, note) : watch(queue, peer, note->id));
+    case TSI_NOTE_CLIENT:
+        return tsi_queue_client_greet(queue, peer, note->id);
     case TSI_NOTE_REPLACED:
         return tsi_queue_task_replace(queue, note);
     case TSI_NOTE_WATCH:
@@ -293,6 +321,8 @@ take_note(struct tsi_queue *queue, struct tsi_queue_peer *peer, const struct tsi
     case TSI_NOTE_STATE:
     case TSI_NOTE_CANCEL:
     case TSI_NOTE_RETURN:
+    case TSI_NOTE_RUN:
+    case TSI_NOTE_DETACH:
     case TSI_NOTE_PROGRESS:
         if (task != NULL) {
             take_about_task(queue, peer, task, note);

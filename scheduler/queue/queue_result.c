@@ -32,6 +32,18 @@ is_held(const struct tsi_queue *queue, const struct tsi_queue_task *task)
     return false;
 }
 
+bool
+tsi_queue_result_is_shared(const struct tsi_queue *queue, const struct tsi_queue_task *task)
+{
+    for (size_t i = 0; i <= task->more_watchers.count; i++) {
+        const struct tsi_queue_peer *holder = holder_at(queue, task, i);
+        if (holder != NULL && holder->client != task->owner->id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // A caller cannot keep a persisted array alive in the queue's place, so such a result stays.
 static uint64_t
 movable_bytes(const struct tsi_queue_task *task)
@@ -168,5 +180,9 @@ tsi_queue_extend_leases(struct tsi_queue *queue, uint64_t pause_ns)
     for (struct tsi_queue_task *task = TAILQ_FIRST(&queue->ended); task != NULL;
          task = TAILQ_NEXT(task, of_queue)) {
         task->due_ns = tsi_saturate_add(task->due_ns, pause_ns);
+    }
+    for (struct tsi_queue_client *client = LIST_FIRST(&queue->away); client != NULL;
+         client = LIST_NEXT(client, of_away)) {
+        client->due_ns = tsi_saturate_add(client->due_ns, pause_ns);
     }
 }

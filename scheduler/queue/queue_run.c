@@ -2,9 +2,10 @@
 //
 // The policy. A runner gets tasks until it has two milliseconds of work, by what their function
 // has taken so far: short ones travel by hundreds, and none waits behind one that is known to be
-// long. Runners that have nothing are served first.
+// long. Runners that have nothing are served first. queue_turn.c decides whose task is next.
 
 #include "engine/base/clock.h"
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "scheduler/queue/queue_state.h"
 
@@ -33,7 +34,7 @@ give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_name
     const struct tsi_queue_name *name = task->name;
     struct tsi_put *notes = tsi_queue_peer_notes(queue, runner);
     struct tsi_note note = {.kind = TSI_NOTE_RUN, .id = task->id, .number = task->retries};
-    note.time_ns = queue->bulky_bytes > CROWDED_BYTES ? queue->now_ns : 0;
+    note.time_ns = task->lane->number | (queue->bulky_bytes > CROWDED_BYTES ? TSI_RUN_CROWDED : 0);
     const size_t start = tsi_note_put(notes, &note);
     tsi_order_put(notes, &(struct tsi_order){task->verb, task->options, offered->text});
     tsi_queue_value_put(task, notes);
@@ -45,6 +46,7 @@ give(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_name
         name->duration_ns == 0 || task->losses > 0 || name->needs != NULL || name->is_bound
             ? LOAD_NS
             : name->duration_ns + TASK_NS + BYTE_NS * (notes->count - start);
+    tsi_queue_turn_charge(queue, task);
     task->runner = runner;
     task->maker = runner->number;
     tsi_queue_resource_take(task);
@@ -76,19 +78,19 @@ has_work(const struct tsi_queue *queue, const struct tsi_queue_name *name)
            !name->is_semaphore && !queue->is_draining;
 }
 
-// The function whose next task is the most urgent of those that may start.
-static struct tsi_queue_name *
-pick_function(const struct tsi_queue *queue)
+// The most urgent of the tasks that may start, or NULL.
+static struct tsi_queue_task *
+pick_task(const struct tsi_queue *queue)
 {
-    struct tsi_queue_name *best = NULL;
+    struct tsi_heap_node *best = NULL;
     for (struct tsi_queue_name *name = TAILQ_FIRST(&queue->active); name != NULL;
          name = TAILQ_NEXT(name, of_active)) {
-        if (has_work(queue, name) && !name->is_exhausted && name->next_start_ns <= queue->now_ns &&
-            (best == NULL || tsi_heap_is_before(name->ready, best->ready))) {
-            best = name;
+        if (has_work(queue, name) && !name->is_exhausted && name->next_start_ns <= queue->now_ns) {
+            struct tsi_heap_node *next = tsi_queue_turn_next(queue, name->ready);
+            best = best == NULL || tsi_queue_turn_precedes(queue, next, best) ? next : best;
         }
     }
-    return best;
+    return tsi_queue_first(best);
 }
 
 static struct tsi_queue_peer *
@@ -132,17 +134,33 @@ start(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_nam
     }
 }
 
-// Returns false if the runner cannot take the first of these parked tasks.
+static struct tsi_queue_name *
+offered_as(const struct tsi_queue *queue, struct tsi_queue_name *name)
+{
+    return is_indirect(name) ? tsi_queue_name_offered(queue, name) : name;
+}
+
+// One pass over the runners that have less work than `below_ns`.
+struct pass {
+    uint64_t below_ns;
+    const struct tsi_queue_lane *rival; // of the next task that is not parked; NULL: there is none
+    bool has_yielded; // a parked task could have started, but the rival goes first
+};
+
+// Returns false if the runner does not take the next of these parked tasks.
 static bool
 start_parked(struct tsi_queue *queue, struct tsi_heap_node *parked, struct tsi_queue_peer *runner,
-             uint64_t below_ns)
+             struct pass *pass)
 {
-    struct tsi_queue_task *task = tsi_queue_near_first(parked);
-    if (task == NULL || !tsi_queue_peer_may_take(runner, task->name, below_ns)) {
+    struct tsi_queue_task *task = tsi_queue_near_first(tsi_queue_turn_next(queue, parked));
+    if (task == NULL || !tsi_queue_peer_may_take(runner, task->name, pass->below_ns)) {
         return false;
     }
-    struct tsi_queue_name *offered =
-        is_indirect(task->name) ? tsi_queue_name_offered(queue, task->name) : task->name;
+    if (pass->rival != NULL && tsi_queue_turn_is_before(queue, pass->rival, task->lane)) {
+        pass->has_yielded = true;
+        return false;
+    }
+    struct tsi_queue_name *offered = offered_as(queue, task->name);
     const bool is_offered = tsi_queue_peer_offers(runner, offered);
     if (is_offered) {
         start(queue, task, offered, runner);
@@ -151,17 +169,18 @@ start_parked(struct tsi_queue *queue, struct tsi_heap_node *parked, struct tsi_q
 }
 
 static void
-fill_awaited(struct tsi_queue *queue, uint64_t below_ns)
+fill_awaited(struct tsi_queue *queue, struct pass *pass)
 {
     struct tsi_queue_process *next;
+    pass->has_yielded = false;
     for (struct tsi_queue_process *process = LIST_FIRST(&queue->awaited); process != NULL;
          process = next) {
         bool has_parked = false;
         next = LIST_NEXT(process, of_awaited);
         for (struct tsi_queue_peer *runner = TAILQ_FIRST(&process->runners); runner != NULL;
              runner = TAILQ_NEXT(runner, of_process)) {
-            while (start_parked(queue, runner->parked, runner, below_ns) ||
-                   start_parked(queue, process->parked, runner, below_ns)) {
+            while (start_parked(queue, runner->parked, runner, pass) ||
+                   start_parked(queue, process->parked, runner, pass)) {
             }
             has_parked = has_parked || runner->parked != NULL;
         }
@@ -172,12 +191,12 @@ fill_awaited(struct tsi_queue *queue, uint64_t below_ns)
     }
 }
 
-// Returns false if no runner can take the first task of the name.
+// Returns false if no runner can take a task of this name.
 static bool
-start_first(struct tsi_queue *queue, struct tsi_queue_name *name, struct tsi_queue_name *offered,
-            uint64_t below_ns)
+start_unbound(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_queue_name *offered,
+              uint64_t below_ns)
 {
-    struct tsi_queue_task *task = tsi_queue_first(name->ready);
+    struct tsi_queue_name *name = task->name;
     struct tsi_queue_peer *runner = pick_runner(name, offered, below_ns);
     if (runner == NULL && (offered = tsi_queue_name_overflow(queue, name)) != NULL) {
         runner = pick_runner(name, offered, below_ns);
@@ -195,37 +214,101 @@ start_first(struct tsi_queue *queue, struct tsi_queue_name *name, struct tsi_que
 }
 
 static void
-start_bound(struct tsi_queue *queue, struct tsi_queue_name *name)
+start_bound(struct tsi_queue *queue, struct tsi_queue_task *task)
 {
-    struct tsi_queue_task *task = tsi_queue_first(name->ready);
     struct tsi_queue_peer *runner = tsi_queue_near_bind(queue, task);
     if (runner != NULL) {
-        give(queue, task, name, runner);
+        give(queue, task, task->name, runner);
     }
 }
 
 static void
+try_task(struct tsi_queue *queue, struct tsi_queue_task *task, uint64_t below_ns)
+{
+    struct tsi_queue_name *name = task->name;
+    struct tsi_queue_name *offered = offered_as(queue, name);
+    if (offered == NULL) {
+        name->is_exhausted = true;
+        name->impatient_ns = 0;
+    } else if (offered->next_start_ns > queue->now_ns) {
+        name->next_start_ns = offered->next_start_ns; // they share a rate limit
+    } else if (name->is_bound) {
+        start_bound(queue, task);
+    } else {
+        name->is_exhausted = !start_unbound(queue, task, offered, below_ns);
+    }
+}
+
+// Parked tasks go first, unless it is the turn of another lane. Then they are tried again after it.
+static void
 fill_runners(struct tsi_queue *queue, uint64_t below_ns)
 {
-    struct tsi_queue_name *name;
-    if (!queue->is_draining) {
-        fill_awaited(queue, below_ns);
-    }
-    for (name = TAILQ_FIRST(&queue->active); name != NULL; name = TAILQ_NEXT(name, of_active)) {
+    for (struct tsi_queue_name *name = TAILQ_FIRST(&queue->active); name != NULL;
+         name = TAILQ_NEXT(name, of_active)) {
         name->is_exhausted = false;
     }
-    while ((name = pick_function(queue)) != NULL) {
-        struct tsi_queue_name *offered =
-            is_indirect(name) ? tsi_queue_name_offered(queue, name) : name;
-        if (offered == NULL) {
-            name->is_exhausted = true;
-            name->impatient_ns = 0;
-        } else if (offered->next_start_ns > queue->now_ns) {
-            name->next_start_ns = offered->next_start_ns; // they share a rate limit
-        } else if (name->is_bound) {
-            start_bound(queue, name);
+    struct pass pass = {.below_ns = below_ns};
+    bool tries_parked = !queue->is_draining && !LIST_EMPTY(&queue->awaited);
+    for (;; tries_parked = false) {
+        struct tsi_queue_task *task = pick_task(queue);
+        const struct tsi_queue_lane *lane = task != NULL ? task->lane : NULL;
+        if (tries_parked || (pass.has_yielded && lane != pass.rival)) {
+            pass.rival = lane;
+            fill_awaited(queue, &pass);
+        } else if (task != NULL) {
+            try_task(queue, task, below_ns);
         } else {
-            name->is_exhausted = !start_first(queue, name, offered, below_ns);
+            return;
+        }
+    }
+}
+
+static void
+ask_back(struct tsi_queue *queue, const struct tsi_queue_task *task)
+{
+    tsi_note_put(tsi_queue_peer_notes(queue, task->runner),
+                 &(struct tsi_note){.kind = TSI_NOTE_RETURN, .id = task->id});
+}
+
+// Bound calls must keep their order, so they are not reclaimed.
+void
+tsi_queue_reclaim(struct tsi_queue *queue, struct tsi_queue_task *task,
+                  struct tsi_queue_peer *runner)
+{
+    if (task->state == TESS_TICKET_ENDED || task->verb != TSI_VERB_CALL || task->name->is_bound ||
+        queue->is_draining) {
+        return;
+    }
+    struct tsi_queue_name *offered = offered_as(queue, task->name);
+    if (!tsi_queue_peer_offers(runner, offered) || !tsi_queue_resource_fits(runner, task->name)) {
+        return;
+    }
+    if (task->state == TESS_TICKET_READY) {
+        start(queue, task, offered, runner);
+    } else if (task->runner != NULL && task->runner != runner) {
+        task->heir = runner->number;
+        ask_back(queue, task);
+    }
+}
+
+// The first of the runner's tasks has probably begun. Those of other lanes keep their places.
+void
+tsi_queue_recall(struct tsi_queue *queue, const struct tsi_queue_task *ended, uint64_t taken_ns)
+{
+    if (taken_ns < LOAD_NS || TAILQ_NEXT(ended, of_runner) == NULL) {
+        return;
+    }
+    const struct tsi_queue_task *first = TAILQ_NEXT(ended, of_runner);
+    const struct tsi_queue_lane *lane = LIST_FIRST(&queue->waiting);
+    bool has_rival = lane != NULL && (lane != ended->lane || LIST_NEXT(lane, of_waiting) != NULL);
+    for (const struct tsi_queue_task *task = first; task != NULL;
+         task = TAILQ_NEXT(task, of_runner)) {
+        has_rival = has_rival || task->lane != ended->lane;
+    }
+    for (const struct tsi_queue_task *task = TAILQ_NEXT(first, of_runner);
+         has_rival && task != NULL; task = TAILQ_NEXT(task, of_runner)) {
+        if (task->lane == ended->lane) {
+            ask_back(queue, task);
         }
     }
 }
@@ -303,6 +386,7 @@ uint64_t
 tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns)
 {
     queue->now_ns = now_ns;
+    const uint64_t clients_due_ns = tsi_queue_client_expire(queue);
     while (queue->delayed != NULL && queue->delayed->key <= now_ns) {
         struct tsi_queue_task *task = tsi_queue_first(queue->delayed);
         if (task->state == TESS_TICKET_READY) {
@@ -316,5 +400,5 @@ tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns)
     sift_names(queue);
     fill_runners(queue, 1);
     fill_runners(queue, LOAD_NS);
-    return find_deadline(queue);
+    return tsi_number_smaller_u64(find_deadline(queue), clients_due_ns);
 }

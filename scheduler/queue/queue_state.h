@@ -4,7 +4,8 @@
 // life of a task, queue_run.c the policy, queue_peer.c gives notes out, queue_name.c keeps names,
 // queue_result.c decides how long results stay, queue_journal.c what outlives the process.
 // queue_process.c knows where objects are, queue_near.c sends calls there, and queue_lease.c is the
-// semaphores.
+// semaphores. queue_turn.c lets clients take turns, and queue_client.c drops the calls of dead
+// ones.
 //
 //     BLOCKED ──► DELAYED ──► READY ──► RUNNING ──► ENDED      any state may go to ENDED
 //                    ▲          ▲──────────┤ its runner left or returned it
@@ -35,6 +36,28 @@ struct tsi_queue_value {
     bool is_bulky; // a result that would cost the scheduler less as a persisted array
 };
 
+// Calls that share their turns.
+struct tsi_queue_lane {
+    uint32_t number;
+    size_t references; // from tasks, and from its client
+    size_t ready;      // tasks
+    uint64_t charge_ns;
+    uint64_t duration_ns; // of its recent tasks; 0: not known
+    uint64_t served;      // the queue's `starts` at the latest start of one of its tasks
+    LIST_ENTRY(tsi_queue_lane) of_waiting;
+};
+
+struct tsi_queue_client {
+    uint64_t id;
+    uint32_t peer; // its latest connection; 0: none yet
+    bool is_away;
+    bool is_suspended;            // its tasks have been looked at since it went away
+    uint64_t due_ns;              // when they are dropped
+    struct tsi_queue_lane *lane;  // which is kept between its calls; NULL if memory was out
+    struct tsi_queue_tasks tasks; // that it owns, the oldest first
+    LIST_ENTRY(tsi_queue_client) of_away;
+};
+
 // One ticket in the value of `user`.
 struct tsi_queue_edge {
     struct tsi_queue_task *user;
@@ -50,19 +73,26 @@ struct tsi_queue_task {
     tess_status status; // once it has ended
     uint8_t verb;
     bool is_forgotten;
-    bool is_output;  // its name is one of python/tessera/_distributed/client/remote_output.py
-    bool is_leaving; // its result goes as soon as nobody holds it
-    bool is_revoked; // while a runner had it: it is not given out again
+    bool is_output;    // its name is one of python/tessera/_distributed/client/remote_output.py
+    bool is_leaving;   // its result goes as soon as nobody holds it
+    bool is_revoked;   // while a runner had it: it is not given out again
+    bool must_run;     // even if its owner dies
+    bool is_suspended; // only its owner needs it, and that is away; it is never READY
     uint32_t pins;
     uint32_t retries;
     uint32_t losses; // runners that died with it
     uint32_t maker;  // the peer that has run it last; 0: none
+    uint32_t heir;   // a runner that has asked for it while another one had it; 0: none
     tess_call_options options;
-    uint64_t lost_ns;                     // when the last of those died, unless that was excused
-    uint64_t due_ns;                      // when it may start; once it has ended, when it expires
-    uint64_t cost_ns;                     // as its runner's load counts it
-    struct tsi_queue_name *name;          // until it has ended
-    struct tsi_queue_peer *runner;        // who has it, which may be after its end
+    uint64_t lost_ns;               // when the last of those died, unless that was excused
+    uint64_t due_ns;                // when it may start; once it has ended, when it expires
+    uint64_t cost_ns;               // as its runner's load counts it
+    uint64_t charged_ns;            // to its lane, when it started
+    struct tsi_queue_name *name;    // until it has ended
+    struct tsi_queue_peer *runner;  // who has it, which may be after its end
+    struct tsi_queue_lane *lane;    // NULL: it came as a result
+    struct tsi_queue_client *owner; // NULL: none
+    TAILQ_ENTRY(tsi_queue_task) of_owner;
     struct tsi_queue_value value;         // of its order; once it has ended, its result
     struct tsi_queue_value progress;      // until it has ended
     TAILQ_ENTRY(tsi_queue_task) of_queue; // in one of the queue's four lists
@@ -138,6 +168,7 @@ struct tsi_queue_process {
 
 struct tsi_queue_peer {
     uint32_t number;
+    uint64_t client; // its id; 0: it is none
     bool has_news;
     bool has_taken; // it has submitted a RECEIVE or LOOKUP
     bool has_leased;
@@ -165,13 +196,20 @@ struct tsi_queue {
     uint64_t next_order;
     uint64_t excuses_until_ns; // runners that die before are not held against their tasks
     bool is_draining;
-    struct tsi_map tasks;     // by id
-    struct tsi_map names;     // by key
-    struct tsi_map peers;     // by number
-    struct tsi_map stocks;    // by id
-    struct tsi_map kept;      // by token: how often values have it
-    struct tsi_map processes; // by id
-    struct tsi_map objects;   // by token
+    struct tsi_map tasks;                // by id
+    struct tsi_map names;                // by key
+    struct tsi_map peers;                // by number
+    struct tsi_map stocks;               // by id
+    struct tsi_map kept;                 // by token: how often values have it
+    struct tsi_map processes;            // by id
+    struct tsi_map objects;              // by token
+    struct tsi_map clients;              // by id
+    struct tsi_map lanes;                // by number
+    struct tsi_queue_lane common_lane;   // which has the number 0
+    LIST_HEAD(, tsi_queue_lane) waiting; // those with READY tasks
+    LIST_HEAD(, tsi_queue_client) away;
+    uint64_t served_charge_ns; // of the lane that was served last, before that
+    uint64_t starts;
     uint64_t weighings;
     LIST_HEAD(, tsi_queue_process) awaited;
     struct tsi_queue_tasks open;      // in the order in which they came
@@ -339,6 +377,48 @@ void tsi_queue_near_leave(struct tsi_queue *queue, struct tsi_queue_peer *runner
 void tsi_queue_lease_serve(struct tsi_queue *queue, struct tsi_queue_name *name);
 void tsi_queue_lease_leave(struct tsi_queue *queue, uint32_t peer);
 
+// queue_turn.c
+
+// Finds or makes a lane, and adds a reference; NULL when memory is out. The other accepts NULL.
+struct tsi_queue_lane *tsi_queue_turn_enter(struct tsi_queue *queue, uint32_t number);
+void tsi_queue_turn_leave(struct tsi_queue *queue, struct tsi_queue_lane *lane);
+
+// A task of the lane has become READY, or has stopped being that.
+void tsi_queue_turn_wait(struct tsi_queue *queue, struct tsi_queue_lane *lane);
+void tsi_queue_turn_end_wait(struct tsi_queue_lane *lane);
+
+// Compare two lanes, and two nodes whose groups are lanes.
+bool tsi_queue_turn_is_before(const struct tsi_queue *queue, const struct tsi_queue_lane *a,
+                              const struct tsi_queue_lane *b);
+bool tsi_queue_turn_precedes(const struct tsi_queue *queue, const struct tsi_heap_node *a,
+                             const struct tsi_heap_node *b);
+
+// The first node of the lane whose turn it is, or NULL if the heap is empty.
+struct tsi_heap_node *tsi_queue_turn_next(const struct tsi_queue *queue,
+                                          struct tsi_heap_node *heap);
+
+// Charges the expected cost of a task that starts, and later replaces that by the time it took.
+void tsi_queue_turn_charge(struct tsi_queue *queue, struct tsi_queue_task *task);
+void tsi_queue_turn_settle(const struct tsi_queue_task *task, uint64_t taken_ns);
+
+// queue_client.c
+
+// Finds or makes it; NULL when memory is out.
+struct tsi_queue_client *tsi_queue_client(struct tsi_queue *queue, uint64_t id);
+// The peer is a connection of the client `id`, unless that is 0. False if it has given another id
+// before, or if memory is out.
+bool tsi_queue_client_greet(struct tsi_queue *queue, struct tsi_queue_peer *peer, uint64_t id);
+void tsi_queue_client_leave(struct tsi_queue *queue, const struct tsi_queue_peer *peer,
+                            bool is_clean);
+// `client` may be NULL.
+void tsi_queue_client_own(struct tsi_queue_client *client, struct tsi_queue_task *task);
+void tsi_queue_client_disown(struct tsi_queue_task *task);
+// Takes a DETACH.
+void tsi_queue_client_detach(struct tsi_queue *queue, struct tsi_queue_task *task,
+                             const struct tsi_note *note);
+// Suspends or drops the calls of the clients that are away. Returns when the next are due.
+uint64_t tsi_queue_client_expire(struct tsi_queue *queue);
+
 // queue_resource.c
 
 // Reads the needs at the start of a name, and returns the rest; `text` itself if there are none.
@@ -364,6 +444,8 @@ void tsi_queue_resource_give_back(const struct tsi_queue_task *task);
 
 // The peer gets the task's result, and holds it until it lets go. False when memory is out.
 bool tsi_queue_result_hold(struct tsi_queue *queue, struct tsi_queue_task *task, uint32_t peer);
+// Whether a connected caller other than its owner holds it.
+bool tsi_queue_result_is_shared(const struct tsi_queue *queue, const struct tsi_queue_task *task);
 // The task may be gone afterwards.
 void tsi_queue_result_let_go(struct tsi_queue *queue, struct tsi_queue_task *task, uint32_t peer);
 // Tells a caller that it cannot rely on the queue for a result any more.
@@ -382,6 +464,14 @@ void tsi_queue_result_sweep(struct tsi_queue *queue);
 
 // Gives the values of a name to those who wait for one.
 void tsi_queue_match(struct tsi_queue *queue, struct tsi_queue_name *name);
+
+// A runner has given this task back because it could not begin, and now it can.
+void tsi_queue_reclaim(struct tsi_queue *queue, struct tsi_queue_task *task,
+                       struct tsi_queue_peer *runner);
+// A task that its runner still has is over after `taken_ns`. If that is long, the runner is asked
+// to give back the further tasks of that lane, unless they hold up no other lane.
+void tsi_queue_recall(struct tsi_queue *queue, const struct tsi_queue_task *ended,
+                      uint64_t taken_ns);
 
 // queue_view.c
 

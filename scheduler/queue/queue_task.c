@@ -23,6 +23,8 @@ tsi_queue_task_unpin(struct tsi_queue *queue, struct tsi_queue_task *task)
     if (--task->pins == 0) {
         TAILQ_REMOVE(&queue->forgotten, task, of_queue);
         tsi_map_remove(&queue->tasks, task->id);
+        tsi_queue_client_disown(task);
+        tsi_queue_turn_leave(queue, task->lane);
         tsi_queue_value_fini(queue, &task->value);
         tsi_vec_fini(&task->more_watchers);
         queue->stats.tasks--;
@@ -52,6 +54,9 @@ tsi_queue_task_move(struct tsi_queue_task *task, tess_ticket_state state)
 {
     tsi_heap_remove(&task->node);
     tsi_heap_remove(&task->near);
+    if (task->state == TESS_TICKET_READY && task->verb == TSI_VERB_CALL) {
+        tsi_queue_turn_end_wait(task->lane);
+    }
     task->name->counts[task->state]--;
     if (state != TESS_TICKET_ENDED) {
         task->name->counts[state]++;
@@ -63,15 +68,23 @@ void
 tsi_queue_task_place(struct tsi_queue *queue, struct tsi_queue_task *task)
 {
     struct tsi_queue_name *name = task->name;
+    if (task->is_suspended) {
+        tsi_queue_task_move(task, TESS_TICKET_DELAYED);
+        return;
+    }
     if (task->due_ns > queue->now_ns) {
         tsi_queue_task_move(task, TESS_TICKET_DELAYED);
         task->node.key = task->due_ns;
-        tsi_heap_push(&queue->delayed, &task->node);
+        tsi_heap_push(&queue->delayed, &task->node, NULL);
         return;
     }
     tsi_queue_task_move(task, TESS_TICKET_READY);
+    if (task->verb == TSI_VERB_CALL) {
+        tsi_queue_turn_wait(queue, task->lane);
+    }
     task->node.key = (uint64_t)((int64_t)INT32_MAX - task->options.priority);
-    tsi_heap_push(tsi_verb_takes(task->verb) ? &name->takers : &name->ready, &task->node);
+    tsi_heap_push(tsi_verb_takes(task->verb) ? &name->takers : &name->ready, &task->node,
+                  task->lane);
     tsi_queue_name_wake(queue, name);
 }
 
@@ -116,7 +129,7 @@ tsi_queue_task_hurry(struct tsi_queue *queue, struct tsi_queue_task *task)
     tsi_heap_remove(&task->node);
     task->node.key = 0;
     task->node.order = UINT64_MAX - queue->next_order++;
-    tsi_heap_push(&task->name->ready, &task->node);
+    tsi_heap_push(&task->name->ready, &task->node, task->lane);
     tsi_queue_name_wake(queue, task->name);
 }
 
@@ -319,6 +332,14 @@ begin(struct tsi_queue *queue, struct tsi_queue_task *task)
     settle(queue, ended);
 }
 
+// The client that a SUBMIT or STORED names, or NULL. False when memory is out.
+static bool
+find_owner(struct tsi_queue *queue, const struct tsi_note *note, struct tsi_queue_client **owner)
+{
+    *owner = note->time_ns != 0 ? tsi_queue_client(queue, note->time_ns) : NULL;
+    return note->time_ns == 0 || *owner != NULL;
+}
+
 tess_status
 tsi_queue_task_submit(struct tsi_queue *queue, const struct tsi_note *note)
 {
@@ -334,15 +355,22 @@ tsi_queue_task_submit(struct tsi_queue *queue, const struct tsi_note *note)
         return TESS_ELOST;
     }
     struct tsi_queue_name *name = tsi_queue_name(queue, order.verb, order.name);
-    if (name == NULL ||
+    struct tsi_queue_client *owner;
+    if (name == NULL || !find_owner(queue, note, &owner) ||
         !tsi_queue_value_init(queue, &value, take.at, tsi_take_left(&take), summary.kept > 0)) {
         return TESS_ENOMEM;
     }
-    struct tsi_queue_task *task = add(queue, note->id, summary.tickets);
+    // Messages and the requests of a semaphore are served strictly in order.
+    const bool takes_turns = order.verb == TSI_VERB_CALL && !name->is_semaphore;
+    struct tsi_queue_lane *lane = tsi_queue_turn_enter(queue, takes_turns ? note->number : 0);
+    struct tsi_queue_task *task = lane != NULL ? add(queue, note->id, summary.tickets) : NULL;
     if (task == NULL) {
+        tsi_queue_turn_leave(queue, lane);
         tsi_queue_value_fini(queue, &value);
         return TESS_ENOMEM;
     }
+    tsi_queue_client_own(owner, task);
+    task->lane = lane;
     task->verb = order.verb;
     task->options = order.options;
     task->name = name;
@@ -363,6 +391,10 @@ tsi_queue_task_store(struct tsi_queue *queue, const struct tsi_note *note)
     if (task != NULL && !(task->is_forgotten && task->state == TESS_TICKET_ENDED)) {
         return TESS_OK;
     }
+    struct tsi_queue_client *owner;
+    if (!find_owner(queue, note, &owner)) {
+        return TESS_ENOMEM;
+    }
     if (task != NULL) {
         task->is_forgotten = false;
         task->pins++;
@@ -377,6 +409,7 @@ tsi_queue_task_store(struct tsi_queue *queue, const struct tsi_note *note)
         task->state = TESS_TICKET_ENDED;
         keep_result(queue, task, *note);
     }
+    tsi_queue_client_own(owner, task);
     tsi_queue_write(queue, *note);
     return TESS_OK;
 }

@@ -14,15 +14,17 @@ enum { TSI_NOTE_HEAD = 25, TSI_ORDER_NAME_MAX = 255, TSI_NOTE_TEXT_MAX = 16384 }
 
 // Numbers are stored: append, never move.
 enum tsi_note_kind {
-    TSI_NOTE_SUBMIT = 1, // caller, journal: the bytes are an order
+    TSI_NOTE_SUBMIT = 1, // caller, journal: its lane, its client or 0, and an order
     TSI_NOTE_WATCH,      // caller: it wants the RESULT of a task that was submitted before
     TSI_NOTE_CANCEL,     // caller, and on to the runner: an enum tsi_cancel, and the grace
     TSI_NOTE_FORGET,     // caller, journal: the result need not be kept
     TSI_NOTE_STATE,      // caller, and back with a tess_ticket_state and the name that it is about
     TSI_NOTE_RESULT, // runner, journal, to callers: status; time taken and value, or pause and text
     TSI_NOTE_OFFER,  // runner: a name, and the time between two starts
-    TSI_NOTE_RUN,    // to a runner: retries so far, an order without tickets
-    TSI_NOTE_RETURN, // runner: it has not begun this task; the pause before another try
+    TSI_NOTE_RUN,    // to a runner: retries so far, its lane, an order without tickets; runner: it
+                     // can now begin a task that it has returned
+    TSI_NOTE_RETURN, // runner: it has not begun this task; the pause before another try; to a
+                     // runner: it should return this task if it can
     TSI_NOTE_BUSY,   // runner: 1 if it wants no tasks for now, else 0
     TSI_NOTE_ACK,    // to all: `id` more bytes of their notes are taken in
     TSI_NOTE_RETRY,  // journal: retries so far, and the time of the next
@@ -37,7 +39,22 @@ enum tsi_note_kind {
     TSI_NOTE_PROCESS,  // runner: it shares its memory with all runners that give this `id`
     TSI_NOTE_OBJECT, // runner: 1 if its process has the object of this token, else 0, and its size;
                      // to a runner: nobody needs that object any more
+    TSI_NOTE_CLIENT, // caller: it is the client with this `id`
+    TSI_NOTE_DETACH, // caller, journal: an enum tsi_detach
 };
+
+// The number of a DETACH: what does not end with the client that owns a task.
+enum tsi_detach { TSI_DETACH_CALL, TSI_DETACH_RESULT };
+
+// In the time of a RUN, above the lane: the runner should store large results on the workers.
+#define TSI_RUN_CROWDED (UINT64_C(1) << 32)
+
+// The lane of a client's own calls. It is never 0, which is that of the calls without a client.
+static inline uint32_t
+tsi_note_lane_of(uint64_t client)
+{
+    return (uint32_t)client | 1;
+}
 
 // The size of an object that cannot leave its process.
 #define TSI_OBJECT_PINNED UINT64_MAX
@@ -55,7 +72,7 @@ enum tsi_ask_state {
 };
 
 // The bits of tess_call_options.not_before_ms that are the time, and no flags.
-#define TSI_ORDER_TIME_MASK (TESS_CALL_CONFIRM_IF_AWAY - 1)
+#define TSI_ORDER_TIME_MASK (TESS_CALL_OWNED - 1)
 
 struct tsi_note {
     uint8_t kind;

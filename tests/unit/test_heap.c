@@ -24,7 +24,7 @@ Test(heap, has_the_least_node_first_after_any_pushes_and_removals)
         if (is_in[at]) {
             nodes[at].key = test_random_bits(&random) % 8;
             nodes[at].order = round;
-            tsi_heap_push(&heap, &nodes[at]);
+            tsi_heap_push(&heap, &nodes[at], NULL);
         }
         const struct tsi_heap_node *least = NULL;
         for (int i = 0; i < NODES; i++) {

@@ -70,8 +70,8 @@ ignore_kept(void *context, uint64_t token, bool is_held)
 static struct tsi_queue *
 new_queue(void)
 {
-    return tsi_queue_new(
-        &(struct tsi_queue_config){3600 * TSI_SECOND, 1 << 30, ignore_kept, NULL, NULL, 0});
+    return tsi_queue_new(&(struct tsi_queue_config){
+        .lease_ns = 3600 * TSI_SECOND, .bytes_max = 1 << 30, .on_kept = ignore_kept});
 }
 
 static void

@@ -80,8 +80,8 @@ static void
 restart(struct world *world)
 {
     tsi_queue_free(world->queue);
-    world->queue =
-        tsi_queue_new(&(struct tsi_queue_config){3600 * TSI_SECOND, 1 << 30, NULL, NULL, NULL, 0});
+    world->queue = tsi_queue_new(
+        &(struct tsi_queue_config){.lease_ns = 3600 * TSI_SECOND, .bytes_max = 1 << 30});
     cr_assert(
         tsi_queue_replay(world->queue, world->journal.bytes, world->journal.count, TSI_SECOND));
     tsi_queue_keep_journal(world->queue, &world->journal);

@@ -29,8 +29,8 @@ ignore_kept(void *context, uint64_t token, bool is_held)
 static struct tsi_queue *
 new_queue(void)
 {
-    return tsi_queue_new(
-        &(struct tsi_queue_config){LEASE_NS, LIMIT_BYTES, ignore_kept, NULL, NULL, 0});
+    return tsi_queue_new(&(struct tsi_queue_config){
+        .lease_ns = LEASE_NS, .bytes_max = LIMIT_BYTES, .on_kept = ignore_kept});
 }
 
 static void

@@ -27,7 +27,8 @@ Options = tuple[int, int, int, int, int, int]
 # The flags of tess_call_options.not_before_ms.
 AFTER_INPUTS, FINAL_LIMIT, CONFIRM = 1 << 63, 1 << 62, 1 << 61
 ANY_OUTCOME, DETACHED, HARD_LIMIT, CONFIRM_IF_AWAY = 1 << 60, 1 << 59, 1 << 58, 1 << 57
-START_MS_MAX = CONFIRM_IF_AWAY - 1
+OWNED = 1 << 56
+START_MS_MAX = OWNED - 1
 
 CANCEL_GRACE_MS = 3000  # after which the runner of a call that ignores its interruption is killed
 
@@ -117,6 +118,11 @@ def _may_end_abruptly() -> bool:
     return is_child or _core.request() is not None
 
 
+def owned(options: Options) -> Options:
+    """Return the options of a call that ends with its client, and takes turns with other clients."""
+    return *options[:5], options[5] | OWNED
+
+
 def call(
     home: _core.Session,
     name: str,
@@ -203,6 +209,13 @@ def wait_for_any(tickets: Sequence[Ticket], timeout: float | None) -> bool:
         if deadline.left() == 0:
             return False
     return True
+
+
+def synchronize(home: _core.Session, timeout: float | None) -> bool:
+    """Wait until the scheduler has all that was sent to its queue. Returns False after `timeout`."""
+    ticket = Ticket(home, _core.ticket_open(home, "lookup", "tessera.nothing"))
+    _core.ticket_cancel(ticket.handle)
+    return wait_for_any([ticket], timeout)
 
 
 class Ticket:

@@ -250,7 +250,7 @@ class Dispatcher(Registry):
         while len(runs) > INPUTS_MAX:
             inputs, levels = self._bundled(inputs, options), levels + 1
             runs, picks = _runs_of(inputs)
-        depth, options = threads.nested(options)
+        depth, options = threads.nested(tickets.owned(options))
         header = self.secret, options[1], depth, levels, is_export, picks, is_lazy and not levels
         label, names = label_of_call(function, args), list(keywords)  # the scheduler reads labels
 

@@ -41,7 +41,7 @@ class Unanswered(Exception):
 
 def _ask(home: _core.Session, tokens: Sequence[int], wants_pickles: bool) -> tickets.Ticket:
     arguments = "export", [PersistedArray.of_object(token) for token in tokens], wants_pickles
-    return tickets.Ticket(home, _core.call_task(home, NAME, arguments, OPTIONS, 0))
+    return tickets.Ticket(home, _core.call_task(home, NAME, arguments, tickets.owned(OPTIONS), 0))
 
 
 def _answers(ticket: tickets.Ticket, count: int, is_patient: bool) -> list[Any]:

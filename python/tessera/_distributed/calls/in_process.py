@@ -124,7 +124,7 @@ class InProcess:
         options: Any,
     ) -> TaskState:
         registry = self._dispatcher
-        depth, options = _threads.nested(options)
+        depth, options = _threads.nested(tickets.owned(options))
 
         def start(task: TaskState) -> object:
             number = next(self._numbers)

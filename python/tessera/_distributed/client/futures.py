@@ -502,9 +502,9 @@ def calls_in(value: Any) -> list[Any]:
 
 
 def fire_and_forget(obj: Any) -> None:
-    """Wait until the scheduler has received some calls.
+    """Let some calls run even if this client is closed or its program is killed.
 
-    The calls then run even if this program is killed.
+    The calls whose results they take run too. This function waits until the scheduler knows that.
 
     Parameters
     ----------
@@ -513,11 +513,15 @@ def fire_and_forget(obj: Any) -> None:
 
     Notes
     -----
-    Dask needs this function to run a call whose future is dropped. In Tessera, every submitted call
-    runs.
+    Dask also needs this function to run a call whose future is dropped. In Tessera, such a call runs
+    for as long as its client is open.
     """
-    for future in calls_in(obj)[-1:]:
+    homes = set()
+    for future in calls_in(obj):
         if future._dispatcher is not None:
             future._dispatcher.has_forgotten_calls = True
-        if isinstance(future, Future) and future.handle is not None:
-            _core.ticket_ask(future.handle)
+        if isinstance(future, Future) and future.handle is not None and not future.done():
+            _core.ticket_disown(future.handle)
+            homes.add(future.home)
+    for home in homes:
+        tickets.synchronize(home, None)

@@ -89,6 +89,7 @@ class Submission:
             self._options = options_of(**function._options_with(given))
         else:
             self._options = options_of(default_retry_delay=0, **given)
+        self._options = tickets.owned(self._options)
         self._key, self._pure = kwargs.pop("key", None), kwargs.pop("pure", None)
         if self._pure is None:
             self._pure = client._is_dask and not isinstance(function, (str, Task))
