@@ -183,6 +183,10 @@ tsi_guest_next(struct tsi_guest *guest, struct tsi_message *message)
     while ((frame = next_frame(guest)) != NULL) {
         const tess_status status = tsi_message_decode(zmq_msg_data(frame), zmq_msg_size(frame),
                                                       &guest->scratch, message, &guest->error);
+        if (message->type == TSI_MESSAGE_REFUSE && (status == TESS_OK || status == TESS_EVERSION) &&
+            message->refuse.status == TESS_EVERSION) {
+            tsi_error_set(&guest->error, TESS_EVERSION, "%s", message->refuse.text);
+        }
         if (status != TESS_OK || message->type == TSI_MESSAGE_REFUSE ||
             message->type == TSI_MESSAGE_GOODBYE) {
             guest->is_broken = true;

@@ -232,6 +232,9 @@ void tsi_stop_explain(const struct tsi_loop *loop, struct tsi_sched_action *acti
 // members.c
 struct tsi_member *tsi_members_by_route(const struct tsi_loop *loop, const struct tsi_route *route);
 struct tsi_member *tsi_members_by_peer(const struct tsi_loop *loop, uint32_t peer);
+// Refuses a peer of another release. `detail` says how its protocol differs, or is NULL.
+void tsi_members_refuse(struct tsi_loop *loop, const struct tsi_route *route,
+                        const struct tsi_hello *hello, const char *detail);
 void tsi_members_join(struct tsi_loop *loop, const struct tsi_route *route,
                       const struct tsi_hello *hello);
 // Takes a member in that has shown that it knows its number. Whoever sends a recorded HELLO again

@@ -362,10 +362,7 @@ from_stranger(struct tsi_loop *loop, const struct tsi_route *route,
               const struct tsi_message *message, const struct tsi_error *error)
 {
     if (error->status == TESS_EVERSION && message->type == TSI_MESSAGE_HELLO) {
-        struct tsi_message refusal = {.type = TSI_MESSAGE_REFUSE,
-                                      .refuse = {.status = TESS_EVERSION, .text = error->text}};
-        tsi_log(TSI_LOG_WARNING, "refused", "%s", error->text);
-        tsi_loop_send_stranger(loop, route, &refusal);
+        tsi_members_refuse(loop, route, &message->hello, error->text);
         return true;
     }
     if (error->status == TESS_OK && message->type == TSI_MESSAGE_RELAY) {

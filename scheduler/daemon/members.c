@@ -14,6 +14,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
+#include "tessera/version.h"
 
 // Frames that cannot be read after which a member is no longer one.
 #define BAD_FRAMES_MAX 64
@@ -170,10 +171,33 @@ introduce(struct tsi_loop *loop, const struct tsi_member *member)
     tsi_loop_event(loop, &event);
 }
 
+// The name is not known if the protocol differs.
+void
+tsi_members_refuse(struct tsi_loop *loop, const struct tsi_route *route,
+                   const struct tsi_hello *hello, const char *detail)
+{
+    char text[TSI_ERROR_TEXT_MAX];
+    const bool has_name = hello->name != NULL && hello->name[0] != '\0';
+    snprintf(text, sizeof text,
+             "the %s%s%s has Tessera %s, but the scheduler has Tessera %s; a cluster runs a single "
+             "release%s%.200s%s",
+             hello->role == TSI_ROLE_WORKER ? "worker" : "client", has_name ? " " : "",
+             has_name ? hello->name : "", hello->library, tess_version(),
+             detail != NULL ? " (" : "", detail != NULL ? detail : "", detail != NULL ? ")" : "");
+    struct tsi_message refusal = {.type = TSI_MESSAGE_REFUSE,
+                                  .refuse = {.status = TESS_EVERSION, .text = text}};
+    tsi_log(TSI_LOG_WARNING, "refused", "%s", text);
+    tsi_loop_send_stranger(loop, route, &refusal);
+}
+
 void
 tsi_members_join(struct tsi_loop *loop, const struct tsi_route *route,
                  const struct tsi_hello *hello)
 {
+    if (strcmp(hello->library, tess_version()) != 0) {
+        tsi_members_refuse(loop, route, hello, NULL);
+        return;
+    }
     struct tsi_member *known = tsi_members_by_route(loop, route);
     if (known != NULL) {
         tsi_members_leave(loop, known, false, "said hello again");

@@ -24,10 +24,10 @@
 #include "engine/program/exchange.h"
 #include "scheduler/wire/amounts.h"
 
-// The version that this library speaks. A peer of another version is refused with a readable text;
-// the layout of the header, HELLO's first fields and REFUSE never change, so that refusals can be
-// read.
-#define TSI_WIRE_VERSION 9
+// The version that this library speaks. A peer of another version or release is refused with a
+// readable text; the layout of the header, HELLO's first fields and REFUSE never change, so that
+// refusals can be read.
+#define TSI_WIRE_VERSION 10
 
 // Bytes of a control message at most, and of the part of a chunk in one SEGMENT.
 #define TSI_WIRE_MESSAGE_MAX ((size_t)80 << 20)
@@ -131,6 +131,10 @@ enum tsi_ask {
     // Passed on to workers: why they cannot write beside the file `pattern`, or nothing if they
     // can.
     TSI_ASK_WRITABLE,
+    // Passed on to workers, for tessera-bench.
+    TSI_ASK_CHECK_CLOCK,
+    TSI_ASK_CHECK_SPEED,
+    TSI_ASK_CHECK_DIRECTORY, // scheduler/wire/checkup.h
     TSI_ASK_COUNT
 };
 

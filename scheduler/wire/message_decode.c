@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "scheduler/wire/cursor.h"
 #include "scheduler/wire/excerpt_codec.h"
+#include "scheduler/wire/foreign.h"
 #include "scheduler/wire/format.h"
 #include "scheduler/wire/message.h"
 
@@ -543,25 +544,6 @@ take_body(struct tsi_take *take, struct tsi_message *message)
     }
 }
 
-// What stays the same in every version: the role and library of a HELLO, all of a REFUSE.
-static tess_status
-decode_foreign(struct tsi_take *take, uint8_t version, struct tsi_message *message,
-               struct tsi_error *error)
-{
-    const char *library = "";
-    if (message->type == TSI_MESSAGE_HELLO) {
-        message->hello = (struct tsi_hello){.role = tsi_take_u8(take)};
-        message->hello.library = library = tsi_take_text(take, TSI_WIRE_NAME_MAX);
-    } else if (message->type == TSI_MESSAGE_REFUSE) {
-        const uint16_t status = tsi_take_u16(take);
-        message->refuse.status = tsi_status_is_error(status) ? (tess_status)status : TESS_EVERSION;
-        message->refuse.text = tsi_take_text(take, TSI_ERROR_TEXT_MAX - 1);
-    }
-    return tsi_error_set(error, TESS_EVERSION,
-                         "protocol version %d%s%s, but this side speaks version %d", version,
-                         *library != '\0' ? " of Tessera " : "", library, TSI_WIRE_VERSION);
-}
-
 tess_status
 tsi_message_decode(const unsigned char *frame, size_t count, struct tsi_arena *scratch,
                    struct tsi_message *message, struct tsi_error *error)
@@ -584,7 +566,7 @@ tsi_message_decode(const unsigned char *frame, size_t count, struct tsi_arena *s
     }
     message->type = type;
     if (version != TSI_WIRE_VERSION) {
-        return decode_foreign(&take, version, message, error);
+        return tsi_foreign_decode(&take, version, message, error);
     }
     take_body(&take, message);
     if (take.no_memory) {

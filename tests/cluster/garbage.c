@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "engine/net/lease.h"
+#include "tessera/version.h"
 #include "tests/support/held_task.h"
 #include "tests/support/random.h"
 #include "tests/support/snoop.h"
@@ -90,7 +91,7 @@ add_hello(uint8_t role)
     struct tsi_message hello = {.type = TSI_MESSAGE_HELLO,
                                 .hello = {.role = role,
                                           .name = "stranger",
-                                          .library = "0",
+                                          .library = tess_version(),
                                           .endpoint = "ipc:///nowhere",
                                           .host = "nowhere",
                                           .threads = role == TSI_ROLE_WORKER ? 1 : 0,
@@ -535,7 +536,7 @@ all_are_counted(void)
     struct tsi_message hello = {.type = TSI_MESSAGE_HELLO,
                                 .hello = {.role = TSI_ROLE_CLIENT,
                                           .name = "counted",
-                                          .library = "0",
+                                          .library = tess_version(),
                                           .endpoint = "ipc:///nowhere",
                                           .host = "nowhere"}};
     struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {.key = 77}};

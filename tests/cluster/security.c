@@ -13,6 +13,7 @@
 
 #include "engine/net/connection.h"
 #include "scheduler/wire/message.h"
+#include "tessera/version.h"
 #include "tests/support/processes.h"
 #include "tests/support/relay.h"
 #include "tests/support/wire_end.h"
@@ -69,7 +70,7 @@ hello(void)
     return (struct tsi_message){.type = TSI_MESSAGE_HELLO,
                                 .hello = {.role = TSI_ROLE_CLIENT,
                                           .name = "stranger",
-                                          .library = "0",
+                                          .library = tess_version(),
                                           .endpoint = "tcp://127.0.0.1:9",
                                           .host = "nowhere"}};
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tessera/version.h"
 #include "tests/support/cluster_run.h"
 #include "tests/support/stub.h"
 #include "tests/support/wire_end.h"
@@ -95,7 +96,7 @@ knock_and_do_not_read(const struct test_cluster *cluster)
     struct tsi_message hello = {.type = TSI_MESSAGE_HELLO,
                                 .hello = {.role = TSI_ROLE_CLIENT,
                                           .name = "stranger",
-                                          .library = "0",
+                                          .library = tess_version(),
                                           .endpoint = "ipc:///nowhere",
                                           .host = "nowhere"}};
     test_check(tsi_connection_read(cluster->file, &connection, NULL) == TESS_OK, "no file");

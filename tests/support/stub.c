@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "tessera/version.h"
+
 void
 test_stub_send(struct test_stub *stub, struct tsi_message *message)
 {
@@ -89,7 +91,7 @@ test_stub_join(const struct test_cluster *cluster, uint8_t role)
     struct tsi_message hello = {.type = TSI_MESSAGE_HELLO,
                                 .hello = {.role = role,
                                           .name = "stub",
-                                          .library = "0",
+                                          .library = tess_version(),
                                           .endpoint = "ipc:///nowhere",
                                           .host = "nowhere",
                                           .threads = 1,

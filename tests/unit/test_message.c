@@ -182,7 +182,7 @@ check_bytes(const struct tsi_message *message, const char *hex)
 Test(message, bytes_of_a_greeting_are_those_of_the_specification)
 {
     struct tsi_message heartbeat = {.type = TSI_MESSAGE_HEARTBEAT, .epoch = 0x01020304, .peer = 9};
-    check_bytes(&heartbeat, "5453090404030201090000000"
+    check_bytes(&heartbeat, "54530a0404030201090000000"
                             "0000000");
 
     struct tsi_message hello = {.type = TSI_MESSAGE_HELLO,
@@ -198,7 +198,7 @@ Test(message, bytes_of_a_greeting_are_those_of_the_specification)
                                           .pid = 0x4d2,
                                           .is_watched = true,
                                           .resources = "GPU=2"}};
-    check_bytes(&hello, "54530901"
+    check_bytes(&hello, "54530a01"
                         "0000000000000000"
                         "4f000000"
                         "01"
@@ -220,7 +220,7 @@ Test(message, bytes_of_a_greeting_are_those_of_the_specification)
 
     struct tsi_message refuse = {
         .type = TSI_MESSAGE_REFUSE, .epoch = 1, .refuse = {.status = TESS_EVERSION, .text = "no"}};
-    check_bytes(&refuse, "54530903"
+    check_bytes(&refuse, "54530a03"
                          "0100000000000000"
                          "06000000"
                          "1100"
@@ -234,7 +234,7 @@ Test(message, bytes_of_work_are_those_of_the_specification)
                                           {.key = 6, .peer = 0, .bytes = 2, .data = "hi"}};
     struct tsi_message assign = {
         .type = TSI_MESSAGE_ASSIGN, .epoch = 1, .peer = 2, .assign = {&item, 1, places, 2}};
-    check_bytes(&assign, "54530908"
+    check_bytes(&assign, "54530a08"
                          "0100000002000000"
                          "46000000"
                          "0100000002000000"
@@ -249,7 +249,7 @@ Test(message, bytes_of_work_are_those_of_the_specification)
     const struct tsi_completion done_item = {1, 2, 3, 1000, 4, 0x60, "\x01\x02\x03\x04", 0x77};
     struct tsi_message done = {
         .type = TSI_MESSAGE_DONE, .epoch = 1, .peer = 2, .done = {&done_item, 1}};
-    check_bytes(&done, "5453090f"
+    check_bytes(&done, "54530a0f"
                        "0100000002000000"
                        "3c000000"
                        "01000000"
@@ -262,7 +262,7 @@ Test(message, bytes_of_work_are_those_of_the_specification)
                        "2246ac33907b8b98");
 
     struct tsi_message get = {.type = TSI_MESSAGE_GET, .get = {tsi_key_of(1, 2), 4096, 1, NULL}};
-    check_bytes(&get, "5453091a"
+    check_bytes(&get, "54530a1a"
                       "0000000000000000"
                       "19000000"
                       "0200000001000000"
@@ -282,7 +282,7 @@ Test(message, bytes_of_an_end_are_those_of_the_specification)
                                               .status = TESS_OK,
                                               .text = "",
                                               .costs = {5, 0x100, 0xff, peaks, 2}}};
-    check_bytes(&ended, "54530919"
+    check_bytes(&ended, "54530a19"
                         "0100000002000000"
                         "59000000"
                         "03000000"
@@ -304,13 +304,13 @@ Test(message, bytes_of_an_end_are_those_of_the_specification)
 
     struct tsi_message attach = {
         .type = TSI_MESSAGE_ATTACH, .epoch = 1, .peer = 2, .claim = {.token = 0x1122334455667788}};
-    check_bytes(&attach, "54530921"
+    check_bytes(&attach, "54530a21"
                          "0100000002000000"
                          "08000000"
                          "8877665544332211");
     const struct tsi_message limited = {
         .type = TSI_MESSAGE_LIMITED, .epoch = 1, .peer = 2, .limited = {0x0102030405060708}};
-    check_bytes(&limited, "54530922"
+    check_bytes(&limited, "54530a22"
                           "0100000002000000"
                           "08000000"
                           "0807060504030201");
@@ -411,14 +411,14 @@ Test(message, another_version_is_named_and_its_hello_readable)
     cr_assert(message.type == TSI_MESSAGE_HELLO && message.hello.role == TSI_ROLE_CLIENT);
     cr_assert(strcmp(message.hello.library, "9.0.1") == 0);
     cr_assert(strcmp(error.text, "protocol version 99 of Tessera 9.0.1, but this side speaks "
-                                 "version 9") == 0,
+                                 "version 10") == 0,
               "%s", error.text);
 
     // One that is too short for even that.
     static const unsigned char bare[] = {'T', 'S', 99, TSI_MESSAGE_HELLO, 0, 0, 0, 0, 0, 0, 0, 0, 0,
                                          0,   0,   0};
     cr_assert(decode(bare, sizeof bare, &message, &error) == TESS_EVERSION);
-    cr_assert(strcmp(error.text, "protocol version 99, but this side speaks version 9") == 0);
+    cr_assert(strcmp(error.text, "protocol version 99, but this side speaks version 10") == 0);
 }
 
 Test(message, a_refusal_of_another_version_is_readable)
@@ -434,6 +434,12 @@ Test(message, a_refusal_of_another_version_is_readable)
     cr_assert(message.type == TSI_MESSAGE_REFUSE && message.refuse.status == TESS_EVERSION);
     cr_assert(strcmp(message.refuse.text, "version 99 is needed") == 0);
 
+    out.bytes[2] = 9; // whose schedulers do not name their release
+    cr_assert(decode(out.bytes, out.count, &message, &error) == TESS_EVERSION);
+    cr_assert(strcmp(message.refuse.text,
+                     "the scheduler has Tessera 0.5.0, and says: version 99 is needed") == 0);
+
+    out.bytes[2] = 99;
     out.bytes[16] = 200; // a status that only the other side knows
     cr_assert(decode(out.bytes, out.count, &message, &error) == TESS_EVERSION);
     cr_assert(message.refuse.status == TESS_EVERSION);
