@@ -8,11 +8,16 @@
 #include "engine/base/clock.h"
 #include "scheduler/daemon/loop.h"
 
+// A program may end hundreds of short jobs in a second, which would hide all else in the log.
+#define LONG_NS (60 * TSI_SECOND)
+
 static void
 write_line(struct tsi_job_log *log, tess_status status, const char *text)
 {
     log->is_unwritten = false;
-    tsi_log(status == TESS_OK ? TSI_LOG_INFO : TSI_LOG_WARNING, "job ended",
+    const enum tsi_log_level usual =
+        log->is_detached || log->took_ns >= LONG_NS ? TSI_LOG_INFO : TSI_LOG_DEBUG;
+    tsi_log(status == TESS_OK ? usual : TSI_LOG_WARNING, "job ended",
             "job=%u client=%u status=%s tasks=%llu seconds=%.3f%s%.*s", log->job, log->client,
             tess_status_name(status), (unsigned long long)log->tasks,
             (double)log->took_ns / (double)TSI_SECOND, *text != '\0' ? " " : "",
@@ -33,6 +38,7 @@ tsi_job_log_end(struct tsi_job_log *log, const struct tsi_daemon_job *job, tess_
 {
     tsi_job_log_flush(log);
     *log = (struct tsi_job_log){.is_unwritten = true,
+                                .is_detached = job->detached,
                                 .job = job->number,
                                 .client = job->client,
                                 .tasks = tasks,

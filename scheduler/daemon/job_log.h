@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The line of the log that tells the end of a job. Every job that came gets one.
+// The line of the log that tells the end of a job. Every job that came gets one. For a job that
+// succeeds within a minute and is not detached, it has the level of debugging.
 
 #ifndef TSI_SCHEDULER_DAEMON_JOB_LOG_H
 #define TSI_SCHEDULER_DAEMON_JOB_LOG_H
@@ -15,6 +16,7 @@ struct tsi_daemon_job;
 // The last end. All zero is none.
 struct tsi_job_log {
     bool is_unwritten;
+    bool is_detached;
     uint32_t job;
     uint32_t client;
     uint64_t tasks;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scheduler's log tells the end of every job once, with its tasks and time, also of those whose
-// client has its results and is gone before it can be told, or never waited for them.
+// At the level of debugging, the scheduler's log tells the end of every job once, with its tasks
+// and time, also of those whose client has its results and is gone before it can be told, or never
+// waited for them.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -83,7 +84,7 @@ main(void)
     int tasks = 0;
     int cancelled = 0;
     test_place_open(60);
-    test_cluster_start(&cluster, 1, 1);
+    test_cluster_start_with(&cluster, (const char *const[]){"--log-level", "debug", NULL}, 1, NULL);
     for (int i = 0; i < JOBS; i++) {
         compute_and_leave(&cluster);
     }

@@ -179,6 +179,7 @@ end_link(struct tsi_worker_loop *loop, int linger_ms, enum tsi_worker_event_kind
     tsi_net_close(loop->socket, linger_ms);
     loop->monitor = loop->socket = NULL;
     loop->peer = 0;
+    loop->has_heard_goodbye = loop->is_cut_off = false;
     // What is borrowed goes back first, and what stays becomes the worker's own: others may wait
     // for it to end as this worker does.
     tsi_worker_loop_event(loop, &event);

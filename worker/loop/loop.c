@@ -171,9 +171,7 @@ tsi_worker_loop_hear(struct tsi_worker_loop *loop, const zmq_pollitem_t *ready)
     const int refusals = loop->refusals;
     if (loop->socket != NULL && ready->socket == loop->monitor &&
         tsi_net_broke(loop->monitor, &loop->refusals)) {
-        tsi_log(loop->peer != 0 ? TSI_LOG_WARNING : TSI_LOG_DEBUG, "connection broke",
-                "scheduler=%s", loop->connection.address);
-        loop->heard_ns = 0;
+        loop->is_cut_off = true;
     }
     if (refusals < TSI_NET_REFUSALS_SURE && loop->refusals >= TSI_NET_REFUSALS_SURE) {
         tell_refused(loop);
@@ -303,6 +301,13 @@ static void
 serve_scheduler(struct tsi_worker_loop *loop, uint64_t now)
 {
     tsi_worker_loop_receive(loop);
+    // A scheduler that was never joined is tried again in silence, and one may end in order.
+    const enum tsi_log_level level =
+        loop->peer != 0 && !loop->has_heard_goodbye ? TSI_LOG_WARNING : TSI_LOG_DEBUG;
+    if (loop->is_cut_off) {
+        tsi_log(level, "connection broke", "scheduler=%s", loop->connection.address);
+        loop->heard_ns = 0;
+    }
     tsi_server_turn(loop->server);
     tsi_fetcher_turn(loop->fetcher, now);
     tsi_worker_loop_act(loop);
@@ -311,9 +316,7 @@ serve_scheduler(struct tsi_worker_loop *loop, uint64_t now)
     tsi_link_watch_grace(loop, now);
     tell_waiting(loop, now);
     if (loop->heard_ns == 0 || tsi_link_is_lost(loop, now)) {
-        // One that was never joined is tried again in silence.
-        tsi_log(loop->peer != 0 ? TSI_LOG_WARNING : TSI_LOG_DEBUG, "scheduler lost", "scheduler=%s",
-                loop->connection.address);
+        tsi_log(level, "scheduler lost", "scheduler=%s", loop->connection.address);
         if (loop->peer != 0) {
             loop->alone_since_ns = loop->heard_ns == 0 ? now : tsi_link_unresponsive_ns(loop);
         }

@@ -73,6 +73,8 @@ struct tsi_worker_loop {
     uint64_t pause_ns;      // between tries to reach a scheduler
     uint64_t next_try_ns;
     uint64_t alone_since_ns; // without a scheduler
+    bool has_heard_goodbye;  // from the scheduler of this connection
+    bool is_cut_off;         // the connection has broken, but its last messages may be unread
     bool told_waiting;       // that there is none
     int refusals;            // since it had a scheduler: as tsi_net_broke() counts them
     bool draining;           // told the scheduler that it wants to go

@@ -285,6 +285,7 @@ take_message(struct tsi_worker_loop *loop, const struct tsi_message *message)
         break;
     case TSI_MESSAGE_GOODBYE:
         tsi_log(TSI_LOG_INFO, "the scheduler ended", "%s", loop->connection.address);
+        loop->has_heard_goodbye = true;
         loop->heard_ns = 0;
         break;
     default:
