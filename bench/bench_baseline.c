@@ -56,7 +56,7 @@ find(const json_t *document, const json_t *like)
 
 // Says how a bench compares; true if it got worse.
 static bool
-compare(FILE *out, const json_t *bench, const json_t *before)
+compare(FILE *out, const json_t *bench, const json_t *before, int *compared)
 {
     const struct bench_summary now = summarize(bench);
     const struct bench_summary old = summarize(before);
@@ -72,6 +72,7 @@ compare(FILE *out, const json_t *bench, const json_t *before)
                 bench_view_text(bench, "name"));
         return false;
     }
+    ++*compared;
     const double worse = more ? old.median / now.median - 1 : now.median / old.median - 1;
     const bool best_is_worse = more ? now.max < old.median : now.min > old.median;
     const bool is_regression = worse > noise && best_is_worse;
@@ -82,12 +83,13 @@ compare(FILE *out, const json_t *bench, const json_t *before)
     return is_regression;
 }
 
-int
+bool
 bench_baseline_compare(FILE *out, const json_t *document, const json_t *baseline)
 {
     size_t i;
     json_t *bench;
     int regressions = 0;
+    int compared = 0;
     fprintf(out, "against the baseline:\n");
     json_array_foreach(json_object_get(document, "benches"), i, bench)
     {
@@ -95,10 +97,14 @@ bench_baseline_compare(FILE *out, const json_t *document, const json_t *baseline
         if (before == NULL) {
             fprintf(out, "%-21s is not in the baseline in this size\n",
                     bench_view_text(bench, "name"));
-        } else if (compare(out, bench, before)) {
+        } else if (compare(out, bench, before, &compared)) {
             regressions++;
         }
     }
     fprintf(out, "%d %s\n", regressions, regressions == 1 ? "regression" : "regressions");
-    return regressions;
+    if (compared == 0) {
+        fprintf(stderr, "tessera-bench: the baseline has none of the benchmarks that were "
+                        "measured, in the same size and on as many threads and workers\n");
+    }
+    return regressions == 0 && compared > 0;
 }

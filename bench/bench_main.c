@@ -76,25 +76,31 @@ run_bench(const struct bench_command *command, json_t *document, const struct be
 
 // A cluster or a directory that cannot be used is reported before anything runs.
 static bool
-prepare(struct bench_command *command)
+prepare(struct bench_command *command, json_t *document)
 {
     bool is_needed = false;
     for (const struct bench *bench = bench_suite_short.benches; bench->name != NULL; bench++) {
         is_needed = is_needed || bench_options_choose(command, &bench_suite_short, bench);
     }
-    if (is_needed && !bench_run_prepare(&command->run)) {
+    json_t *findings = json_array();
+    const bool ok = !is_needed || bench_run_prepare(&command->run, findings);
+    if (!ok) {
         fprintf(stderr, "tessera-bench: %s\n", bench_failure());
-        return false;
     }
-    return true;
+    if (json_array_size(findings) > 0) {
+        json_object_set(document, "findings", findings);
+        (void)bench_options_write_json(command, document); // which reports its own failure
+    }
+    json_decref(findings);
+    return ok;
 }
 
-// Exit status 1 if something got worse than in the baseline.
+// Exit status 1 if something got worse than in the baseline, or if nothing is in both.
 static int
 compare(const struct bench_command *command, const json_t *document, const json_t *baseline)
 {
-    const bool is_worse = baseline != NULL && bench_baseline_compare(bench_options_words(command),
-                                                                     document, baseline) > 0;
+    const bool is_worse = baseline != NULL &&
+                          !bench_baseline_compare(bench_options_words(command), document, baseline);
     return bench_options_write_reports(command, document) && !is_worse ? EXIT_SUCCESS
                                                                        : EXIT_FAILURE;
 }
@@ -103,8 +109,7 @@ static int
 run(struct bench_command *command, const char *typed)
 {
     json_t *baseline = command->baseline != NULL ? bench_report_read(command->baseline) : NULL;
-    if ((command->baseline != NULL && baseline == NULL) || !bench_options_try_outputs(command) ||
-        !prepare(command)) {
+    if ((command->baseline != NULL && baseline == NULL) || !bench_options_try_outputs(command)) {
         json_decref(baseline);
         return EXIT_FAILURE;
     }
@@ -112,6 +117,10 @@ run(struct bench_command *command, const char *typed)
     bool ok = document != NULL;
     if (!ok) {
         fprintf(stderr, "tessera-bench: out of memory\n");
+    } else if (!prepare(command, document)) {
+        json_decref(document);
+        json_decref(baseline);
+        return EXIT_FAILURE;
     }
     for (int s = 0; bench_suites[s] != NULL && document != NULL; s++) {
         for (const struct bench *bench = bench_suites[s]->benches; bench->name != NULL; bench++) {

@@ -5,9 +5,6 @@
 
 #include "bench/bench_monitor.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +17,8 @@
 #include "engine/net/guest.h"
 
 #define PATIENCE_NS (10 * TSI_SECOND)
+
+enum { LOOK_US = 200000 };
 
 static struct tsi_guest guest;
 static bool is_open;
@@ -82,94 +81,137 @@ bench_monitor_close(void)
     }
 }
 
-json_t *
-bench_monitor_status(void)
+static json_t *
+read_status(void)
 {
     struct tsi_put answer = {0};
     const bool is_answered = ask((struct tsi_question){.what = TSI_ASK_STATUS}, &answer);
     json_t *status = is_answered ? json_loads((const char *)answer.bytes, 0, NULL) : NULL;
     tsi_free(answer.bytes);
-    if (json_array_size(json_object_get(status, "workers")) > 0) {
-        return status;
+    if (is_answered && status == NULL) {
+        bench_fail("the scheduler's status cannot be read");
     }
-    if (is_answered) {
-        bench_fail(status != NULL ? "the scheduler has no workers"
-                                  : "the scheduler's status cannot be read");
-    }
-    json_decref(status);
-    return NULL;
+    return status;
 }
 
-static uint32_t
-peer_of(const json_t *worker)
+json_t *
+bench_monitor_status(void)
 {
-    return (uint32_t)json_integer_value(json_object_get(worker, "id"));
+    json_t *status = read_status();
+    if (status != NULL && json_array_size(json_object_get(status, "workers")) == 0) {
+        bench_fail("the scheduler has no workers");
+        json_decref(status);
+        return NULL;
+    }
+    return status;
 }
 
-// A worker's reply is empty if it can use the directory, and otherwise gives the reason.
+bool
+bench_monitor_await(int count, double timeout_s)
+{
+    const double until_s = bench_now() + timeout_s;
+    for (bool is_first = true;; is_first = false) {
+        json_t *status = read_status();
+        const size_t found = json_array_size(json_object_get(status, "workers"));
+        const bool has_failed = status == NULL;
+        json_decref(status);
+        if (has_failed || found >= (size_t)count) {
+            return !has_failed;
+        }
+        if (bench_now() > until_s) {
+            bench_fail("only %zu of %d workers joined within %g s", found, count, timeout_s);
+            return false;
+        }
+        if (is_first) {
+            fprintf(stderr, "tessera-bench: waiting for %d workers; %zu are there\n", count, found);
+        }
+        usleep(LOOK_US);
+    }
+}
+
 static bool
-check_reply(const struct tsi_put *answer, const json_t *worker)
+has_worker(const json_t *status, const json_t *wanted)
 {
-    const char *name = bench_view_text(worker, "name");
-    struct tsi_take take = tsi_take_of(answer->bytes, answer->count);
-    while (tsi_take_left(&take) > 0 && !take.failed) {
-        size_t count = 0;
-        const uint32_t peer = tsi_take_u32(&take);
-        const char *reason = (const char *)tsi_take_blob(&take, &count);
-        if (peer != peer_of(worker) || take.failed) {
-            continue;
+    size_t i;
+    json_t *worker;
+    json_array_foreach(json_object_get(status, "workers"), i, worker)
+    {
+        if (json_equal(json_object_get(worker, "id"), json_object_get(wanted, "id"))) {
+            return true;
         }
-        if (count > 0) {
-            bench_fail("the worker %s cannot use the directory: %.*s", name, (int)count, reason);
-        }
-        return count == 0;
     }
-    bench_fail("the worker %s did not say whether it can use the directory", name);
     return false;
 }
 
-// Asks as many workers from `first` on as one question can name.
-static bool
-ask_about_marker(const json_t *workers, size_t first, const char *marker)
+// A worker that was restarted has another number.
+bool
+bench_monitor_has_workers(const json_t *before)
 {
-    unsigned char peers[TSI_ASK_WORKERS_MAX][sizeof(uint32_t)];
-    struct tsi_put answer = {0};
-    size_t count = 0;
-    for (; count < TSI_ASK_WORKERS_MAX && first + count < json_array_size(workers); count++) {
-        tsi_store_u32(peers[count], peer_of(json_array_get(workers, first + count)));
+    size_t i;
+    json_t *worker;
+    json_t *status = read_status();
+    bool ok = status != NULL;
+    json_array_foreach(json_object_get(before, "workers"), i, worker)
+    {
+        if (ok && !has_worker(status, worker)) {
+            bench_fail("the worker %s at %s was lost during the measurement",
+                       bench_view_text(worker, "name"), bench_view_text(worker, "address"));
+            ok = false;
+        }
     }
-    bool ok = ask((struct tsi_question){.what = TSI_ASK_WRITABLE,
-                                        .pattern = marker,
-                                        .error = "",
-                                        .bytes = (const unsigned char *)peers,
-                                        .count = count * sizeof *peers},
-                  &answer);
-    for (size_t i = 0; i < count && ok; i++) {
-        ok = check_reply(&answer, json_array_get(workers, first + i));
+    json_decref(status);
+    return ok;
+}
+
+static void
+take_replies(const struct tsi_put *answer, struct bench_reply *replies, size_t count)
+{
+    struct tsi_take take = tsi_take_of(answer->bytes, answer->count);
+    while (tsi_take_left(&take) > 0 && !take.failed) {
+        size_t length = 0;
+        const uint32_t peer = tsi_take_u32(&take);
+        const char *text = (const char *)tsi_take_blob(&take, &length);
+        for (size_t i = 0; i < count && !take.failed; i++) {
+            if (replies[i].peer == peer) {
+                replies[i].has_come = true;
+                snprintf(replies[i].text, sizeof replies[i].text, "%.*s", (int)length,
+                         length > 0 ? text : "");
+            }
+        }
+    }
+}
+
+static bool
+ask_some(struct tsi_question question, struct bench_reply *replies, size_t count)
+{
+    unsigned char peers[TSI_ASK_WORKERS_MAX * sizeof(uint32_t)];
+    struct tsi_put answer = {0};
+    question.bytes = peers;
+    for (size_t i = 0; i < count; i++) {
+        if (replies[i].is_wanted) {
+            replies[i].has_come = false;
+            tsi_store_u32(peers + question.count, replies[i].peer);
+            question.count += sizeof(uint32_t);
+        }
+    }
+    const bool ok = ask(question, &answer);
+    if (ok) {
+        take_replies(&answer, replies, count);
     }
     tsi_free(answer.bytes);
     return ok;
 }
 
 bool
-bench_monitor_check_directory(const char *directory)
+bench_monitor_ask_workers(enum tsi_ask what, const char *pattern, struct bench_reply *replies,
+                          size_t count)
 {
-    char marker[PATH_MAX + 16];
-    snprintf(marker, sizeof marker, "%s/marker", directory);
-    const int file = open(marker, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    if (file < 0) {
-        bench_fail("%s: %s", marker, strerror(errno));
-        return false;
+    const struct tsi_question question = {.what = (uint8_t)what, .pattern = pattern, .error = ""};
+    bool ok = true;
+    for (size_t i = 0; i < count && ok; i += TSI_ASK_WORKERS_MAX) {
+        ok = ask_some(question, replies + i,
+                      count - i < TSI_ASK_WORKERS_MAX ? count - i : TSI_ASK_WORKERS_MAX);
     }
-    close(file);
-    json_t *status = bench_monitor_status();
-    const json_t *workers = json_object_get(status, "workers");
-    bool ok = status != NULL;
-    for (size_t i = 0; i < json_array_size(workers) && ok; i += TSI_ASK_WORKERS_MAX) {
-        ok = ask_about_marker(workers, i, marker);
-    }
-    json_decref(status);
-    unlink(marker);
     return ok;
 }
 

@@ -9,6 +9,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "scheduler/wire/message.h"
+
 // `where` is as for tess_session_open(), and must stay valid until the monitor is closed.
 bool bench_monitor_open(const char *where, bool insecure);
 
@@ -18,8 +20,22 @@ void bench_monitor_close(void);
 // Returns the document of `tessera status --json`, or NULL. Fails if there is no worker.
 json_t *bench_monitor_status(void);
 
-// Checks that every worker sees the same `directory` as this process, and may write to it.
-bool bench_monitor_check_directory(const char *directory);
+// Waits until the cluster has `count` workers or more.
+bool bench_monitor_await(int count, double timeout_s);
+
+// Fails unless all workers of an earlier status are still there.
+bool bench_monitor_has_workers(const json_t *before);
+
+struct bench_reply {
+    uint32_t peer;
+    bool is_wanted;
+    bool has_come;
+    char text[TSI_ERROR_TEXT_MAX];
+};
+
+// Puts a question to the workers whose replies are wanted. It fails only if the scheduler does.
+bool bench_monitor_ask_workers(enum tsi_ask what, const char *pattern, struct bench_reply *replies,
+                               size_t count);
 
 // Starts to count the bytes that workers fetch. bench_serve() calls this before each run, and a
 // run calls it again to exclude its own preparation.

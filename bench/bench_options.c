@@ -44,7 +44,8 @@ static const char help[] =
     "(default 180)\n"
     "  --threads N      threads of embedded sessions (default: the processors of this process),\n"
     "                   and of each worker of a local cluster\n"
-    "  --workers N      workers of a local cluster (default for most benches: 2)\n"
+    "  --workers N      workers of a local cluster (default for most benches: 2); with\n"
+    "                   --scheduler, wait for this many, for at most --timeout\n"
     "  --scheduler WHERE\n"
     "                   run the suite `short` on the cluster with this address or connection file\n"
     "  --insecure       allow the address of a scheduler that has no keys\n"
@@ -60,8 +61,11 @@ static const char help[] =
     "\n"
     "FILE '-' is standard output. `report` makes reports of a file that --json wrote.\n"
     "\n"
-    "Exit status: 0, 1 if a bench failed, a file cannot be used or something got worse than in\n"
-    "the baseline, 2 for a wrong command line.\n";
+    "With --scheduler, the clocks and speeds of all workers, and the directory, are checked "
+    "first.\n"
+    "\n"
+    "Exit status: 0; 1 if a check or a bench failed, a worker was lost, a file cannot be used, or\n"
+    "the baseline is better or matches nothing; 2 for a wrong command line.\n";
 
 enum option_id {
     OPTION_PEERS = 256,
@@ -158,7 +162,7 @@ set_number(struct bench_command *command, int id)
         command->run.threads = command->run.place.worker_threads = (int)number;
         return true;
     case OPTION_WORKERS:
-        if (!read_number("workers", optarg, 1, BENCH_WORKERS_MAX, &number)) {
+        if (!read_number("workers", optarg, 1, INT32_MAX, &number)) {
             return false;
         }
         command->run.place.workers = (int)number;
@@ -287,13 +291,15 @@ find_conflict(const struct bench_command *command)
         return "--directory is empty";
     }
     if (place->scheduler == NULL) {
-        return place->insecure ? "--insecure needs --scheduler" : NULL;
+        return place->insecure                      ? "--insecure needs --scheduler"
+               : place->workers > BENCH_WORKERS_MAX ? "--workers: a local cluster has at most 256"
+                                                    : NULL;
     }
     if (place->scheduler[0] == '\0' || strcmp(place->scheduler, "embedded") == 0) {
         return "--scheduler takes an address or a connection file";
     }
-    return place->workers > 0 || place->worker_threads > 0
-               ? "--workers and --threads size a local cluster, and cannot be used with --scheduler"
+    return place->worker_threads > 0
+               ? "--threads sizes a local cluster, and cannot be used with --scheduler"
                : NULL;
 }
 
@@ -311,6 +317,10 @@ check_place(struct bench_command *command)
         fprintf(stderr, "tessera-bench: %s\n", conflict);
         return EXIT_USAGE;
     }
+    if (place->scheduler != NULL) {
+        command->run.awaited_workers = place->workers;
+        place->workers = 0;
+    }
     place->insecure = place->insecure || (insecure != NULL && strcmp(insecure, "1") == 0);
     if (is_given && command->name_count == 0) {
         command->names[command->name_count++] = bench_suite_short.name;
@@ -323,6 +333,25 @@ check_place(struct bench_command *command)
         }
     }
     return -1;
+}
+
+static int
+check_filter(const struct bench_command *command)
+{
+    if (command->only == NULL) {
+        return -1;
+    }
+    if (command->what != BENCH_RUN) {
+        return wrong("--only applies only to 'run', so it cannot select", command->only);
+    }
+    for (int s = 0; bench_suites[s] != NULL; s++) {
+        for (const struct bench *bench = bench_suites[s]->benches; bench->name != NULL; bench++) {
+            if (bench_options_choose(command, bench_suites[s], bench)) {
+                return -1;
+            }
+        }
+    }
+    return wrong("none of the chosen benches matches --only", command->only);
 }
 
 // serve BENCH SIZE THREADS: what a run starts for each contestant of its own.
@@ -413,6 +442,7 @@ bench_options_read(struct bench_command *command, int argc, char **argv)
     }
     code = code < 0 ? check_names(command) : code;
     code = code < 0 ? check_place(command) : code;
+    code = code < 0 ? check_filter(command) : code;
     code = code < 0 && command->what == BENCH_SERVE ? read_serve(command) : code;
     if (code >= 0) {
         bench_options_free(command);

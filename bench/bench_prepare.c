@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "bench/bench_check.h"
 #include "bench/bench_monitor.h"
 #include "bench/bench_room.h"
 #include "bench/bench_run.h"
@@ -21,13 +22,9 @@ size_local_cluster(struct bench_options *options)
         workers * (place->worker_threads > 0 ? place->worker_threads : share);
 }
 
-static bool
-survey_cluster(struct bench_options *options)
+static void
+survey_cluster(struct bench_options *options, const json_t *status)
 {
-    json_t *status = bench_monitor_status();
-    if (status == NULL) {
-        return false;
-    }
     options->cluster_workers = (int)json_array_size(json_object_get(status, "workers"));
     options->cluster_threads = (int)json_integer_value(json_object_get(status, "threads"));
     if (json_integer_value(json_object_get(status, "jobs_running")) > 0 ||
@@ -36,35 +33,40 @@ survey_cluster(struct bench_options *options)
                 "tessera-bench: warning: the cluster has other work, which affects the times "
                 "and counts towards the bytes moved\n");
     }
-    json_decref(status);
-    return true;
 }
 
 static bool
-check_directory(const struct bench_place *place)
+check_cluster(struct bench_options *options, const char *room, json_t *findings)
 {
-    char room[PATH_MAX];
-    if (place->directory == NULL) {
-        return true;
+    const bool is_there = bench_monitor_open(options->place.scheduler, options->place.insecure) &&
+                          bench_monitor_await(options->awaited_workers, options->timeout_s);
+    json_t *status = is_there ? bench_monitor_status() : NULL;
+    bool ok = status != NULL;
+    if (ok) {
+        survey_cluster(options, status);
+        ok = bench_check(json_object_get(status, "workers"), room, findings);
     }
-    if (!bench_room_make(place->directory, room)) {
-        return false;
-    }
-    const bool ok = place->scheduler == NULL || bench_monitor_check_directory(room);
-    tsi_tree_remove(room);
+    json_decref(status);
+    bench_monitor_close();
     return ok;
 }
 
 bool
-bench_run_prepare(struct bench_options *options)
+bench_run_prepare(struct bench_options *options, json_t *findings)
 {
-    const struct bench_place *place = &options->place;
-    if (place->scheduler == NULL) {
-        size_local_cluster(options);
-        return check_directory(place);
+    char room[PATH_MAX];
+    const bool has_room = options->place.directory != NULL;
+    bool ok = true;
+    if (has_room && !bench_room_make(options->place.directory, room)) {
+        return false;
     }
-    const bool ok = bench_monitor_open(place->scheduler, place->insecure) &&
-                    survey_cluster(options) && check_directory(place);
-    bench_monitor_close();
+    if (options->place.scheduler == NULL) {
+        size_local_cluster(options);
+    } else {
+        ok = check_cluster(options, has_room ? room : NULL, findings);
+    }
+    if (has_room) {
+        tsi_tree_remove(room);
+    }
     return ok;
 }

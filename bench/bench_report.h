@@ -30,7 +30,8 @@ void bench_report_html(FILE *out, const json_t *document);
 // bench_report_table.c: a Markdown table of the benches that have targets, or of all
 void bench_report_table(FILE *out, const json_t *document, bool all);
 
-// bench_baseline.c: says what got worse by more than the noise of both runs, and how many did
-int bench_baseline_compare(FILE *out, const json_t *document, const json_t *baseline);
+// bench_baseline.c: says what got worse by more than the noise of both runs, and
+// returns whether nothing did. It also returns false if nothing could be compared.
+bool bench_baseline_compare(FILE *out, const json_t *document, const json_t *baseline);
 
 #endif

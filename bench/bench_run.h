@@ -22,13 +22,14 @@ struct bench_options {
     double seconds;   // after which a bench stops, once it has three runs
     double timeout_s; // of one answer
     struct bench_place place;
+    int awaited_workers; // of a running cluster
     int cluster_workers; // of the cluster of the suite `short`
     int cluster_threads; // of all these workers
 };
 
-// bench_prepare.c: finds the size of the cluster of the suite `short`, and checks that it can use
-// the directory. Returns false after bench_fail().
-bool bench_run_prepare(struct bench_options *options);
+// bench_prepare.c: finds the size of the cluster of the suite `short`, and checks a running one as
+// bench_check() does. Returns false after bench_fail().
+bool bench_run_prepare(struct bench_options *options, json_t *findings);
 
 // Runs one bench; a new object that says also what failed. NULL when memory runs out. `chunks`
 // selects the point of a curve, and is otherwise 0.

@@ -13,6 +13,7 @@
 
 #include "bench/bench.h"
 #include "bench/bench_monitor.h"
+#include "bench/bench_place.h"
 
 static char failure[512] = "no reason is known";
 static char notes[512];
@@ -56,6 +57,37 @@ tell_failure(void)
     return EXIT_FAILURE;
 }
 
+// Returns the status of a cluster whose workers must all stay, or NULL. An earlier benchmark, or
+// the preparation of this one, may have lost some.
+static json_t *
+count_workers(void)
+{
+    const int expected = bench_place_import().workers;
+    json_t *status = bench_monitor_status();
+    const int found = (int)json_array_size(json_object_get(status, "workers"));
+    if (status != NULL && found < expected) {
+        bench_fail("%d of the %d workers were lost", expected - found, expected);
+        json_decref(status);
+        return NULL;
+    }
+    return status;
+}
+
+static bool
+answer(const struct bench *bench, void *state, const json_t *cluster)
+{
+    notes[0] = '\0';
+    bench_traffic_begin();
+    const double value = bench->run(state);
+    const bool ok = value >= 0 && bench_traffic_end();
+    if ((cluster != NULL && !bench_monitor_has_workers(cluster)) || !ok) {
+        return false;
+    }
+    printf("%.17g%s\n", value, notes);
+    fflush(stdout);
+    return true;
+}
+
 int
 bench_serve(const struct bench *bench, const struct bench_setup *setup)
 {
@@ -69,19 +101,18 @@ bench_serve(const struct bench *bench, const struct bench_setup *setup)
     if (state == NULL) {
         return tell_failure();
     }
-    printf("ready\n");
-    fflush(stdout);
-    while (code == EXIT_SUCCESS && fgets(line, sizeof line, stdin) != NULL) {
-        notes[0] = '\0';
-        bench_traffic_begin();
-        const double value = bench->run(state);
-        if (value < 0 || !bench_traffic_end()) {
-            code = tell_failure();
-        } else {
-            printf("%.17g%s\n", value, notes);
-            fflush(stdout);
-        }
+    const bool keeps_workers = bench->cluster == BENCH_ANY_CLUSTER;
+    json_t *cluster = keeps_workers ? count_workers() : NULL;
+    if (keeps_workers && cluster == NULL) {
+        code = tell_failure();
+    } else {
+        printf("ready\n");
+        fflush(stdout);
     }
+    while (code == EXIT_SUCCESS && fgets(line, sizeof line, stdin) != NULL) {
+        code = answer(bench, state, cluster) ? EXIT_SUCCESS : tell_failure();
+    }
+    json_decref(cluster);
     bench->close(state);
     return code;
 }

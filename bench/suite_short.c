@@ -127,9 +127,6 @@ prepare_store(struct state *state)
         return false;
     }
     snprintf(state->store, sizeof state->store, "%s/field.zarr", state->directory);
-    if (!bench_monitor_check_directory(state->directory)) {
-        return false;
-    }
     if (state->job->setup.variant == STORE_READ &&
         write_store(state, in_squares(state)) != TESS_OK) {
         bench_job_fail(state->job);

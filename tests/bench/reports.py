@@ -234,11 +234,13 @@ def check_baseline(room):
     compare(room, [bench("x", wild)], [bench("x", [v * 1.2 for v in wild])], 0)
     # One disturbed run is no regression.
     compare(room, [bench("x", quiet)], [bench("x", [*quiet[:4], 50.0])], 0)
-    # Nor is what cannot be compared.
-    out = compare(room, [bench("x", quiet)], [bench("x", slower, size=7), bench("y", slower)], 0)
+    # Nor is what cannot be compared, but something has to be.
+    others = [bench("x", slower, size=7), bench("y", slower)]
+    out = compare(room, [bench("x", quiet)], [*others, bench("x", quiet)], 0)
     assert out.count("is not in the baseline") == 2
+    assert "0 regressions" in compare(room, [bench("x", quiet)], others, 1)
     failed = dict(bench("x", quiet), status="failed", why="broken", values=[])
-    assert "not compared" in compare(room, [bench("x", quiet)], [failed], 0)
+    assert "not compared" in compare(room, [bench("x", quiet)], [failed], 1)
     # One of two is enough.
     compare(
         room, [bench("x", quiet), bench("y", quiet)], [bench("x", quiet), bench("y", slower)], 1

@@ -71,15 +71,17 @@ if [ -e /dev/full ]; then
     says "/dev/full: it cannot be written in full"
 fi
 
-# What is chosen: names, suites, patterns; nothing is a run of nothing.
+# What is chosen: names, suites, patterns. A pattern has to match something.
 runs 0 "$bench" run first-result --quick --repeat 3 --only 'first-*'
 says "3 runs"
 says "1 benches"
-runs 0 "$bench" --quick --only 'no-*'
-says "0 benches"
+runs 2 "$bench" --quick --only 'no-*'
+says "none of the chosen benches matches --only 'no-*'"
+runs 2 "$bench" run main --only 'short-*'
+runs 2 "$bench" list --only 'short-*'
 
 # Words that are no UTF-8 are left out of the document.
-runs 0 "$bench" --quick --only "$(printf 'x\377')" --json -
+runs 0 "$bench" run first-result --quick --only "$(printf '[f\377]*')" --json -
 says '"command": "tessera-bench"'
 
 # In a directory without daemons and limits these are absent, what needs them fails, and the

@@ -68,11 +68,8 @@ with_notes 1 xarray-mean "first=1s"
 
 # The workflows and the jobs run only by name, and say which packages they lack.
 for rows in 'workflow-*' 'job-*'; do
-    runs 0 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run all --only "$rows" \
-        --json none.json
-    if grep -q '"suite"' none.json; then
-        fail "a row of $rows ran without being named"
-    fi
+    runs 2 env TESSERA_BENCH_PYTHON="$room/python" "$bin/tessera-bench" run all --only "$rows"
+    says "none of the chosen benches matches"
 done
 printf '#!/bin/sh\nexec python3 -B -S "$@"\n' >bare
 chmod +x bare

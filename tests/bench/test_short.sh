@@ -22,8 +22,10 @@ holds_nothing()
 }
 
 # Options that cannot be followed are refused.
-runs 2 "$bench" --scheduler none.json --workers 2
+runs 2 "$bench" --scheduler none.json --threads 2
 says "cannot be used with --scheduler"
+runs 2 "$bench" --workers 257
+says "at most 256"
 runs 2 "$bench" --scheduler embedded
 runs 2 "$bench" run main --scheduler none.json
 says "--scheduler applies only to the suite 'short'"

@@ -4,6 +4,10 @@
 // the loop never waits for Python or a server: whoever wants to know how a plugin or a probe fared
 // asks again.
 
+#include <inttypes.h>
+#include <sys/utsname.h>
+
+#include "engine/base/clock.h"
 #include "engine/base/log_ring.h"
 #include "engine/exec/inputs/files.h"
 #include "engine/storage/backend/disk.h"
@@ -39,18 +43,28 @@ restart(struct tsi_worker_loop *loop)
 }
 
 static void
-check_writable(struct tsi_worker_loop *loop, const char *marker, struct tsi_text *answer)
+probe(struct tsi_worker_loop *loop, const struct tsi_question *question, struct tsi_text *answer)
 {
-    struct tsi_access access = {0};
+    struct tsi_probe_worker worker = {.peer = loop->peer, .threads = loop->threads};
     struct tsi_error error;
-    access.allowed = tsi_files_allowed(loop->files, &access.count);
-    const tess_status status = marker[0] == '/' ? tsi_disk_check_marker(access, marker, &error)
-                                                : tsi_probes_ask(&loop->probes, marker, &error);
-    if (status == TESS_RUNNING) {
-        tsi_text_append(answer, "?", 1);
-    } else if (status != TESS_OK) {
+    worker.access.allowed = tsi_files_allowed(loop->files, &worker.access.count);
+    const enum tsi_probe_kind kind = question->what == TSI_ASK_CHECK_SPEED ? TSI_PROBE_SPEED
+                                     : question->what == TSI_ASK_CHECK_DIRECTORY
+                                         ? TSI_PROBE_DIRECTORY
+                                         : TSI_PROBE_BUCKET;
+    if (kind != TSI_PROBE_BUCKET || question->pattern[0] != '/') {
+        tsi_probes_ask(&loop->probes, kind, question->pattern, worker, answer);
+    } else if (tsi_disk_check_marker(worker.access, question->pattern, &error) != TESS_OK) {
         tsi_text_append(answer, error.text, strlen(error.text));
     }
+}
+
+static void
+tell_clock(struct tsi_text *answer)
+{
+    struct utsname system = {0};
+    (void)uname(&system);
+    tsi_text_add(answer, "%" PRIu64 " %s", tsi_clock_wall_ns(), system.nodename);
 }
 
 void
@@ -77,8 +91,11 @@ tsi_worker_loop_operate(struct tsi_worker_loop *loop, const struct tsi_question 
         retire(loop);
     } else if (question->what == TSI_ASK_RESTART) {
         restart(loop);
-    } else if (question->what == TSI_ASK_WRITABLE) {
-        check_writable(loop, question->pattern, &text);
+    } else if (question->what == TSI_ASK_CHECK_CLOCK) {
+        tell_clock(&text);
+    } else if (question->what == TSI_ASK_WRITABLE || question->what == TSI_ASK_CHECK_SPEED ||
+               question->what == TSI_ASK_CHECK_DIRECTORY) {
+        probe(loop, question, &text);
     }
     struct tsi_message answer = {.type = TSI_MESSAGE_ANSWER,
                                  .body = {(const unsigned char *)text.chars, text.count, TESS_OK}};

@@ -5,6 +5,7 @@
 
 #include "worker/loop/probes.h"
 
+#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,8 @@
 #include "engine/base/memory.h"
 #include "engine/base/thread.h"
 #include "engine/storage/backend/objects.h"
+#include "scheduler/wire/checkup.h"
+#include "worker/loop/checkup.h"
 
 #define QUESTION '?'
 #define ANSWER '!' // as in tessera.array._ops.io.markers
@@ -30,8 +33,9 @@ struct tsi_probe {
     atomic_bool is_done;
     uint64_t asked_ns;
     char question[TSI_PATH_MAX];
-    tess_status status; // these two belong to the thread until it is done
-    struct tsi_error error;
+    enum tsi_probe_kind kind;
+    struct tsi_probe_worker worker;
+    char answer[TSI_ERROR_TEXT_MAX]; // belongs to the thread until it is done
 };
 
 static bool
@@ -78,20 +82,43 @@ answer_marker(const struct tsi_objects *objects, const char *key, struct tsi_err
     return tsi_objects_put(objects, key, (struct tsi_span){&content, 1}, "", error);
 }
 
-static void *
-run(void *argument)
+static tess_status
+probe_bucket(struct tsi_probe *probe, struct tsi_error *error)
 {
-    struct tsi_probe *probe = argument;
     char folder[TSI_PATH_MAX];
     struct tsi_location location = {.attempts = ATTEMPTS, .timeout_ms = TIMEOUT_MS};
     struct tsi_objects objects = {.location = &location, .prefix = "", .task = &probe->task};
     const char *key = parse(probe->question, &location, folder);
     if (key == NULL) {
-        probe->status = tsi_error_set(&probe->error, TESS_EINVAL, "the question names no marker");
+        return tsi_error_set(error, TESS_EINVAL, "the question names no marker");
+    }
+    tess_status status = tsi_objects_open(&objects, error);
+    status = status == TESS_OK ? answer_marker(&objects, key, error) : status;
+    tsi_objects_close(&objects);
+    return status;
+}
+
+static void *
+run(void *argument)
+{
+    struct tsi_probe *probe = argument;
+    const struct tsi_probe_worker *worker = &probe->worker;
+    struct tsi_error error;
+    tess_status status;
+    if (probe->kind == TSI_PROBE_SPEED) {
+        uint64_t rate = 0;
+        status = tsi_checkup_speed(worker->threads, &rate, &error);
+        snprintf(probe->answer, sizeof probe->answer, "%" PRIu64, rate);
+    } else if (probe->kind == TSI_PROBE_DIRECTORY) {
+        bool is_cached = false;
+        status = tsi_checkup_directory(worker->access, probe->question, worker->peer, &is_cached,
+                                       &error);
+        snprintf(probe->answer, sizeof probe->answer, "%s", is_cached ? TSI_CHECKUP_CACHED : "");
     } else {
-        const tess_status status = tsi_objects_open(&objects, &probe->error);
-        probe->status = status == TESS_OK ? answer_marker(&objects, key, &probe->error) : status;
-        tsi_objects_close(&objects);
+        status = probe_bucket(probe, &error);
+    }
+    if (status != TESS_OK) {
+        snprintf(probe->answer, sizeof probe->answer, "%s", error.text);
     }
     atomic_store(&probe->is_done, true);
     return NULL;
@@ -108,46 +135,49 @@ end(struct tsi_probe **place)
     }
 }
 
-static tess_status
-start(struct tsi_probe **place, const char *question, struct tsi_error *error)
+// Returns the first answer.
+static const char *
+start(struct tsi_probe **place, enum tsi_probe_kind kind, const char *question,
+      struct tsi_probe_worker worker)
 {
     struct tsi_probe *probe = tsi_calloc(1, sizeof *probe);
     if (probe == NULL) {
-        return tsi_error_set(error, TESS_ENOMEM, "out of memory");
+        return "out of memory";
     }
     probe->task.is_cancelled = is_cancelled;
     probe->asked_ns = tsi_clock_ns();
+    probe->kind = kind;
+    probe->worker = worker;
     snprintf(probe->question, sizeof probe->question, "%s", question);
     if (tsi_thread_start(&probe->thread, run, probe) != 0) {
         tsi_free(probe);
-        return tsi_error_set(error, TESS_ENOMEM, "a thread cannot be started");
+        return "a thread cannot be started";
     }
     *place = probe;
-    return TESS_RUNNING;
+    return "?";
 }
 
-static tess_status
-take_outcome(struct tsi_probe **place, struct tsi_error *error)
+static void
+take_outcome(struct tsi_probe **place, struct tsi_text *answer)
 {
+    const bool is_done = atomic_load(&(*place)->is_done);
     (*place)->asked_ns = tsi_clock_ns();
-    if (!atomic_load(&(*place)->is_done)) {
-        return TESS_RUNNING;
+    tsi_text_add(answer, "%s", is_done ? (*place)->answer : "?");
+    if (is_done) {
+        end(place);
     }
-    // A server may answer 412 although the write has no condition.
-    const tess_status status = (*place)->status == TESS_RUNNING ? TESS_EIO : (*place)->status;
-    *error = (*place)->error;
-    end(place);
-    return status;
 }
 
-tess_status
-tsi_probes_ask(struct tsi_probes *probes, const char *question, struct tsi_error *error)
+void
+tsi_probes_ask(struct tsi_probes *probes, enum tsi_probe_kind kind, const char *question,
+               struct tsi_probe_worker worker, struct tsi_text *answer)
 {
     struct tsi_probe **vacant = NULL;
     for (size_t i = 0; i < COUNT(probes); i++) {
         struct tsi_probe **place = &probes->items[i];
-        if (*place != NULL && strcmp((*place)->question, question) == 0) {
-            return take_outcome(place, error);
+        if (*place != NULL && (*place)->kind == kind && strcmp((*place)->question, question) == 0) {
+            take_outcome(place, answer);
+            return;
         }
         if (*place != NULL && atomic_load(&(*place)->is_done) &&
             tsi_clock_ns() - (*place)->asked_ns > KEEP_NS) {
@@ -155,7 +185,7 @@ tsi_probes_ask(struct tsi_probes *probes, const char *question, struct tsi_error
         }
         vacant = *place == NULL ? place : vacant;
     }
-    return vacant != NULL ? start(vacant, question, error) : TESS_RUNNING;
+    tsi_text_add(answer, "%s", vacant != NULL ? start(vacant, kind, question, worker) : "?");
 }
 
 void
