@@ -138,6 +138,33 @@ outlive_a_session(const struct test_cluster *cluster, tess_session *other)
     test_check(expect(tess_ticket_attach(other, id), TESS_OK, "") == 7, "attach");
 }
 
+// A session closes its connection to the queue before the one that the log tells of.
+static void
+end_with_a_session(const struct test_cluster *cluster, tess_session *other)
+{
+    const tess_call_options owned = {.not_before_ms = TESS_CALL_OWNED};
+    const char *const ids[] = {"00000000000000d0", "00000000000000d1", "00000000000000d2"};
+    char id[TESS_DETACHED_ID_BYTES];
+    tess_ticket *tickets[3];
+    tess_session *session = open_session(cluster, -1);
+    const int left = test_log_count("scheduler.log", "client left");
+    for (uint64_t i = 0; i < 3; i++) {
+        tickets[i] = tess_call_as(session, 0xd0 + i, "nobodys", NULL, 0, &owned);
+    }
+    tess_ticket_disown(tickets[1]);
+    test_check(tess_ticket_detach(tickets[2], id) == TESS_OK, "detach");
+    tess_session_close(session);
+    test_log_wait("scheduler.log", "client left", left + 1, 8000);
+    for (int i = 0; i < 3; i++) {
+        tess_ticket *found = tess_ticket_attach(other, ids[i]);
+        test_check(tess_ticket_ask(found) == (i == 0 ? TESS_TICKET_ENDED : TESS_TICKET_UNOFFERED),
+                   "owned task %d", i);
+        tess_ticket_cancel(found);
+        tess_ticket_free(found);
+        tess_ticket_free(tickets[i]);
+    }
+}
+
 static void
 exchange_arrays(const struct test_cluster *cluster, tess_session *reader)
 {
@@ -316,6 +343,7 @@ main(int argc, char **argv)
     map_and_sum(session);
     close_under_waiting_threads(&cluster);
     outlive_a_session(&cluster, session);
+    end_with_a_session(&cluster, session);
     exchange_arrays(&cluster, session);
     look(session);
     move_arrays(session);

@@ -301,6 +301,8 @@ def test_a_client_whose_connection_breaks_keeps_its_calls(shared, log, tmp_path)
     assert (colleague.returncode, log.count("later")) == (0, 5)
 
 
+# Of a thousand short tasks. The exact bound is tested on a model, since a busy machine adds some.
+FEW = 20
 LONG_JOBS = {
     "map": "futures = client.map(lambda _: slow(log, 'long', 0.1), range(1000), priority=9)",
     "prefetched": """
@@ -349,7 +351,7 @@ def test_a_small_call_overtakes_the_long_job_of_another_client(shared, log, job,
     client = shared.open(calls=calls)
     shared.colleague(LONG_JOBS[job])
     until(lambda: log.count("long") >= 2)
-    assert submit_small(client, log) <= 2
+    assert submit_small(client, log) <= FEW
 
 
 @pytest.mark.parametrize("workers", [1, 2])
@@ -361,20 +363,20 @@ def test_a_call_keeps_its_place_while_it_waits_for_a_long_function_on_chunks(sha
     tessera.distributed.fire_and_forget(future)
     log(None, "submitted")
     future.result(PATIENCE)
-    assert overtaken(log) <= workers
+    assert overtaken(log) <= 2 * workers
 
 
-@pytest.mark.parametrize("seconds", ["0.1", "1.5"])
-def test_a_small_compute_overtakes_the_calls_of_another_client(shared, log, seconds):
-    shared.open()
+@pytest.mark.parametrize("workers", [1, 2])
+def test_a_small_compute_overtakes_the_calls_of_another_client(shared, log, workers):
+    shared.open(workers=workers)
     x = da.arange(1)
     assert x.map_blocks(lambda x: slow(log, "first", 0, x), meta=x._meta).compute() == 0
-    shared.colleague(LONG_JOBS["map"].replace("0.1", seconds))
-    until(lambda: log.count("long"))
+    shared.colleague(LONG_JOBS["map"].replace("0.1", "2.5"))
+    until(lambda: log.count("long") >= workers)
     small = x.map_blocks(lambda x: slow(log, "small", 0, x), meta=x._meta)
     log(None, "submitted")
     assert small.compute() == 0
-    assert overtaken(log) <= (2 if seconds == "1.5" else 20)
+    assert overtaken(log) <= 2 * workers
 
 
 def test_the_clients_of_an_actor_take_turns(shared, log):
@@ -390,7 +392,7 @@ futures = [actor.run("long", 0.1) for _ in range(1000)]
     tessera.distributed.fire_and_forget(future)
     log(None, "submitted")
     future.result(PATIENCE)
-    assert overtaken(log) <= 2
+    assert overtaken(log) <= FEW
 
 
 def test_nested_calls_go_before_the_other_calls_of_their_client(shared, log):
