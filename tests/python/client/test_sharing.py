@@ -197,6 +197,19 @@ client.publish_dataset(data=client.submit(bytes, 2**20))
     assert not log.count("given")
 
 
+@pytest.mark.parametrize("options", ["", "optimize_graph=False"])
+def test_a_forgotten_graph_outlives_its_client(either, log, options):
+    colleague = either.colleague(f"""
+delayed = calling.library("dask" if sys.argv[1] == "distributed" else "tessera").delayed
+graph = delayed(slow)(log, "last", 0, delayed(held)(log))
+api.fire_and_forget(client.compute(graph, {options}))
+until(lambda: log.count("held"))
+""")
+    either.end(colleague, "killed")
+    log(None, "go")
+    until(lambda: log.count("last"))
+
+
 def test_the_results_of_a_killed_client_are_freed_even_if_they_were_forgotten(shared, log):
     shared.open()
     colleague = shared.colleague("""

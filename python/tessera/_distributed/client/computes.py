@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from tessera._distributed.calls.dispatch import Dispatcher
-from tessera._distributed.client import graphs
+from tessera._distributed.client import forgetting, graphs
 from tessera._distributed.client.futures import Computed, Future, OnWorkers
 from tessera._graph.annotations import QUEUE_OPTIONS, annotate, annotated
 from tessera._graph.collections import with_arrays_changed
@@ -23,7 +23,7 @@ from tessera._graph.reuse.reach import StartingState
 from tessera._graph.scheduling import scheduling_of
 from tessera._graph.task_graph import Deferred
 from tessera._runtime import progress, sessions
-from tessera._util import hooks
+from tessera._util import hooks, scoped
 from tessera._util.nested import mapped
 from tessera.array import compute
 
@@ -75,8 +75,12 @@ def _begin(
         for future, value in zip(futures, values, strict=True):
             future._wanted = value
     variables = StartingState(values, dispatcher.home)
+    submitted = forgetting.Submitted()
+    for future in futures:
+        future._submitted = submitted
 
     def check() -> None:
+        submitted.is_waiting.set()
         if all(one.cancelled() for one in futures):
             raise concurrent.futures.CancelledError
 
@@ -88,6 +92,7 @@ def _begin(
                 annotate(**annotations),
                 progress.stopped_by(check),
                 variables.applied(),
+                scoped.variable(forgetting.current, submitted),
             ):
                 results = _results(dispatcher, [one._wanted for one in wanted], options)
         except BaseException as error:
@@ -100,7 +105,7 @@ def _begin(
                 with contextlib.suppress(concurrent.futures.InvalidStateError):
                     future.set_result(result)
 
-    executor.submit(fulfil)
+    executor.submit(fulfil).add_done_callback(lambda _: submitted.is_waiting.set())
 
 
 def futures_for(

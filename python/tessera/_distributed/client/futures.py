@@ -15,6 +15,7 @@ from tessera._distributed.calls import dispatch, payloads, threads
 from tessera._distributed.calls.current_client import get_client
 from tessera._distributed.calls.inputs import PAYLOAD, PLAIN
 from tessera._distributed.calls.task_state import LOCAL, Call, Registry, TaskState
+from tessera._distributed.client.forgetting import Submitted
 from tessera._graph.delayed import _itself
 from tessera._graph.task_graph import futures_in
 from tessera._runtime import tickets
@@ -330,6 +331,7 @@ class Computed(_Common, concurrent.futures.Future[Any]):
 
     _label = "compute"
     _has_started = False
+    _submitted: Submitted | None = None
 
     def __init__(
         self, dispatcher: Any, begin: Callable[[list[Computed]], object], wanted: Any
@@ -523,5 +525,8 @@ def fire_and_forget(obj: Any) -> None:
         if isinstance(future, Future) and future.handle is not None and not future.done():
             _core.ticket_disown(future.handle)
             homes.add(future.home)
+        elif isinstance(future, Computed) and future._submitted is not None and not future.done():
+            future._submitted.disown()
+            homes.add(future._dispatcher.home)
     for home in homes:
         tickets.synchronize(home, None)

@@ -22,7 +22,7 @@ from tessera import _core
 from tessera._distributed.calls import dispatch, pickled, task_state
 from tessera._distributed.calls.fused import _run_group
 from tessera._distributed.calls.task_state import LOSSES_MAX, Item, TaskState
-from tessera._distributed.client import shared_paths
+from tessera._distributed.client import forgetting, shared_paths
 from tessera._distributed.client.futures import Future
 from tessera._distributed.client.places import names_of
 from tessera._distributed.client.remote_values import RemoteValues
@@ -198,6 +198,8 @@ class ClientQueue(Queue):
             is_lazy=call[0] is _run_group,
         )
         self._submitted.append((weakref.ref(made), size))
+        if (submitted := forgetting.current.get()) is not None:
+            submitted.add(made)
         return made
 
     def _options_of(self, tasks: Sequence[Node]) -> dict[str, Any]:
