@@ -15,6 +15,7 @@ from tessera._distributed.calls import dispatch, payloads, threads
 from tessera._distributed.calls.current_client import get_client
 from tessera._distributed.calls.inputs import PAYLOAD, PLAIN
 from tessera._distributed.calls.task_state import LOCAL, Call, Registry, TaskState
+from tessera._distributed.client.forgetting import Submitted
 from tessera._graph.delayed import _itself
 from tessera._graph.task_graph import futures_in
 from tessera._runtime import tickets
@@ -330,6 +331,7 @@ class Computed(_Common, concurrent.futures.Future[Any]):
 
     _label = "compute"
     _has_started = False
+    _submitted: Submitted | None = None
 
     def __init__(
         self, dispatcher: Any, begin: Callable[[list[Computed]], object], wanted: Any
@@ -502,9 +504,9 @@ def calls_in(value: Any) -> list[Any]:
 
 
 def fire_and_forget(obj: Any) -> None:
-    """Wait until the scheduler has received some calls.
+    """Let some calls run even if this client is closed or its program is killed.
 
-    The calls then run even if this program is killed.
+    The calls whose results they take run too. This function waits until the scheduler knows that.
 
     Parameters
     ----------
@@ -513,11 +515,18 @@ def fire_and_forget(obj: Any) -> None:
 
     Notes
     -----
-    Dask needs this function to run a call whose future is dropped. In Tessera, every submitted call
-    runs.
+    Dask also needs this function to run a call whose future is dropped. In Tessera, such a call runs
+    for as long as its client is open.
     """
-    for future in calls_in(obj)[-1:]:
+    homes = set()
+    for future in calls_in(obj):
         if future._dispatcher is not None:
             future._dispatcher.has_forgotten_calls = True
-        if isinstance(future, Future) and future.handle is not None:
-            _core.ticket_ask(future.handle)
+        if isinstance(future, Future) and future.handle is not None and not future.done():
+            _core.ticket_disown(future.handle)
+            homes.add(future.home)
+        elif isinstance(future, Computed) and future._submitted is not None and not future.done():
+            future._submitted.disown()
+            homes.add(future._dispatcher.home)
+    for home in homes:
+        tickets.synchronize(home, None)
