@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "engine/base/checksum.h"
 #include "scheduler/core/sched_view.h"
 #include "scheduler/daemon/loop.h"
 
@@ -23,6 +24,13 @@ bool
 tsi_locate_has_worker(void *context, const char *name)
 {
     return find_worker(context, name) != TSI_PEER_NONE;
+}
+
+uint32_t
+tsi_locate_worker_digest(void *context, uint32_t runner)
+{
+    const struct tsi_member *member = tsi_members_by_peer(context, runner);
+    return member != NULL ? (uint32_t)tsi_checksum(member->name, strlen(member->name)) | 1 : runner;
 }
 
 static uint32_t

@@ -25,6 +25,7 @@ tsi_tasks_open(struct tsi_loop *loop, struct tsi_error *error)
                                             .on_kept = tsi_shared_hold,
                                             .context = loop,
                                             .has_worker = tsi_locate_has_worker,
+                                            .worker_of = tsi_locate_worker_digest,
                                             .losses_max = (uint32_t)loop->options->losses_max,
                                             .client_grace_ns =
                                                 loop->has_journal ? JOURNAL_GRACE_NS : GRACE_NS};

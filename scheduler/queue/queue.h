@@ -23,6 +23,8 @@ struct tsi_queue_config {
     void *context;
     // Whether a worker of this name is in the cluster. NULL: only its runners show that.
     bool (*has_worker)(void *context, const char *name);
+    // A number other than 0 that the runners of one worker share. NULL: each runner stands alone.
+    uint32_t (*worker_of)(void *context, uint32_t runner);
     uint32_t losses_max;      // a task fails when this many runners have died with it; 0: five
     uint64_t client_grace_ns; // how long the calls of a client are kept after its connection broke
 };

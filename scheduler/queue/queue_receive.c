@@ -171,7 +171,8 @@ offer(struct tsi_queue *queue, struct tsi_queue_peer *runner, const struct tsi_n
 }
 
 static void
-retry(struct tsi_queue *queue, struct tsi_queue_task *task, const struct tsi_note *failure)
+retry(struct tsi_queue *queue, struct tsi_queue_peer *runner, struct tsi_queue_task *task,
+      const struct tsi_note *failure)
 {
     const uint64_t pause_ns = failure->time_ns;
     const tess_value message = tess_value_bytes((const char *)failure->bytes, failure->count);
@@ -185,6 +186,7 @@ retry(struct tsi_queue *queue, struct tsi_queue_task *task, const struct tsi_not
     const uint64_t doubled = first << (task->retries < 32 ? task->retries : 32);
     const uint64_t usual_ns = (doubled < most ? doubled : most) * TSI_MILLISECOND;
     task->due_ns = tsi_saturate_add(queue->now_ns, pause_ns > 0 ? pause_ns : usual_ns);
+    tsi_queue_retry_note_failure(queue, task, runner, pause_ns == 0);
     task->retries++;
     task->name->retried++;
     tsi_queue_write(queue, tsi_queue_retry_note(task));
@@ -193,8 +195,8 @@ retry(struct tsi_queue *queue, struct tsi_queue_task *task, const struct tsi_not
 
 // A success counts from anybody: the runner may have begun for the scheduler before.
 static void
-take_result(struct tsi_queue *queue, const struct tsi_queue_peer *runner,
-            struct tsi_queue_task *task, const struct tsi_note *note)
+take_result(struct tsi_queue *queue, struct tsi_queue_peer *runner, struct tsi_queue_task *task,
+            const struct tsi_note *note)
 {
     const uint64_t since_ns = runner->first_since_ns;
     if (task->runner == runner) {
@@ -224,7 +226,7 @@ take_result(struct tsi_queue *queue, const struct tsi_queue_peer *runner,
                                .duration_ns = has_failed ? queue->now_ns - since_ns : note->time_ns,
                                .failure = has_failed && !retries ? note : NULL});
     if (retries) {
-        retry(queue, task, note);
+        retry(queue, runner, task, note);
     } else {
         tsi_queue_task_end(queue, task, *note);
     }

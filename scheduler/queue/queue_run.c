@@ -204,7 +204,12 @@ start_unbound(struct tsi_queue *queue, struct tsi_queue_task *task, struct tsi_q
     if (runner == NULL) {
         return false;
     }
-    if (queue->objects.count > 0 && name->preferred == NULL) {
+    if (tsi_queue_retry_may_move(queue, task)) {
+        runner = tsi_queue_retry_choose(queue, task, offered, runner, below_ns);
+        if (runner == NULL) {
+            return tsi_queue_retry_pass_over(queue, task);
+        }
+    } else if (queue->objects.count > 0 && name->preferred == NULL) {
         runner = tsi_queue_near_choose(queue, task, offered, runner, below_ns);
     }
     if (runner != NULL) {
@@ -258,6 +263,7 @@ fill_runners(struct tsi_queue *queue, uint64_t below_ns)
         } else if (task != NULL) {
             try_task(queue, task, below_ns);
         } else {
+            tsi_queue_retry_restore(queue);
             return;
         }
     }
@@ -370,6 +376,7 @@ find_deadline(const struct tsi_queue *queue)
     const struct tsi_queue_task *oldest = TAILQ_FIRST(&queue->ended);
     uint64_t due = queue->delayed != NULL ? queue->delayed->key : UINT64_MAX;
     due = oldest != NULL && oldest->due_ns < due ? oldest->due_ns : due;
+    due = tsi_number_smaller_u64(due, queue->retry_due_ns);
     for (const struct tsi_queue_name *name = TAILQ_FIRST(&queue->active); name != NULL;
          name = TAILQ_NEXT(name, of_active)) {
         if (name->next_start_ns > queue->now_ns && name->next_start_ns < due) {
@@ -398,6 +405,7 @@ tsi_queue_run(struct tsi_queue *queue, uint64_t now_ns)
     tsi_queue_result_expire(queue);
     (void)tsi_queue_result_make_room(queue, 0);
     sift_names(queue);
+    queue->retry_due_ns = UINT64_MAX;
     fill_runners(queue, 1);
     fill_runners(queue, LOAD_NS);
     return tsi_number_smaller_u64(find_deadline(queue), clients_due_ns);

@@ -5,7 +5,7 @@
 // queue_result.c decides how long results stay, queue_journal.c what outlives the process.
 // queue_process.c knows where objects are, queue_near.c sends calls there, and queue_lease.c is the
 // semaphores. queue_turn.c lets clients take turns, and queue_client.c drops the calls of dead
-// ones.
+// ones. queue_retry.c sends retries to other workers.
 //
 //     BLOCKED ──► DELAYED ──► READY ──► RUNNING ──► ENDED      any state may go to ENDED
 //                    ▲          ▲──────────┤ its runner left or returned it
@@ -24,6 +24,8 @@
 #include "scheduler/queue/heap.h"
 #include "scheduler/queue/queue.h"
 #include "scheduler/wire/amounts.h"
+
+enum { TSI_QUEUE_FAILURES_MAX = 4, TSI_QUEUE_PASSED_MAX = 16 };
 
 struct tsi_queue_task;
 TAILQ_HEAD(tsi_queue_tasks, tsi_queue_task);
@@ -83,6 +85,8 @@ struct tsi_queue_task {
     uint32_t losses; // runners that died with it
     uint32_t maker;  // the peer that has run it last; 0: none
     uint32_t heir;   // a runner that has asked for it while another one had it; 0: none
+    uint32_t failed_on[TSI_QUEUE_FAILURES_MAX]; // the workers of its latest failures; 0: none
+    uint64_t patient_ns;                        // until when a retry waits for another worker
     tess_call_options options;
     uint64_t lost_ns;               // when the last of those died, unless that was excused
     uint64_t due_ns;                // when it may start; once it has ended, when it expires
@@ -168,6 +172,7 @@ struct tsi_queue_process {
 
 struct tsi_queue_peer {
     uint32_t number;
+    uint32_t worker; // of a runner; 0: not asked for yet
     uint64_t client; // its id; 0: it is none
     bool has_news;
     bool has_taken; // it has submitted a RECEIVE or LOOKUP
@@ -211,6 +216,9 @@ struct tsi_queue {
     uint64_t served_charge_ns; // of the lane that was served last, before that
     uint64_t starts;
     uint64_t weighings;
+    struct tsi_queue_task *passed[TSI_QUEUE_PASSED_MAX]; // READY, but out of their heaps for now
+    int passed_count;
+    uint64_t retry_due_ns; // when the first of those stops waiting for another worker
     LIST_HEAD(, tsi_queue_process) awaited;
     struct tsi_queue_tasks open;      // in the order in which they came
     struct tsi_queue_tasks ended;     // and are not forgotten, the oldest first
@@ -370,6 +378,26 @@ void tsi_queue_near_unbind(struct tsi_queue *queue, const struct tsi_queue_peer 
 
 // The runner has just left its process.
 void tsi_queue_near_leave(struct tsi_queue *queue, struct tsi_queue_peer *runner);
+
+// queue_retry.c
+
+// Notes a failure before it is counted in `retries`, and after `due_ns` has been set.
+void tsi_queue_retry_note_failure(const struct tsi_queue *queue, struct tsi_queue_task *task,
+                                  struct tsi_queue_peer *runner, bool may_wait);
+
+// Whether the task is a retry that may go to another worker.
+bool tsi_queue_retry_may_move(struct tsi_queue *queue, const struct tsi_queue_task *task);
+
+// Returns the runner for such a task, or NULL if it waits. `usual` is a runner that could take it.
+struct tsi_queue_peer *tsi_queue_retry_choose(struct tsi_queue *queue,
+                                              const struct tsi_queue_task *task,
+                                              const struct tsi_queue_name *offered,
+                                              struct tsi_queue_peer *usual, uint64_t below_ns);
+
+// Takes a waiting retry out of its heap until the second function is called. Returns false if too
+// many are out.
+bool tsi_queue_retry_pass_over(struct tsi_queue *queue, struct tsi_queue_task *task);
+void tsi_queue_retry_restore(struct tsi_queue *queue);
 
 // queue_lease.c
 

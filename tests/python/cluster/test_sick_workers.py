@@ -194,3 +194,18 @@ def test_a_small_compute_waits_for_one_task_of_another_client(cluster, tmp_path)
         assert short_job.result(PATIENCE) == np.arange(4000).sum()
         (tmp_path / "all").touch()
         np.testing.assert_array_equal(long_job.result(PATIENCE), np.zeros(200))
+
+
+def test_the_retry_of_a_call_goes_to_another_worker(cluster, store):
+    def measure(number):
+        time.sleep(0.01 * os.path.exists(store))
+        return number + os.path.getsize(store / "zarr.json")
+
+    size = os.path.getsize(store / "zarr.json")
+    add_worker(cluster, "good", "--allow-pickle")
+    add_worker(cluster, "bad", "--allow-pickle", empty=store.parent)
+    with Client(cluster.file) as client:
+        futures = client.map(measure, range(60), retries=1)
+        assert client.gather(futures) == [number + size for number in range(60)]
+        with pytest.raises(FileNotFoundError, match=f"worker bad on {os.uname().nodename}"):
+            client.submit(measure, -1, workers="bad").result()

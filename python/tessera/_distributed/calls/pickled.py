@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import marshal
 import os
 import threading
@@ -138,6 +139,9 @@ def _packed(result: Any) -> Any:
 
 def _failure(error: BaseException, secret: str, retries: int) -> list[Any]:
     """Fail the task. An exception that is too large for that becomes its result, in a list."""
+    if isinstance(error, (OSError, MemoryError, ImportError)):  # one machine alone may cause these
+        with contextlib.suppress(AttributeError, TypeError):
+            error.add_note(f"[worker {threads.get_worker().name} on {os.uname().nodename}]")
     text = threads.report_of(threads.without_own_frames(error), TRACE_MAX)
     described = zlib.compress(marshal.dumps(failures.describe(error)))
     request = _core.request()
