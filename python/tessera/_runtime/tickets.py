@@ -7,6 +7,7 @@ from __future__ import annotations
 import ast
 import atexit
 import contextlib
+import functools
 import os
 import re
 import sys
@@ -118,6 +119,7 @@ def _may_end_abruptly() -> bool:
     return is_child or _core.request() is not None
 
 
+@functools.lru_cache  # a tuple for each call would make the garbage collector run more often
 def owned(options: Options) -> Options:
     """Return the options of a call that ends with its client, and takes turns with other clients."""
     return *options[:5], options[5] | OWNED
