@@ -28,6 +28,23 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
     return result;
 }
 """
+# A cached absence of the newest file, which with FOR_GOOD even outlasts opening it.
+STALE_NAME = """
+#include <errno.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+static int is_hidden(const char *name) { return strstr(name, "created") && (errno = ENOENT); }
+int fstatat(int directory, const char *name, void *info, int flags) {
+    return is_hidden(name) ? -1 : syscall(SYS_newfstatat, directory, name, info, flags);
+}
+int openat(int directory, const char *name, int flags, int mode) {
+    return FOR_GOOD && is_hidden(name) ? -1 : syscall(SYS_openat, directory, name, flags, mode);
+}
+int __openat_2(int directory, const char *name, int flags) {
+    return openat(directory, name, flags, 0);
+}
+"""
 
 
 @pytest.fixture
@@ -47,6 +64,12 @@ def worker(daemons, name, *flags, before=(), **options):
 
 def after_mounting(command):
     return "unshare", "-rm", "sh", "-c", f'{command} && exec "$@"', "sh"
+
+
+def preloading(library, source):
+    compiler = ["cc", "-shared", "-fPIC", "-xc", "-", "-o", library]
+    subprocess.run(compiler, input=source, text=True, check=True, timeout=PATIENCE)
+    return "env", f"LD_PRELOAD={os.getenv('LD_PRELOAD', '')} {library}"
 
 
 def check(daemons, count, *flags):
@@ -92,12 +115,21 @@ def test_every_worker_that_cannot_use_the_directory_is_named(daemons, tmp_path):
         assert f"worker {name} on {socket.gethostname()} cannot use the directory" in done.stderr
 
 
+@pytest.mark.parametrize(("for_good", "status", "kind"), [(0, 0, "cache"), (1, 1, "directory")])
+def test_a_worker_that_misses_fresh_changes_is_reported(daemons, tmp_path, for_good, status, kind):
+    source = STALE_NAME.replace("FOR_GOOD", str(for_good))
+    worker(daemons, "current")
+    worker(daemons, "stale", before=preloading(tmp_path / "stale.so", source))
+
+    done, found = check(daemons, 2)
+
+    assert (done.returncode, but_slow(found)) == (status, {("stale", kind)})
+    assert "fresh changes" in found["stale", kind]["text"]
+
+
 def test_a_clock_that_differs_is_reported(daemons, tmp_path):
-    library = tmp_path / "late.so"
-    compiler = ["cc", "-shared", "-fPIC", "-xc", "-", "-o", library]
-    subprocess.run(compiler, input=LATE_CLOCK, text=True, check=True, timeout=PATIENCE)
-    preloaded = f"LD_PRELOAD={os.getenv('LD_PRELOAD', '')} {library}"
-    worker(daemons, "punctual"), worker(daemons, "late", before=("env", preloaded))
+    worker(daemons, "punctual")
+    worker(daemons, "late", before=preloading(tmp_path / "late.so", LATE_CLOCK))
 
     done, found = check(daemons, 2)
 
