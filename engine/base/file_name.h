@@ -19,4 +19,11 @@ bool tsi_file_name_is_free(int directory, const char *path);
 // entry of that very name.
 const char *tsi_file_name_expand(const char *path, char out[TSI_PATH_MAX]);
 
+// Stores in `out` the name under which other hosts look for `path`: it is absolute, has "~"
+// expanded, and has no ".", ".." or repeated slash. Links are kept as they were typed, because they
+// may lead elsewhere on another host. Only a link before ".." is followed, as the system would do.
+// The working directory is spelled as in $PWD where possible. The file need not exist. Returns
+// false, with errno, if the name is empty or too long, or if the part before ".." is no directory.
+bool tsi_file_name_absolute(const char *path, char out[TSI_PATH_MAX]);
+
 #endif
