@@ -12,27 +12,26 @@
 // On the host that observed a state, another inode means another file. Programs and recipes have no
 // field for that host, so a hash of it replaces the bits of `seen_ns` that are finer than a tick.
 // The states of earlier releases therefore count as those of another host.
+//
+// The times of a file on a shared file system come from the server's clock, so they are only
+// compared with each other. If the observer saw the file there, `seen_ns` has its sign bit set, and
+// no file predates it.
 
 #include "engine/base/file_state.h"
 
 #include <limits.h>
-#include <linux/magic.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/vfs.h>
 
 #include "engine/base/checksum.h"
 #include "engine/base/file_version.h"
 
 #define CONTENT_BITS UINT64_C(0xFFFFFFFC00000000)
 #define STATUS_BITS UINT64_C(0x3FF)
+#define MIDDLE_BITS (~(CONTENT_BITS | STATUS_BITS))
 #define STATUS_PRIME 1021
 #define HOST_BITS INT64_C(0xFFFFF)
-// Older kernel headers do not have these.
-#define MAGIC_OF_FUSE 0x65735546
-#define MAGIC_OF_CIFS 0xFF534D42
-#define MAGIC_OF_SMB2 0xFE534D42
 
 static int64_t host; // within HOST_BITS; 0 if it is not known
 
@@ -74,16 +73,26 @@ hash_of(const struct stat *info)
     return tsi_checksum(words, sizeof words);
 }
 
+// Releases before 0.6 have hash_of() as `middle`.
 static uint64_t
-mark_of(const struct stat *info)
+compose_mark(const struct stat *info, uint64_t middle)
 {
     const struct tsi_file_version version = tsi_file_version_of(info);
     const int64_t words[] = {(int64_t)version.inode, version.bytes, version.modified_ns};
     const uint64_t status = (info->st_mode + 523 * (uint64_t)info->st_nlink +
                              31 * (uint64_t)info->st_uid + 37 * (uint64_t)info->st_gid) %
                             STATUS_PRIME;
-    return (tsi_checksum(words, sizeof words) & CONTENT_BITS) |
-           (hash_of(info) & ~(CONTENT_BITS | STATUS_BITS)) | (status + 1);
+    return (tsi_checksum(words, sizeof words) & CONTENT_BITS) | (middle & MIDDLE_BITS) |
+           (status + 1);
+}
+
+// The middle field leaves out the inode, so it recognizes a file that was renumbered.
+static uint64_t
+mark_of(const struct stat *info)
+{
+    const struct tsi_file_version version = tsi_file_version_of(info);
+    const int64_t words[] = {version.bytes, version.modified_ns, version.changed_ns};
+    return compose_mark(info, tsi_checksum(words, sizeof words));
 }
 
 struct tsi_file_state
@@ -94,11 +103,20 @@ tsi_file_state_of(const struct stat *info)
     return (struct tsi_file_state){.mark = mark_of(info), .seen_ns = earlier_ns};
 }
 
+struct tsi_file_state
+tsi_file_state_on(const struct stat *info, enum tsi_fs_kind kind)
+{
+    struct tsi_file_state state = tsi_file_state_of(info);
+    state.seen_ns |= kind == TSI_FS_SHARED ? INT64_MIN : 0;
+    return state;
+}
+
 bool
 tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat *now)
 {
     const uint64_t changed = then->mark ^ mark_of(now);
     return then->mark == 0 || changed == 0 || then->mark == hash_of(now) ||
+           then->mark == compose_mark(now, hash_of(now)) ||
            ((changed & CONTENT_BITS) == 0 && (changed & STATUS_BITS) != 0);
 }
 
@@ -133,36 +151,46 @@ was_moved(const char *path, int64_t since_ns)
     return false;
 }
 
-// Some file systems number a file anew whenever the kernel has forgotten it.
+// When `then` was observed, by the clock of this host.
+static int64_t
+seen_here_ns(const struct tsi_file_state *then, int64_t lead_ns)
+{
+    int64_t sum = 0;
+    return then->seen_ns < 0 || __builtin_add_overflow(then->seen_ns, lead_ns, &sum) ? INT64_MIN
+                                                                                     : sum;
+}
+
+bool
+tsi_file_state_predates(const struct tsi_file_state *then, const struct stat *now, int64_t lead_ns)
+{
+    return tsi_file_version_of(now).changed_ns < seen_here_ns(then, lead_ns);
+}
+
+// A directory has its birth in place of the time of change. A file server knows that, but its
+// clients may not.
 static bool
-keeps_inodes(const char *path)
+lacks_only_birth(const struct tsi_file_state *then, const struct stat *now)
 {
-    static const uint32_t forgetful[] = {MAGIC_OF_FUSE, MAGIC_OF_CIFS, MAGIC_OF_SMB2, V9FS_MAGIC,
-                                         MSDOS_SUPER_MAGIC};
-    struct statfs info;
-    const bool is_known = statfs(path, &info) == 0;
-    for (size_t i = 0; is_known && i < sizeof forgetful / sizeof forgetful[0]; i++) {
-        if ((uint32_t)info.f_type == forgetful[i]) {
-            return false;
-        }
-    }
-    return true;
+    struct stat unborn = *now;
+    unborn.st_ctim = (struct timespec){0};
+    return tsi_file_version_of(now).changed_ns == 0
+               ? ((then->mark ^ mark_of(now)) & CONTENT_BITS) == 0
+               : then->mark == mark_of(&unborn);
 }
 
 bool
-tsi_file_state_predates(const struct tsi_file_state *then, const struct stat *now)
+tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now,
+                       struct tsi_file_place place)
 {
-    return tsi_file_version_of(now).changed_ns < then->seen_ns;
-}
-
-bool
-tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now, const char *path)
-{
-    if (tsi_file_state_is_same(then, now)) {
+    if (tsi_file_state_is_same(then, now) || lacks_only_birth(then, now)) {
         return true;
     }
-    if (this_host() != 0 && (then->seen_ns & HOST_BITS) == this_host() && keeps_inodes(path)) {
+    if (place.kind != TSI_FS_LOCAL) {
+        return place.kind == TSI_FS_RENUMBERING && ((then->mark ^ mark_of(now)) & MIDDLE_BITS) == 0;
+    }
+    if (this_host() != 0 && (then->seen_ns & HOST_BITS) == this_host()) {
         return false;
     }
-    return tsi_file_state_predates(then, now) && !was_moved(path, then->seen_ns);
+    return tsi_file_state_predates(then, now, place.lead_ns) &&
+           !was_moved(place.path, seen_here_ns(then, place.lead_ns));
 }

@@ -11,6 +11,8 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
+#include "engine/base/shared_fs.h"
+
 // All zero: nothing is known, and any file will do.
 struct tsi_file_state {
     uint64_t mark; // equal for a file that nobody has touched; 0 for none
@@ -20,7 +22,10 @@ struct tsi_file_state {
     uint64_t fingerprint;
 };
 
+// The first is enough for comparisons on this host. A state that other hosts will get needs the
+// kind of its file system.
 struct tsi_file_state tsi_file_state_of(const struct stat *info);
+struct tsi_file_state tsi_file_state_on(const struct stat *info, enum tsi_fs_kind kind);
 
 // Whether the file of which `now` tells may be the one that had the state `then`, where that was
 // looked at on this host.
@@ -30,14 +35,25 @@ bool tsi_file_state_is_same(const struct tsi_file_state *then, const struct stat
 // Unlike tsi_file_state_is_same(), it accepts a file that was renamed.
 bool tsi_file_state_has_contents(const struct tsi_file_state *then, const struct stat *now);
 
-// Whether the file of which `now` tells was last changed before `then` was observed.
-bool tsi_file_state_predates(const struct tsi_file_state *then, const struct stat *now);
+// Whether the local file of which `now` tells was last changed before `then` was observed. This
+// host's clock is `lead_ns` ahead of the observer's.
+bool tsi_file_state_predates(const struct tsi_file_state *then, const struct stat *now,
+                             int64_t lead_ns);
 
-// Like tsi_file_state_is_same(), but `then` may come from another host, which may have read a copy
-// of its own, with another inode and other times. The file at `path` is taken for such a copy
-// unless it was changed since then, or a directory on `path` has been renamed into place. The
-// caller compares the fingerprint.
+// Where a file is found on this host.
+struct tsi_file_place {
+    const char *path;
+    enum tsi_fs_kind kind;
+    int64_t lead_ns;
+};
+
+// Like tsi_file_state_is_same(), but `then` may come from another host.
+//
+// If both hosts have the file on a disk of their own, it may be a copy, with another inode and
+// other times. It is accepted unless it was changed since then, or a directory on its path has been
+// renamed into place. The caller compares the fingerprint. On a shared file system it must be the
+// same file, which is recognized by its size and times if inodes are renumbered.
 bool tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now,
-                            const char *path);
+                            struct tsi_file_place place);
 
 #endif

@@ -14,9 +14,15 @@
 
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
+#include "engine/base/shared_fs.h"
 
 // Some file systems round times, to at most two seconds.
 #define ROUNDED_TICK_NS (2 * (int64_t)TSI_SECOND)
+#define SERVER_TICK_NS (20 * (int64_t)TSI_MILLISECOND)
+// Two clocks drift apart by less than such a tick in this time.
+#define BOUND_LIFE_NS (60 * TSI_SECOND)
+
+enum { SERVER_SLOTS = 4 };
 
 // The magic numbers of all versions of SMB end in these three bytes.
 enum { SMB_MAGIC = 0x534D42, SMB_MAGIC_BITS = 0xFFFFFF };
@@ -59,11 +65,38 @@ tsi_file_version_now_ns(void)
     return nanoseconds_of(now);
 }
 
+// A server's clock is known only by the times of its files: it was at least at `changed_ns` when
+// this host saw that time. Returns the best such bound for the present.
+static int64_t
+bound_server_clock(struct tsi_file_version version)
+{
+    static _Thread_local struct {
+        uint64_t device;
+        int64_t changed_ns;
+        uint64_t seen;
+    } servers[SERVER_SLOTS];
+    const uint64_t now = tsi_shared_fs_now();
+    const size_t slot = version.device % SERVER_SLOTS;
+    const uint64_t age_ns = now - servers[slot].seen;
+    const int64_t bound_ns = (int64_t)((uint64_t)servers[slot].changed_ns + age_ns);
+    if (servers[slot].seen != 0 && servers[slot].device == version.device &&
+        age_ns < BOUND_LIFE_NS && bound_ns >= version.changed_ns) {
+        return bound_ns;
+    }
+    servers[slot].device = version.device;
+    servers[slot].changed_ns = version.changed_ns;
+    servers[slot].seen = now;
+    return version.changed_ns;
+}
+
 bool
-tsi_file_version_is_settled(struct tsi_file_version version)
+tsi_file_version_is_settled(struct tsi_file_version version, bool is_shared)
 {
     const bool is_rounded = version.changed_ns % (int64_t)TSI_MILLISECOND == 0;
-    return version.changed_ns < tsi_file_version_now_ns() - (is_rounded ? ROUNDED_TICK_NS : 0);
+    const int64_t now_ns = is_shared ? bound_server_clock(version) : tsi_file_version_now_ns();
+    const int64_t tick_ns = is_rounded ? ROUNDED_TICK_NS : is_shared ? SERVER_TICK_NS : 0;
+    return version.changed_ns < now_ns &&
+           (uint64_t)now_ns - (uint64_t)version.changed_ns > (uint64_t)tick_ns;
 }
 
 // A read lease is refused while there is a writer. A writer that arrives during the lease causes a
@@ -88,7 +121,8 @@ uint64_t
 tsi_file_version_stamp(int descriptor, const struct stat *info)
 {
     const struct tsi_file_version version = tsi_file_version_of(info);
-    const bool is_proof = tsi_file_version_is_settled(version) &&
-                          tsi_file_version_find_writers(descriptor) != TSI_WRITERS_SOME;
+    const bool is_proof =
+        tsi_file_version_is_settled(version, tsi_shared_fs_has_file(descriptor, info)) &&
+        tsi_file_version_find_writers(descriptor) != TSI_WRITERS_SOME;
     return is_proof ? tsi_file_version_local(version) : 0;
 }

@@ -35,8 +35,9 @@ uint64_t tsi_file_version_portable(struct tsi_file_version version);
 // second.
 int64_t tsi_file_version_now_ns(void);
 
-// Whether the file was changed so long ago that any further change gets a later time.
-bool tsi_file_version_is_settled(struct tsi_file_version version);
+// Whether the file was changed so long ago that any further change gets a later time. On a shared
+// file system, that is known only once this thread has seen a later time there, or has waited.
+bool tsi_file_version_is_settled(struct tsi_file_version version, bool is_shared);
 
 enum tsi_file_writers { TSI_WRITERS_NONE, TSI_WRITERS_SOME, TSI_WRITERS_UNKNOWN };
 

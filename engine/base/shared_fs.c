@@ -23,7 +23,7 @@
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 
-enum { DEVICE_SLOTS = 64, DIRECTORY_SLOTS = 4096, LINKS_MAX = 16 };
+enum { DEVICE_SLOTS = 64, FETCH_SLOTS = 4096, LINKS_MAX = 16, KIND_BITS = 3 };
 
 // The values of statfs.f_type for file systems that only this kernel changes.
 static const uint32_t local_types[] = {
@@ -35,7 +35,6 @@ static const uint32_t local_types[] = {
     0xCA451A4E, // bcachefs
     0x3153464A, // JFS
     0x52654973, // ReiserFS
-    0x00004D44, // FAT
     0x2011BAB0, // exFAT
     0x7366746E, // NTFS
     0x794C7630, // overlayfs
@@ -50,15 +49,24 @@ static const uint32_t local_types[] = {
     0x50495045, // pipes
 };
 
-// A digest of a device, whose lowest bit is replaced by whether the device is shared.
+// FAT is not shared, but it has the same fault.
+static const uint32_t renumbering_types[] = {
+    0x65735546, // FUSE
+    0xFF534D42, // CIFS
+    0xFE534D42, // SMB 2
+    0x01021997, // 9P
+    0x00004D44, // FAT
+};
+
+// A digest of a device, whose lowest bits are replaced by the kind of its file system.
 static atomic_uint_fast64_t devices[DEVICE_SLOTS];
 
-// When a directory was last fetched. `check` is a digest of its identity and of `moment`, so a slot
-// that two threads have written at once matches no directory.
+// When the attributes of a file or directory were last fetched. `check` is a digest of its identity
+// and of `moment`, so a slot that two threads have written at once matches nothing.
 static struct {
     atomic_uint_fast64_t moment;
     atomic_uint_fast64_t check;
-} directories[DIRECTORY_SLOTS];
+} fetches[FETCH_SLOTS];
 
 uint64_t
 tsi_shared_fs_now(void)
@@ -76,14 +84,23 @@ digest_of(uint64_t a, uint64_t b, uint64_t c)
 }
 
 static bool
-is_local_type(uint32_t type)
+is_among(uint32_t type, const uint32_t *types, size_t bytes)
 {
-    for (size_t i = 0; i < sizeof local_types / sizeof local_types[0]; i++) {
-        if (type == local_types[i]) {
+    for (size_t i = 0; i < bytes / sizeof *types; i++) {
+        if (type == types[i]) {
             return true;
         }
     }
     return false;
+}
+
+static enum tsi_fs_kind
+kind_of_type(uint32_t type)
+{
+    if (is_among(type, renumbering_types, sizeof renumbering_types)) {
+        return TSI_FS_RENUMBERING;
+    }
+    return is_among(type, local_types, sizeof local_types) ? TSI_FS_LOCAL : TSI_FS_SHARED;
 }
 
 // An empty `path` stands for `directory` itself, which may then be any open file.
@@ -102,34 +119,49 @@ read_type(int directory, const char *path, uint32_t *type)
 
 // A mount without a disk gets a number that an earlier mount may have had, so the answer for such a
 // device expires after a few seconds.
-static bool
-is_shared(dev_t device, int directory, const char *path)
+enum tsi_fs_kind
+tsi_shared_fs_kind_of_path(int directory, const char *path, const struct stat *info)
 {
+    const dev_t device = info->st_dev;
     const uint64_t period = major(device) == 0 ? tsi_shared_fs_now() / (4 * TSI_SECOND) : 0;
-    const uint64_t key = digest_of(device, period, 0) | 1;
+    const uint64_t key = digest_of(device, period, 0) | KIND_BITS;
     atomic_uint_fast64_t *slot = &devices[(major(device) * 7 + minor(device)) % DEVICE_SLOTS];
     const uint64_t known = atomic_load_explicit(slot, memory_order_relaxed);
-    if ((known | 1) == key) {
-        return known == key;
+    if ((known | KIND_BITS) == key) {
+        return (enum tsi_fs_kind)(known & KIND_BITS);
     }
     uint32_t type = 0;
     if (!read_type(directory, path, &type)) {
-        return true;
+        return TSI_FS_SHARED;
     }
-    const bool is_local = is_local_type(type);
-    atomic_store_explicit(slot, is_local ? key - 1 : key, memory_order_relaxed);
-    return !is_local;
+    const enum tsi_fs_kind kind = kind_of_type(type);
+    atomic_store_explicit(slot, key - KIND_BITS + kind, memory_order_relaxed);
+    return kind;
+}
+
+enum tsi_fs_kind
+tsi_shared_fs_kind_of_file(int descriptor, const struct stat *info)
+{
+    return tsi_shared_fs_kind_of_path(descriptor, "", info);
+}
+
+static bool
+is_shared(const struct stat *info, int directory, const char *path)
+{
+    return tsi_shared_fs_kind_of_path(directory, path, info) != TSI_FS_LOCAL;
 }
 
 bool
 tsi_shared_fs_has_file(int descriptor, const struct stat *info)
 {
-    return is_shared(info->st_dev, descriptor, "");
+    return is_shared(info, descriptor, "");
 }
 
-// Whether a cache may be the reason why `path` was not found. A link on the way may lead anywhere.
-static bool
-may_be_hidden(int directory, const char *path)
+enum absence { ABSENT_LOCALLY, ABSENT_BY_CACHE, BROKEN_LINK };
+
+// Looks at the longest start of `path` that exists.
+static enum absence
+examine_absence(int directory, const char *path)
 {
     char above[PATH_MAX];
     struct stat info;
@@ -137,14 +169,22 @@ may_be_hidden(int directory, const char *path)
     while (fstatat(directory, above[0] != '\0' ? above : ".", &info, AT_SYMLINK_NOFOLLOW) != 0) {
         char *slash = strrchr(above, '/');
         if (errno == ESTALE || above[0] == '\0' || strcmp(above, "/") == 0) {
-            return errno == ESTALE;
+            return errno == ESTALE ? ABSENT_BY_CACHE : ABSENT_LOCALLY;
         }
         above[slash == NULL ? 0 : slash - above + (slash == above)] = '\0';
     }
     if (S_ISLNK(info.st_mode) && fstatat(directory, above, &info, 0) != 0) {
-        return true;
+        return BROKEN_LINK;
     }
-    return is_shared(info.st_dev, directory, above[0] != '\0' ? above : ".");
+    return is_shared(&info, directory, above[0] != '\0' ? above : ".") ? ABSENT_BY_CACHE
+                                                                       : ABSENT_LOCALLY;
+}
+
+// Whether a cache may be the reason why `path` was not found. A broken link may lead anywhere.
+static bool
+may_be_hidden(int directory, const char *path)
+{
+    return examine_absence(directory, path) != ABSENT_LOCALLY;
 }
 
 bool
@@ -156,7 +196,7 @@ tsi_shared_fs_has_path(int directory, const char *path, const struct stat *info)
     }
     info = info != NULL ? info : &own;
     return S_ISLNK(info->st_mode) ? may_be_hidden(directory, path)
-                                  : is_shared(info->st_dev, directory, path);
+                                  : is_shared(info, directory, path);
 }
 
 // Fetches attributes from the server. Without statx(), opening the file has that effect.
@@ -179,18 +219,18 @@ fetch(int directory, const char *path)
 }
 
 static void
-fetch_directory(uint64_t since, int directory, const char *path, const struct stat *info)
+fetch_once(uint64_t since, int directory, const char *path, const struct stat *info)
 {
-    const size_t slot = digest_of(info->st_dev, info->st_ino, 0) % DIRECTORY_SLOTS;
-    const uint64_t last = atomic_load(&directories[slot].moment);
+    const size_t slot = digest_of(info->st_dev, info->st_ino, 0) % FETCH_SLOTS;
+    const uint64_t last = atomic_load(&fetches[slot].moment);
     if (since != 0 && last > since &&
-        atomic_load(&directories[slot].check) == digest_of(info->st_dev, info->st_ino, last)) {
+        atomic_load(&fetches[slot].check) == digest_of(info->st_dev, info->st_ino, last)) {
         return;
     }
     const uint64_t now = tsi_shared_fs_now();
     fetch(directory, path);
-    atomic_store(&directories[slot].moment, now);
-    atomic_store(&directories[slot].check, digest_of(info->st_dev, info->st_ino, now));
+    atomic_store(&fetches[slot].moment, now);
+    atomic_store(&fetches[slot].check, digest_of(info->st_dev, info->st_ino, now));
 }
 
 struct walk {
@@ -240,13 +280,11 @@ visit(struct walk *walk, size_t end)
     }
     walk->done = end;
     const bool is_end = walk->path[end + strspn(walk->path + end, "/")] == '\0';
-    if ((is_end && !walk->fetches_end) || !is_shared(info.st_dev, walk->directory, name)) {
+    if ((is_end && !walk->fetches_end) || !is_shared(&info, walk->directory, name)) {
         return !is_end;
     }
-    if (S_ISDIR(info.st_mode)) {
-        fetch_directory(walk->since, walk->directory, name, &info);
-    } else if (S_ISREG(info.st_mode)) {
-        fetch(walk->directory, name);
+    if (S_ISDIR(info.st_mode) || S_ISREG(info.st_mode)) {
+        fetch_once(walk->since, walk->directory, name, &info);
     }
     return !is_end;
 }
@@ -263,13 +301,19 @@ walk_path(uint64_t since, int directory, const char *path, bool fetches_end)
 }
 
 void
-tsi_shared_fs_refresh(int directory, const char *path)
+tsi_shared_fs_refresh_since(uint64_t since, int directory, const char *path)
 {
     const int before = errno;
     if (tsi_shared_fs_has_path(directory, path, NULL)) {
-        walk_path(0, directory, path, true);
+        walk_path(since, directory, path, true);
     }
     errno = before;
+}
+
+void
+tsi_shared_fs_refresh(int directory, const char *path)
+{
+    tsi_shared_fs_refresh_since(0, directory, path);
 }
 
 // Whether the call that has just failed for `path` may succeed after a walk. It keeps errno.
@@ -299,9 +343,10 @@ open_plainly(int directory, const char *path, int flags, mode_t mode, struct sta
 
 int
 tsi_shared_fs_open_since(uint64_t since, int directory, const char *path, int flags,
-                         struct stat *info)
+                         struct stat *info, bool *is_broken)
 {
-    const int file = open_plainly(directory, path, flags, 0, info);
+    int file = open_plainly(directory, path, flags, 0, info);
+    *is_broken = false;
     if (file >= 0 ? !tsi_shared_fs_has_file(file, info) : !is_failure_doubtful(directory, path)) {
         return file;
     }
@@ -315,15 +360,21 @@ tsi_shared_fs_open_since(uint64_t since, int directory, const char *path, int fl
     if (file >= 0) {
         close(file);
     }
-    return open_plainly(directory, path, flags, 0, info);
+    file = open_plainly(directory, path, flags, 0, info);
+    const int failure = errno;
+    *is_broken = file < 0 && examine_absence(directory, path) == BROKEN_LINK;
+    errno = failure;
+    return file;
 }
 
 int
 tsi_shared_fs_open(int directory, const char *path, int flags, mode_t mode, struct stat *info)
 {
     struct stat own;
+    bool is_broken;
     if ((flags & (O_CREAT | O_TRUNC)) == 0 && (flags & O_TMPFILE) != O_TMPFILE) {
-        return tsi_shared_fs_open_since(0, directory, path, flags, info != NULL ? info : &own);
+        return tsi_shared_fs_open_since(0, directory, path, flags, info != NULL ? info : &own,
+                                        &is_broken);
     }
     // This call changes a file, so it must find the right one at once.
     if (tsi_shared_fs_has_path(directory, path, NULL)) {
@@ -332,16 +383,28 @@ tsi_shared_fs_open(int directory, const char *path, int flags, mode_t mode, stru
     return open_plainly(directory, path, flags, mode, info);
 }
 
-int
-tsi_shared_fs_stat(int directory, const char *path, struct stat *info, int flags)
+static int
+stat_path(uint64_t since, int directory, const char *path, struct stat *info, int flags)
 {
     const int result = fstatat(directory, path, info, flags);
     if (result == 0 ? !tsi_shared_fs_has_path(directory, path, info)
                     : !is_failure_doubtful(directory, path)) {
         return result;
     }
-    walk_path(0, directory, path, true);
+    walk_path(since, directory, path, true);
     return fstatat(directory, path, info, flags);
+}
+
+int
+tsi_shared_fs_stat(int directory, const char *path, struct stat *info, int flags)
+{
+    return stat_path(0, directory, path, info, flags);
+}
+
+bool
+tsi_shared_fs_stat_since(uint64_t since, int directory, const char *path, struct stat *info)
+{
+    return stat_path(since, directory, path, info, 0) == 0;
 }
 
 int

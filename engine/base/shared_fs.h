@@ -21,6 +21,17 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
+enum tsi_fs_kind {
+    TSI_FS_LOCAL,
+    TSI_FS_SHARED,      // a file has the same inode number on all hosts
+    TSI_FS_RENUMBERING, // shared, and a file may get a new number whenever the kernel forgets it
+};
+
+// The kind of file system of an open file or of a path, which has the attributes `info`.
+enum tsi_fs_kind tsi_shared_fs_kind_of_file(int descriptor, const struct stat *info);
+enum tsi_fs_kind tsi_shared_fs_kind_of_path(int directory, const char *path,
+                                            const struct stat *info);
+
 // Whether the open file, which has the attributes `info`, is on a shared file system. Every type
 // that is not known to be local counts as shared. The answer is cached for each device.
 bool tsi_shared_fs_has_file(int descriptor, const struct stat *info);
@@ -34,6 +45,9 @@ bool tsi_shared_fs_has_path(int directory, const char *path, const struct stat *
 // libraries and programs on this host benefit as well. It costs one request for each component that
 // is on a shared file system. Failures are left for the next use of the path to report.
 void tsi_shared_fs_refresh(int directory, const char *path);
+
+// The same, but it skips the directories that were fetched after the moment `since` (see below).
+void tsi_shared_fs_refresh_since(uint64_t since, int directory, const char *path);
 
 // Like openat() with O_CLOEXEC. It also stores the attributes of the file, unless `info` is NULL.
 int tsi_shared_fs_open(int directory, const char *path, int flags, mode_t mode, struct stat *info);
@@ -51,7 +65,11 @@ uint64_t tsi_shared_fs_now(void);
 // Opens a file that exists, for a reader that must see only the changes from before the moment
 // `since`. No directory is fetched again that this process has fetched after that moment, so many
 // calls share one request for each directory. With `since` 0, all changes until now are seen.
+// `*is_broken` tells whether the call has failed because a link on the path leads nowhere.
 int tsi_shared_fs_open_since(uint64_t since, int directory, const char *path, int flags,
-                             struct stat *info);
+                             struct stat *info, bool *is_broken);
+
+// Gets the attributes of a file in the same way, and returns whether that has succeeded.
+bool tsi_shared_fs_stat_since(uint64_t since, int directory, const char *path, struct stat *info);
 
 #endif

@@ -75,8 +75,8 @@ tsi_run_join(struct tsi_run *run)
     if (writer == NULL) {
         return tsi_run_internal(run, "nothing writes the file that it ends");
     }
-    tess_status status =
-        tsi_files_open_target(run->task->files, writer->temporary, &directory, run->error);
+    tess_status status = tsi_files_open_target(run->task->files, &run->task->program->origin,
+                                               writer->temporary, &directory, run->error);
     if (status == TESS_OK) {
         status = commit_in(run, writer, &directory);
         tsi_files_close_target(directory);

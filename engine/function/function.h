@@ -7,6 +7,7 @@
 #define TSI_FUNCTION_FUNCTION_H
 
 #include "engine/base/error.h"
+#include "engine/base/origin.h"
 #include "engine/function/descriptor.h"
 
 // What the library's own functions have of a task beside what all have: each tess_task is the
@@ -16,6 +17,7 @@ struct tsi_function_task {
     struct tsi_error *error;    // that task.fail() sets; never NULL
     const char *const *allowed; // the directories that files may be in, resolved; NULL: any
     int allowed_count;
+    const struct tsi_origin *origin;         // of the job; may be NULL
     const struct tsi_descriptor *descriptor; // of a primitive
     const void *parameters;
     // The strides in bytes of the first input and the first result; NULL means C order. Only

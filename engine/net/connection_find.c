@@ -7,6 +7,7 @@
 // what runs keeps the connection file, where everybody looks for it, and sockets go elsewhere.
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
+#include "engine/base/shared_fs.h"
 #include "engine/net/address.h"
 #include "engine/net/connection.h"
 #include "engine/net/ipc.h"
@@ -207,7 +209,7 @@ names_address(const char *where, char *address, size_t bytes)
         where = plain;
     }
     return tsi_address_read(where, address, bytes) &&
-           (tsi_address_has_scheme(where) || access(where, F_OK) != 0);
+           (tsi_address_has_scheme(where) || !tsi_shared_fs_exists(AT_FDCWD, where));
 }
 
 bool
@@ -216,7 +218,7 @@ tsi_connection_combine(const char *address, const char *file, char *out, size_t 
     char whole[TSI_WIRE_ENDPOINT_MAX];
     char directory[TSI_PATH_MAX] = "";
     if (file[0] == '\0' || !names_address(address, whole, sizeof whole) ||
-        (file[0] != '/' && file[0] != '~' && getcwd(directory, sizeof directory) == NULL)) {
+        (file[0] != '/' && file[0] != '~' && !tsi_file_name_absolute(".", directory))) {
         return false;
     }
     const int length = snprintf(out, bytes, "%s" KEYS_IN "%s%s%s", whole, directory,
@@ -284,17 +286,17 @@ tsi_connection_find(const char *where, bool insecure, uint64_t deadline_ns, bool
     *connection = (struct tsi_connection){0};
     where = tsi_file_name_expand(where, expanded);
     if (where == NULL || *where == '\0' ||
-        (strcmp(where, "default") == 0 && access(where, F_OK) != 0)) {
+        (strcmp(where, "default") == 0 && !tsi_shared_fs_exists(AT_FDCWD, where))) {
         const tess_status status = tsi_connection_default_path(path, sizeof path, error);
         if (status != TESS_OK) {
             return status;
         }
         where = path;
-    } else if (strstr(where, KEYS_IN) != NULL && access(where, F_OK) != 0) {
+    } else if (strstr(where, KEYS_IN) != NULL && !tsi_shared_fs_exists(AT_FDCWD, where)) {
         return find_forwarded(where, deadline_ns, stop, connection, error);
     } else if (names_address(where, address, sizeof address)) {
         return find_address(address, insecure, connection, error);
-    } else if (tsi_address_has_scheme(where) && access(where, F_OK) != 0) {
+    } else if (tsi_address_has_scheme(where) && !tsi_shared_fs_exists(AT_FDCWD, where)) {
         return tsi_error_set(error, TESS_EINVAL,
                              "%.200s: cannot be the address of a scheduler, which is "
                              "tcp://HOST:PORT or ipc://PATH, or is too long",

@@ -17,6 +17,7 @@
 
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
+#include "engine/base/shared_fs.h"
 #include "scheduler/wire/message.h"
 
 static tess_status
@@ -62,7 +63,7 @@ tess_status
 tsi_private_file_read(struct tsi_private_file *file, const char *path, struct tsi_error *error)
 {
     *file = (struct tsi_private_file){0};
-    const int opened = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const int opened = tsi_shared_fs_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0, NULL);
     file->is_absent = opened < 0 && errno == ENOENT;
     if (opened < 0) {
         return fail(error, path);

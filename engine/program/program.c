@@ -32,6 +32,7 @@ tsi_program_free(struct tsi_program *program)
 {
     if (program != NULL) {
         tsi_free(program->owns_ops ? program->ops : NULL);
+        tsi_origin_fini(&program->origin);
         tsi_arena_fini(&program->arena);
         tsi_free(program);
     }
@@ -246,4 +247,16 @@ tsi_chunk_op_has_same_chunks(const struct tsi_chunk_op *op, const struct tsi_chu
               tsi_grid_equal(&op->results[i].grid, &other->results[i].grid);
     }
     return has;
+}
+
+bool
+tsi_program_uses_files(const struct tsi_program *program)
+{
+    for (int i = 0; i < program->op_count; i++) {
+        const struct tsi_chunk_op *op = &program->ops[i];
+        if (op->temporary != NULL || tsi_chunk_op_calls(op, TSI_FUNCTION_WRITE)) {
+            return true;
+        }
+    }
+    return tsi_program_first_changing(program) < program->op_count;
 }

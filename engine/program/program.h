@@ -38,6 +38,7 @@
 #include "engine/base/error.h"
 #include "engine/base/file_state.h"
 #include "engine/base/grid.h"
+#include "engine/base/origin.h"
 #include "engine/program/index_map.h"
 #include "engine/program/tile.h"
 #include "tessera/function.h"
@@ -198,6 +199,7 @@ struct tsi_program {
     int target_count;
     struct tsi_target *targets; // at most one for an operation
     uint32_t task_count;
+    struct tsi_origin origin; // sent only if the program uses files
     // A call whose function this process has not, and the name of its worker. These do not travel.
     const struct tsi_chunk_op *lacking;
     const char *lacking_worker;
@@ -300,6 +302,9 @@ tsi_target_is_checked(const struct tsi_target *target, int first_changing)
 {
     return target->mode == TSI_TARGET_KEEP && target->op >= first_changing;
 }
+
+// Whether tasks of the program may read or write files by the client's paths.
+bool tsi_program_uses_files(const struct tsi_program *program);
 
 // Whether `op` is a call of `function`.
 bool tsi_chunk_op_calls(const struct tsi_chunk_op *op, const char *function);

@@ -385,6 +385,26 @@ take_targets(struct decoder *decoder)
 }
 
 // Reads everything behind the format.
+static void
+take_origin(struct decoder *decoder, struct tsi_origin *origin)
+{
+    struct tsi_unpacker *in = &decoder->in;
+    origin->clock_id = tsi_unpacker_take_uint(in);
+    origin->sent_ns = tsi_unpacker_take_int(in);
+    const int count = (int)tsi_unpacker_take_up_to(in, TSI_ORIGIN_LINKS_MAX);
+    origin->links = count > 0 ? allocate(decoder, (size_t)count, sizeof *origin->links) : NULL;
+    bool is_valid = origin->clock_id != 0;
+    for (int i = 0; i < count && origin->links != NULL && is_valid; i++) {
+        struct tsi_origin_link *link = &origin->links[origin->link_count++];
+        link->typed = take_text(decoder);
+        link->resolved = take_text(decoder);
+        is_valid = !in->failed && link->typed[0] == '/' && link->resolved[0] == '/';
+    }
+    if (!is_valid) {
+        tsi_unpacker_fail(in);
+    }
+}
+
 static tess_status
 take_program(struct decoder *decoder)
 {
@@ -401,6 +421,9 @@ take_program(struct decoder *decoder)
     }
     const bool has_ops = !in->failed;
     take_targets(decoder);
+    if (!in->failed && tsi_unpacker_left(in) > 0) {
+        take_origin(decoder, &program->origin);
+    }
     if (decoder->budget.status == TESS_ENOMEM) {
         return tsi_error_set(decoder->error, TESS_ENOMEM, "out of memory for a program");
     }

@@ -269,6 +269,18 @@ put_op(struct encoder *encoder, const struct tsi_chunk_op *op)
 }
 
 static void
+put_origin(struct encoder *encoder, const struct tsi_origin *origin)
+{
+    tsi_packer_put_uint(&encoder->out, origin->clock_id);
+    tsi_packer_put_int(&encoder->out, origin->sent_ns);
+    tsi_packer_put_uint(&encoder->out, (uint64_t)origin->link_count);
+    for (int i = 0; i < origin->link_count; i++) {
+        put_text(encoder, origin->links[i].typed);
+        put_text(encoder, origin->links[i].resolved);
+    }
+}
+
+static void
 write_program(struct encoder *encoder, const struct tsi_program *program)
 {
     struct tsi_packer *out = &encoder->out;
@@ -281,6 +293,9 @@ write_program(struct encoder *encoder, const struct tsi_program *program)
     for (int i = 0; i < program->target_count; i++) {
         tsi_packer_put_uint(out, program->targets[i].op);
         tsi_packer_put_byte(out, program->targets[i].mode);
+    }
+    if (program->origin.clock_id != 0) {
+        put_origin(encoder, &program->origin);
     }
 }
 

@@ -17,6 +17,8 @@
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
+#include "engine/base/origin.h"
+#include "engine/base/shared_fs.h"
 #include "engine/base/site.h"
 #include "engine/base/text.h"
 #include "engine/graph/dtypes/half.h"
@@ -380,7 +382,7 @@ absolute_path(const char *path, char *out)
     directory[length] = '\0';
     const char *parent = slash == NULL ? "." : length == 0 ? "/" : directory;
     char resolved[PATH_MAX];
-    if (realpath(parent, resolved) == NULL) {
+    if (!tsi_origin_resolve(parent, resolved)) {
         return false;
     }
     const int written =
@@ -435,6 +437,7 @@ tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save
                                            .temporary = temporary};
     const tess_status started = start("save_npy", &target, 1, NULL, false, &future);
     const tess_status ended = started != TESS_OK ? started : finish(future);
+    tsi_shared_fs_refresh(AT_FDCWD, target.path); // a worker has renamed the file
     if (ended != TESS_OK) {
         unlink(temporary);
     }

@@ -12,6 +12,7 @@
 #include "engine/base/blocks.h"
 #include "engine/base/busy.h"
 #include "engine/base/cache.h"
+#include "engine/base/origin.h"
 #include "engine/base/pages.h"
 #include "engine/base/segments.h"
 #include "engine/base/team.h"
@@ -46,11 +47,13 @@ before_fork(void)
     tsi_pages_fork(TSI_FORK_BEFORE);
     tsi_cache_fork(TSI_FORK_BEFORE);
     tsi_segments_fork(TSI_FORK_BEFORE);
+    tsi_origin_fork(TSI_FORK_BEFORE);
 }
 
 static void
 end_fork(enum tsi_fork side)
 {
+    tsi_origin_fork(side);
     tsi_segments_fork(side);
     tsi_cache_fork(side);
     tsi_pages_fork(side);

@@ -117,6 +117,7 @@ local_submit(struct tsi_backend *backend, struct tess_future *future)
     struct tsi_local *local = (struct tsi_local *)backend;
     struct tsi_program *program = future->plan.program;
     program->is_embedded = true;
+    tsi_origin_arrive(&program->origin);
     tsi_exec_look_up(program, NULL);
     future->progress.workers = 1;
     future->tally = tsi_tally_new(program);

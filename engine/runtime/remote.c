@@ -73,6 +73,12 @@ remote_submit(struct tsi_backend *backend, struct tess_future *future)
         return;
     }
     mark_near(remote, future->plan.program);
+    if (tsi_program_uses_files(future->plan.program) &&
+        !tsi_origin_describe(&future->plan.program->origin)) {
+        tsi_error_set(&error, TESS_ENOMEM, "compute: out of memory");
+        fail_future(future, &error);
+        return;
+    }
     if (tsi_program_encode(future->plan.program, &command.bytes, &command.count, &error) !=
         TESS_OK) {
         fail_future(future, &error);

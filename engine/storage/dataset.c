@@ -4,10 +4,12 @@
 
 #include "engine/storage/dataset.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/file_name.h"
+#include "engine/base/origin.h"
 #include "engine/storage/backend/url.h"
 #include "engine/storage/hdf5/hdf5_catalog.h"
 #include "engine/storage/netcdf/netcdf3.h"
@@ -44,8 +46,8 @@ make_absolute(char path[TSI_PATH_MAX], const char *text, struct tsi_error *error
     char resolved[TSI_PATH_MAX];
     tess_status status = tsi_disk_join(head, text, "", error);
     size_t length = strlen(head);
-    while (realpath(length > 0 ? head : text[0] == '/' ? "/" : ".", resolved) == NULL) {
-        if (length == 0) {
+    while (!tsi_origin_resolve(length > 0 ? head : text[0] == '/' ? "/" : ".", resolved)) {
+        if (length == 0 || errno == ENOMEM) {
             return tsi_npy_file_failed(error, "find", text);
         }
         const char *slash = strrchr(head, '/');

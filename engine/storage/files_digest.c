@@ -15,6 +15,7 @@
 #include "engine/base/excerpt.h"
 #include "engine/base/file_version.h"
 #include "engine/base/hash.h"
+#include "engine/base/shared_fs.h"
 #include "engine/storage/flat.h"
 #include "engine/storage/layout.h"
 #include "engine/storage/netcdf/joined.h"
@@ -26,12 +27,13 @@ enum { DEPTH_MAX = TESS_NDIM_MAX + 4 };
 
 // The sum does not depend on the order in which a directory lists its files.
 static void
-add_state(struct tsi_files_digest *digest, const char *name, const struct stat *info)
+add_state(struct tsi_files_digest *digest, const char *name, int fd, const struct stat *info)
 {
     const struct tsi_file_version version = tsi_file_version_of(info);
     const uint64_t words[] = {tsi_checksum(name, strlen(name)), tsi_file_version_local(version)};
     digest->value += tsi_checksum(words, sizeof words);
-    digest->is_doubtful = digest->is_doubtful || !tsi_file_version_is_settled(version);
+    digest->is_doubtful = digest->is_doubtful ||
+                          !tsi_file_version_is_settled(version, tsi_shared_fs_has_file(fd, info));
 }
 
 static void
@@ -66,14 +68,17 @@ static void
 add_entry(struct tsi_files_digest *digest, int parent, const char *name, int depth)
 {
     struct stat info;
+    bool is_broken;
     const bool may_add = depth <= DEPTH_MAX && digest->file_count < TSI_FILES_DIGEST_COUNT_MAX;
     const int fd =
-        may_add ? openat(parent, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY) : -1;
-    const bool is_known = fd >= 0 && fstat(fd, &info) == 0;
+        may_add ? tsi_shared_fs_open_since(digest->begun, parent, name,
+                                           O_RDONLY | O_NONBLOCK | O_NOCTTY, &info, &is_broken)
+                : -1;
+    const bool is_known = fd >= 0;
     DIR *directory = is_known && S_ISDIR(info.st_mode) ? fdopendir(fd) : NULL;
     digest->file_count += may_add;
     if (is_known && S_ISREG(info.st_mode)) {
-        add_state(digest, name, &info);
+        add_state(digest, name, fd, &info);
         if (depth == 0) { // the chunks in a directory are replaced, and not mapped
             cover_mapped_writes(digest, fd, &info);
         }
@@ -86,7 +91,7 @@ add_entry(struct tsi_files_digest *digest, int parent, const char *name, int dep
         }
         return;
     }
-    add_state(digest, name, &info);
+    add_state(digest, name, fd, &info);
     for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
             add_entry(digest, fd, entry->d_name, depth + 1);
@@ -98,6 +103,7 @@ add_entry(struct tsi_files_digest *digest, int parent, const char *name, int dep
 void
 tsi_files_digest_add(struct tsi_files_digest *digest, const char *path)
 {
+    digest->begun = digest->begun != 0 ? digest->begun : tsi_shared_fs_now();
     add_entry(digest, AT_FDCWD, path, 0);
 }
 

@@ -13,6 +13,7 @@ struct tsi_files_digest {
     uint64_t value;
     int file_count;
     bool is_doubtful; // the files may change without a change of the value
+    uint64_t begun;   // tsi_shared_fs_now() when the first file was added
 };
 
 // A digest is doubtful if it has this many files, since it leaves the others out.

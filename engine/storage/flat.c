@@ -297,7 +297,9 @@ read_file(const struct tsi_flat_file *flat, tess_dtype dtype, struct tsi_access 
           const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
 {
     struct tsi_disk_file file;
-    tess_status status = tsi_disk_reopen(access, flat->path, &flat->state, &file, error);
+    char own[TSI_PATH_MAX];
+    const char *path = tsi_origin_find(access.origin, flat->path, own);
+    tess_status status = tsi_disk_reopen(access, path, &flat->state, &file, error);
     status =
         status == TESS_OK ? tsi_flat_read_open(flat, dtype, &file, part, workspace, error) : status;
     status = status == TESS_OK ? tsi_disk_check(&file, &flat->state, error) : status;

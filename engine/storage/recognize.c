@@ -110,7 +110,7 @@ keep_given_name(struct tess_dataset *dataset, const char *text)
     char expanded[TSI_PATH_MAX];
     text = tsi_file_name_expand(text, expanded);
     const size_t inner = dataset->inner[0] != '\0' ? strlen(dataset->inner) + 1 : 0;
-    bool is_same = (text[0] == '/' || getcwd(here, sizeof here) != NULL) &&
+    bool is_same = (text[0] == '/' || tsi_file_name_absolute(".", here)) &&
                    tsi_disk_join(given, here, text, NULL) == TESS_OK && strlen(given) > inner;
     if (is_same) {
         given[strlen(given) - inner] = '\0';

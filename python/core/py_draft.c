@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "engine/base/file_version.h"
+#include "engine/base/shared_fs.h"
 #include "engine/base/vec.h"
 #include "engine/storage/backend/publish.h"
 
@@ -91,7 +92,8 @@ file_version(PyObject *module, PyObject *file)
         return NULL;
     }
     PyThreadState *state = PyEval_SaveThread();
-    const int result = path != NULL ? stat(path, &info) : fstat(descriptor, &info);
+    const int result = path != NULL ? tsi_shared_fs_stat(AT_FDCWD, path, &info, 0)
+                                    : tsi_shared_fs_fstat(descriptor, &info);
     PyEval_RestoreThread(state);
     if (result != 0) {
         return Py_NewRef(Py_None);

@@ -77,7 +77,7 @@ def _scheduler_flags(options: Mapping[str, Any], interface: str | None) -> list[
 def _shared_directory(given: str | None) -> str:
     """Slurm starts jobs in the working directory, so that is known to be shared."""
     if given is None:
-        return os.getcwd() if os.access(".", os.W_OK) else absolute("~")
+        return absolute(".") if os.access(".", os.W_OK) else absolute("~")
     os.makedirs(path := absolute(os.path.expandvars(given)), exist_ok=True)
     return path
 

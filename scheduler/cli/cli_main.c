@@ -3,6 +3,7 @@
 // tessera: the program. The first word is a command; all commands find their scheduler alike.
 
 #include <errno.h>
+#include <fcntl.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/limits.h"
 #include "engine/base/memory.h"
+#include "engine/base/shared_fs.h"
 #include "engine/net/connection.h"
 #include "scheduler/cli/cli.h"
 #include "tessera/version.h"
@@ -166,7 +168,7 @@ static int
 option_of(const char *word)
 {
     uint64_t task;
-    if (access(word, F_OK) == 0) {
+    if (tsi_shared_fs_exists(AT_FDCWD, word)) {
         return OPTION_FILE;
     }
     return parse_task(word, &task)                                       ? OPTION_TASK

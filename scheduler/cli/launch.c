@@ -8,6 +8,7 @@
 
 #include "scheduler/cli/launch.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/process.h"
+#include "engine/base/shared_fs.h"
 #include "engine/net/guest.h"
 #include "scheduler/cli/cli.h"
 
@@ -56,7 +58,7 @@ await_scheduler(struct tsi_launch *launch)
 {
     tsi_launch_start_scheduler(launch);
     while (goes_on(launch) && launch->scheduler > 0) {
-        if (access(launch->file, F_OK) == 0) {
+        if (tsi_shared_fs_exists(AT_FDCWD, launch->file)) {
             return true;
         }
     }

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
+#include "engine/base/shared_fs.h"
 #include "engine/net/ipc.h"
 #include "engine/net/net.h"
 #include "scheduler/cli/launch.h"
@@ -134,7 +135,8 @@ is_at(int file, const char *path)
 {
     struct stat opened;
     struct stat named;
-    return fstat(file, &opened) == 0 && stat(path, &named) == 0 && opened.st_ino == named.st_ino;
+    return fstat(file, &opened) == 0 && tsi_shared_fs_stat(AT_FDCWD, path, &named, 0) == 0 &&
+           opened.st_ino == named.st_ino;
 }
 
 // Where the file system has no locks, only the scheduler shows that a room is in use.
@@ -149,7 +151,8 @@ static void
 clear_room(const struct tsi_launch *launch)
 {
     char path[PATH_BYTES];
-    DIR *room = opendir(path_of(launch, "", -1, path));
+    tsi_shared_fs_refresh(AT_FDCWD, path_of(launch, "", -1, path));
+    DIR *room = opendir(path);
     for (const struct dirent *entry; room != NULL && (entry = readdir(room)) != NULL;) {
         if (strcmp(entry->d_name, "card") != 0) {
             unlinkat(dirfd(room), entry->d_name, 0);
@@ -182,10 +185,12 @@ lock_room(struct tsi_launch *launch)
     if (mkdir(path, 0700) != 0 && errno != EEXIST) {
         return errno;
     }
-    if (lstat(path, &info) != 0 || !S_ISDIR(info.st_mode) || info.st_uid != geteuid()) {
+    if (tsi_shared_fs_stat(AT_FDCWD, path, &info, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISDIR(info.st_mode) || info.st_uid != geteuid()) {
         return EBUSY;
     }
-    const int card = open(path_of(launch, "card", -1, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    const int card = tsi_shared_fs_open(AT_FDCWD, path_of(launch, "card", -1, path),
+                                        O_RDWR | O_CREAT, 0600, NULL);
     if (card < 0) {
         return errno == ENOENT ? EBUSY : errno;
     }
@@ -248,7 +253,8 @@ is_own_room(const struct tsi_launch *launch, const struct card *own, uint64_t wa
 {
     char path[PATH_BYTES];
     struct card card;
-    const int file = open(path_of(launch, "card", -1, path), O_RDONLY | O_CLOEXEC);
+    const int file =
+        tsi_shared_fs_open(AT_FDCWD, path_of(launch, "card", -1, path), O_RDONLY, 0, NULL);
     const bool is_read = read_whole(file, &card, sizeof card);
     if (file >= 0) {
         close(file);
@@ -270,11 +276,11 @@ tsi_launch_take_seat(struct tsi_launch *launch, uint64_t waited_ns)
     for (int number = launch->is_file_given ? 1 : NAMES_MAX; number > 0; number--) {
         choose_name(launch, number);
         path_of(launch, "seat", launch->first, path);
-        if (!is_own_room(launch, &own, waited_ns) || access(path, F_OK) == 0 ||
+        if (!is_own_room(launch, &own, waited_ns) || tsi_shared_fs_exists(AT_FDCWD, path) ||
             !is_live(launch->file) || !is_own_room(launch, &own, waited_ns)) {
             continue;
         }
-        launch->lock = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        launch->lock = tsi_shared_fs_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_EXCL, 0600, NULL);
         if (launch->lock >= 0) {
             // The host is written only under the lock, so that the leader can rely on that.
             (void)!(flock(launch->lock, LOCK_EX) == 0 &&
@@ -290,9 +296,9 @@ tsi_launch_is_seated(const struct tsi_launch *launch)
 {
     char path[PATH_BYTES];
     errno = ENOENT;
-    return (access(launch->file, F_OK) == 0 &&
+    return (tsi_shared_fs_exists(AT_FDCWD, launch->file) &&
             is_at(launch->lock, path_of(launch, "seat", launch->first, path))) ||
-           errno != ENOENT;
+           (errno != ENOENT && errno != ESTALE);
 }
 
 // Locks of other hosts may not be visible here.
@@ -301,7 +307,8 @@ tsi_launch_seat_of(const struct tsi_launch *launch, long rank)
 {
     char path[PATH_BYTES];
     uint64_t host;
-    const int seat = open(path_of(launch, "seat", rank, path), O_RDONLY | O_CLOEXEC);
+    const int seat =
+        tsi_shared_fs_open(AT_FDCWD, path_of(launch, "seat", rank, path), O_RDONLY, 0, NULL);
     if (seat < 0) {
         return TSI_SEAT_FREE;
     }
@@ -315,7 +322,7 @@ bool
 tsi_launch_has_mark(const struct tsi_launch *launch, const char *name, long rank)
 {
     char path[PATH_BYTES];
-    return access(path_of(launch, name, rank, path), F_OK) == 0;
+    return tsi_shared_fs_exists(AT_FDCWD, path_of(launch, name, rank, path));
 }
 
 void
@@ -329,10 +336,11 @@ tsi_launch_set_mark(const struct tsi_launch *launch, const char *name, long rank
         unlink(path_of(launch, name, rank, path));
         return;
     }
-    const int mark = open(path_of(launch, name, rank, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    const int mark = tsi_shared_fs_open(AT_FDCWD, path_of(launch, name, rank, path),
+                                        O_WRONLY | O_CREAT, 0600, NULL);
     if (mark >= 0) {
         close(mark);
-    } else if (errno != ENOENT) {
+    } else if (errno != ENOENT && errno != ESTALE) {
         fprintf(stderr, "tessera launch: %s: %s\n", path, strerror(errno));
     }
 }
@@ -342,7 +350,8 @@ tsi_launch_abort_code(const struct tsi_launch *launch)
 {
     char path[PATH_BYTES];
     unsigned char code;
-    const int file = open(path_of(launch, "abort", -1, path), O_RDONLY | O_CLOEXEC);
+    const int file =
+        tsi_shared_fs_open(AT_FDCWD, path_of(launch, "abort", -1, path), O_RDONLY, 0, NULL);
     const bool is_read = read_whole(file, &code, sizeof code);
     if (file >= 0) {
         close(file);

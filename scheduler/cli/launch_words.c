@@ -131,7 +131,10 @@ choose_stem(struct tsi_launch *launch)
     char directory[TSI_PATH_MAX / 2] = ".";
     char given[sizeof launch->stem];
     struct tsi_error error;
-    (void)!getcwd(directory, sizeof directory);
+    char here[TSI_PATH_MAX];
+    if (tsi_file_name_absolute(".", here) && strlen(here) < sizeof directory) {
+        memcpy(directory, here, strlen(here) + 1);
+    }
     if (launch->is_file_given) {
         memcpy(given, launch->stem, sizeof given);
         if (given[0] != '/') {

@@ -29,7 +29,8 @@ see_file(struct tsi_files *files, char *path, int64_t bytes)
                                     .file = {.path = path, .data_offset = (int64_t)lead}};
     struct tsi_mapped_file *file = NULL;
     struct tsi_error error;
-    cr_assert_eq(tsi_files_acquire(files, &op, &file, &error), TESS_OK, "%s", error.text);
+    cr_assert_eq(tsi_files_acquire(files, &(struct tsi_origin){0}, &op, &file, &error), TESS_OK,
+                 "%s", error.text);
     cr_assert(tsi_files_may_map(files, file));
     const volatile unsigned char *const data = tsi_files_data(file);
     for (int64_t i = 0; i < bytes; i += 512) {

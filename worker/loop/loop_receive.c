@@ -132,6 +132,7 @@ take_program(struct tsi_worker_loop *loop, const struct tsi_message *message)
                 error.text);
         return;
     }
+    tsi_origin_arrive(&program->origin);
     tsi_exec_look_up(program, loop->name);
     tsi_worker_loop_reserve(loop, program);
     struct tsi_worker_event event = {.kind = TSI_WORKER_PROGRAM};

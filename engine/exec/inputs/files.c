@@ -11,6 +11,9 @@
 // and last byte in each file. Beyond a part of the memory files are closed, and then the pages of
 // the one that was read are let go. The system may take any of them at any time.
 //
+// On a shared file system only opening a file makes its contents current, so a mapping serves only
+// the jobs that had arrived when it was made.
+//
 // Files are opened outside the lock, so that a slow disk holds up only those who read from it; if
 // two threads open the same file at once, the second takes the first one's mapping.
 
@@ -52,8 +55,9 @@ struct tsi_mapped_file {
     struct tsi_npy_map map;
     char *name; // the path in the program
     int refs;
-    uint64_t used; // tsi_files.clock of the last use
-    int64_t low;   // bytes whose pages may be mapped, but for those of running tasks
+    uint64_t opened; // tsi_shared_fs_now(); UINT64_MAX for a local file
+    uint64_t used;   // tsi_files.clock of the last use
+    int64_t low;     // bytes whose pages may be mapped, but for those of running tasks
     int64_t high;
 };
 
@@ -168,16 +172,27 @@ fail_changed(const char *name, struct tsi_error *error)
                          "%s has changed since its array was loaded; load it again", name);
 }
 
+// The file that a task needs.
+struct wanted {
+    const char *name;
+    struct tsi_npy_header header;
+    struct stat now;
+    bool is_shared;
+    uint64_t since;
+};
+
 // What is open as `name` with this header and state, with one more reference; NULL if nothing is.
 // The mutex is held.
 static struct tsi_mapped_file *
-find_file(struct tsi_files *files, const char *name, const struct tsi_npy_header *header,
-          const struct stat *now)
+find_file(struct tsi_files *files, const struct wanted *wanted)
 {
     for (size_t i = 0; i < files->open.count; i++) {
         struct tsi_mapped_file *const file = files->open.items[i];
-        if (tsi_file_state_is_same(&file->map.header.state, now) && strcmp(file->name, name) == 0 &&
-            is_header_equal(&file->map.header, header) && tsi_guard_is_whole(file->map.guarded)) {
+        if (file->opened >= wanted->since &&
+            tsi_file_state_is_same(&file->map.header.state, &wanted->now) &&
+            strcmp(file->name, wanted->name) == 0 &&
+            is_header_equal(&file->map.header, &wanted->header) &&
+            tsi_guard_is_whole(file->map.guarded)) {
             file->refs++;
             file->used = ++files->clock;
             return file;
@@ -189,7 +204,8 @@ find_file(struct tsi_files *files, const char *name, const struct tsi_npy_header
 static struct tsi_access
 access_of(const struct tsi_files *files)
 {
-    return (struct tsi_access){(const char *const *)files->allowed, files->allowed_count};
+    return (struct tsi_access){.allowed = (const char *const *)files->allowed,
+                               .count = files->allowed_count};
 }
 
 // A file without a mapping yet; NULL when memory is out.
@@ -270,6 +286,17 @@ is_over(const struct tsi_files *files)
            files->kept_bytes + atomic_load(&files->taken) > room_bytes(files);
 }
 
+// The mutex is held.
+static struct tsi_mapped_file *
+remove_file(struct tsi_files *files, size_t index)
+{
+    struct tsi_mapped_file *const file = files->open.items[index];
+    files->open.items[index] = tsi_vec_last(&files->open);
+    files->open.count--;
+    files->kept_bytes -= (uint64_t)(file->high - file->low);
+    return file;
+}
+
 // Takes the least recently used file that nobody reads out of the list, if there are too many or
 // too many of their pages. The mutex is held.
 static struct tsi_mapped_file *
@@ -286,38 +313,48 @@ evict_file(struct tsi_files *files)
             oldest = i;
         }
     }
-    if (oldest == files->open.count) {
-        return NULL;
-    }
-    struct tsi_mapped_file *const file = files->open.items[oldest];
-    files->open.items[oldest] = tsi_vec_last(&files->open);
-    files->open.count--;
-    files->kept_bytes -= (uint64_t)(file->high - file->low);
-    return file;
+    return oldest < files->open.count ? remove_file(files, oldest) : NULL;
 }
 
-// Opens the file, of which `now` tells, and puts it into the list, unless another thread did so
+// The same for an older mapping of the shared file `fresh`, which no later job can use.
+static struct tsi_mapped_file *
+evict_older(struct tsi_files *files, const struct tsi_mapped_file *fresh)
+{
+    for (size_t i = 0; i < files->open.count; i++) {
+        const struct tsi_mapped_file *const file = files->open.items[i];
+        if (file->refs == 0 && file->opened < fresh->opened &&
+            strcmp(file->name, fresh->name) == 0) {
+            return remove_file(files, i);
+        }
+    }
+    return evict_file(files);
+}
+
+// Opens the file and puts it into the list, unless another thread did so
 // meanwhile. NULL with the reason in `*status`.
 static struct tsi_mapped_file *
-add_file(struct tsi_files *files, const char *name, const struct tsi_npy_header *header,
-         const struct stat *now, tess_status *status, struct tsi_error *error)
+add_file(struct tsi_files *files, const struct wanted *wanted, tess_status *status,
+         struct tsi_error *error)
 {
-    struct tsi_mapped_file *const file = open_file(files, name, header, status, error);
+    const char *const name = wanted->name;
+    const uint64_t opened = wanted->is_shared ? tsi_shared_fs_now() : UINT64_MAX;
+    struct tsi_mapped_file *const file = open_file(files, name, &wanted->header, status, error);
     if (file == NULL) {
         return NULL;
     }
-    if (!tsi_file_state_is_same(&file->map.header.state, now)) {
+    file->opened = opened;
+    if (!tsi_file_state_is_same(&file->map.header.state, &wanted->now)) {
         close_file(file);
         *status = fail_changed(name, error);
         return NULL;
     }
     struct tsi_mapped_file *unused = file;
     (void)pthread_mutex_lock(&files->mutex);
-    struct tsi_mapped_file *added = find_file(files, name, header, now);
+    struct tsi_mapped_file *added = find_file(files, wanted);
     if (added == NULL && tsi_vec_push(&files->open, file)) {
         file->used = ++files->clock;
         added = file;
-        unused = evict_file(files);
+        unused = evict_older(files, file);
     }
     (void)pthread_mutex_unlock(&files->mutex);
     if (unused != NULL) {
@@ -329,34 +366,31 @@ add_file(struct tsi_files *files, const char *name, const struct tsi_npy_header 
     return added;
 }
 
-// Whether a file in the state `now` may be the one that the program was made of.
-static bool
-is_expected(const struct tsi_files *files, const struct tsi_file_state *then,
-            const struct stat *now, const char *path)
-{
-    return files->are_own ? tsi_file_state_is_same(then, now)
-                          : tsi_file_state_is_copy(then, now, path);
-}
-
 tess_status
-tsi_files_acquire(struct tsi_files *files, const struct tsi_chunk_op *op,
-                  struct tsi_mapped_file **file, struct tsi_error *error)
+tsi_files_acquire(struct tsi_files *files, const struct tsi_origin *origin,
+                  const struct tsi_chunk_op *op, struct tsi_mapped_file **file,
+                  struct tsi_error *error)
 {
-    const struct tsi_npy_header header = header_of(op);
-    const char *const name = op->file.path;
+    char own[TSI_PATH_MAX];
+    const char *const name = tsi_origin_find(origin, op->file.path, own);
+    struct wanted wanted = {.name = name, .header = header_of(op), .since = origin->arrived};
     tess_status status = TESS_OK;
-    struct stat now;
-    if (stat(name, &now) != 0) {
+    if (!tsi_shared_fs_stat_since(wanted.since, AT_FDCWD, name, &wanted.now)) {
         return tsi_error_set(error, TESS_EIO, "cannot open %s: %s", name, strerror(errno));
     }
-    if (!is_expected(files, &op->file.state, &now, name)) {
+    const struct tsi_file_place place = {
+        name, tsi_shared_fs_kind_of_path(AT_FDCWD, name, &wanted.now), origin->lead_ns};
+    wanted.is_shared = place.kind != TSI_FS_LOCAL;
+    if (files->are_own && !wanted.is_shared
+            ? !tsi_file_state_is_same(&op->file.state, &wanted.now)
+            : !tsi_file_state_is_copy(&op->file.state, &wanted.now, place)) {
         return fail_changed(name, error);
     }
     (void)pthread_mutex_lock(&files->mutex);
-    struct tsi_mapped_file *found = find_file(files, name, &header, &now);
+    struct tsi_mapped_file *found = find_file(files, &wanted);
     (void)pthread_mutex_unlock(&files->mutex);
     if (found == NULL) {
-        found = add_file(files, name, &header, &now, &status, error);
+        found = add_file(files, &wanted, &status, error);
     }
     *file = found;
     return status;
@@ -462,11 +496,11 @@ tsi_files_release(struct tsi_files *files, struct tsi_mapped_file *file, int64_t
 // be a plain one. The directory is looked at when it is open, and the file is opened in it: no link
 // that is swapped meanwhile leads elsewhere.
 tess_status
-tsi_files_open_target(const struct tsi_files *files, const char *path, int *directory,
-                      struct tsi_error *error)
+tsi_files_open_target(const struct tsi_files *files, const struct tsi_origin *origin,
+                      const char *path, int *directory, struct tsi_error *error)
 {
     *directory = AT_FDCWD;
-    if (files == NULL || files->allowed == NULL) {
+    if (files == NULL || (files->allowed == NULL && origin->link_count == 0)) {
         return TESS_OK;
     }
     const char *const slash = strrchr(path, '/');
@@ -479,7 +513,9 @@ tsi_files_open_target(const struct tsi_files *files, const char *path, int *dire
     }
     memcpy(place, slash == NULL ? "." : path, count);
     place[count] = '\0';
-    const int file = open(place, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    char own[TSI_PATH_MAX];
+    const char *const found = tsi_origin_find(origin, place, own);
+    const int file = tsi_shared_fs_open(AT_FDCWD, found, O_PATH | O_DIRECTORY, 0, NULL);
     if (file < 0) {
         return tsi_error_set(error, TESS_EIO, "cannot write %s: %s", path, strerror(errno));
     }
@@ -508,7 +544,8 @@ tsi_files_remove_temporaries(const struct tsi_files *files, const struct tsi_pro
         const char *temporary = op->temporary;
         int directory = AT_FDCWD;
         if (op->work != TSI_WORK_TILE || op->tile.sink != TSI_SINK_WRITE || temporary == NULL ||
-            tsi_files_open_target(files, temporary, &directory, NULL) != TESS_OK) {
+            tsi_files_open_target(files, &program->origin, temporary, &directory, NULL) !=
+                TESS_OK) {
             continue;
         }
         unlinkat(directory, tsi_npy_name_in(directory, temporary), 0);

@@ -16,8 +16,9 @@ struct tsi_mapped_file;
 // has a reference to it until tsi_files_release(). Fails with TESS_EACCESS outside the allowed
 // directories, TESS_EIO if it cannot be read, TESS_EFORMAT if it is not as it was when the array
 // was loaded, TESS_ENOMEM.
-tess_status tsi_files_acquire(struct tsi_files *files, const struct tsi_chunk_op *op,
-                              struct tsi_mapped_file **file, struct tsi_error *error);
+tess_status tsi_files_acquire(struct tsi_files *files, const struct tsi_origin *origin,
+                              const struct tsi_chunk_op *op, struct tsi_mapped_file **file,
+                              struct tsi_error *error);
 
 // The directories that files may be in, resolved, and how many they are; NULL: any.
 const char *const *tsi_files_allowed(const struct tsi_files *files, int *count);
@@ -50,10 +51,11 @@ void tsi_files_release(struct tsi_files *files, struct tsi_mapped_file *file, in
                        int64_t high);
 
 // Opens the directory that a file may be written in as `path`: it is where it was checked to be
-// whatever becomes of the path. AT_FDCWD, and `path` as it is, if files may be anywhere. Fails with
-// TESS_EACCESS outside the allowed directories, TESS_EIO if its directory cannot be opened.
-tess_status tsi_files_open_target(const struct tsi_files *files, const char *path, int *directory,
-                                  struct tsi_error *error);
+// whatever becomes of the path. AT_FDCWD, and `path` as it is, if files may be anywhere and the job
+// has no links. Fails with TESS_EACCESS outside the allowed directories, TESS_EIO if its directory
+// cannot be opened.
+tess_status tsi_files_open_target(const struct tsi_files *files, const struct tsi_origin *origin,
+                                  const char *path, int *directory, struct tsi_error *error);
 void tsi_files_close_target(int directory);
 
 // Removes the temporary files that tasks of `program` write, where they may: for a job that has

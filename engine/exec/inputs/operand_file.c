@@ -44,7 +44,8 @@ take_file(struct tsi_run *run, const struct tsi_chunk_op *source, tess_status *s
     }
     struct tsi_operand_file *const use = memory;
     *use = (struct tsi_operand_file){.next = run->files};
-    *status = tsi_files_acquire(run->task->files, source, &use->file, run->error);
+    *status = tsi_files_acquire(run->task->files, &run->task->program->origin, source, &use->file,
+                                run->error);
     if (*status != TESS_OK) {
         return NULL;
     }

@@ -283,8 +283,8 @@ static tess_status
 write_chunk(struct tsi_run *run)
 {
     int directory = 0;
-    tess_status status =
-        tsi_files_open_target(run->task->files, run->op->temporary, &directory, run->error);
+    tess_status status = tsi_files_open_target(run->task->files, &run->task->program->origin,
+                                               run->op->temporary, &directory, run->error);
     if (status == TESS_OK) {
         status = write_chunk_in(run, &directory);
         tsi_files_close_target(directory);

@@ -3,11 +3,10 @@
 // Arrays from NPY files.
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "engine/base/file_name.h"
 #include "engine/base/limits.h"
+#include "engine/base/origin.h"
 #include "engine/graph/dtypes/cast.h"
 #include "engine/ops/builder.h"
 
@@ -20,8 +19,7 @@ TSI_BUILD(load_npy, const char *path, tess_chunks chunks)
     if (path == NULL) {
         return tsi_builder_fail(builder, NULL, TESS_EINVAL, "the path is NULL");
     }
-    char expanded[TSI_PATH_MAX];
-    if (realpath(tsi_file_name_expand(path, expanded), resolved) == NULL) {
+    if (!tsi_origin_resolve(path, resolved)) {
         return tsi_builder_fail(builder, NULL, errno == ENOMEM ? TESS_ENOMEM : TESS_EIO, "%s: %s",
                                 path, strerror(errno));
     }

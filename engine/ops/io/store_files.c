@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/base/file_name.h"
+#include "engine/base/origin.h"
 #include "engine/base/text.h"
 #include "engine/ops/io/store.h"
 #include "engine/ops/io/table_stack.h"
@@ -22,10 +22,7 @@ resolve(const char *path, char resolved[TSI_PATH_MAX], struct tsi_error *error)
     if (path == NULL) {
         return tsi_error_set(error, TESS_EINVAL, "a path is NULL");
     }
-    char expanded[TSI_PATH_MAX];
-    return realpath(tsi_file_name_expand(path, expanded), resolved) != NULL
-               ? TESS_OK
-               : tsi_npy_file_failed(error, "open", path);
+    return tsi_origin_resolve(path, resolved) ? TESS_OK : tsi_npy_file_failed(error, "open", path);
 }
 
 static tess_status

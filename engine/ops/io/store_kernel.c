@@ -18,11 +18,16 @@
 // The stack of the extra thread on which a task waits for a server.
 #define WAITING_THREAD_BYTES ((size_t)256 << 10)
 
+// A reader must see what was written before its job began. A writer must also see what the other
+// writers of the job have done.
 static struct tsi_access
-access_of(const tess_task *task)
+access_of(const tess_task *task, bool writes)
 {
     const struct tsi_function_task *own = (const struct tsi_function_task *)task;
-    return (struct tsi_access){own->allowed, own->allowed_count};
+    return (struct tsi_access){.allowed = own->allowed,
+                               .count = own->allowed_count,
+                               .origin = own->origin,
+                               .since = own->origin != NULL && !writes ? own->origin->arrived : 0};
 }
 
 static struct tsi_error *
@@ -174,9 +179,10 @@ tsi_function_read_flat(tess_task *task)
         return finish_reading(
             box, tsi_flat_fetch(&flat, &recipe, task, &part, workspace, error_of(task)));
     }
-    return workspace == NULL ? TESS_ENOMEM
-                             : finish_reading(box, tsi_flat_read(&flat, &recipe, access_of(task),
-                                                                 &part, workspace, error_of(task)));
+    return workspace == NULL
+               ? TESS_ENOMEM
+               : finish_reading(box, tsi_flat_read(&flat, &recipe, access_of(task, false), &part,
+                                                   workspace, error_of(task)));
 }
 
 struct tsi_resources
@@ -205,7 +211,7 @@ tsi_function_read_joined(tess_task *task)
     }
     const size_t bytes = joined.memory.own_bytes;
     const struct tsi_joined_reader reader = {
-        joined.name, access_of(task), task, task->take(task, bytes), bytes, error_of(task)};
+        joined.name, access_of(task, false), task, task->take(task, bytes), bytes, error_of(task)};
     return reader.workspace != NULL
                ? finish_reading(box, tsi_joined_read(&reader, &joined, &recipe, &part))
                : TESS_ENOMEM;
@@ -284,7 +290,7 @@ tsi_function_read_table(tess_task *task)
     }
     layout.location.contents = &section;
     const struct tsi_objects objects = {
-        .location = &layout.location, .prefix = "", .access = access_of(task), .task = task};
+        .location = &layout.location, .prefix = "", .access = access_of(task, false), .task = task};
     const tess_status status = tsi_layout_read(&layout, &objects, &part, workspace, error_of(task));
     return finish_reading(box, in_array(&layout, status, error_of(task)));
 }
@@ -310,10 +316,12 @@ move_chunks(tess_task *task, const tess_box *box, uint64_t *stored_bytes)
     if (workspace == NULL) {
         return TESS_ENOMEM;
     }
+    char path[TSI_PATH_MAX];
     struct tsi_objects objects = {.location = &layout.location,
                                   .prefix = layout.keys == TSI_KEYS_HDF5 ? "" : layout.name,
-                                  .access = access_of(task),
+                                  .access = access_of(task, stored_bytes != NULL),
                                   .task = task};
+    layout.location.path = tsi_origin_find(objects.access.origin, layout.location.path, path);
     tess_status status = tsi_objects_open(&objects, error);
     if (status == TESS_OK) {
         status = stored_bytes != NULL

@@ -4,11 +4,13 @@
 // sections. Each is the input of one call, and the calls are concatenated. The plan therefore does
 // not grow with the table, and a slice needs only its own sections.
 
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/base/shared_fs.h"
 #include "engine/graph/lifetime/lent.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/table/section.h"
@@ -25,19 +27,29 @@ struct division {
     struct tsi_chunk_table tables[SECTIONS_MAX];
 };
 
+static struct tsi_file_state
+look_at_file(const char *path, uint64_t since)
+{
+    struct stat info;
+    if (!tsi_shared_fs_stat_since(since, AT_FDCWD, path, &info)) {
+        return (struct tsi_file_state){0};
+    }
+    return tsi_file_state_on(&info, tsi_shared_fs_kind_of_path(AT_FDCWD, path, &info));
+}
+
 // Notes the states of the local files. One that is missing fails only the tasks that need it.
 static tess_status
 look_at_files(struct tsi_chunk_table *table, struct division *division, struct tsi_error *error)
 {
+    const uint64_t begun = tsi_shared_fs_now();
     division->source = "/";
     division->layout.location.backend = TSI_BACKEND_TABLE;
     for (size_t i = 0; i < table->files.count; i++) {
         const char *name = tsi_chunk_table_name(table, i);
         struct tsi_file_state *state = &table->files.items[i].state;
         const struct tsi_location server = {.backend = tsi_backend_for_url(name)};
-        struct stat info;
         if (name[0] == '/') {
-            *state = state->mark == 0 && stat(name, &info) == 0 ? tsi_file_state_of(&info) : *state;
+            *state = state->mark == 0 ? look_at_file(name, begun) : *state;
         } else if (tsi_backend_of(&server)->accept(name, error) == TESS_OK) {
             division->source = name;
             division->layout.location.backend = TSI_BACKEND_REMOTE_TABLE;

@@ -4,6 +4,7 @@
 
 #include "engine/ops/time/series.h"
 
+#include <fcntl.h>
 #include <glob.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include <unistd.h>
 
 #include "engine/base/file_name.h"
+#include "engine/base/shared_fs.h"
 #include "engine/ops/io/each_file.h"
 #include "engine/ops/io/store.h"
 #include "engine/storage/netcdf/reference.h"
@@ -203,6 +205,7 @@ add_location(struct tsi_builder *builder, tess_series *series, const char *locat
         return;
     }
     glob_t found = {0};
+    tsi_shared_fs_refresh(AT_FDCWD, pattern); // as far as its first wildcard
     const int problem = glob(pattern, GLOB_ERR, NULL, &found);
     if (problem != 0) {
         tsi_builder_fail(builder, NULL, problem == GLOB_NOSPACE ? TESS_ENOMEM : TESS_EIO, "%s %s",

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The directories that a worker's operator lets computes use.
+// How a task reaches files: the directories that a worker's operator lets computes use, and what
+// is known about the job.
 
 #ifndef TSI_STORAGE_BACKEND_ACCESS_H
 #define TSI_STORAGE_BACKEND_ACCESS_H
 
 #include "engine/base/error.h"
+#include "engine/base/origin.h"
 
-// All zero: files may be anywhere.
+// All zero: files may be anywhere, and are those of this process.
 struct tsi_access {
     const char *const *allowed; // without links in their names
     int count;
+    const struct tsi_origin *origin; // may be NULL
+    // Changes that other hosts made after this moment may be missed (shared_fs.h). With 0, none is.
+    uint64_t since;
 };
 
 // Fails with TESS_EACCESS if the path `resolved`, which the user calls `name`, is in none of them.

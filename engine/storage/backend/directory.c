@@ -13,7 +13,9 @@ open_root(struct tsi_objects *objects, struct tsi_error *error)
 {
     const tess_status status = tsi_disk_reopen(objects->access, objects->location->path,
                                                &objects->location->state, &objects->root, error);
-    return status == TESS_OK ? tsi_objects_check(objects, error) : status;
+    return status == TESS_OK
+               ? tsi_disk_check_opened(&objects->root, &objects->location->state, error)
+               : status;
 }
 
 static void
@@ -31,7 +33,7 @@ descend(const struct tsi_objects *objects, const char *name, struct tsi_location
     char resolved[TSI_PATH_MAX];
     struct tsi_disk_file directory;
     tess_status status = tsi_disk_join(path, objects->location->path, name, error);
-    if (status != TESS_OK || realpath(path, resolved) == NULL) {
+    if (status != TESS_OK || !tsi_origin_resolve(path, resolved)) {
         return status != TESS_OK ? status : tsi_npy_file_failed(error, "open", path);
     }
     status = tsi_disk_open(objects->access, resolved, &directory, error);
@@ -114,15 +116,20 @@ prefetch(const struct tsi_objects *objects, const char *key, size_t bytes_max)
     tsi_disk_close(&file);
 }
 
-// In a copy of the directory, an old document may still differ from the one that was opened.
+// In a copy of the directory, an old document may still differ from the one that was opened. The
+// times of a shared file system come from another clock, and prove nothing.
 static bool
 is_unchanged(const struct tsi_objects *objects, const char *key)
 {
     const struct tsi_file_state *state = &objects->location->state;
     struct stat info;
-    return state->mark == 0 || (fstatat(objects->root.descriptor, key, &info, 0) == 0 &&
-                                tsi_file_state_predates(state, &info) &&
-                                tsi_disk_state(&objects->root).mark == state->mark);
+    if (state->mark == 0) {
+        return true;
+    }
+    return objects->root.kind == TSI_FS_LOCAL &&
+           fstatat(objects->root.descriptor, key, &info, 0) == 0 &&
+           tsi_file_state_predates(state, &info, objects->root.lead_ns) &&
+           tsi_disk_state(&objects->root).mark == state->mark;
 }
 
 static tess_status

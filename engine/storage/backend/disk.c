@@ -29,9 +29,8 @@
 static tess_status
 admit(struct tsi_access access, struct tsi_disk_file *file, struct tsi_error *error)
 {
-    if (fstat(file->descriptor, &file->info) != 0) {
-        return tsi_npy_file_failed(error, "open", file->name);
-    }
+    file->kind = tsi_shared_fs_kind_of_file(file->descriptor, &file->info);
+    file->lead_ns = access.origin != NULL ? access.origin->lead_ns : 0;
     const bool is_directory = S_ISDIR(file->info.st_mode);
     const tess_status status = tsi_access_check_opened(access, file->descriptor, file->name,
                                                        is_directory ? "/" : "", error);
@@ -51,38 +50,22 @@ admit(struct tsi_access access, struct tsi_disk_file *file, struct tsi_error *er
     return TESS_OK;
 }
 
-// Whether `name`, which could not be found, or a directory on its way is a link to nothing.
-static bool
-leads_nowhere(int directory, const char *name)
-{
-    char path[TSI_PATH_MAX];
-    struct stat info;
-    snprintf(path, sizeof path, "%s", name);
-    while (fstatat(directory, path, &info, AT_SYMLINK_NOFOLLOW) != 0) {
-        char *slash = strrchr(path, '/');
-        if (slash == NULL) {
-            return false;
-        }
-        *slash = '\0';
-    }
-    return S_ISLNK(info.st_mode) && fstatat(directory, path, &info, 0) != 0;
-}
-
 tess_status
 tsi_disk_find(struct tsi_access access, int directory, const char *name, struct tsi_disk_file *file,
               struct tsi_error *error)
 {
     *file = (struct tsi_disk_file){.name = name};
-    file->descriptor =
-        openat(directory, name, access.allowed != NULL ? O_PATH | O_CLOEXEC : READING);
+    bool is_broken;
+    file->descriptor = tsi_shared_fs_open_since(access.since, directory, name,
+                                                access.allowed != NULL ? O_PATH : READING,
+                                                &file->info, &is_broken);
     if (file->descriptor < 0 && errno != ENOENT && errno != ENOTDIR) {
         return tsi_npy_file_failed(error, "open", name);
     }
     if (file->descriptor < 0) {
-        return leads_nowhere(directory, name)
-                   ? tsi_error_set(error, TESS_EIO, "cannot open %s: a symbolic link is broken",
-                                   name)
-                   : TESS_OK;
+        return is_broken ? tsi_error_set(error, TESS_EIO,
+                                         "cannot open %s: a symbolic link is broken", name)
+                         : TESS_OK;
     }
     file->is_open = true;
     const tess_status status = admit(access, file, error);
@@ -130,7 +113,7 @@ struct tsi_file_state
 tsi_disk_state(const struct tsi_disk_file *file)
 {
     const struct stat info = S_ISDIR(file->info.st_mode) ? identity_of(file) : file->info;
-    return tsi_file_state_of(&info);
+    return tsi_file_state_on(&info, file->kind);
 }
 
 uint64_t
@@ -178,7 +161,7 @@ check_marked(const struct tsi_disk_file *directory, const struct tsi_file_state 
     snprintf(marker, sizeof marker, ".%016" PRIx64 TSI_DISK_TEMPORARY_END, state->fingerprint);
     if ((tsi_file_state_has_contents(state, &identity) &&
          tsi_file_state_is_same(state, &identity)) ||
-        faccessat(directory->descriptor, marker, F_OK, 0) == 0) {
+        tsi_shared_fs_exists(directory->descriptor, marker)) {
         return TESS_OK;
     }
     return tsi_error_set(error, TESS_EFORMAT,
@@ -186,28 +169,56 @@ check_marked(const struct tsi_disk_file *directory, const struct tsi_file_state 
                          directory->name);
 }
 
+static struct tsi_file_place
+place_of(const struct tsi_disk_file *file)
+{
+    return (struct tsi_file_place){file->name, file->kind, file->lead_ns};
+}
+
+static tess_status
+fail_changed(const struct tsi_disk_file *file, struct tsi_error *error)
+{
+    return tsi_error_set(error, TESS_EFORMAT, "%s has changed since it was opened", file->name);
+}
+
+static tess_status
+check_state(const struct tsi_disk_file *file, const struct stat *now,
+            const struct tsi_file_state *state, struct tsi_error *error)
+{
+    if (S_ISDIR(now->st_mode) && now->st_nlink > 0 && state->fingerprint != 0) {
+        return check_marked(file, state, error);
+    }
+    const bool is_unnamed = file->is_held || (now->st_nlink == 0 && state->fingerprint != 0);
+    if (is_unnamed && tsi_file_state_has_contents(state, now)) {
+        return TESS_OK;
+    }
+    const struct stat identity = S_ISDIR(now->st_mode) ? identity_of(file) : *now;
+    if (now->st_nlink > 0 && tsi_file_state_is_copy(state, &identity, place_of(file)) &&
+        (state->fingerprint == 0 || tsi_file_state_is_same(state, &identity) ||
+         state->fingerprint == fingerprint_of(file))) {
+        return TESS_OK;
+    }
+    return fail_changed(file, error);
+}
+
+tess_status
+tsi_disk_check_opened(const struct tsi_disk_file *file, const struct tsi_file_state *state,
+                      struct tsi_error *error)
+{
+    return check_state(file, &file->info, state, error);
+}
+
+// The identity of a directory does not change, so its cached attributes will do.
 tess_status
 tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *state,
                struct tsi_error *error)
 {
     struct stat now;
-    if (fstat(file->descriptor, &now) != 0) {
-        return tsi_npy_file_failed(error, "read", file->name);
+    if ((S_ISDIR(file->info.st_mode) ? fstat : tsi_shared_fs_fstat)(file->descriptor, &now) != 0) {
+        return errno == ESTALE ? fail_changed(file, error)
+                               : tsi_npy_file_failed(error, "read", file->name);
     }
-    if (S_ISDIR(now.st_mode) && now.st_nlink > 0 && state->fingerprint != 0) {
-        return check_marked(file, state, error);
-    }
-    const bool is_unnamed = file->is_held || (now.st_nlink == 0 && state->fingerprint != 0);
-    if (is_unnamed && tsi_file_state_has_contents(state, &now)) {
-        return TESS_OK;
-    }
-    const struct stat identity = S_ISDIR(now.st_mode) ? identity_of(file) : now;
-    if (now.st_nlink > 0 && tsi_file_state_is_copy(state, &identity, file->name) &&
-        (state->fingerprint == 0 || tsi_file_state_is_same(state, &identity) ||
-         state->fingerprint == fingerprint_of(file))) {
-        return TESS_OK;
-    }
-    return tsi_error_set(error, TESS_EFORMAT, "%s has changed since it was opened", file->name);
+    return check_state(file, &now, state, error);
 }
 
 // Looks among the descriptors of this process for the file of `state`. It must not be the `named`
@@ -245,8 +256,8 @@ tsi_disk_reopen(struct tsi_access access, const char *path, const struct tsi_fil
 {
     const tess_status status = tsi_disk_open(access, path, file, error);
     if (state->fingerprint == 0 ||
-        (status == TESS_OK &&
-         (S_ISDIR(file->info.st_mode) || tsi_file_state_is_copy(state, &file->info, path)))) {
+        (status == TESS_OK && (S_ISDIR(file->info.st_mode) ||
+                               tsi_file_state_is_copy(state, &file->info, place_of(file))))) {
         return status;
     }
     const struct tsi_disk_file held = find_held(access, state, file);
@@ -353,6 +364,7 @@ is_listed(const char *name)
 tess_status
 tsi_disk_list(const char *path, struct tsi_names *names, struct tsi_error *error)
 {
+    tsi_shared_fs_refresh(AT_FDCWD, path);
     DIR *directory = opendir(path);
     if (directory == NULL) {
         return tsi_npy_file_failed(error, "list", path);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Files and directories as stores use them: only where that is allowed, whatever links there are,
-// and with "not there" told from every other failure. All fail with TESS_EIO and TESS_EACCESS.
+// and with "not there" told from every other failure, also on a shared file system. All fail with
+// TESS_EIO and TESS_EACCESS.
 
 #ifndef TSI_STORAGE_BACKEND_DISK_H
 #define TSI_STORAGE_BACKEND_DISK_H
@@ -24,6 +25,8 @@ struct tsi_disk_file {
     bool is_held; // its path is gone or has another file, but this process still had it open
     int descriptor;
     struct stat info;
+    enum tsi_fs_kind kind;
+    int64_t lead_ns;  // of this host's clock over that of the job's client
     const char *name; // for messages; the caller's memory
 };
 
@@ -59,6 +62,10 @@ struct tsi_file_state tsi_disk_state_with_fingerprint(const struct tsi_disk_file
 // older copy.
 tess_status tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *state,
                            struct tsi_error *error);
+
+// The same for a file that has just been opened, which needs no request.
+tess_status tsi_disk_check_opened(const struct tsi_disk_file *file,
+                                  const struct tsi_file_state *state, struct tsi_error *error);
 
 // Fails with TESS_EFORMAT where the file ends before these bytes.
 tess_status tsi_disk_read(const struct tsi_disk_file *file, int64_t offset, size_t bytes, void *out,

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "engine/base/file_version.h"
+#include "engine/base/shared_fs.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/npy/npy_file.h"
 
@@ -21,6 +22,7 @@ struct walk {
     struct tsi_surveyor surveyor;
     char path[TSI_PATH_MAX];
     size_t skipped; // characters of the path that precede the key
+    uint64_t begun;
     struct tsi_error *error;
 };
 
@@ -36,7 +38,7 @@ bool
 tsi_survey_file(int directory, const char *path, struct tsi_object_facts *facts)
 {
     struct stat info;
-    if (fstatat(directory, path, &info, 0) != 0 || !S_ISREG(info.st_mode)) {
+    if (tsi_shared_fs_stat(directory, path, &info, 0) != 0 || !S_ISREG(info.st_mode)) {
         return false;
     }
     *facts = facts_of(path, &info);
@@ -57,7 +59,7 @@ walk_entry(struct walk *walk, int directory, const char *name, int depth)
     walk->path[length] = '/';
     memcpy(walk->path + length + 1, name, strlen(name) + 1);
     tess_status status = TESS_OK;
-    if (fstatat(directory, name, &info, 0) != 0) {
+    if (!tsi_shared_fs_stat_since(walk->begun, directory, name, &info)) {
         status = errno == ENOENT ? TESS_OK : tsi_npy_file_failed(walk->error, "read", walk->path);
     } else if (S_ISDIR(info.st_mode)) {
         status = walk_directory(walk, depth + 1);
@@ -72,6 +74,7 @@ walk_entry(struct walk *walk, int directory, const char *name, int depth)
 static tess_status
 walk_directory(struct walk *walk, int depth)
 {
+    tsi_shared_fs_refresh_since(walk->begun, AT_FDCWD, walk->path);
     DIR *directory = opendir(walk->path);
     if (directory == NULL) {
         return errno == ENOENT ? TESS_OK : tsi_npy_file_failed(walk->error, "list", walk->path);
@@ -112,7 +115,7 @@ tsi_survey_folder(const struct tsi_objects *objects, const char *folder,
                    ? backend->survey(objects, folder, surveyor, error)
                    : tsi_error_set(error, TESS_EINVAL, "it is neither a directory nor a bucket");
     }
-    struct walk walk = {.surveyor = surveyor, .error = error};
+    struct walk walk = {.surveyor = surveyor, .begun = tsi_shared_fs_now(), .error = error};
     const tess_status status = tsi_survey_path(objects, folder, walk.path, error);
     walk.skipped = strlen(walk.path) + 1;
     return status == TESS_OK ? walk_directory(&walk, 0) : status;

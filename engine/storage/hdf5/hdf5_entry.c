@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/origin.h"
 #include "engine/storage/hdf5/hdf5_details.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
 #include "engine/storage/hdf5/hdf5_layout.h"
@@ -211,7 +212,8 @@ find_home(hid_t dataset, struct tsi_entry *entry, struct tsi_disk_file *file,
         entry->layout.name = tsi_arena_strdup(&entry->arena, name);
         return entry->layout.name != NULL ? TESS_OK : tsi_entry_no_memory(error);
     }
-    if (tsi_hdf5.H5Fget_name(dataset, name, sizeof name) <= 0 || realpath(name, resolved) == NULL ||
+    if (tsi_hdf5.H5Fget_name(dataset, name, sizeof name) <= 0 ||
+        !tsi_origin_resolve(name, resolved) ||
         !find_name(dataset, strcmp(resolved, entry->layout.location.path) != 0, name)) {
         return tsi_hdf5_fail(error);
     }

@@ -69,7 +69,7 @@ tsi_hdf5_index_key(const struct tsi_layout *layout, const struct tsi_disk_file *
 {
     const struct tsi_file_version version = tsi_file_version_of(&file->info);
     if (!file->is_open || layout->is_for_library || count_chunks(layout) > INT64_MAX ||
-        !tsi_file_version_is_settled(version)) {
+        !tsi_file_version_is_settled(version, file->kind != TSI_FS_LOCAL)) {
         return 0;
     }
     const size_t shape_bytes = (size_t)layout->shape.ndim * sizeof(int64_t);

@@ -5,11 +5,13 @@
 // locked, damaged or too new, is an error here. So are sources that lead in a circle, which the
 // library follows until its stack overflows.
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/shared_fs.h"
 #include "engine/storage/hdf5/hdf5.h"
 #include "engine/storage/hdf5/hdf5_driver.h"
 
@@ -27,7 +29,7 @@ find_source(const char *home, const char *name, char found[TSI_PATH_MAX])
         const char *slash = strrchr(homes[i], '/');
         const int length = slash != NULL ? (int)(slash + 1 - homes[i]) : 0;
         if (snprintf(found, TSI_PATH_MAX, "%.*s%s", length, homes[i], last) < TSI_PATH_MAX &&
-            access(found, F_OK) == 0) {
+            tsi_shared_fs_exists(AT_FDCWD, found)) {
             return true;
         }
     }

@@ -121,8 +121,10 @@ tess_status
 tsi_joined_read_piece(const struct tsi_joined_reader *reader, const struct tsi_joined_piece *piece,
                       const struct tsi_entry *form, const struct tsi_part *part)
 {
+    char own[TSI_PATH_MAX];
+    const char *path = tsi_origin_find(reader->access.origin, piece->path, own);
     const struct tsi_location location = {
-        .backend = TSI_BACKEND_FILE, .path = piece->path, .state = piece->state};
+        .backend = TSI_BACKEND_FILE, .path = path, .state = piece->state};
     struct tsi_objects objects = {.location = &location,
                                   .prefix = form->is_flat ? "" : form->layout.name,
                                   .access = reader->access,

@@ -26,21 +26,16 @@ static tess_status
 open_file(const char *path, int *file, struct tsi_error *error)
 {
     struct stat info;
-    *file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    *file = tsi_shared_fs_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0, &info);
     if (*file < 0) {
         return tsi_npy_file_failed(error, "open", path);
     }
-    tess_status status = TESS_OK;
-    if (fstat(*file, &info) != 0) {
-        status = tsi_npy_file_failed(error, "read", path);
-    } else if (!S_ISREG(info.st_mode)) {
-        status = tsi_error_set(error, TESS_EIO, "cannot read %s: not a regular file", path);
-    }
-    if (status != TESS_OK) {
+    if (!S_ISREG(info.st_mode)) {
         close(*file);
         *file = NO_FILE;
+        return tsi_error_set(error, TESS_EIO, "cannot read %s: not a regular file", path);
     }
-    return status;
+    return TESS_OK;
 }
 
 // Parses the header of a file of `total` bytes; the text of a failure does not name the file yet.
@@ -85,7 +80,7 @@ read_header(int file, const char *path, struct tsi_npy_header *header, struct ts
     const int64_t total = (int64_t)info.st_size;
     tess_status status = parse_file(file, path, total, header, error);
     // The state is that from before: what is written meanwhile makes it another one.
-    header->state = tsi_file_state_of(&info);
+    header->state = tsi_file_state_on(&info, tsi_shared_fs_kind_of_file(file, &info));
     if (status == TESS_OK && total - header->data_offset < header->data_bytes) {
         status = tsi_error_set(error, TESS_EFORMAT,
                                "%s: %" PRId64 " bytes of elements, and the header says %" PRId64,
@@ -191,10 +186,11 @@ tess_status
 tsi_npy_map_check(const struct tsi_npy_map *map, struct tsi_error *error)
 {
     struct stat now;
-    if (fstat(map->file, &now) != 0) {
+    const bool is_gone = tsi_shared_fs_fstat(map->file, &now) != 0;
+    if (is_gone && errno != ESTALE) {
         return tsi_npy_file_failed(error, "read", map->path);
     }
-    if (!tsi_file_state_is_same(&map->header.state, &now)) {
+    if (is_gone || !tsi_file_state_is_same(&map->header.state, &now)) {
         return tsi_error_set(error, TESS_EFORMAT, "%s has changed while it was read", map->path);
     }
     if (!tsi_guard_is_whole(map->guarded)) {

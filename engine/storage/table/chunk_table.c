@@ -88,7 +88,7 @@ tsi_chunk_table_add_name(struct tsi_chunk_table *table, const char *name, uint32
         return add_absolute(table, name, (struct tsi_chunk_table_file){0}, file, error);
     }
     const tess_status status =
-        getcwd(here, sizeof here) != NULL
+        tsi_file_name_absolute(".", here)
             ? tsi_disk_join(whole, here, name, error)
             : tsi_error_set(error, TESS_EIO, "%s is relative, and there is no directory", name);
     return status == TESS_OK

@@ -70,8 +70,10 @@ read_piece(const struct tsi_disk_file *file, uint64_t file_stamp, struct piece *
 static tess_status
 read_local(const struct tsi_fetch *fetch, struct piece *pieces, int count)
 {
+    char own[TSI_PATH_MAX];
+    const char *path = tsi_origin_find(fetch->objects->access.origin, pieces->get->origin, own);
     const struct tsi_location location = {
-        .backend = TSI_BACKEND_FILE, .path = pieces->get->origin, .state = pieces->file->state};
+        .backend = TSI_BACKEND_FILE, .path = path, .state = pieces->file->state};
     struct tsi_objects file = {
         .location = &location, .prefix = "", .access = fetch->objects->access};
     tess_status status = in_piece(fetch, pieces, tsi_objects_open(&file, fetch->error));

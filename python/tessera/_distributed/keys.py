@@ -17,6 +17,7 @@ import tempfile
 from typing import Any
 
 from tessera import _core
+from tessera._util import shared_files
 
 DIRECTORY_VARIABLE, TEXT_VARIABLE = "TESSERA_KEY_DIRECTORY", "TESSERA_CONNECTION"
 KEYS_IN = "?scheduler_file="
@@ -39,7 +40,10 @@ def name_of(address: str) -> str:
 def read(place: str) -> dict[str, Any]:
     """Return the contents of the connection file that `place` names, or else an empty dict."""
     path = os.path.expanduser(place.rpartition(KEYS_IN)[2])
-    with contextlib.suppress(OSError, ValueError, TypeError), open(path, "rb") as file:
+    with (
+        contextlib.suppress(OSError, ValueError, TypeError),
+        open(shared_files.fresh(path), "rb") as file,
+    ):
         return dict(json.load(file))
     return {}
 

@@ -21,6 +21,8 @@ from typing import Any
 
 import numpy as np
 
+from tessera._util import shared_files
+
 DEPTH_MAX = 12  # of wrappers
 OBJECTS_MAX = 1024  # that are examined for one array
 # The attributes in which readers keep their files, without leading underscores or a final "s".
@@ -59,7 +61,7 @@ def location_of(path: Any) -> str:
     if separator and scheme not in ("file", "local"):
         return f"{SCHEME_ALIASES.get(scheme, scheme)}://{rest.strip('/')}"
     local = os.path.expanduser(rest if separator else text)
-    return local if os.path.isabs(local) else os.path.join(os.getcwd(), local)
+    return local if os.path.isabs(local) else shared_files.absolute(local)
 
 
 def _joined(location: str, path: str) -> str:

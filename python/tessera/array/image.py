@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import glob
 import importlib
-import os
 import sys
 from collections.abc import Callable
 from functools import partial
@@ -15,6 +14,7 @@ import numpy as np
 
 from tessera._graph.delayed import Delayed
 from tessera._runtime.fast_paths import FastPath, require
+from tessera._util import shared_files
 from tessera.array import from_delayed, moveaxis, stack
 from tessera.array._functions.rereading import Rereading, files_change, with_rereading
 from tessera.array._ops.convert import from_array
@@ -124,13 +124,13 @@ def imread(
     files itself if there are at most 64, or if the workers cannot run Python. To do so, it reads
     the metadata of all files. In a longer stack, a compute opens only the files that it needs.
     """
-    paths = sorted(glob.glob(filename))
+    paths = sorted(glob.glob(shared_files.fresh(filename)))
     if not paths:
         raise ValueError(f"imread: no file matches {filename!r}")
     read = imread or importlib.import_module("skimage.io").imread
     if preprocess is None:
         stacked = _short_stack if len(paths) <= SHORT_FILES_MAX else _long_stack
-        absolute = list(map(os.path.abspath, paths))
+        absolute = list(map(shared_files.absolute, paths))
         if (images := FastPath.READ_TIFF.attempt(stacked, read, absolute)) is not None:
             return images
     pictures = [Delayed(read, path) for path in paths]

@@ -20,6 +20,7 @@ from typing import Any, NoReturn
 from tessera import _core, _ranks
 from tessera._runtime import tickets
 from tessera._runtime.programs import path_of
+from tessera._util import shared_files
 from tessera.mpi._constants import ERR_OTHER
 from tessera.mpi._errors import Error
 
@@ -175,7 +176,7 @@ class World:
         while not tickets.wait_for_any([ticket], tickets.SLICE_SECONDS):
             if (failure := _ranks.failure()) is not None:
                 raise RuntimeError(failure)
-            if os.path.exists(f"{self._file}.ranks/ended-{sender}") and ticket.cancel():
+            if shared_files.exists(f"{self._file}.ranks/ended-{sender}") and ticket.cancel():
                 return None
         return json.loads(ticket.outcome())
 

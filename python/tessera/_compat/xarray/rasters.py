@@ -21,6 +21,7 @@ from tessera._compat.xarray.headers_ahead import dataset_at, is_plain_url
 from tessera._compat.xarray.internals import probes
 from tessera._compat.xarray.internals.managers import opened_by
 from tessera._runtime.fast_paths import declining, engine_may_refuse, require
+from tessera._util import shared_files
 from tessera._util.file_version import version_of
 from tessera.array._functions.rereading import Rereading, files_change
 from tessera.array._ops.convert import from_array
@@ -108,7 +109,7 @@ def _location(manager: Any, name: str) -> str:
         return url
     require(os.path.isfile(name), "it is neither a local file nor a URL without GDAL's settings")
     if type(manager).__name__ == "URIManager":  # each thread opens what is at the path then
-        return os.path.abspath(name)
+        return shared_files.absolute(name)
     opened = opened_by(manager)
     is_current = opened is not None and opened.state and version_of(opened.path) == opened.state
     require(is_current, "its file may have changed since it was opened")

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 from tessera._compat.patches import MISSING, Function, wraps
 from tessera._compat.xarray.writers.patches import WRITERS
 from tessera._runtime import settings
-from tessera._util import scoped
+from tessera._util import scoped, shared_files
 from tessera._util.locations import PLAIN_STORES, store_locations
 from tessera._util.warnings import warn
 from tessera.array._ops.io.unfinished import is_writing
@@ -72,7 +72,10 @@ def _store_lazy_variables(usual: Function, /, writer: Any, *args: Any, **keyword
 
 def _has_records(path: str) -> bool:
     try:
-        return any(name.endswith(".json") for name in os.listdir(f"{path}/{UNFINISHED}"))
+        return any(
+            name.endswith(".json")
+            for name in os.listdir(shared_files.fresh(f"{path}/{UNFINISHED}"))
+        )
     except OSError:
         return False
 

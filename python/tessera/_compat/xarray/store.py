@@ -22,6 +22,7 @@ from xarray.core import indexing
 from tessera._compat.xarray import peers
 from tessera._compat.xarray.backend import QUIET_BYTES, _Stored
 from tessera._compat.xarray.guard import watch
+from tessera._util import shared_files
 from tessera._util.warnings import warn
 from tessera.array._ops.io.entry import Entry, NativeDataset, is_lacking
 from tessera.array._ops.io.fallback import attributes_of
@@ -286,7 +287,8 @@ def open_groups(
         )
     location = io.BytesIO(location) if isinstance(location, (bytes, memoryview)) else location
     source = text_of(location)
-    source = source if source is None or is_url(source) else os.path.abspath(source)
+    if source is not None and not is_url(source):
+        source = shared_files.fresh(os.path.abspath(source))
     if not (group or storage_options or options) and (packed := peers.of_gzip(source)):
         if os.path.getsize(str(source)) > QUIET_BYTES:
             warn(f"open_dataset: {source} is loaded whole, because it is compressed by gzip")

@@ -26,7 +26,7 @@ from tessera._graph.retries import RETRIES_MAX
 from tessera._runtime import clock, settings
 from tessera._runtime.clock import seconds_of
 from tessera._runtime.settings_known import DEFAULTS
-from tessera._util import policy
+from tessera._util import policy, shared_files
 from tessera._util.warnings import warn
 from tessera.utils import parse_bytes
 
@@ -128,7 +128,7 @@ def setting_seconds(key: str, value: Any) -> Any:
 
 
 def absolute(path: str | os.PathLike[str]) -> str:
-    return os.path.abspath(os.path.expanduser(path))
+    return shared_files.absolute(path)
 
 
 def status_named(name: str) -> Any:
@@ -163,7 +163,7 @@ class Cluster:
         words += configured_scheduler_flags() + flags
         scheduler = self._workdir.start(words, is_silent=is_silent)
         end = clock.now() + START_SECONDS
-        while not os.path.exists(self.scheduler_file):
+        while not shared_files.exists(self.scheduler_file):
             if clock.now() > end or scheduler.exit_status is not None:
                 log = "".join(Cluster.get_logs(self).values())  # a subclass is not complete yet
                 raise TimeoutError(f"the scheduler did not start:\n{log}")

@@ -29,7 +29,7 @@ from tessera._distributed.slurm.job import drain_seconds, working_seconds
 from tessera._distributed.slurm.settings import Settings
 from tessera._distributed.status import held_bytes
 from tessera._runtime.programs import path_of
-from tessera._util import joining
+from tessera._util import joining, shared_files
 
 TURN_SECONDS = 0.25
 POLL_SECONDS_MAX = 30.0  # squeue is asked less and less often while nothing changes
@@ -73,7 +73,7 @@ class Control:
 
     def __init__(self, settings: Settings, workdir: WorkDirectory, file: str, name: str) -> None:
         self._settings, self._workdir, self._file, self._name = settings, workdir, file, name
-        self._directory = os.getcwd()
+        self._directory = shared_files.absolute(".")
         self._environment = os.environ | ({} if settings.python else import_paths())
         self._session = _core.Session(file)
         self._wishes = collections.deque[int | demand.Adaptive]()

@@ -21,6 +21,7 @@ import time
 from tessera._distributed.slurm import commands
 from tessera._runtime import clock
 from tessera._runtime.programs import path_of
+from tessera._util import shared_files
 
 LOOK_SECONDS = 0.2
 STOP_SECONDS = 1.0  # between the signals that stop the workers
@@ -56,7 +57,7 @@ def _tell(text: str) -> None:
 def _is_gone(path: str) -> bool:
     """Other errors of a network file system may pass."""
     try:
-        os.stat(path)
+        os.stat(shared_files.fresh(path))
     except OSError as error:
         return isinstance(error, FileNotFoundError)
     return False

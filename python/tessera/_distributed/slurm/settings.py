@@ -8,7 +8,6 @@ import functools
 import itertools
 import math
 import operator
-import os
 import re
 import shlex
 from collections.abc import Mapping, Sequence
@@ -19,6 +18,7 @@ from tessera._distributed.slurm import commands
 from tessera._runtime import settings
 from tessera._runtime.clock import seconds_of
 from tessera._runtime.programs import path_of
+from tessera._util import shared_files
 from tessera._util.warnings import warn
 from tessera.utils import parse_bytes
 
@@ -140,7 +140,7 @@ class Settings:
         self.drain_time = seconds_of(self.drain_time)
         self.death_timeout = seconds_of(self.death_timeout)
         if self.log_directory is not None:
-            self.log_directory = os.path.abspath(os.path.expanduser(self.log_directory))
+            self.log_directory = shared_files.absolute(self.log_directory)
         self._read_worker_arguments()
 
     def _read_worker_arguments(self) -> None:

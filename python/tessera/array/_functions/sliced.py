@@ -16,9 +16,11 @@ import numpy as np
 
 from tessera._graph.sources import unwrapped
 from tessera._util import hooks, policy
+from tessera._util.locations import is_zarr_array
 from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_foreign, is_scipy
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.encoded import can_be_stored
+from tessera.array._base.stored_chunks import prepare_reading
 from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task
 from tessera.array._functions.marshal import MaskedType, apply, type_of
@@ -70,6 +72,9 @@ def _read(source: Any, getitem: Any, lock: Any, spans: Any, task: Task) -> list[
         slice(one.start, one[-1] + 1 if one else one.start, None if one.step == 1 else one.step)
         for one in taken
     )
+    stored = unwrapped(source)
+    if is_zarr_array(stored):
+        prepare_reading(stored, key if stored.shape == source.shape else ())
     with lock:
         part = source[key] if getitem is None else getitem(source, key)
         return [part if is_foreign(part) else np.asanyarray(part)]

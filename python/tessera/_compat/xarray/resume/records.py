@@ -17,6 +17,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from tessera._serialize.identity import unique_key
+from tessera._util import shared_files
 from tessera._util.file_version import version_of
 from tessera.array._ops.io.files import is_url, library
 
@@ -41,7 +42,7 @@ class Objects:
     def get(self, key: str) -> bytes | None:
         with (
             contextlib.suppress(FileNotFoundError, NotADirectoryError),
-            open(f"{self.root}/{key}", "rb") as file,
+            open(shared_files.fresh(f"{self.root}/{key}"), "rb") as file,
         ):
             return file.read()
         return None
@@ -65,7 +66,7 @@ class Objects:
 
     def names(self, folder: str) -> list[str]:
         with contextlib.suppress(FileNotFoundError, NotADirectoryError):
-            return os.listdir(f"{self.root}/{folder}")
+            return os.listdir(shared_files.fresh(f"{self.root}/{folder}"))
         return []
 
     def remove_tree(self, folder: str) -> None:
@@ -75,7 +76,7 @@ class Objects:
     def survey(self, folder: str) -> dict[str, Facts]:
         """Return all objects below a folder, by their keys within it."""
         top, found = f"{self.root}/{folder}", {}
-        for parent, _, names in os.walk(top):
+        for parent, _, names in os.walk(shared_files.fresh(top)):
             for path in (f"{parent}/{name}" for name in names):
                 if version := version_of(path):
                     found[path[len(top) + 1 :]] = Facts(version.size, version.modified_ns)

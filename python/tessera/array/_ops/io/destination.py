@@ -27,6 +27,7 @@ from tessera._util.gate import Gate
 from tessera._util.locations import is_zarr_array
 from tessera.array._base.adapt import MaskError
 from tessera.array._base.chunk_types import ChunkType
+from tessera.array._base.stored_chunks import refresh_chunks
 from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task, chunk_index
 from tessera.array._functions.marshal import apply, type_of
@@ -200,8 +201,10 @@ class Destination:
             self.marker = None
         block = task.blocks[0] if len(task.blocks) == 1 else np.ma.masked_array(*task.blocks)
         if all(np.shape(block)):
+            key = self.region.key(self.part(task.number))
             with self.lock, self.turn, self.gate or contextlib.nullcontext():
-                self.target[self.region.key(self.part(task.number))] = block
+                refresh_chunks(self.target, key)
+                self.target[key] = block
         return [True]
 
     def write_here(self, number: int, blocks: list[Any]) -> None:
@@ -212,8 +215,10 @@ class Destination:
         retried(retries, partial(self.write, Task(number, (), blocks)))
 
     def read(self, task: Task) -> list[Any]:
+        key = self.region.key(self.part(task.number))
+        refresh_chunks(self.target, key)
         with self.lock:
-            block = self.target[self.region.key(self.part(task.number))]
+            block = self.target[key]
         return [np.ma.getdata(block), np.ma.getmaskarray(block)] if self.parts[1:] else [block]
 
     def for_tasks(self) -> Destination:
@@ -267,6 +272,8 @@ class Destination:
         """End the write. After a failure, this waits for the assignments that have begun."""
         if self.gate is not None:
             self.gate.close()
+        if self.writer is not None:  # other hosts may have written the chunks
+            refresh_chunks(self.target, self.region.key([slice(0, size) for size in self.x.shape]))
         self.storing = self.writer = self.gate = None
 
     def fetch(self) -> None:

@@ -10,6 +10,7 @@ import os
 from typing import Any, NamedTuple
 
 from tessera._runtime.fast_paths import require
+from tessera._util import shared_files
 from tessera.array._functions.rereading import Condition
 from tessera.array._ops.io.storage_options import (
     CACHE_OPTIONS,
@@ -71,7 +72,7 @@ def place_of(system: Any, path: str) -> Place:
     scheme = SCHEMES.get(class_of(system))
     require(scheme is not None, f"the engine does not have the file system {type(system).__name__}")
     if scheme == "file":
-        return Place(os.path.abspath(system._strip_protocol(path)), {})
+        return Place(shared_files.absolute(system._strip_protocol(path)), {})
     require(not system.storage_args, "its file system has positional arguments")
     url = path if scheme == "http" else f"{scheme}://{path.removeprefix(f'{scheme}://').strip('/')}"
     require(is_native(url), "its address has a query or a user name, or needs another signature")

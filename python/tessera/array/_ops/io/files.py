@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from tessera._serialize.secrets import StorageOptions, without_secrets
+from tessera._util import shared_files
 from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
 from tessera.array._ops.io.storage_options import is_native, reach_workers, with_configuration
@@ -54,7 +55,7 @@ def text_of(location: Any) -> str | None:
     if is_url(text) or not text:
         return text
     path = os.path.expanduser(text.removeprefix("file://"))
-    return path if os.path.isabs(path) else os.path.join(os.getcwd(), path)
+    return path if os.path.isabs(path) else shared_files.absolute(path)
 
 
 def _has_file_system(url: str) -> bool:
@@ -93,7 +94,7 @@ def split_at_file(path: str) -> tuple[str, str]:
     if is_url(path):
         found = INSIDE_OF_FILE.fullmatch(path)
         return (found[1], unquote(found[2]).strip("/")) if found else (path, "")
-    head = path
+    head = shared_files.fresh(path)
     while head.strip("/") and not os.path.exists(head):
         head = os.path.dirname(head)
     return (head, path[len(head) :].strip("/")) if os.path.isfile(head) else (path, "")
@@ -119,6 +120,7 @@ class File:
         self.options = options_for_fsspec(storage_options)
         if self.options and (text is None or self.path):
             raise TypeError("storage_options apply only to a URL")
+        self._resolved = self.path and os.path.realpath(shared_files.fresh(self.path))
         self._state = self.path and self._portable_state()
         self._lock = SerializableLock()
         self._opened: Any = None
@@ -126,6 +128,12 @@ class File:
 
     def __getstate__(self) -> dict[str, Any]:
         return vars(self) | {"_opened": None, "_found": None}
+
+    def __setstate__(self, fields: dict[str, Any]) -> None:
+        """Another host may lack a link on the path, and have only what that leads to."""
+        vars(self).update({"_resolved": fields["path"]} | fields)
+        if self.path and self._resolved != self.path and not shared_files.exists(self.path):
+            self.path = self.location = self._resolved
 
     def _portable_state(self) -> tuple[int, int]:
         """A worker on another host compares this too, and pickles have it in this form."""

@@ -16,6 +16,8 @@ from typing import Any, NamedTuple
 
 from tessera._serialize import pickling
 from tessera._serialize.secrets import for_cluster
+from tessera._util import shared_files
+from tessera._util.locations import plain_directory
 
 QUESTION, ANSWER = b"?", b"!"  # worker/loop/probes.c writes the same answer
 PICKLE_BYTES_MAX = 2**22
@@ -46,6 +48,8 @@ class Marker:
         return import_module("zarr.core.sync").sync(request)
 
     def read(self) -> bytes | None:
+        if (directory := plain_directory(self.array)) is not None:
+            shared_files.refresh(directory)
         if self._mapping is not None:
             return None if (found := self._mapping.get(self._key)) is None else bytes(found)
         found = self._call("get", _prototype())

@@ -12,6 +12,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.plan import run_routine
+from tessera._util import shared_files
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, normalize
 from tessera.array._base.dtypes import dtype_name, has_native_order, is_encoded
@@ -60,7 +61,7 @@ def open_encoded(path: Any, mapped: Any, chunks: Chunks) -> Array:
 def has_encoded(path: Any) -> bool:
     """Whether a file is an NPY file of times, strings or records."""
     try:
-        return is_encoded(np.load(os.fsdecode(path), mmap_mode="r").dtype)
+        return is_encoded(np.load(shared_files.fresh(os.fsdecode(path)), mmap_mode="r").dtype)
     except (OSError, ValueError, EOFError, AttributeError):  # the engine says what is wrong with it
         return False
 
@@ -107,7 +108,8 @@ def save_npy(x: Array, path: Any, quick: bool) -> None:
     if x._encoded is None:
         run_routine([x], lambda: _core.routines.save_npy(x, path, quick))
         return
-    target = os.path.realpath(os.path.expanduser(os.fsdecode(path)))
+    target = shared_files.fresh(shared_files.absolute(os.fsdecode(path)))
+    target = os.path.realpath(target) if os.path.islink(target) else target
     folder, name = os.path.split(target)
     partial = f"{folder}/.{os.urandom(8).hex()}.{name[:64]}.partial"
     try:

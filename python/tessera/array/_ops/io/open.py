@@ -11,6 +11,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._runtime.sessions import current
+from tessera._util import shared_files
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, Size, normalize, shape_of
@@ -332,7 +333,7 @@ def from_npy(path: str | os.PathLike[str], chunks: Chunks = "auto") -> Array:
     >>> da.from_npy("x.npy", chunks=2)[3:].compute()
     array([3, 4, 5])
     """
-    path = os.path.expanduser(path)
+    path = shared_files.fresh(os.path.expanduser(path))
     data = np.load(path, mmap_mode="r")
     if is_encoded(data.dtype):
         return open_encoded(path, data, chunks)
@@ -376,7 +377,7 @@ def from_npy_stack(
     parameters.
     """
     if isinstance(dirname, (str, os.PathLike)):
-        folder = os.path.expanduser(dirname)
+        folder = shared_files.fresh(os.path.expanduser(dirname))
         info = _read_info(folder)
         count = sum(name.endswith(".npy") and name[:-4].isdigit() for name in os.listdir(folder))
         if info is not None:
@@ -423,7 +424,7 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
 
     x, folder = expression_of(x, "to_npy_stack"), os.path.expanduser(dirname)
     sizes, axis = x.chunks[axis], axis % x.ndim
-    os.makedirs(folder, exist_ok=True)
+    os.makedirs(shared_files.fresh(folder), exist_ok=True)
     chunks = tuple(sizes if a == axis else (size,) for a, size in enumerate(x.shape))
     names = [*(f"{number}.npy" for number in range(len(sizes))), "info"]
     prefix = f"{folder}/.{os.urandom(8).hex()}"

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 from tessera._graph.cluster import NO_CLIENT, Queue
 from tessera._graph.collections import has_grid
 from tessera._runtime.fast_paths import DeclinedError, FastPath, require
+from tessera._util import shared_files
 from tessera.array._ops.io import zarr_region
 from tessera.array._ops.io.destination import Destination
 from tessera.array._ops.io.entry import is_lacking
@@ -195,13 +196,20 @@ class Router(_Proofs):
         self._late_checks: list[Callable[[], str | None]] = []
         self._merged: set[str] = set()  # arrays on servers of which the engine writes partial units
 
+    def _obstacle_to_writing(self, path: str) -> str | None:
+        """Like the engine's tasks, the workers may find a directory by either of its names."""
+        obstacle = self._queue.obstacle_to_writing(path)
+        if obstacle is None or (resolved := os.path.realpath(path)) == path:
+            return obstacle
+        return self._queue.obstacle_to_writing(resolved) and obstacle
+
     def _directory_obstacle(self, target: Any, path: str) -> str | None:
-        if not os.path.isdir(path):
+        if not os.path.isdir(shared_files.fresh(path)):
             return "the directory of the target does not exist"
         info = os.stat(path)
         group = os.path.dirname(path), info.st_dev, info.st_uid, info.st_gid, info.st_mode
         key = group if target.path else path  # separate stores may be allowed or mounted one by one
-        return self._once(key, lambda: _Proof(self._queue.obstacle_to_writing(path))).obstacle
+        return self._once(key, lambda: _Proof(self._obstacle_to_writing(path))).obstacle
 
     def _bucket_obstacle(self, target: Any, address: Address) -> str | None:
         def ask(marker: Marker) -> str | None:

@@ -19,7 +19,7 @@ from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._graph.writes import deferred, perform
 from tessera._runtime.sessions import current
 from tessera._runtime.settings import resumes_writes
-from tessera._util import scoped
+from tessera._util import scoped, shared_files
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base import adapt
 from tessera.array._base.chunk_types import is_foreign
@@ -74,8 +74,8 @@ def _target_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | Non
 
 
 def _absolute(location: str) -> str:
-    """A location that does not depend on links."""
-    return location if is_url(location) or not location else os.path.realpath(location)
+    """A location that does not depend on the working directory."""
+    return location if is_url(location) or not location else shared_files.absolute(location)
 
 
 def _array_of(entry: Entry, zarr_format: int | None, chunks: Chunks) -> Array:

@@ -9,6 +9,7 @@ from typing import Any
 
 from tessera._graph.sources import Sources
 from tessera._graph.writes import Write
+from tessera._util import shared_files
 from tessera._util.locations import plain_directory
 from tessera._util.warnings import warn
 from tessera.array._base.chunks import listed_sizes, normalize_chunks
@@ -37,6 +38,8 @@ def store_of(location: Any, storage_options: Mapping[str, Any] | None, is_read_o
         raise TypeError("storage_options apply only to a URL")
     if location is None:  # for which zarr-python would make a store in memory
         raise TypeError("expected a path, a URL or a Zarr store, not None")
+    if text is not None:
+        shared_files.refresh(text)
     if zarr2.is_installed():  # which takes groups and mappings as they are
         return location if text is None else text
     if isinstance(location, _zarr().Group):

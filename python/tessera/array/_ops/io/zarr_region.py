@@ -13,6 +13,7 @@ import numpy as np
 from tessera import _core
 from tessera._runtime.fast_paths import engine_may_refuse, require
 from tessera._runtime.sessions import current
+from tessera._util import shared_files
 from tessera.array._ops.io.file_systems import PLAIN_FSSPEC_STORES, class_of, place_of
 from tessera.array._ops.io.storage_options import server_fields
 from tessera.array._ops.io.zarr_settings import REGION, Options
@@ -71,7 +72,7 @@ def address_of(target: Any) -> Address:
     """
     store = target.store
     if class_of(store) == ("zarr", "LocalStore"):
-        return Address(os.path.realpath(os.path.join(store.root, target.path)))
+        return Address(shared_files.absolute(os.path.join(store.root, target.path)))
     is_plain = class_of(store) in PLAIN_FSSPEC_STORES
     require(is_plain, f"the engine does not have the store {type(store).__name__}")
     place = place_of(store.fs, store.path)

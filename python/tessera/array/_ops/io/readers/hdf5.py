@@ -5,11 +5,11 @@ from __future__ import annotations
 
 import io
 import math
-import os
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from tessera._runtime.fast_paths import engine_may_refuse, require
+from tessera._util import shared_files
 from tessera._util.file_version import version_of
 from tessera.array._functions.rereading import Condition, Rereading, files_change
 from tessera.array._ops.convert import from_array
@@ -35,7 +35,7 @@ def place_of_file(file: Any) -> Place:
     if type(file) is io.BufferedReader and isinstance(file.name, str):
         is_there = not file.closed and version_of(file.name) == version_of(file.fileno())
         require(is_there, "its file is closed, or is no longer at its path")
-        return Place(os.path.abspath(file.name), {})
+        return Place(shared_files.absolute(file.name), {})
     is_plain = class_of(file) in FILES_OF_FSSPEC and file.mode == "rb"
     require(is_plain, f"it is read from an object of the class {type(file).__name__}")
     has_choices = getattr(file, "compression", None) or getattr(file, "version_id", None)
@@ -64,7 +64,7 @@ def read_dataset(source: Any, chunks: Chunks) -> Reading:
     require(file.mode == "r" and not file.swmr_mode, "its file is open for writing, or for SWMR")
     require(file.driver == "sec2", f"its file has the driver {file.driver!r}")
     require(not source.is_virtual and not source.external, "its elements are in other files")
-    path = os.path.abspath(file.filename)
+    path = shared_files.absolute(file.filename)
     rereading = Rereading(files_change([path]), partial(from_array, source))
     with engine_may_refuse():
         entry = Entry(NativeDataset(path, None), source.name)

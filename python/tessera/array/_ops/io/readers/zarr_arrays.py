@@ -21,6 +21,7 @@ from tessera import _core
 from tessera._runtime.fast_paths import DeclinedError, declining, engine_may_refuse, require
 from tessera._runtime.sessions import current
 from tessera._serialize.identity import Remembered
+from tessera._util import shared_files
 from tessera._util.locations import plain_directory
 from tessera.array._base.chunks import Chunks, normalize
 from tessera.array._functions.rereading import Rereading, files_change
@@ -146,7 +147,7 @@ def read_store(array: Any, chunks: Chunks) -> Reading:
         condition = files_change(f"{path}/{name}" for name in ARRAY_DOCUMENTS)
         entry = _entry_like(array, NativeDataset(path, None, **strictness), "")
     elif class_of(store) == ("zarr", "ZipStore") and getattr(store, "read_only", False):
-        path = os.path.abspath(store.path)
+        path = shared_files.absolute(store.path)
         condition = files_change([path])
         entry = _entry_like(array, NativeDataset(path, None, **strictness), array.path)
     else:
