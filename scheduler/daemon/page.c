@@ -165,7 +165,8 @@ read_token(const char *path, char token[TOKEN_MAX + 1], struct tsi_error *error)
     struct tsi_private_file file = {0};
     tess_status status = tsi_private_file_read(&file, path, error);
     if (status == TESS_OK) {
-        const size_t count = file.count - (file.count > 0 && file.text[file.count - 1] == '\n');
+        size_t count = file.count - (file.count > 0 && file.text[file.count - 1] == '\n');
+        count -= count > 0 && file.text[count - 1] == '\r';
         snprintf(token, TOKEN_MAX + 1, "%.*s", (int)count, file.text);
         if (count < TOKEN_MIN || strspn(token, TOKEN_LETTERS) != count) {
             status = tsi_error_set(error, TESS_EINVAL,

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define BLANKS " \t\r"
+#define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 
 struct parser {
@@ -72,6 +72,17 @@ parse_line(struct parser *parser, char *line, struct tsi_ini_entry *entry)
     return true;
 }
 
+// Like strsep(). A line ends with LF, CR LF or CR.
+static char *
+take_line(char **text)
+{
+    char *line = *text;
+    char *end = line + strcspn(line, "\r\n");
+    *text = *end == '\0' ? NULL : end + 1 + (end[0] == '\r' && end[1] == '\n');
+    *end = '\0';
+    return line;
+}
+
 tess_status
 tsi_ini_parse(struct tsi_ini *ini, char *text, struct tsi_error *error)
 {
@@ -80,7 +91,7 @@ tsi_ini_parse(struct tsi_ini *ini, char *text, struct tsi_error *error)
     text += strncmp(text, BYTE_ORDER_MARK, mark) == 0 ? mark : 0;
     for (int number = 1; text != NULL; number++) {
         struct tsi_ini_entry entry = {.section = NULL};
-        if (!parse_line(&parser, strsep(&text, "\n"), &entry)) {
+        if (!parse_line(&parser, take_line(&text), &entry)) {
             return tsi_error_set(error, TESS_EFORMAT,
                                  "line %d is neither a [section] nor a setting in one", number);
         }
