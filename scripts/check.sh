@@ -16,6 +16,8 @@
 #   native   the C tests of units and of the interface pass with the kernels of this processor alone
 #   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
 #   files    random programs that read and write files give the results of Dask, 100 of each kind
+#   nfs      the scenarios of tests/nfs, the main job and some tests of files pass on three emulated
+#            hosts that share NFS 3 and 4.2 (scripts/nfs-hosts.sh); it needs root on Debian for x86-64
 #   direct   the Python tests that gcc runs under python -m tessera pass with a direct import
 #   newest   the short Python suite passes on the newest Python of conda-forge, with the newest
 #            libraries (scripts/python-releases.sh); it needs micromamba
@@ -42,7 +44,7 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python workflows gcc native thorough files direct newest nogil clang asan tsan sim fuzz instructions"
+all_gates="format tidy lint python workflows gcc native thorough files nfs direct newest nogil clang asan tsan sim fuzz instructions"
 logs=build/check
 jobs=$(nproc)
 seeds=1000
@@ -122,6 +124,13 @@ gate_files()
     cmake --preset test
     cmake --build --preset test -j "$jobs" --target python_package
     sh tests/python/run.sh --direct build/test differential/gate.py
+}
+
+gate_nfs()
+{
+    cmake --preset test
+    cmake --build --preset test -j "$jobs" --target python_package
+    sh tests/nfs/run.sh build/test
 }
 
 gate_direct()

@@ -9,5 +9,5 @@ cd "$(dirname "$0")/.."
 sh scripts/python-env.sh
 bin=build/python-env/bin
 "$bin/ruff" check .
-"$bin/ruff" format --check python tests/python
+"$bin/ruff" format --check python tests/python tests/nfs
 "$bin/mypy" --python-executable "$bin/python"
