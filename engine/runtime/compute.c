@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
+#include "engine/base/shared_fs.h"
 #include "engine/base/site.h"
 #include "engine/base/text.h"
 #include "engine/graph/dtypes/half.h"
@@ -24,6 +25,7 @@
 #include "engine/runtime/compute.h"
 #include "engine/runtime/planning.h"
 #include "engine/runtime/retries.h"
+#include "engine/storage/npy/npy_draft.h"
 #include "engine/storage/npy/npy_pairs.h"
 #include "tessera/filling.h"
 #include "tessera/selection.h"
@@ -362,31 +364,21 @@ tess_future *(tess_submit_into)(tess_array *const *arrays, void *const *outs, co
     return future;
 }
 
-// The absolute form of `path`, whose directory must exist; in `out` of PATH_MAX characters.
+// The absolute form of `path`, whose directory must exist.
 static bool
-absolute_path(const char *path, char *out)
+absolute_path(const char *path, char out[TSI_PATH_MAX])
 {
-    char directory[PATH_MAX];
-    char expanded[TSI_PATH_MAX];
-    path = tsi_file_name_expand(path, expanded);
-    const char *slash = strrchr(path, '/');
-    const char *name = slash != NULL ? slash + 1 : path;
-    const size_t length = slash != NULL ? (size_t)(slash - path) : 0;
-    if (length >= sizeof directory || *name == '\0') {
-        errno = *name == '\0' ? EISDIR : ENAMETOOLONG;
+    char directory[TSI_PATH_MAX];
+    struct stat info;
+    if (path[0] == '\0' || path[strlen(path) - 1] == '/') {
+        errno = EISDIR;
         return false;
     }
-    memcpy(directory, path, length);
-    directory[length] = '\0';
-    const char *parent = slash == NULL ? "." : length == 0 ? "/" : directory;
-    char resolved[PATH_MAX];
-    if (realpath(parent, resolved) == NULL) {
+    if (!tsi_file_name_absolute(path, out)) {
         return false;
     }
-    const int written =
-        snprintf(out, PATH_MAX, "%s/%s", strcmp(resolved, "/") == 0 ? "" : resolved, name);
-    errno = ENAMETOOLONG;
-    return written > 0 && written < PATH_MAX;
+    snprintf(directory, sizeof directory, "%.*s/", (int)(strrchr(out, '/') - out), out);
+    return tsi_shared_fs_stat(AT_FDCWD, directory, &info, 0) == 0;
 }
 
 // A program that was compiled before there was such a field does not have it.
@@ -397,10 +389,51 @@ is_quick(const tess_save_options *options)
     return options != NULL && options->struct_bytes >= end && options->quick != 0;
 }
 
-tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save_options *options)
+static tess_status
+write_npy(tess_array *x, const char *path, const char *temporary)
 {
     struct tess_future *future = NULL;
-    char whole[PATH_MAX];
+    const struct tsi_plan_target target = {
+        .array = x, .mode = TSI_TARGET_RUN, .path = path, .temporary = temporary};
+    const tess_status status = start("save_npy", &target, 1, NULL, false, &future);
+    return status == TESS_OK ? finish(future) : status;
+}
+
+// The last task gives the file its name.
+static tess_status
+save_here(tess_array *x, const char *path, const char *temporary)
+{
+    const tess_status status = write_npy(x, path, temporary);
+    if (status != TESS_OK) {
+        unlink(temporary);
+    }
+    return status;
+}
+
+// A task may run twice, or long after the compute has ended, so no task gives the file its name.
+static tess_status
+save_by_workers(tess_array *x, const char *path, bool is_quick)
+{
+    struct tsi_npy_draft draft;
+    struct tsi_error error;
+    const tess_array *stored = tsi_half_stored(x);
+    const tess_shape shape = tsi_grid_shape(&stored->grid);
+    tess_status status = tsi_npy_draft_make(&draft, path, is_quick, &error);
+    if (status != TESS_OK) {
+        tsi_compute_fail(x->session, status, "save_npy", error.text);
+    }
+    status = status == TESS_OK ? write_npy(x, "", draft.temporary) : status;
+    if (status == TESS_OK &&
+        (status = tsi_npy_draft_commit(&draft, path, stored->dtype, &shape, &error)) != TESS_OK) {
+        tsi_compute_fail(x->session, status, "save_npy", error.text);
+    }
+    tsi_npy_draft_remove(&draft);
+    return status;
+}
+
+tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save_options *options)
+{
+    char whole[TSI_PATH_MAX];
     char temporary[PATH_MAX + 64];
     char floats[PATH_MAX + 96];
     char text[TSI_ERROR_TEXT_MAX];
@@ -429,15 +462,9 @@ tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save
     // A file of pairs or of bits gets another header, and then the name.
     const bool is_disguised = tsi_half_stored(x) != x;
     snprintf(floats, sizeof floats, "%s.floats", temporary);
-    const struct tsi_plan_target target = {.array = x,
-                                           .mode = TSI_TARGET_RUN,
-                                           .path = is_disguised ? floats : whole,
-                                           .temporary = temporary};
-    const tess_status started = start("save_npy", &target, 1, NULL, false, &future);
-    const tess_status ended = started != TESS_OK ? started : finish(future);
-    if (ended != TESS_OK) {
-        unlink(temporary);
-    }
+    const char *saved = is_disguised ? floats : whole;
+    const tess_status ended = x->session->is_local ? save_here(x, saved, temporary)
+                                                   : save_by_workers(x, saved, is_quick(options));
     struct tsi_error error = {.status = TESS_OK};
     if (ended == TESS_OK && is_disguised && tsi_npy_join_pairs(floats, whole, &error) != TESS_OK) {
         return tsi_compute_fail(x->session, error.status, "save_npy", error.text);

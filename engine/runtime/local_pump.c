@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/reads.h"
 #include "engine/program/user.h"
 #include "engine/runtime/local.h"
 #include "engine/runtime/scatter.h"
@@ -61,6 +62,13 @@ tsi_local_settle_job(struct tsi_local *local, struct tsi_local_job *job)
         job->next_dropped = local->dropped_jobs;
         local->dropped_jobs = job;
     }
+}
+
+static bool
+writes_files(const struct tsi_chunk_op *op)
+{
+    return op->temporary != NULL || tsi_chunk_op_calls(op, TSI_FUNCTION_WRITE) ||
+           (op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_JOIN);
 }
 
 static struct tsi_local_job *
@@ -343,8 +351,10 @@ execute(struct tsi_local *local, const struct tsi_worker_action *action)
     slot->is_long = action->execute.cost_ns > LONG_NS;
     local->long_runs += slot->is_long ? 1 : 0;
     note_cost(local, slot->is_long, action->execute.cost_ns);
-    // A job also outlasts its requests to servers, so that none arrives after the caller cleans up.
-    slot->reader = fill_inputs(job, action, slot) || action->execute.waits ? job : NULL;
+    // A job also outlasts its writes and its requests to servers, so that none arrives after the
+    // caller cleans up.
+    const bool has_effects = action->execute.waits || writes_files(&slot->program->ops[slot->op]);
+    slot->reader = fill_inputs(job, action, slot) || has_effects ? job : NULL;
     job->pins += slot->reader != NULL ? 1 : 0;
     tsi_local_hand_over(job, slot, action->execute.input_keys);
     if (action->execute.waits && tsi_waiters_start(local->waiters, run)) {

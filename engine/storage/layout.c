@@ -128,7 +128,8 @@ tsi_layout_pass(struct tsi_recipe *recipe, struct tsi_layout *layout)
         tsi_ranges_pass(recipe, &layout->location);
     } else {
         uint64_t *const tail[] = {&layout->packing, &layout->meaning,
-                                  &layout->location.state.fingerprint, &layout->write_id};
+                                  &layout->location.state.fingerprint, &layout->write_id,
+                                  &layout->location.fence};
         tsi_recipe_tail(recipe, tail, sizeof tail / sizeof tail[0]);
     }
     if (recipe->source != NULL && !recipe->has_failed) {

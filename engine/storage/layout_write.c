@@ -304,7 +304,7 @@ merge_object(struct writer *writer, const struct tsi_objects *objects,
              const struct tsi_part_walk *walk, const char *key, struct tsi_span *object)
 {
     const struct tsi_layout *layout = writer->layout;
-    struct tsi_hold hold = {0};
+    struct tsi_hold hold = {.bytes = object_bytes_max(layout)};
     tess_status status = TESS_RUNNING;
     while (status == TESS_RUNNING) {
         struct tsi_get get = {.key = key,

@@ -35,6 +35,7 @@
 #include "engine/storage/backend/access.h"
 #include "engine/storage/npy/guard.h"
 #include "engine/storage/npy/npy.h"
+#include "engine/storage/npy/npy_draft.h"
 #include "engine/storage/spill/uncached.h"
 
 // Each takes a file descriptor.
@@ -508,6 +509,7 @@ tsi_files_remove_temporaries(const struct tsi_files *files, const struct tsi_pro
         const char *temporary = op->temporary;
         int directory = AT_FDCWD;
         if (op->work != TSI_WORK_TILE || op->tile.sink != TSI_SINK_WRITE || temporary == NULL ||
+            tsi_npy_is_draft(temporary) ||
             tsi_files_open_target(files, temporary, &directory, NULL) != TESS_OK) {
             continue;
         }

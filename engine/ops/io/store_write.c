@@ -174,6 +174,7 @@ begin(tess_array *x, const char *location, const char *name, const tess_store_op
     if (status == TESS_OK && own.resume) {
         status = tsi_fingerprint_find(x, own.resume_key, &storing->resume.expression, &error);
     }
+    storing->has_workers = !x->session->is_local;
     tsi_store_watch_write(x->session);
     status = status == TESS_OK ? tsi_storing_open(storing, location, name, &own,
                                                   own.mode <= TESS_STORE_REPLACE, &error)
@@ -259,7 +260,9 @@ tess_status(tess_store_commit)(tess_session *session, tess_storing *storing)
     const bool copies = tsi_backend_of(&storing->location)->is_remote && !storing->is_committed &&
                         storing->mode == TESS_STORE_REPLACE && storing->fresh[0] != '\0';
     tsi_store_watch_write(session);
-    tess_status status = storing->is_committed ? TESS_OK : tsi_resume_seal(storing, &error);
+    tess_status status = tsi_storing_close_fence(storing, &error);
+    status =
+        status == TESS_OK && !storing->is_committed ? tsi_resume_seal(storing, &error) : status;
     status = status == TESS_OK && copies ? copy_into_place(session, storing, &error) : status;
     status = status == TESS_OK ? tsi_storing_commit(storing, &error) : status;
     tsi_store_watch(NULL);

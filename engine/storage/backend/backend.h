@@ -47,6 +47,7 @@ struct tsi_location {
     const char *path;                // absolute, or a URL without a trailing slash
     struct tsi_file_state state;     // of a local backend
     struct tsi_bucket_choice choice; // of a remote one
+    uint64_t fence;                  // through which tasks must write (fence.h), or 0
     bool is_durable;
     bool is_anonymous;
     bool forbidden_is_missing;

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "engine/storage/backend/disk_write.h"
 #include "engine/storage/backend/objects.h"
 #include "engine/storage/npy/npy_file.h"
 
@@ -134,19 +135,6 @@ list_files(const struct tsi_objects *objects, const char *folder, struct tsi_nam
     return status != TESS_OK ? status : tsi_disk_list(path, names, error);
 }
 
-// Files have no ETags, so "*" is the only condition.
-static tess_status
-put_file(const struct tsi_objects *objects, const char *key, struct tsi_span content,
-         const char *tag, struct tsi_error *error)
-{
-    char path[TSI_PATH_MAX];
-    const tess_status status = tsi_disk_join(path, objects->prefix, key, error);
-    return status != TESS_OK ? status
-                             : (tag[0] == '*' ? tsi_disk_put_new : tsi_disk_put)(
-                                   objects->access, objects->root.descriptor, path, content,
-                                   objects->location->is_durable, error);
-}
-
 const struct tsi_backend tsi_backend_directory = {
     .has_files = true,
     .open = open_root,
@@ -156,7 +144,7 @@ const struct tsi_backend tsi_backend_directory = {
     .prefetch = prefetch,
     .is_unchanged = is_unchanged,
     .list = list_files,
-    .put = put_file,
+    .put = tsi_disk_put_object,
 };
 
 const struct tsi_backend tsi_backend_file = {.open = open_root, .close = close_root};

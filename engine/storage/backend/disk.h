@@ -75,10 +75,6 @@ long tsi_disk_waits(void);
 tess_status tsi_disk_put(struct tsi_access access, int directory, const char *key,
                          struct tsi_span content, bool is_durable, struct tsi_error *error);
 
-// The same, but it returns TESS_RUNNING, with a message, if there is such a file.
-tess_status tsi_disk_put_new(struct tsi_access access, int directory, const char *key,
-                             struct tsi_span content, bool is_durable, struct tsi_error *error);
-
 // Renames a file. Unless it `replaces`, it fails with EEXIST in errno if `to` is there.
 bool tsi_disk_rename(int directory, const char *from, const char *to, bool replaces);
 
@@ -92,12 +88,6 @@ tess_status tsi_disk_temporary(char out[TSI_PATH_MAX], const char *path, struct 
 // Whether the last part of `path` is such a name.
 bool tsi_disk_is_temporary(const char *path);
 
-// Tasks may read a copy of a directory on another host, but must not write to one. This creates a
-// marker in the directory `path`, without which tsi_disk_check() refuses `state` on other hosts.
-// The caller removes the file `marker` afterwards. After a failure, it is empty.
-tess_status tsi_disk_mark(const char *path, struct tsi_file_state *state, char marker[TSI_PATH_MAX],
-                          struct tsi_error *error);
-
 // Fails unless this process finds the file `marker`, and may write to its directory.
 tess_status tsi_disk_check_marker(struct tsi_access access, const char *marker,
                                   struct tsi_error *error);
@@ -105,8 +95,9 @@ tess_status tsi_disk_check_marker(struct tsi_access access, const char *marker,
 // Makes the directory `path`, and those on its way, where they are not there.
 tess_status tsi_disk_make(const char *path, bool is_durable, struct tsi_error *error);
 
-// Gives the directory `fresh` the name of the directory `path`, and removes the old one.
-tess_status tsi_disk_replace(const char *fresh, const char *path, struct tsi_error *error);
+// Gives the directory `fresh` the name of the directory `path`. Afterwards `fresh` is the path of
+// the old directory, which the caller removes.
+tess_status tsi_disk_replace(char fresh[TSI_PATH_MAX], const char *path, struct tsi_error *error);
 
 // Names whose characters are in an arena.
 struct tsi_names {

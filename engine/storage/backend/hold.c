@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A file is held by flock(), which ends with its process and leaves nothing in the store. Writers
-// replace files, so a lock counts only if the locked file still has the name. A missing file cannot
-// be locked: it is created only if it is still missing.
+// A file is held by a lease (lease.h), through which its replacement is written. A holder that has
+// lost its lease starts again and asks for twice the term, so slow writers finish too.
 //
 // On a server the write is conditional on the ETag. Not every server honours that
 // (conditions.h), so the threads of one process also exclude each other.
@@ -12,17 +11,23 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <stdatomic.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
+#include "engine/base/clock.h"
 #include "engine/base/gate.h"
-#include "engine/base/log.h"
+#include "engine/base/number.h"
+#include "engine/base/shared_fs.h"
 #include "engine/storage/backend/conditions.h"
+#include "engine/storage/backend/disk_write.h"
+#include "engine/storage/backend/survey.h"
 #include "engine/storage/lock.h"
 
+// The first term of a lease is a second, and a millisecond more for so many bytes of the object.
+#define TERM_MS 1000
+#define TERM_BYTES_PER_MS 50000
+#define LOSSES_MAX 10
 #define PAUSE_US 1000
 
 struct claim {
@@ -40,56 +45,56 @@ refuse(const struct tsi_hold *hold, struct tsi_error *error)
                          hold->objects.prefix[0] != '\0' ? "/" : "", hold->key);
 }
 
-// A file system without locks is written without them.
-static bool
-lock_file(struct tsi_disk_file *file, bool waits)
+static tess_status
+lose(struct tsi_hold *hold, struct tsi_error *error)
 {
-    const int how = LOCK_EX | (waits ? 0 : LOCK_NB);
-    int result = 0;
-    while ((result = flock(file->descriptor, how)) != 0 && errno == EINTR) {
+    return ++hold->losses > LOSSES_MAX
+               ? refuse(hold, error)
+               : tsi_error_set(error, TESS_RUNNING, "the lock of %s was broken", hold->key);
+}
+
+// No lock is needed where the directory is missing, since the file is then created only if it is
+// still missing; nor where this process can change nothing.
+static tess_status
+take_lease(struct tsi_hold *hold, struct tsi_error *error)
+{
+    const struct tsi_objects *objects = &hold->objects;
+    const bool is_root = objects->prefix[0] == '\0';
+    tess_status status = is_root ? TESS_OK
+                                 : tsi_disk_find(objects->access, objects->root.descriptor,
+                                                 objects->prefix, &hold->folder, error);
+    const uint64_t term_ms = (TERM_MS + hold->bytes / TERM_BYTES_PER_MS) << hold->losses;
+    const struct tsi_lease_request request = {
+        .directory = is_root ? &objects->root : &hold->folder,
+        .key = hold->key,
+        .fence = objects->location->fence,
+        .term_ms = (uint32_t)tsi_number_smaller_u64(term_ms, TSI_LEASE_WAIT_MS / 2),
+        .displaces_twin = hold->losses == 0,
+        .task = objects->task};
+    hold->is_missing = true;
+    if (status != TESS_OK || !request.directory->is_open) {
+        return status;
     }
-    if (result != 0 && errno == EBADF) {
-        // NFS locks only files that are open for writing.
-        char link[TSI_ACCESS_LINK_MAX];
-        const int writable = open(tsi_access_link(link, file->descriptor), O_RDWR | O_CLOEXEC);
-        if (writable >= 0) {
-            close(file->descriptor);
-            file->descriptor = writable;
-            result = flock(writable, how);
-        }
+    status = tsi_lease_take(&hold->lease, &request, error);
+    if (status != TESS_OK && status != TESS_EACCESS) {
+        return status == TESS_RUNNING ? lose(hold, error) : status;
     }
-    if (result == 0 || errno == EWOULDBLOCK) {
-        return result == 0;
-    }
-    static atomic_bool has_warned;
-    if (!atomic_exchange(&has_warned, true)) {
-        tsi_log(TSI_LOG_WARNING, "no file locks",
-                "cannot lock %s; concurrent writers to this store may lose each other's changes",
-                file->name);
-    }
-    return true;
+    // This also ends what this host has cached of the name, before the caller reads the file.
+    struct stat info;
+    hold->is_missing = tsi_shared_fs_stat(request.directory->descriptor, hold->key, &info,
+                                          AT_SYMLINK_NOFOLLOW) != 0 &&
+                       (errno == ENOENT || errno == ENOTDIR);
+    return TESS_OK;
 }
 
 static tess_status
-take_file(struct tsi_hold *hold, const char *path, bool waits, struct tsi_error *error)
+take_array(struct tsi_hold *hold, struct tsi_error *error)
 {
-    const int directory = hold->objects.root.descriptor;
-    for (;; tsi_hold_give(hold)) {
-        struct stat now;
-        const tess_status status =
-            tsi_disk_find(hold->objects.access, directory, path, &hold->file, error);
-        hold->file.name = hold->key;
-        hold->is_missing = !hold->file.is_open;
-        if (hold->is_missing) {
-            return status;
-        }
-        if (!lock_file(&hold->file, waits)) {
-            return refuse(hold, error);
-        }
-        if (fstatat(directory, path, &now, 0) == 0 && now.st_ino == hold->file.info.st_ino) {
-            return TESS_OK;
-        }
-    }
+    char path[TSI_PATH_MAX];
+    tess_status status = tsi_survey_path(&hold->objects, TSI_FILE_LOCK_OF_ARRAY, path, error);
+    status = status == TESS_OK ? tsi_file_lock_make(&hold->lock, path, false, error) : status;
+    hold->is_missing = false;
+    return status == TESS_RUNNING ? refuse(hold, error) : status;
 }
 
 // Returns TESS_RUNNING if another thread has it, and TESS_EIO if this one does.
@@ -110,6 +115,13 @@ try_claim(uint64_t number)
     return status;
 }
 
+static bool
+may_wait(const tess_task *task, uint64_t start_ns)
+{
+    return (task == NULL || !task->is_cancelled(task)) &&
+           tsi_clock_ns() - start_ns < TSI_LEASE_WAIT_MS * TSI_MILLISECOND;
+}
+
 static tess_status
 take_remote(struct tsi_hold *hold, const char *path, bool waits, struct tsi_error *error)
 {
@@ -122,8 +134,10 @@ take_remote(struct tsi_hold *hold, const char *path, bool waits, struct tsi_erro
     const uint64_t words[] = {tsi_checksum(url, strlen(url)), location->choice.endpoint,
                               (uint64_t)getpid()};
     const uint64_t claim = tsi_checksum(words, sizeof words) | 1;
+    const uint64_t start_ns = tsi_clock_ns();
     tsi_gate_pause();
-    while ((status = try_claim(claim)) == TESS_RUNNING && waits) {
+    while ((status = try_claim(claim)) == TESS_RUNNING && waits &&
+           may_wait(hold->objects.task, start_ns)) {
         usleep(PAUSE_US);
     }
     tsi_gate_resume();
@@ -155,8 +169,25 @@ tsi_hold_take(struct tsi_hold *hold, const struct tsi_objects *objects, const ch
     if (status != TESS_OK) {
         return status;
     }
-    return tsi_backend_of(objects->location)->is_remote ? take_remote(hold, path, waits, error)
-                                                        : take_file(hold, path, waits, error);
+    if (tsi_backend_of(objects->location)->is_remote) {
+        return take_remote(hold, path, waits, error);
+    }
+    return waits ? take_lease(hold, error) : take_array(hold, error);
+}
+
+// A deletion through a lock that is gone looks like that of a missing file.
+static tess_status
+put_under_hold(struct tsi_hold *hold, const char *key, struct tsi_span content, const char *tag,
+               struct tsi_error *error)
+{
+    if (!hold->lease.is_taken) {
+        return tsi_objects_put(&hold->objects, key, content, tag, error);
+    }
+    const tess_status status =
+        tsi_disk_put_through(&hold->objects, hold->lease.lock, key, content, tag, error);
+    return (status != TESS_OK || content.data == NULL) && tsi_lease_is_lost(&hold->lease)
+               ? lose(hold, error)
+               : status;
 }
 
 tess_status
@@ -174,17 +205,22 @@ tsi_hold_put(struct tsi_hold *hold, struct tsi_span content, struct tsi_error *e
             return tsi_conditions_put(&hold->objects, hold->key, content, tag, error);
         }
     }
-    return tsi_objects_put(&hold->objects, hold->key, content, tag, error);
+    return put_under_hold(hold, hold->key, content, tag, error);
+}
+
+tess_status
+tsi_hold_put_beside(struct tsi_hold *hold, const char *key, struct tsi_span content,
+                    struct tsi_error *error)
+{
+    return put_under_hold(hold, key, content, "", error);
 }
 
 void
 tsi_hold_give(struct tsi_hold *hold)
 {
-    if (hold->file.is_open) {
-        // A child process may have a copy of the descriptor, so closing it is not enough.
-        (void)flock(hold->file.descriptor, LOCK_UN);
-        tsi_disk_close(&hold->file);
-    }
+    tsi_lease_give(&hold->lease);
+    tsi_disk_close(&hold->folder);
+    tsi_file_lock_give(&hold->lock);
     if (hold->claim == 0) {
         return;
     }

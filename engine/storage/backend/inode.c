@@ -89,7 +89,7 @@ writes_to(int descriptors, const char *number, const char *path)
 }
 
 static bool
-is_writer(long process, const char *path, const int *ignored)
+is_writer(long process, const char *path)
 {
     char name[64];
     snprintf(name, sizeof name, "/proc/%ld/fd", process);
@@ -99,8 +99,7 @@ is_writer(long process, const char *path, const int *ignored)
     }
     bool is_found = false;
     for (const struct dirent *one; !is_found && (one = readdir(descriptors)) != NULL;) {
-        is_found = (ignored == NULL || strtol(one->d_name, NULL, 10) != *ignored) &&
-                   writes_to(dirfd(descriptors), one->d_name, path);
+        is_found = writes_to(dirfd(descriptors), one->d_name, path);
     }
     closedir(descriptors);
     return is_found;
@@ -108,7 +107,7 @@ is_writer(long process, const char *path, const int *ignored)
 
 // Usually there is no writer at all, which is found out without a search.
 bool
-tsi_inode_has_writer(int file, const int *ignored)
+tsi_inode_has_writer(int file)
 {
     if (tsi_file_version_find_writers(file) == TSI_WRITERS_NONE) {
         return false;
@@ -123,7 +122,7 @@ tsi_inode_has_writer(int file, const int *ignored)
     bool is_found = false;
     for (const struct dirent *one; !is_found && (one = readdir(processes)) != NULL;) {
         const long process = strtol(one->d_name, NULL, 10);
-        is_found = process > 0 && is_writer(process, path, process == getpid() ? ignored : NULL);
+        is_found = process > 0 && is_writer(process, path);
     }
     closedir(processes);
     return is_found;

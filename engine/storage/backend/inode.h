@@ -12,7 +12,6 @@
 bool tsi_inode_copy_metadata(int from, int to);
 
 // Whether a visible process of this host has `file` open for writing. `file` itself is read-only.
-// This process's descriptor `*ignored` does not count; `ignored` may be NULL.
-bool tsi_inode_has_writer(int file, const int *ignored);
+bool tsi_inode_has_writer(int file);
 
 #endif

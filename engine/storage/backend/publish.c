@@ -19,6 +19,7 @@
 #include "engine/base/log.h"
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
+#include "engine/base/shared_fs.h"
 #include "engine/storage/backend/disk.h"
 #include "engine/storage/backend/inode.h"
 #include "engine/storage/npy/npy_file.h"
@@ -129,8 +130,7 @@ copy_into_old_file(const struct tsi_publication *publication, int fresh, struct 
     tess_status status = TESS_OK;
     if (copy.buffer == NULL) {
         status = tsi_error_set(error, TESS_ENOMEM, "no memory to write %s", publication->name);
-    } else if (publication->lock == NULL && flock(old, LOCK_EX | LOCK_NB) != 0 &&
-               errno == EWOULDBLOCK) {
+    } else if (flock(old, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
         status = tsi_error_set(
             error, TESS_EIO, "cannot replace %s: a reader or writer has locked it; close it first",
             publication->name);
@@ -152,7 +152,7 @@ prepare_renaming(const struct tsi_publication *publication, int fresh, const str
 {
     const int old = openat(publication->directory, publication->name, O_RDONLY | OPENING);
     const bool is_equivalent = old >= 0 && tsi_inode_copy_metadata(old, fresh) &&
-                               info->st_nlink <= 1 && !tsi_inode_has_writer(old, publication->lock);
+                               info->st_nlink <= 1 && !tsi_inode_has_writer(old);
     if (old >= 0) {
         close(old);
     }
@@ -170,7 +170,7 @@ tsi_publish(const struct tsi_publication *publication, struct tsi_error *error)
 {
     const int directory = publication->directory;
     struct stat info;
-    if (fstatat(directory, publication->name, &info, AT_SYMLINK_NOFOLLOW) != 0 ||
+    if (tsi_shared_fs_stat(directory, publication->name, &info, AT_SYMLINK_NOFOLLOW) != 0 ||
         !S_ISREG(info.st_mode)) {
         return tsi_disk_rename(directory, publication->temporary, publication->name, true)
                    ? TESS_OK

@@ -15,7 +15,6 @@ struct tsi_publication {
     const char *temporary;
     const char *name;
     bool is_durable; // wait for the disk if the contents have to be copied
-    const int *lock; // the descriptor with which the caller has locked the old file, or NULL
 };
 
 // Gives `name` the contents of `temporary`, and removes the latter. An existing file keeps its

@@ -111,6 +111,14 @@ count_spare_threads(void)
     return (cores < THREADS_MAX ? cores : THREADS_MAX) - 1;
 }
 
+bool
+tsi_tree_is_deleted(const char *name)
+{
+    const size_t start = strlen(".nfs");
+    return strncmp(name, ".nfs", start) == 0 && name[start] != '\0' &&
+           name[start + strspn(name + start, "0123456789abcdefABCDEF")] == '\0';
+}
+
 void
 tsi_tree_empty(const char *path)
 {
@@ -119,11 +127,17 @@ tsi_tree_empty(const char *path)
 }
 
 void
-tsi_tree_remove(const char *path)
+tsi_tree_remove_at(int directory, const char *path)
 {
     atomic_int spare_threads = count_spare_threads();
     bool is_done = false;
     for (int sweep = 0; sweep < SWEEPS_MAX && !is_done; sweep++) {
-        is_done = remove_entry(AT_FDCWD, path, &spare_threads);
+        is_done = remove_entry(directory, path, &spare_threads);
     }
+}
+
+void
+tsi_tree_remove(const char *path)
+{
+    tsi_tree_remove_at(AT_FDCWD, path);
 }

@@ -4,8 +4,7 @@
 // from the first chunk on, and behind it one byte for each chunk, which is set once the chunk's
 // elements are written. The commit looks for all of them before it cuts them off, so a file with a
 // hole never gets the name, whatever became of the writers: a chunk that was written twice is
-// harmless, and a writer that comes late to a file that has been committed makes a temporary file
-// that cannot be.
+// harmless. On a cluster the file is a draft (npy_draft.h), which keeps late writers away from it.
 //
 // Files are opened for writing only. A reader's page would be written back whole by network file
 // systems, over what another machine wrote to the same page.
@@ -26,6 +25,7 @@
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
 #include "engine/storage/backend/publish.h"
+#include "engine/storage/npy/npy_draft.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/spill/uncached.h"
 
@@ -214,6 +214,26 @@ fill_chunk(int file, const struct tsi_npy_target *target, const struct layout *l
                               sizeof mark, error);
 }
 
+static tess_status
+open_and_fill(const struct tsi_npy_target *target, const struct layout *layout, int64_t chunk,
+              const int64_t *start, const int64_t *size, const void *data, struct tsi_error *error)
+{
+    const int file = openat(directory_of(target), name_of(target, target->temporary),
+                            O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0666);
+    if (file < 0) {
+        return tsi_npy_file_failed(error, "create", target->temporary);
+    }
+    struct tsi_file_limit limit;
+    tsi_file_limit_begin(&limit);
+    tess_status status = fill_chunk(file, target, layout, chunk, start, size, data, error);
+    tsi_file_limit_end(&limit);
+    // Some file systems report only here that the disk is full.
+    if (close(file) != 0 && errno != EINTR && status == TESS_OK) {
+        status = tsi_npy_file_failed(error, "write", target->temporary);
+    }
+    return status;
+}
+
 tess_status
 tsi_npy_write_chunk(const struct tsi_npy_target *target, int64_t chunk, const int64_t *start,
                     const int64_t *size, const void *data, struct tsi_error *error)
@@ -227,19 +247,12 @@ tsi_npy_write_chunk(const struct tsi_npy_target *target, int64_t chunk, const in
         return tsi_error_set(error, TESS_EINVAL, "%s: chunk %" PRId64 " is not of the array",
                              target->path, chunk);
     }
-    const int file = openat(directory_of(target), name_of(target, target->temporary),
-                            O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0666);
-    if (file < 0) {
-        return tsi_npy_file_failed(error, "create", target->temporary);
-    }
-    struct tsi_file_limit limit;
-    tsi_file_limit_begin(&limit);
-    status = fill_chunk(file, target, &layout, chunk, start, size, data, error);
-    tsi_file_limit_end(&limit);
-    // Some file systems report only here that the disk is full.
-    if (close(file) != 0 && errno != EINTR && status == TESS_OK) {
-        status = tsi_npy_file_failed(error, "write", target->temporary);
-    }
+    struct tsi_npy_ticket ticket;
+    status = tsi_npy_ticket_take(&ticket, directory_of(target), name_of(target, target->temporary),
+                                 error);
+    status = status == TESS_OK ? open_and_fill(target, &layout, chunk, start, size, data, error)
+                               : status;
+    tsi_npy_ticket_give(&ticket);
     return status;
 }
 

@@ -7,11 +7,14 @@
 
 #include "engine/storage/zarr/receipts.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "engine/base/shared_fs.h"
 #include "engine/storage/backend/survey.h"
 
 #define FOLDER "/receipts"
@@ -64,13 +67,13 @@ tsi_receipts_put(const struct tsi_layout *layout, const struct tsi_objects *obje
 }
 
 static struct box
-box_of(const struct tsi_layout *layout, const struct tsi_zarr_record *record)
+box_at(const struct tsi_layout *layout, const int64_t *start, const tess_shape *shape)
 {
     struct box box = {.layout = layout, .ndim = layout->shape.ndim, .total = 1};
     for (int a = 0; a < box.ndim; a++) {
-        const int64_t size = record->shape.size[a];
-        const int64_t last = record->start[a] + size - 1;
-        box.first[a] = tsi_layout_object_at(layout, a, record->start[a]).place;
+        const int64_t size = shape->size[a];
+        const int64_t last = start[a] + size - 1;
+        box.first[a] = tsi_layout_object_at(layout, a, start[a]).place;
         box.count[a] =
             size > 0 ? tsi_layout_object_at(layout, a, last).place - box.first[a] + 1 : 1;
         box.total *= box.count[a];
@@ -78,12 +81,18 @@ box_of(const struct tsi_layout *layout, const struct tsi_zarr_record *record)
     return box;
 }
 
+static struct box
+box_of(const struct tsi_layout *layout, const struct tsi_zarr_record *record)
+{
+    return box_at(layout, record->start, &record->shape);
+}
+
 static void
 key_of(const struct box *box, int64_t number, char key[TSI_LAYOUT_KEY_MAX])
 {
     int64_t place[TESS_NDIM_MAX] = {0};
     for (int a = box->ndim - 1; a >= 0; a--) {
-        // NOLINTNEXTLINE(clang-analyzer-core.DivideZero): box_of() makes each count at least 1
+        // NOLINTNEXTLINE(clang-analyzer-core.DivideZero): box_at() makes each count at least 1
         place[a] = box->first[a] + number % box->count[a];
         number /= box->count[a];
     }
@@ -139,6 +148,32 @@ find_folder(const struct box *box, char folder[TSI_LAYOUT_KEY_MAX])
     folder[length] = '\0';
 }
 
+// Ends what this host has cached of the file `key`, and of all names on the way to it.
+static void
+refresh_object(uint64_t since, int directory, const char *key)
+{
+    struct stat info;
+    const int file = tsi_shared_fs_open_since(since, directory, key, O_PATH, &info);
+    if (file >= 0) {
+        close(file);
+    }
+}
+
+// One object stands for all those in its directory.
+void
+tsi_receipts_refresh(const struct tsi_layout *layout, const int64_t *start, const tess_shape *shape,
+                     int directory)
+{
+    const struct box box = box_at(layout, start, shape);
+    const int64_t step = layout->has_slashes && box.ndim > 0 ? box.count[box.ndim - 1] : box.total;
+    const uint64_t since = tsi_shared_fs_now();
+    for (int64_t number = 0; number < box.total; number += step) {
+        char key[TSI_LAYOUT_KEY_MAX];
+        key_of(&box, number, key);
+        refresh_object(since, directory, key);
+    }
+}
+
 // Visits the objects of the box that exist. On a disk, a small region of a large array is cheap.
 static tess_status
 visit_objects(const struct box *box, const struct tsi_objects *objects, visit_object *visit,
@@ -151,9 +186,14 @@ visit_objects(const struct box *box, const struct tsi_objects *objects, visit_ob
         return tsi_survey_folder(objects, key, (struct tsi_surveyor){visit_listed, &listing},
                                  error);
     }
+    const bool is_shared = tsi_shared_fs_has_file(objects->root.descriptor, &objects->root.info);
+    const uint64_t since = tsi_shared_fs_now();
     for (int64_t number = 0; number < box->total; number++) {
         struct tsi_object_facts facts;
         key_of(box, number, key);
+        if (is_shared) {
+            refresh_object(since, objects->root.descriptor, key);
+        }
         if (tsi_survey_file(objects->root.descriptor, key, &facts)) {
             visit(context, number, &facts);
         }

@@ -13,6 +13,11 @@
 tess_status tsi_receipts_put(const struct tsi_layout *layout, const struct tsi_objects *objects,
                              const int64_t *place, uint64_t bytes, struct tsi_error *error);
 
+// Makes this host see the objects that other hosts have written for the elements of `shape` from
+// `start` on. `directory` is that of the array, on a shared file system.
+void tsi_receipts_refresh(const struct tsi_layout *layout, const int64_t *start,
+                          const tess_shape *shape, int directory);
+
 // In the other functions, `layout` has the place of the chunks and `record` describes the write.
 
 // The number of objects that the write has.

@@ -23,8 +23,8 @@
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
-#include "engine/base/clock.h"
 #include "engine/base/log.h"
+#include "engine/base/shared_fs.h"
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/npy/npy_file.h"
@@ -66,6 +66,58 @@ refuse_second_run(const struct tess_storing *storing, const char *what, struct t
                          what);
 }
 
+// Returns TESS_RUNNING if a run of that write is in progress.
+static tess_status
+lock_record(const struct tsi_objects *array, uint64_t id, struct tsi_file_lock *lock,
+            struct tsi_error *error)
+{
+    char key[TSI_ZARR_RECORD_KEY_MAX];
+    char path[TSI_PATH_MAX];
+    const tess_status status = tsi_survey_path(
+        array, tsi_zarr_record_key(key, TSI_ZARR_RECORD_UNFINISHED, id, ".json"), path, error);
+    return status == TESS_OK ? tsi_file_lock_existing(lock, path, error) : status;
+}
+
+// On NFS, a record that was removed keeps its folder from being removed until it is closed.
+static void
+unlock_record(const struct tsi_objects *array, struct tsi_file_lock *lock)
+{
+    char path[TSI_PATH_MAX];
+    const bool is_shared =
+        lock->file.is_open && tsi_shared_fs_has_file(lock->file.descriptor, &lock->file.info);
+    tsi_file_lock_give(lock);
+    if (is_shared && tsi_survey_path(array, TSI_ZARR_RECORD_UNFINISHED, path, NULL) == TESS_OK) {
+        (void)rmdir(path);
+    }
+}
+
+// Removes the record of another write. If its client was killed, its workers may still be alive.
+static tess_status
+remove_interrupted(const struct tsi_objects *array, const struct tsi_zarr_record *record,
+                   struct tsi_error *error)
+{
+    char path[TSI_PATH_MAX];
+    struct tsi_file_lock lock = {0};
+    struct tsi_disk_file directory = {0};
+    if (!tsi_backend_of(array->location)->has_files) {
+        return tsi_zarr_record_remove(array, record, error);
+    }
+    tess_status status = lock_record(array, record->id, &lock, error);
+    if (status == TESS_RUNNING) {
+        return tsi_error_set(error, TESS_EIO, "another writer is changing '/%s'", array->prefix);
+    }
+    status = status == TESS_OK ? tsi_survey_path(array, "", path, error) : status;
+    status = status == TESS_OK ? tsi_disk_open(array->access, path, &directory, error) : status;
+    status =
+        status == TESS_OK ? tsi_lease_close_fence(directory.descriptor, record->id, error) : status;
+    if (status == TESS_OK || status == TESS_RUNNING) {
+        status = tsi_zarr_record_remove(array, record, error);
+    }
+    tsi_disk_close(&directory);
+    unlock_record(array, &lock);
+    return status;
+}
+
 static tess_status
 take_over(struct tess_storing *storing, struct tsi_error *error)
 {
@@ -73,10 +125,9 @@ take_over(struct tess_storing *storing, struct tsi_error *error)
     struct tsi_resume *resume = &storing->resume;
     char key[TSI_ZARR_RECORD_KEY_MAX];
     if (is_on_disk(storing)) {
-        const tess_status status = tsi_hold_take(&resume->hold, &array, resume->key, false, error);
-        return status == TESS_EIO && resume->hold.file.is_open
-                   ? refuse_second_run(storing, "is in progress", error)
-                   : status;
+        const tess_status status = lock_record(&array, resume->record.id, &resume->lock, error);
+        return status == TESS_RUNNING ? refuse_second_run(storing, "is in progress", error)
+                                      : status;
     }
     const struct tsi_span run = {(const unsigned char *)&resume->run, sizeof resume->run};
     const tess_status status = draw(&resume->run, error);
@@ -121,13 +172,7 @@ discard_record(const struct tess_storing *storing, const struct tsi_zarr_record 
                struct tsi_error *error)
 {
     const struct tsi_objects array = tsi_storing_array(storing);
-    struct tsi_hold hold = {0};
-    char key[TSI_ZARR_RECORD_KEY_MAX];
-    tsi_zarr_record_key(key, TSI_ZARR_RECORD_UNFINISHED, record->id, ".json");
-    tess_status status =
-        is_on_disk(storing) ? tsi_hold_take(&hold, &array, key, false, error) : TESS_OK;
-    status = status == TESS_OK ? tsi_zarr_record_remove(&array, record, error) : status;
-    tsi_hold_give(&hold);
+    const tess_status status = remove_interrupted(&array, record, error);
     if (status == TESS_OK) {
         tsi_log(TSI_LOG_WARNING, "write rolled back", "an interrupted write to %s/%s is discarded",
                 storing->root, storing->name);
@@ -163,7 +208,8 @@ look_again(struct tess_storing *storing, struct tsi_error *error)
         resume->is_outdated
             ? TESS_OK
             : tsi_zarr_record_get(&array, finished_key(storing, key), &finished, error);
-    if (status == TESS_OK && (finished.id != 0 || resume->hold.is_missing)) {
+    if (status == TESS_OK &&
+        (finished.id != 0 || (is_on_disk(storing) && !resume->lock.file.is_open))) {
         status = refuse_second_run(storing, "has just finished", error);
     }
     status = status == TESS_OK ? tsi_resume_check_rivals(storing, error) : status;
@@ -176,6 +222,26 @@ look_again(struct tess_storing *storing, struct tsi_error *error)
     return status;
 }
 
+// Returns the time that a new file of the array gets, which on NFS is not that of this host; or 0.
+static int64_t
+read_clock_of_files(const struct tsi_objects *array)
+{
+    char name[TSI_PATH_MAX];
+    char path[TSI_PATH_MAX];
+    struct tsi_object_facts facts = {0};
+    if (tsi_disk_temporary(name, "", NULL) != TESS_OK ||
+        tsi_survey_path(array, name, path, NULL) != TESS_OK) {
+        return 0;
+    }
+    const int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (file >= 0) {
+        close(file);
+        (void)tsi_survey_file(AT_FDCWD, path, &facts);
+        (void)unlink(path);
+    }
+    return facts.modified_ns;
+}
+
 tess_status
 tsi_resume_start(struct tess_storing *storing, struct tsi_error *error)
 {
@@ -186,7 +252,6 @@ tsi_resume_start(struct tess_storing *storing, struct tsi_error *error)
     if (resume->expression == 0 || resume->stage == TSI_RESUME_FINISHED) {
         return TESS_OK;
     }
-    resume->begun_ns = (int64_t)tsi_clock_wall_ns();
     storing->entry->layout.write_id = resume->record.id;
     own_key(storing, ".json", resume->key);
     tess_status status =
@@ -194,6 +259,9 @@ tsi_resume_start(struct tess_storing *storing, struct tsi_error *error)
                  : TESS_OK;
     status = status == TESS_OK ? take_over(storing, error) : status;
     status = status == TESS_OK ? look_again(storing, error) : status;
+    if (status == TESS_OK && is_on_disk(storing) && !is_fresh) {
+        resume->begun_ns = read_clock_of_files(&array);
+    }
     if (status != TESS_OK || !is_fresh) {
         return status;
     }
@@ -256,7 +324,7 @@ remove_temporary(void *context, const struct tsi_object_facts *facts)
     char path[TSI_PATH_MAX];
     if (dot != NULL && strcmp(dot, TSI_DISK_TEMPORARY_END) == 0 &&
         (facts->key[0] == '.' || strstr(facts->key, "/.") != NULL) &&
-        facts->modified_ns < sweep->before_ns &&
+        facts->modified_ns <= sweep->before_ns && strcmp(facts->key, TSI_FILE_LOCK_OF_ARRAY) != 0 &&
         tsi_disk_join(path, sweep->path, facts->key, NULL) == TESS_OK) {
         (void)unlink(path);
     }
@@ -328,6 +396,25 @@ tsi_resume_put_finished(const struct tess_storing *storing, const char *name,
     return tsi_zarr_record_put(&array, finished_key(storing, key), &record, true, error);
 }
 
+// Removes the locks of killed writers.
+static void
+sweep_locks(const struct tsi_objects *array)
+{
+    char path[TSI_PATH_MAX];
+    struct tsi_disk_file directory = {0};
+    struct tsi_file_lock lock = {0};
+    if (tsi_survey_path(array, TSI_FILE_LOCK_OF_ARRAY, path, NULL) == TESS_OK &&
+        tsi_shared_fs_exists(AT_FDCWD, path)) {
+        (void)tsi_file_lock_make(&lock, path, false, NULL);
+        tsi_file_lock_give(&lock);
+    }
+    if (tsi_survey_path(array, "", path, NULL) == TESS_OK &&
+        tsi_disk_open(array->access, path, &directory, NULL) == TESS_OK) {
+        tsi_lease_break_all(directory.descriptor);
+    }
+    tsi_disk_close(&directory);
+}
+
 // Removes the temporary files of killed writers, unless they may be those of another write.
 static void
 sweep_in_place(const struct tess_storing *storing)
@@ -340,6 +427,7 @@ sweep_in_place(const struct tess_storing *storing)
          (records.count == 1 && records.items[0].id == storing->resume.record.id));
     if (is_alone) {
         sweep_up(&array, storing->resume.begun_ns);
+        sweep_locks(&array);
     }
     tsi_vec_fini(&records);
 }
@@ -353,15 +441,11 @@ remove_superseded(const struct tess_storing *storing)
     (void)tsi_zarr_record_list_unfinished(&array, &records, NULL);
     for (size_t i = 0; i < records.count; i++) {
         const struct tsi_zarr_record *record = &records.items[i];
-        struct tsi_hold hold = {0};
-        char key[TSI_ZARR_RECORD_KEY_MAX];
-        tsi_zarr_record_key(key, TSI_ZARR_RECORD_UNFINISHED, record->id, ".json");
         if (record->mode >= TESS_STORE_REGION &&
-            tsi_zarr_record_covers(&storing->resume.record, record) &&
-            (!record->is_resumable || tsi_hold_take(&hold, &array, key, false, NULL) == TESS_OK)) {
-            (void)tsi_zarr_record_remove(&array, record, NULL);
+            tsi_zarr_record_covers(&storing->resume.record, record)) {
+            (void)(record->is_resumable ? remove_interrupted
+                                        : tsi_zarr_record_remove)(&array, record, NULL);
         }
-        tsi_hold_give(&hold);
     }
     tsi_vec_fini(&records);
 }
@@ -405,7 +489,7 @@ tsi_resume_end(struct tess_storing *storing, struct tsi_error *error)
         remove_superseded(storing);
     }
     resume->has_ended = status == TESS_OK;
-    tsi_hold_give(&resume->hold);
+    unlock_record(&array, &resume->lock);
     return status;
 }
 
@@ -420,5 +504,5 @@ tsi_resume_release(struct tess_storing *storing)
     if (resume->key[0] != '\0' && resume->record.is_resumable && !resume->has_ended) {
         tsi_resume_forget_appends();
     }
-    tsi_hold_give(&resume->hold);
+    unlock_record(&array, &resume->lock);
 }

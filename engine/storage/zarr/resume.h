@@ -23,10 +23,10 @@ struct tsi_resume {
     enum tsi_resume_stage stage;
     bool is_outdated; // an earlier run has finished, but its result has been changed since
     bool has_ended;
-    int64_t begun_ns;
-    uint64_t run; // on a server, tells this run from others of the same write
+    int64_t begun_ns; // on a disk, by the clock of its files
+    uint64_t run;     // on a server, tells this run from others of the same write
     char key[TSI_ZARR_RECORD_KEY_MAX];
-    struct tsi_hold hold; // on a disk, of the record
+    struct tsi_file_lock lock; // on a disk, of the record
 };
 
 struct tess_storing;

@@ -5,11 +5,13 @@
 
 #include "engine/storage/zarr/storing.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/shared_fs.h"
 #include "engine/base/text.h"
 #include "engine/storage/backend/publish.h"
 #include "engine/storage/backend/zip.h"
@@ -22,7 +24,7 @@ static uint64_t
 mark_of(const char *path)
 {
     struct stat info;
-    return stat(path, &info) == 0 ? tsi_file_state_of(&info).mark : 0;
+    return tsi_shared_fs_stat(AT_FDCWD, path, &info, 0) == 0 ? tsi_file_state_of(&info).mark : 0;
 }
 
 static tess_status
@@ -92,7 +94,7 @@ open_on_disk(struct tess_storing *storing, bool makes, struct tsi_error *error)
 {
     const char *dot = strrchr(storing->root, '.');
     struct stat info;
-    const bool is_there = stat(storing->root, &info) == 0;
+    const bool is_there = tsi_shared_fs_stat(AT_FDCWD, storing->root, &info, 0) == 0;
     if (dot != NULL && strcmp(dot, ".zip") == 0 && !(is_there && S_ISDIR(info.st_mode))) {
         return stand_in_for_zip(storing, error);
     }
@@ -159,7 +161,7 @@ check_directory(struct tess_storing *storing, struct tsi_error *error)
     char path[TSI_PATH_MAX];
     struct stat info;
     tess_status status = tsi_disk_join(path, storing->root, storing->name, error);
-    if (status == TESS_OK && lstat(path, &info) != 0) {
+    if (status == TESS_OK && tsi_shared_fs_stat(AT_FDCWD, path, &info, AT_SYMLINK_NOFOLLOW) != 0) {
         storing->has_made_path = true;
         status = tsi_disk_make(path, storing->location.is_durable, error);
     }
@@ -196,7 +198,7 @@ find_staged(const struct tess_storing *storing, const char *path, struct tsi_err
 {
     char sibling[TSI_PATH_MAX];
     const tess_status status = tsi_resume_sibling(storing, sibling, error);
-    return status == TESS_OK && access(path, F_OK) != 0 && rename(sibling, path) != 0
+    return status == TESS_OK && !tsi_shared_fs_exists(AT_FDCWD, path) && rename(sibling, path) != 0
                ? tsi_npy_file_failed(error, "find", path)
                : status;
 }
@@ -363,20 +365,6 @@ take_array(struct tess_storing *storing, const char *attributes, struct tsi_erro
     return status == TESS_OK ? parse_node(storing, error) : status;
 }
 
-// A zip file is unpacked under a new name, so no worker can have a copy of that directory.
-static tess_status
-place_change(struct tess_storing *storing, struct tsi_error *error)
-{
-    struct tsi_location *location = &storing->entry->layout.location;
-    const tess_status status =
-        tsi_zarr_place(&storing->objects, storing->name, storing->entry, error);
-    if (status != TESS_OK || tsi_backend_of(location)->is_remote || storing->zip[0] != '\0' ||
-        storing->resume.stage >= TSI_RESUME_WRITTEN) {
-        return status;
-    }
-    return tsi_disk_mark(location->path, &location->state, storing->marker, error);
-}
-
 // An append that earlier runs have committed lies inside of the array by now.
 static tess_status
 resume_change(struct tess_storing *storing, const tess_shape *shape,
@@ -427,7 +415,9 @@ prepare_change(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
                      ? resume_change(storing, &draft->shape, options, error)
                      : tsi_resume_mark(storing, &draft->shape, error);
     }
-    return status == TESS_OK ? place_change(storing, error) : status;
+    return status == TESS_OK
+               ? tsi_zarr_place(&storing->objects, storing->name, storing->entry, error)
+               : status;
 }
 
 tess_status
@@ -439,8 +429,10 @@ tsi_storing_prepare(struct tess_storing *storing, const struct tsi_zarr_draft *d
         return tsi_entry_no_memory(error);
     }
     storing->entry->layout.keeps_fill = options->keep_fill;
-    return (storing->mode <= TESS_STORE_REPLACE ? prepare_new : prepare_change)(storing, draft,
-                                                                                options, error);
+    storing->written = draft->shape;
+    const tess_status status = (storing->mode <= TESS_STORE_REPLACE ? prepare_new : prepare_change)(
+        storing, draft, options, error);
+    return status == TESS_OK ? tsi_storing_open_fence(storing, error) : status;
 }
 
 tess_status

@@ -14,13 +14,16 @@ struct tess_storing {
     char name[TSI_PATH_MAX];
     struct tsi_location location;
     struct tsi_objects objects;
-    char zip[TSI_PATH_MAX];     // the file that `root` stands in for, or ""
-    uint64_t zip_mark;          // of its state at the beginning; 0: there was none
-    char path[TSI_PATH_MAX];    // of a new array's directory
-    char fresh[TSI_PATH_MAX];   // the name under which chunks wait for the commit, or ""
-    char scratch[TSI_PATH_MAX]; // on a disk, its path; it is removed at the end
-    char marker[TSI_PATH_MAX];  // in the directory of an array that is written into, or ""
-    bool keeps_scratch;         // on a server, `fresh` is the only complete array
+    char zip[TSI_PATH_MAX];      // the file that `root` stands in for, or ""
+    uint64_t zip_mark;           // of its state at the beginning; 0: there was none
+    char path[TSI_PATH_MAX];     // of a new array's directory
+    char fresh[TSI_PATH_MAX];    // the name under which chunks wait for the commit, or ""
+    char scratch[TSI_PATH_MAX];  // on a disk, its path; it is removed at the end
+    bool has_workers;            // other processes run the tasks; set before the write is prepared
+    uint64_t fence;              // its number while it is open, or 0
+    struct tsi_disk_file fenced; // the directory that has the fence
+    tess_shape written;          // the shape of what tasks write
+    bool keeps_scratch;          // on a server, `fresh` is the only complete array
     bool has_made_root;
     bool has_made_path;
     pid_t pid;
@@ -55,6 +58,14 @@ tess_status tsi_storing_open(struct tess_storing *storing, const char *location,
 // write is resumable if `resume.expression` is set.
 tess_status tsi_storing_prepare(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
                                 const tess_store_options *options, struct tsi_error *error);
+
+// Makes the fence (backend/fence.h) in the place where the chunks go, if the write needs one. Of
+// storing_fence.c, as the next one.
+tess_status tsi_storing_open_fence(struct tess_storing *storing, struct tsi_error *error);
+
+// The first step after the tasks, whether or not they have succeeded. Afterwards no task can change
+// the store, and this host sees what they have written. It does nothing the second time.
+tess_status tsi_storing_close_fence(struct tess_storing *storing, struct tsi_error *error);
 
 // The last step before the tasks: makes the groups above a new array.
 tess_status tsi_storing_start(struct tess_storing *storing, struct tsi_error *error);

@@ -14,9 +14,11 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
+#include "engine/base/checksum.h"
+#include "engine/base/log.h"
+#include "engine/base/shared_fs.h"
 #include "engine/storage/backend/publish.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/backend/zip.h"
@@ -25,10 +27,6 @@
 #include "engine/storage/zarr/zarr_edges.h"
 
 #define CLEANUP_ATTEMPTS 3
-
-// A directory that stays locked for so many pauses is locked by another program, such as flock(1).
-#define LOCK_PAUSES 5000
-#define LOCK_PAUSE_US 1000
 
 // Reads what has the name by now into `old`, and fails if it may not be replaced.
 static tess_status
@@ -65,7 +63,7 @@ move_chunks(const struct tess_storing *storing, const struct tsi_disk_file *dire
     for (size_t i = 0; i < names.list.count && status == TESS_OK; i++) {
         char from[TSI_PATH_MAX];
         status = tsi_disk_join(from, storing->scratch, names.list.items[i], error);
-        if (status == TESS_OK &&
+        if (status == TESS_OK && !tsi_tree_is_deleted(names.list.items[i]) &&
             renameat(AT_FDCWD, from, directory->descriptor, names.list.items[i]) != 0) {
             status = tsi_npy_file_failed(error, "move", from);
         }
@@ -81,17 +79,19 @@ move_chunks(const struct tess_storing *storing, const struct tsi_disk_file *dire
 static tess_status
 create_on_disk(struct tess_storing *storing, struct tsi_error *error)
 {
+    char path[TSI_PATH_MAX];
+    struct tsi_file_lock lock = {0};
     struct tsi_disk_file directory;
     tess_status status = tsi_disk_open((struct tsi_access){0}, storing->path, &directory, error);
     if (status != TESS_OK) {
         return status;
     }
-    for (int i = 0; i < LOCK_PAUSES && flock(directory.descriptor, LOCK_EX | LOCK_NB) != 0 &&
-                    errno == EWOULDBLOCK;
-         i++) {
-        usleep(LOCK_PAUSE_US);
+    status = tsi_disk_join(path, storing->path, TSI_FILE_LOCK_OF_ARRAY, error);
+    status = status == TESS_OK ? tsi_file_lock_make(&lock, path, true, error) : status;
+    if (status == TESS_RUNNING) {
+        status = tsi_error_set(error, TESS_EIO, "another writer is making '/%s'", storing->name);
     }
-    status = look_again(storing, error);
+    status = status == TESS_OK ? look_again(storing, error) : status;
     // An earlier run of a resumed write has made room, and may have moved some of its chunks.
     if (status == TESS_OK && storing->resume.stage != TSI_RESUME_WRITTEN) {
         status = tsi_zarr_make_room(storing->path, &storing->node, true, error);
@@ -100,7 +100,7 @@ create_on_disk(struct tess_storing *storing, struct tsi_error *error)
     status = status == TESS_OK
                  ? tsi_zarr_put(&storing->objects, storing->name, &storing->node, NULL, error)
                  : status;
-    (void)flock(directory.descriptor, LOCK_UN);
+    tsi_file_lock_give(&lock);
     tsi_disk_close(&directory);
     return status;
 }
@@ -154,8 +154,12 @@ exchange(struct tess_storing *storing, struct tsi_error *error)
     storing->was_exchanged = status == TESS_OK;
     if (status != TESS_OK) {
         (void)tsi_zarr_announce(objects, storing->name, storing->node.format, false, NULL);
+        return status;
     }
-    return status;
+    // On NFS an open record would keep the old directory alive, where other hosts still find it.
+    tsi_file_lock_give(&storing->resume.lock);
+    tsi_tree_remove(storing->scratch);
+    return TESS_OK;
 }
 
 tess_status
@@ -253,26 +257,36 @@ commit_change(struct tess_storing *storing, struct tsi_error *error)
     return status == TESS_OK ? put_held(storing, error) : status;
 }
 
+// Locks a file beside the zip file, which itself is about to be replaced.
+static tess_status
+lock_zip(const char *zip, struct tsi_file_lock *lock, struct tsi_error *error)
+{
+    const char *name = strrchr(zip, '/') + 1;
+    char own[TSI_FENCE_NAME_MAX];
+    char path[TSI_PATH_MAX + TSI_FENCE_NAME_MAX];
+    snprintf(path, sizeof path, "%.*s%s", (int)(name - zip), zip,
+             tsi_fence_name(own, tsi_checksum(name, strlen(name))));
+    return tsi_file_lock_make(lock, path, true, error);
+}
+
 static tess_status
 replace_zip(struct tess_storing *storing, const char *packed, struct tsi_error *error)
 {
-    const struct tsi_location location = {.backend = TSI_BACKEND_DIRECTORY};
-    const struct tsi_objects here = {
-        .location = &location, .prefix = "", .root = {.descriptor = AT_FDCWD}};
-    struct tsi_hold hold = {0};
-    tess_status status = tsi_hold_take(&hold, &here, storing->zip, true, error);
-    if (status == TESS_OK &&
-        (hold.is_missing ? 0 : tsi_disk_state(&hold.file).mark) != storing->zip_mark) {
+    struct tsi_file_lock lock = {0};
+    struct stat info;
+    tess_status status = lock_zip(storing->zip, &lock, error);
+    const bool exists = tsi_shared_fs_stat(AT_FDCWD, storing->zip, &info, 0) == 0;
+    if (status == TESS_OK && (exists ? tsi_file_state_of(&info).mark : 0) != storing->zip_mark) {
         status = TESS_RUNNING;
     }
-    if (status == TESS_OK && !hold.is_missing) {
-        const struct tsi_publication publication = {
-            AT_FDCWD, packed, storing->zip, storing->location.is_durable, &hold.file.descriptor};
+    if (status == TESS_OK && exists) {
+        const struct tsi_publication publication = {AT_FDCWD, packed, storing->zip,
+                                                    storing->location.is_durable};
         status = tsi_publish(&publication, error);
     } else if (status == TESS_OK && !tsi_disk_rename(AT_FDCWD, packed, storing->zip, false)) {
         status = errno == EEXIST ? TESS_RUNNING : tsi_npy_file_failed(error, "write", storing->zip);
     }
-    tsi_hold_give(&hold);
+    tsi_file_lock_give(&lock);
     return status == TESS_RUNNING
                ? tsi_error_set(error, TESS_EIO, "another has written %s meanwhile", storing->zip)
                : status;
@@ -300,7 +314,8 @@ tsi_storing_commit(struct tess_storing *storing, struct tsi_error *error)
         return tsi_error_set(error, TESS_EINVAL, "it was committed before");
     }
     storing->is_committed = true;
-    if (storing->entry != NULL) {
+    status = tsi_storing_close_fence(storing, error);
+    if (status == TESS_OK && storing->entry != NULL) {
         const bool is_published = storing->resume.stage > TSI_RESUME_WRITTEN;
         status = is_published ? TESS_OK : (is_new ? commit_new : commit_change)(storing, error);
         tsi_hold_give(&storing->hold);
@@ -318,6 +333,10 @@ static void
 tidy_up(struct tess_storing *storing)
 {
     const bool is_resumable = storing->resume.expression != 0;
+    struct tsi_error error;
+    if (tsi_storing_close_fence(storing, &error) != TESS_OK && error.status != TESS_EFORMAT) {
+        tsi_log(TSI_LOG_WARNING, "write not closed", "%s: %s", storing->root, error.text);
+    }
     tsi_hold_give(&storing->hold);
     tsi_resume_release(storing);
     if (tsi_backend_of(&storing->location)->is_remote) {
@@ -332,9 +351,6 @@ tidy_up(struct tess_storing *storing)
     }
     if (storing->scratch[0] != '\0' && !is_resumable) {
         tsi_tree_remove(storing->scratch);
-    }
-    if (storing->marker[0] != '\0') {
-        (void)unlink(storing->marker);
     }
     if (storing->has_made_path) {
         (void)rmdir(storing->path);
@@ -356,8 +372,9 @@ tess_storing_free(tess_storing *storing)
     if (storing->pid == getpid()) {
         tidy_up(storing);
     }
-    tsi_disk_close(&storing->hold.file);
-    tsi_disk_close(&storing->resume.hold.file);
+    tsi_disk_close(&storing->fenced);
+    tsi_disk_close(&storing->hold.lock.file);
+    tsi_disk_close(&storing->resume.lock.file);
     tsi_objects_close(&storing->objects);
     tsi_zarr_node_fini(&storing->old);
     tsi_zarr_node_fini(&storing->node);

@@ -65,7 +65,8 @@ static bool
 is_litter(const char *name)
 {
     const char *dot = strrchr(name, '.');
-    return strcmp(name, ".DS_Store") == 0 || strcmp(name, TSI_ZARR_RECORD_UNFINISHED) == 0 ||
+    return strcmp(name, ".DS_Store") == 0 || tsi_tree_is_deleted(name) ||
+           strcmp(name, TSI_ZARR_RECORD_UNFINISHED) == 0 ||
            strcmp(name, TSI_ZARR_RECORD_FINISHED) == 0 ||
            strcmp(name, TSI_ZARR_RECORD_READS) == 0 ||
            (dot != NULL && strcmp(dot, TSI_DISK_TEMPORARY_END) == 0);

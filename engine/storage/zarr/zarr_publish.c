@@ -12,7 +12,7 @@
 // Links may make a ring of directories.
 #define DEPTH_MAX 32
 
-// Does nothing without a document. It is written by `hold` if that is the hold of `key`.
+// Does nothing without a document. `hold` is NULL, or that of a document of the same node.
 static tess_status
 put_document(const struct tsi_objects *objects, const char *name, const char *key,
              const json_t *document, struct tsi_hold *hold, struct tsi_error *error)
@@ -25,10 +25,11 @@ put_document(const struct tsi_objects *objects, const char *name, const char *ke
     const char *text = tsi_json_print(&arena, document);
     inside.prefix = name;
     const struct tsi_span content = {(const unsigned char *)text, text != NULL ? strlen(text) : 0};
-    const tess_status status = text == NULL ? tsi_entry_no_memory(error)
-                               : hold != NULL && strcmp(hold->key, key) == 0
+    const tess_status status = text == NULL   ? tsi_entry_no_memory(error)
+                               : hold == NULL ? tsi_objects_put(&inside, key, content, "", error)
+                               : strcmp(hold->key, key) == 0
                                    ? tsi_hold_put(hold, content, error)
-                                   : tsi_objects_put(&inside, key, content, "", error);
+                                   : tsi_hold_put_beside(hold, key, content, error);
     tsi_arena_fini(&arena);
     return status;
 }
@@ -82,7 +83,7 @@ tsi_zarr_put(const struct tsi_objects *objects, const char *name, const struct t
              struct tsi_hold *hold, struct tsi_error *error)
 {
     const tess_status status =
-        put_document(objects, name, ".zattrs", node->attributes, NULL, error);
+        put_document(objects, name, ".zattrs", node->attributes, hold, error);
     return status == TESS_OK ? put_document(objects, name, tsi_zarr_document_key(node),
                                             node->document, hold, error)
                              : status;
@@ -101,7 +102,7 @@ struct change {
     const char *attributes; // the group's new ones, or NULL
 };
 
-// The .zgroup of format 2 is never written again, so a lock on it lasts.
+// In format 2 on a disk, the hold of .zgroup stands for all documents of the group.
 static tess_status
 put_changed(const struct change *change, const struct tsi_zarr_node *group, struct tsi_hold *hold,
             struct tsi_error *error)
@@ -113,7 +114,7 @@ put_changed(const struct change *change, const struct tsi_zarr_node *group, stru
     tess_status status =
         tsi_zarr_consolidated(group) != NULL ? set_lines(group, "", group, error) : TESS_OK;
     if (status == TESS_OK && change->attributes != NULL) {
-        status = put_document(objects, change->group, ".zattrs", group->attributes, NULL, error);
+        status = put_document(objects, change->group, ".zattrs", group->attributes, hold, error);
     }
     return status == TESS_OK
                ? put_document(objects, change->group, ".zmetadata", group->summary, hold, error)
