@@ -167,8 +167,8 @@ remember_links(const char *typed, int depth)
     return is_done;
 }
 
-bool
-tsi_origin_resolve(const char *path, char out[TSI_PATH_MAX])
+static bool
+resolve(const char *path, bool is_typed, char out[TSI_PATH_MAX])
 {
     char typed[TSI_PATH_MAX];
     if (!tsi_file_name_absolute(path, typed)) {
@@ -178,7 +178,19 @@ tsi_origin_resolve(const char *path, char out[TSI_PATH_MAX])
     if (realpath(typed, out) == NULL) {
         return false;
     }
-    return strcmp(typed, out) == 0 ? remember_plain(out) : remember_links(typed, 0);
+    return strcmp(typed, out) != 0 ? remember_links(typed, 0) : !is_typed || remember_plain(out);
+}
+
+bool
+tsi_origin_resolve(const char *path, char out[TSI_PATH_MAX])
+{
+    return resolve(path, true, out);
+}
+
+bool
+tsi_origin_resolve_member(const char *path, char out[TSI_PATH_MAX])
+{
+    return resolve(path, false, out);
 }
 
 static uint64_t clock_id = 1;

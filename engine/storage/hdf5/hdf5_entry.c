@@ -213,7 +213,7 @@ find_home(hid_t dataset, struct tsi_entry *entry, struct tsi_disk_file *file,
         return entry->layout.name != NULL ? TESS_OK : tsi_entry_no_memory(error);
     }
     if (tsi_hdf5.H5Fget_name(dataset, name, sizeof name) <= 0 ||
-        !tsi_origin_resolve(name, resolved) ||
+        !tsi_origin_resolve_member(name, resolved) ||
         !find_name(dataset, strcmp(resolved, entry->layout.location.path) != 0, name)) {
         return tsi_hdf5_fail(error);
     }
