@@ -91,7 +91,7 @@ endfunction()
 set(own_programs
     api_test_forked api_test_lifetime api_test_memory api_test_save api_test_steady
     unit_test_codegen unit_test_cores_steady unit_test_journal_file unit_test_npy_pairs
-    unit_test_npy_write unit_test_slab)
+    unit_test_npy_write unit_test_shared_fs unit_test_slab)
 
 # A file of Criterion tests. Its entry selects the suites of the file, so no other file of the
 # folder may use their names.

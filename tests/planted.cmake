@@ -32,6 +32,9 @@ endforeach()
 
 tess_plant(unit_test_slab named_files.c open)
 
+# The caches of an NFS client.
+tess_plant(unit_test_shared_fs cached_fs.c open openat stat fstat fstatat statx fstatfs readlinkat)
+
 target_sources(unit_test_journal_file PRIVATE
     ${PROJECT_SOURCE_DIR}/scheduler/daemon/journal_file.c)
 

@@ -13,9 +13,8 @@
 // field for that host, so a hash of it replaces the bits of `seen_ns` that are finer than a tick.
 // The states of earlier releases therefore count as those of another host.
 //
-// The times of a file on a shared file system come from the server's clock, so they are only
-// compared with each other. If the observer saw the file there, `seen_ns` has its sign bit set, and
-// no file predates it.
+// The two highest bits of `seen_ns` say whether the observer saw the file on a shared file system.
+// Its times then come from the server's clock, and are only compared with each other.
 
 #include "engine/base/file_state.h"
 
@@ -32,6 +31,8 @@
 #define MIDDLE_BITS (~(CONTENT_BITS | STATUS_BITS))
 #define STATUS_PRIME 1021
 #define HOST_BITS INT64_C(0xFFFFF)
+#define SHARED_BIT INT64_MIN
+#define RENUMBERING_BIT (INT64_C(1) << 62)
 
 static int64_t host; // within HOST_BITS; 0 if it is not known
 
@@ -107,7 +108,9 @@ struct tsi_file_state
 tsi_file_state_on(const struct stat *info, enum tsi_fs_kind kind)
 {
     struct tsi_file_state state = tsi_file_state_of(info);
-    state.seen_ns |= kind == TSI_FS_SHARED ? INT64_MIN : 0;
+    state.seen_ns |= kind == TSI_FS_SHARED        ? SHARED_BIT
+                     : kind == TSI_FS_RENUMBERING ? RENUMBERING_BIT
+                                                  : 0;
     return state;
 }
 
@@ -151,13 +154,15 @@ was_moved(const char *path, int64_t since_ns)
     return false;
 }
 
-// When `then` was observed, by the clock of this host.
+// When `then` was observed, by the clock of this host. No file predates one that all hosts share.
 static int64_t
 seen_here_ns(const struct tsi_file_state *then, int64_t lead_ns)
 {
     int64_t sum = 0;
-    return then->seen_ns < 0 || __builtin_add_overflow(then->seen_ns, lead_ns, &sum) ? INT64_MIN
-                                                                                     : sum;
+    return (then->seen_ns & SHARED_BIT) != 0 ||
+                   __builtin_add_overflow(then->seen_ns & ~RENUMBERING_BIT, lead_ns, &sum)
+               ? INT64_MIN
+               : sum;
 }
 
 bool
@@ -185,12 +190,17 @@ tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now
     if (tsi_file_state_is_same(then, now) || lacks_only_birth(then, now)) {
         return true;
     }
-    if (place.kind != TSI_FS_LOCAL) {
-        return place.kind == TSI_FS_RENUMBERING && ((then->mark ^ mark_of(now)) & MIDDLE_BITS) == 0;
+    if (place.kind == TSI_FS_RENUMBERING) {
+        const bool has_same_times = ((then->mark ^ mark_of(now)) & MIDDLE_BITS) == 0;
+        if (has_same_times || (then->seen_ns & RENUMBERING_BIT) != 0) {
+            return has_same_times;
+        }
     }
     if (this_host() != 0 && (then->seen_ns & HOST_BITS) == this_host()) {
         return false;
     }
-    return tsi_file_state_predates(then, now, place.lead_ns) &&
-           !was_moved(place.path, seen_here_ns(then, place.lead_ns));
+    // If only this host has the file from a server, the observer may be that server.
+    const int64_t lead_ns = place.kind == TSI_FS_LOCAL ? place.lead_ns : 0;
+    return tsi_file_state_predates(then, now, lead_ns) &&
+           !was_moved(place.path, seen_here_ns(then, lead_ns));
 }

@@ -49,10 +49,10 @@ struct tsi_file_place {
 
 // Like tsi_file_state_is_same(), but `then` may come from another host.
 //
-// If both hosts have the file on a disk of their own, it may be a copy, with another inode and
-// other times. It is accepted unless it was changed since then, or a directory on its path has been
-// renamed into place. The caller compares the fingerprint. On a shared file system it must be the
-// same file, which is recognized by its size and times if inodes are renumbered.
+// If that host saw the file on a shared file system, it must be the same file, which is recognized
+// by its size and times if inodes are renumbered. Otherwise it may be a copy, with another inode
+// and other times. That is accepted unless it was changed since then, or a directory on its path
+// has been renamed into place. The caller compares the fingerprint.
 bool tsi_file_state_is_copy(const struct tsi_file_state *then, const struct stat *now,
                             struct tsi_file_place place);
 

@@ -167,6 +167,18 @@ remember_links(const char *typed, int depth)
     return is_done;
 }
 
+// Other libraries make a relative path absolute by getcwd(), which drops the links through which
+// the user has entered the working directory.
+static bool
+remember_working_directory(const char *path)
+{
+    char resolved[TSI_PATH_MAX];
+    char typed[TSI_PATH_MAX];
+    return getcwd(resolved, sizeof resolved) == NULL || find_rest(path, resolved) == NULL ||
+           !tsi_file_name_absolute(".", typed) || strcmp(typed, resolved) == 0 ||
+           remember_links(typed, 0);
+}
+
 static bool
 resolve(const char *path, bool is_typed, char out[TSI_PATH_MAX])
 {
@@ -178,7 +190,10 @@ resolve(const char *path, bool is_typed, char out[TSI_PATH_MAX])
     if (realpath(typed, out) == NULL) {
         return false;
     }
-    return strcmp(typed, out) != 0 ? remember_links(typed, 0) : !is_typed || remember_plain(out);
+    if (strcmp(typed, out) != 0) {
+        return remember_links(typed, 0);
+    }
+    return !is_typed || (remember_working_directory(out) && remember_plain(out));
 }
 
 bool

@@ -21,4 +21,12 @@ for seconds in -60, 60:
         time.sleep(2)
         on("host2", f"cp {shared}/twos.npy {path}")
         check(f"{seconds:+} s, edited", True, "changed" in str(outcome(x.max().compute)))
+
+# The client has a copy of its own, as a laptop does, and the worker has the file from the server.
+on("host1", f"mkdir /tmp/laptop && cp {shared}/ones.npy /tmp/laptop")
+on("host2", f"ln -s {shared} /tmp/laptop")
+with cluster("host2"):
+    check(
+        "a laptop's copy", 1.0, outcome(lambda: float(da.from_npy("/tmp/laptop/ones.npy").mean()))
+    )
 finish()

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Runs the package of a build tree on three hosts that share NFS 3 and 4.2 (scripts/nfs-hosts.sh).
-# It needs root, and takes all scenarios of this folder unless some are named:
+# It needs root and the baseline kernels, which a native build lacks. It takes all scenarios of this
+# folder unless some are named:
 #
 #   run.sh [-t SECONDS] BUILD-DIRECTORY [SCENARIO]...
 

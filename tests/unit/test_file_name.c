@@ -57,3 +57,32 @@ Test(file_name, a_name_is_seen_from_its_directory)
     cr_assert(!tsi_file_name_is_free(directory, "name"));
     close(directory);
 }
+
+static void
+expect_absolute(const char *given, const char *below_folder)
+{
+    char whole[TSI_PATH_MAX];
+    char expected[TSI_PATH_MAX];
+    snprintf(expected, sizeof expected, "%s%s", folder, below_folder);
+    cr_assert(tsi_file_name_absolute(given, whole), "%s", given);
+    cr_assert_str_eq(whole, expected);
+}
+
+Test(file_name, an_absolute_name_keeps_its_links)
+{
+    char whole[TSI_PATH_MAX];
+    cr_assert(chdir(folder) == 0 && mkdir("disk", 0700) == 0 && mkdir("disk/home", 0700) == 0);
+    cr_assert(mkdir("disk/home/sub", 0700) == 0 && symlink("disk/home", path) == 0);
+    expect_absolute("./name//new/", "/name/new");
+    expect_absolute("name/sub/../new", "/name/new");
+    expect_absolute("name/../new", "/disk/new");
+    cr_assert_not(tsi_file_name_absolute("absent/../new", whole));
+
+    cr_assert(chdir("name/sub") == 0 && setenv("PWD", path, 1) == 0);
+    expect_absolute("new", "/name/sub/new");
+    expect_absolute("../../new", "/disk/new");
+    cr_assert_eq(setenv("PWD", "/", 1), 0);
+    expect_absolute("new", "/disk/home/sub/new");
+    cr_assert(chdir(folder) == 0 && rmdir("disk/home/sub") == 0 && rmdir("disk/home") == 0);
+    cr_assert(rmdir("disk") == 0 && unlink(path) == 0);
+}

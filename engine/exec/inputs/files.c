@@ -382,7 +382,7 @@ tsi_files_acquire(struct tsi_files *files, const struct tsi_origin *origin,
     const struct tsi_file_place place = {
         name, tsi_shared_fs_kind_of_path(AT_FDCWD, name, &wanted.now), origin->lead_ns};
     wanted.is_shared = place.kind != TSI_FS_LOCAL;
-    if (files->are_own && !wanted.is_shared
+    if (files->are_own && place.kind != TSI_FS_RENUMBERING
             ? !tsi_file_state_is_same(&op->file.state, &wanted.now)
             : !tsi_file_state_is_copy(&op->file.state, &wanted.now, place)) {
         return fail_changed(name, error);

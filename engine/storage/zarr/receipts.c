@@ -153,10 +153,7 @@ static void
 refresh_object(uint64_t since, int directory, const char *key)
 {
     struct stat info;
-    const int file = tsi_shared_fs_open_since(since, directory, key, O_PATH, &info);
-    if (file >= 0) {
-        close(file);
-    }
+    (void)tsi_shared_fs_stat_since(since, directory, key, &info);
 }
 
 // One object stands for all those in its directory.

@@ -137,7 +137,7 @@ def test_a_page_that_cannot_be_as_asked_is_an_error(cluster, tmp_path):
         assert "in use" in daemons.run("tessera-scheduler", "--dashboard-address", taken).stderr
         token.write_text("short\n")
         assert daemons.run("tessera-scheduler", "--dashboard-token-file", token).returncode == 1
-        token.write_text("a-token-that-is-long-enough\n")
+        token.write_bytes(b"a-token-that-is-long-enough\r\n")
         daemons.scheduler("--dashboard-token-file", token)
         assert daemons.status()["page"].endswith("/a-token-that-is-long-enough/")
 
