@@ -12,6 +12,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/storage/backend/hold.h"
+#include "engine/storage/backend/server_fence.h"
 #include "engine/storage/codec/irregular.h"
 #include "engine/storage/layout.h"
 #include "engine/storage/parallel_io.h"
@@ -328,6 +329,15 @@ merge_object(struct writer *writer, const struct tsi_objects *objects,
     return status;
 }
 
+static tess_status
+put_object(const struct tsi_objects *objects, const char *key, struct tsi_span object,
+           struct tsi_error *error)
+{
+    return objects->location->fence != 0 && tsi_backend_of(objects->location)->is_remote
+               ? tsi_server_fence_put(objects, key, object, error)
+               : tsi_objects_put(objects, key, object, "", error);
+}
+
 // An object at the array's end is merged too, since the array may have grown by now.
 static tess_status
 write_object(struct writer *writer, const struct tsi_objects *objects,
@@ -345,8 +355,7 @@ write_object(struct writer *writer, const struct tsi_objects *objects,
         writer->old = (struct tsi_span){0};
         writer->keeps_fill = layout->keeps_fill;
         status = make_object(writer, walk, key, &object);
-        status =
-            status == TESS_OK ? tsi_objects_put(objects, key, object, "", writer->error) : status;
+        status = status == TESS_OK ? put_object(objects, key, object, writer->error) : status;
     }
     *bytes += object.bytes;
     return status == TESS_OK && layout->write_id != 0

@@ -47,7 +47,7 @@ struct tsi_location {
     const char *path;                // absolute, or a URL without a trailing slash
     struct tsi_file_state state;     // of a local backend
     struct tsi_bucket_choice choice; // of a remote one
-    uint64_t fence;                  // through which tasks must write (fence.h), or 0
+    uint64_t fence; // through which tasks must write (fence.h, server_fence.h), or 0
     bool is_durable;
     bool is_anonymous;
     bool forbidden_is_missing;
@@ -90,6 +90,7 @@ struct tsi_objects {
     struct tsi_disk_file root; // of a local backend
     struct tsi_zip *zip;
     struct tsi_witness_dates *dates; // NULL, or updated by each get of a remote backend
+    bool may_ignore_condition;       // so a conditional write may be a multipart upload
 };
 
 typedef tess_status tsi_backend_visit(void *context, const struct tsi_names *keys,

@@ -21,6 +21,7 @@
 #include "engine/base/shared_fs.h"
 #include "engine/storage/backend/conditions.h"
 #include "engine/storage/backend/disk_write.h"
+#include "engine/storage/backend/server_fence.h"
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/lock.h"
 
@@ -201,8 +202,11 @@ tsi_hold_put(struct tsi_hold *hold, struct tsi_span content, struct tsi_error *e
         // A server that refuses the tag which it goes on giving cannot compare tags.
         tag = strcmp(hold->tag, hold->refused_tag) != 0 && content.data != NULL ? hold->tag : "";
         memcpy(hold->refused_tag, hold->tag, sizeof hold->tag);
-        if (content.data != NULL) {
-            return tsi_conditions_put(&hold->objects, hold->key, content, tag, error);
+        const tess_status status = tsi_server_fence_check(&hold->objects, error);
+        if (status != TESS_OK || content.data != NULL) {
+            return status == TESS_OK
+                       ? tsi_conditions_put(&hold->objects, hold->key, content, tag, error)
+                       : status;
         }
     }
     return put_under_hold(hold, hold->key, content, tag, error);

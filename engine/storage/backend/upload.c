@@ -200,8 +200,8 @@ choose_parts(struct upload *upload)
     const struct tsi_aws_transfer *given = &server.transfer;
     const uint64_t threshold =
         given->threshold_bytes > 0 ? given->threshold_bytes : THRESHOLD_BYTES;
-    if (status == TESS_OK &&
-        (bytes > REQUEST_BYTES_MAX || (upload->tag == NULL && bytes >= threshold))) {
+    const bool may_split = upload->tag == NULL || upload->objects->may_ignore_condition;
+    if (status == TESS_OK && (bytes > REQUEST_BYTES_MAX || (may_split && bytes >= threshold))) {
         const uint64_t least =
             tsi_number_larger_u64(TSI_OBJECTS_PART_BYTES_MIN, (bytes + PARTS_MAX - 1) / PARTS_MAX);
         upload->part_bytes = tsi_number_smaller_u64(

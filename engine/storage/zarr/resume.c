@@ -25,6 +25,7 @@
 #include "engine/base/checksum.h"
 #include "engine/base/log.h"
 #include "engine/base/shared_fs.h"
+#include "engine/storage/backend/server_fence.h"
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/backend/tree.h"
 #include "engine/storage/npy/npy_file.h"
@@ -100,7 +101,8 @@ remove_interrupted(const struct tsi_objects *array, const struct tsi_zarr_record
     struct tsi_file_lock lock = {0};
     struct tsi_disk_file directory = {0};
     if (!tsi_backend_of(array->location)->has_files) {
-        return tsi_zarr_record_remove(array, record, error);
+        const tess_status closed = tsi_server_fence_close(array, record->id, error);
+        return closed == TESS_OK ? tsi_zarr_record_remove(array, record, error) : closed;
     }
     tess_status status = lock_record(array, record->id, &lock, error);
     if (status == TESS_RUNNING) {
@@ -136,8 +138,8 @@ take_over(struct tess_storing *storing, struct tsi_error *error)
                : status;
 }
 
-static tess_status
-check_owner(const struct tess_storing *storing, struct tsi_error *error)
+tess_status
+tsi_resume_check_owner(const struct tess_storing *storing, struct tsi_error *error)
 {
     const struct tsi_objects array = tsi_storing_array(storing);
     char key[TSI_ZARR_RECORD_KEY_MAX];
@@ -365,7 +367,7 @@ tsi_resume_seal(struct tess_storing *storing, struct tsi_error *error)
     if (resume->expression == 0 || resume->stage > TSI_RESUME_WRITTEN) {
         return TESS_OK;
     }
-    tess_status status = check_owner(storing, error);
+    tess_status status = tsi_resume_check_owner(storing, error);
     if (status == TESS_OK && resume->stage < TSI_RESUME_WRITTEN) {
         status = measure_result(layout, &resume->record, error);
         status = status == TESS_OK
@@ -459,7 +461,7 @@ finish(struct tess_storing *storing, struct tsi_error *error)
     tess_status status = TESS_OK;
     if (resume->stage != TSI_RESUME_FINISHED) {
         status = tsi_resume_put_finished(storing, storing->name, error);
-        status = status == TESS_OK ? check_owner(storing, error) : status;
+        status = status == TESS_OK ? tsi_resume_check_owner(storing, error) : status;
     } else if (storing->path[0] != '\0' && tsi_resume_sibling(storing, sibling, NULL) == TESS_OK) {
         tsi_tree_remove(sibling);
     }

@@ -56,6 +56,9 @@ void tsi_resume_forget_appends(void);
 // Stores the record of a resumable write, and makes this run the only one that may commit it.
 tess_status tsi_resume_start(struct tess_storing *storing, struct tsi_error *error);
 
+// Fails with TESS_EIO if a newer run has taken over, which is possible only on a server.
+tess_status tsi_resume_check_owner(const struct tess_storing *storing, struct tsi_error *error);
+
 // Instead of finding and starting: records a region that is not resumable, until it is committed or
 // freed.
 tess_status tsi_resume_mark(struct tess_storing *storing, const tess_shape *shape,

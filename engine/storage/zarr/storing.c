@@ -432,7 +432,8 @@ tsi_storing_prepare(struct tess_storing *storing, const struct tsi_zarr_draft *d
     storing->written = draft->shape;
     const tess_status status = (storing->mode <= TESS_STORE_REPLACE ? prepare_new : prepare_change)(
         storing, draft, options, error);
-    return status == TESS_OK ? tsi_storing_open_fence(storing, error) : status;
+    const bool has_tasks = storing->resume.stage < TSI_RESUME_WRITTEN;
+    return status == TESS_OK && has_tasks ? tsi_storing_open_fence(storing, error) : status;
 }
 
 tess_status

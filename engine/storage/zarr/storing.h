@@ -59,8 +59,8 @@ tess_status tsi_storing_open(struct tess_storing *storing, const char *location,
 tess_status tsi_storing_prepare(struct tess_storing *storing, const struct tsi_zarr_draft *draft,
                                 const tess_store_options *options, struct tsi_error *error);
 
-// Makes the fence (backend/fence.h) in the place where the chunks go, if the write needs one. Of
-// storing_fence.c, as the next one.
+// Makes the fence (backend/fence.h, server_fence.h) in the place where the chunks go, if the write
+// needs one. Of storing_fence.c, as the next one.
 tess_status tsi_storing_open_fence(struct tess_storing *storing, struct tsi_error *error);
 
 // The first step after the tasks, whether or not they have succeeded. Afterwards no task can change

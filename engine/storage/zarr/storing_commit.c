@@ -179,8 +179,9 @@ tsi_storing_clear(struct tess_storing *storing, struct tsi_error *error)
     storing->entry->layout.witness = "";
     storing->entry->layout.write_id = 0;
     status = status == TESS_OK ? tsi_storing_hold(storing, error) : status;
-    return status == TESS_OK ? tsi_zarr_place(objects, storing->name, storing->entry, error)
-                             : status;
+    status =
+        status == TESS_OK ? tsi_zarr_place(objects, storing->name, storing->entry, error) : status;
+    return status == TESS_OK ? tsi_storing_open_fence(storing, error) : status;
 }
 
 // Writes the documents of `node` under the hold that was taken at the beginning.
@@ -334,6 +335,10 @@ tidy_up(struct tess_storing *storing)
 {
     const bool is_resumable = storing->resume.expression != 0;
     struct tsi_error error;
+    // Nothing can cancel this, so it does not wait long for a server that is failing.
+    if (storing->location.attempts == 0) {
+        storing->location.attempts = CLEANUP_ATTEMPTS;
+    }
     if (tsi_storing_close_fence(storing, &error) != TESS_OK && error.status != TESS_EFORMAT) {
         tsi_log(TSI_LOG_WARNING, "write not closed", "%s: %s", storing->root, error.text);
     }
@@ -341,10 +346,6 @@ tidy_up(struct tess_storing *storing)
     tsi_resume_release(storing);
     if (tsi_backend_of(&storing->location)->is_remote) {
         if (storing->fresh[0] != '\0' && !storing->keeps_scratch && !is_resumable) {
-            // Nothing can cancel this, so it does not wait long for a server that is failing.
-            if (storing->location.attempts == 0) {
-                storing->location.attempts = CLEANUP_ATTEMPTS;
-            }
             (void)tsi_zarr_remove(&storing->objects, storing->fresh, NULL, NULL);
         }
         return;
