@@ -17,7 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
-#include "engine/base/shared_fs.h"
+#include "engine/base/origin.h"
 #include "engine/base/site.h"
 #include "engine/base/text.h"
 #include "engine/graph/dtypes/half.h"
@@ -368,17 +368,23 @@ tess_future *(tess_submit_into)(tess_array *const *arrays, void *const *outs, co
 static bool
 absolute_path(const char *path, char out[TSI_PATH_MAX])
 {
+    char typed[TSI_PATH_MAX];
     char directory[TSI_PATH_MAX];
-    struct stat info;
     if (path[0] == '\0' || path[strlen(path) - 1] == '/') {
         errno = EISDIR;
         return false;
     }
-    if (!tsi_file_name_absolute(path, out)) {
+    if (!tsi_file_name_absolute(path, typed)) {
         return false;
     }
-    snprintf(directory, sizeof directory, "%.*s/", (int)(strrchr(out, '/') - out), out);
-    return tsi_shared_fs_stat(AT_FDCWD, directory, &info, 0) == 0;
+    char *slash = strrchr(typed, '/');
+    *slash = '\0';
+    if (!tsi_origin_resolve(slash > typed ? typed : "/", directory)) {
+        return false;
+    }
+    errno = ENAMETOOLONG;
+    return snprintf(out, TSI_PATH_MAX, "%s/%s", directory[1] != '\0' ? directory : "", slash + 1) <
+           TSI_PATH_MAX;
 }
 
 // A program that was compiled before there was such a field does not have it.
@@ -433,7 +439,7 @@ save_by_workers(tess_array *x, const char *path, bool is_quick)
 
 tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save_options *options)
 {
-    char whole[TSI_PATH_MAX];
+    char whole[PATH_MAX];
     char temporary[PATH_MAX + 64];
     char floats[PATH_MAX + 96];
     char text[TSI_ERROR_TEXT_MAX];

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 
 #include "engine/base/log.h"
-#include "engine/base/shared_fs.h"
 #include "engine/storage/backend/server_fence.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/zarr/receipts.h"
@@ -88,7 +87,7 @@ close_on_disk(struct tess_storing *storing, struct tsi_error *error)
         }
     }
     if (storing->has_workers && storing->mode >= TESS_STORE_REGION &&
-        tsi_shared_fs_has_file(directory->descriptor, &directory->info)) {
+        directory->kind != TSI_FS_LOCAL) {
         tsi_receipts_refresh(layout, storing->start, &storing->written, directory->descriptor);
     }
     storing->fence = 0;
