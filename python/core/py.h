@@ -95,6 +95,7 @@ extern PyMethodDef tsi_py_store_methods[];
 extern PyMethodDef tsi_py_accesses_methods[];
 extern PyMethodDef tsi_py_files_methods[];
 extern PyMethodDef tsi_py_draft_methods[];
+extern PyMethodDef tsi_py_fence_methods[];
 extern PyMethodDef tsi_py_shared_fs_methods[];
 extern PyMethodDef tsi_py_filling_methods[];
 extern PyMethodDef tsi_py_netcdf3_methods[];

@@ -76,6 +76,7 @@ add_all(PyObject *module)
         tsi_py_profile_methods, tsi_py_netcdf3_methods,   tsi_py_shortcut_methods,
         tsi_py_nested_methods,  tsi_py_dlpack_methods,    tsi_py_filling_methods,
         tsi_py_draft_methods,   tsi_py_accesses_methods,  tsi_py_shared_fs_methods,
+        tsi_py_fence_methods,
     };
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
         if (tsi_py_section_add(module, methods[i]) < 0) {

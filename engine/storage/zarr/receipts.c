@@ -173,14 +173,9 @@ visit_objects(const struct box *box, const struct tsi_objects *objects, visit_ob
         return tsi_survey_folder(objects, key, (struct tsi_surveyor){visit_listed, &listing},
                                  error);
     }
-    const bool is_shared = objects->root.kind != TSI_FS_LOCAL;
-    const uint64_t since = tsi_shared_fs_now();
     for (int64_t number = 0; number < box->total; number++) {
         struct tsi_object_facts facts;
         key_of(box, number, key);
-        if (is_shared) {
-            tsi_shared_fs_refresh_since(since, objects->root.descriptor, key);
-        }
         if (tsi_survey_file(objects->root.descriptor, key, &facts)) {
             visit(context, number, &facts);
         }

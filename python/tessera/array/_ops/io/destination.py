@@ -32,6 +32,7 @@ from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task, chunk_index
 from tessera.array._functions.marshal import apply, type_of
 from tessera.array._functions.origins import is_recorded, replayable
+from tessera.array._ops.io.fences import Fence
 from tessera.array._ops.io.region import Region
 
 if TYPE_CHECKING:
@@ -93,6 +94,8 @@ class Destination:
     """
 
     marker: Marker | None = None  # that a worker must find before it writes through Python
+
+    fence: Fence | None = None  # while workers write through Python
 
     gate: Gate | None = None  # while tasks assign the chunks
 
@@ -196,15 +199,15 @@ class Destination:
         return first, rest
 
     def write(self, task: Task) -> list[bool]:
-        if (marker := self.marker) is not None:
-            marker.check()
-            self.marker = None
+        if self.marker is not None:
+            self.marker.check()
         block = task.blocks[0] if len(task.blocks) == 1 else np.ma.masked_array(*task.blocks)
         if all(np.shape(block)):
             key = self.region.key(self.part(task.number))
             with self.lock, self.turn, self.gate or contextlib.nullcontext():
                 refresh_chunks(self.target, key)
-                self.target[key] = block
+                target = self.target if self.fence is None else self.fence.around(self.target)
+                target[key] = block
         return [True]
 
     def write_here(self, number: int, blocks: list[Any]) -> None:
@@ -261,7 +264,8 @@ class Destination:
         return self.turn is _partial_chunks
 
     def begin_in_python(self, marker: Marker | None = None) -> None:
-        """Let tasks assign the chunks to the target."""
+        """Let tasks assign the chunks to the target. With a marker, they run on workers."""
+        self.fence = None if marker is None else Fence.of(self.target)
         self.gate = Gate()
         writer = self.for_tasks()
         writer.marker = marker
@@ -272,9 +276,11 @@ class Destination:
         """End the write. After a failure, this waits for the assignments that have begun."""
         if self.gate is not None:
             self.gate.close()
+        if self.fence is not None:
+            self.fence.close()
         if self.writer is not None:  # other hosts may have written the chunks
             refresh_chunks(self.target, self.region.key([slice(0, size) for size in self.x.shape]))
-        self.storing = self.writer = self.gate = None
+        self.storing = self.writer = self.gate = self.fence = None
 
     def fetch(self) -> None:
         """Write persisted chunks from this thread, a batch at a time."""

@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import io
 import os
+import time
 from importlib import import_module
 from typing import Any, NamedTuple
 
@@ -21,10 +22,13 @@ from tessera._util.locations import plain_directory
 
 QUESTION, ANSWER = b"?", b"!"  # worker/loop/probes.c writes the same answer
 PICKLE_BYTES_MAX = 2**22
+TRUST_SECONDS = 1  # for which a worker that has found the marker does not look again
 
 
 class Marker:
     """A temporary object in the store of an array of zarr-python 2 or 3."""
+
+    _found_at: float | None = None
 
     def __init__(self, array: Any, name: str | None = None) -> None:
         self.array, self.name = array, name or f"{os.urandom(8).hex()}.partial"
@@ -81,9 +85,19 @@ class Marker:
         return self.read() == ANSWER
 
     def check(self) -> None:
-        """On a worker: raise unless its copy of the store has the object."""
+        """On a worker: raise unless its copy of the store has the object.
+
+        The client removes it when the write ends, so this also stops a worker that was suspended.
+        """
+        now = time.clock_gettime(time.CLOCK_BOOTTIME)
+        if self._found_at is not None and now - self._found_at < TRUST_SECONDS:
+            return
         if self.read() is None:
-            raise OSError("store: a worker's copy of the target does not reach the client's store")
+            raise OSError(
+                "store: a worker's copy of the target does not reach the client's store, or the "
+                "write has ended"
+            )
+        self._found_at = now
 
 
 def _prototype() -> Any:

@@ -4,15 +4,41 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import AsyncIterator, Iterator, MutableMapping
 from importlib import import_module
 from typing import Any, NoReturn
 
 from zarr.abc.store import OffsetByteRequest, RangeByteRequest, Store
 from zarr.core.buffer import default_buffer_prototype
-from zarr.storage import FsspecStore, MemoryStore
+from zarr.storage import FsspecStore, LocalStore, MemoryStore
 
+from tessera import _core
 from tessera.array._ops.io.files import library
+
+
+class FencedStore(LocalStore):
+    """The directory of one array, whose chunks are written through a fence (fences.py)."""
+
+    def __init__(self, root: str, fence: int) -> None:
+        super().__init__(root)
+        self._fence = fence
+        self._is_open = True  # opening would make the directory again if it has been removed
+
+    def _put(self, key: str, content: Any) -> None:
+        _core.fence_put(os.fsencode(self.root), self._fence, os.fsencode(key), content)
+
+    def set_sync(self, key: str, value: Any) -> None:
+        self._put(key, value.as_numpy_array() if len(value) else b"")
+
+    def delete_sync(self, key: str) -> None:
+        self._put(key, None)
+
+    async def set(self, key: str, value: Any) -> None:
+        await asyncio.to_thread(self.set_sync, key, value)
+
+    async def delete(self, key: str) -> None:
+        await asyncio.to_thread(self.delete_sync, key)
 
 
 class NativeStore(Store):
