@@ -18,7 +18,6 @@
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
 #include "engine/base/origin.h"
-#include "engine/base/shared_fs.h"
 #include "engine/base/site.h"
 #include "engine/base/text.h"
 #include "engine/graph/dtypes/half.h"
@@ -440,7 +439,7 @@ save_by_workers(tess_array *x, const char *path, bool is_quick)
 
 tess_status(tess_save_npy_with)(tess_array *x, const char *path, const tess_save_options *options)
 {
-    char whole[TSI_PATH_MAX];
+    char whole[PATH_MAX];
     char temporary[PATH_MAX + 64];
     char floats[PATH_MAX + 96];
     char text[TSI_ERROR_TEXT_MAX];

@@ -394,7 +394,7 @@ tsi_disk_put_through(const struct tsi_objects *objects, int fence, const char *k
     struct way way = {.access = objects->access,
                       .key = path,
                       .is_durable = objects->location->is_durable,
-                      .is_shared = tsi_shared_fs_has_file(root->descriptor, &root->info),
+                      .is_shared = root->kind != TSI_FS_LOCAL,
                       .is_new = tag[0] == '*',
                       .root = root->descriptor,
                       .fence = fence};

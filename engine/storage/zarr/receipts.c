@@ -7,12 +7,10 @@
 
 #include "engine/storage/zarr/receipts.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "engine/base/shared_fs.h"
 #include "engine/storage/backend/survey.h"
@@ -148,14 +146,6 @@ find_folder(const struct box *box, char folder[TSI_LAYOUT_KEY_MAX])
     folder[length] = '\0';
 }
 
-// Ends what this host has cached of the file `key`, and of all names on the way to it.
-static void
-refresh_object(uint64_t since, int directory, const char *key)
-{
-    struct stat info;
-    (void)tsi_shared_fs_stat_since(since, directory, key, &info);
-}
-
 // One object stands for all those in its directory.
 void
 tsi_receipts_refresh(const struct tsi_layout *layout, const int64_t *start, const tess_shape *shape,
@@ -167,7 +157,7 @@ tsi_receipts_refresh(const struct tsi_layout *layout, const int64_t *start, cons
     for (int64_t number = 0; number < box.total; number += step) {
         char key[TSI_LAYOUT_KEY_MAX];
         key_of(&box, number, key);
-        refresh_object(since, directory, key);
+        tsi_shared_fs_refresh_since(since, directory, key);
     }
 }
 
@@ -183,14 +173,9 @@ visit_objects(const struct box *box, const struct tsi_objects *objects, visit_ob
         return tsi_survey_folder(objects, key, (struct tsi_surveyor){visit_listed, &listing},
                                  error);
     }
-    const bool is_shared = tsi_shared_fs_has_file(objects->root.descriptor, &objects->root.info);
-    const uint64_t since = tsi_shared_fs_now();
     for (int64_t number = 0; number < box->total; number++) {
         struct tsi_object_facts facts;
         key_of(box, number, key);
-        if (is_shared) {
-            refresh_object(since, objects->root.descriptor, key);
-        }
         if (tsi_survey_file(objects->root.descriptor, key, &facts)) {
             visit(context, number, &facts);
         }
