@@ -129,8 +129,8 @@ TESS_NODISCARD TESS_API tess_status tess_persisted(tess_array *const *arrays, te
 // is not persisted.
 TESS_API void tess_release(tess_array *x);
 
-// Computes `x` and writes it to an NPY file at `path`, which must refer to the same directory on
-// every worker. A symbolic link is replaced, and an existing file keeps its owner, mode and
+// Computes `x` and writes it to an NPY file at `path`, which must refer to the same directory here
+// and on every worker. A symbolic link is replaced, and an existing file keeps its owner, mode and
 // extended attributes. If `path` is a directory or a device, the call fails with TESS_EIO.
 //
 // Tasks write to a temporary file in the same directory, which is renamed when it is complete. The

@@ -319,6 +319,9 @@ typedef struct tess_storing tess_storing;
 // Begins a tess_store() in separate steps, so that several arrays can be written in one computation
 // or in the background. Returns an array that writes the chunks when it is computed. Its value is a
 // single uint64, the number of bytes stored. If the result is a failed array, `*storing` is NULL.
+//
+// The workers of a cluster can write the chunks until `*storing` is committed or freed. After a
+// failed computation, free it before you write to the same array again.
 TESS_API tess_array *tess_store_begin(tess_array *x, const char *location, const char *name,
                                       const tess_store_options *options, tess_storing **storing);
 

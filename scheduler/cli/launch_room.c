@@ -146,6 +146,17 @@ is_locked(int file, int how)
     return flock(file, how | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
 
+// The leader locks a seat only for a moment, unless it is suspended just then.
+static bool
+lock_seat(int file)
+{
+    enum { PAUSES = 5000, PAUSE_US = 2000 };
+    for (int i = 0; i < PAUSES && is_locked(file, LOCK_EX); i++) {
+        usleep(PAUSE_US);
+    }
+    return flock(file, LOCK_EX | LOCK_NB) == 0;
+}
+
 // Removes all files but the card.
 static void
 clear_room(const struct tsi_launch *launch)
@@ -283,8 +294,7 @@ tsi_launch_take_seat(struct tsi_launch *launch, uint64_t waited_ns)
         launch->lock = tsi_shared_fs_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_EXCL, 0600, NULL);
         if (launch->lock >= 0) {
             // The host is written only under the lock, so that the leader can rely on that.
-            (void)!(flock(launch->lock, LOCK_EX) == 0 &&
-                    write(launch->lock, &own.host, sizeof own.host) > 0);
+            (void)!(lock_seat(launch->lock) && write(launch->lock, &own.host, sizeof own.host) > 0);
             return true;
         }
     }

@@ -53,7 +53,15 @@ def keep_logs() -> None:
 
 @contextlib.contextmanager
 def _locked(fd: int, how: int) -> Iterator[None]:
-    fcntl.lockf(fd, how)
+    """A process that is stopped while it has the lock must not hold the others up for ever."""
+    for attempts_left in reversed(range(LOCK_ATTEMPTS)):
+        try:
+            fcntl.lockf(fd, how | fcntl.LOCK_NB)
+            break
+        except (BlockingIOError, PermissionError):
+            if attempts_left == 0:
+                raise
+            time.sleep(LOCK_PAUSE_SECONDS)
     try:
         yield
     finally:
@@ -212,7 +220,8 @@ class Follower:
     def _follow(self) -> None:
         while True:
             time.sleep(LOOK_SECONDS)
-            self._catch_up()
+            with contextlib.suppress(BlockingIOError, PermissionError):  # the next look tries again
+                self._catch_up()
 
     def await_worker(self, stop_fd: int) -> bool:
         """Wait until the worker has set up its plugins. False if the runner must stop first."""

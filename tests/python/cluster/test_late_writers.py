@@ -112,6 +112,32 @@ def test_a_lost_worker_does_not_undo_a_later_write(tmp_path, folder, kind):
     assert (zarr.open_array(path)[:16].astype(int) == 20).all()
 
 
+@pytest.mark.parametrize("kind", ["region", "new", "npy"])
+def test_nothing_arrives_after_a_write_was_interrupted(tmp_path, folder, kind):
+    target = zarr.create_array(folder / "a.zarr", shape=SHAPE, chunks=ROW, dtype="f8")
+    write = {
+        "region": lambda: noise(10).to_zarr(target),
+        "new": lambda: noise(10).to_zarr(folder / "a.zarr", overwrite=True),
+        "npy": lambda: noise(10).to_npy(folder / "a.npy", quick=True),
+    }[kind]
+
+    def interrupt():
+        suspend_while_writing(sleeper, folder)
+        os.kill(os.getpid(), signal.SIGINT)
+
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    with two_workers(tmp_path) as (daemons, (sleeper, other)), ThreadPoolExecutor(1) as pool:
+        other.terminate()  # so that no second attempt can finish the write
+        other.wait(PATIENCE)
+        watcher = pool.submit(interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            while not watcher.done():
+                write()
+        signal.signal(signal.SIGINT, previous)
+        daemons.worker()
+        assert_wakes_without_effect(daemons, sleeper, folder)
+
+
 def test_a_lost_worker_does_not_keep_a_chunk_locked(tmp_path, folder):
     shape = 4, 1_600_000
     target = zarr.create_array(folder / "a.zarr", shape=shape, chunks=(4, 100_000), dtype="f8")
@@ -140,7 +166,7 @@ class Stopping(zarr.codecs.BytesCodec):
         with contextlib.suppress(FileExistsError), open(os.environ["STOPPED"], "x") as file:
             file.write(str(os.getpid()))
             file.flush()
-            os.kill(os.getpid(), signal.SIGSTOP)
+            signal.pthread_kill(threading.get_ident(), signal.SIGSTOP)
         return await super()._encode_single(chunk, spec)
 
 

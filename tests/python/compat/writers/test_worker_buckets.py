@@ -140,6 +140,6 @@ def test_a_late_worker_with_another_server_fails_the_write(
     monkeypatch.setattr(Router, "choose", choose_and_add_worker)
     with (
         cluster_of(tmp_path, ALLOWED) as daemons,
-        pytest.raises(OSError, match="may be incomplete"),
+        pytest.raises(OSError, match="not the client's server"),
     ):
         lazy(SMALL).to_zarr(url, storage_options=unnamed)
