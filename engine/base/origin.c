@@ -186,7 +186,9 @@ resolve(const char *path, bool is_typed, char out[TSI_PATH_MAX])
     if (!tsi_file_name_absolute(path, typed)) {
         return false;
     }
-    tsi_shared_fs_refresh(AT_FDCWD, typed);
+    if (is_typed) {
+        tsi_shared_fs_refresh(AT_FDCWD, typed);
+    }
     if (realpath(typed, out) == NULL) {
         return false;
     }

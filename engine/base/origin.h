@@ -44,7 +44,8 @@ struct tsi_origin {
 // Like realpath(), but it expands "~", trusts no cached name, and remembers the links on the way.
 bool tsi_origin_resolve(const char *path, char out[TSI_PATH_MAX]);
 
-// The same for a path that the user has not typed, such as a member of a resolved directory.
+// The same for a path that the user has not typed, such as a member of a resolved directory. The
+// caller has already opened or refreshed it.
 bool tsi_origin_resolve_member(const char *path, char out[TSI_PATH_MAX]);
 
 // Describes this host for a job that is about to be sent. Links that have been pointed elsewhere

@@ -26,6 +26,7 @@
 // Between an address and the connection file that has its keys.
 #define KEYS_IN "?scheduler_file="
 
+#define SHARED_STEP_NS (250 * TSI_MILLISECOND)
 #define WAIT_STEP_NS (50 * TSI_MILLISECOND)
 
 // Longer directories leave no room for a socket's name.
@@ -175,7 +176,8 @@ find_address(const char *address, bool insecure, struct tsi_connection *connecti
     return TESS_OK;
 }
 
-// Reads the connection file at `path` as soon as it is there.
+// Reads the connection file at `path` as soon as it is there. Each look at a shared file system
+// costs its server some requests, and many workers may be waiting, so those looks are rarer.
 static tess_status
 await_file(const char *path, uint64_t deadline_ns, bool (*stop)(void),
            struct tsi_connection *connection, struct tsi_error *error)
@@ -192,8 +194,9 @@ await_file(const char *path, uint64_t deadline_ns, bool (*stop)(void),
                                  "tessera-scheduler first, or copy the file from its host",
                                  path);
         }
+        const bool is_shared = tsi_shared_fs_has_path(AT_FDCWD, path, NULL);
         tsi_clock_attend();
-        nanosleep(&(struct timespec){.tv_nsec = WAIT_STEP_NS}, NULL);
+        nanosleep(&(struct timespec){.tv_nsec = is_shared ? SHARED_STEP_NS : WAIT_STEP_NS}, NULL);
         tsi_clock_leave();
     }
 }

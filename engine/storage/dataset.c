@@ -110,6 +110,7 @@ tess_status
 tsi_dataset_open(struct tess_dataset *dataset, const char *location,
                  const tess_open_options *options, struct tsi_error *error)
 {
+    dataset->opened = tsi_shared_fs_now();
     dataset->decodes_cf = options->decode_cf;
     dataset->missing_is_error = options->missing_is_error;
     struct tsi_location *found = &dataset->location;
@@ -198,7 +199,12 @@ static tess_status
 describe(const struct tess_dataset *dataset, const char *name, bool wants_details,
          struct tsi_entry **entry, struct tsi_error *error)
 {
-    struct tsi_objects objects = {.location = &dataset->location, .prefix = ""};
+    // A directory may have got members since it was opened, whereas a file must be as it was.
+    const bool has_files = tsi_backend_of(&dataset->location)->has_files;
+    struct tsi_objects objects = {.location = &dataset->location,
+                                  .prefix = "",
+                                  .access.since =
+                                      has_files ? tsi_shared_fs_now() : dataset->opened};
     char plain[TSI_PATH_MAX];
     *entry = tsi_entry_new();
     if (*entry == NULL) {

@@ -13,6 +13,7 @@ struct tess_dataset {
     char inner[TSI_PATH_MAX];  // the name that followed a file in the location
     char folder[TSI_PATH_MAX]; // of a zip file that has the store in one
     struct tsi_location location;
+    uint64_t opened; // tsi_shared_fs_now() before its path was resolved
     // At most one of the next three is set; with none it is Zarr.
     tsi_entry_describe *describe;
     struct tsi_netcdf3 *netcdf3;

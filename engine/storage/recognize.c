@@ -293,7 +293,8 @@ recognize_remote(struct tess_dataset *dataset, const struct tsi_objects *objects
 tess_status
 tsi_recognize(struct tess_dataset *dataset, const char *location, struct tsi_error *error)
 {
-    struct tsi_objects objects = {.location = &dataset->location, .prefix = ""};
+    struct tsi_objects objects = {
+        .location = &dataset->location, .prefix = "", .access.since = dataset->opened};
     if (!tsi_backend_of(&dataset->location)->is_remote) {
         split_at_file(dataset);
     }

@@ -8,6 +8,9 @@
 // The variables of two launches may be equal, so the card also says which process started the
 // ranks, and with which program. A room that differs in these is taken only after a delay, in which
 // its own ranks fill it.
+//
+// Launchers look into the room fifty times a second. On a shared file system, those looks accept an
+// answer that is a little old, so that a thousand ranks do not flood the server.
 
 #include <dirent.h>
 #include <errno.h>
@@ -26,6 +29,7 @@
 #include "scheduler/cli/launch.h"
 
 #define DOUBT_NS (3 * TSI_SECOND)
+#define POLL_AGE_NS (TSI_SECOND / 2)
 
 enum { NAMES_MAX = 32, LOCAL_NAMES_MAX = 4096, PATH_BYTES = TSI_PATH_MAX + 64, LINE_BYTES = 256 };
 
@@ -131,6 +135,21 @@ is_live(const char *file)
 }
 
 static bool
+poll_file(const char *path, struct stat *info)
+{
+    return tsi_shared_fs_stat_since(tsi_shared_fs_now() - POLL_AGE_NS, AT_FDCWD, path, info);
+}
+
+static int
+open_polled(const char *path)
+{
+    struct stat info;
+    bool is_broken;
+    return tsi_shared_fs_open_since(tsi_shared_fs_now() - POLL_AGE_NS, AT_FDCWD, path, O_RDONLY,
+                                    &info, &is_broken);
+}
+
+static bool
 is_at(int file, const char *path)
 {
     struct stat opened;
@@ -146,6 +165,17 @@ is_locked(int file, int how)
     return flock(file, how | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
 
+// NFS keeps a deleted file in its directory while it is open on this host, so it leaves the room
+// first.
+static void
+remove_file(const struct tsi_launch *launch, const char *name)
+{
+    char path[PATH_BYTES];
+    char outside[PATH_BYTES];
+    snprintf(outside, sizeof outside, "%s.ranks-%ld-%s", launch->file, (long)getpid(), name);
+    unlink(rename(path_of(launch, name, -1, path), outside) == 0 ? outside : path);
+}
+
 // Removes all files but the card.
 static void
 clear_room(const struct tsi_launch *launch)
@@ -154,8 +184,8 @@ clear_room(const struct tsi_launch *launch)
     tsi_shared_fs_refresh(AT_FDCWD, path_of(launch, "", -1, path));
     DIR *room = opendir(path);
     for (const struct dirent *entry; room != NULL && (entry = readdir(room)) != NULL;) {
-        if (strcmp(entry->d_name, "card") != 0) {
-            unlinkat(dirfd(room), entry->d_name, 0);
+        if (strcmp(entry->d_name, "card") != 0 && entry->d_name[0] != '.') {
+            remove_file(launch, entry->d_name);
         }
     }
     if (room != NULL) {
@@ -233,7 +263,7 @@ tsi_launch_remove_room(struct tsi_launch *launch)
     char path[PATH_BYTES];
     if (launch->has_room && (launch->lock >= 0 || lock_room(launch) == 0)) {
         clear_room(launch);
-        unlink(path_of(launch, "card", -1, path));
+        remove_file(launch, "card");
         rmdir(path_of(launch, "", -1, path));
     }
     launch->has_room = false;
@@ -275,9 +305,11 @@ tsi_launch_take_seat(struct tsi_launch *launch, uint64_t waited_ns)
     const struct card own = make_card(launch);
     for (int number = launch->is_file_given ? 1 : NAMES_MAX; number > 0; number--) {
         choose_name(launch, number);
-        path_of(launch, "seat", launch->first, path);
-        if (!is_own_room(launch, &own, waited_ns) || tsi_shared_fs_exists(AT_FDCWD, path) ||
-            !is_live(launch->file) || !is_own_room(launch, &own, waited_ns)) {
+        struct stat info;
+        if (!poll_file(path_of(launch, "card", -1, path), &info) ||
+            poll_file(path_of(launch, "seat", launch->first, path), &info) ||
+            !is_own_room(launch, &own, waited_ns) || !is_live(launch->file) ||
+            !is_own_room(launch, &own, waited_ns)) {
             continue;
         }
         launch->lock = tsi_shared_fs_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_EXCL, 0600, NULL);
@@ -295,9 +327,12 @@ bool
 tsi_launch_is_seated(const struct tsi_launch *launch)
 {
     char path[PATH_BYTES];
+    struct stat own;
+    struct stat named;
     errno = ENOENT;
-    return (tsi_shared_fs_exists(AT_FDCWD, launch->file) &&
-            is_at(launch->lock, path_of(launch, "seat", launch->first, path))) ||
+    return (poll_file(launch->file, &named) && fstat(launch->lock, &own) == 0 &&
+            poll_file(path_of(launch, "seat", launch->first, path), &named) &&
+            own.st_ino == named.st_ino) ||
            (errno != ENOENT && errno != ESTALE);
 }
 
@@ -307,8 +342,7 @@ tsi_launch_seat_of(const struct tsi_launch *launch, long rank)
 {
     char path[PATH_BYTES];
     uint64_t host;
-    const int seat =
-        tsi_shared_fs_open(AT_FDCWD, path_of(launch, "seat", rank, path), O_RDONLY, 0, NULL);
+    const int seat = open_polled(path_of(launch, "seat", rank, path));
     if (seat < 0) {
         return TSI_SEAT_FREE;
     }
@@ -322,7 +356,8 @@ bool
 tsi_launch_has_mark(const struct tsi_launch *launch, const char *name, long rank)
 {
     char path[PATH_BYTES];
-    return tsi_shared_fs_exists(AT_FDCWD, path_of(launch, name, rank, path));
+    struct stat info;
+    return poll_file(path_of(launch, name, rank, path), &info);
 }
 
 void
@@ -350,8 +385,7 @@ tsi_launch_abort_code(const struct tsi_launch *launch)
 {
     char path[PATH_BYTES];
     unsigned char code;
-    const int file =
-        tsi_shared_fs_open(AT_FDCWD, path_of(launch, "abort", -1, path), O_RDONLY, 0, NULL);
+    const int file = open_polled(path_of(launch, "abort", -1, path));
     const bool is_read = read_whole(file, &code, sizeof code);
     if (file >= 0) {
         close(file);

@@ -7,6 +7,7 @@ import h5py
 import numpy as np
 import zarr
 from hosts import check, cluster, da, finish, folders, outcome
+from tessera.base import tokenize
 
 STEPS = [1, 2, 3]
 ONES = da.ones((4, 10), chunks=(1, 10))
@@ -77,6 +78,8 @@ with cluster("host2", "host3", flags="--allow-pickle"):
             check(name, sums, outcome(list, filled_by(write, f"{folder}/{number}.zarr")))
         check("read in Python", sums, outcome(list, read_in_python(f"{folder}/read.zarr")))
         check("zeros", [0, 0, 0], outcome(list, zeroed(f"{folder}/zeros.zarr")))
+        names = {tokenize(da.from_zarr(f"{folder}/read.zarr") + 1) for _ in STEPS}
+        check("tokens of one store", 1, len(names))
         for loop in stacked, replaced_hdf5, repointed:
             check(loop.__name__, STEPS, outcome(list, loop(f"{folder}/{loop.__name__}")))
 finish()

@@ -9,6 +9,6 @@ cd ../python || exit
 for mount in ${MOUNTS:-/nfs4 /nfs3}; do
     python -m pytest -q -p no:cacheprovider -m "not thorough" --basetemp "$mount/tests" \
         array/io/formats/test_save.py array/io/formats/test_ordinary_files.py \
-        array/io/zarr/test_store_parts.py || status=1
+        array/io/zarr/test_store_safety.py compat/writers/test_worker_writes.py || status=1
 done
 exit $status

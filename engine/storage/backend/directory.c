@@ -34,8 +34,12 @@ descend(const struct tsi_objects *objects, const char *name, struct tsi_location
     char resolved[TSI_PATH_MAX];
     struct tsi_disk_file directory;
     tess_status status = tsi_disk_join(path, objects->location->path, name, error);
-    if (status != TESS_OK || !tsi_origin_resolve_member(path, resolved)) {
-        return status != TESS_OK ? status : tsi_npy_file_failed(error, "open", path);
+    if (status != TESS_OK) {
+        return status;
+    }
+    tsi_shared_fs_refresh_since(objects->access.since, AT_FDCWD, path);
+    if (!tsi_origin_resolve_member(path, resolved)) {
+        return tsi_npy_file_failed(error, "open", path);
     }
     status = tsi_disk_open(objects->access, resolved, &directory, error);
     location->state = tsi_disk_state(&directory);

@@ -220,7 +220,7 @@ find_home(hid_t dataset, struct tsi_entry *entry, struct tsi_disk_file *file,
     const char *path = tsi_arena_strdup(&entry->arena, resolved);
     entry->layout.name = tsi_arena_strdup(&entry->arena, name);
     return path != NULL && entry->layout.name != NULL
-               ? tsi_disk_open((struct tsi_access){0}, path, file, error)
+               ? tsi_disk_open(tsi_hdf5_input->ranges->objects->access, path, file, error)
                : tsi_entry_no_memory(error);
 }
 

@@ -386,7 +386,8 @@ def _without_times(words: memoryview) -> bytes:
         return text
     numbers = np.frombuffer(text, np.int64)
     first, last = STARTED_NS - CLOCK_SLACK_NS, time.time_ns() + CLOCK_SLACK_NS
-    return numbers[(numbers < first) | (numbers > last)].tobytes()
+    times = numbers & (2**62 - 1)  # the highest bits tell the kind of file system
+    return numbers[(times < first) | (times > last)].tobytes()
 
 
 def _hasher(of_lender: Callable[[Any], bytes]) -> StepHasher:
