@@ -160,9 +160,10 @@ def test_a_lost_worker_does_not_write_into_a_saved_npy_file(tmp_path, folder):
 
 
 class Stopping(zarr.codecs.BytesCodec):
-    """Suspends the first process that encodes a chunk."""
+    """Suspends the first worker that encodes a chunk."""
 
     async def _encode_single(self, chunk, spec):
+        assert os.environ["CLIENT"] != str(os.getpid())
         with contextlib.suppress(FileExistsError), open(os.environ["STOPPED"], "x") as file:
             file.write(str(os.getpid()))
             file.flush()
@@ -172,6 +173,7 @@ class Stopping(zarr.codecs.BytesCodec):
 
 def test_a_lost_python_task_does_not_undo_a_later_write(tmp_path, folder, monkeypatch):
     monkeypatch.setenv("STOPPED", str(flag := tmp_path / "stopped"))
+    monkeypatch.setenv("CLIENT", str(os.getpid()))
     monkeypatch.setenv("PYTHONPATH", os.path.dirname(__file__), prepend=os.pathsep)
     plain = zarr.create_array(folder / "a.zarr", shape=(8, 4), chunks=(1, 4), dtype="i4")
     stopping = zarr.open_array(folder / "a.zarr")
@@ -180,7 +182,10 @@ def test_a_lost_python_task_does_not_undo_a_later_write(tmp_path, folder, monkey
     object.__setattr__(stopping._async_array, "codec_pipeline", pipeline)
     object.__setattr__(stopping.metadata, "codecs", codecs)
     with two_workers(tmp_path, "--allow-pickle") as (daemons, workers):
-        da.full((8, 4), 10.5, chunks=(1, 4)).store(stopping, lock=False)  # zarr-python converts
+        x = da.full((8, 4), 10.5, chunks=(1, 4))  # which only zarr-python converts to integers
+        write = x.store(stopping, lock=False, compute=False)
+        assert "by the workers, through zarr-python" in write.explain()
+        write.compute()
         assert (plain[:] == 10).all()
         plain[:] = 20
         before = contents(folder)
