@@ -30,6 +30,7 @@ FD_MIN = 20  # above the descriptors that a worker assigns to its runners
 COUNTER = struct.Struct("<Q")  # at the start of the file; 0 until the worker has joined
 FIRST_LOOK_SECONDS, LOOK_SECONDS = 0.01, 0.25
 SETUP_SECONDS, TEARDOWN_SECONDS = 1.0, 10.0  # for which a process that ends waits for either
+LOCK_ATTEMPTS, LOCK_PAUSE_SECONDS = 5000, 0.002
 ERRORS_MAX, ERROR_BYTES_MAX = 8, 2**15  # that a worker keeps for its clients
 LEVELS = (logging.ERROR, logging.WARNING, logging.INFO)  # as in engine/base/log.h
 
