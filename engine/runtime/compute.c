@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/check.h"
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
 #include "engine/base/memory.h"
@@ -226,6 +227,7 @@ start(const char *call, const struct tsi_plan_target *targets, int count,
 {
     const tess_status status = tsi_compute_plan(call, TSI_PURPOSE_COMPUTE, targets, count, future);
     if (status == TESS_OK) {
+        TSI_CHECK(*future != NULL);
         tsi_compute_start_into(*future, outputs, is_awaited);
     }
     return status;
