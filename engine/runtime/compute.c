@@ -397,21 +397,26 @@ is_quick(const tess_save_options *options)
     return options != NULL && options->struct_bytes >= end && options->quick != 0;
 }
 
+// `subject` names the file in messages if the tasks do not know it.
 static tess_status
-write_npy(tess_array *x, const char *path, const char *temporary)
+write_npy(tess_array *x, const char *path, const char *temporary, const char *subject)
 {
     struct tess_future *future = NULL;
     const struct tsi_plan_target target = {
         .array = x, .mode = TSI_TARGET_RUN, .path = path, .temporary = temporary};
     const tess_status status = start("save_npy", &target, 1, NULL, false, &future);
-    return status == TESS_OK ? finish(future) : status;
+    if (status != TESS_OK) {
+        return status;
+    }
+    future->subject = subject;
+    return finish(future);
 }
 
 // The last task gives the file its name.
 static tess_status
 save_here(tess_array *x, const char *path, const char *temporary)
 {
-    const tess_status status = write_npy(x, path, temporary);
+    const tess_status status = write_npy(x, path, temporary, NULL);
     if (status != TESS_OK) {
         unlink(temporary);
     }
@@ -430,7 +435,7 @@ save_by_workers(tess_array *x, const char *path, bool is_quick)
     if (status != TESS_OK) {
         tsi_compute_fail(x->session, status, "save_npy", error.text);
     }
-    status = status == TESS_OK ? write_npy(x, "", draft.temporary) : status;
+    status = status == TESS_OK ? write_npy(x, "", draft.temporary, path) : status;
     if (status == TESS_OK &&
         (status = tsi_npy_draft_commit(&draft, path, stored->dtype, &shape, &error)) != TESS_OK) {
         tsi_compute_fail(x->session, status, "save_npy", error.text);

@@ -452,6 +452,9 @@ tsi_future_finish(struct tess_future *future, int64_t timeout_ms)
             tell_progress(future);
             pthread_mutex_unlock(&future->lock);
         }
+        if (status != TESS_OK && future->subject != NULL) {
+            tsi_error_prefix(&future->error, "%s", future->subject);
+        }
         if (status != TESS_OK) {
             tsi_session_fail(future->session, status, future->error.text);
         }

@@ -61,7 +61,8 @@ struct tess_future {
     uint64_t checkpoint_job;
     struct tsi_cut_job *cut_job; // the user thread's; NULL if it has nothing to do with cuts
     int event_fd;
-    bool reported; // its failure has been recorded in the session
+    const char *subject; // NULL, or what the message of its failure begins with
+    bool reported;       // its failure has been recorded in the session
 
     pthread_mutex_t lock; // of all that follows
     pthread_cond_t ended_cond;
