@@ -7,6 +7,7 @@
 // what runs keeps the connection file, where everybody looks for it, and sockets go elsewhere.
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
+#include "engine/base/shared_fs.h"
 #include "engine/net/address.h"
 #include "engine/net/connection.h"
 #include "engine/net/ipc.h"
@@ -24,6 +26,7 @@
 // Between an address and the connection file that has its keys.
 #define KEYS_IN "?scheduler_file="
 
+#define SHARED_STEP_NS (250 * TSI_MILLISECOND)
 #define WAIT_STEP_NS (50 * TSI_MILLISECOND)
 
 // Longer directories leave no room for a socket's name.
@@ -173,7 +176,8 @@ find_address(const char *address, bool insecure, struct tsi_connection *connecti
     return TESS_OK;
 }
 
-// Reads the connection file at `path` as soon as it is there.
+// Reads the connection file at `path` as soon as it is there. Each look at a shared file system
+// costs its server some requests, and many workers may be waiting, so those looks are rarer.
 static tess_status
 await_file(const char *path, uint64_t deadline_ns, bool (*stop)(void),
            struct tsi_connection *connection, struct tsi_error *error)
@@ -190,8 +194,9 @@ await_file(const char *path, uint64_t deadline_ns, bool (*stop)(void),
                                  "tessera-scheduler first, or copy the file from its host",
                                  path);
         }
+        const bool is_shared = tsi_shared_fs_has_path(AT_FDCWD, path, NULL);
         tsi_clock_attend();
-        nanosleep(&(struct timespec){.tv_nsec = WAIT_STEP_NS}, NULL);
+        nanosleep(&(struct timespec){.tv_nsec = is_shared ? SHARED_STEP_NS : WAIT_STEP_NS}, NULL);
         tsi_clock_leave();
     }
 }
@@ -207,7 +212,7 @@ names_address(const char *where, char *address, size_t bytes)
         where = plain;
     }
     return tsi_address_read(where, address, bytes) &&
-           (tsi_address_has_scheme(where) || access(where, F_OK) != 0);
+           (tsi_address_has_scheme(where) || !tsi_shared_fs_exists(AT_FDCWD, where));
 }
 
 bool
@@ -216,7 +221,7 @@ tsi_connection_combine(const char *address, const char *file, char *out, size_t 
     char whole[TSI_WIRE_ENDPOINT_MAX];
     char directory[TSI_PATH_MAX] = "";
     if (file[0] == '\0' || !names_address(address, whole, sizeof whole) ||
-        (file[0] != '/' && file[0] != '~' && getcwd(directory, sizeof directory) == NULL)) {
+        (file[0] != '/' && file[0] != '~' && !tsi_file_name_absolute(".", directory))) {
         return false;
     }
     const int length = snprintf(out, bytes, "%s" KEYS_IN "%s%s%s", whole, directory,
@@ -284,17 +289,17 @@ tsi_connection_find(const char *where, bool insecure, uint64_t deadline_ns, bool
     *connection = (struct tsi_connection){0};
     where = tsi_file_name_expand(where, expanded);
     if (where == NULL || *where == '\0' ||
-        (strcmp(where, "default") == 0 && access(where, F_OK) != 0)) {
+        (strcmp(where, "default") == 0 && !tsi_shared_fs_exists(AT_FDCWD, where))) {
         const tess_status status = tsi_connection_default_path(path, sizeof path, error);
         if (status != TESS_OK) {
             return status;
         }
         where = path;
-    } else if (strstr(where, KEYS_IN) != NULL && access(where, F_OK) != 0) {
+    } else if (strstr(where, KEYS_IN) != NULL && !tsi_shared_fs_exists(AT_FDCWD, where)) {
         return find_forwarded(where, deadline_ns, stop, connection, error);
     } else if (names_address(where, address, sizeof address)) {
         return find_address(address, insecure, connection, error);
-    } else if (tsi_address_has_scheme(where) && access(where, F_OK) != 0) {
+    } else if (tsi_address_has_scheme(where) && !tsi_shared_fs_exists(AT_FDCWD, where)) {
         return tsi_error_set(error, TESS_EINVAL,
                              "%.200s: cannot be the address of a scheduler, which is "
                              "tcp://HOST:PORT or ipc://PATH, or is too long",

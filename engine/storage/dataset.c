@@ -4,10 +4,12 @@
 
 #include "engine/storage/dataset.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/file_name.h"
+#include "engine/base/origin.h"
 #include "engine/storage/backend/url.h"
 #include "engine/storage/hdf5/hdf5_catalog.h"
 #include "engine/storage/netcdf/netcdf3.h"
@@ -44,8 +46,8 @@ make_absolute(char path[TSI_PATH_MAX], const char *text, struct tsi_error *error
     char resolved[TSI_PATH_MAX];
     tess_status status = tsi_disk_join(head, text, "", error);
     size_t length = strlen(head);
-    while (realpath(length > 0 ? head : text[0] == '/' ? "/" : ".", resolved) == NULL) {
-        if (length == 0) {
+    while (!tsi_origin_resolve(length > 0 ? head : text[0] == '/' ? "/" : ".", resolved)) {
+        if (length == 0 || errno == ENOMEM) {
             return tsi_npy_file_failed(error, "find", text);
         }
         const char *slash = strrchr(head, '/');
@@ -108,6 +110,7 @@ tess_status
 tsi_dataset_open(struct tess_dataset *dataset, const char *location,
                  const tess_open_options *options, struct tsi_error *error)
 {
+    dataset->opened = tsi_shared_fs_now();
     dataset->decodes_cf = options->decode_cf;
     dataset->missing_is_error = options->missing_is_error;
     struct tsi_location *found = &dataset->location;
@@ -196,7 +199,12 @@ static tess_status
 describe(const struct tess_dataset *dataset, const char *name, bool wants_details,
          struct tsi_entry **entry, struct tsi_error *error)
 {
-    struct tsi_objects objects = {.location = &dataset->location, .prefix = ""};
+    // A directory may have got members since it was opened, whereas a file must be as it was.
+    const bool has_files = tsi_backend_of(&dataset->location)->has_files;
+    struct tsi_objects objects = {.location = &dataset->location,
+                                  .prefix = "",
+                                  .access.since =
+                                      has_files ? tsi_shared_fs_now() : dataset->opened};
     char plain[TSI_PATH_MAX];
     *entry = tsi_entry_new();
     if (*entry == NULL) {

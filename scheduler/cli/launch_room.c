@@ -8,6 +8,9 @@
 // The variables of two launches may be equal, so the card also says which process started the
 // ranks, and with which program. A room that differs in these is taken only after a delay, in which
 // its own ranks fill it.
+//
+// Launchers look into the room fifty times a second. On a shared file system, those looks accept an
+// answer that is a little old, so that a thousand ranks do not flood the server.
 
 #include <dirent.h>
 #include <errno.h>
@@ -20,11 +23,13 @@
 #include <unistd.h>
 
 #include "engine/base/checksum.h"
+#include "engine/base/shared_fs.h"
 #include "engine/net/ipc.h"
 #include "engine/net/net.h"
 #include "scheduler/cli/launch.h"
 
 #define DOUBT_NS (3 * TSI_SECOND)
+#define POLL_AGE_NS (TSI_SECOND / 2)
 
 enum { NAMES_MAX = 32, LOCAL_NAMES_MAX = 4096, PATH_BYTES = TSI_PATH_MAX + 64, LINE_BYTES = 256 };
 
@@ -130,11 +135,27 @@ is_live(const char *file)
 }
 
 static bool
+poll_file(const char *path, struct stat *info)
+{
+    return tsi_shared_fs_stat_since(tsi_shared_fs_now() - POLL_AGE_NS, AT_FDCWD, path, info);
+}
+
+static int
+open_polled(const char *path)
+{
+    struct stat info;
+    bool is_broken;
+    return tsi_shared_fs_open_since(tsi_shared_fs_now() - POLL_AGE_NS, AT_FDCWD, path, O_RDONLY,
+                                    &info, &is_broken);
+}
+
+static bool
 is_at(int file, const char *path)
 {
     struct stat opened;
     struct stat named;
-    return fstat(file, &opened) == 0 && stat(path, &named) == 0 && opened.st_ino == named.st_ino;
+    return fstat(file, &opened) == 0 && tsi_shared_fs_stat(AT_FDCWD, path, &named, 0) == 0 &&
+           opened.st_ino == named.st_ino;
 }
 
 // Where the file system has no locks, only the scheduler shows that a room is in use.
@@ -144,15 +165,38 @@ is_locked(int file, int how)
     return flock(file, how | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
 
+// The leader locks a seat only for a moment, unless it is suspended just then.
+static bool
+lock_seat(int file)
+{
+    enum { PAUSES = 5000, PAUSE_US = 2000 };
+    for (int i = 0; i < PAUSES && is_locked(file, LOCK_EX); i++) {
+        usleep(PAUSE_US);
+    }
+    return flock(file, LOCK_EX | LOCK_NB) == 0;
+}
+
+// NFS keeps a deleted file in its directory while it is open on this host, so it leaves the room
+// first.
+static void
+remove_file(const struct tsi_launch *launch, const char *name)
+{
+    char path[PATH_BYTES];
+    char outside[PATH_BYTES];
+    snprintf(outside, sizeof outside, "%s.ranks-%ld-%s", launch->file, (long)getpid(), name);
+    unlink(rename(path_of(launch, name, -1, path), outside) == 0 ? outside : path);
+}
+
 // Removes all files but the card.
 static void
 clear_room(const struct tsi_launch *launch)
 {
     char path[PATH_BYTES];
-    DIR *room = opendir(path_of(launch, "", -1, path));
+    tsi_shared_fs_refresh(AT_FDCWD, path_of(launch, "", -1, path));
+    DIR *room = opendir(path);
     for (const struct dirent *entry; room != NULL && (entry = readdir(room)) != NULL;) {
-        if (strcmp(entry->d_name, "card") != 0) {
-            unlinkat(dirfd(room), entry->d_name, 0);
+        if (strcmp(entry->d_name, "card") != 0 && entry->d_name[0] != '.') {
+            remove_file(launch, entry->d_name);
         }
     }
     if (room != NULL) {
@@ -182,10 +226,12 @@ lock_room(struct tsi_launch *launch)
     if (mkdir(path, 0700) != 0 && errno != EEXIST) {
         return errno;
     }
-    if (lstat(path, &info) != 0 || !S_ISDIR(info.st_mode) || info.st_uid != geteuid()) {
+    if (tsi_shared_fs_stat(AT_FDCWD, path, &info, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISDIR(info.st_mode) || info.st_uid != geteuid()) {
         return EBUSY;
     }
-    const int card = open(path_of(launch, "card", -1, path), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    const int card = tsi_shared_fs_open(AT_FDCWD, path_of(launch, "card", -1, path),
+                                        O_RDWR | O_CREAT, 0600, NULL);
     if (card < 0) {
         return errno == ENOENT ? EBUSY : errno;
     }
@@ -228,7 +274,7 @@ tsi_launch_remove_room(struct tsi_launch *launch)
     char path[PATH_BYTES];
     if (launch->has_room && (launch->lock >= 0 || lock_room(launch) == 0)) {
         clear_room(launch);
-        unlink(path_of(launch, "card", -1, path));
+        remove_file(launch, "card");
         rmdir(path_of(launch, "", -1, path));
     }
     launch->has_room = false;
@@ -248,7 +294,8 @@ is_own_room(const struct tsi_launch *launch, const struct card *own, uint64_t wa
 {
     char path[PATH_BYTES];
     struct card card;
-    const int file = open(path_of(launch, "card", -1, path), O_RDONLY | O_CLOEXEC);
+    const int file =
+        tsi_shared_fs_open(AT_FDCWD, path_of(launch, "card", -1, path), O_RDONLY, 0, NULL);
     const bool is_read = read_whole(file, &card, sizeof card);
     if (file >= 0) {
         close(file);
@@ -269,16 +316,17 @@ tsi_launch_take_seat(struct tsi_launch *launch, uint64_t waited_ns)
     const struct card own = make_card(launch);
     for (int number = launch->is_file_given ? 1 : NAMES_MAX; number > 0; number--) {
         choose_name(launch, number);
-        path_of(launch, "seat", launch->first, path);
-        if (!is_own_room(launch, &own, waited_ns) || access(path, F_OK) == 0 ||
-            !is_live(launch->file) || !is_own_room(launch, &own, waited_ns)) {
+        struct stat info;
+        if (!poll_file(path_of(launch, "card", -1, path), &info) ||
+            poll_file(path_of(launch, "seat", launch->first, path), &info) ||
+            !is_own_room(launch, &own, waited_ns) || !is_live(launch->file) ||
+            !is_own_room(launch, &own, waited_ns)) {
             continue;
         }
-        launch->lock = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        launch->lock = tsi_shared_fs_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_EXCL, 0600, NULL);
         if (launch->lock >= 0) {
             // The host is written only under the lock, so that the leader can rely on that.
-            (void)!(flock(launch->lock, LOCK_EX) == 0 &&
-                    write(launch->lock, &own.host, sizeof own.host) > 0);
+            (void)!(lock_seat(launch->lock) && write(launch->lock, &own.host, sizeof own.host) > 0);
             return true;
         }
     }
@@ -289,10 +337,13 @@ bool
 tsi_launch_is_seated(const struct tsi_launch *launch)
 {
     char path[PATH_BYTES];
+    struct stat own;
+    struct stat named;
     errno = ENOENT;
-    return (access(launch->file, F_OK) == 0 &&
-            is_at(launch->lock, path_of(launch, "seat", launch->first, path))) ||
-           errno != ENOENT;
+    return (poll_file(launch->file, &named) && fstat(launch->lock, &own) == 0 &&
+            poll_file(path_of(launch, "seat", launch->first, path), &named) &&
+            own.st_ino == named.st_ino) ||
+           (errno != ENOENT && errno != ESTALE);
 }
 
 // Locks of other hosts may not be visible here.
@@ -301,7 +352,7 @@ tsi_launch_seat_of(const struct tsi_launch *launch, long rank)
 {
     char path[PATH_BYTES];
     uint64_t host;
-    const int seat = open(path_of(launch, "seat", rank, path), O_RDONLY | O_CLOEXEC);
+    const int seat = open_polled(path_of(launch, "seat", rank, path));
     if (seat < 0) {
         return TSI_SEAT_FREE;
     }
@@ -315,7 +366,8 @@ bool
 tsi_launch_has_mark(const struct tsi_launch *launch, const char *name, long rank)
 {
     char path[PATH_BYTES];
-    return access(path_of(launch, name, rank, path), F_OK) == 0;
+    struct stat info;
+    return poll_file(path_of(launch, name, rank, path), &info);
 }
 
 void
@@ -329,10 +381,11 @@ tsi_launch_set_mark(const struct tsi_launch *launch, const char *name, long rank
         unlink(path_of(launch, name, rank, path));
         return;
     }
-    const int mark = open(path_of(launch, name, rank, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    const int mark = tsi_shared_fs_open(AT_FDCWD, path_of(launch, name, rank, path),
+                                        O_WRONLY | O_CREAT, 0600, NULL);
     if (mark >= 0) {
         close(mark);
-    } else if (errno != ENOENT) {
+    } else if (errno != ENOENT && errno != ESTALE) {
         fprintf(stderr, "tessera launch: %s: %s\n", path, strerror(errno));
     }
 }
@@ -342,7 +395,7 @@ tsi_launch_abort_code(const struct tsi_launch *launch)
 {
     char path[PATH_BYTES];
     unsigned char code;
-    const int file = open(path_of(launch, "abort", -1, path), O_RDONLY | O_CLOEXEC);
+    const int file = open_polled(path_of(launch, "abort", -1, path));
     const bool is_read = read_whole(file, &code, sizeof code);
     if (file >= 0) {
         close(file);

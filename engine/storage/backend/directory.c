@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 
+#include "engine/storage/backend/disk_write.h"
 #include "engine/storage/backend/objects.h"
 #include "engine/storage/npy/npy_file.h"
 
@@ -13,7 +14,9 @@ open_root(struct tsi_objects *objects, struct tsi_error *error)
 {
     const tess_status status = tsi_disk_reopen(objects->access, objects->location->path,
                                                &objects->location->state, &objects->root, error);
-    return status == TESS_OK ? tsi_objects_check(objects, error) : status;
+    return status == TESS_OK
+               ? tsi_disk_check_opened(&objects->root, &objects->location->state, error)
+               : status;
 }
 
 static void
@@ -31,8 +34,12 @@ descend(const struct tsi_objects *objects, const char *name, struct tsi_location
     char resolved[TSI_PATH_MAX];
     struct tsi_disk_file directory;
     tess_status status = tsi_disk_join(path, objects->location->path, name, error);
-    if (status != TESS_OK || realpath(path, resolved) == NULL) {
-        return status != TESS_OK ? status : tsi_npy_file_failed(error, "open", path);
+    if (status != TESS_OK) {
+        return status;
+    }
+    tsi_shared_fs_refresh_since(objects->access.since, AT_FDCWD, path);
+    if (!tsi_origin_resolve_member(path, resolved)) {
+        return tsi_npy_file_failed(error, "open", path);
     }
     status = tsi_disk_open(objects->access, resolved, &directory, error);
     location->state = tsi_disk_state(&directory);
@@ -114,15 +121,20 @@ prefetch(const struct tsi_objects *objects, const char *key, size_t bytes_max)
     tsi_disk_close(&file);
 }
 
-// In a copy of the directory, an old document may still differ from the one that was opened.
+// In a copy of the directory, an old document may still differ from the one that was opened. The
+// times of a shared file system come from another clock, and prove nothing.
 static bool
 is_unchanged(const struct tsi_objects *objects, const char *key)
 {
     const struct tsi_file_state *state = &objects->location->state;
     struct stat info;
-    return state->mark == 0 || (fstatat(objects->root.descriptor, key, &info, 0) == 0 &&
-                                tsi_file_state_predates(state, &info) &&
-                                tsi_disk_state(&objects->root).mark == state->mark);
+    if (state->mark == 0) {
+        return true;
+    }
+    return objects->root.kind == TSI_FS_LOCAL &&
+           fstatat(objects->root.descriptor, key, &info, 0) == 0 &&
+           tsi_file_state_predates(state, &info, objects->root.lead_ns) &&
+           tsi_disk_state(&objects->root).mark == state->mark;
 }
 
 static tess_status
@@ -134,19 +146,6 @@ list_files(const struct tsi_objects *objects, const char *folder, struct tsi_nam
     return status != TESS_OK ? status : tsi_disk_list(path, names, error);
 }
 
-// Files have no ETags, so "*" is the only condition.
-static tess_status
-put_file(const struct tsi_objects *objects, const char *key, struct tsi_span content,
-         const char *tag, struct tsi_error *error)
-{
-    char path[TSI_PATH_MAX];
-    const tess_status status = tsi_disk_join(path, objects->prefix, key, error);
-    return status != TESS_OK ? status
-                             : (tag[0] == '*' ? tsi_disk_put_new : tsi_disk_put)(
-                                   objects->access, objects->root.descriptor, path, content,
-                                   objects->location->is_durable, error);
-}
-
 const struct tsi_backend tsi_backend_directory = {
     .has_files = true,
     .open = open_root,
@@ -156,7 +155,7 @@ const struct tsi_backend tsi_backend_directory = {
     .prefetch = prefetch,
     .is_unchanged = is_unchanged,
     .list = list_files,
-    .put = put_file,
+    .put = tsi_disk_put_object,
 };
 
 const struct tsi_backend tsi_backend_file = {.open = open_root, .close = close_root};

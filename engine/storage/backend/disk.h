@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Files and directories as stores use them: only where that is allowed, whatever links there are,
-// and with "not there" told from every other failure. All fail with TESS_EIO and TESS_EACCESS.
+// and with "not there" told from every other failure, also on a shared file system. All fail with
+// TESS_EIO and TESS_EACCESS.
 
 #ifndef TSI_STORAGE_BACKEND_DISK_H
 #define TSI_STORAGE_BACKEND_DISK_H
@@ -24,6 +25,8 @@ struct tsi_disk_file {
     bool is_held; // its path is gone or has another file, but this process still had it open
     int descriptor;
     struct stat info;
+    enum tsi_fs_kind kind;
+    int64_t lead_ns;  // of this host's clock over that of the job's client
     const char *name; // for messages; the caller's memory
 };
 
@@ -60,6 +63,10 @@ struct tsi_file_state tsi_disk_state_with_fingerprint(const struct tsi_disk_file
 tess_status tsi_disk_check(const struct tsi_disk_file *file, const struct tsi_file_state *state,
                            struct tsi_error *error);
 
+// The same for a file that has just been opened, which needs no request.
+tess_status tsi_disk_check_opened(const struct tsi_disk_file *file,
+                                  const struct tsi_file_state *state, struct tsi_error *error);
+
 // Fails with TESS_EFORMAT where the file ends before these bytes.
 tess_status tsi_disk_read(const struct tsi_disk_file *file, int64_t offset, size_t bytes, void *out,
                           struct tsi_error *error);
@@ -75,10 +82,6 @@ long tsi_disk_waits(void);
 tess_status tsi_disk_put(struct tsi_access access, int directory, const char *key,
                          struct tsi_span content, bool is_durable, struct tsi_error *error);
 
-// The same, but it returns TESS_RUNNING, with a message, if there is such a file.
-tess_status tsi_disk_put_new(struct tsi_access access, int directory, const char *key,
-                             struct tsi_span content, bool is_durable, struct tsi_error *error);
-
 // Renames a file. Unless it `replaces`, it fails with EEXIST in errno if `to` is there.
 bool tsi_disk_rename(int directory, const char *from, const char *to, bool replaces);
 
@@ -92,12 +95,6 @@ tess_status tsi_disk_temporary(char out[TSI_PATH_MAX], const char *path, struct 
 // Whether the last part of `path` is such a name.
 bool tsi_disk_is_temporary(const char *path);
 
-// Tasks may read a copy of a directory on another host, but must not write to one. This creates a
-// marker in the directory `path`, without which tsi_disk_check() refuses `state` on other hosts.
-// The caller removes the file `marker` afterwards. After a failure, it is empty.
-tess_status tsi_disk_mark(const char *path, struct tsi_file_state *state, char marker[TSI_PATH_MAX],
-                          struct tsi_error *error);
-
 // Fails unless this process finds the file `marker`, and may write to its directory.
 tess_status tsi_disk_check_marker(struct tsi_access access, const char *marker,
                                   struct tsi_error *error);
@@ -105,8 +102,9 @@ tess_status tsi_disk_check_marker(struct tsi_access access, const char *marker,
 // Makes the directory `path`, and those on its way, where they are not there.
 tess_status tsi_disk_make(const char *path, bool is_durable, struct tsi_error *error);
 
-// Gives the directory `fresh` the name of the directory `path`, and removes the old one.
-tess_status tsi_disk_replace(const char *fresh, const char *path, struct tsi_error *error);
+// Gives the directory `fresh` the name of the directory `path`. Afterwards `fresh` is the path of
+// the old directory, which the caller removes.
+tess_status tsi_disk_replace(char fresh[TSI_PATH_MAX], const char *path, struct tsi_error *error);
 
 // Names whose characters are in an arena.
 struct tsi_names {

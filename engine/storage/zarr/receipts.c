@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/shared_fs.h"
 #include "engine/storage/backend/survey.h"
 
 #define FOLDER "/receipts"
@@ -64,13 +65,13 @@ tsi_receipts_put(const struct tsi_layout *layout, const struct tsi_objects *obje
 }
 
 static struct box
-box_of(const struct tsi_layout *layout, const struct tsi_zarr_record *record)
+box_at(const struct tsi_layout *layout, const int64_t *start, const tess_shape *shape)
 {
     struct box box = {.layout = layout, .ndim = layout->shape.ndim, .total = 1};
     for (int a = 0; a < box.ndim; a++) {
-        const int64_t size = record->shape.size[a];
-        const int64_t last = record->start[a] + size - 1;
-        box.first[a] = tsi_layout_object_at(layout, a, record->start[a]).place;
+        const int64_t size = shape->size[a];
+        const int64_t last = start[a] + size - 1;
+        box.first[a] = tsi_layout_object_at(layout, a, start[a]).place;
         box.count[a] =
             size > 0 ? tsi_layout_object_at(layout, a, last).place - box.first[a] + 1 : 1;
         box.total *= box.count[a];
@@ -78,12 +79,18 @@ box_of(const struct tsi_layout *layout, const struct tsi_zarr_record *record)
     return box;
 }
 
+static struct box
+box_of(const struct tsi_layout *layout, const struct tsi_zarr_record *record)
+{
+    return box_at(layout, record->start, &record->shape);
+}
+
 static void
 key_of(const struct box *box, int64_t number, char key[TSI_LAYOUT_KEY_MAX])
 {
     int64_t place[TESS_NDIM_MAX] = {0};
     for (int a = box->ndim - 1; a >= 0; a--) {
-        // NOLINTNEXTLINE(clang-analyzer-core.DivideZero): box_of() makes each count at least 1
+        // NOLINTNEXTLINE(clang-analyzer-core.DivideZero): box_at() makes each count at least 1
         place[a] = box->first[a] + number % box->count[a];
         number /= box->count[a];
     }
@@ -137,6 +144,21 @@ find_folder(const struct box *box, char folder[TSI_LAYOUT_KEY_MAX])
         length = folder[i] == '/' ? i : length;
     }
     folder[length] = '\0';
+}
+
+// One object stands for all those in its directory.
+void
+tsi_receipts_refresh(const struct tsi_layout *layout, const int64_t *start, const tess_shape *shape,
+                     int directory)
+{
+    const struct box box = box_at(layout, start, shape);
+    const int64_t step = layout->has_slashes && box.ndim > 0 ? box.count[box.ndim - 1] : box.total;
+    const uint64_t since = tsi_shared_fs_now();
+    for (int64_t number = 0; number < box.total; number += step) {
+        char key[TSI_LAYOUT_KEY_MAX];
+        key_of(&box, number, key);
+        tsi_shared_fs_refresh_since(since, directory, key);
+    }
 }
 
 // Visits the objects of the box that exist. On a disk, a small region of a large array is cheap.

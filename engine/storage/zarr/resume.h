@@ -23,10 +23,10 @@ struct tsi_resume {
     enum tsi_resume_stage stage;
     bool is_outdated; // an earlier run has finished, but its result has been changed since
     bool has_ended;
-    int64_t begun_ns;
-    uint64_t run; // on a server, tells this run from others of the same write
+    int64_t begun_ns; // on a disk, by the clock of its files
+    uint64_t run;     // on a server, tells this run from others of the same write
     char key[TSI_ZARR_RECORD_KEY_MAX];
-    struct tsi_hold hold; // on a disk, of the record
+    struct tsi_file_lock lock; // on a disk, of the record
 };
 
 struct tess_storing;
@@ -55,6 +55,9 @@ void tsi_resume_forget_appends(void);
 
 // Stores the record of a resumable write, and makes this run the only one that may commit it.
 tess_status tsi_resume_start(struct tess_storing *storing, struct tsi_error *error);
+
+// Fails with TESS_EIO if a newer run has taken over, which is possible only on a server.
+tess_status tsi_resume_check_owner(const struct tess_storing *storing, struct tsi_error *error);
 
 // Instead of finding and starting: records a region that is not resumable, until it is committed or
 // freed.

@@ -30,6 +30,7 @@ FD_MIN = 20  # above the descriptors that a worker assigns to its runners
 COUNTER = struct.Struct("<Q")  # at the start of the file; 0 until the worker has joined
 FIRST_LOOK_SECONDS, LOOK_SECONDS = 0.01, 0.25
 SETUP_SECONDS, TEARDOWN_SECONDS = 1.0, 10.0  # for which a process that ends waits for either
+LOCK_ATTEMPTS, LOCK_PAUSE_SECONDS = 5000, 0.002
 ERRORS_MAX, ERROR_BYTES_MAX = 8, 2**15  # that a worker keeps for its clients
 LEVELS = (logging.ERROR, logging.WARNING, logging.INFO)  # as in engine/base/log.h
 
@@ -53,7 +54,15 @@ def keep_logs() -> None:
 
 @contextlib.contextmanager
 def _locked(fd: int, how: int) -> Iterator[None]:
-    fcntl.lockf(fd, how)
+    """A process that is stopped while it has the lock must not hold the others up for ever."""
+    for attempts_left in reversed(range(LOCK_ATTEMPTS)):
+        try:
+            fcntl.lockf(fd, how | fcntl.LOCK_NB)
+            break
+        except (BlockingIOError, PermissionError):
+            if attempts_left == 0:
+                raise
+            time.sleep(LOCK_PAUSE_SECONDS)
     try:
         yield
     finally:
@@ -212,7 +221,8 @@ class Follower:
     def _follow(self) -> None:
         while True:
             time.sleep(LOOK_SECONDS)
-            self._catch_up()
+            with contextlib.suppress(BlockingIOError, PermissionError):  # the next look tries again
+                self._catch_up()
 
     def await_worker(self, stop_fd: int) -> bool:
         """Wait until the worker has set up its plugins. False if the runner must stop first."""
