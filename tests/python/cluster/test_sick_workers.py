@@ -209,3 +209,13 @@ def test_the_retry_of_a_call_goes_to_another_worker(cluster, store):
         assert client.gather(futures) == [number + size for number in range(60)]
         with pytest.raises(FileNotFoundError, match=f"worker bad on {os.uname().nodename}"):
             client.submit(measure, -1, workers="bad").result()
+
+
+def test_zarr_python_reads_no_fill_values_after_its_directory_has_gone(cluster, store):
+    add_worker(cluster, "only", "--allow-pickle")
+    x = da.from_array(zarr.open_array(store), chunks=(50, -1), getitem=lambda a, key: a[key])
+    with Client(cluster.file):
+        assert x.sum().compute() == VALUES.sum()
+        store.rename(store.with_suffix(".gone"))
+        with pytest.raises(FileNotFoundError, match=r"a\.zarr"):
+            x.sum().compute()

@@ -59,14 +59,7 @@ def refresh_chunks(array: Any, key: Sequence[Any] = ()) -> None:
         shared_files.refresh(root, *(f"{root}/{folder}" for folder in _folders(array, whole)))
 
 
-@functools.lru_cache(256)
-def _require_directory(root: str) -> None:
-    if not shared_files.exists(root):
+def require_directory(array: Any) -> None:
+    """Raise on a host that lacks the array, or has lost its mount, and has thus read fill values."""
+    if (root := plain_directory(array)) is not None and not os.path.exists(root):
         raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), root)
-
-
-def prepare_reading(array: Any, key: Sequence[Any]) -> None:
-    """Like `refresh_chunks`. It raises on a host that lacks the array, which would read fill values."""
-    if (root := plain_directory(array)) is not None:
-        _require_directory(root)
-        refresh_chunks(array, key)

@@ -20,7 +20,7 @@ from tessera._util.locations import is_zarr_array
 from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_foreign, is_scipy
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.encoded import can_be_stored
-from tessera.array._base.stored_chunks import prepare_reading
+from tessera.array._base.stored_chunks import refresh_chunks, require_directory
 from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task
 from tessera.array._functions.marshal import MaskedType, apply, type_of
@@ -73,10 +73,12 @@ def _read(source: Any, getitem: Any, lock: Any, spans: Any, task: Task) -> list[
         for one in taken
     )
     stored = unwrapped(source)
-    if is_zarr_array(stored):
-        prepare_reading(stored, key if stored.shape == source.shape else ())
+    if is_zarr := is_zarr_array(stored):
+        refresh_chunks(stored, key if stored.shape == source.shape else ())
     with lock:
         part = source[key] if getitem is None else getitem(source, key)
+    if is_zarr:
+        require_directory(stored)
         return [part if is_foreign(part) else np.asanyarray(part)]
 
 
