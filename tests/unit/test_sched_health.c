@@ -56,7 +56,7 @@ run(struct ward *w, int64_t tasks)
     w->c.ended = TESS_RUNNING;
     sched_case_submit(&w->c, w->c.client, sched_program_leaves(tasks, TSI_TARGET_RUN));
     for (int round = 0; w->c.ended == TESS_RUNNING; round++) {
-        cr_assert_lt(round, 10000);
+        cr_assert(round < 10000);
         sched_case_hear(&w->c);
         w->asides += (int)sched_case_count(&w->c, TSI_SCHED_WORKER_ASIDE);
         w->c.now_ns += 10 * TSI_MILLISECOND;
@@ -119,7 +119,7 @@ Test(sched_health, a_task_that_fails_everywhere_fails_soon_and_names_the_worker)
     cr_assert_eq(w.sick_tasks, 8);
     cr_assert_str_eq(w.c.ended_text, "no such file (tried on 8 workers) [worker w9 on node]");
     cr_assert_eq(run(&w, 1000), TESS_EIO);
-    cr_assert_lt(w.c.now_ns, 3 * TSI_SECOND);
+    cr_assert(w.c.now_ns < 3 * TSI_SECOND);
     cr_assert_eq(w.asides, 0);
     sched_case_fini(&w.c, 0);
 }

@@ -77,9 +77,10 @@ def _read(source: Any, getitem: Any, lock: Any, spans: Any, task: Task) -> list[
         refresh_chunks(stored, key if stored.shape == source.shape else ())
     with lock:
         part = source[key] if getitem is None else getitem(source, key)
+        part = part if is_foreign(part) else np.asanyarray(part)
     if is_zarr:
         require_directory(stored)
-        return [part if is_foreign(part) else np.asanyarray(part)]
+    return [part]
 
 
 def _masked_type(dtype: np.dtype[Any], meta: Any) -> MaskedType:
