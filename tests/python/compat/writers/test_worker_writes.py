@@ -14,7 +14,7 @@ import tessera.array as da
 import xarray as xr
 import zarr
 from calling import LOCAL
-from daemons import Daemons, until
+from daemons import PATIENCE, Daemons, until
 from tessera.array._ops.io.routes import Router
 from tessera.distributed import Client
 from test_store_program import in_a_room  # noqa: F401
@@ -45,6 +45,7 @@ def routes(monkeypatch):
 @pytest.fixture
 def client(cluster):
     with Client(cluster.scheduler_file) as opened:
+        opened.wait_for_workers(1, PATIENCE)
         yield opened
 
 
