@@ -23,6 +23,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/boot.h"
 #include "engine/base/checksum.h"
 #include "engine/base/file_version.h"
 
@@ -40,17 +41,13 @@ static int64_t host; // within HOST_BITS; 0 if it is not known
 static void
 identify_host(void)
 {
-    char text[128] = "";
+    char boot[TSI_BOOT_ID_MAX];
+    char text[128];
     struct stat mounts;
     struct stat root;
-    FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
-    if (file == NULL) {
-        return;
-    }
-    const size_t length = fread(text, 1, sizeof text / 2, file);
-    fclose(file);
-    if (length > 0 && stat("/proc/self/ns/mnt", &mounts) == 0 && stat("/", &root) == 0) {
-        snprintf(text + length, sizeof text - length, "%lu.%lu", (unsigned long)mounts.st_ino,
+    if (tsi_boot_read_id(boot) && stat("/proc/self/ns/mnt", &mounts) == 0 &&
+        stat("/", &root) == 0) {
+        snprintf(text, sizeof text, "%s\n%lu.%lu", boot, (unsigned long)mounts.st_ino,
                  (unsigned long)root.st_ino);
         host = 1 + (int64_t)(tsi_checksum(text, strlen(text)) % HOST_BITS);
     }

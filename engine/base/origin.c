@@ -16,6 +16,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "engine/base/boot.h"
 #include "engine/base/checksum.h"
 #include "engine/base/clock.h"
 #include "engine/base/file_name.h"
@@ -216,14 +217,9 @@ static uint64_t clock_id = 1;
 static void
 identify_clock(void)
 {
-    char boot[64];
-    const int file = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    const ssize_t length = file >= 0 ? read(file, boot, sizeof boot) : 0;
-    if (length > 0) {
-        clock_id = tsi_checksum(boot, (size_t)length) | 1;
-    }
-    if (file >= 0) {
-        close(file);
+    char boot[TSI_BOOT_ID_MAX];
+    if (tsi_boot_read_id(boot)) {
+        clock_id = tsi_checksum(boot, strlen(boot)) | 1;
     }
 }
 
