@@ -100,11 +100,28 @@ add(struct tsi_watch *watch, const char *name, tess_status status, const char *w
     return failure;
 }
 
+// Copies the name from " [worker NAME on HOST]", with which the scheduler's core ends an error.
+static void
+find_worker(const char *text, char name[TSI_WIRE_NAME_MAX + 1])
+{
+    static const char mark[] = " [worker ";
+    const char *line = strrchr(text, '\n');
+    const char *start = strstr(line != NULL ? line : text, mark);
+    const char *end = start != NULL ? strstr(start, " on ") : NULL;
+    name[0] = '\0';
+    if (end != NULL && end >= start + strlen(mark)) {
+        start += strlen(mark);
+        snprintf(name, TSI_WIRE_NAME_MAX + 1, "%.*s", (int)(end - start), start);
+    }
+}
+
 void
 tsi_watch_fail_job(struct tsi_watch *watch, const struct tsi_watch_job *job, const char *text)
 {
+    char worker[TSI_WIRE_NAME_MAX + 1];
+    find_worker(text, worker);
     struct tsi_watch_failure *failure =
-        add(watch, job->tally->rows[job->named_by].operation, job->status, "");
+        add(watch, job->tally->rows[job->named_by].operation, job->status, worker);
     if (failure != NULL) {
         failure->job = job->number;
         // The scheduler's core adds a remark to a traceback.

@@ -120,6 +120,7 @@ NOT_ON_WORKERS = (
 KEPT_MAX = 64  # a compute tells of one failure, though all its threads may have had one
 RAISED = re.compile(r"(exception #(\d+) )?raised (?:([\w.]+)\.)?(\w+): ")
 TRACE_MARK = "\n\nOn the worker:\n"
+WORKER_MARK = " [worker "  # in the scheduler's remark
 
 # A message of the library has 1023 bytes. The rest is for the place of the call and for a remark.
 REPORT_BYTES_MAX = 800
@@ -226,16 +227,17 @@ def _of_message(status: str, message: str) -> BaseException:
 def exception_of(status: str, message: str) -> BaseException:
     """What is raised for a status of the library, given by its name."""
     text, mark, details = message.partition(exceptions.MARK)
-    details, end, remark = details.rpartition("]")  # the scheduler adds a remark to a report
+    details, remark = exceptions.split_remark(details)
     head, _, trace = text.partition(TRACE_MARK)
     if trace and not mark:
         trace, _, remark = trace.rpartition("\n")
-    error: BaseException | None = exceptions.rebuild(mark + details + end) if mark else None
+    error: BaseException | None = exceptions.rebuild(mark + details) if mark else None
     if error is None:
         error = _of_message(status, head + remark)
     else:  # the head may have what the rest lacks: the function's line, or an unshortened message
         is_told = trace and str(error) in head
-        error.add_note(_origin(head) if is_told else head.replace(f": {error}", "", 1))
+        origin = _origin(head) if is_told else head.replace(f": {error}", "", 1)
+        error.add_note(origin + "".join(remark.partition(WORKER_MARK)[1:]))
     if trace:
         frames = re.split(r"\n(?! )", trace)[0]  # without the exception, which follows them
         error.add_note(f"\nOn the worker:\n{frames}")

@@ -122,6 +122,15 @@ def _made(module: str, name: str, args: tuple[Any, ...], state: dict[str, Any]) 
     return error
 
 
+def split_remark(details: str) -> tuple[str, str]:
+    """Separate what follows `MARK` from the remark that the scheduler has added to it."""
+    try:
+        end = json.JSONDecoder().raw_decode(details)[1]
+    except ValueError:  # there are no details, or they were cut off
+        return details, ""
+    return details[:end], details[end:]
+
+
 def rebuild(text: str) -> Exception | None:
     """Return the exception that the text of a failure describes, if its class is loaded here."""
     try:
