@@ -27,10 +27,16 @@ tsi_locate_has_worker(void *context, const char *name)
 }
 
 uint32_t
+tsi_locate_digest(const struct tsi_member *member)
+{
+    return (uint32_t)tsi_checksum(member->name, strlen(member->name)) | 1;
+}
+
+uint32_t
 tsi_locate_worker_digest(void *context, uint32_t runner)
 {
     const struct tsi_member *member = tsi_members_by_peer(context, runner);
-    return member != NULL ? (uint32_t)tsi_checksum(member->name, strlen(member->name)) | 1 : runner;
+    return member != NULL ? tsi_locate_digest(member) : runner;
 }
 
 static uint32_t

@@ -293,7 +293,9 @@ void tsi_jobs_fini(struct tsi_loop *loop);
 
 // The queue's `has_worker`; `context` is the loop.
 bool tsi_locate_has_worker(void *context, const char *name);
-// The queue's `worker_of`. It is a digest of the name, so it outlasts a restart of the worker.
+// The number by which the queue knows a worker, given that worker or one of its runners. The second
+// function is the queue's `worker_of`.
+uint32_t tsi_locate_digest(const struct tsi_member *member);
 uint32_t tsi_locate_worker_digest(void *context, uint32_t runner);
 // What the processes of a worker keep as objects.
 struct tsi_queue_holdings tsi_locate_holdings(const struct tsi_loop *loop,

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/boot.h"
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/net/address.h"
@@ -149,12 +150,14 @@ new_member(struct tsi_loop *loop, const struct tsi_route *route, const struct ts
     return member;
 }
 
-// A worker without a network address is on the scheduler's host.
+// The identity of a host begins with that of its kernel. Other hosts are known by their addresses.
 static void
 name_host(const struct tsi_member *worker, char host[TSI_WIRE_ENDPOINT_MAX])
 {
+    char boot[TSI_BOOT_ID_MAX];
     tsi_address_host(worker->endpoint, host, TSI_WIRE_ENDPOINT_MAX);
-    if (host[0] == '\0') {
+    if (host[0] == '\0' ||
+        (tsi_boot_read_id(boot) && strncmp(worker->host, boot, strlen(boot)) == 0)) {
         (void)gethostname(host, TSI_WIRE_ENDPOINT_MAX - 1);
     }
 }
@@ -248,6 +251,10 @@ tsi_members_tell_silence(struct tsi_loop *loop, struct tsi_member *member, bool 
         if (other->confirmed && needs_news(other, member)) {
             send_news(loop, other, member, true);
         }
+    }
+    if (is_worker) {
+        tsi_tasks_note_silence(loop, member, is_silent);
+        tsi_operate_expire(loop);
     }
 }
 

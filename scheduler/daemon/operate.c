@@ -53,13 +53,25 @@ tsi_operate_fini(struct tsi_operate *operate)
     tsi_plugins_close(&operate->plugins);
 }
 
+// A write need not wait for silent workers, since its tasks check their directory again.
+static bool
+is_answered(const struct tsi_loop *loop, const struct tsi_operate_round *round)
+{
+    bool may_end = round->is_for_write && round->answers.count > 0;
+    for (size_t i = 0; i < round->awaited.count && may_end; i++) {
+        const struct tsi_member *worker = tsi_members_by_peer(loop, round->awaited.items[i]);
+        may_end = worker == NULL || worker->is_silent;
+    }
+    return may_end || round->awaited.count == 0;
+}
+
 void
 tsi_operate_expire(struct tsi_loop *loop)
 {
     struct tsi_operate *operate = &loop->operate;
     for (size_t i = operate->rounds.count; i > 0; i--) {
         struct tsi_operate_round round = operate->rounds.items[i - 1];
-        if (round.awaited.count > 0 && tsi_clock_ns() < round.until_ns) {
+        if (!is_answered(loop, &round) && tsi_clock_ns() < round.until_ns) {
             continue;
         }
         operate->rounds.items[i - 1] = tsi_vec_pop(&operate->rounds);
@@ -128,6 +140,7 @@ ask_workers(struct tsi_loop *loop, struct tsi_member *guest, const struct tsi_qu
 {
     const size_t count = question->count / sizeof(uint32_t);
     struct tsi_operate_round round = {.guest = guest->peer,
+                                      .is_for_write = question->what == TSI_ASK_WRITABLE,
                                       .until_ns = tsi_clock_ns() + PATIENCE_NS};
     if (question->count % sizeof(uint32_t) != 0 || count > TSI_ASK_WORKERS_MAX ||
         round_of(loop, guest->peer) != NULL) {

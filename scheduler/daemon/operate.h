@@ -15,6 +15,7 @@ struct tsi_member;
 // A guest's question that waits for workers.
 struct tsi_operate_round {
     uint32_t guest;
+    bool is_for_write;
     uint64_t until_ns;
     TSI_VEC(uint32_t) awaited;
     struct tsi_put answers;

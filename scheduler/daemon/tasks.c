@@ -82,8 +82,18 @@ tsi_tasks_receive(struct tsi_loop *loop, struct tsi_member *guest, const struct 
 }
 
 void
+tsi_tasks_note_silence(struct tsi_loop *loop, const struct tsi_member *worker, bool is_silent)
+{
+    tsi_queue_note_silence(loop->tasks.queue, tsi_locate_digest(worker), is_silent);
+}
+
+void
 tsi_tasks_leave(struct tsi_loop *loop, const struct tsi_member *member, bool is_clean)
 {
+    // Its runners may outlive it. If they are silent too, they are dropped on their own.
+    if (member->role == TSI_ROLE_WORKER && member->is_silent) {
+        tsi_tasks_note_silence(loop, member, false);
+    }
     tsi_queue_leave(loop->tasks.queue, member->peer, is_clean,
                     tsi_clock_ns() + loop->tasks.offset_ns);
     for (size_t i = 0; i < loop->jobs.count && member->role == TSI_ROLE_CLIENT; i++) {

@@ -42,6 +42,7 @@ void tsi_tasks_close(struct tsi_tasks *tasks);
 bool tsi_tasks_receive(struct tsi_loop *loop, struct tsi_member *guest,
                        const struct tsi_body *notes);
 void tsi_tasks_leave(struct tsi_loop *loop, const struct tsi_member *member, bool is_clean);
+void tsi_tasks_note_silence(struct tsi_loop *loop, const struct tsi_member *worker, bool is_silent);
 // Sets `due_ns`.
 void tsi_tasks_turn(struct tsi_loop *loop, uint64_t now);
 

@@ -46,6 +46,10 @@ void tsi_queue_leave(struct tsi_queue *queue, uint32_t peer, bool is_clean, uint
 // hold up others.
 bool tsi_queue_relies_on(const struct tsi_queue *queue, uint32_t peer);
 
+// The runners of a silent worker get no further tasks, until they send a note. `worker` is a value
+// of the configuration's `worker_of`.
+void tsi_queue_note_silence(struct tsi_queue *queue, uint32_t worker, bool is_silent);
+
 // The queue could not be reached for `pause_ns`, which does not count against any result or client.
 void tsi_queue_extend_leases(struct tsi_queue *queue, uint64_t pause_ns);
 

@@ -137,7 +137,8 @@ bool
 tsi_queue_peer_may_take(const struct tsi_queue_peer *runner, const struct tsi_queue_name *name,
                         uint64_t below_ns)
 {
-    return !runner->is_busy && runner->load_ns < below_ns && tsi_queue_resource_fits(runner, name);
+    return !runner->is_busy && !runner->is_silent && runner->load_ns < below_ns &&
+           tsi_queue_resource_fits(runner, name);
 }
 
 static void
@@ -258,4 +259,28 @@ tsi_queue_relies_on(const struct tsi_queue *queue, uint32_t number)
         }
     }
     return false;
+}
+
+uint32_t
+tsi_queue_peer_worker(const struct tsi_queue *queue, struct tsi_queue_peer *runner)
+{
+    if (runner->worker == 0) {
+        runner->worker = queue->config.worker_of != NULL
+                             ? queue->config.worker_of(queue->config.context, runner->number)
+                             : runner->number;
+    }
+    return runner->worker;
+}
+
+void
+tsi_queue_note_silence(struct tsi_queue *queue, uint32_t worker, bool is_silent)
+{
+    uint64_t key;
+    uint64_t record;
+    for (size_t cursor = 0; tsi_map_next(&queue->peers, &cursor, &key, &record);) {
+        struct tsi_queue_peer *runner = (void *)(uintptr_t)record;
+        if (runner->offers.count > 0 && tsi_queue_peer_worker(queue, runner) == worker) {
+            runner->is_silent = is_silent;
+        }
+    }
 }

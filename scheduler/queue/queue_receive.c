@@ -346,6 +346,7 @@ tsi_queue_receive(struct tsi_queue *queue, uint32_t number, const unsigned char 
         return false;
     }
     queue->now_ns = now_ns;
+    peer->is_silent = false;
     while (tsi_note_take(&take, &note)) {
         tsi_take_check(&take, take_note(queue, peer, &note));
     }

@@ -13,24 +13,16 @@
 #include "scheduler/queue/queue_state.h"
 
 #define PATIENCE_NS (10 * TSI_SECOND)
-
-static uint32_t
-worker_of(const struct tsi_queue *queue, struct tsi_queue_peer *runner)
-{
-    if (runner->worker == 0) {
-        runner->worker = queue->config.worker_of != NULL
-                             ? queue->config.worker_of(queue->config.context, runner->number)
-                             : runner->number;
-    }
-    return runner->worker;
-}
+#define LAST_PATIENCE_NS (60 * TSI_SECOND) // the call fails if its last retry does
 
 void
 tsi_queue_retry_note_failure(const struct tsi_queue *queue, struct tsi_queue_task *task,
                              struct tsi_queue_peer *runner, bool may_wait)
 {
-    task->failed_on[task->retries % TSI_QUEUE_FAILURES_MAX] = worker_of(queue, runner);
-    task->patient_ns = may_wait ? tsi_saturate_add(task->due_ns, PATIENCE_NS) : 0;
+    task->failed_on[task->retries % TSI_QUEUE_FAILURES_MAX] = tsi_queue_peer_worker(queue, runner);
+    const bool is_last = task->retries + 1 == task->options.retries;
+    task->patient_ns =
+        may_wait ? tsi_saturate_add(task->due_ns, is_last ? LAST_PATIENCE_NS : PATIENCE_NS) : 0;
 }
 
 static bool
@@ -39,7 +31,7 @@ has_failed_on(const struct tsi_queue *queue, const struct tsi_queue_task *task,
 {
     bool has_failed = false;
     for (int i = 0; i < TSI_QUEUE_FAILURES_MAX; i++) {
-        has_failed = has_failed || task->failed_on[i] == worker_of(queue, runner);
+        has_failed = has_failed || task->failed_on[i] == tsi_queue_peer_worker(queue, runner);
     }
     return has_failed;
 }
@@ -71,7 +63,8 @@ tsi_queue_retry_choose(struct tsi_queue *queue, const struct tsi_queue_task *tas
     for (size_t i = 0; i < offered->runners.count; i++) {
         struct tsi_queue_peer *runner =
             offered->runners.items[(task->name->turn + i) % offered->runners.count];
-        if (!has_failed_on(queue, task, runner) && tsi_queue_resource_suits(runner, task->name)) {
+        if (!runner->is_silent && !has_failed_on(queue, task, runner) &&
+            tsi_queue_resource_suits(runner, task->name)) {
             if (tsi_queue_peer_may_take(runner, task->name, below_ns)) {
                 return runner;
             }

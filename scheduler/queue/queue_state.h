@@ -178,6 +178,7 @@ struct tsi_queue_peer {
     bool has_taken; // it has submitted a RECEIVE or LOOKUP
     bool has_leased;
     bool is_busy;
+    bool is_silent; // its worker is, and it has sent no note since
     LIST_ENTRY(tsi_queue_peer) of_news;
     struct tsi_put notes;
     TSI_VEC(struct tsi_queue_task *) results; // to be made notes when there is room
@@ -319,6 +320,9 @@ void tsi_queue_name_wake(struct tsi_queue *queue, struct tsi_queue_name *name);
 void tsi_queue_name_rest(struct tsi_queue *queue, struct tsi_queue_name *name);
 
 // queue_peer.c
+
+// The number that the runners of one worker share.
+uint32_t tsi_queue_peer_worker(const struct tsi_queue *queue, struct tsi_queue_peer *runner);
 
 // Finds or makes it; NULL when memory is out.
 struct tsi_queue_peer *tsi_queue_peer(struct tsi_queue *queue, uint32_t number);

@@ -156,40 +156,61 @@ Test(queue_retry, a_call_that_fails_everywhere_ends_without_waiting)
 
 // Leaves only the first worker free, which fails the call that is returned, and then recovers.
 static uint64_t
-fail_beside_long_calls(struct world *world)
+fail_beside_long_calls(struct world *world, uint32_t retries)
 {
     open_world(world);
     for (uint32_t peer = 1; peer <= RUNNERS; peer++) {
-        submit(world, worker_of(NULL, peer) == 1 ? 5 * TSI_MILLISECOND : 60 * TSI_SECOND, 0);
+        submit(world, worker_of(NULL, peer) == 1 ? 5 * TSI_MILLISECOND : 100 * TSI_SECOND, 0);
     }
     pass(world, 10 * TSI_MILLISECOND);
     world->is_sick[0] = true;
-    const uint64_t id = submit(world, 5 * TSI_MILLISECOND, 1);
+    const uint64_t id = submit(world, 5 * TSI_MILLISECOND, retries);
     pass(world, TSI_MILLISECOND);
     world->is_sick[0] = false;
     cr_assert_eq(world->failures[id][0], 1);
     return id;
 }
 
-Test(queue_retry, a_retry_waits_ten_seconds_for_a_busy_worker_and_holds_nobody_up)
-{
-    struct world world = {0};
-    const uint64_t retried = fail_beside_long_calls(&world);
-    const uint64_t due_ns = world.now_ns + 10 * TSI_SECOND;
-    const uint64_t later = submit(&world, 5 * TSI_MILLISECOND, 0);
-    pass(&world, TSI_SECOND);
-    cr_assert(world.success_ns[later] != 0 && world.success_ns[retried] == 0);
-    cr_assert_eq(tsi_queue_run(world.queue, world.now_ns), due_ns);
-    pass(&world, 10 * TSI_SECOND);
-    cr_assert_eq(world.success_ns[retried], due_ns + 5 * TSI_MILLISECOND);
-    tsi_queue_free(world.queue);
-}
-
 Test(queue_retry, a_retry_with_a_time_of_its_own_does_not_wait)
 {
     struct world world = {.pause_ns = 50 * TSI_MILLISECOND};
-    const uint64_t retried = fail_beside_long_calls(&world);
+    const uint64_t retried = fail_beside_long_calls(&world, 1);
     pass(&world, 60 * TSI_MILLISECOND);
     cr_assert_neq(world.success_ns[retried], 0);
+    tsi_queue_free(world.queue);
+}
+
+Test(queue_retry, a_retry_waits_a_limited_time_for_a_busy_worker_and_holds_nobody_up)
+{
+    for (uint32_t retries = 1; retries <= 2; retries++) {
+        struct world world = {0};
+        const uint64_t patience_ns = (retries == 1 ? 60 : 10) * TSI_SECOND;
+        const uint64_t retried = fail_beside_long_calls(&world, retries);
+        const uint64_t due_ns = world.now_ns + patience_ns;
+        const uint64_t later = submit(&world, 5 * TSI_MILLISECOND, 0);
+        pass(&world, TSI_SECOND);
+        cr_assert(world.success_ns[later] != 0 && world.success_ns[retried] == 0);
+        cr_assert_eq(tsi_queue_run(world.queue, world.now_ns), due_ns);
+        pass(&world, patience_ns);
+        cr_assert_eq(world.success_ns[retried], due_ns + 5 * TSI_MILLISECOND);
+        tsi_queue_free(world.queue);
+    }
+}
+
+Test(queue_retry, a_silent_worker_gets_no_calls_until_it_is_heard)
+{
+    struct world world = {.is_sick = {true}};
+    open_world(&world);
+    tsi_queue_note_silence(world.queue, 1, true);
+    while (world.count < CALLS) {
+        submit(&world, 10 * TSI_MILLISECOND, 0);
+    }
+    pass(&world, 100 * TSI_MILLISECOND);
+    for (uint64_t id = 1; id <= CALLS; id++) {
+        cr_assert_eq(world.failures[id][0], 0);
+    }
+    tsi_queue_note_silence(world.queue, 1, false);
+    pass(&world, TSI_SECOND);
+    cr_assert(world.failures[CALLS / 2][0] + world.failures[CALLS / 2 + 1][0] > 0);
     tsi_queue_free(world.queue);
 }

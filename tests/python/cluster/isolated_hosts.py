@@ -72,8 +72,10 @@ def test_losses_change_no_bit(job, chunks, tmp_path, monkeypatch):
         start, saboteur = count_tasks(client), threading.Thread(target=fail)
         saboteur.start()
         job(da.from_zarr(source)).to_zarr(result)
-        status = client.scheduler_info()
         saboteur.join()
+        # The job need not wait until the worker behind the cut link counts as lost.
+        until(lambda: client.scheduler_info()["workers_lost"] >= 2)
+        status = client.scheduler_info()
     assert status["workers_lost"] == 2
     assert status["chunks_lost"] > 0
     assert zarr.open(result, mode="r")[...].tobytes() == expected.tobytes()

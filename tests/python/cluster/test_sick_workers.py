@@ -10,6 +10,7 @@ import os
 import signal
 import subprocess
 import time
+import warnings
 
 import numpy as np
 import pytest
@@ -219,3 +220,43 @@ def test_zarr_python_reads_no_fill_values_after_its_directory_has_gone(cluster, 
         store.rename(store.with_suffix(".gone"))
         with pytest.raises(FileNotFoundError, match=r"a\.zarr"):
             x.sum().compute()
+
+
+def test_an_error_of_a_function_on_chunks_names_its_worker(cluster):
+    def fail(chunk):
+        raise KeyError("[no band]")
+
+    add_worker(cluster, "node[4]", "--allow-pickle")
+    with Client(cluster.file), pytest.raises(KeyError) as caught:
+        da.ones(4, chunks=2).map_blocks(fail, meta=np.ones(0)).compute()
+    assert caught.value.args == ("[no band]",)
+    assert f"[worker node[4] on {os.uname().nodename}]" in caught.value.__notes__[0]
+    assert cluster.status()["failures"][0]["worker"] == "node[4]"
+
+
+def test_new_calls_avoid_a_silent_worker(cluster):
+    add_worker(cluster, "good", "--allow-pickle", "--run-calls", "threads")
+    stalled = add_worker(cluster, "stalled", "--allow-pickle", "--run-calls", "threads")
+    with Client(cluster.file) as client:
+        assert client.submit(abs, -1, workers="stalled").result(PATIENCE) == 1
+        stalled.send_signal(signal.SIGSTOP)
+        try:
+            until(lambda: workers_of(cluster)["stalled"]["state"] == "silent")
+            futures = client.map(lambda number: -number, range(20))
+            assert [future.result(PATIENCE) for future in futures] == list(range(0, -20, -1))
+        finally:
+            stalled.send_signal(signal.SIGCONT)
+
+
+def test_the_other_workers_write_a_target_that_one_cannot_see(cluster, store):
+    target = zarr.create_array(
+        store.parent / "b.zarr", shape=(200, 2500), chunks=(1, 2500), dtype="f8"
+    )
+    for name in ("first", "second"):
+        add_worker(cluster, name)
+    add_worker(cluster, "bad", empty=store.parent)
+    with Client(cluster.file), warnings.catch_warnings(action="error"):
+        da.store(da.from_zarr(store) + 1, target, lock=False)
+        operations = [job["operation"] for job in cluster.status()["finished"]]
+    np.testing.assert_array_equal(target[:], VALUES + 1)
+    assert len(operations) == 1, operations

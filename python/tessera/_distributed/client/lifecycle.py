@@ -212,7 +212,7 @@ class Lifecycle(Administration):
             chosen = [row for row in chosen if not row["actors"]]
         if chosen and not close_workers:
             warn("retire_workers: the workers exit although close_workers is false")
-        if not any(row["state"] == "up" and row not in chosen for row in rows):
+        if not any(row["state"] in ("up", "set aside") and row not in chosen for row in rows):
             for present in self._looks(SETTLE_SECONDS):  # a compute's last chunks are being freed
                 if not (holders := list(filter(held_bytes, _still_there(present, chosen)))):
                     break

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds out whether all workers can write to a directory, a bucket or a store of the client.
+"""Finds out whether the workers can write to a directory, a bucket or a store of the client.
 
 A worker may have something else at the same address, so it must find an object that was just created.
 A worker that is silent has probably died. If not, it is checked when it writes, or afterwards.
@@ -38,7 +38,10 @@ def _on(row: Row, obstacle: str) -> str:
 
 
 def _ask(dispatcher: Any, name: str, passed: set[int]) -> str | None:
-    """Ask the workers that are not in `passed` yet, and add those that can write."""
+    """Ask the workers that are not in `passed` yet, and add those that can write.
+
+    After an obstacle, `passed` has the workers that have answered so far.
+    """
     if len(name.encode()) > NAME_BYTES_MAX:
         return "the path is too long to ask the workers about it"
     questions = Questions("store", dispatcher.address, CONNECT_SECONDS)
@@ -47,10 +50,9 @@ def _ask(dispatcher: Any, name: str, passed: set[int]) -> str | None:
     pause, end = PAUSE_SECONDS, clock.now() + PATIENCE_SECONDS
     while rows:
         answers = questions.ask_workers(Ask.WRITABLE, rows, name=name)
+        passed.update(row["id"] for row in rows if answers.get(row["address"]) == b"")
         for row in rows:
-            if (answer := answers.get(row["address"])) == b"":
-                passed.add(row["id"])
-            elif answer not in (None, PENDING):
+            if (answer := answers.get(row["address"])) and answer != PENDING:
                 return _on(row, answer.decode(errors="replace"))
         if rows := [row for row in rows if answers.get(row["address"]) == PENDING]:
             if clock.now() > end:
@@ -61,12 +63,17 @@ def _ask(dispatcher: Any, name: str, passed: set[int]) -> str | None:
 
 
 def obstacle_to_writing(dispatcher: Any, directory: str) -> str | None:
-    """Return why some worker cannot write to `directory`, or None if all can."""
+    """Return why some worker cannot write to `directory`, or None if most of them can.
+
+    The scheduler moves the tasks of the others, as it does for any worker that has lost a mount.
+    """
+    passed: set[int] = set()
     marker = os.path.join(directory, f".{os.urandom(8).hex()}.partial")
     try:
         os.close(os.open(marker, os.O_CREAT | os.O_EXCL, 0o666))
         try:
-            return _ask(dispatcher, marker, set())
+            obstacle = _ask(dispatcher, marker, passed)
+            return obstacle if obstacle and 2 * len(passed) <= len(_workers(dispatcher)) else None
         finally:
             os.unlink(marker)
     except (OSError, UnicodeError) as error:
@@ -108,6 +115,7 @@ def obstacle_found_by(
 ) -> str | None:
     """Call `test(*args, is_first)` on each worker that allows pickle, and return an obstacle."""
     rows = [row for row in _workers(dispatcher) if row["allows_pickle"]]
+    rows = [row for row in rows if row["state"] != "silent"] or rows
     calls = [
         dispatcher.pickled(test, (*args, row is rows[0]), {}, name=pickled.name_at(row["name"], 0))
         for row in rows

@@ -50,6 +50,6 @@ class Scaler:
             self._needed_at = clock.now()
             cluster._resize(wanted)
         elif clock.now() >= self._needed_at + self._bounds.patience:
-            rows = [row for row in status["workers"] if row["state"] == "up"]
+            rows = [row for row in status["workers"] if row["state"] in ("up", "set aside")]
             spare = _spare(rows, target=wanted)
             cluster._retire([x for x in spare if count > self.maximum or not demand.is_busy(x)])
