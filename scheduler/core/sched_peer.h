@@ -41,12 +41,15 @@ struct tsi_sched_attempt {
     uint64_t since_ns;  // when it was assigned
 };
 
+// Which of a silent worker's chunks of a job have been dealt with during its present silence.
+enum tsi_given_up { TSI_GIVEN_UP_NOTHING, TSI_GIVEN_UP_AWAITED, TSI_GIVEN_UP_PERSISTED };
+
 // A job that a worker was told of.
 struct tsi_sched_known {
     uint32_t job;
     bool has_program;
     bool has_failed;     // a task of the job has failed there
-    bool is_given_up;    // in its present silence, its chunks of the job were dealt with
+    uint8_t given_up;    // an enum tsi_given_up
     uint64_t peak_bytes; // of the books, from when it was told to the last call of sched_peak.c
     uint64_t peak_bytes_measured; // as the worker reported it
     uint64_t assigned;            // attempts of the job that make large chunks

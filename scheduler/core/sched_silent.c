@@ -34,7 +34,7 @@ tsi_sched_silent_end(struct tsi_sched *sched, struct tsi_sched_worker *worker)
         worker->returned_ns = sched->now_ns;
     }
     for (size_t i = 0; i < worker->known.count; i++) {
-        worker->known.items[i].is_given_up = false;
+        worker->known.items[i].given_up = TSI_GIVEN_UP_NOTHING;
     }
     sched->silent_count--;
     sched->emit_due = true;
@@ -176,11 +176,11 @@ find_remakable(const struct tsi_sched *sched, const struct tsi_sched_job *job)
     return flags;
 }
 
-// A persisted chunk that no task reads can stay where it is.
+// A persisted chunk that its own job does not read can stay where it is, until another job does.
 static bool
 is_awaited(const struct tsi_sched_job *job, uint32_t op, const struct tsi_sched_task *record)
 {
-    return job->ops[op].target_mode != TSI_TARGET_KEEP || record->users_left > 1 ||
+    return job->ended || job->ops[op].target_mode != TSI_TARGET_KEEP || record->users_left > 1 ||
            job->ops[op].readers > 0;
 }
 
@@ -244,15 +244,18 @@ tsi_sched_silent_give_up_chunks(struct tsi_sched *sched, struct tsi_sched_worker
     for (size_t i = 0; i < worker->known.count && worker->held_bytes > 0; i++) {
         struct tsi_sched_known *known = &worker->known.items[i];
         struct tsi_sched_job *job = known->job != TSI_JOB_NONE ? sched->jobs.items[i] : NULL;
-        if (job == NULL || job->id != known->job || job->doomed || job->dropping ||
-            known->is_given_up || (job->ended && !is_read(sched, job))) {
+        if (job == NULL || job->id != known->job || job->doomed || job->dropping) {
+            continue;
+        }
+        const uint8_t wanted = job->ended ? TSI_GIVEN_UP_PERSISTED : TSI_GIVEN_UP_AWAITED;
+        if (known->given_up >= wanted || (job->ended && !is_read(sched, job))) {
             continue;
         }
         const uint64_t work_us = job->ended ? measure_lineage(sched, job) : job->work_us;
         if (work_us == UINT64_MAX) {
-            known->is_given_up = true;
+            known->given_up = wanted;
         } else if (silence_us >= work_us / sched->threads / PATIENCE_PART) {
-            known->is_given_up = true;
+            known->given_up = wanted;
             give_up_job(sched, worker, job);
         }
     }

@@ -183,3 +183,25 @@ Test(sched_repeat, a_persisted_chunk_is_given_up_only_if_it_cannot_come_out_diff
     cr_assert_not(is_persisted_again(sched_program_calls(1, "smooth")));
     cr_assert_not(is_persisted_again(sched_program_calls(1, TSI_EXCERPT_PREFIX "zarr")));
 }
+
+Test(sched_repeat, a_chunk_that_was_persisted_just_before_the_silence_is_given_up_later)
+{
+    struct pair p;
+    start(&p, sched_program_leaves(2, TSI_TARGET_KEEP));
+    finish(&p, p.first, p.original);
+    (void)fall_silent(&p);
+    const struct tsi_assignment *repeat = sched_case_assignment(&p.c, p.second, 1);
+    cr_assert(repeat != NULL);
+    const struct tsi_assignment copy = *repeat;
+    (void)sched_case_worker(&p.c, 4, 0); // chunks are given up only if a thread is idle
+    sched_case_wait_beating(&p.c, SILENCE_NS / 2, p.first);
+    sched_case_poll(&p.c);
+    finish(&p, p.second, copy);
+    cr_assert_eq(tsi_sched_view_holder(p.c.sched, p.job, 0), p.first);
+    sched_case_submit(&p.c, p.c.client, sched_program_kept(2, p.job, 0, TSI_TARGET_RUN));
+    sched_case_poll(&p.c);
+    sched_case_wait_beating(&p.c, SILENCE_NS, p.first);
+    sched_case_poll(&p.c);
+    cr_assert_eq(tsi_sched_view_holder(p.c.sched, p.job, 0), TSI_PEER_NONE);
+    sched_case_fini(&p.c, 2);
+}
