@@ -31,6 +31,7 @@ tsi_sched_assign_retract(struct tsi_sched *sched, struct tsi_sched_worker *worke
         return false;
     }
     attempt->retracting = true;
+    worker->pace.asked_ns = sched->now_ns;
     worker->retracting++;
     tsi_sched_bits_set(sched->outbox.items, worker->slot);
     return true;

@@ -479,6 +479,7 @@ tsi_sched_on_attempt_ended(struct tsi_sched *sched, const struct tsi_sched_event
         on_refused(sched, worker, job, end->task, rank, end->text);
         break;
     default:
+        tsi_sched_pace_note_retraction(sched, worker);
         if (!TSI_PLANTED(lost_retract)) {
             tsi_sched_activate_again(sched, job, end->task, rank);
         }

@@ -86,6 +86,31 @@ tsi_sched_pace_note(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     }
 }
 
+// A reply that is late only by its own work is judged with the tasks instead. Counting it here too
+// would hide a worker that is throttled during some of its tasks, and before others.
+static void
+judge_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint64_t since_ns,
+            uint64_t work_us)
+{
+    struct tsi_sched_rounds *replies = &worker->pace.replies;
+    const uint64_t spent_us = (sched->now_ns - since_ns) / 1000;
+    const uint64_t expected_us =
+        tsi_number_smaller_u64(spent_us, work_us + worker->delay_us + REPLY_SLACK_US);
+    if (work_us < ROUND_US / 2 && add_to_round(replies, spent_us, expected_us) &&
+        replies->slow_count >= ASIDE_ROUNDS) {
+        tsi_sched_health_note_slow(sched, worker);
+    }
+}
+
+void
+tsi_sched_pace_note_retraction(struct tsi_sched *sched, struct tsi_sched_worker *worker)
+{
+    if (worker->pace.asked_ns > 0) {
+        judge_reply(sched, worker, worker->pace.asked_ns, 0);
+        worker->pace.asked_ns = 0;
+    }
+}
+
 void
 tsi_sched_pace_note_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t at,
                           uint64_t work_us)
@@ -97,14 +122,7 @@ tsi_sched_pace_note_reply(struct tsi_sched *sched, struct tsi_sched_worker *work
         job->ops[tsi_sched_job_op(job, attempt->task)].calls_user) {
         return;
     }
-    struct tsi_sched_rounds *replies = &worker->pace.replies;
-    const uint64_t since_ns = tsi_number_larger_u64(attempt->since_ns, worker->done_ns);
-    const uint64_t spent_us = (sched->now_ns - since_ns) / 1000;
-    const uint64_t expected_us =
-        tsi_number_smaller_u64(spent_us, work_us + worker->delay_us + REPLY_SLACK_US);
-    if (add_to_round(replies, spent_us, expected_us) && replies->slow_count >= ASIDE_ROUNDS) {
-        tsi_sched_health_note_slow(sched, worker);
-    }
+    judge_reply(sched, worker, tsi_number_larger_u64(attempt->since_ns, worker->done_ns), work_us);
 }
 
 double

@@ -21,6 +21,7 @@ struct tsi_sched_pace {
     struct tsi_sched_rounds all;
     struct tsi_sched_rounds regular; // only tasks whose cost does not depend on their data
     struct tsi_sched_rounds replies; // the time until a report, against what explains that time
+    uint64_t asked_ns; // of the latest request to give a task back; 0: it has been answered
 };
 
 // The usual time of the tasks of one operation, on workers whose threads were all busy.
@@ -42,6 +43,10 @@ void tsi_sched_pace_note(struct tsi_sched *sched, struct tsi_sched_worker *worke
 // throttled process may run short tasks at full speed, but only after a long wait.
 void tsi_sched_pace_note_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker,
                                uint32_t attempt, uint64_t work_us);
+
+// The same for a task that the worker has given back. If all its tasks are taken from it in that
+// way, a throttled worker reports nothing else.
+void tsi_sched_pace_note_retraction(struct tsi_sched *sched, struct tsi_sched_worker *worker);
 
 // The factor by which the worker itself is slow at present, whatever its data. It is at least 1.
 double tsi_sched_pace_handicap(const struct tsi_sched_pace *pace);
