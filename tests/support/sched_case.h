@@ -33,6 +33,7 @@ enum {
 
 // A worker of the crew.
 struct sched_case_worker {
+    uint64_t retract_ns; // the time that it takes to give tasks back
     uint32_t peer;
     bool gone;
     struct tsi_map store;                 // keys that it holds

@@ -193,6 +193,7 @@ static void
 hear_retract(struct sched_case *c, struct sched_case_worker *worker,
              const struct tsi_sched_action *action)
 {
+    c->now_ns += worker->retract_ns;
     for (size_t i = 0; i < action->retract.count; i++) {
         for (size_t k = 1; k < worker->tasks.count; k++) { // the first one runs
             if (worker->tasks.items[k].sequence == action->retract.sequences[i]) {

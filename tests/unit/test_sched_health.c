@@ -163,3 +163,36 @@ Test(sched_health, a_full_disk_fails_a_job_only_if_all_disks_are_full)
         sched_case_fini(&w.c, 0);
     }
 }
+
+// The first worker finishes no task, so only the time in which it gives tasks back is known.
+static bool
+is_set_aside_for_retractions(uint64_t delay_ns)
+{
+    struct ward w = {.sick_count = 4, .sick_us = 60000}; // such tasks explain a late reply
+    admit(&w, 4);
+    w.c.workers[0].retract_ns = delay_ns;
+    for (int step = 0; step < 5 && view_first(&w).aside_ns == 0; step++) {
+        const uint32_t job =
+            sched_case_submit(&w.c, w.c.client, sched_program_leaves(40, TSI_TARGET_RUN));
+        for (int round = 0; round < 40; round++) {
+            w.c.now_ns += 5 * TSI_MILLISECOND;
+            sched_case_hear(&w.c);
+            for (int i = 1; i < 4; i++) {
+                while (w.c.workers[i].tasks.count > 0) {
+                    answer(&w, i);
+                }
+            }
+        }
+        sched_case_cancel(&w.c, w.c.client, job);
+        sched_case_hear(&w.c);
+    }
+    const bool is_aside = view_first(&w).aside_ns > 0;
+    sched_case_fini(&w.c, 0);
+    return is_aside;
+}
+
+Test(sched_health, a_worker_is_set_aside_if_it_is_slow_to_give_tasks_back)
+{
+    cr_assert(is_set_aside_for_retractions(100 * TSI_MILLISECOND));
+    cr_assert_not(is_set_aside_for_retractions(0));
+}
