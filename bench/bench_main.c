@@ -105,25 +105,6 @@ compare(const struct bench_command *command, const json_t *document, const json_
                                                                        : EXIT_FAILURE;
 }
 
-// A filter has matched nothing if all its benchmarks were skipped.
-static bool
-has_met_filter(const struct bench_command *command, const json_t *document)
-{
-    size_t i;
-    json_t *bench;
-    bool is_met = command->only == NULL;
-    json_array_foreach(json_object_get(document, "benches"), i, bench)
-    {
-        is_met =
-            is_met || strcmp(json_string_value(json_object_get(bench, "status")), "absent") != 0;
-    }
-    if (!is_met) {
-        fprintf(stderr, "tessera-bench: all benchmarks that match %s were skipped\n",
-                command->only);
-    }
-    return is_met;
-}
-
 static int
 run(struct bench_command *command, const char *typed)
 {
@@ -152,7 +133,6 @@ run(struct bench_command *command, const char *typed)
     if (document != NULL) {
         bench_report_total(bench_options_words(command), document);
         ok = compare(command, document, baseline) == EXIT_SUCCESS && ok;
-        ok = has_met_filter(command, document) && ok;
     }
     json_decref(document);
     json_decref(baseline);

@@ -179,14 +179,6 @@ def test_the_wait_for_workers_ends_when_they_come_or_the_time_is_over(daemons):
     assert bench.returncode == 0
 
 
-def test_a_filter_fails_if_all_its_benchmarks_are_skipped(daemons):
-    worker(daemons, "only")
-    flags = "--quick", "--only", "short-store-write"  # which needs --directory
-    bench = daemons.start("tessera-bench", *flags, stderr=subprocess.PIPE, text=True)
-    assert "were skipped" in bench.communicate(timeout=PATIENCE)[1]
-    assert bench.returncode == 1
-
-
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
 def test_a_measurement_fails_if_a_worker_is_lost(daemons, number):
     worker(daemons, "survivor")
