@@ -214,7 +214,9 @@ no_scheduler_comes_back(void)
     tess_session_options options = TESS_SESSION_OPTIONS_INIT;
     options.scheduler_timeout_ms = 700;
     tess_session *session = tess_session_open_with(cluster.file, &options);
-    tess_array *x = tess_random_normal(session, TESS_SHAPE(4000, 4000), TESS_CHUNKS(50, 50), 1, 2);
+    // The last of smaller chunks would not be held.
+    tess_array *x =
+        tess_random_normal(session, TESS_SHAPE(4000, 4000), TESS_CHUNKS(400, 400), 1, 2);
     x = tess_sum(tess_exp(x), TESS_AXES_ALL);
     double out = 0;
     void *outs[] = {&out};

@@ -206,6 +206,7 @@ def test_the_retry_of_a_call_goes_to_another_worker(cluster, store):
     add_worker(cluster, "good", "--allow-pickle")
     add_worker(cluster, "bad", "--allow-pickle", empty=store.parent)
     with Client(cluster.file) as client:
+        assert client.submit(abs, -1, workers="good").result(PATIENCE) == 1  # its runner is up
         futures = client.map(measure, range(60), retries=1)
         assert client.gather(futures) == [number + size for number in range(60)]
         with pytest.raises(FileNotFoundError, match=f"worker bad on {os.uname().nodename}"):
