@@ -416,9 +416,9 @@ def test_nested_calls_go_before_the_other_calls_of_their_client(shared, log):
         log(None, "end")
 
     client = shared.open()
-    client.gather(client.map(outer, range(20)))
+    client.gather(client.map(outer, range(60)))
     waiting = most = 0
     for word in words(log):
         waiting += {"begin": 1, "end": -1}.get(word, 0)
         most = max(most, waiting)
-    assert most < 10
+    assert most < 30  # otherwise all 60 would wait at once
