@@ -53,6 +53,7 @@ struct tsi_location {
     bool forbidden_is_missing;
     int attempts;
     int timeout_ms;
+    int requests_max;     // that one process may have open to the server at once; 0: no limit
     int64_t file_bytes;   // if it is a single file on a server; `state` has its version then
     const void *contents; // of a backend that has its table in memory; recipes do not have it
 };

@@ -47,6 +47,19 @@ tsi_backend_fit(struct tsi_get *get, uint64_t size, int64_t *offset, struct tsi_
                              : tsi_error_set(error, TESS_ENOMEM, "no memory for %s", get->key);
 }
 
+// The limit on requests shares an integer with the attempts, so that a recipe without a limit is
+// the same as in releases that had none.
+static void
+pass_limits(struct tsi_recipe *recipe, struct tsi_location *location)
+{
+    const int64_t both = tsi_recipe_number(
+        recipe, (int64_t)location->requests_max << 32 | location->attempts, 0, INT64_MAX);
+    recipe->has_failed |= (both & UINT32_MAX) > TSI_OBJECTS_ATTEMPTS_MAX;
+    location->attempts = recipe->has_failed ? 0 : (int)(both & UINT32_MAX);
+    location->requests_max = (int)(both >> 32);
+    location->timeout_ms = tsi_recipe_int(recipe, location->timeout_ms, 0, INT_MAX);
+}
+
 void
 tsi_objects_pass_location(struct tsi_recipe *recipe, struct tsi_location *location)
 {
@@ -62,8 +75,7 @@ tsi_objects_pass_location(struct tsi_recipe *recipe, struct tsi_location *locati
     location->is_durable = tsi_recipe_flag(recipe, location->is_durable);
     location->is_anonymous = tsi_recipe_flag(recipe, location->is_anonymous);
     location->forbidden_is_missing = tsi_recipe_flag(recipe, location->forbidden_is_missing);
-    location->attempts = tsi_recipe_int(recipe, location->attempts, 0, TSI_OBJECTS_ATTEMPTS_MAX);
-    location->timeout_ms = tsi_recipe_int(recipe, location->timeout_ms, 0, INT_MAX);
+    pass_limits(recipe, location);
 }
 
 tess_status
