@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "scheduler/queue/queue.h"
+#include "tests/support/notes.h"
 #include "tests/support/random.h"
 
 enum { SEEDS = 300, CALLS = 4096, CALLERS = 4, RUNNERS_MAX = 3, STORM = 150 };
@@ -75,15 +76,7 @@ static void
 say_with(struct world *world, uint32_t peer, struct tsi_note note, const struct tsi_order *order,
          const tess_value *value)
 {
-    struct tsi_put put = {0};
-    const size_t start = tsi_note_put(&put, &note);
-    if (order != NULL) {
-        tsi_order_put(&put, order);
-    }
-    cr_assert(value == NULL || tsi_value_put(&put, value, NULL) == TESS_OK);
-    tsi_note_close(&put, start);
-    cr_assert(tsi_queue_receive(world->queue, peer, put.bytes, put.count, world->now_ns));
-    tsi_free(put.bytes);
+    test_note_send(world->queue, peer, note, order, value, world->now_ns);
 }
 
 static void

@@ -11,6 +11,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "scheduler/queue/queue.h"
+#include "tests/support/notes.h"
 #include "tests/support/random.h"
 
 enum { SEEDS = 100, STEPS = 300, CALLERS = 6 };
@@ -45,10 +46,7 @@ holder_count(const struct world *world)
 static void
 say(struct world *world, const struct caller *caller, struct tsi_note note)
 {
-    struct tsi_put put = {0};
-    tsi_note_put(&put, &note);
-    cr_assert(tsi_queue_receive(world->queue, caller->peer, put.bytes, put.count, TSI_SECOND));
-    tsi_free(put.bytes);
+    test_note_send(world->queue, caller->peer, note, NULL, NULL, TSI_SECOND);
 }
 
 static void

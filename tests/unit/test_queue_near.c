@@ -15,6 +15,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "scheduler/queue/queue.h"
+#include "tests/support/notes.h"
 #include "tests/support/random.h"
 
 enum { SEEDS = 200, TASKS = 40, PROCESSES = 3, RUNNERS = 3 * PROCESSES, CALLER = 1 };
@@ -69,10 +70,7 @@ object_of(uint64_t id)
 static void
 say(struct world *world, uint32_t peer, struct tsi_note note)
 {
-    struct tsi_put put = {0};
-    tsi_note_put(&put, &note);
-    cr_assert(tsi_queue_receive(world->queue, peer, put.bytes, put.count, world->now_ns));
-    tsi_free(put.bytes);
+    test_note_send(world->queue, peer, note, NULL, NULL, world->now_ns);
 }
 
 static void

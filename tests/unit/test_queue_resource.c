@@ -14,6 +14,7 @@
 #include "engine/base/memory.h"
 #include "scheduler/queue/queue.h"
 #include "scheduler/wire/amounts.h"
+#include "tests/support/notes.h"
 #include "tests/support/random.h"
 
 enum { SEEDS = 200, TASKS = 40, WORKERS = 3, RUNNERS = 3 * WORKERS, CALLER = 1, STORM = 200 };
@@ -50,10 +51,7 @@ draw(struct world *world, int most)
 static void
 say(struct world *world, uint32_t peer, struct tsi_note note)
 {
-    struct tsi_put put = {0};
-    tsi_note_put(&put, &note);
-    cr_assert(tsi_queue_receive(world->queue, peer, put.bytes, put.count, TSI_SECOND));
-    tsi_free(put.bytes);
+    test_note_send(world->queue, peer, note, NULL, NULL, TSI_SECOND);
 }
 
 static void

@@ -7,6 +7,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "scheduler/queue/queue.h"
+#include "tests/support/notes.h"
 
 enum { RESULT_BYTES = 10000, LIMIT_BYTES = 25000, FIRST = 1, SECOND = 2 };
 
@@ -65,15 +66,7 @@ deliver(void *context, uint32_t peer, const struct tsi_put *notes)
 static void
 say(uint32_t peer, struct tsi_note note, const struct tsi_order *order, const tess_value *value)
 {
-    struct tsi_put put = {0};
-    const size_t start = tsi_note_put(&put, &note);
-    if (order != NULL) {
-        tsi_order_put(&put, order);
-    }
-    cr_assert(value == NULL || tsi_value_put(&put, value, NULL) == TESS_OK);
-    tsi_note_close(&put, start);
-    cr_assert(tsi_queue_receive(queue, peer, put.bytes, put.count, now_ns));
-    tsi_free(put.bytes);
+    test_note_send(queue, peer, note, order, value, now_ns);
     tsi_queue_run(queue, now_ns);
     tsi_queue_emit(queue, deliver, NULL);
 }
