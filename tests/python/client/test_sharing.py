@@ -409,16 +409,24 @@ futures = [actor.run("long", 0.1) for _ in range(1000)]
 
 
 def test_nested_calls_go_before_the_other_calls_of_their_client(shared, log):
-    def outer(number):
-        log(None, "begin")
-        inner = tessera.distributed.get_client()
-        inner.gather(inner.map(slow, [log] * 10, [f"inner-{number}"] * 10, [0.005] * 10))
-        log(None, "end")
+    """The only thread is busy until all calls are in the queue."""
+
+    def outer():
+        log(None, "begun")
+        while not log.count("queued"):
+            time.sleep(0.01)
+        for _ in range(5):
+            inner = tessera.distributed.get_client().submit(slow, log, "inner", pure=False)
+            tessera.distributed.fire_and_forget(inner)
+        held(log)
 
     client = shared.open()
-    client.gather(client.map(outer, range(60)))
-    waiting = most = 0
-    for word in words(log):
-        waiting += {"begin": 1, "end": -1}.get(word, 0)
-        most = max(most, waiting)
-    assert most < 30  # otherwise all 60 would wait at once
+    first = client.submit(outer)
+    until(lambda: log.count("begun"))
+    others = [client.submit(slow, log, "other", pure=False) for _ in range(5)]
+    until(lambda: shared.waiting() == 6)
+    log(None, "queued")
+    until(lambda: shared.waiting() == 11)
+    log(None, "go")
+    client.gather([first, *others])
+    assert words(log)[-10:] == ["inner"] * 5 + ["other"] * 5
