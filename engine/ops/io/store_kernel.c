@@ -227,7 +227,7 @@ read_checked(const struct tsi_layout *layout, const struct tsi_objects *objects,
     return status == TESS_OK ? tsi_zarr_check_document(objects, layout, true, error) : status;
 }
 
-// The same on a server, where a recent check by another task saves a request for old chunks.
+// The same on a server, where tasks share their checks.
 static tess_status
 read_remote(const struct tsi_layout *layout, const struct tsi_objects *objects,
             const struct tsi_part *part, unsigned char *workspace, struct tsi_error *error)
@@ -238,14 +238,12 @@ read_remote(const struct tsi_layout *layout, const struct tsi_objects *objects,
     struct tsi_witness_dates dates = {0};
     struct tsi_objects dated = *objects;
     dated.dates = &dates;
+    struct tsi_witness witness = tsi_witness_enter(mark);
     tess_status status = tsi_layout_read(layout, &dated, part, workspace, error);
-    if (status != TESS_OK || tsi_witness_covers(mark, &dates)) {
-        return status;
-    }
-    status = tsi_zarr_check_document(&dated, layout, true, error);
-    if (status == TESS_OK) {
-        tsi_witness_note(mark, &dates);
-    }
+    const bool must_check = status == TESS_OK && layout->witness[0] != '\0' &&
+                            tsi_witness_must_check(&witness, &dates, objects->task);
+    status = must_check ? tsi_zarr_check_document(&dated, layout, true, error) : status;
+    tsi_witness_leave(&witness, must_check && status == TESS_OK ? &dates : NULL);
     return status;
 }
 
