@@ -13,8 +13,9 @@
 #include <unistd.h>
 
 #include "engine/base/memory.h"
+#include "engine/storage/backend/window.h"
 
-#define CONNECTIONS_MAX 192
+#define CONNECTIONS_MAX TSI_WINDOW_MAX
 #define CONNECTIONS_OF_POOL_MAX 64
 // So that a redirection to another host does not close the connection to the first.
 #define SPARE_FOR_OTHER_HOSTS 1
@@ -92,21 +93,23 @@ tsi_curl_give(struct tsi_curl_pool *pool)
 }
 
 bool
-tsi_curl_admit(struct tsi_curl_pool *pool)
+tsi_curl_has_room(const struct tsi_curl_pool *pool)
 {
     const int count = pool->running_count + 1;
-    if (count > 1 && (count > CONNECTIONS_OF_POOL_MAX || count * pools_in_use > budget ||
-                      running_count >= budget)) {
-        return false;
-    }
+    return count == 1 || (count <= CONNECTIONS_OF_POOL_MAX && count * pools_in_use <= budget &&
+                          running_count < budget);
+}
+
+void
+tsi_curl_admit(struct tsi_curl_pool *pool)
+{
+    const int count = ++pool->running_count;
     running_count++;
-    pool->running_count = count;
     if (count > pool->connection_count) {
         pool->connection_count = count;
         tsi_curl.curl_multi_setopt(pool->multi, CURLMOPT_MAXCONNECTS,
                                    (long)count + SPARE_FOR_OTHER_HOSTS);
     }
-    return true;
 }
 
 void

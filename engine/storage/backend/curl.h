@@ -32,6 +32,7 @@
     ROW(curl_multi_add_handle)                                                                     \
     ROW(curl_multi_remove_handle)                                                                  \
     ROW(curl_multi_perform)                                                                        \
+    ROW(curl_multi_wakeup)                                                                         \
     ROW(curl_multi_poll)                                                                           \
     ROW(curl_multi_info_read)
 
@@ -54,9 +55,11 @@ struct tsi_curl_pool {
 struct tsi_curl_pool *tsi_curl_take(void);
 void tsi_curl_give(struct tsi_curl_pool *pool);
 
-// Counts one more request of the pool; false if it has its share of the process's connections. A
-// pool may always have one. Each request that was counted ends with tsi_curl_release().
-bool tsi_curl_admit(struct tsi_curl_pool *pool);
+// Whether the pool has less than its share of the process's connections. It may always have one.
+bool tsi_curl_has_room(const struct tsi_curl_pool *pool);
+
+// Counts one more request of the pool, which ends with tsi_curl_release().
+void tsi_curl_admit(struct tsi_curl_pool *pool);
 void tsi_curl_release(struct tsi_curl_pool *pool);
 
 // Adds a line to a list of headers that lives in `arena`. Returns false if memory runs out.

@@ -8,6 +8,7 @@
 #include "engine/storage/backend/answer.h"
 #include "engine/storage/backend/curl.h"
 #include "engine/storage/backend/digest.h"
+#include "engine/storage/backend/traffic.h"
 
 // Set the first five fields as needed, and those of the answer up to `result`; zero the rest. A
 // request is a GET if its answer has a `get`, a POST if that has a `result`, a PUT if it has
@@ -35,7 +36,10 @@ struct tsi_request {
     struct tsi_retry retry;
     char md5[TSI_DIGEST_TEXT_MAX]; // of the content, or ""
     uint64_t since_ns;             // of its last progress; while it waits, the end of its pause
+    uint64_t waited_ns;            // the longest time without progress in this attempt
     curl_off_t moved_bytes;
+    struct tsi_traffic_slot slot; // while it runs
+    bool was_turned_away;
     char trouble[CURL_ERROR_SIZE];
 };
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The requests of one call run side by side on the calling thread, which holds no core meanwhile.
-// Each is tried again as retry.h decides. Connections are kept between calls.
+// Each starts when traffic.h lets it, and is tried again as retry.h decides. Connections are kept
+// between calls.
 
 #include "engine/storage/backend/transfer.h"
 
@@ -34,6 +35,8 @@
 struct batch {
     struct tsi_route route;
     struct tsi_curl_pool *pool;
+    struct tsi_traffic_call call;
+    bool is_held_back; // by the server's window, in this turn
     struct tsi_retry_policy policy;
     uint64_t connect_timeout_ns;
     int open_count;
@@ -59,14 +62,22 @@ quiet_until_ns(const struct batch *batch)
     return &times[(batch->route.server.mark >> 1) % THROTTLED_BUCKETS_MAX];
 }
 
+static void
+release(struct batch *batch)
+{
+    tsi_curl_release(batch->pool);
+    tsi_traffic_give(&batch->call);
+}
+
 static tess_status
 start(struct batch *batch, struct tsi_request *request)
 {
     request->moved_bytes = 0;
+    request->waited_ns = 0;
     request->since_ns = tsi_clock_ns();
     request->easy = tsi_curl.curl_easy_init();
     if (request->easy == NULL) {
-        tsi_curl_release(batch->pool);
+        release(batch);
     }
     if (request->easy == NULL || !tsi_request_prepare(request, &batch->route) ||
         tsi_curl.curl_multi_add_handle(batch->pool->multi, request->easy) != CURLM_OK) {
@@ -82,8 +93,15 @@ stop(struct batch *batch, struct tsi_request *request)
         tsi_curl.curl_multi_remove_handle(batch->pool->multi, request->easy);
         tsi_curl.curl_easy_cleanup(request->easy);
         request->easy = NULL;
-        tsi_curl_release(batch->pool);
+        release(batch);
     }
+}
+
+static void
+end_silence(struct tsi_request *request, uint64_t now)
+{
+    request->waited_ns = tsi_number_larger_u64(request->waited_ns, now - request->since_ns);
+    request->since_ns = now;
 }
 
 // Lets the request wait for its next attempt; false if it gets none.
@@ -97,10 +115,15 @@ postpone(struct batch *batch, struct tsi_request *request, struct trouble troubl
                                               .asked_ns = tsi_request_asked_pause_ns(request),
                                               .random = tsi_checksum(seed, sizeof seed)};
     uint64_t pause_ns = 0;
+    if (failure.kind == TSI_RETRY_THROTTLED || trouble.text != NULL) {
+        tsi_traffic_note_overload(&batch->call, &request->slot);
+    }
     if (!tsi_retry_next(&batch->policy, &request->retry, failure, &pause_ns)) {
+        tsi_traffic_note_defeat(&batch->call);
         return false;
     }
-    request->since_ns = seed[0] + pause_ns;
+    // A stalled request has waited long enough, and would lose its place in a pause.
+    request->since_ns = seed[0] + (trouble.stalled_ns > 0 ? 0 : pause_ns);
     if (batch->route.server.transfer.is_adaptive && failure.kind == TSI_RETRY_THROTTLED &&
         *quiet_until_ns(batch) < request->since_ns) {
         *quiet_until_ns(batch) = request->since_ns;
@@ -149,6 +172,9 @@ judge(struct batch *batch, struct tsi_request *request, struct trouble trouble)
         if (batch->route.objects->dates != NULL) {
             tsi_request_note_dates(request, batch->route.objects->dates);
         }
+        end_silence(request, tsi_clock_ns());
+        tsi_traffic_note_reply(&batch->call, &request->slot, request->waited_ns,
+                               answer->code == NOT_FOUND);
         request->is_done = true;
         batch->open_count--;
         return TESS_OK;
@@ -185,37 +211,106 @@ is_due(const struct batch *batch, const struct tsi_request *request, uint64_t no
     return !request->is_done && now >= request->since_ns && !is_held && batch->cancelled_ns == 0;
 }
 
-// Starts a request whose time has come, and ends one that has stalled.
 static tess_status
-attend(struct batch *batch, struct tsi_request *request, uint64_t suspended_ns)
+start_if_admitted(struct batch *batch, struct tsi_request *request)
+{
+    if (batch->is_held_back || !is_due(batch, request, tsi_clock_ns()) ||
+        !tsi_curl_has_room(batch->pool)) {
+        return TESS_OK;
+    }
+    switch (tsi_traffic_take(&batch->call, &request->slot)) {
+    case TSI_TRAFFIC_GO:
+        tsi_curl_admit(batch->pool);
+        return start(batch, request);
+    case TSI_TRAFFIC_WAIT:
+        batch->is_held_back = true;
+        return TESS_OK;
+    case TSI_TRAFFIC_ABANDONED:
+        break;
+    }
+    return tsi_error_set(batch->error, TESS_EIO,
+                         "%s: the server has stalled or failed for all earlier requests",
+                         request->key);
+}
+
+static curl_off_t
+info_of(const struct tsi_request *request, CURLINFO what)
+{
+    curl_off_t value = 0;
+    tsi_curl.curl_easy_getinfo(request->easy, what, &value);
+    return value;
+}
+
+// A request that waits while the server serves others has not stalled.
+static bool
+has_stalled(const struct batch *batch, const struct tsi_request *request, uint64_t limit_ns,
+            uint64_t now)
+{
+    const uint64_t served_ns = tsi_traffic_served_ns(&batch->call, &request->slot);
+    return now > tsi_number_larger_u64(request->since_ns, served_ns) + limit_ns;
+}
+
+static tess_status
+watch_connecting(struct batch *batch, struct tsi_request *request, uint64_t now)
+{
+    const bool is_knocking = info_of(request, CURLINFO_NAMELOOKUP_TIME_T) > 0 &&
+                             info_of(request, CURLINFO_CONNECT_TIME_T) == 0;
+    // Nothing was sent, so this does not count as an attempt.
+    if (is_knocking && !request->was_turned_away &&
+        tsi_traffic_is_turned_away(&batch->call, &request->slot, now)) {
+        request->was_turned_away = true;
+        tsi_traffic_note_overload(&batch->call, &request->slot);
+        stop(batch, request);
+        return TESS_OK;
+    }
+    // Each attempt to connect gets more time, in case the network is only slow.
+    const uint64_t limit_ns = tsi_number_smaller_u64(
+        batch->policy.timeout_ns,
+        batch->connect_timeout_ns + (uint64_t)request->retry.failures * TSI_SECOND);
+    const struct trouble stall = {"the attempt to connect has stalled", true, limit_ns};
+    return has_stalled(batch, request, limit_ns, now) ? finish(batch, request, stall) : TESS_OK;
+}
+
+// Ends an attempt that has stalled.
+static tess_status
+watch_progress(struct batch *batch, struct tsi_request *request, uint64_t suspended_ns)
 {
     const uint64_t now = tsi_clock_ns();
-    if (request->easy == NULL) {
-        return is_due(batch, request, now) && tsi_curl_admit(batch->pool) ? start(batch, request)
-                                                                          : TESS_OK;
-    }
-    curl_off_t moved_bytes = 0;
-    curl_off_t connected_us = 0;
-    tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_SIZE_UPLOAD_T, &moved_bytes);
-    tsi_curl.curl_easy_getinfo(request->easy, CURLINFO_PRETRANSFER_TIME_T, &connected_us);
-    moved_bytes += (curl_off_t)request->answer.seen_bytes;
+    const curl_off_t moved_bytes =
+        info_of(request, CURLINFO_SIZE_UPLOAD_T) + (curl_off_t)request->answer.seen_bytes;
     // The blanks that S3 sends while it completes an upload are few.
     const curl_off_t least_bytes = request->answer.result != NULL ? 1 : PROGRESS_BYTES;
     request->since_ns = tsi_number_smaller_u64(request->since_ns + suspended_ns, now);
     if (moved_bytes >= request->moved_bytes + least_bytes) {
         request->moved_bytes = moved_bytes;
-        request->since_ns = now;
+        end_silence(request, now);
+        // The system takes the start of an upload even if the server does not.
+        if (request->answer.seen_bytes > 0) {
+            tsi_traffic_note_progress(&batch->call, now);
+        }
     }
-    const bool is_connected = connected_us > 0;
-    // Each attempt to connect gets more time, in case the network is only slow.
-    const uint64_t limit_ns = tsi_number_smaller_u64(
-        batch->policy.timeout_ns,
-        is_connected ? UINT64_MAX
-                     : batch->connect_timeout_ns + (uint64_t)request->retry.failures * TSI_SECOND);
-    const struct trouble stall = {is_connected ? "the server has stalled"
-                                               : "the attempt to connect has stalled",
-                                  !is_connected, limit_ns};
-    return now - request->since_ns > limit_ns ? finish(batch, request, stall) : TESS_OK;
+    if (info_of(request, CURLINFO_PRETRANSFER_TIME_T) == 0) {
+        return watch_connecting(batch, request, now);
+    }
+    const struct trouble stall = {"the server has stalled", false, batch->policy.timeout_ns};
+    return has_stalled(batch, request, stall.stalled_ns, now) ? finish(batch, request, stall)
+                                                              : TESS_OK;
+}
+
+// Earlier requests go first, so that one that keeps failing soon ends the call.
+static tess_status
+attend(struct batch *batch, struct tsi_request *requests, int count, uint64_t suspended_ns)
+{
+    tess_status status = TESS_OK;
+    batch->is_held_back = false;
+    for (struct tsi_request *one = requests; one < requests + count && status == TESS_OK; one++) {
+        status = one->easy != NULL ? watch_progress(batch, one, suspended_ns) : TESS_OK;
+        status = status == TESS_OK && one->easy == NULL ? start_if_admitted(batch, one) : status;
+    }
+    if (!batch->is_held_back) {
+        tsi_traffic_stop_waiting(&batch->call);
+    }
+    return status;
 }
 
 // What another attempt would not change is told at once.
@@ -330,20 +425,24 @@ run_batch(struct batch *batch, struct tsi_request *requests, int count)
     if (batch->pool == NULL) {
         return tsi_error_set(batch->error, TESS_ENOMEM, "no memory to ask for %s", requests[0].key);
     }
+    batch->call = (struct tsi_traffic_call){.multi = batch->pool->multi,
+                                            .limit = batch->route.objects->location->requests_max,
+                                            .timeout_ns = batch->policy.timeout_ns};
+    tsi_traffic_enter(&batch->call, batch->route.server.base);
     while (status == TESS_OK && batch->open_count > 0) {
         const uint64_t turn_ns = tsi_clock_ns() - batch->turn_ns;
         batch->turn_ns += turn_ns;
         if (ends_by_cancellation(batch, requests, count)) {
             status = tsi_error_set(batch->error, TESS_ECANCELLED, "cancelled");
         }
-        for (int i = 0; i < count && status == TESS_OK; i++) {
-            status = attend(batch, &requests[i], turn_ns > SUSPENSION_NS ? turn_ns : 0);
-        }
+        const uint64_t suspended_ns = turn_ns > SUSPENSION_NS ? turn_ns : 0;
+        status = status == TESS_OK ? attend(batch, requests, count, suspended_ns) : status;
         status = status == TESS_OK ? turn(batch) : status;
     }
     for (int i = 0; i < count; i++) {
         stop(batch, &requests[i]);
     }
+    tsi_traffic_leave(&batch->call);
     tsi_curl_give(batch->pool);
     return status;
 }

@@ -413,7 +413,7 @@ def test_forbidden_dot_files_hide_format_2_alone(server):
 @pytest.mark.parametrize("is_cluster", [False, True])
 def test_tasks_that_wait_hold_no_thread(server, tmp_path, is_cluster):
     """All requests must be under way at once for any of them to be answered."""
-    a = np.arange(1.0, 25)
+    a = np.arange(1.0, 9)
     together = threading.Barrier(a.size)
 
     def hook(request):
