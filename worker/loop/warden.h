@@ -17,6 +17,7 @@ struct tsi_warden_memory {
     bool has_functions;       // one has been started, so there is something to measure
     bool has_told;            // that the worker is over its limit and can do nothing about it
     int looks_over;           // in a row
+    uint64_t spills_done;     // at the last look
     uint64_t seen_ns;         // identifies the measurement of the last look
     uint64_t base_bytes;      // of the process at its start
     uint64_t outside_bytes;   // in the process, at the last look

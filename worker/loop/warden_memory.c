@@ -25,7 +25,7 @@
 // How long a terminated call may take to free its memory.
 #define STOPPING_NS (1500 * TSI_MILLISECOND)
 
-// Looks for which chunks may take to make room.
+// A worker is judged when it is over its limit at so many looks, between which no chunk has left.
 enum { LOOKS_OVER_MAX = 3 };
 enum { MARGIN_PARTS = 6 };
 
@@ -256,9 +256,13 @@ tsi_warden_memory_look(struct tsi_worker_loop *loop, uint64_t now_ns)
     const uint64_t wanted =
         account.unplanned_bytes + account.runners_bytes + margin_for_calls(loop, outside);
     give_up_room(loop, yields || outside == 0 ? 0 : wanted);
-    if (loop->room.chunk_bytes_now < room_before) { // the chunks have not yet made way for this
-        memory->looks_over = 0;
+    // A measurement may be older than the end of a spill, so that one counts as under way too.
+    const struct tsi_worker_stats stats = tsi_worker_stats(loop->core);
+    if (loop->room.chunk_bytes_now < room_before || stats.spills > 0 ||
+        stats.spills_done != memory->spills_done) {
+        memory->looks_over = 0; // the chunks are still making way
     }
+    memory->spills_done = stats.spills_done;
     if (outside > 0 && account.total_bytes + tsi_pages_kept_bytes() > limit) {
         tsi_pages_trim();
         (void)malloc_trim(0);
@@ -266,9 +270,7 @@ tsi_warden_memory_look(struct tsi_worker_loop *loop, uint64_t now_ns)
     const bool is_over = account.total_bytes > limit && outside > ALLOWANCE_BYTES;
     memory->looks_over = is_over ? memory->looks_over + (memory->looks_over < LOOKS_OVER_MAX) : 0;
     memory->has_told = memory->has_told && is_over;
-    const bool has_spilled =
-        memory->looks_over == LOOKS_OVER_MAX && tsi_worker_stats(loop->core).spills == 0;
-    if (is_over && (outside > limit || has_spilled)) {
+    if (is_over && (outside > limit || memory->looks_over == LOOKS_OVER_MAX)) {
         judge(loop, &account, now_ns);
     }
     memory->is_recent = false;
