@@ -32,9 +32,10 @@ wanted=$(grep -iE '^(cftime|cloudpickle|dask|h5netcdf|h5py|hypothesis|ml_dtypes|
 sh scripts/wheel.sh aarch64
 if [ "$(cat "$env/installed" 2>/dev/null)" != "$wanted" ]; then
     emulated "$home/python/root/usr/bin/python3.11" -m venv --clear --without-pip "$env"
-    # shellcheck disable=SC2086
+    echo "$wanted" >"$env/requirements.txt"
     "$home/wheel/tools/bin/pip" install --quiet --root-user-action ignore --target "$packages" \
-        --only-binary :all: --platform manylinux_2_28_aarch64 --platform manylinux2014_aarch64 $wanted
+        --only-binary :all: --platform manylinux_2_28_aarch64 --platform manylinux2014_aarch64 \
+        -r "$env/requirements.txt"
     echo "$wanted" >"$env/installed"
 fi
 emulated "$home/wheel/tools/bin/pip" --python "$env/bin/python" install --quiet --no-index \

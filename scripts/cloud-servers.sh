@@ -14,9 +14,10 @@ sh scripts/test-programs.sh
     npm install --silent --ignore-scripts --prefix "$servers" azurite@3.37.0
 [ -x "$servers/bin/fake-gcs-server" ] ||
     GOBIN=$servers/bin go install github.com/fsouza/fake-gcs-server@v1.56.1
-[ -x "$env/bin/python" ] || python3 -m venv "$env"
+python=$(sh scripts/find-python.sh)
+rm -rf "$env"
+"$python" -m venv "$env"
 # Constraints cannot have extras.
 sed 's/\[.*\]//' tests/python/requirements.txt >"$env/constraints.txt"
 "$env/bin/python" -m pip install --quiet --disable-pip-version-check -c "$env/constraints.txt" \
-    adlfs==2026.8.0 gcsfs==2026.12.0 s3fs==2026.9.0 dask h5py hypothesis ml_dtypes pytest scipy \
-    xarray zarr
+    adlfs==2026.8.0 dask gcsfs h5py hypothesis ml_dtypes pytest s3fs scipy xarray zarr

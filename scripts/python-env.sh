@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Makes build/python-env, the environment of the Python tests and checks, with the packages that
-# tests/python/requirements.txt and docs/requirements.txt name. Does nothing if it is there already.
+# tests/python/requirements.txt and docs/requirements.txt name, and the Python of
+# scripts/find-python.sh. Does nothing if it is there already.
 
 set -eu
 
@@ -18,8 +19,9 @@ if [ "$wanted" = "$(cat "$env/installed.txt" 2>/dev/null)" ]; then
     exit 0
 fi
 sh scripts/install-deps.sh python
+python=$(sh scripts/find-python.sh)
 rm -rf "$env"
-python3 -m venv "$env"
+"$python" -m venv "$env"
 "$env/bin/python" -m pip install --quiet --disable-pip-version-check \
     -r tests/python/requirements.txt -r docs/requirements.txt
 echo "$wanted" >"$env/installed.txt"

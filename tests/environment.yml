@@ -15,5 +15,5 @@ dependencies:
   - libnetcdf
   - numpy
   - openmpi
-  - python 3.11.*
+  - python 3.14.*
   - redis-server

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import signal
+import sys
 import threading
 import warnings
 
@@ -59,7 +60,8 @@ def test_each_source_is_asked_once_and_read_natively(server, platform, use, sour
     assert platform.used == {platform.issued} == {1}
 
 
-def test_a_service_account_in_the_call_reads_but_does_not_write(platform, tmp_path):
+def test_a_service_account_in_the_call_reads_but_does_not_write(platform, tmp_path, monkeypatch):
+    monkeypatch.setitem(sys.modules, "gcsfs", None)
     options = {"token": service_account(tmp_path / "key", platform.url), "project": "lab"}
     same(da.from_zarr("gs://shards", None, options), A)
     with pytest.raises(PermissionError, match="gcsfs"):

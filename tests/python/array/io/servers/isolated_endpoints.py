@@ -282,7 +282,8 @@ def test_an_empty_variable_is_unset_for_botocore_too(platform, monkeypatch):
 
 
 @pytest.mark.parametrize("bucket", ["data--usw2-az1--x-s3", "arn:aws:s3:us-west-2:1:accesspoint/a"])
-def test_special_buckets_are_left_to_s3fs(proxy, bucket):
+def test_special_buckets_are_left_to_s3fs(proxy, monkeypatch, bucket):
+    monkeypatch.setitem(sys.modules, "s3fs", None)
     assert not is_native(f"s3://{bucket}/x")
     with pytest.raises(Exception, match="s3fs"):
         da.from_zarr(f"s3://{bucket}/x")
@@ -331,6 +332,7 @@ def test_a_token_stays_in_its_universe(server, platform):
 
 
 def test_a_client_certificate_is_left_to_gcsfs(platform, monkeypatch):
+    monkeypatch.setitem(sys.modules, "gcsfs", None)
     paths = {"cert_path": platform.file("cert", ""), "key_path": platform.file("own", "")}
     config = platform.file("config", json.dumps({"cert_configs": {"workload": paths}}))
     monkeypatch.setenv("GOOGLE_API_CERTIFICATE_CONFIG", config)
