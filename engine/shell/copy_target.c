@@ -86,7 +86,7 @@ check_name(struct tsi_shell *shell, const tess_entry *entry)
     }
     if (!tsi_shell_writes_npy(shell) && shell->netcdf == NULL) {
         const tess_status status = tsi_dataset_locate(
-            &location, path, shell->target, &shell->writing.server, NULL, NULL, &shell->error);
+            &location, path, shell->target, (struct tsi_dataset_server){0}, &shell->error);
         return status == TESS_OK && strstr(path, source) == path && path[strlen(source)] == '/'
                    ? tsi_error_set(&shell->error, TESS_EINVAL, "%s is inside of the source", path)
                    : status;

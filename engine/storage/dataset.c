@@ -59,35 +59,38 @@ make_absolute(char path[TSI_PATH_MAX], const char *text, struct tsi_error *error
 }
 
 tess_status
-tsi_dataset_set_server(struct tsi_location *location, const tess_server_options *server,
-                       struct tsi_error *error)
+tsi_dataset_set_server(struct tsi_location *location, const char *url,
+                       struct tsi_dataset_server server, struct tsi_error *error)
 {
-    if (server->attempts < 0 || server->attempts > TSI_OBJECTS_ATTEMPTS_MAX ||
-        server->timeout_ms < 0) {
+    const tess_server_options *options = &server.options;
+    if (options->attempts < 0 || options->attempts > TSI_OBJECTS_ATTEMPTS_MAX ||
+        options->timeout_ms < 0) {
         return tsi_error_set(error, TESS_EINVAL,
-                             "%d attempts with a timeout of %d ms are not valid", server->attempts,
-                             server->timeout_ms);
+                             "%d attempts with a timeout of %d ms are not valid", options->attempts,
+                             options->timeout_ms);
     }
-    location->is_anonymous = server->anonymous;
-    location->forbidden_is_missing = server->forbidden_is_missing;
-    location->attempts = server->attempts;
-    location->timeout_ms = server->timeout_ms;
-    return TESS_OK;
+    if (server.requests_max < 0) {
+        return tsi_error_set(error, TESS_EINVAL, "`requests_max` must not be negative");
+    }
+    location->is_anonymous = options->anonymous;
+    location->forbidden_is_missing = options->forbidden_is_missing;
+    location->attempts = options->attempts;
+    location->timeout_ms = options->timeout_ms;
+    location->requests_max = server.requests_max;
+    location->bypasses_proxy = tsi_environment_forbids_proxies(server.given.environment);
+    return tsi_bucket_choose(url, server.given, &location->choice, error);
 }
 
 tess_status
 tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX], const char *text,
-                   const tess_server_options *server, const tess_s3_options *s3,
-                   const char *s3_profile, struct tsi_error *error)
+                   struct tsi_dataset_server server, struct tsi_error *error)
 {
     *location = (struct tsi_location){.path = path};
     if (text == NULL || text[0] == '\0') {
         return tsi_error_set(error, TESS_EINVAL, "the location is empty");
     }
     text += strstr(text, FILE_SCHEME "/") == text ? strlen(FILE_SCHEME) : 0;
-    tess_status status = tsi_dataset_set_server(location, server, error);
-    status = status == TESS_OK ? tsi_bucket_choose(text, s3, s3_profile, &location->choice, error)
-                               : status;
+    tess_status status = tsi_dataset_set_server(location, text, server, error);
     if (status != TESS_OK) {
         return status;
     }
@@ -117,13 +120,21 @@ tsi_dataset_open(struct tess_dataset *dataset, const char *location,
     // References that are not in a bucket may still name some.
     const bool is_bucket = location != NULL && tsi_url_in_bucket(location) != NULL;
     const bool is_for_rows = !is_bucket && location != NULL && strstr(location, ".json") != NULL;
-    tess_status status = tsi_dataset_locate(found, dataset->path, location, &options->server,
-                                            is_for_rows ? NULL : options->s3,
-                                            is_for_rows ? NULL : options->s3_profile, error);
-    status = status == TESS_OK ? tsi_recognize(dataset, location, error) : status;
+    struct tsi_dataset_server server = TSI_DATASET_SERVER(options);
+    if (is_for_rows) {
+        server.given = (struct tsi_bucket_options){.environment = options->environment};
+    }
+    tess_status status = tsi_dataset_locate(found, dataset->path, location, server, error);
+    found->has_given_metadata = options->metadata != NULL;
+    if (status == TESS_OK && found->has_given_metadata) {
+        status = tsi_zarr_node_of_text(options->metadata, &dataset->root, error);
+    }
+    if (status == TESS_OK && !(found->has_given_metadata && tsi_backend_of(found)->is_remote)) {
+        status = tsi_recognize(dataset, location, error);
+    }
     if (status == TESS_OK && is_for_rows) {
-        status = tsi_bucket_choose(dataset->references != NULL ? "s3://" : location, options->s3,
-                                   options->s3_profile, &found->choice, error);
+        status = tsi_dataset_set_server(found, dataset->references != NULL ? "s3://" : location,
+                                        TSI_DATASET_SERVER(options), error);
     }
     return status;
 }
@@ -151,6 +162,9 @@ static tess_status
 describe_zarr(const struct tess_dataset *dataset, const struct tsi_objects *objects,
               const char *name, struct tsi_entry *entry, struct tsi_error *error)
 {
+    if (dataset->location.has_given_metadata) {
+        return tsi_zarr_describe_given(objects, &dataset->root, name, entry, error);
+    }
     char inside[TSI_PATH_MAX];
     tess_status status = tsi_disk_join(inside, dataset->folder, name, error);
     status = status == TESS_OK ? tsi_zarr_describe(objects, &dataset->root, inside, entry, error)

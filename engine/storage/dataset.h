@@ -18,7 +18,7 @@ struct tess_dataset {
     tsi_entry_describe *describe;
     struct tsi_netcdf3 *netcdf3;
     struct tsi_hdf5_catalog *hdf5;
-    struct tsi_zarr_node root;         // of Zarr on a server
+    struct tsi_zarr_node root;         // of Zarr on a server, or the array whose metadata was given
     struct tsi_references *references; // of Zarr that kerchunk describes
     bool decodes_cf;
     bool missing_is_error;
@@ -45,15 +45,26 @@ tess_status tsi_dataset_inspect(const struct tess_dataset *dataset, const char *
 // "..".
 tess_status tsi_dataset_name(char out[TSI_PATH_MAX], const char *name, struct tsi_error *error);
 
-// Copies the options to `location`. Fails with TESS_EINVAL.
-tess_status tsi_dataset_set_server(struct tsi_location *location, const tess_server_options *server,
-                                   struct tsi_error *error);
+// The fields for servers that tess_open_options and tess_store_options have in common.
+struct tsi_dataset_server {
+    tess_server_options options;
+    int requests_max;
+    struct tsi_bucket_options given;
+};
+
+#define TSI_DATASET_SERVER(all)                                                                    \
+    ((struct tsi_dataset_server){                                                                  \
+        (all)->server, (all)->requests_max, {(all)->s3, (all)->s3_profile, (all)->environment}})
+
+// Resolves the options for the address `url` into `location`. Fails with TESS_EINVAL, and as
+// tsi_bucket_choose().
+tess_status tsi_dataset_set_server(struct tsi_location *location, const char *url,
+                                   struct tsi_dataset_server server, struct tsi_error *error);
 
 // The location of what the user calls `text`, with its path in `path`: of a server, or else of a
 // directory, by an absolute path, whether it is there or not.
 tess_status tsi_dataset_locate(struct tsi_location *location, char path[TSI_PATH_MAX],
-                               const char *text, const tess_server_options *server,
-                               const tess_s3_options *s3, const char *s3_profile,
+                               const char *text, struct tsi_dataset_server server,
                                struct tsi_error *error);
 
 #endif

@@ -60,6 +60,7 @@ struct tsi_entry {
     const char *unfinished; // a warning of an unfinished write, or NULL
     struct tsi_padding padding;
     uint64_t fill[2];       // that of the layout without padding
+    bool has_netcdf_fill;   // its unwritten records get netCDF's default, which HDF5 does not know
     bool is_decoded;        // its dataset applies the CF conventions
     bool is_bare_dimension; // it stands for a dimension of NetCDF-4, and is not a variable
     struct tsi_strings_type string_type;

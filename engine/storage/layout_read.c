@@ -47,6 +47,12 @@ struct task {
     atomic_bool has_missed;
 };
 
+// A shard as it was when its index was read.
+struct shard_state {
+    struct tsi_get index; // the request for that
+    uint64_t checksum;    // of the stored index, on a server
+};
+
 struct reader {
     struct task *task;
     const struct tsi_layout *layout;
@@ -59,8 +65,9 @@ struct reader {
     size_t gap_bytes;
     unsigned char *pool; // has room and a gap for each that is wanted
     unsigned char *spare;
-    unsigned char *index;      // as it is stored, and its spare bytes
-    uint64_t version;          // of the shard, when its index was read
+    unsigned char *index; // as it is stored, and its spare bytes
+    const struct shard_state *shard;
+    bool is_confirmed;         // the shard still had its index after the last request
     struct tsi_part_walk walk; // through the objects
     struct tsi_error *error;
 };
@@ -71,7 +78,7 @@ struct cells {
     const struct tsi_part *part;
     const char *key;            // of the shard
     const unsigned char *index; // of the shard, decoded; NULL if the cells are objects
-    uint64_t version;
+    const struct shard_state *state;
     const struct tsi_layout *shard;
     const char *origin;
 };
@@ -281,12 +288,33 @@ load_from_cache(const struct reader *reader, const struct wanted *wanted, struct
     return is_whole && tsi_decoded_load(&read, stored, reader->spare);
 }
 
+// Replicas may give one object different ETags, so its size and its index decide on a server.
+static bool
+is_same_shard(struct reader *reader, const struct tsi_get *get)
+{
+    const struct tsi_get *then = &reader->shard->index;
+    if (get->is_missing || get->version == then->version) {
+        return !get->is_missing;
+    }
+    if (!reader->backend->is_remote || get->object_bytes != then->object_bytes) {
+        return false;
+    }
+    struct tsi_get now = {
+        .key = then->key, .is_range = true, .offset = then->offset, .bytes = then->bytes};
+    reader->is_confirmed =
+        reader->is_confirmed ||
+        (tsi_objects_get(reader->objects, &now, 1, NULL) == TESS_OK && !now.is_missing &&
+         tsi_checksum(now.into, now.bytes) == reader->shard->checksum);
+    tsi_free(now.into);
+    return reader->is_confirmed;
+}
+
 static tess_status
 deliver(struct reader *reader, const struct wanted *wanted)
 {
     const struct tsi_get *get = wanted->get;
     struct tsi_span chunk = {get->into, get->bytes};
-    if (get->is_range && (get->is_missing || get->version != reader->version)) {
+    if (get->is_range && !is_same_shard(reader, get)) {
         return tsi_error_set(reader->error, TESS_EIO, "%s was replaced while it was read",
                              wanted->key);
     }
@@ -327,6 +355,7 @@ fetch_alone(struct reader *reader, struct wanted wanted)
                           .bytes = layout->is_sharded ? wanted.extent.bytes
                                                       : tsi_irregular_bytes_max(&layout->codecs)};
     wanted.get = &get;
+    reader->is_confirmed = false;
     tess_status status = tsi_objects_get(reader->objects, &get, 1, reader->error);
     status = status == TESS_OK ? deliver(reader, &wanted) : status;
     tsi_free(get.into);
@@ -374,6 +403,7 @@ fetch_wanted(struct reader *reader)
     const int count =
         reader->layout->is_sharded ? ask_for_ranges(reader, gets) : ask_for_objects(reader, gets);
     tess_status status = get_and_look_ahead(reader, gets, count);
+    reader->is_confirmed = false;
     // The size of an object is not known in advance, and one that is too large fails its batch.
     const bool is_refused = status == TESS_EFORMAT && !reader->layout->is_sharded;
     status = is_refused ? TESS_OK : status;
@@ -472,7 +502,7 @@ read_inner_chunks(void *context, int64_t first, int64_t end, unsigned char *work
     struct reader reader = make_reader(cells->task, workspace, error);
     struct tsi_part_walk walk = tsi_part_walk_from(cells->part, layout->chunk, first);
     tess_status status = TESS_OK;
-    reader.version = cells->version;
+    reader.shard = cells->state;
     for (int64_t i = first; i < end && status == TESS_OK && tsi_part_next(&walk); i++) {
         struct tsi_layout_extent extent;
         status =
@@ -501,11 +531,13 @@ read_shard(struct reader *reader, const struct tsi_layout *layout, const char *k
         return status != TESS_OK ? status : miss(reader, key, part);
     }
     struct tsi_span index = {get.into, get.bytes};
+    const struct shard_state state = {
+        get, reader->backend->is_remote ? tsi_checksum(index.data, index.bytes) : 0};
     status = in_object(reader, key, get.origin,
                        tsi_codecs_decode(&layout->index_codecs, &index,
                                          reader->index + layout->index_codecs.room_bytes, NULL,
                                          reader->error));
-    struct cells cells = {reader->task, part, key, index.data, get.version, layout, get.origin};
+    struct cells cells = {reader->task, part, key, index.data, &state, layout, get.origin};
     return status == TESS_OK ? share_cells(&cells, read_inner_chunks, reader->pool, reader->error)
                              : status;
 }

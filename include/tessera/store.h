@@ -73,6 +73,17 @@ typedef struct tess_open_options {
     const tess_s3_options *s3;
     // Overrides AWS_PROFILE and any keys in the environment. Workers use their own profile.
     const char *s3_profile;
+    // The most requests for this store that each process may have open at once. 0 sets no limit.
+    int requests_max;
+    // Lines of the form NAME=value that replace the environment variables for endpoints,
+    // credentials, proxies and certificates. The default is a copy of this process's variables, so
+    // later changes do not affect the store. Cluster workers use their own variables, except that
+    // they too bypass proxies if there is the line no_proxy=*.
+    const char *environment;
+    // The zarr.json or .zarray of the array, to be used in place of the stored one. In format 2,
+    // its member "attributes" stands for .zattrs. Tasks fail with TESS_EFORMAT if the store
+    // contradicts it, or does not show whether a chunk is missing.
+    const char *metadata;
 } tess_open_options;
 
 // Opens the array `name` at `location`. The format is detected from the contents.
@@ -279,6 +290,9 @@ typedef struct tess_store_options {
     // uses a user-defined function, and must change whenever the code of that function does, or
     // data that it reads by itself.
     const char *resume_key;
+
+    int requests_max;        // as in tess_open_options
+    const char *environment; // as in tess_open_options
 } tess_store_options;
 
 // Computes `x` and writes it as Zarr. A path that ends in ".zip" is written as a zip file. Missing
@@ -357,7 +371,7 @@ TESS_NODISCARD TESS_API tess_status tess_store_group(tess_session *session, cons
 // consolidated.
 TESS_NODISCARD TESS_API tess_status tess_consolidate(tess_session *session, const char *location);
 
-// Consolidates like tess_consolidate(), with the `server`, `s3`, `s3_profile` and `durable` of the
+// Consolidates like tess_consolidate(), with `durable` and the fields for servers of the
 // options.
 TESS_NODISCARD TESS_API tess_status tess_consolidate_with(tess_session *session,
                                                           const char *location,

@@ -4,6 +4,8 @@
 
 #include "python/core/py.h"
 
+#include "engine/storage/entry.h"
+
 static PyObject *
 text_of(const char *text)
 {
@@ -46,7 +48,7 @@ PyObject *
 tsi_py_store_entry(const tess_entry *entry)
 {
     // clang-format off
-    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN sN ss sN sN}",
+    return Py_BuildValue("{ss ss sN sN sN sz sN sN sN sN sN sI sy# ss sN si sN sN sN ss sN sN sN}",
         "format", entry->format,
         "attributes", entry->attributes,
         "is_group", PyBool_FromLong(entry->is_group),
@@ -67,6 +69,7 @@ tsi_py_store_entry(const tess_entry *entry)
         "has_fletcher32", PyBool_FromLong(entry->has_fletcher32),
         "is_unsupported", PyBool_FromLong(entry->is_unsupported),
         "encoding", entry->encoding,
+        "has_netcdf_fill", PyBool_FromLong(((const struct tsi_entry *)entry)->has_netcdf_fill),
         "edges", edges_of(entry),
         "unfinished", text_of(tess_entry_unfinished(entry)));
     // clang-format on

@@ -18,21 +18,30 @@ struct server {
     tess_server_options options;
     tess_s3_options s3;
     const char *profile;
+    int requests_max;
+    const char *environment;
 };
+
+// Copies the fields to a tess_open_options or tess_store_options.
+#define SET_SERVER(all, from)                                                                      \
+    ((all)->server = (from)->options, (all)->s3 = &(from)->s3,                                     \
+     (all)->s3_profile = (from)->profile, (all)->requests_max = (from)->requests_max,              \
+     (all)->environment = (from)->environment)
 
 // Converters for "O&". What they point to belongs to the object.
 static int
 convert_server(PyObject *object, void *out)
 {
-    tess_server_options *server = &((struct server *)out)->options;
-    tess_s3_options *s3 = &((struct server *)out)->s3;
+    struct server *server = out;
+    tess_server_options *options = &server->options;
+    tess_s3_options *s3 = &server->s3;
     int flags[2] = {0};
-    const int is_good =
-        PyArg_ParseTuple(object, "ppiizzzzzz", &flags[0], &flags[1], &server->attempts,
-                         &server->timeout_ms, &s3->endpoint, &s3->region, &s3->access_key,
-                         &s3->secret_key, &s3->session_token, &((struct server *)out)->profile);
-    server->anonymous = flags[0] != 0;
-    server->forbidden_is_missing = flags[1] != 0;
+    const int is_good = PyArg_ParseTuple(
+        object, "ppiiizzzzzzz", &flags[0], &flags[1], &options->attempts, &options->timeout_ms,
+        &server->requests_max, &server->environment, &s3->endpoint, &s3->region, &s3->access_key,
+        &s3->secret_key, &s3->session_token, &server->profile);
+    options->anonymous = flags[0] != 0;
+    options->forbidden_is_missing = flags[1] != 0;
     return is_good;
 }
 
@@ -124,18 +133,17 @@ dataset_open(PyObject *module, PyObject *args)
     struct tsi_py_session *home = NULL;
     const char *location = NULL;
     struct server server = {0};
-    tess_open_options options = {.struct_bytes = sizeof options, .s3 = &server.s3};
+    tess_open_options options = {.struct_bytes = sizeof options};
     tess_dataset *dataset = NULL;
     int is_consolidated = 1;
     (void)module;
-    if (!PyArg_ParseTuple(args, "O&yO&O&O&|p:dataset_open", tsi_py_home, &home, &location,
+    if (!PyArg_ParseTuple(args, "O&yO&O&O&|pz:dataset_open", tsi_py_home, &home, &location,
                           convert_flag, &options.decode_cf, convert_flag, &options.missing_is_error,
-                          convert_server, &server, &is_consolidated) ||
+                          convert_server, &server, &is_consolidated, &options.metadata) ||
         !tsi_py_enter(home)) {
         return NULL;
     }
-    options.server = server.options;
-    options.s3_profile = server.profile;
+    SET_SERVER(&options, &server);
     PyThreadState *state = tsi_py_store_begin_waiting(home);
     const tess_status status = (tess_dataset_open)(home->session, location, &options, &dataset);
     tsi_py_store_end_waiting(home, state);
@@ -272,7 +280,7 @@ open_table(PyObject *module, PyObject *args)
     Py_ssize_t data_bytes = 0;
     struct server server = {0};
     tess_table table = {.struct_bytes = sizeof table};
-    tess_open_options options = {.struct_bytes = sizeof options, .s3 = &server.s3};
+    tess_open_options options = {.struct_bytes = sizeof options};
     (void)module;
     if (!PyArg_ParseTuple(args, "O&syO!y#O&O&O&y*:open_table", tsi_py_home, &home, &table.name,
                           &table.metadata, &PyTuple_Type, &tuple, &table.data, &data_bytes,
@@ -286,8 +294,7 @@ open_table(PyObject *module, PyObject *args)
     table.rows = rows.buf;
     table.row_count = rows.len / (Py_ssize_t)sizeof *table.rows;
     table.data_bytes = (size_t)data_bytes;
-    options.server = server.options;
-    options.s3_profile = server.profile;
+    SET_SERVER(&options, &server);
     PyObject *made = NULL;
     if (locations != NULL && tsi_py_enter(home)) {
         PyThreadState *state = PyEval_SaveThread();
@@ -327,9 +334,7 @@ convert_writing(PyObject *object, void *out)
         return 0;
     }
     options->resume = options->resume_key != NULL;
-    options->server = writing->server.options;
-    options->s3 = &writing->server.s3;
-    options->s3_profile = writing->server.profile;
+    SET_SERVER(options, &writing->server);
     options->mode = (tess_store_mode)mode;
     memcpy(options->start, start.size, (size_t)start.ndim * sizeof start.size[0]);
     if (fill_bytes > 0 && (size_t)fill_bytes <= sizeof writing->fill) {
@@ -524,7 +529,8 @@ bucket_choice(PyObject *module, PyObject *args)
     if (!PyArg_ParseTuple(args, "yO&:bucket_choice", &url, convert_server, &server)) {
         return NULL;
     }
-    if (tsi_bucket_choose(url, &server.s3, server.profile, &choice, &error) != TESS_OK) {
+    const struct tsi_bucket_options options = {&server.s3, server.profile, server.environment};
+    if (tsi_bucket_choose(url, options, &choice, &error) != TESS_OK) {
         tsi_py_raise(error.status, error.text);
         return NULL;
     }
@@ -537,7 +543,8 @@ PyMethodDef tsi_py_store_methods[] = {
     {"empty_directory", empty_directory, METH_VARARGS,
      "empty_directory(path, /)\n--\n\nRemoves as much as it can, and follows no links."},
     {"dataset_open", dataset_open, METH_VARARGS,
-     "dataset_open(session, location, decode_cf, missing_is_error, server, consolidated=True, /)\n"
+     "dataset_open(session, location, decode_cf, missing_is_error, server, consolidated=True, "
+     "metadata=None, /)\n"
      "--\n\n"},
     {"dataset_describe", dataset_describe, METH_VARARGS,
      "dataset_describe(session, dataset, name, /)\n--\n\n"},

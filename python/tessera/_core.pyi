@@ -152,6 +152,7 @@ def dataset_open(
     missing_is_error: bool,
     server: tuple[Any, ...],
     consolidated: bool = True,
+    metadata: str | None = None,
     /,
 ) -> object: ...
 def bucket_choice(url: bytes, server: tuple[Any, ...], /) -> tuple[int, int]: ...

@@ -34,6 +34,14 @@ def in_folder_of_helpers():
         yield
 
 
+@pytest.fixture(autouse=True)
+def with_new_file_systems():
+    """fsspec reuses its file systems, which would keep the servers and cookies of earlier tests."""
+    for module, name in ("s3fs", "S3FileSystem"), ("fsspec.implementations.http", "HTTPFileSystem"):
+        if module in sys.modules:
+            getattr(sys.modules[module], name).clear_instance_cache()
+
+
 @pytest.fixture(params=["some", pytest.param("all", marks=pytest.mark.thorough)])
 def rounds(request):
     """Returns how many of a number of random cases a test runs: a sixth, or all if thorough."""

@@ -39,10 +39,11 @@ class Handler(BaseHTTPRequestHandler):
 
     def answer(self, code, body=b"", headers=None):
         self.send_response(code)
-        for name, value in ({"Content-Length": len(body)} | (headers or {})).items():
+        headers = {"Content-Length": len(body)} | (headers or {}) | self.more_headers
+        for name, value in headers.items():
             self.send_header(name, str(value))
         self.end_headers()
-        self.wfile.write(body)
+        self.wfile.write(b"" if self.command == "HEAD" else body)
 
     def is_signed(self, key, secret, token):
         """By AWS Signature Version 4."""
@@ -171,6 +172,7 @@ class Handler(BaseHTTPRequestHandler):
         bucket, is_virtual, _ = self.headers.get("Host", "").partition(".localhost:")
         self.key = urllib.parse.unquote(f"{bucket}/{target}" if is_virtual else target)
         self.query = dict(urllib.parse.parse_qsl(query, keep_blank_values=True))
+        self.more_headers = {}  # of the answer, which a hook may set
         server, key = self.server, self.key
         path = server.root / key
         self.content = self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -178,6 +180,9 @@ class Handler(BaseHTTPRequestHandler):
         fault = next(server.faults.get(key, iter(())), None)
         if isinstance(fault, threading.Barrier):
             fault.wait(PATIENCE)
+        # Tessera must send a checksum and do without an ETag. Other clients need not.
+        is_other = not self.headers.get("User-Agent", "").startswith("tessera")
+        is_checked = self.command in ("PUT", "POST") and not is_other
         if (answer := server.hook(self)) == "silent":
             self.close_connection = True
         elif answer:
@@ -188,7 +193,7 @@ class Handler(BaseHTTPRequestHandler):
             self.answer(fault, headers={"Location": f"{server.moved_to}/moved"})
         elif fault == "silent":
             self.close_connection = True
-        elif self.command in ("PUT", "POST") and self.headers["Content-MD5"] != (
+        elif is_checked and self.headers["Content-MD5"] != (
             None if "uploads" in self.query else md5_of(self.content)
         ):
             self.answer(400, failure("BadDigest"))
@@ -197,7 +202,8 @@ class Handler(BaseHTTPRequestHandler):
         elif "list-type" in self.query:
             self.send_listing(path)
         elif self.command == "PUT":
-            self.answer(self.put(path, self.content))
+            tags = {"ETag": hashlib.sha256(self.content).hexdigest()} if is_other else {}
+            self.answer(self.put(path, self.content), headers=tags)
         elif not path.is_file():
             self.answer(server.code_of_missing)
         elif self.command == "DELETE":
@@ -206,7 +212,7 @@ class Handler(BaseHTTPRequestHandler):
         else:
             self.send_object(path.read_bytes(), fault)
 
-    do_GET = do_POST = do_PUT = do_DELETE = serve
+    do_GET = do_HEAD = do_POST = do_PUT = do_DELETE = serve
 
 
 class Server(ThreadingHTTPServer):

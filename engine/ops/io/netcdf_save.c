@@ -116,8 +116,7 @@ tess_status(tess_netcdf_save)(tess_netcdf *file, const char *path)
     char temporary[TSI_PATH_MAX];
     struct tsi_location location;
     struct tsi_error error;
-    status =
-        tsi_dataset_locate(&location, whole, path, &(tess_server_options){0}, NULL, NULL, &error);
+    status = tsi_dataset_locate(&location, whole, path, (struct tsi_dataset_server){0}, &error);
     status = status == TESS_OK ? resolve_target(file, whole, &error) : status;
     status = status == TESS_OK ? create_temporary(whole, temporary, &error) : status;
     if (status != TESS_OK) {

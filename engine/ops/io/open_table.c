@@ -35,12 +35,9 @@ check_table(const tess_table *table, struct tsi_error *error)
 static tess_status
 read_metadata(const char *text, struct tsi_entry *entry, struct tsi_error *error)
 {
-    struct tsi_zarr_node node = {.is_array = true};
-    const struct tsi_span span = {(const unsigned char *)text, strlen(text)};
-    const tess_status status = tsi_json_parse(span, "the metadata", &node.document, error);
+    struct tsi_zarr_node node = {0};
+    const tess_status status = tsi_zarr_node_of_text(text, &node, error);
     if (status == TESS_OK) {
-        node.format =
-            json_integer_value(json_object_get(node.document, "zarr_format")) == 2 ? 2 : 3;
         tsi_zarr_parse(&node, entry);
     }
     tsi_zarr_node_fini(&node);
@@ -103,11 +100,9 @@ describe(const tess_table *given, const tess_open_options *options, tess_dataset
              given->name != NULL ? given->name : "/");
     tess_status status = check_table(given, error);
     status = status == TESS_OK ? read_metadata(given->metadata, entry, error) : status;
-    status = status == TESS_OK ? tsi_dataset_set_server(location, &options->server, error) : status;
-    if (status == TESS_OK) {
-        status =
-            tsi_bucket_choose("s3://", options->s3, options->s3_profile, &location->choice, error);
-    }
+    status = status == TESS_OK
+                 ? tsi_dataset_set_server(location, "s3://", TSI_DATASET_SERVER(options), error)
+                 : status;
     status = status == TESS_OK ? copy_rows(given, entry, error) : status;
     if (status != TESS_OK) {
         tsi_error_prefix(error, "%s", dataset->path);

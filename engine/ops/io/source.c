@@ -147,8 +147,8 @@ tess_store_is_source(tess_array *const *arrays, int count, const char *location)
     struct tsi_location found;
     char path[TSI_PATH_MAX];
     bool is_valid =
-        arrays != NULL && tsi_dataset_locate(&found, path, location, &(tess_server_options){0},
-                                             NULL, NULL, NULL) == TESS_OK;
+        arrays != NULL &&
+        tsi_dataset_locate(&found, path, location, (struct tsi_dataset_server){0}, NULL) == TESS_OK;
     for (int i = 0; i < count && is_valid; i++) {
         is_valid = tess_array_status(arrays[i]) == TESS_OK;
     }

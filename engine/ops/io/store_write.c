@@ -50,11 +50,15 @@ make_independent(tess_array *x, tess_storing *storing, const tess_store_options 
                                         .server = options->server,
                                         .codecs = "lz4",
                                         .s3 = options->s3,
-                                        .s3_profile = options->s3_profile};
+                                        .s3_profile = options->s3_profile,
+                                        .requests_max = options->requests_max,
+                                        .environment = options->environment};
     const tess_open_options reading = {.struct_bytes = sizeof reading,
                                        .server = options->server,
                                        .s3 = options->s3,
-                                       .s3_profile = options->s3_profile};
+                                       .s3_profile = options->s3_profile,
+                                       .requests_max = options->requests_max,
+                                       .environment = options->environment};
     tess_status status = name_copy(storing, copy, &error);
     if (status != TESS_OK) {
         return tsi_store_fail(x->session, status, &error);
@@ -355,7 +359,9 @@ tess_status(tess_consolidate_with)(tess_session *session, const char *location,
     const tess_store_options own = {.durable = given.durable,
                                     .server = given.server,
                                     .s3 = given.s3,
-                                    .s3_profile = given.s3_profile};
+                                    .s3_profile = given.s3_profile,
+                                    .requests_max = given.requests_max,
+                                    .environment = given.environment};
     tsi_store_watch_write(session);
     status =
         status == TESS_OK ? tsi_storing_open(storing, location, NULL, &own, false, &error) : status;

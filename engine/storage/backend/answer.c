@@ -13,6 +13,7 @@
 
 enum {
     WHOLE = 200,
+    WHOLE_FROM_PROXY = 203,
     PARTIAL = 206,
     UNAUTHORIZED = 401,
     FORBIDDEN = 403,
@@ -137,7 +138,7 @@ tsi_answer_begin(struct tsi_answer *answer, const struct tsi_answer_head *head)
 {
     struct tsi_get *get = answer->get;
     const char *tag = head->tag;
-    answer->code = head->code;
+    answer->code = head->code == WHOLE_FROM_PROXY ? WHOLE : head->code;
     answer->is_encoded = names_compression(head->encoding);
     note_region(answer, head->region, '\0');
     // A range beyond the end may be inside of the decoded object.
@@ -154,7 +155,7 @@ tsi_answer_begin(struct tsi_answer *answer, const struct tsi_answer_head *head)
     }
     get->version = tag != NULL ? tsi_checksum(tag, strlen(tag)) : 0;
     get->date = head->date != NULL ? tsi_checksum(head->date, strlen(head->date)) : 0;
-    get->is_whole = head->code == WHOLE;
+    get->is_whole = answer->code == WHOLE;
     get->object_bytes = head->length > 0 && !answer->is_encoded ? (uint64_t)head->length : 0;
     if (get->tag != NULL && tag != NULL && strlen(tag) < TSI_OBJECTS_TAG_MAX &&
         strncmp(tag, "W/", 2) != 0) {
@@ -307,6 +308,10 @@ judge_code(struct tsi_answer *answer, struct tsi_error *error)
         code == FORBIDDEN && answer->forbidden_is_missing && (length == 0 || is_access_denied);
     if (answer->get != NULL &&
         (is_hidden || (code == NOT_FOUND && !is_cause(cause, length, "NoSuchBucket")))) {
+        if (answer->astray_status != TESS_OK && !is_cause(cause, length, "NoSuchKey")) {
+            return tsi_error_set(error, answer->astray_status,
+                                 "the server redirects to another page, which answered %d", code);
+        }
         answer->get->is_missing = true;
         return TESS_OK;
     }

@@ -37,6 +37,9 @@ struct tsi_answer {
         *expected;      // NULL, or what the object is compared with instead of being kept
     const char *result; // NULL, or an element that the answer to a POST must have
     bool forbidden_is_missing;
+    // Not TESS_OK if the request was redirected to something else than its object. An answer that
+    // this is missing then fails so.
+    tess_status astray_status;
     struct tsi_answer_plan plan;
     bool has_new_plan; // the request is to be sent again, which does not count as an attempt
     bool is_counting;  // the body is only measured

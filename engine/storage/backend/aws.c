@@ -23,6 +23,7 @@
 #define FILE_BYTES_MAX ((off_t)16 << 20)
 
 struct profile {
+    tsi_environment environment;
     const char *name;
     const char *section; // in the config file
     struct tsi_ini credentials;
@@ -36,6 +37,12 @@ either(const char *first, const char *second)
         return first;
     }
     return second != NULL && second[0] != '\0' ? second : NULL;
+}
+
+static const char *
+variable_of(const struct profile *profile, const char *name)
+{
+    return tsi_environment_get(profile->environment, name);
 }
 
 static bool
@@ -52,11 +59,12 @@ no_memory(struct tsi_error *error)
 
 // A file that does not exist is an empty one.
 static tess_status
-load(struct tsi_arena *arena, const char *path, struct tsi_ini *ini, struct tsi_error *error)
+load(struct tsi_arena *arena, const struct profile *profile, const char *path, struct tsi_ini *ini,
+     struct tsi_error *error)
 {
     struct stat info;
     if (strncmp(path, "~/", 2) == 0) {
-        const char *home = either(getenv("HOME"), NULL);
+        const char *home = either(variable_of(profile, "HOME"), NULL);
         path = home != NULL ? tsi_arena_printf(arena, "%s%s", home, path + 1) : "";
     }
     if (path == NULL || stat(path, &info) != 0 || !S_ISREG(info.st_mode)) {
@@ -99,15 +107,16 @@ static tess_status
 open_profile(struct tsi_arena *arena, const char *name, struct profile *profile,
              struct tsi_error *error)
 {
-    const char *credentials = either(getenv("AWS_SHARED_CREDENTIALS_FILE"), "~/.aws/credentials");
-    const char *config = either(getenv("AWS_CONFIG_FILE"), "~/.aws/config");
+    const char *credentials =
+        either(variable_of(profile, "AWS_SHARED_CREDENTIALS_FILE"), "~/.aws/credentials");
+    const char *config = either(variable_of(profile, "AWS_CONFIG_FILE"), "~/.aws/config");
     profile->name = name != NULL ? name : "default";
     profile->section = tsi_arena_printf(arena, "profile %s", profile->name);
     if (profile->section == NULL) {
         return no_memory(error);
     }
-    tess_status status = load(arena, credentials, &profile->credentials, error);
-    status = status == TESS_OK ? load(arena, config, &profile->config, error) : status;
+    tess_status status = load(arena, profile, credentials, &profile->credentials, error);
+    status = status == TESS_OK ? load(arena, profile, config, &profile->config, error) : status;
     if (status != TESS_OK) {
         return status;
     }
@@ -141,7 +150,7 @@ s3_setting_of(const struct profile *profile, const char *name)
 static bool
 is_enabled(const struct profile *profile, const char *variable, const char *name)
 {
-    return is_word(either(getenv(variable), setting_of(profile, name)), "true");
+    return is_word(either(variable_of(profile, variable), setting_of(profile, name)), "true");
 }
 
 // False if the section has no key.
@@ -177,18 +186,19 @@ find_provider(const struct profile *profile, bool has_credentials)
 }
 
 static const char *
-name_if_set(const char *variable)
+name_if_set(const struct profile *profile, const char *variable)
 {
-    return either(getenv(variable), NULL) != NULL ? variable : NULL;
+    return either(variable_of(profile, variable), NULL) != NULL ? variable : NULL;
 }
 
 // A web identity in the environment precedes the keys in files, and a container's follows them.
 static const char *
-find_platform(const struct tsi_aws_settings *settings)
+find_platform(const struct profile *profile, const struct tsi_aws_settings *settings)
 {
-    const char *container = either(name_if_set("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
-                                   name_if_set("AWS_CONTAINER_CREDENTIALS_FULL_URI"));
-    return either(settings->profile == NULL ? name_if_set("AWS_WEB_IDENTITY_TOKEN_FILE") : NULL,
+    const char *container = either(name_if_set(profile, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
+                                   name_if_set(profile, "AWS_CONTAINER_CREDENTIALS_FULL_URI"));
+    return either(settings->profile == NULL ? name_if_set(profile, "AWS_WEB_IDENTITY_TOKEN_FILE")
+                                            : NULL,
                   settings->s3.access_key == NULL ? container : NULL);
 }
 
@@ -207,7 +217,7 @@ find_keys(const struct profile *profile, struct tsi_aws_settings *settings, stru
         return tsi_error_set(error, TESS_EACCESS,
                              "the AWS profile '%s' has no aws_secret_access_key", profile->name);
     }
-    settings->source = find_platform(settings);
+    settings->source = find_platform(profile, settings);
     return TESS_OK;
 }
 
@@ -217,13 +227,15 @@ complete(const struct profile *profile, struct tsi_aws_settings *settings, bool 
          struct tsi_error *error)
 {
     tess_s3_options *s3 = &settings->s3;
-    settings->certificates = either(getenv("AWS_CA_BUNDLE"), setting_of(profile, "ca_bundle"));
+    settings->certificates =
+        either(variable_of(profile, "AWS_CA_BUNDLE"), setting_of(profile, "ca_bundle"));
     if (!needs_keys || s3->access_key != NULL) {
         return TESS_OK;
     }
-    s3->access_key = either(getenv("AWS_ACCESS_KEY_ID"), NULL);
-    s3->secret_key = either(getenv("AWS_SECRET_ACCESS_KEY"), NULL);
-    s3->session_token = either(getenv("AWS_SECURITY_TOKEN"), getenv("AWS_SESSION_TOKEN"));
+    s3->access_key = either(variable_of(profile, "AWS_ACCESS_KEY_ID"), NULL);
+    s3->secret_key = either(variable_of(profile, "AWS_SECRET_ACCESS_KEY"), NULL);
+    s3->session_token = either(variable_of(profile, "AWS_SECURITY_TOKEN"),
+                               variable_of(profile, "AWS_SESSION_TOKEN"));
     if (settings->profile != NULL || s3->access_key == NULL) {
         return find_keys(profile, settings, error);
     }
@@ -285,9 +297,11 @@ static tess_status
 read_transfer(const struct profile *profile, struct tsi_aws_transfer *transfer,
               struct tsi_error *error)
 {
-    const char *attempts = either(getenv("AWS_MAX_ATTEMPTS"), setting_of(profile, "max_attempts"));
-    const char *mode = either(getenv("AWS_RETRY_MODE"), setting_of(profile, "retry_mode"));
-    const char *validation = either(getenv("AWS_RESPONSE_CHECKSUM_VALIDATION"),
+    const char *attempts =
+        either(variable_of(profile, "AWS_MAX_ATTEMPTS"), setting_of(profile, "max_attempts"));
+    const char *mode =
+        either(variable_of(profile, "AWS_RETRY_MODE"), setting_of(profile, "retry_mode"));
+    const char *validation = either(variable_of(profile, "AWS_RESPONSE_CHECKSUM_VALIDATION"),
                                     setting_of(profile, "response_checksum_validation"));
     char *end = NULL;
     const long count = attempts != NULL ? strtol(attempts, &end, 10) : 0;
@@ -319,12 +333,17 @@ read_transfer(const struct profile *profile, struct tsi_aws_transfer *transfer,
 static tess_status
 read_endpoint(const struct profile *profile, tess_s3_options *s3, struct tsi_error *error)
 {
+    const char *resolved = variable_of(profile, TSI_AWS_RESOLVED_ENDPOINT);
+    if (resolved != NULL) {
+        s3->endpoint = either(s3->endpoint, resolved);
+        return TESS_OK;
+    }
     if (is_enabled(profile, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
                    "ignore_configured_endpoint_urls")) {
         return TESS_OK;
     }
-    s3->endpoint =
-        either(s3->endpoint, either(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL")));
+    s3->endpoint = either(s3->endpoint, either(variable_of(profile, "AWS_ENDPOINT_URL_S3"),
+                                               variable_of(profile, "AWS_ENDPOINT_URL")));
     const char *services = setting_of(profile, "services");
     if (s3->endpoint == NULL && services != NULL) {
         char section[256];
@@ -343,8 +362,9 @@ static tess_status
 read_region(struct tsi_arena *arena, const struct profile *profile,
             struct tsi_aws_settings *settings, struct tsi_error *error)
 {
-    const char *name = either(either(settings->s3.region, getenv("AWS_REGION")),
-                              either(getenv("AWS_DEFAULT_REGION"), setting_of(profile, "region")));
+    const char *name =
+        either(either(settings->s3.region, variable_of(profile, "AWS_REGION")),
+               either(variable_of(profile, "AWS_DEFAULT_REGION"), setting_of(profile, "region")));
     settings->s3.region = name;
     if (name == NULL) {
         return TESS_OK;
@@ -365,7 +385,7 @@ static tess_status
 read_variant(const struct profile *profile, struct tsi_aws_variant *variant,
              struct tsi_error *error)
 {
-    const char *east = either(getenv("AWS_S3_US_EAST_1_REGIONAL_ENDPOINT"),
+    const char *east = either(variable_of(profile, "AWS_S3_US_EAST_1_REGIONAL_ENDPOINT"),
                               either(setting_of(profile, "s3_us_east_1_regional_endpoint"),
                                      s3_setting_of(profile, "us_east_1_regional_endpoint")));
     *variant = (struct tsi_aws_variant){
@@ -427,13 +447,14 @@ tess_status
 tsi_aws_complete(struct tsi_arena *arena, struct tsi_aws_settings *settings, bool needs_keys,
                  struct tsi_error *error)
 {
-    struct profile profile = {.name = NULL};
+    struct profile profile = {.environment = settings->environment};
     const char *name =
-        either(settings->profile, either(getenv("AWS_DEFAULT_PROFILE"), getenv("AWS_PROFILE")));
+        either(settings->profile, either(variable_of(&profile, "AWS_DEFAULT_PROFILE"),
+                                         variable_of(&profile, "AWS_PROFILE")));
     struct tsi_error cause;
     const tess_status opened = open_profile(arena, name, &profile, &cause);
     tess_status status = defer(arena, settings, opened, &cause, error);
-    const struct profile none = {.name = "", .section = ""};
+    const struct profile none = {.environment = settings->environment, .name = "", .section = ""};
     const struct profile *usable = opened == TESS_OK ? &profile : &none;
     status = status == TESS_OK ? read_transfer(usable, &settings->transfer, error) : status;
     if (status == TESS_OK) {

@@ -10,9 +10,13 @@
 
 #include "engine/base/arena.h"
 #include "engine/base/error.h"
+#include "engine/storage/backend/environment.h"
 #include "tessera/store.h"
 
 #define TSI_AWS_DEFAULT_REGION "us-east-1"
+
+// The variable for an endpoint that has been resolved already. If it is empty, that is Amazon's.
+#define TSI_AWS_RESOLVED_ENDPOINT "_TESSERA_S3_ENDPOINT"
 
 // Which of Amazon's endpoints is meant, unless another one is configured.
 struct tsi_aws_variant {
@@ -34,6 +38,7 @@ struct tsi_aws_transfer {
 
 // A setting that is not given is NULL.
 struct tsi_aws_settings {
+    tsi_environment environment; // it is always given
     tess_s3_options s3;
     const char *profile;
     const char *certificates; // a file

@@ -51,6 +51,8 @@ struct tsi_location {
     bool is_durable;
     bool is_anonymous;
     bool forbidden_is_missing;
+    bool bypasses_proxy;
+    bool has_given_metadata; // its array is described by the caller, and not by the store
     int attempts;
     int timeout_ms;
     int requests_max;     // that one process may have open to the server at once; 0: no limit

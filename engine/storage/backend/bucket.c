@@ -3,6 +3,9 @@
 // Settings of S3 come from the options of a call or from tess_s3_configure(), and what these leave
 // open from aws.h. A region that the server has named for a bucket overrides them all. Buckets of
 // Google Cloud Storage are requested through its XML API.
+//
+// The environment is that of the time when the store was opened. A worker that does not know the
+// choice uses its own.
 
 #include "engine/storage/backend/bucket.h"
 
@@ -21,13 +24,21 @@
 #define GOOGLE_UNIVERSE "googleapis.com"
 // Buckets whose region is remembered; the oldest is forgotten first.
 #define REGIONS_MAX 256
-#define TEXT_COUNT 6
+#define TEXT_COUNT 7
+// Ids up to this stand for an environment without options.
+#define PLAIN_ID_MAX (UINT64_MAX >> 8)
+#define UNKNOWN_IDS_MAX 61
+
+struct given {
+    struct tsi_aws_settings aws;
+    const char *environment;
+};
 
 struct setting {
     struct tsi_arena arena;
     const char *prefix; // NULL for the options of a call
     uint64_t id;        // of those
-    struct tsi_aws_settings given;
+    struct given given;
 };
 
 // Under TSI_LOCK_URLS.
@@ -69,15 +80,16 @@ struct texts {
 };
 
 static struct texts
-texts_of(struct tsi_aws_settings *given)
+texts_of(struct given *given)
 {
-    return (struct texts){{&given->s3.endpoint, &given->s3.region, &given->s3.access_key,
-                           &given->s3.secret_key, &given->s3.session_token, &given->profile}};
+    tess_s3_options *s3 = &given->aws.s3;
+    return (struct texts){{&s3->endpoint, &s3->region, &s3->access_key, &s3->secret_key,
+                           &s3->session_token, &given->aws.profile, &given->environment}};
 }
 
 // Moves the texts into `arena`, and makes empty ones NULL. False when memory is out.
 static bool
-copy_options(struct tsi_arena *arena, struct tsi_aws_settings *given)
+copy_options(struct tsi_arena *arena, struct given *given)
 {
     const struct texts texts = texts_of(given);
     bool is_done = true;
@@ -123,17 +135,22 @@ add_choice(struct setting setting)
     return true;
 }
 
-// Returns the id of these options, or 0 after a failure.
+// Returns the id of these settings, or 0 after a failure.
 static uint64_t
-remember(const struct tsi_aws_settings *given)
+remember(const struct given *given, bool has_options)
 {
     for (size_t i = 0; i < choices.count; i++) {
-        if (are_same(&choices.items[i].given, given)) {
+        const struct given *known = &choices.items[i].given;
+        if (are_same(&known->aws, &given->aws) && is_same(known->environment, given->environment)) {
             return choices.items[i].id;
         }
     }
     struct setting setting = {.given = *given};
-    if (getrandom(&setting.id, sizeof setting.id, 0) != sizeof setting.id || !add_choice(setting)) {
+    if (getrandom(&setting.id, sizeof setting.id, 0) != sizeof setting.id) {
+        return 0;
+    }
+    setting.id = has_options ? setting.id | (PLAIN_ID_MAX + 1) : setting.id & PLAIN_ID_MAX;
+    if (!add_choice(setting)) {
         return 0;
     }
     const struct texts texts = texts_of(&setting.given);
@@ -141,33 +158,72 @@ remember(const struct tsi_aws_settings *given)
     return setting.id;
 }
 
+// Adds the endpoint to the environment, since the files of the profile are read again. To name a
+// profile is to name its endpoint, which workers must share. Otherwise an invalid setting is
+// reported by the first request.
+static tess_status
+resolve_endpoint(struct tsi_arena *arena, struct given *given, struct tsi_bucket_choice *choice,
+                 struct tsi_error *error)
+{
+    struct tsi_aws_settings found = given->aws;
+    const bool has_profile = found.profile != NULL;
+    found.environment = tsi_environment_parse(arena, given->environment);
+    if (found.environment == NULL) {
+        return no_memory(error);
+    }
+    struct tsi_error cause;
+    const tess_status status = tsi_aws_complete(arena, &found, false, &cause);
+    if (status != TESS_OK) {
+        return has_profile || status == TESS_ENOMEM ? tsi_error_copy(error, &cause) : TESS_OK;
+    }
+    choice->endpoint = mark_of_endpoint(has_profile ? found.s3.endpoint : given->aws.s3.endpoint);
+    given->environment =
+        tsi_arena_printf(arena, TSI_AWS_RESOLVED_ENDPOINT "=%s\n%s",
+                         found.s3.endpoint != NULL ? found.s3.endpoint : "", given->environment);
+    return given->environment != NULL ? TESS_OK : no_memory(error);
+}
+
 tess_status
-tsi_bucket_choose(const char *url, const tess_s3_options *options, const char *profile,
+tsi_bucket_choose(const char *url, struct tsi_bucket_options options,
                   struct tsi_bucket_choice *choice, struct tsi_error *error)
 {
-    struct tsi_aws_settings given = {.s3 = options != NULL ? *options : (tess_s3_options){0},
-                                     .profile = is_same(profile, "") ? NULL : profile};
-    if (are_same(&given, &(struct tsi_aws_settings){.profile = NULL})) {
-        return TESS_OK;
-    }
-    const bool is_google = tsi_url_in_bucket(url) != NULL && !is_s3(url) &&
-                           are_same(&given, &(struct tsi_aws_settings){.profile = profile});
-    if (!(is_s3(url) || is_google) ||
-        (given.s3.access_key == NULL) != (given.s3.secret_key == NULL)) {
+    struct given given = {
+        .aws = {.s3 = options.s3 != NULL ? *options.s3 : (tess_s3_options){0},
+                .profile = is_same(options.profile, "") ? NULL : options.profile}};
+    const bool has_options = !are_same(&given.aws, &(struct tsi_aws_settings){.profile = NULL});
+    const bool is_google =
+        tsi_url_in_bucket(url) != NULL && !is_s3(url) &&
+        are_same(&given.aws, &(struct tsi_aws_settings){.profile = options.profile});
+    if (has_options && (!(is_s3(url) || is_google) ||
+                        (given.aws.s3.access_key == NULL) != (given.aws.s3.secret_key == NULL))) {
         return tsi_error_set(error, TESS_EINVAL,
                              "options of S3 need an s3:// address, and a secret with a key");
     }
-    tsi_lock_take(TSI_LOCK_URLS);
-    choice->id = remember(&given);
-    tsi_lock_give(TSI_LOCK_URLS);
-    // To name a profile is to name its endpoint, which workers must share.
+    if (!tsi_url_is(url)) {
+        return TESS_OK;
+    }
     struct tsi_arena arena = {0};
-    const tess_status status = given.profile != NULL && !is_google
-                                   ? tsi_aws_complete(&arena, &given, false, error)
-                                   : TESS_OK;
-    choice->endpoint = mark_of_endpoint(given.s3.endpoint);
+    given.environment = options.environment != NULL
+                            ? tsi_arena_printf(&arena, "\n%s", options.environment)
+                            : tsi_environment_copy(&arena);
+    choice->endpoint = mark_of_endpoint(given.aws.s3.endpoint);
+    tess_status status = given.environment == NULL ? no_memory(error)
+                         : is_s3(url)              ? resolve_endpoint(&arena, &given, choice, error)
+                                                   : TESS_OK;
+    if (status == TESS_OK) {
+        tsi_lock_take(TSI_LOCK_URLS);
+        choice->id = remember(&given, has_options);
+        tsi_lock_give(TSI_LOCK_URLS);
+        status = choice->id != 0 ? TESS_OK : no_memory(error);
+    }
     tsi_arena_fini(&arena);
-    return choice->id != 0 ? status : no_memory(error);
+    return status;
+}
+
+bool
+tsi_bucket_has_options(struct tsi_bucket_choice choice)
+{
+    return choice.id > PLAIN_ID_MAX;
 }
 
 // A worker that a client has started has that client's configuration in these variables. They
@@ -186,43 +242,59 @@ take_variables(struct tsi_bucket_choice choice, struct tsi_aws_settings *given)
     }
 }
 
-// Leaves `given` as it is if neither this process nor the one that started it knows the id.
-static void
-find_choice(struct tsi_arena *arena, uint64_t id, struct tsi_aws_settings *given)
+// Returns false if neither this process nor the one that started it knows the id. A record is in
+// the vault before any job has its id, so a failed search need not be repeated.
+static bool
+find_choice(struct tsi_arena *arena, uint64_t id, struct given *given)
 {
+    static uint64_t unknown_ids[UNKNOWN_IDS_MAX];
     for (size_t i = 0; i < choices.count; i++) {
         if (choices.items[i].id == id) {
             *given = choices.items[i].given;
-            return;
+            return true;
         }
     }
-    const struct texts texts = texts_of(given);
-    if (id != 0 && tsi_vault_get(id, texts.items, TEXT_COUNT, arena)) {
-        (void)add_choice((struct setting){.id = id, .given = *given});
+    if (id == 0 || unknown_ids[id % UNKNOWN_IDS_MAX] == id) {
+        return false;
     }
+    const struct texts texts = texts_of(given);
+    if (!tsi_vault_get(id, texts.items, TEXT_COUNT, arena)) {
+        unknown_ids[id % UNKNOWN_IDS_MAX] = id;
+        return false;
+    }
+    (void)add_choice((struct setting){.id = id, .given = *given});
+    return true;
 }
 
-// Copies the options of the call, or else those of the longest prefix. False when memory is out.
+// Copies the options of the call, or else those of the longest prefix, and finds the environment.
+// False when memory is out.
 static bool
 find_given(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
-           struct tsi_aws_settings *given)
+           struct tsi_aws_settings *found)
 {
+    struct given given = {.environment = NULL};
+    struct given chosen = {.environment = NULL};
     size_t longest = 0;
-    if (choice.id != 0 && is_s3(url)) {
-        take_variables(choice, given);
+    if (tsi_bucket_has_options(choice) && is_s3(url)) {
+        take_variables(choice, &given.aws);
     }
     tsi_lock_take(TSI_LOCK_URLS);
     for (size_t i = 0; i < settings.count; i++) {
         const struct setting *setting = &settings.items[i];
         if (tsi_url_is_below(url, setting->prefix) && strlen(setting->prefix) > longest) {
             longest = strlen(setting->prefix);
-            *given = setting->given;
+            given = setting->given;
         }
     }
-    find_choice(arena, choice.id, given);
-    const bool is_copied = copy_options(arena, given);
+    if (find_choice(arena, choice.id, &chosen)) {
+        given.aws = tsi_bucket_has_options(choice) ? chosen.aws : given.aws;
+        given.environment = chosen.environment;
+    }
+    const bool is_copied = copy_options(arena, &given);
     tsi_lock_give(TSI_LOCK_URLS);
-    return is_copied;
+    *found = given.aws;
+    found->environment = tsi_environment_parse(arena, given.environment);
+    return is_copied && found->environment != NULL;
 }
 
 // The place of a bucket's region, or REGIONS_MAX. The lock is held.
@@ -271,7 +343,9 @@ take_credentials(const struct tsi_aws_settings *found, struct tsi_bucket_server 
     server->credentials.trouble = has_keys ? NULL : found->trouble;
     if (found->trouble == NULL && (!has_keys || found->source != NULL)) {
         server->need =
-            (struct tsi_credentials_need){.question = {.service = "s3", .profile = found->profile},
+            (struct tsi_credentials_need){.question = {.service = "s3",
+                                                       .profile = found->profile,
+                                                       .environment = found->environment},
                                           .endpoint = s3->endpoint,
                                           .source = found->source};
     }
@@ -279,12 +353,10 @@ take_credentials(const struct tsi_aws_settings *found, struct tsi_bucket_server 
 
 static tess_status
 resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
-           bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
+           struct tsi_aws_settings found, bool is_anonymous, struct tsi_bucket_server *server,
+           struct tsi_error *error)
 {
-    struct tsi_aws_settings found = {.profile = NULL};
-    tess_status status = find_given(arena, url, choice, &found)
-                             ? tsi_aws_complete(arena, &found, !is_anonymous, error)
-                             : no_memory(error);
+    tess_status status = tsi_aws_complete(arena, &found, !is_anonymous, error);
     if (status != TESS_OK) {
         return status;
     }
@@ -313,12 +385,13 @@ resolve_s3(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice ch
 }
 
 static tess_status
-find_google_endpoint(struct tsi_arena *arena, const char **endpoint, struct tsi_error *error)
+find_google_endpoint(struct tsi_arena *arena, tsi_environment environment, const char **endpoint,
+                     struct tsi_error *error)
 {
     static const char letters[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.";
-    const char *emulator = getenv("STORAGE_EMULATOR_HOST");
-    const char *universe = getenv("GOOGLE_CLOUD_UNIVERSE_DOMAIN");
+    const char *emulator = tsi_environment_get(environment, "STORAGE_EMULATOR_HOST");
+    const char *universe = tsi_environment_get(environment, "GOOGLE_CLOUD_UNIVERSE_DOMAIN");
     universe = universe != NULL && universe[0] != '\0' ? universe : GOOGLE_UNIVERSE;
     if (!is_same(emulator, "") && !is_same(emulator, "default")) {
         *endpoint =
@@ -335,20 +408,20 @@ find_google_endpoint(struct tsi_arena *arena, const char **endpoint, struct tsi_
 }
 
 static tess_status
-resolve_google(struct tsi_arena *arena, const char *url, struct tsi_bucket_choice choice,
-               bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
+resolve_google(struct tsi_arena *arena, struct tsi_aws_settings given, bool is_anonymous,
+               struct tsi_bucket_server *server, struct tsi_error *error)
 {
     static const char variable[] = "GOOGLE_APPLICATION_CREDENTIALS";
-    struct tsi_aws_settings given = {.profile = NULL};
-    if (!find_given(arena, url, choice, &given)) {
-        return no_memory(error);
-    }
-    const char *source = is_same(getenv(variable), "") ? NULL : variable;
-    const tess_status status = find_google_endpoint(arena, &server->endpoint, error);
-    server->need = (struct tsi_credentials_need){
-        .question = {.service = is_anonymous ? NULL : "gs", .profile = given.profile},
-        .endpoint = server->endpoint,
-        .source = given.profile != NULL ? "token" : source};
+    const char *source =
+        is_same(tsi_environment_get(given.environment, variable), "") ? NULL : variable;
+    const tess_status status =
+        find_google_endpoint(arena, given.environment, &server->endpoint, error);
+    server->need =
+        (struct tsi_credentials_need){.question = {.service = is_anonymous ? NULL : "gs",
+                                                   .profile = given.profile,
+                                                   .environment = given.environment},
+                                      .endpoint = server->endpoint,
+                                      .source = given.profile != NULL ? "token" : source};
     return status;
 }
 
@@ -357,12 +430,18 @@ tsi_bucket_resolve(struct tsi_arena *arena, const char *url, struct tsi_bucket_c
                    bool is_anonymous, struct tsi_bucket_server *server, struct tsi_error *error)
 {
     const char *path = tsi_url_in_bucket(url);
+    struct tsi_aws_settings given;
     *server = (struct tsi_bucket_server){.base = url};
+    if (!find_given(arena, url, choice, &given)) {
+        return no_memory(error);
+    }
+    server->environment = given.environment;
     if (path == NULL) {
         return TESS_OK;
     }
     const tess_status status =
-        (is_s3(url) ? resolve_s3 : resolve_google)(arena, url, choice, is_anonymous, server, error);
+        is_s3(url) ? resolve_s3(arena, url, choice, given, is_anonymous, server, error)
+                   : resolve_google(arena, given, is_anonymous, server, error);
     if (status != TESS_OK) {
         return status;
     }
@@ -377,9 +456,9 @@ tsi_bucket_resolve(struct tsi_arena *arena, const char *url, struct tsi_bucket_c
 tess_status
 tess_s3_configure(const char *prefix, const tess_s3_options *options)
 {
-    struct setting setting = {.given.s3 = options != NULL ? *options : (tess_s3_options){0}};
+    struct setting setting = {.given.aws.s3 = options != NULL ? *options : (tess_s3_options){0}};
     if (prefix == NULL || !is_s3(prefix) ||
-        (setting.given.s3.access_key == NULL) != (setting.given.s3.secret_key == NULL)) {
+        (setting.given.aws.s3.access_key == NULL) != (setting.given.aws.s3.secret_key == NULL)) {
         return TESS_EINVAL;
     }
     setting.prefix = tsi_arena_strdup(&setting.arena, prefix);

@@ -21,20 +21,32 @@
 // elsewhere.
 bool tsi_bucket_is_configured(const char *url);
 
-// Stands for the S3 options of one call, and holds no secret. All zero: there are none.
-struct tsi_bucket_choice {
-    uint64_t id;       // random; only the process that was given the options knows it
-    uint64_t endpoint; // a checksum of their endpoint, or 0
+// The settings that a call gives. Any of them may be NULL.
+struct tsi_bucket_options {
+    const tess_s3_options *s3;
+    const char *profile;
+    const char *environment; // a text of environment.h
 };
 
-// Keeps a copy of `options` and `profile`, which may be NULL, for the life of the process. Fails
-// with TESS_EINVAL unless `url` is of s3, or of gs with only a profile, and for one key without
-// the other; and as tsi_aws_complete().
-tess_status tsi_bucket_choose(const char *url, const tess_s3_options *options, const char *profile,
+// Stands for the settings with which a store was opened, and holds no secret. All zero: there are
+// none.
+struct tsi_bucket_choice {
+    uint64_t id;       // random; only the process that has opened the store knows it
+    uint64_t endpoint; // a checksum of the endpoint that the call has named, or 0
+};
+
+// Keeps a copy of the options and of the environment for the life of the process, unless `url` is a
+// path. Fails with TESS_EINVAL if there are options of S3 and `url` is not of s3, or of gs with
+// only a profile, and for one key without the other; and as tsi_aws_complete().
+tess_status tsi_bucket_choose(const char *url, struct tsi_bucket_options options,
                               struct tsi_bucket_choice *choice, struct tsi_error *error);
+
+// Whether the choice stands for more than an environment.
+bool tsi_bucket_has_options(struct tsi_bucket_choice choice);
 
 // How the objects at an address are requested.
 struct tsi_bucket_server {
+    tsi_environment environment;
     const char *base;     // of http or https
     const char *endpoint; // NULL unless the address is that of a bucket
     bool is_virtual;      // the endpoint contains the name of the bucket

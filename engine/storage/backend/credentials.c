@@ -63,7 +63,7 @@ mark_of(const struct tsi_credentials_need *need)
     static const char *const starts[] = {"AWS_", "GOOGLE_", "GCE_", "CLOUDSDK_", "HOME="};
     uint64_t words[] = {0, mark_of_text(need->question.service),
                         mark_of_text(need->question.profile), mark_of_text(need->endpoint)};
-    for (char **variable = environ; variable != NULL && *variable != NULL; variable++) {
+    for (tsi_environment variable = need->question.environment; *variable != NULL; variable++) {
         for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++) {
             if (strncmp(*variable, starts[i], strlen(starts[i])) == 0) {
                 words[0] ^= mark_of_text(*variable);

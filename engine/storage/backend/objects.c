@@ -47,16 +47,21 @@ tsi_backend_fit(struct tsi_get *get, uint64_t size, int64_t *offset, struct tsi_
                              : tsi_error_set(error, TESS_ENOMEM, "no memory for %s", get->key);
 }
 
-// The limit on requests shares an integer with the attempts, so that a recipe without a limit is
-// the same as in releases that had none.
+// The fields that earlier releases lack share an integer with the attempts, so that a recipe
+// without them keeps its form.
 static void
 pass_limits(struct tsi_recipe *recipe, struct tsi_location *location)
 {
-    const int64_t both = tsi_recipe_number(
-        recipe, (int64_t)location->requests_max << 32 | location->attempts, 0, INT64_MAX);
-    recipe->has_failed |= (both & UINT32_MAX) > TSI_OBJECTS_ATTEMPTS_MAX;
-    location->attempts = recipe->has_failed ? 0 : (int)(both & UINT32_MAX);
-    location->requests_max = (int)(both >> 32);
+    enum { ATTEMPTS = 0xFF, BYPASSES_PROXY = 0x100, HAS_GIVEN_METADATA = 0x200, KNOWN = 0x3FF };
+    const int64_t given = (int64_t)location->requests_max << 32 | location->attempts |
+                          (location->bypasses_proxy ? BYPASSES_PROXY : 0) |
+                          (location->has_given_metadata ? HAS_GIVEN_METADATA : 0);
+    const int64_t all = tsi_recipe_number(recipe, given, 0, INT64_MAX);
+    recipe->has_failed |= (all & UINT32_MAX) > KNOWN || (all & ATTEMPTS) > TSI_OBJECTS_ATTEMPTS_MAX;
+    location->attempts = recipe->has_failed ? 0 : (int)(all & ATTEMPTS);
+    location->bypasses_proxy = (all & BYPASSES_PROXY) != 0;
+    location->has_given_metadata = (all & HAS_GIVEN_METADATA) != 0;
+    location->requests_max = (int)(all >> 32);
     location->timeout_ms = tsi_recipe_int(recipe, location->timeout_ms, 0, INT_MAX);
 }
 
@@ -97,6 +102,14 @@ tsi_objects_check(const struct tsi_objects *objects, struct tsi_error *error)
 {
     return objects->root.is_open ? tsi_disk_check(&objects->root, &objects->location->state, error)
                                  : TESS_OK;
+}
+
+tess_status
+tsi_objects_doubt(const struct tsi_objects *objects)
+{
+    const struct tsi_location *location = objects->location;
+    return location->has_given_metadata && tsi_backend_of(location)->is_remote ? TESS_EFORMAT
+                                                                               : TESS_EIO;
 }
 
 tess_status

@@ -35,4 +35,9 @@ bool tsi_objects_can_list(const struct tsi_objects *objects);
 tess_status tsi_objects_list(const struct tsi_objects *objects, const char *folder,
                              struct tsi_names *names, struct tsi_error *error);
 
+// The status of a read for which the store does not show whether a chunk is missing. It is
+// TESS_EFORMAT for a server if the metadata was given, so that its reader can try instead, and
+// otherwise TESS_EIO.
+tess_status tsi_objects_doubt(const struct tsi_objects *objects);
+
 #endif

@@ -41,6 +41,10 @@ spawn(const struct tsi_provider_question *question, int output, pid_t *child)
         question->profile,  NULL};
     char *words[sizeof given / sizeof given[0]];
     memcpy(words, given, sizeof words);
+    struct tsi_arena arena = {0};
+    const tsi_environment environment = tsi_environment_for_child(&arena, question->environment);
+    char *const *variables = NULL;
+    memcpy(&variables, &environment, sizeof variables);
     sigset_t none;
     sigemptyset(&none);
     posix_spawn_file_actions_t actions;
@@ -50,13 +54,16 @@ spawn(const struct tsi_provider_question *question, int output, pid_t *child)
     posix_spawnattr_setsigmask(&attributes, &none);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
     const bool is_prepared =
+        variables != NULL &&
         posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO) == 0 &&
         posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0) == 0 &&
         posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0) == 0;
-    const int failure =
-        is_prepared ? posix_spawnp(child, words[0], &actions, &attributes, words, environ) : ENOMEM;
+    const int failure = is_prepared
+                            ? posix_spawnp(child, words[0], &actions, &attributes, words, variables)
+                            : ENOMEM;
     posix_spawnattr_destroy(&attributes);
     posix_spawn_file_actions_destroy(&actions);
+    tsi_arena_fini(&arena);
     return failure;
 }
 

@@ -10,6 +10,7 @@
 
 #include "engine/base/arena.h"
 #include "engine/base/error.h"
+#include "engine/storage/backend/environment.h"
 
 // How often a wait for credentials checks for cancellation.
 #define TSI_PROVIDER_TURN_MS 20
@@ -17,6 +18,7 @@
 struct tsi_provider_question {
     const char *service; // "s3" or "gs"
     const char *profile; // of AWS, or the file of a Google service account; may be NULL
+    tsi_environment environment;
     bool (*is_cancelled)(void *user);
     void *user;
 };

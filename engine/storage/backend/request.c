@@ -316,19 +316,48 @@ tsi_request_resolve(struct tsi_route *route, struct tsi_error *error)
     return status == TESS_OK ? tsi_signing_begin(route, error) : status;
 }
 
+// libcurl would read the variables that the process has by now.
+static bool
+set_proxy(const struct tsi_request *request, const struct tsi_route *route)
+{
+    const tsi_environment environment = route->server.environment;
+    const bool is_direct = request->url == NULL || route->objects->location->bypasses_proxy;
+    return set_text(request->easy, CURLOPT_PROXY,
+                    is_direct ? "" : tsi_environment_proxy(environment, request->url)) &&
+           set_text(request->easy, CURLOPT_NOPROXY, tsi_environment_no_proxy(environment));
+}
+
+// Whether a redirection has led to an address that no longer ends in the key, such as that of an
+// error page. Documents are exempt, since a reader asks for those of both formats on trial.
+static bool
+is_astray(const struct tsi_request *request)
+{
+    const char *slash = strrchr(request->key, '/');
+    const char *name = slash != NULL ? slash + 1 : request->key;
+    if (request->redirects == 0 || request->url == NULL || name[0] == '.' ||
+        strcmp(name, "zarr.json") == 0) {
+        return false;
+    }
+    const size_t end = strcspn(request->url, "?#");
+    const size_t length = strlen(request->key);
+    return length > 0 && (end <= length || request->url[end - length - 1] != '/' ||
+                          memcmp(request->url + end - length, request->key, length) != 0);
+}
+
 bool
 tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
 {
     CURL *easy = request->easy;
-    request->answer = (struct tsi_answer){.get = request->answer.get,
-                                          .grows = request->answer.grows,
-                                          .is_listing = request->answer.is_listing,
-                                          .expected = request->answer.expected,
-                                          .result = request->answer.result,
-                                          .forbidden_is_missing =
-                                              route->objects->location->forbidden_is_missing &&
-                                              request->query == NULL,
-                                          .plan = request->answer.plan};
+    request->answer = (struct tsi_answer){
+        .get = request->answer.get,
+        .grows = request->answer.grows,
+        .is_listing = request->answer.is_listing,
+        .expected = request->answer.expected,
+        .result = request->answer.result,
+        .forbidden_is_missing =
+            route->objects->location->forbidden_is_missing && request->query == NULL,
+        .astray_status = is_astray(request) ? tsi_objects_doubt(route->objects) : TESS_OK,
+        .plan = request->answer.plan};
     request->url = request->url != NULL ? request->url : first_url(request, route);
     request->region = route->server.region;
     request->is_sent = false;
@@ -343,7 +372,7 @@ tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
     tsi_curl.curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
     tsi_curl.curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     return set_text(easy, CURLOPT_PROTOCOLS_STR, "http,https") &&
-           tsi_trust_set(easy, &route->server) &&
+           tsi_trust_set(easy, &route->server) && set_proxy(request, route) &&
            set_text(easy, CURLOPT_USERAGENT, "tessera/" TESS_VERSION_TEXT) &&
            set_text(easy, CURLOPT_URL, request->url) && set_headers(request, route) &&
            set_method(request);

@@ -6,7 +6,6 @@
 #include "engine/storage/backend/trust.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -45,8 +44,9 @@ is_readable(const char *path)
 static const char *
 named_bundle(const struct tsi_bucket_server *server)
 {
-    const char *const paths[] = {server->certificates, getenv("CURL_CA_BUNDLE"),
-                                 getenv("SSL_CERT_FILE")};
+    const char *const paths[] = {server->certificates,
+                                 tsi_environment_get(server->environment, "CURL_CA_BUNDLE"),
+                                 tsi_environment_get(server->environment, "SSL_CERT_FILE")};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         if (is_given(paths[i])) {
             return paths[i];
@@ -56,7 +56,7 @@ named_bundle(const struct tsi_bucket_server *server)
 }
 
 static const char *
-system_bundle(CURL *easy, char of_conda[TSI_PATH_MAX])
+system_bundle(CURL *easy, const struct tsi_bucket_server *server, char of_conda[TSI_PATH_MAX])
 {
     char *own = NULL;
     if (tsi_curl.curl_easy_getinfo(easy, CURLINFO_CAINFO, &own) == CURLE_OK && is_readable(own)) {
@@ -67,7 +67,7 @@ system_bundle(CURL *easy, char of_conda[TSI_PATH_MAX])
             return system_files[i];
         }
     }
-    const char *prefix = getenv("CONDA_PREFIX");
+    const char *prefix = tsi_environment_get(server->environment, "CONDA_PREFIX");
     if (!is_given(prefix)) {
         return NULL;
     }
@@ -91,17 +91,17 @@ tsi_trust_set(CURL *easy, const struct tsi_bucket_server *server)
 {
     char of_conda[TSI_PATH_MAX];
     const char *file = named_bundle(server);
-    const char *directory = getenv("SSL_CERT_DIR");
+    const char *directory = tsi_environment_get(server->environment, "SSL_CERT_DIR");
     // This variable is set for another library, so a stale one is ignored, and one that has only a
     // private authority does not hide the directory of the system.
-    const char *of_requests = getenv("REQUESTS_CA_BUNDLE");
+    const char *of_requests = tsi_environment_get(server->environment, "REQUESTS_CA_BUNDLE");
     const bool is_of_requests = file == NULL && is_readable(of_requests);
     file = is_of_requests ? of_requests : file;
     if (is_directory(file)) {
         directory = file;
-        file = is_of_requests ? system_bundle(easy, of_conda) : NULL;
+        file = is_of_requests ? system_bundle(easy, server, of_conda) : NULL;
     } else if (file == NULL) {
-        file = system_bundle(easy, of_conda);
+        file = system_bundle(easy, server, of_conda);
     }
     if (!is_given(directory)) {
         directory = file == NULL || is_of_requests ? system_directory() : NULL;

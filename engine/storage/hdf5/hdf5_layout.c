@@ -109,6 +109,7 @@ tsi_hdf5_layout_end(struct tsi_entry *entry, bool needs_netcdf_fill)
     if (!entry->is_flat && entry->refusal.status == TESS_OK) {
         tsi_layout_measure(layout, &entry->refusal);
     }
+    entry->has_netcdf_fill = needs_netcdf_fill;
     if (needs_netcdf_fill) {
         layout->fill[0] = tsi_netcdf4_default_fill(layout->dtype);
     }

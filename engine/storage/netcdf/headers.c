@@ -63,7 +63,8 @@ static uint64_t
 checksum_of(const struct tsi_entry *entry, uint64_t form)
 {
     const tess_entry *told = &entry->told;
-    const uint64_t words[] = {form, told->is_group, told->unlimited, (uint64_t)told->deflate_level};
+    const uint64_t words[] = {form, told->is_group, told->unlimited, (uint64_t)told->deflate_level,
+                              entry->has_netcdf_fill};
     uint64_t sum = add_bytes(0, words, sizeof words);
     sum = add_bytes(sum, told->shape.size, (size_t)told->shape.ndim * sizeof(int64_t));
     sum = add_text(add_text(sum, told->format), told->refusal);

@@ -15,8 +15,8 @@ struct tsi_joined_piece {
     struct tsi_file_state state;
     int64_t offset; // of a flat variable
     // A file that has been written since is still read if it has this tsi_disk_identity(), the
-    // variable has this meaning, and either the variable has grown or its group has more members
-    // than this. An identity of 0 accepts no write, and a negative count any.
+    // variable has this meaning, and it was only touched, the variable has grown, or its group has
+    // more members than this. An identity of 0 accepts no write, and a negative count any.
     uint64_t identity;
     uint64_t meaning;
     int64_t member_count;

@@ -5,8 +5,10 @@
 
 #include "engine/storage/netcdf/joined_read.h"
 
+#include <fcntl.h>
 #include <string.h>
 
+#include "engine/base/file_version.h"
 #include "engine/storage/hdf5/hdf5_catalog.h"
 #include "engine/storage/netcdf/netcdf3.h"
 #include "engine/storage/netcdf/reference.h"
@@ -47,8 +49,24 @@ describe_again(const struct tsi_objects *objects, const char *name, struct tsi_e
     return status;
 }
 
+// Whether only the times of a file have been set since `then`, as far as that shows. It must have
+// the same size and start, and its last change must not look like a write, which moves the times of
+// modification and change together, and leaves that of access behind.
 static bool
-is_accepted(const struct tsi_joined_piece *piece, const struct tsi_entry *then,
+is_only_touched(const struct tsi_disk_file *file, const struct tsi_file_state *then)
+{
+    const struct tsi_file_version version = tsi_file_version_of(&file->info);
+    const struct timespec access = file->info.st_atim;
+    const bool was_written =
+        version.modified_ns == version.changed_ns &&
+        (access.tv_sec != file->info.st_mtim.tv_sec ? access.tv_sec < file->info.st_mtim.tv_sec
+                                                    : access.tv_nsec < file->info.st_mtim.tv_nsec);
+    return !was_written && then->fingerprint != 0 &&
+           tsi_disk_state_with_fingerprint(file).fingerprint == then->fingerprint;
+}
+
+static bool
+is_accepted(const struct tsi_joined_piece *piece, bool is_touched, const struct tsi_entry *then,
             const struct tsi_entry *now, const struct tsi_entry *group)
 {
     const tess_shape *shape = &then->told.shape;
@@ -60,7 +78,7 @@ is_accepted(const struct tsi_joined_piece *piece, const struct tsi_entry *then,
         is_kept = now->told.shape.size[a] >= shape->size[a];
         is_extended = is_extended || now->told.shape.size[a] > shape->size[a];
     }
-    return is_kept && is_extended;
+    return is_kept && (is_extended || is_touched);
 }
 
 // `objects` has the file open, in the version that `form` describes.
@@ -100,11 +118,15 @@ read_changed(const struct tsi_joined_reader *reader, const struct tsi_objects *c
     struct tsi_objects objects = *changed;
     location.state = tsi_disk_state(&changed->root);
     objects.location = &location;
+    // Other tasks must find the same time of access. Only the owner of the file can ask for that.
+    const int descriptor = changed->root.descriptor;
+    (void)fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NOATIME);
+    const bool is_touched = is_only_touched(&changed->root, &piece->state);
     struct tsi_entry *now[2] = {0};
     struct tsi_error cause;
     tess_status status = describe_again(&objects, reader->name, now, &cause);
     if (status == TESS_OK && now[0] != NULL && now[1] != NULL &&
-        is_accepted(piece, form, now[0], now[1])) {
+        is_accepted(piece, is_touched, form, now[0], now[1])) {
         status = read_open(reader, &objects, now[0], now[0]->file.offset, part);
     } else if (status == TESS_EIO || status == TESS_ENOMEM) {
         tsi_error_copy(reader->error, &cause);

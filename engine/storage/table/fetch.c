@@ -185,7 +185,8 @@ static tess_status
 request(const struct tsi_fetch *fetch, const char *root, struct piece *pieces, int count)
 {
     struct tsi_location location = *fetch->objects->location;
-    if (is_of_google(root) != is_of_google(location.path)) {
+    if (is_of_google(root) != is_of_google(location.path) &&
+        tsi_bucket_has_options(location.choice)) {
         location.choice = (struct tsi_bucket_choice){0};
     }
     location.backend = tsi_backend_for_url(root);

@@ -123,10 +123,9 @@ tsi_storing_open(struct tess_storing *storing, const char *location, const char 
     storing->pid = getpid();
     storing->objects = (struct tsi_objects){.location = &storing->location, .prefix = ""};
     tess_status status = tsi_dataset_name(storing->name, name, error);
-    status = status == TESS_OK
-                 ? tsi_dataset_locate(&storing->location, storing->root, location, &options->server,
-                                      options->s3, options->s3_profile, error)
-                 : status;
+    status = status == TESS_OK ? tsi_dataset_locate(&storing->location, storing->root, location,
+                                                    TSI_DATASET_SERVER(options), error)
+                               : status;
     storing->location.is_durable = options->durable;
     if (status == TESS_OK) {
         status = tsi_backend_of(&storing->location)->is_remote

@@ -336,3 +336,31 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
     tsi_zarr_node_fini(&node);
     return status;
 }
+
+tess_status
+tsi_zarr_node_of_text(const char *text, struct tsi_zarr_node *node, struct tsi_error *error)
+{
+    const struct tsi_span span = {(const unsigned char *)text, strlen(text)};
+    const tess_status status = tsi_json_parse(span, "the metadata", &node->document, error);
+    node->is_array = true;
+    node->format = json_integer_value(json_object_get(node->document, "zarr_format")) == 2 ? 2 : 3;
+    if (node->format == 2) {
+        node->attributes = json_incref(json_object_get(node->document, "attributes"));
+    }
+    return status;
+}
+
+tess_status
+tsi_zarr_describe_given(const struct tsi_objects *objects, const struct tsi_zarr_node *node,
+                        const char *name, struct tsi_entry *entry, struct tsi_error *error)
+{
+    if (node->ignores_consolidated || !tsi_backend_of(objects->location)->is_remote) {
+        entry->unfinished = tsi_zarr_record_warning(objects, name, &entry->arena);
+    }
+    tsi_zarr_parse(node, entry);
+    const tess_status status = tsi_zarr_place(objects, name, entry, error);
+    if (status == TESS_OK) {
+        tsi_zarr_check_separator(entry);
+    }
+    return status;
+}

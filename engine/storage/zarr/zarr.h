@@ -36,6 +36,16 @@ tess_status tsi_zarr_fetch(const struct tsi_objects *objects, const char *name,
 tess_status tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node *root,
                               const char *name, struct tsi_entry *entry, struct tsi_error *error);
 
+// Makes the node of an array from its document, as `metadata` of tess_open_options has it.
+tess_status tsi_zarr_node_of_text(const char *text, struct tsi_zarr_node *node,
+                                  struct tsi_error *error);
+
+// Describes the array `name` by such a node. A server is asked for nothing, except for unfinished
+// writes if the node `ignores_consolidated`.
+tess_status tsi_zarr_describe_given(const struct tsi_objects *objects,
+                                    const struct tsi_zarr_node *node, const char *name,
+                                    struct tsi_entry *entry, struct tsi_error *error);
+
 // Tells the entry's layout that it is that of `name` in `objects`.
 tess_status tsi_zarr_place(const struct tsi_objects *objects, const char *name,
                            struct tsi_entry *entry, struct tsi_error *error);
@@ -44,8 +54,11 @@ tess_status tsi_zarr_place(const struct tsi_objects *objects, const char *name,
 void tsi_zarr_check_separator(struct tsi_entry *entry);
 
 // Fills a new entry from documents, which may be any JSON; what is wrong with them is its refusal.
-// Of zarr_array.c, as the next one.
+// Of zarr_array.c, as the next two.
 void tsi_zarr_parse(const struct tsi_zarr_node *node, struct tsi_entry *entry);
+
+// Returns what the netCDF library has added to the documents of an array, or NULL.
+const json_t *tsi_zarr_netcdf_fields(const struct tsi_zarr_node *node);
 
 // Reads the chunks and the keys into a layout that has its shape. The grid must be regular. A
 // failure is the entry's refusal.

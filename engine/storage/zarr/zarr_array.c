@@ -30,13 +30,19 @@ check_fields(struct tsi_entry *entry, json_t *object, const char *known)
     return unknown != NULL ? refuse(entry, "field", unknown) : TESS_OK;
 }
 
+const json_t *
+tsi_zarr_netcdf_fields(const struct tsi_zarr_node *node)
+{
+    const json_t *own = json_object_get(node->attributes, "_nczarr_array");
+    own = own != NULL ? own : json_object_get(node->document, "_nczarr_array");
+    return own != NULL ? own : json_object_get(node->document, "_NCZARR_ARRAY");
+}
+
 // NetCDF lists the paths of an array's dimensions; its versions differ in where and by what name.
 static const json_t *
 dimensions_of_netcdf(const struct tsi_zarr_node *node)
 {
-    const json_t *own = json_object_get(node->attributes, "_nczarr_array");
-    own = own != NULL ? own : json_object_get(node->document, "_nczarr_array");
-    own = own != NULL ? own : json_object_get(node->document, "_NCZARR_ARRAY");
+    const json_t *own = tsi_zarr_netcdf_fields(node);
     const json_t *paths = json_object_get(own, "dimension_references");
     return paths != NULL ? paths : json_object_get(own, "dimrefs");
 }

@@ -20,6 +20,20 @@ has_same_edges(const struct tsi_layout *then, struct tsi_entry *now)
     return is_same;
 }
 
+// Metadata that was given may spell the settings of a compressor in another way than the store
+// does. Decoding does not depend on them.
+static void
+forget_compression(struct tsi_codecs *codecs)
+{
+    for (int i = 0; i < codecs->count; i++) {
+        const enum tsi_codec_kind kind = codecs->codec[i].kind;
+        if (kind == TSI_CODEC_BLOSC || kind == TSI_CODEC_ZSTD) {
+            codecs->codec[i] = (struct tsi_codec){.kind = kind};
+        }
+        codecs->codec[i].level = 0;
+    }
+}
+
 // Compares the recipes, after making equal what does not decide the meaning of a chunk's bytes.
 static bool
 has_same_encoding(const struct tsi_layout *then, struct tsi_layout *now)
@@ -38,6 +52,10 @@ has_same_encoding(const struct tsi_layout *then, struct tsi_layout *now)
     now->write_id = then->write_id;
     now->packing = then->packing != 0 ? now->packing : 0;
     now->meaning = then->meaning != 0 ? now->meaning : 0;
+    if (then->location.has_given_metadata) {
+        forget_compression(&copy.codecs);
+        forget_compression(&now->codecs);
+    }
     tsi_layout_forget_edges(&copy);
     tsi_layout_forget_edges(now);
     tsi_layout_pass(&recipes[0], &copy);
@@ -134,7 +152,8 @@ tsi_zarr_check_document(const struct tsi_objects *objects, const struct tsi_layo
         status =
             tsi_zarr_compare(&node, layout, is_read ? &layout->shape : &(tess_shape){0}, error);
     } else if (status == TESS_OK && is_read) {
-        status = tsi_error_set(error, TESS_EIO, "the array is gone: there is no %s", gets[0].key);
+        status = tsi_error_set(error, tsi_objects_doubt(objects),
+                               "the array is gone: there is no %s", gets[0].key);
     }
     accepted_mark = status == TESS_OK && mark != 0 ? mark : accepted_mark;
     tsi_free(gets[0].into);

@@ -45,6 +45,7 @@ struct chain {
     struct tsi_codecs *codecs;
     struct tsi_layout *layout; // NULL in the chain of an index
     tess_dtype dtype;          // of what the last step makes
+    bool is_of_netcdf;
     bool is_transposed;
     bool has_bytes;   // format 3: the elements have become bytes
     const char *name; // of the codec that is read
@@ -228,14 +229,18 @@ add_known(struct chain *chain, const struct known *known)
     } else if (codec.kind == TSI_CODEC_ZSTD) {
         codec.variant = json_is_true(setting(chain, "checksum"));
     } else if (codec.kind == TSI_CODEC_SHUFFLE) {
-        // To NetCDF a size of 0 means that of the elements.
         const bool was_good = chain->status == TESS_OK;
         codec.width = take_int(chain, "elementsize", 4, 0, INT_MAX);
         if (was_good && chain->status != TESS_OK && chain->error != NULL) {
             // numcodecs accepts a size that is invalid, and returns wrong numbers.
             chain->error->is_unsupported = false;
         }
-        codec.width = codec.width > 0 ? codec.width : (int)tess_dtype_bytes(chain->dtype);
+        // With a size of 0, numcodecs does not shuffle, whereas NetCDF takes that of the elements.
+        if (codec.width == 0) {
+            const bool is_of_netcdf =
+                chain->is_of_netcdf || json_is_string(setting(chain, "elementsize"));
+            codec.width = is_of_netcdf ? (int)tess_dtype_bytes(chain->dtype) : 1;
+        }
     } else if (codec.kind == TSI_CODEC_LZMA) {
         take_int(chain, "format", 1, 1, 1); // xz, which describes itself
     } else {
@@ -350,6 +355,7 @@ tsi_zarr_codecs(const struct tsi_zarr_node *node, bool is_big_endian, struct tsi
                           .codecs = &layout->codecs,
                           .layout = layout,
                           .dtype = layout->dtype,
+                          .is_of_netcdf = tsi_zarr_netcdf_fields(node) != NULL,
                           .error = error};
     const json_t *list = json_object_get(node->document, node->format == 3 ? "codecs" : "filters");
     if (node->format == 3) {

@@ -106,7 +106,7 @@ def _attached(
     try:
         for handle in handles:
             handle.running[place] = kernels[handle.token]
-            handle.gate = gate or handle.gate
+            handle.gate, handle.workers = gate or handle.gate, how.limit
         for handle in sharing:
             results.expect(handle)
             handle.calls.shared = results

@@ -23,7 +23,7 @@ from tessera._util import scoped
 from tessera._util.warnings import warn
 
 SECRET_NAME = re.compile(
-    "key|secret|token|pass|credential|connection_string|auth|cookie", re.IGNORECASE
+    "key|secret|token|pass|credential|connection_string|auth|cookie|^environment$", re.IGNORECASE
 )
 # These only choose a key, or a way to log in.
 PUBLIC_NAMES = ("SSEKMSKeyId", "BucketKeyEnabled")

@@ -15,8 +15,9 @@ IS_TESSERA = "tessera" in dask.compute.__module__
 class Case(random.Random):
     """The random choices and the observations of one program."""
 
-    def __init__(self, seed: str) -> None:
+    def __init__(self, seed: str, has_client: bool = False) -> None:
         super().__init__(seed)
+        self.has_client = has_client
         self.numbers = np.random.default_rng(self.getrandbits(32))
         self.choices, self.seen = {}, {}
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-KINDS = ("archive", "references", "zarr", "netcdf", "raster", "tiff")
+KINDS = ("archive", "references", "zarr", "netcdf", "raster", "tiff", "source", "target")
 
 
 def record(folder: pathlib.Path, arguments: list[str], *, with_tessera: bool) -> dict:

@@ -24,12 +24,14 @@ MODULES = {
     "netcdf": "writes",
     "raster": "images",
     "tiff": "images",
+    "source": "settings",
+    "target": "settings",
 }
 
 
-def run_program(kind: str, seed: int) -> tuple[dict, dict]:
+def run_program(kind: str, seed: int, has_client: bool) -> tuple[dict, dict]:
     program = getattr(importlib.import_module(f"differential.{MODULES[kind]}"), kind)
-    case = Case(f"{kind} {seed}")
+    case = Case(f"{kind} {seed}", has_client)
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
         try:
             program(case)
@@ -60,7 +62,7 @@ def main() -> None:
             dask.config.set(scheduler="synchronous")
         for kind, first, stop in (one.split(":") for one in arguments.seeds):
             for seed in range(int(first), int(stop)):
-                records[kind, seed] = run_program(kind, seed)
+                records[kind, seed] = run_program(kind, seed, arguments.client)
     arguments.output.write_bytes(pickle.dumps((IS_TESSERA, records)))
 
 

@@ -7,6 +7,7 @@ import array
 import contextlib
 import importlib
 import inspect
+import os
 from collections.abc import Mapping
 from typing import Any
 
@@ -38,6 +39,7 @@ __all__ = [
     "empty_like",
     "eye",
     "from_array",
+    "from_zarr",
     "full_like",
     "ones_like",
     "percentile",
@@ -63,6 +65,37 @@ def _own(x: Any) -> Any:
 def from_array(x: Any, chunks: Any = "auto", name: Any = None, *args: Any, **options: Any) -> Any:
     """Like tessera.array.from_array, but an array in memory is copied."""
     return with_name(da.from_array(_own(x), chunks, name, *args, **options), name)
+
+
+def from_zarr(
+    url: Any,
+    component: str | None = None,
+    storage_options: Mapping[str, Any] | None = None,
+    chunks: Any = None,
+    name: str | None = None,
+    inline_array: bool = False,
+    **options: Any,
+) -> Any:
+    """Like tessera.array.from_zarr, but zarr-python opens the array if it can."""
+    from tessera.array._ops.io import zarr_python
+    from tessera.array._ops.io.entry import or_else
+    from tessera.array._ops.io.zarr import is_opened_by_library
+
+    def natively() -> Any:
+        return da.from_zarr(url, component, storage_options, chunks, name, inline_array, **options)
+
+    is_own = options.keys() & {"decode_cf", "missing_is_error"} or hasattr(url, "shape")
+    is_read = options.get("mode", "r") in ("r", "r+", "a")
+    if is_own or not is_read or not is_opened_by_library(url, storage_options):
+        return natively()
+    store = zarr_python.store_of(url, storage_options, True)
+    try:
+        opened = zarr_python.open_array(store, component, **options | {"mode": "r"})
+    except (ValueError, TypeError) as error:
+        if isinstance(error, OSError) or not isinstance(url, (str, os.PathLike)):
+            raise
+        return or_else(error, natively)  # Tessera writes bfloat16, which zarr-python may not know
+    return da.from_zarr(opened, chunks=chunks)
 
 
 def asarray(a: Any, *args: Any, **options: Any) -> Any:

@@ -53,6 +53,11 @@ def _by_xarray(data: Any, chunks: Any) -> Any:
     )
 
 
+def _require_same_fill(variable: engines.FileVariable, entry: Entry) -> None:
+    is_same = variable.library == "netCDF4" or not entry._has_netcdf_fill
+    require(is_same, "h5netcdf has another value for its unwritten records")
+
+
 def _appendable(opened: Any, variable: engines.FileVariable, data: Any, chunks: Any) -> Any:
     """Return a variable as an array that survives appends to its file, or None."""
     if variable.group not in opened.headers:
@@ -63,6 +68,7 @@ def _appendable(opened: Any, variable: engines.FileVariable, data: Any, chunks: 
         return None
     if (header.shape, header.dtype) != (data.shape, data.dtype.newbyteorder("=")):
         return None
+    _require_same_fill(variable, header)
     if (parts := header.parts_of(chunks)) is None:
         return headers.array(variable.name, [0], chunks)
     return with_chunks(headers.array(variable.name, [0], parts), chunks)
@@ -76,6 +82,7 @@ def _read_local(data: Any, variable: engines.FileVariable, opened: Any, chunks: 
         if x is None:
             require(size > WRITABLE_BYTES_MAX, "it is small, and is not among the file's headers")
             entry = Entry(NativeDataset(opened.path, None), variable.path_in_file)
+            _require_same_fill(variable, entry)
             x = array_like(entry, data, chunks)
     # The version is compared after Tessera has opened the file, which leaves no time for a change.
     require(version_of(opened.path) == opened.state, "its file has changed since it was opened")
@@ -111,6 +118,7 @@ def _read_elsewhere(data: Any, variable: engines.FileVariable, chunks: Any) -> R
         entry = Entry(shared[0], variable.path_in_file)
         is_alike = _scaling_of(entry.attrs) == _scaling_of(variable.attributes(SCALING))
     require(is_alike, "its file has changed since it was opened")
+    _require_same_fill(variable, entry)
     return Reading(array_like(entry, data, chunks), rereading)
 
 

@@ -9,6 +9,7 @@ its input. Each plan replaces that function, by the input or by the other librar
 
 from __future__ import annotations
 
+import contextlib
 import os
 import weakref
 from collections.abc import Callable, Iterable
@@ -16,6 +17,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from tessera import _core
+from tessera._runtime.fast_paths import DeclinedError
 from tessera._runtime.limits import CHUNK_OBJECTS_MAX
 from tessera._serialize.registry import registered
 from tessera._util.file_version import version_of
@@ -31,6 +33,7 @@ class Planning(NamedTuple):
 
     session: _core.Session
     can_run_python: Callable[[], bool]
+    workers: int | None = None  # the program's limit on the tasks that run at once
 
 
 Condition = Callable[[Planning], bool]
@@ -51,14 +54,22 @@ def files_change(locations: Iterable[str]) -> Condition | None:
 
 
 class Rereading(NamedTuple):
-    """When a plan needs another reader, and how that reads given chunks."""
+    """When a plan needs another reader, and how that reads given chunks.
+
+    `renew` returns the engine's array anew if the library's settings have changed, and may decline.
+    """
 
     condition: Condition | None
     read: Callable[[Any], Array]
+    renew: Callable[[Planning, Any], Array | None] | None = None
     is_refused: bool = False
 
-    def is_needed(self, planning: Planning) -> bool:
-        return self.is_refused or (self.condition is not None and self.condition(planning))
+    def replacement(self, planning: Planning, chunks: Any) -> Array | None:
+        """Return the array that a plan reads in place of the one that was opened, if any."""
+        if not self.is_refused and not (self.condition is not None and self.condition(planning)):
+            with contextlib.suppress(DeclinedError):
+                return None if self.renew is None else self.renew(planning, chunks)
+        return self.read(chunks)
 
 
 # These are not arguments of the kernels, so that they are never pickled or fingerprinted.

@@ -295,10 +295,11 @@ def _chosen_reader(
     if parts is None or rereading is None:
         return None
     home = x._home
-    if rereading.is_needed(
-        Planning(home, lambda: sessions.is_local(home) or is_open(home, ask_cluster))
-    ):
-        return (rereading.read(x.chunks),)
+    planning = Planning(
+        home, lambda: sessions.is_local(home) or is_open(home, ask_cluster), parts.handle.workers
+    )
+    if (other := rereading.replacement(planning, x.chunks)) is not None:
+        return (other,)
     return (placeholder := _placeholder(0, x)), placeholder, parts.inputs[0]
 
 

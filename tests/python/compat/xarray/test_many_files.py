@@ -419,6 +419,44 @@ def test_a_file_that_means_something_else_is_refused(tmp_path, anywhere, how):
         ds.t.compute()
 
 
+@pytest.mark.parametrize("kind", ["NETCDF4", "NETCDF3_64BIT"])
+def test_a_large_file_is_read_after_a_touch_but_not_after_a_write(tmp_path, anywhere, kind):
+    values = np.arange(6 * 2.0**19).reshape(6, 1, -1)  # 4 MiB in each file
+    paths = [str(tmp_path / f"{i}.nc") for i in range(6)]
+    for i, path in enumerate(paths):
+        xr.Dataset({"t": (("time", "x"), values[i])}, {"time": [i]}).to_netcdf(path, format=kind)
+    time.sleep(0.02)  # the clock of file times ticks slowly
+    with xr.open_mfdataset(paths, **MINIMAL, **OURS) as ds:
+        single = xr.open_dataset(paths[1], chunks={}, **OURS)
+        os.utime(paths[1])
+        os.utime(paths[2], (0, time.time() + 10))
+        np.testing.assert_array_equal(ds.t, values[:, 0])
+        np.testing.assert_array_equal(single.t, values[1])
+        single.close()
+        time.sleep(0.02)
+        with open(paths[3], "r+b") as file:
+            os.pwrite(file.fileno(), b"changed!", 2**21)
+        with pytest.raises(ValueError, match=r"3\.nc has changed since it was opened"):
+            ds.t.compute()
+
+
+@pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf"])
+def test_unwritten_records_have_the_value_of_the_engine(tmp_path, engine):
+    paths = [str(tmp_path / f"{i}.nc") for i in range(6)]
+    for i, path in enumerate(paths):
+        with netCDF4.Dataset(path, "w") as file:
+            file.set_fill_off()
+            file.createDimension("time", None)
+            file.createDimension("x", 4096)
+            file.createVariable("time", "f8", ("time",))[:] = [2 * i, 2 * i + 1]
+            file.createVariable("t", "f4", ("time", "x"))[: 1 if i == 4 else 2] = 1
+    expected = xr.concat([xr.load_dataset(path, engine=engine).t for path in paths], "time")
+    with xr.open_mfdataset(paths, engine=engine, **MINIMAL, **OURS) as ds:
+        np.testing.assert_array_equal(ds.t, expected)
+    with xr.open_dataset(paths[4], engine=engine, chunks={}, **OURS) as ds:
+        np.testing.assert_array_equal(ds.t, expected[8:10])
+
+
 def test_a_series_is_not_saved_over_one_of_its_files(files, tmp_path):
     paths = [shutil.copy(path, tmp_path) for path in files("plain")]
     with xr.open_mfdataset(paths, **OURS) as ds, pytest.raises(PermissionError, match=r"4\.nc"):

@@ -28,10 +28,12 @@ COMPARED_BYTES_MAX = 2**26  # that are in memory at once
 Chunks = tuple[tuple[int, ...], ...]
 
 
-def _is_plain(backend: Any, header: Header) -> bool:
-    """Whether the library reads the same numbers as this array of xarray's engine."""
-    stored = engines.file_variable(backend)
+def _is_plain(backend: Any, headers: Sequence[Header]) -> bool:
+    """Whether the library reads the same numbers as xarray's engine, whose first array this is."""
+    stored, header = engines.file_variable(backend), headers[0]
     if stored is None or header.refusal or backend.shape != header.shape:
+        return False
+    if stored.library == "h5netcdf" and any(one._has_netcdf_fill for one in headers):
         return False
     has_dtype = np.dtype(backend.dtype).newbyteorder("=") == header.dtype
     return has_dtype and stored.is_read_only and stored.is_transparent()
@@ -62,7 +64,7 @@ class VariableModel:
         backend, steps = layers.steps_of(variable)
         is_loaded = isinstance(backend, np.ndarray)
         require(not is_loaded, f"xarray loads {name!r}, so its dtype may depend on its values")
-        is_plain = steps is not None and _is_plain(backend, header)
+        is_plain = steps is not None and _is_plain(backend, list(map(self._header, files)))
         self.decoding = Decoding(self._headers, files[0], name, steps or []) if is_plain else None
         self._chunks: dict[Hashable, Chunks] = {}
         self._decoded: dict[Hashable, Any] = {}

@@ -29,7 +29,7 @@ from tessera.array._base.stored_grids import Grid, clipped
 from tessera.array._ops.io import unfinished
 from tessera.array._ops.io.files import File, is_url, library, split_at_file
 from tessera.array._ops.io.packing import without_packing
-from tessera.array._ops.io.storage_options import server_of, with_configuration
+from tessera.array._ops.io.storage_options import server_fields, server_of, with_configuration
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 UNDESCRIBED = {
     **dict.fromkeys(("refusal", "time_type", "chunks", "shards", "source", "fill", "dtype")),
     **dict.fromkeys(("members", "shape", "dimensions"), ()),
-    **dict.fromkeys(("has_shuffle", "has_fletcher32"), False),
+    **dict.fromkeys(("has_shuffle", "has_fletcher32", "has_netcdf_fill"), False),
     **dict.fromkeys(("deflate_level", "unlimited"), 0),
 }
 
@@ -157,6 +157,23 @@ class NativeDataset:
         return fallback.of_file(self.file(), kind, *flags, split_at_file(self.location)[1])
 
 
+class DescribedDataset(NativeDataset):
+    """The store of an array whose `metadata` another library has read. See tess_open_options."""
+
+    def __init__(
+        self,
+        location: str,
+        options: Mapping[str, Any],
+        metadata: str,
+        missing_is_error: bool,
+        consolidated: bool,
+    ) -> None:
+        super().__init__(location, options, False, missing_is_error, consolidated)
+        path, server = os.fsencode(location), server_fields(options, location)
+        flags = False, missing_is_error
+        self._handle = _core.dataset_open(sessions.current(), path, *flags, server, consolidated, metadata)
+
+
 class _RemoteFile(File):
     """A file on a server whose bytes the library fetches, with the options of its dataset."""
 
@@ -274,6 +291,7 @@ class Entry:
         self.deflate_level: int = told["deflate_level"]
         self.has_shuffle: bool = told["has_shuffle"]
         self.has_fletcher32: bool = told["has_fletcher32"]
+        self._has_netcdf_fill: bool = told["has_netcdf_fill"]  # which only netCDF4 reads
         self.is_group: bool = told["is_group"]
         self.members: tuple[str, ...] = told["members"]
         self.refusal: str | None = told["refusal"]

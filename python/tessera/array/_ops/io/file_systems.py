@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Translates the file systems of fsspec to addresses at which the engine finds the same objects.
+"""Translates file systems and stores to addresses at which the engine finds the same objects.
 
 Only the exact classes count, because a subclass or a wrapper may change the bytes.
 """
@@ -12,8 +12,9 @@ from typing import Any, NamedTuple
 from tessera._runtime.fast_paths import require
 from tessera._util import shared_files
 from tessera.array._functions.rereading import Condition
+from tessera.array._ops.io.clients import amazon, google, object_stores, web
+from tessera.array._ops.io.clients.common import class_of as class_of
 from tessera.array._ops.io.storage_options import (
-    CACHE_OPTIONS,
     has_settings,
     is_native,
     reach_workers,
@@ -24,16 +25,12 @@ PLAIN_FSSPEC_STORES = (("zarr", "FsspecStore"), ("tessera", "UrlStore"))
 SCHEMES = {
     ("fsspec", "LocalFileSystem"): "file",
     ("fsspec", "HTTPFileSystem"): "http",
+    ("gcsfs", "ExtendedGcsFileSystem"): "gs",
     ("gcsfs", "GCSFileSystem"): "gs",
     ("s3fs", "S3FileSystem"): "s3",
 }
-# Options that affect neither which objects are meant nor how they are stored.
-LOCAL_OPTIONS = (*CACHE_OPTIONS, "asynchronous", "loop", "max_concurrency", "auto_mkdir")
-
-
-def class_of(value: Any) -> tuple[str, str]:
-    """Return the package and the name of the class of a value."""
-    return type(value).__module__.partition(".")[0], type(value).__name__
+# With these exceptions, and no others, zarr-python takes a key for missing.
+MISSING = {FileNotFoundError, IsADirectoryError, NotADirectoryError}
 
 
 def unwrapped(system: Any) -> Any:
@@ -76,7 +73,26 @@ def place_of(system: Any, path: str) -> Place:
     require(not system.storage_args, "its file system has positional arguments")
     url = path if scheme == "http" else f"{scheme}://{path.removeprefix(f'{scheme}://').strip('/')}"
     require(is_native(url), "its address has a query or a user name, or needs another signature")
-    options = {key: x for key, x in system.storage_options.items() if key not in LOCAL_OPTIONS}
-    unknown = sorted(key for key, x in options.items() if not is_native(url, {key: x}))
-    require(not unknown, f"the engine does not support the storage options {unknown} as given")
-    return Place(url.rstrip("/"), options)
+    if scheme == "http":
+        return Place(url.rstrip("/"), web.options_of(system, url))
+    bucket = url.split("/")[2]
+    return Place(url, amazon.options_of(system) if scheme == "s3" else google.options_of(system, bucket))
+
+
+def require_usual_misses(store: Any) -> None:
+    """Decline unless a store of fsspec takes exactly the objects that do not exist for missing."""
+    require(set(store.allowed_exceptions) == MISSING, "its store has other allowed_exceptions")
+
+
+def place_of_store(store: Any) -> Place:
+    """Return where the engine finds a store of zarr-python for fsspec or obstore, or decline."""
+    if class_of(store) == ("zarr", "ObjectStore"):
+        url, options = object_stores.address_of(store.store)
+        if url.startswith("file://"):
+            return Place(url.removeprefix("file://") or "/", {})
+        require(is_native(url) and "%" not in url, "its address has a query or an escape")
+        return Place(url, options)
+    is_plain = class_of(store) in PLAIN_FSSPEC_STORES
+    require(is_plain, f"the engine does not have the store {type(store).__name__}")
+    require_usual_misses(store)
+    return place_of(store.fs, store.path)

@@ -58,11 +58,13 @@ def text_of(location: Any) -> str | None:
     return path if os.path.isabs(path) else shared_files.absolute(path)
 
 
-def _has_file_system(url: str) -> bool:
+def has_file_system(url: str) -> bool:
     try:
         importlib.import_module("fsspec").get_filesystem_class(url.partition("://")[0])
     except ImportError:
         return False
+    except ValueError:  # a chain of URLs, or an unknown scheme, which fsspec reports itself
+        pass
     return True
 
 
@@ -76,7 +78,7 @@ def native_text(location: Any, storage_options: Mapping[str, Any] | None) -> str
     options = with_configuration(text, storage_options)
     if is_native(text, options):
         return text
-    if _has_file_system(text):
+    if has_file_system(text):
         return None
     for name in sorted(options.keys() - (storage_options or {}).keys()):
         if not is_native(text, {name: options[name]}):

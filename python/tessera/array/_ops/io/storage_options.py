@@ -7,7 +7,7 @@ import contextlib
 import os
 from collections.abc import Mapping
 from importlib.util import find_spec
-from typing import Any
+from typing import Any, NamedTuple
 
 from tessera import _core
 from tessera._runtime.fsspec_config import (
@@ -25,7 +25,14 @@ GOOGLE_SCHEMES = ("gs", "gcs")
 BUCKET_SCHEMES = ("s3", *GOOGLE_SCHEMES)
 # Directory buckets and access points on Outposts, whose requests are signed in other ways.
 SPECIAL_BUCKET_ENDS = ("--x-s3", "--xa-s3", "--op-s3")
-SERVER_OPTIONS = ("anon", "forbidden_is_missing", "attempts", "timeout")
+SERVER_OPTIONS = ("anon", "forbidden_is_missing", "attempts", "timeout", "requests_max", "environment")
+# Options that the file systems of fsspec do not take, by scheme.
+OWN_OPTIONS = {
+"s3": ("timeout", "region_name", "aws_access_key_id", "aws_secret_access_key", "aws_session_token"),
+**dict.fromkeys(GOOGLE_SCHEMES, ("anon", "profile")),
+**dict.fromkeys(("http", "https"), ("anon",)),
+}
+TIMEOUT_MS_MAX = 2**31 - 1
 # Options of s3fs that are supported only with the value that they have by default.
 DEFAULTS = {
     "requester_pays": False,
@@ -54,23 +61,41 @@ FLAGS = ("anon", "forbidden_is_missing", "requester_pays", "verify", "use_ssl", 
 TRUTHS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
 
+class Server(NamedTuple):
+    """The fields for servers in tess_open_options. The last ones are those of S3_OPTIONS."""
+
+    anonymous: bool
+    forbidden_is_missing: bool
+    attempts: int
+    timeout_ms: int
+    requests_max: int
+    environment: str | None
+    endpoint: str | None
+    region: str | None
+    key: str | None
+    secret: str | None
+    token: str | None
+    profile: str | None
+
+
 def _typed(name: str, value: Any) -> Any:
     """An INI file has only strings, and a variable that looks like a number becomes one."""
     if name in FLAGS and isinstance(value, str):
         return TRUTHS.get(value.lower(), value)
-    if name in ("attempts", "timeout") and isinstance(value, str):
-        return (int if name == "attempts" else float)(value)
+    if name in ("attempts", "requests_max", "timeout") and isinstance(value, str):
+        return (float if name == "timeout" else int)(value)
     return str(value) if ALIASES.get(name, name) in S3_OPTIONS and type(value) is int else value
 
 
 def with_configuration(location: str, storage_options: Mapping[str, Any] | None) -> dict[str, Any]:
     """Return the options of a call, completed from fsspec's configuration for the URL's scheme.
 
-    As in fsspec, a given option replaces the configured one as a whole, even `client_kwargs`.
+    As in fsspec, a given option replaces the configured one as a whole, even `client_kwargs`. Options
+    with an `environment` have been resolved already.
     """
     given = dict(storage_options or {})
     scheme, separator, _ = location.partition("://")
-    configured = configured_options(scheme) if separator else {}
+    configured = configured_options(scheme) if separator and "environment" not in given else {}
     kept = flattened({name: value for name, value in configured.items() if name not in given})
     unused = {*CACHE_OPTIONS, *flattened(given)}
     return {name: _typed(name, value) for name, value in kept.items() if name not in unused} | given
@@ -130,6 +155,14 @@ def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -
     return (is_plain or scheme in BUCKET_SCHEMES) and names <= set(known)
 
 
+def has_own_options(location: str, storage_options: Mapping[str, Any] | None) -> bool:
+    """Whether a URL has an option that only the native backend understands."""
+    scheme = location.partition("://")[0]
+    own = {"forbidden_is_missing", "attempts", "requests_max", "environment"}
+    names = {*configured_options(scheme), *(storage_options or ())}
+    return not names.isdisjoint({*own, *OWN_OPTIONS.get(scheme, ())})
+
+
 def needs_gcsfs_to_write(location: str, storage_options: Mapping[str, Any] | None) -> bool:
     """The native backend signs only reads for Google."""
     if location.partition("://")[0] not in GOOGLE_SCHEMES:
@@ -154,24 +187,23 @@ def _are_configured(settings: list[Any]) -> bool:
     return settings == [configured.get(name) for name in S3_OPTIONS]
 
 
-def server_fields(storage_options: Mapping[str, Any] | None, location: str = "") -> tuple[Any, ...]:
-    """The fields of tess_server_options and tess_s3_options, and the profile.
-
-    Options that are not supported raise TypeError.
-    """
+def server_fields(storage_options: Mapping[str, Any] | None, location: str = "") -> Server:
+    """Translate the options for the engine. Those that are not supported raise TypeError."""
     options = _flattened(storage_options, location)
     settings = [options.pop(name, None) for name in S3_OPTIONS]
     flags = options.pop("anon", False), options.pop("forbidden_is_missing", False)
-    limits = options.pop("attempts", 0), round(1000 * options.pop("timeout", 0))
+    timeout_ms = round(min(1000 * options.pop("timeout", 0), TIMEOUT_MS_MAX))
+    limits = options.pop("attempts", 0), timeout_ms, options.pop("requests_max", 0)
+    environment = options.pop("environment", None)
     if options:
         name = next(iter(options))
         if name in DEFAULTS:
             raise TypeError(f"storage_options: {name} is supported only as {DEFAULTS[name]!r}")
         raise TypeError(f"storage_options: there is no option {name!r}")
-    return (*flags, *limits, *settings)
+    return Server(*flags, *limits, environment, *settings)
 
 
-def server_of(storage_options: Mapping[str, Any] | None, location: str = "") -> tuple[Any, ...]:
+def server_of(storage_options: Mapping[str, Any] | None, location: str = "") -> Server:
     """The same for a store that tasks will use, with a warning if they do not get its options."""
     fields = server_fields(storage_options, location)
     settings = list(fields[-len(S3_OPTIONS) :])

@@ -17,6 +17,7 @@ from tessera._graph.compute import persist_now
 from tessera._graph.delayed import Delayed
 from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._graph.writes import deferred, perform
+from tessera._util import mode as dask_mode
 from tessera._runtime.sessions import current
 from tessera._runtime.settings import resumes_writes
 from tessera._util import scoped, shared_files
@@ -27,10 +28,11 @@ from tessera.array._base.chunks import Chunks, normalize_chunks
 from tessera.array._ops.convert import asarray, from_array, in_native_order, without_mask
 from tessera.array._ops.io import unfinished, zarr2, zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of
-from tessera.array._ops.io.files import is_url, native_text, text_of
+from tessera.array._ops.io.files import has_file_system, is_url, native_text, text_of
 from tessera.array._ops.io.open import open_store
 from tessera.array._ops.io.routes import write_array
 from tessera.array._ops.io.storage_options import (
+    has_own_options,
     needs_gcsfs_to_write,
     server_of,
     with_configuration,
@@ -71,6 +73,31 @@ def _target_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | Non
     location = _location_of(url, storage_options)
     is_signed = location is not None and needs_gcsfs_to_write(location, storage_options)
     return None if is_signed and find_spec("gcsfs") else location
+
+
+def is_opened_by_library(url: Any, storage_options: Mapping[str, Any] | None) -> bool:
+    """Whether zarr-python 3 and fsspec are installed for a location, and can take its options."""
+    if find_spec("zarr") is None or zarr2.is_installed():
+        return False
+    text = text_of(url)
+    if text is None or text.endswith(".zip"):
+        return text is None
+    if not is_url(text):
+        return os.path.isdir(shared_files.fresh(text))
+    return has_file_system(text) and not has_own_options(text, storage_options)
+
+
+def _as_in_dask(location: str, how: _Request, settings: dict[str, Any]) -> tuple[_Request, dict[str, Any]]:
+    """Return the arguments of a native write with what the libraries resolve, or decline."""
+    from tessera.array._ops.io import zarr_config
+    from tessera.array._ops.io.file_systems import place_of_store
+
+    settings = zarr_config.with_defaults(settings, how.append_axis is None and not how.is_in_place)
+    if is_url(location) and is_opened_by_library(location, how.storage_options):
+        place = place_of_store(zarr_python.store_of(location, how.storage_options, False))
+        options = zarr_config.with_limits(place.options, zarr_config.configured_workers())
+        how = how._replace(storage_options=options)
+    return how, settings
 
 
 def _absolute(location: str) -> str:
@@ -221,6 +248,8 @@ def _as_writer(opener: Callable[[], Any]) -> Any:
 
 
 def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
+    if dask_mode.is_dask:
+        how, settings = _as_in_dask(location, how, settings)
     storage_options = copy.deepcopy(with_configuration(location, how.storage_options))
     server = server_of(storage_options, location)
     options = Options(REPLACE if how.overwrite else CREATE, server=server)

@@ -63,18 +63,18 @@ def _in_any_mode(where: Any) -> Any:
     return _zarr().core.sync.sync(_zarr().storage.StorePath.open(where, path=""))
 
 
-def open_array(where: Any, name: str | None, mode: str) -> Any:
+def open_array(where: Any, name: str | None, mode: str, **options: Any) -> Any:
     """Open an array that exists."""
     if getattr(where, "read_only", False) and mode != "r":
         raise ValueError("to_zarr: the store was opened in read-only mode")
-    given = {"store": _in_any_mode(where), "path": name or "", "mode": mode}
+    given = {"store": _in_any_mode(where), "path": name or "", "mode": mode} | options
     try:
         return _zarr().open_array(**given)
     except (KeyError, ValueError) as error:
         # The levels of tifffile, and references in Parquet, take "zarr.json" for the key of a chunk.
         if not str(error).endswith(("'zarr.json'", "base 10: 'zarr'")):
             raise
-    return _zarr().open_array(zarr_format=2, **given)
+    return _zarr().open_array(**given | {"zarr_format": 2})
 
 
 def _wrong_node_errors() -> Any:

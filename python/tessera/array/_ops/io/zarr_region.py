@@ -14,8 +14,9 @@ from tessera import _core
 from tessera._runtime.fast_paths import engine_may_refuse, require
 from tessera._runtime.sessions import current
 from tessera._util import shared_files
-from tessera.array._ops.io.file_systems import PLAIN_FSSPEC_STORES, class_of, place_of
+from tessera.array._ops.io.file_systems import Place, class_of, place_of_store
 from tessera.array._ops.io.storage_options import server_fields
+from tessera.array._ops.io.zarr_config import configured_workers, require_usual, with_limits
 from tessera.array._ops.io.zarr_settings import REGION, Options
 
 
@@ -66,18 +67,17 @@ def _contains(outer: tuple[int, ...], inner: tuple[int, ...]) -> bool:
 
 
 def address_of(target: Any) -> Address:
-    """Return the directory or the place in S3 of a writable array of zarr-python, or decline.
-
-    The engine may find another server or other keys than s3fs, so a URL is only a candidate.
-    """
+    """Return the directory or the place in S3 of a writable array of zarr-python, or decline."""
+    require_usual(target)
     store = target.store
     if class_of(store) == ("zarr", "LocalStore"):
         return Address(shared_files.absolute(os.path.join(store.root, target.path)))
-    is_plain = class_of(store) in PLAIN_FSSPEC_STORES
-    require(is_plain, f"the engine does not have the store {type(store).__name__}")
-    place = place_of(store.fs, store.path)
-    require(place.location.startswith("s3://"), "of fsspec's file systems, the engine writes to S3")
-    return Address(f"{place.location}/{target.path}".rstrip("/"), place.server)
+    location, options = place_of_store(store)
+    path = f"{location}/{target.path}".rstrip("/")
+    if class_of(store) == ("zarr", "ObjectStore") and os.path.isabs(location):
+        return Address(path)
+    require(location.startswith("s3://"), "of the stores with URLs, the engine writes to S3")
+    return Address(path, Place(location, with_limits(options, configured_workers())).server)
 
 
 def can_encode(x: Any, target: Any) -> bool:
@@ -103,6 +103,8 @@ def begin(x: Any, target: Any, address: Address, start: tuple[int, ...]) -> tupl
     # zarr-python may know a codec or a layout that Tessera does not write.
     with engine_may_refuse():
         stored = _core.dataset_open(session, location, False, False, address.server)
-        shape = tuple(_core.dataset_describe(session, stored, b"")["shape"])
-        require(_contains(shape, target.shape), "the stored array is smaller than the target")
+        told = _core.dataset_describe(session, stored, b"")
+        is_same = told["format"] == f"zarr{target.metadata.zarr_format}"
+        require(is_same, "an array of the other format has the same name")
+        require(_contains(tuple(told["shape"]), target.shape), "the stored array is smaller than the target")
         return _core.store_begin(session, location, b"", options, x)

@@ -17,6 +17,7 @@ from tessera.array._ops.io.storage_options import (
     reach_workers,
     server_fields,
 )
+from tessera.array._ops.io.zarr_config import configured_workers, with_limits
 
 INLINE = WHOLE_FILE = -1
 
@@ -55,7 +56,7 @@ class ChunkTable:
     def take_server(self, url: str, options: Mapping[str, Any]) -> None:
         """Note the options with which a URL is read, or decline unless all tasks can use them."""
         require(is_native(url, options), "the engine does not support the options of a server")
-        self.server = server_fields(options, url)
+        self.server = server_fields(with_limits(options, configured_workers()), url)
         self._servers.add(self.server)
         is_usable = not has_settings(self.server) or (url.startswith("s3://") and reach_workers())
         require(is_usable, "the keys or the endpoint of a server would not be sent to the workers")

@@ -38,6 +38,8 @@ def place_of_file(file: Any) -> Place:
         return Place(shared_files.absolute(file.name), {})
     is_plain = class_of(file) in FILES_OF_FSSPEC and file.mode == "rb"
     require(is_plain, f"it is read from an object of the class {type(file).__name__}")
+    if class_of(file)[1] == "LocalFileOpener" and not file.compression:
+        return place_of_file(file.f)
     has_choices = getattr(file, "compression", None) or getattr(file, "version_id", None)
     require(not has_choices, "its file is compressed as a whole, or is opened by its version")
     require(class_of(file)[1] != "HTTPFile" or not file.kwargs, "its requests have options")

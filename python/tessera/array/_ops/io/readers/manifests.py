@@ -11,37 +11,11 @@ from typing import Any
 
 import numpy as np
 
-from tessera._runtime.fast_paths import DeclinedError, require
-from tessera.array._ops.io.file_systems import class_of
+from tessera._runtime.fast_paths import require
+from tessera.array._ops.io.clients.object_stores import address_of
 from tessera.array._ops.io.readers.chunk_table import ChunkTable, chunk_counts
 
 ROWS_AT_ONCE = 2**18
-# The names that `storage_options` have for the settings of obstore's buckets.
-BUCKET_OPTIONS = {
-    "endpoint": "endpoint_url",
-    "region": "region_name",
-    "access_key_id": "key",
-    "secret_access_key": "secret",
-    "session_token": "token",
-}
-BUCKET_SCHEMES = {"S3Store": "s3", "GCSStore": "gs"}
-
-
-def _server_of(store: Any) -> tuple[str, dict[str, Any]] | None:
-    """Return the URL of a store and its `storage_options`, if they say all about it."""
-    library, kind = class_of(store)
-    if library != "obstore" or set(getattr(store, "client_options", None) or ()) - {"allow_http"}:
-        return None
-    if kind == "LocalStore":
-        return f"file://{str(store.prefix or '').rstrip('/')}", {}
-    if kind == "HTTPStore":
-        return store.url.rstrip("/"), {}
-    if kind not in BUCKET_SCHEMES or store.credential_provider is not None:
-        return None
-    config: dict[str, Any] = dict(store.config)
-    url = f"{BUCKET_SCHEMES[kind]}://{config.pop('bucket')}/{store.prefix or ''}".rstrip("/")
-    options = {"anon": str(config.pop("skip_signature", False)).lower() == "true"}
-    return url, options | {BUCKET_OPTIONS.get(name, name): x for name, x in config.items()}
 
 
 def _take_stores(table: ChunkTable, registry: Any) -> None:
@@ -50,8 +24,7 @@ def _take_stores(table: ChunkTable, registry: Any) -> None:
     for url in table.locations:
         store, path = registry.resolve(url)
         if id(store) not in roots:
-            if (server := _server_of(store)) is None:
-                raise DeclinedError(f"the engine does not support its {type(store).__name__}")
+            server = address_of(store)
             if not server[0].startswith("file:"):
                 table.take_server(*server)
             roots[id(store)] = server[0]

@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 
 from tessera._runtime.fast_paths import require
-from tessera.array._ops.io.file_systems import SCHEMES, class_of, place_of, unwrapped
+from tessera.array._ops.io.file_systems import SCHEMES, class_of, place_of, require_usual_misses, unwrapped
 from tessera.array._ops.io.readers.chunk_table import WHOLE_FILE, ChunkTable, chunk_counts
 
 ENCODED = b"base64:"
@@ -103,6 +103,7 @@ def _take_systems(table: ChunkTable, systems: dict[str | None, Any]) -> None:
 
 def table_of(array: Any) -> ChunkTable:
     """Return the table of an array in such a file system, or decline."""
+    require_usual_misses(array.store)
     system, table = unwrapped(array.store.fs), ChunkTable()
     path = f"{array.store.path.strip('/')}/{array.path}".strip("/")
     if type(system.references) is dict:

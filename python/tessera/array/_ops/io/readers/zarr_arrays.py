@@ -1,21 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Arrays of zarr-python, read by the engine.
 
-A store is either a place that the engine can open too, or only says where the chunks are. Each store
-of the second kind has a function that lists the chunks of an array. Only the exact classes count,
-because a subclass or a wrapper may change the bytes.
+The engine gets the metadata that zarr-python has read, and does not look for it again. A store is
+either a place that the engine can open too, or only says where the chunks are. Each store of the
+second kind has a function that lists the chunks of an array. Only the exact classes count, because a
+subclass or a wrapper may change the bytes.
 """
 
 from __future__ import annotations
 
-import contextlib
+import json
 import os
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
-
-import numpy as np
 
 from tessera import _core
 from tessera._runtime.fast_paths import DeclinedError, declining, engine_may_refuse, require
@@ -24,19 +23,20 @@ from tessera._serialize.identity import Remembered
 from tessera._util import shared_files
 from tessera._util.locations import plain_directory
 from tessera.array._base.chunks import Chunks, normalize
-from tessera.array._functions.rereading import Rereading, files_change
+from tessera.array._functions.rereading import Planning, Rereading, files_change
 from tessera.array._ops.convert import from_array
-from tessera.array._ops.io.entry import Entry, NativeDataset
+from tessera.array._ops.io.entry import DescribedDataset, Entry
 from tessera.array._ops.io.file_systems import (
     PLAIN_FSSPEC_STORES,
     Place,
     class_of,
-    place_of,
+    place_of_store,
     unwrapped,
 )
 from tessera.array._ops.io.readers import manifests, references
 from tessera.array._ops.io.readers.chunk_table import ChunkTable
 from tessera.array._ops.io.readers.reader import Reading, array_like, require_numbers
+from tessera.array._ops.io.zarr_config import configured_workers, require_usual, with_limits
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -64,14 +64,23 @@ def has_table(source: Any) -> bool:
     return is_array(source) and _lister_of(source.store) is not None
 
 
-def _opened(array: Any, table: ChunkTable, chunks: Chunks) -> Array:
+def _metadata_of(array: Any) -> str:
+    """Return the `metadata` of tess_open_options."""
     prototype = import_module("zarr.core.buffer").default_buffer_prototype()
-    documents = array.metadata.to_buffer_dict(prototype)
+    with declining("zarr-python", TypeError, ValueError):
+        documents = array.metadata.to_buffer_dict(prototype)
+    texts = {key: one.to_bytes().decode().rstrip() for key, one in documents.items()}
+    if array.metadata.zarr_format == 2:
+        return f'{texts[".zarray"].removesuffix("}")}, "attributes": {texts[".zattrs"]}}}'
+    return str(texts["zarr.json"])
+
+
+def _opened(array: Any, table: ChunkTable, chunks: Chunks) -> Array:
     with engine_may_refuse():
         made: Array = _core.open_table(
             current(),
             array.name,
-            documents[".zarray" if array.metadata.zarr_format == 2 else "zarr.json"].to_bytes(),
+            _metadata_of(array).encode(),
             tuple(map(os.fsencode, table.locations)),
             bytes(table.data),
             table.server,
@@ -84,6 +93,7 @@ def _opened(array: Any, table: ChunkTable, chunks: Chunks) -> Array:
 
 def read_table(array: Any, chunks: Chunks) -> Reading:
     require_numbers(array)
+    require_usual(array)
     _opened(array, ChunkTable(), chunks)  # an unknown codec is found before the listing
     lister = _lister_of(array.store)
     assert lister is not None
@@ -93,39 +103,49 @@ def read_table(array: Any, chunks: Chunks) -> Reading:
     return Reading(_opened(array, table, chunks), rereading)
 
 
-def _entry_like(array: Any, dataset: NativeDataset, name: str) -> Entry:
-    """zarr-python keeps the metadata that it has read, which the store may no longer have."""
+def _dataset_of(array: Any, place: Place, is_consolidated: bool = True) -> DescribedDataset:
     with engine_may_refuse():
-        entry = Entry(dataset, name)
-    require(not entry.refusal, f"the engine refuses it: {entry.refusal}")
-    ours, theirs = (0 if x is None else x for x in (entry.fill_value, array.fill_value))
-    is_alike = entry.shape == array.shape and np.array_equal(ours, theirs, equal_nan=True)
-    require(is_alike, "the engine finds another shape or fill value")
-    return entry
+        rules = _missing_is_error(array), is_consolidated
+        return DescribedDataset(*place, _metadata_of(array), *rules)
+
+
+def _entry_of(dataset: DescribedDataset, name: str) -> Entry:
+    with engine_may_refuse():
+        return Entry(dataset, name)
 
 
 class _Server:
-    """The root of a store on a server, whose consolidated metadata is fetched once for all arrays."""
+    """What one request of the engine shows about a store, for all of its arrays.
+
+    The request fails if the server refuses the engine. A bucket is asked for its consolidated
+    metadata, because the arrays in it are not listed for unfinished writes. Otherwise the request is
+    for the array's own document, without which tasks could not tell whether the array has changed.
+    """
 
     def __init__(self) -> None:
-        self._root: NativeDataset | None = None
+        self._consolidated: set[str] | None = None
         self._refusal = ""
 
-    def entry_of(self, array: Any, place: Place) -> Entry:
+    def _ask(self, array: Any, place: Place) -> set[str]:
+        is_old, dataset = array.metadata.zarr_format == 2, _dataset_of(array, place)
+        with engine_may_refuse():
+            if not array.path or place.location.startswith("http"):
+                own = dataset.read(f"{array.path}/{'.zarray' if is_old else 'zarr.json'}")
+                require(own is not None, "its server has only consolidated metadata")
+                return set()
+            root = json.loads(dataset.read(".zmetadata" if is_old else "zarr.json") or "{}")
+        keys = (root if is_old else root.get("consolidated_metadata") or {}).get("metadata", ())
+        return {key.removesuffix("/.zarray") for key in keys}
+
+    def is_consolidated(self, array: Any, place: Place) -> bool:
         require(not self._refusal, self._refusal)
-        open_at = partial(NativeDataset, missing_is_error=_missing_is_error(array))
-        if self._root is None or self._root.missing_is_error != _missing_is_error(array):
-            self._root = open_at(place.location, place.options)
         try:
-            with declining("the engine", OSError), contextlib.suppress(ValueError):
-                _ = self._root.handle
+            if self._consolidated is None:
+                self._consolidated = self._ask(array, place)
         except DeclinedError as declined:  # it has been retried, and would fail for each array
             self._refusal = str(declined)
             raise
-        with contextlib.suppress(DeclinedError):  # the consolidated metadata may be out of date
-            return _entry_like(array, self._root, array.path)
-        address = f"{place.location}/{array.path}".rstrip("/")
-        return _entry_like(array, open_at(address, place.options), "")
+        return array.path in self._consolidated
 
 
 _server_of = Remembered(lambda store: _Server())
@@ -135,26 +155,42 @@ def directory_of(array: Any) -> str | None:
     """Return the local directory of an array, if its store does nothing but access files."""
     store = array.store
     is_of_fsspec = class_of(store) in PLAIN_FSSPEC_STORES
-    if is_of_fsspec and class_of(unwrapped(store.fs)) == ("fsspec", "LocalFileSystem"):
-        return f"{place_of(store.fs, store.path).location}/{array.path}".rstrip("/")
+    inner = class_of(unwrapped(store.fs) if is_of_fsspec else getattr(store, "store", None))
+    is_of_obstore = class_of(store) == ("zarr", "ObjectStore") and inner == ("obstore", "LocalStore")
+    if is_of_obstore or (is_of_fsspec and inner == ("fsspec", "LocalFileSystem")):
+        return f"{place_of_store(store).location}/{array.path}".rstrip("/")
     return plain_directory(array)
 
 
+def _place_for(array: Any, workers: int | None) -> Place:
+    location, options = place_of_store(array.store)
+    return Place(location, with_limits(options, workers))
+
+
+def _renewed(array: Any, opened: Place, planning: Planning, chunks: Chunks) -> Array | None:
+    """Like zarr-python, a compute follows the limits and the state of the client at its own time."""
+    if (place := _place_for(array, planning.workers)) == opened:
+        return None
+    entry = _entry_of(_dataset_of(array, place), array.path)
+    return array_like(entry, array, chunks).rechunk(chunks)
+
+
 def read_store(array: Any, chunks: Chunks) -> Reading:
-    require_numbers(array)
-    store, strictness = array.store, {"missing_is_error": _missing_is_error(array)}
+    store, renew = array.store, None
     if (path := directory_of(array)) is not None:
         condition = files_change(f"{path}/{name}" for name in ARRAY_DOCUMENTS)
-        entry = _entry_like(array, NativeDataset(path, None, **strictness), "")
+        entry = _entry_of(_dataset_of(array, Place(path, {})), "")
     elif class_of(store) == ("zarr", "ZipStore") and getattr(store, "read_only", False):
         path = shared_files.absolute(store.path)
         condition = files_change([path])
-        entry = _entry_like(array, NativeDataset(path, None, **strictness), array.path)
+        entry = _entry_of(_dataset_of(array, Place(path, {})), array.path)
     else:
-        is_plain = class_of(store) in PLAIN_FSSPEC_STORES
-        require(is_plain, f"the engine does not have the store {type(store).__name__}")
-        (place := place_of(store.fs, store.path)).require_reachable()
-        condition = place.becomes_unreachable()
-        entry = _server_of(store).entry_of(array, place)
-    rereading = Rereading(condition, partial(from_array, array))
+        require_numbers(array)
+        (place := _place_for(array, configured_workers())).require_reachable()
+        condition, renew = place.becomes_unreachable(), partial(_renewed, array, place)
+        is_consolidated = _server_of(store).is_consolidated(array, place)
+        entry = _entry_of(_dataset_of(array, place, is_consolidated), array.path)
+    require_numbers(array)  # a local entry has warned of an unfinished write by now
+    require_usual(array)
+    rereading = Rereading(condition, partial(from_array, array), renew)
     return Reading(array_like(entry, array, chunks), rereading)
