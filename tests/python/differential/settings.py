@@ -181,9 +181,8 @@ def target(case: Case) -> None:
         case.choices["way"] = case.choices["way"].replace("http", "local")
         values = case.values((40, 4), "f8") * (np.arange(40) % 3 > 0)[:, None]
         store, options = location_of(case, server)
-        with zarr.config.set({"default_zarr_format": case.choices["format"]}):
-            x = da.from_array(values, (1, 4))
-            write = x.to_zarr(store, "w", options, compute=False)
+        x = da.from_array(values, (1, 4))
+        write = x.to_zarr(store, "w", options, compute=False, zarr_format=case.choices["format"])
         change(case, stack, server, other)
         write.compute()
         folder = server.root / "data/run.zarr/w"

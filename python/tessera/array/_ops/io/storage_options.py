@@ -156,11 +156,12 @@ def is_native(location: str, storage_options: Mapping[str, Any] | None = None) -
 
 
 def has_own_options(location: str, storage_options: Mapping[str, Any] | None) -> bool:
-    """Whether a URL has an option that only the native backend understands."""
+    """Whether a URL has an option that only the native backend understands, such as anon="no"."""
     scheme = location.partition("://")[0]
     own = {"forbidden_is_missing", "attempts", "requests_max", "environment"}
-    names = {*configured_options(scheme), *(storage_options or ())}
-    return not names.isdisjoint({*own, *OWN_OPTIONS.get(scheme, ())})
+    options = {**configured_options(scheme), **(storage_options or {})}
+    has_words = any(isinstance(options.get(name), str) for name in FLAGS if name != "verify")
+    return has_words or not options.keys().isdisjoint({*own, *OWN_OPTIONS.get(scheme, ())})
 
 
 def needs_gcsfs_to_write(location: str, storage_options: Mapping[str, Any] | None) -> bool:

@@ -59,7 +59,7 @@ __all__ = ["consolidate_zarr", "from_zarr", "to_zarr", "to_zarr_group"]
 
 def _location_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | None:
     """Return the path or URL by which the library reaches `url`, or None if it cannot."""
-    if type(getattr(url, "store", None)).__name__ == "LocalStore":  # an array or a group
+    if hasattr(url, "path") and type(getattr(url, "store", None)).__name__ == "LocalStore":  # an array or a group
         return text_of(f"{url.store.root}/{url.path}")
     text = text_of(url)
     # Keys cannot be added to a URL with a query. The library refuses that, and a password.

@@ -109,7 +109,6 @@ def with_defaults(settings: Mapping[str, Any], is_new: bool) -> dict[str, Any]:
     changed, defaults = changed_settings(), {}
     if "array.write_empty_chunks" in changed:
         defaults["write_empty_chunks"] = changed["array.write_empty_chunks"]
-    if is_new and "default_zarr_format" in changed and settings.get("zarr_format") is None:
-        settings = {**settings, "zarr_format": changed["default_zarr_format"]}
-    require(not is_new or "array.order" not in changed, "zarr-python is set to another order")
+    is_ordered = is_new and settings.get("zarr_format") == 2 and "array.order" in changed
+    require(not is_ordered, "zarr-python is set to another order")
     return defaults | dict(settings)

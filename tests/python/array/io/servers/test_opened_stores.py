@@ -316,9 +316,9 @@ if mode.is_dask:
     def test_dasks_functions_follow_the_libraries(server, mirror, monkeypatch, tmp_path):
         x = dask.array.from_zarr("s3://b", "a")
         monkeypatch.setenv("AWS_ENDPOINT_URL", mirror.url)  # fsspec reuses its file system
-        with zarr.config.set({"array.write_empty_chunks": True, "default_zarr_format": 2}):
+        with zarr.config.set({"array.write_empty_chunks": True}):
             (x * 0).to_zarr("s3://b/zeros")
         written = zarr.open_array(server.root / "b/zeros")
-        assert (written.metadata.zarr_format, written.nchunks_initialized) == (2, x.npartitions)
+        assert written.nchunks_initialized == x.npartitions
         assert (agents(server), mirror.log) == ({"tessera"}, [])
         assert "native reader" in dask.array.from_zarr(server.root / "b/a").explain()
