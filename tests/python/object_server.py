@@ -37,6 +37,10 @@ class Handler(BaseHTTPRequestHandler):
         with contextlib.suppress(ConnectionError, ssl.SSLError):
             super().handle()
 
+    def parse_request(self):
+        self.more_headers = {}  # of the answer, which a hook may set
+        return super().parse_request()
+
     def answer(self, code, body=b"", headers=None):
         self.send_response(code)
         headers = {"Content-Length": len(body)} | (headers or {}) | self.more_headers
@@ -172,7 +176,6 @@ class Handler(BaseHTTPRequestHandler):
         bucket, is_virtual, _ = self.headers.get("Host", "").partition(".localhost:")
         self.key = urllib.parse.unquote(f"{bucket}/{target}" if is_virtual else target)
         self.query = dict(urllib.parse.parse_qsl(query, keep_blank_values=True))
-        self.more_headers = {}  # of the answer, which a hook may set
         server, key = self.server, self.key
         path = server.root / key
         self.content = self.rfile.read(int(self.headers.get("Content-Length", 0)))

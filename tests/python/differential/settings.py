@@ -47,7 +47,8 @@ def misbehave(case: Case, server: Server, chunk: str) -> None:
     def hook(request):
         if request.key.endswith("sorry.html"):
             return 404, b"<html>Please try again later</html>"
-        if fault == "cookie" and not case.has_client:  # Dask's workers lack the cookie too
+        # Only fsspec's session for HTTP keeps cookies, and workers have their own.
+        if fault == "cookie" and case.choices["way"] == "http" and not case.has_client:
             request.more_headers["Set-Cookie"] = "session=1; Path=/"
             return is_chunk(request.key) and "Cookie" not in request.headers and (404,)
         if fault == "replicas":
@@ -117,7 +118,7 @@ def change(case: Case, stack: contextlib.ExitStack, server: Server, other: Serve
         pathlib.Path("config").write_text(f"[profile mirror]\nendpoint_url = {other.url}\n")
         os.environ.update(AWS_CONFIG_FILE=os.path.abspath("config"), AWS_PROFILE="mirror")
         del os.environ["AWS_ENDPOINT_URL"]
-    elif kind == "proxy":
+    elif kind == "proxy" and not case.has_client:  # a copy of a store for workers would take it
         os.environ["http_proxy"] = other.url
     elif kind == "touch":
         for path in folder.rglob("*"):

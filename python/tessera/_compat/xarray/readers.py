@@ -154,7 +154,7 @@ def stored_array(data: Any, chunks: Any) -> Any:
     if data.dtype.kind in "biufc" and not engines.is_transparent_zarr(data):
         FastPath.READ_ZARR.decline("xarray's engine does not return the stored numbers")
         return None
-    reading = offer(array, chunks, ALL_READERS)
+    reading = None if data.dtype.kind in "mM" else offer(array, chunks, ALL_READERS)
     if (path := plain_directory(array)) is None:
         return None if reading is None else reading.array()
     # zarr-python must not read a changed array either. From here on, tasks notice a change. A deleted

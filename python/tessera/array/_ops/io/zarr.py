@@ -18,6 +18,7 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._graph.writes import deferred, perform
 from tessera._util import mode as dask_mode
+from tessera._runtime.fast_paths import require
 from tessera._runtime.sessions import current
 from tessera._runtime.settings import resumes_writes
 from tessera._util import scoped, shared_files
@@ -98,6 +99,17 @@ def _as_in_dask(location: str, how: _Request, settings: dict[str, Any]) -> tuple
         options = zarr_config.with_limits(place.options, zarr_config.configured_workers())
         how = how._replace(storage_options=options)
     return how, settings
+
+
+def _as_in_array(array: Any, location: str, settings: dict[str, Any]) -> dict[str, Any]:
+    """Return the settings of a native write into an array of zarr-python, or decline."""
+    from tessera.array._ops.io.zarr_config import require_usual
+
+    require_usual(array)
+    is_hidden = array.metadata.zarr_format == 2 and os.path.exists(f"{location}/zarr.json")
+    require(not is_hidden, "an array of the other format has the same name")
+    keeps_fill = getattr(getattr(array, "config", None), "write_empty_chunks", False)
+    return {"write_empty_chunks": keeps_fill} | settings
 
 
 def _absolute(location: str) -> str:
@@ -248,7 +260,9 @@ def _as_writer(opener: Callable[[], Any]) -> Any:
 
 
 def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
-    if dask_mode.is_dask:
+    if hasattr(how.url, "shape"):
+        settings = _as_in_array(how.url, location, settings)
+    elif dask_mode.is_dask:
         how, settings = _as_in_dask(location, how, settings)
     storage_options = copy.deepcopy(with_configuration(location, how.storage_options))
     server = server_of(storage_options, location)

@@ -293,6 +293,17 @@ def test_two_formats_in_one_directory_are_kept_apart(tmp_path):
     same(x.compute(), A + 1)
     da.from_array(A + 2).store(old)
     same([old[...], new[...]], [A + 2, A])
+    da.from_array(A + 3).to_zarr(old)
+    same([old[...], new[...]], [A + 3, A])
+
+
+@pytest.mark.parametrize("version", [2, 3])
+def test_the_engine_reads_the_times_of_zarr_python(server, version):
+    times = np.array([5, 6, "NaT", 8, "NaT", "NaT"], "M8[s]")
+    zarr.create_array(server.root / "t", data=times, chunks=(2,), zarr_format=version)
+    x = by_library(f"{server.url}/t")
+    assert "native reader" in x.explain()
+    same(x.compute(), times, strict=True)
 
 
 def test_a_shuffle_of_size_zero_is_none(tmp_path):

@@ -175,6 +175,11 @@ def _renewed(array: Any, opened: Place, planning: Planning, chunks: Chunks) -> A
     return array_like(entry, array, chunks).rechunk(chunks)
 
 
+def _require_elements(array: Any) -> None:
+    if array.dtype.kind not in "mM":
+        require_numbers(array)
+
+
 def read_store(array: Any, chunks: Chunks) -> Reading:
     store, renew = array.store, None
     if (path := directory_of(array)) is not None:
@@ -185,12 +190,12 @@ def read_store(array: Any, chunks: Chunks) -> Reading:
         condition = files_change([path])
         entry = _entry_of(_dataset_of(array, Place(path, {})), array.path)
     else:
-        require_numbers(array)
+        _require_elements(array)
         (place := _place_for(array, configured_workers())).require_reachable()
         condition, renew = place.becomes_unreachable(), partial(_renewed, array, place)
         is_consolidated = _server_of(store).is_consolidated(array, place)
         entry = _entry_of(_dataset_of(array, place, is_consolidated), array.path)
-    require_numbers(array)  # a local entry has warned of an unfinished write by now
+    _require_elements(array)  # a local entry has warned of an unfinished write by now
     require_usual(array)
     rereading = Rereading(condition, partial(from_array, array), renew)
     return Reading(array_like(entry, array, chunks), rereading)
