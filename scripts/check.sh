@@ -15,7 +15,8 @@
 #   gcc      gcc builds everything, warnings are errors; scripts/test.sh --all passes
 #   native   the C tests of units and of the interface pass with the kernels of this processor alone
 #   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
-#   files    random programs that read and write files give the results of Dask, 100 of each kind
+#   files    random programs that read and write files give the results of Dask, 100 of each kind;
+#            writes that are interrupted at each step leave the old data or a warning
 #   nfs      the scenarios of tests/nfs, the main job and some tests of files pass on three emulated
 #            hosts that share NFS 3 and 4.2 (scripts/nfs-hosts.sh); it needs root on Debian for x86-64
 #   direct   the Python tests that gcc runs under python -m tessera pass with a direct import

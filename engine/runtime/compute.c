@@ -26,6 +26,7 @@
 #include "engine/runtime/compute.h"
 #include "engine/runtime/planning.h"
 #include "engine/runtime/retries.h"
+#include "engine/storage/computes.h"
 #include "engine/storage/npy/npy_draft.h"
 #include "engine/storage/npy/npy_pairs.h"
 #include "tessera/filling.h"
@@ -204,6 +205,7 @@ tsi_compute_plan(const char *call, enum tsi_purpose purpose, const struct tsi_pl
 void
 tsi_compute_start(struct tess_future *future)
 {
+    tsi_computes_add();
     future->backend = future->session->backend;
     future->backend->submit(future->backend, tsi_future_ref(future));
 }

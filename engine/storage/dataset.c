@@ -5,11 +5,13 @@
 #include "engine/storage/dataset.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/file_name.h"
 #include "engine/base/origin.h"
+#include "engine/storage/backend/file_record.h"
 #include "engine/storage/backend/url.h"
 #include "engine/storage/hdf5/hdf5_catalog.h"
 #include "engine/storage/netcdf/netcdf3.h"
@@ -17,6 +19,7 @@
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/recognize.h"
 #include "engine/storage/table/references.h"
+#include "engine/storage/zarr/zarr_record.h"
 
 #define FILE_SCHEME "file://"
 
@@ -132,6 +135,8 @@ tsi_dataset_open(struct tess_dataset *dataset, const char *location,
     if (status == TESS_OK && !(found->has_given_metadata && tsi_backend_of(found)->is_remote)) {
         status = tsi_recognize(dataset, location, error);
     }
+    dataset->is_unfinished = status == TESS_OK && dataset->path[0] == '/' &&
+                             tsi_file_record_exists(AT_FDCWD, dataset->path);
     if (status == TESS_OK && is_for_rows) {
         status = tsi_dataset_set_server(found, dataset->references != NULL ? "s3://" : location,
                                         TSI_DATASET_SERVER(options), error);
@@ -237,6 +242,12 @@ describe(const struct tess_dataset *dataset, const char *name, bool wants_detail
         }
     }
     tsi_objects_close(&objects);
+    if (dataset->is_unfinished) {
+        (*entry)->unfinished = tsi_arena_printf(&(*entry)->arena,
+                                                TSI_ZARR_RECORD_WARNING
+                                                "the file .%s" TSI_FILE_RECORD_END " beside it",
+                                                dataset->path, strrchr(dataset->path, '/') + 1);
+    }
     (*entry)->is_decoded = dataset->decodes_cf;
     (*entry)->layout.missing_is_error = dataset->missing_is_error;
     if (status == TESS_OK && dataset->decodes_cf) {

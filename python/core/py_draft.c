@@ -64,7 +64,7 @@ dataset_extents(PyObject *module, PyObject *args)
 static PyObject *
 publish_file(PyObject *module, PyObject *args)
 {
-    struct tsi_publication publication = {.directory = AT_FDCWD};
+    struct tsi_publication publication = {.directory = AT_FDCWD, .keeps_record = true};
     struct tsi_error error;
     int is_durable = 0;
     (void)module;

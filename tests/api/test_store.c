@@ -490,3 +490,77 @@ Test(store, lists_of_sizes_make_a_rectilinear_grid_that_an_append_extends)
     tess_dataset_close(dataset);
     end();
 }
+
+// An array whose compute fails, since its file has been removed.
+static tess_array *
+unreadable(void)
+{
+    succeeds(tess_save_npy(noise(4, 10, TESS_F32), at("gone.npy")));
+    tess_array *x = tess_load_npy(session, at("gone.npy"), (tess_chunks){0});
+    cr_assert(tess_array_status(x) == TESS_OK && unlink(at("gone.npy")) == 0);
+    return x;
+}
+
+Test(store, a_refused_write_leaves_nothing_behind)
+{
+    const tess_store_options *refused[] = {
+        STORING(.codecs = "nonsense"),      STORING(.format = 4),
+        STORING(.attributes = "{"),         STORING(.mode = TESS_STORE_REGION),
+        STORING(.mode = TESS_STORE_APPEND),
+    };
+    begin(0);
+    tess_array *x = noise(9, 10, TESS_F32);
+    tess_array *lost = unreadable();
+    tess_netcdf *misnamed = tess_netcdf_new(session);
+    tess_netcdf *failing = tess_netcdf_new(session);
+    (void)tess_netcdf_add(misnamed, "v", x, TESS_NETCDF(.dimensions = "only_one"));
+    succeeds(tess_netcdf_add(failing, "v", lost, NULL));
+
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
+        cr_assert_neq(tess_store(x, at("a/b/c.zarr"), "g/h/v", refused[i]), TESS_OK);
+        cr_assert_neq(tess_store(x, at("c.zip"), "g/h/v", refused[i]), TESS_OK);
+        cr_assert_neq(tess_store(x, at("a/b/c.zip"), "g/h/v", refused[i]), TESS_OK);
+    }
+    cr_assert_neq(tess_store_group(session, at("a/b/c.zarr"), "g/h", refused[2]), TESS_OK);
+    cr_assert_neq(tess_save_npy(x, at("a/b.npy")), TESS_OK);
+    cr_assert_neq(tess_save_npy(lost, at("b.npy")), TESS_OK);
+    cr_assert_neq(tess_netcdf_save(misnamed, at("b.nc")), TESS_OK);
+    cr_assert_neq(tess_netcdf_save(failing, at("b.nc")), TESS_OK);
+
+    cr_assert_eq(rmdir(room), 0);
+    tess_netcdf_free(misnamed);
+    tess_netcdf_free(failing);
+    end();
+}
+
+static bool
+is_unfinished(const char *name)
+{
+    tess_dataset *dataset = NULL;
+    tess_entry *entry = NULL;
+    succeeds(tess_dataset_open(session, at(name), NULL, &dataset));
+    succeeds(tess_dataset_describe(session, dataset, NULL, &entry));
+    const bool is = tess_entry_unfinished(entry) != NULL;
+    tess_entry_free(entry);
+    tess_dataset_close(dataset);
+    return is;
+}
+
+Test(store, a_region_that_has_failed_is_unfinished_until_it_is_written)
+{
+    const tess_store_options *region = STORING(.mode = TESS_STORE_REGION, .start = {2, 0});
+    tess_storing *storing = NULL;
+    begin(0);
+    succeeds(tess_store(noise(9, 10, TESS_F32), at("a"), NULL, NULL));
+    tess_array *lost = unreadable();
+
+    cr_assert_eq(tess_array_status(tess_store_begin(lost, at("a"), NULL, region, &storing)),
+                 TESS_OK);
+    tess_storing_free(storing);
+    cr_assert(!is_unfinished("a"));
+    cr_assert_neq(tess_store(lost, at("a"), NULL, region), TESS_OK);
+    cr_assert(is_unfinished("a"));
+    succeeds(tess_store(noise(4, 10, TESS_F32), at("a"), NULL, region));
+    cr_assert(!is_unfinished("a"));
+    end();
+}

@@ -2,7 +2,8 @@
 //
 // Renaming is atomic and copies nothing, so it is used whenever the new file can stand in for the
 // old one. Otherwise the contents are copied into the old file. All space is claimed before the
-// first old byte is overwritten, so that a full disk leaves the file as it was.
+// first old byte is overwritten, so that a full disk leaves the file as it was. The file has a
+// record (file_record.h) while it has parts of both contents.
 
 #include "engine/storage/backend/publish.h"
 
@@ -21,6 +22,7 @@
 #include "engine/base/number.h"
 #include "engine/base/shared_fs.h"
 #include "engine/storage/backend/disk.h"
+#include "engine/storage/backend/file_record.h"
 #include "engine/storage/backend/inode.h"
 #include "engine/storage/npy/npy_file.h"
 
@@ -102,6 +104,7 @@ overwrite(const struct copy *copy, struct tsi_error *error)
     if (status != TESS_OK) {
         return status;
     }
+    const bool is_recorded = tsi_file_record_put(publication->directory, publication->name);
     status = copy_range(copy, 0, tsi_number_smaller(old_bytes, new_bytes), error);
     if (status == TESS_OK && (ftruncate(copy->to, new_bytes) != 0 ||
                               (publication->is_durable && fsync(copy->to) != 0))) {
@@ -110,6 +113,9 @@ overwrite(const struct copy *copy, struct tsi_error *error)
     if (status != TESS_OK) {
         keep_new_contents(publication, error);
         return status;
+    }
+    if (is_recorded) {
+        tsi_file_record_remove(publication->directory, publication->name);
     }
     // Readers tell versions apart by this time, for which the system uses a coarse clock.
     struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}};
@@ -165,8 +171,8 @@ prepare_renaming(const struct tsi_publication *publication, int fresh, const str
     return true;
 }
 
-tess_status
-tsi_publish(const struct tsi_publication *publication, struct tsi_error *error)
+static tess_status
+replace(const struct tsi_publication *publication, struct tsi_error *error)
 {
     const int directory = publication->directory;
     struct stat info;
@@ -186,6 +192,16 @@ tsi_publish(const struct tsi_publication *publication, struct tsi_error *error)
         tsi_disk_rename(directory, publication->temporary, publication->name, true);
     const tess_status status = is_renamed ? TESS_OK : copy_into_old_file(publication, fresh, error);
     close(fresh);
+    return status;
+}
+
+tess_status
+tsi_publish(const struct tsi_publication *publication, struct tsi_error *error)
+{
+    const tess_status status = replace(publication, error);
+    if (status == TESS_OK && !publication->keeps_record) {
+        tsi_file_record_remove(publication->directory, publication->name);
+    }
     return status;
 }
 

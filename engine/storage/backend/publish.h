@@ -14,7 +14,8 @@ struct tsi_publication {
     int directory; // both names are relative to it
     const char *temporary;
     const char *name;
-    bool is_durable; // wait for the disk if the contents have to be copied
+    bool is_durable;   // wait for the disk if the contents have to be copied
+    bool keeps_record; // of an earlier, unfinished write (file_record.h); otherwise it is removed
 };
 
 // Gives `name` the contents of `temporary`, and removes the latter. An existing file keeps its

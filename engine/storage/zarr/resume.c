@@ -28,9 +28,13 @@
 #include "engine/storage/backend/server_fence.h"
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/backend/tree.h"
+#include "engine/storage/computes.h"
 #include "engine/storage/npy/npy_file.h"
 #include "engine/storage/zarr/receipts.h"
 #include "engine/storage/zarr/storing.h"
+
+// Hundreds of programs may write regions on one server, and must not all read each other's records.
+#define EXAMINED_MAX 16
 
 static bool
 is_on_disk(const struct tess_storing *storing)
@@ -277,9 +281,10 @@ tsi_resume_mark(struct tess_storing *storing, const tess_shape *shape, struct ts
 {
     const struct tsi_objects array = tsi_storing_array(storing);
     struct tsi_zarr_record *record = &storing->resume.record;
-    if (!is_on_disk(storing) || storing->zip[0] != '\0') {
+    if (storing->zip[0] != '\0' || !tsi_objects_can_list(&array)) {
         return TESS_OK;
     }
+    storing->resume.computes = tsi_computes_count();
     *record = (struct tsi_zarr_record){.mode = storing->mode, .shape = *shape, .stored_bytes = -1};
     memcpy(record->start, storing->start, sizeof record->start);
     if (storing->mode != TESS_STORE_REGION) {
@@ -434,22 +439,28 @@ sweep_in_place(const struct tess_storing *storing)
     tsi_vec_fini(&records);
 }
 
-// Removes the records of interrupted writes whose elements this one has all written.
+// Removes the records of interrupted writes whose elements this one has all written. A server
+// cannot tell whether a resumable write is still running.
 static void
 remove_superseded(const struct tess_storing *storing)
 {
     const struct tsi_objects array = tsi_storing_array(storing);
-    tsi_zarr_record_list records = {0};
-    (void)tsi_zarr_record_list_unfinished(&array, &records, NULL);
-    for (size_t i = 0; i < records.count; i++) {
-        const struct tsi_zarr_record *record = &records.items[i];
-        if (record->mode >= TESS_STORE_REGION &&
-            tsi_zarr_record_covers(&storing->resume.record, record)) {
-            (void)(record->is_resumable ? remove_interrupted
-                                        : tsi_zarr_record_remove)(&array, record, NULL);
+    struct tsi_arena arena = {0};
+    struct tsi_names names = {.arena = &arena};
+    (void)tsi_zarr_record_names(&array, TSI_ZARR_RECORD_UNFINISHED, &names, NULL);
+    for (size_t i = 0; i < names.list.count && (is_on_disk(storing) || i < EXAMINED_MAX); i++) {
+        char key[TSI_PATH_MAX];
+        struct tsi_zarr_record record = {0};
+        if (tsi_disk_join(key, TSI_ZARR_RECORD_UNFINISHED, names.list.items[i], NULL) == TESS_OK &&
+            tsi_zarr_record_get(&array, key, &record, NULL) == TESS_OK && record.id != 0 &&
+            record.mode >= TESS_STORE_REGION && (is_on_disk(storing) || !record.is_resumable) &&
+            tsi_zarr_record_covers(&storing->resume.record, &record)) {
+            (void)(record.is_resumable ? remove_interrupted
+                                       : tsi_zarr_record_remove)(&array, &record, NULL);
         }
     }
-    tsi_vec_fini(&records);
+    tsi_vec_fini(&names.list);
+    tsi_arena_fini(&arena);
 }
 
 static tess_status
@@ -486,8 +497,13 @@ tsi_resume_end(struct tess_storing *storing, struct tsi_error *error)
         (void)tsi_survey_remove(&array, TSI_ZARR_RECORD_FINISHED, NULL);
         (void)tsi_survey_remove(&array, TSI_ZARR_RECORD_UNFINISHED, NULL);
     }
-    if (status == TESS_OK && storing->mode >= TESS_STORE_REGION && is_on_disk(storing) &&
+    if (status == TESS_OK &&
+        (is_on_disk(storing) ? storing->mode >= TESS_STORE_REGION
+                             : storing->mode == TESS_STORE_REGION) &&
         resume->stage != TSI_RESUME_FINISHED) {
+        if (resume->record.id != 0 && !resume->record.is_resumable) {
+            (void)tsi_zarr_record_remove(&array, &resume->record, NULL);
+        }
         remove_superseded(storing);
     }
     resume->has_ended = status == TESS_OK;
@@ -500,7 +516,9 @@ tsi_resume_release(struct tess_storing *storing)
 {
     const struct tsi_objects array = tsi_storing_array(storing);
     struct tsi_resume *resume = &storing->resume;
-    if (resume->record.id != 0 && !resume->record.is_resumable && !resume->has_ended) {
+    // Without a compute, no task can have changed the region.
+    if (resume->record.id != 0 && !resume->record.is_resumable && !resume->has_ended &&
+        resume->computes == tsi_computes_count()) {
         (void)tsi_zarr_record_remove(&array, &resume->record, NULL);
     }
     if (resume->key[0] != '\0' && resume->record.is_resumable && !resume->has_ended) {

@@ -23,8 +23,9 @@ struct tsi_resume {
     enum tsi_resume_stage stage;
     bool is_outdated; // an earlier run has finished, but its result has been changed since
     bool has_ended;
-    int64_t begun_ns; // on a disk, by the clock of its files
-    uint64_t run;     // on a server, tells this run from others of the same write
+    int64_t begun_ns;  // on a disk, by the clock of its files
+    uint64_t run;      // on a server, tells this run from others of the same write
+    uint64_t computes; // that the process had started when a region was recorded
     char key[TSI_ZARR_RECORD_KEY_MAX];
     struct tsi_file_lock lock; // on a disk, of the record
 };
@@ -59,8 +60,7 @@ tess_status tsi_resume_start(struct tess_storing *storing, struct tsi_error *err
 // Fails with TESS_EIO if a newer run has taken over, which is possible only on a server.
 tess_status tsi_resume_check_owner(const struct tess_storing *storing, struct tsi_error *error);
 
-// Instead of finding and starting: records a region that is not resumable, until it is committed or
-// freed.
+// Instead of finding and starting: records a region that is not resumable.
 tess_status tsi_resume_mark(struct tess_storing *storing, const tess_shape *shape,
                             struct tsi_error *error);
 
@@ -82,7 +82,8 @@ tess_status tsi_resume_put_finished(const struct tess_storing *storing, const ch
 // The last step of any commit: removes what this write and those that it supersedes have left.
 tess_status tsi_resume_end(struct tess_storing *storing, struct tsi_error *error);
 
-// Releases the record. Only that of a resumable write stays.
+// Releases the record. It stays if the write is resumable, or may have changed a part of its
+// region.
 void tsi_resume_release(struct tess_storing *storing);
 
 #endif

@@ -90,6 +90,24 @@ climb_to_root(struct tess_storing *storing, struct tsi_error *error)
     return status;
 }
 
+// Counts the directories that are missing at the end of the path of the array or group.
+static int
+count_missing(const struct tess_storing *storing)
+{
+    char path[TSI_PATH_MAX];
+    struct stat info;
+    int count = 0;
+    char *slash = tsi_disk_join(path, storing->root, storing->name, NULL) == TESS_OK
+                      ? strrchr(path, '/')
+                      : NULL;
+    for (; slash != NULL && tsi_shared_fs_stat(AT_FDCWD, path, &info, AT_SYMLINK_NOFOLLOW) != 0;
+         slash = strrchr(path, '/')) {
+        *slash = '\0';
+        count++;
+    }
+    return count;
+}
+
 static tess_status
 open_on_disk(struct tess_storing *storing, bool makes, struct tsi_error *error)
 {
@@ -103,7 +121,7 @@ open_on_disk(struct tess_storing *storing, bool makes, struct tsi_error *error)
         return tsi_error_set(error, TESS_EIO, "%s is not a directory", storing->root);
     }
     const tess_status status = climb_to_root(storing, error);
-    storing->has_made_root = makes && stat(storing->root, &info) != 0;
+    storing->made_count = makes ? count_missing(storing) : 0;
     return status == TESS_OK && makes
                ? tsi_disk_make(storing->root, storing->location.is_durable, error)
                : status;
@@ -162,7 +180,6 @@ check_directory(struct tess_storing *storing, struct tsi_error *error)
     struct stat info;
     tess_status status = tsi_disk_join(path, storing->root, storing->name, error);
     if (status == TESS_OK && tsi_shared_fs_stat(AT_FDCWD, path, &info, AT_SYMLINK_NOFOLLOW) != 0) {
-        storing->has_made_path = true;
         status = tsi_disk_make(path, storing->location.is_durable, error);
     }
     if (status != TESS_OK) {

@@ -24,8 +24,7 @@ struct tess_storing {
     struct tsi_disk_file fenced; // the directory that has the fence
     tess_shape written;          // the shape of what tasks write
     bool keeps_scratch;          // on a server, `fresh` is the only complete array
-    bool has_made_root;
-    bool has_made_path;
+    int made_count; // of the directories that were made for the write, from that of `name` upwards
     pid_t pid;
     tess_store_mode mode;
     struct tsi_zarr_node old;

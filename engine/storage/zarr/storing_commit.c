@@ -282,7 +282,7 @@ replace_zip(struct tess_storing *storing, const char *packed, struct tsi_error *
     }
     if (status == TESS_OK && exists) {
         const struct tsi_publication publication = {AT_FDCWD, packed, storing->zip,
-                                                    storing->location.is_durable};
+                                                    storing->location.is_durable, false};
         status = tsi_publish(&publication, error);
     } else if (status == TESS_OK && !tsi_disk_rename(AT_FDCWD, packed, storing->zip, false)) {
         status = errno == EEXIST ? TESS_RUNNING : tsi_npy_file_failed(error, "write", storing->zip);
@@ -331,6 +331,18 @@ tsi_storing_commit(struct tess_storing *storing, struct tsi_error *error)
 
 // Directories that were made for the write go only if nothing is in them.
 static void
+remove_made(const struct tess_storing *storing)
+{
+    char path[TSI_PATH_MAX];
+    if (tsi_disk_join(path, storing->root, storing->name, NULL) != TESS_OK) {
+        return;
+    }
+    for (int i = 0; i < storing->made_count && (rmdir(path) == 0 || errno != ENOTEMPTY); i++) {
+        *strrchr(path, '/') = '\0';
+    }
+}
+
+static void
 tidy_up(struct tess_storing *storing)
 {
     const bool is_resumable = storing->resume.expression != 0;
@@ -353,14 +365,10 @@ tidy_up(struct tess_storing *storing)
     if (storing->scratch[0] != '\0' && !is_resumable) {
         tsi_tree_remove(storing->scratch);
     }
-    if (storing->has_made_path) {
-        (void)rmdir(storing->path);
-    }
     if (storing->zip[0] != '\0') {
         tsi_tree_remove(storing->root);
-    } else if (storing->has_made_root) {
-        (void)rmdir(storing->root);
     }
+    remove_made(storing);
 }
 
 void

@@ -136,6 +136,13 @@ tsi_zarr_record_put(const struct tsi_objects *array, const char *key,
     return status == TESS_RUNNING ? TESS_OK : status;
 }
 
+static bool
+is_record(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    return dot != NULL && strcmp(dot, SUFFIX) == 0;
+}
+
 tess_status
 tsi_zarr_record_names(const struct tsi_objects *array, const char *folder, struct tsi_names *names,
                       struct tsi_error *error)
@@ -152,8 +159,7 @@ tsi_zarr_record_names(const struct tsi_objects *array, const char *folder, struc
     }
     size_t kept = first;
     for (size_t i = first; i < names->list.count; i++) {
-        const char *dot = strrchr(names->list.items[i], '.');
-        if (dot != NULL && strcmp(dot, SUFFIX) == 0) {
+        if (is_record(names->list.items[i])) {
             names->list.items[kept++] = names->list.items[i];
         }
     }
@@ -244,6 +250,45 @@ tsi_zarr_record_covers(const struct tsi_zarr_record *outer, const struct tsi_zar
     return does;
 }
 
+// Whether the record of a dataset at `path` is about the variable `name`, or does not say.
+static bool
+concerns(const char *path, const char *name)
+{
+    json_error_t error;
+    json_t *record = json_load_file(path, 0, &error);
+    const json_t *variables = json_object_get(record, "variables");
+    const bool does =
+        strcmp(tsi_json_text(record, "mode"), "dataset") == 0 &&
+        (json_object_size(variables) == 0 || json_object_get(variables, name) != NULL);
+    json_decref(record);
+    return does;
+}
+
+// Cuts `path` off before its last name, and returns whether a record of that group is about it.
+static bool
+is_unfinished_variable(char *path, struct tsi_arena *arena)
+{
+    char folder[TSI_PATH_MAX];
+    char *slash = strrchr(path, '/');
+    if (slash == NULL) {
+        return false;
+    }
+    *slash = '\0';
+    struct tsi_names names = {.arena = arena};
+    const bool is_listed =
+        tsi_disk_join(folder, path, TSI_ZARR_RECORD_UNFINISHED, NULL) == TESS_OK &&
+        access(folder, F_OK) == 0 && tsi_disk_list(folder, &names, NULL) == TESS_OK;
+    bool is = false;
+    for (size_t i = 0; is_listed && i < names.list.count && !is; i++) {
+        char record[TSI_PATH_MAX];
+        is = is_record(names.list.items[i]) &&
+             tsi_disk_join(record, folder, names.list.items[i], NULL) == TESS_OK &&
+             concerns(record, slash + 1);
+    }
+    tsi_vec_fini(&names.list);
+    return is;
+}
+
 const char *
 tsi_zarr_record_warning(const struct tsi_objects *objects, const char *name,
                         struct tsi_arena *arena)
@@ -262,12 +307,10 @@ tsi_zarr_record_warning(const struct tsi_objects *objects, const char *name,
         tsi_zarr_record_names(&node, TSI_ZARR_RECORD_UNFINISHED, &names, NULL) == TESS_OK;
     const bool has_some = is_listed && names.list.count > 0;
     tsi_vec_fini(&names.list);
-    if (!has_some || tsi_survey_path(&node, "", path, NULL) != TESS_OK) {
+    if (tsi_survey_path(&node, "", path, NULL) != TESS_OK ||
+        !(has_some || (backend->has_files && is_unfinished_variable(path, arena)))) {
         return NULL;
     }
-    return tsi_arena_printf(
-        arena,
-        "%s has an unfinished write, which was interrupted or is still "
-        "running, so it may lack data; see its folder " TSI_ZARR_RECORD_UNFINISHED,
-        path);
+    return tsi_arena_printf(arena, TSI_ZARR_RECORD_WARNING "its folder " TSI_ZARR_RECORD_UNFINISHED,
+                            path);
 }

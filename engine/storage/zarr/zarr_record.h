@@ -20,6 +20,10 @@
 #define TSI_ZARR_RECORD_FINISHED TSI_ZARR_RECORD_PREFIX "finished"
 #define TSI_ZARR_RECORD_READS TSI_ZARR_RECORD_PREFIX "reads"
 #define TSI_ZARR_RECORD_KEY_MAX 64
+// The beginning of a format for printf, which takes the location.
+#define TSI_ZARR_RECORD_WARNING                                                                    \
+    "%s has an unfinished write, which was interrupted or is still running, so it may lack data; " \
+    "see "
 
 struct tsi_zarr_record {
     uint64_t id; // the fingerprint of a resumable write, or else a random number; never 0
@@ -68,7 +72,8 @@ bool tsi_zarr_record_covers(const struct tsi_zarr_record *outer,
                             const struct tsi_zarr_record *inner);
 
 // Returns a sentence for the user if the array or group `name` has an unfinished write, and
-// otherwise NULL. A store that cannot be listed has none.
+// otherwise NULL. A store that cannot be listed has none. On a disk, the write of a dataset
+// counts for its variables too.
 const char *tsi_zarr_record_warning(const struct tsi_objects *objects, const char *name,
                                     struct tsi_arena *arena);
 

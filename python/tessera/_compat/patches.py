@@ -26,7 +26,6 @@ MODULES = {
         "xarray.patches",
         "xarray.writers.patches",
         "xarray.patches_objects",
-        "xarray.resuming",
     ),
     "rioxarray": ("xarray.patches_rasters",),
     "flox": ("flox.patches",),

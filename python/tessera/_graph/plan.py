@@ -35,7 +35,7 @@ from tessera._graph.scheduling import (
 )
 from tessera._graph.sources import Sources, reader_lines
 from tessera._graph.task_graph import sending_to
-from tessera._graph.writes import Write
+from tessera._graph.writes import Write, committed
 from tessera._runtime import accesses, background, memory, read_logs, sessions, settings
 from tessera._runtime import progress as _progress
 from tessera._serialize import pickling
@@ -339,4 +339,4 @@ def run_plan(
             for write in staged:
                 step(write, write.begin_staged, list(islice(made, len(write.sources))))
             elements(list(made)[len(writers) :], how, sinks=sinks)
-        return blocks, held, [step(write, write.commit) for write in writes]
+        return blocks, held, [step(write, committed, write) for write in writes]

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import abc
 import contextlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from tessera._graph.annotations import annotated_retries
@@ -14,6 +14,41 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.retries import Retries
 from tessera._graph.sources import Sources
 from tessera._runtime import sessions
+
+
+class Transaction(abc.ABC):
+    """What the target of a deferred write needs around each compute that performs the write."""
+
+    _is_attempted = False
+
+    @abc.abstractmethod
+    def begin(self) -> None:
+        """Record that the target is incomplete. No task of the compute has run yet."""
+
+    def commit(self) -> None:  # noqa: B027
+        """End the attempt after its write was committed."""
+
+    def abort(self) -> None:  # noqa: B027
+        """End an attempt that has failed."""
+
+    @contextlib.contextmanager
+    def attempt(self) -> Iterator[None]:
+        """Return a context for a compute. Several of its writes may have the same transaction."""
+        if not self._is_attempted:
+            self.begin()
+            self._is_attempted = True
+        try:
+            yield
+        except BaseException:
+            self.end(self.abort)
+            raise
+        self.end(self.commit)
+
+    def end(self, step: Callable[[], None]) -> None:
+        """Take the last step of the attempt, unless that has ended."""
+        if self._is_attempted:
+            self._is_attempted = False
+            step()
 
 
 class Write(abc.ABC):
@@ -27,6 +62,8 @@ class Write(abc.ABC):
 
     retries: Retries = None  # of the annotation under which it was deferred
 
+    transaction: Transaction | None = None
+
     @property
     @abc.abstractmethod
     def sources(self) -> Sequence[Any]:
@@ -34,7 +71,7 @@ class Write(abc.ABC):
 
     def surrounding_tasks(self) -> contextlib.AbstractContextManager[None]:
         """Return a context for the whole compute, some of whose tasks may run before `begin`."""
-        return contextlib.nullcontext()
+        return contextlib.nullcontext() if self.transaction is None else self.transaction.attempt()
 
     @abc.abstractmethod
     def begin(self) -> Sequence[Any]:
@@ -97,3 +134,17 @@ def deferred(write: Write, *targets: Any) -> Delayed:
     if (retries := annotated_retries()) is not None:
         write.retries = retries
     return Delayed(perform, write, *targets)
+
+
+def carrying(later: Delayed, transaction: Transaction) -> Delayed:
+    """Make a result of `deferred` a part of a transaction, and return it."""
+    later._call[1][0].snapshot.transaction = transaction
+    return later
+
+
+def committed(write: Write) -> Any:
+    """Commit a write and its transaction, which later tasks of the compute may rely on."""
+    made = write.commit()
+    if write.transaction is not None:
+        write.transaction.end(write.transaction.commit)
+    return made

@@ -2,6 +2,9 @@
 """The gate `files` of scripts/check.sh. TESSERA_SEEDS=FIRST:STOP selects the programs of each kind."""
 
 import os
+import pathlib
+import subprocess
+import sys
 
 import pytest
 
@@ -23,3 +26,11 @@ def test_programs_give_the_results_of_dask(seeds, expected, options, tmp_path):
     assert_same(expected, record(tmp_path, [seeds, *options], with_tessera=True))
     if seeds.startswith("zarr"):
         assert_same(expected, record(tmp_path, [seeds, *options, "--resume"], with_tessera=True))
+
+
+@pytest.mark.parametrize(
+    "options", [["--kills", "1"], ["--client", "--failures", "3"]], ids=["embedded", "client"]
+)
+def test_an_interrupted_write_leaves_the_old_data_or_a_warning(options):
+    command = [sys.executable, "-m", "tessera", "-m", "differential.faults", "0:999", *options]
+    subprocess.run(command, cwd=pathlib.Path(__file__).parents[1], check=True, timeout=3000)

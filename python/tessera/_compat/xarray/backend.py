@@ -17,10 +17,10 @@ from xarray.backends import BackendArray
 from xarray.core import indexing
 
 import tessera.array as da
-from tessera._compat.xarray.guard import watch
 from tessera._compat.xarray.internals import layers
 from tessera._compat.xarray.readers import stored_array
 from tessera._compat.xarray.unchanged import check_entry
+from tessera._compat.xarray.writers.sources import watch
 from tessera._runtime.sessions import current, is_embedded
 from tessera._serialize import pickling
 from tessera._util import moved

@@ -20,12 +20,11 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
-from tessera._compat.xarray.incomplete import Incomplete
 from tessera._compat.xarray.internals.engines import FileVariable, close_store, file_variable
 from tessera._compat.xarray.internals.managers import is_shared
-from tessera._compat.xarray.saving import deferred_files
-from tessera._compat.xarray.writers.postponed import OPEN_FILES_MAX, takes_lazy
+from tessera._compat.xarray.writers.dataset_write import current
 from tessera._graph.collections import has_grid, is_expression
+from tessera._graph.delayed import Delayed
 from tessera._graph.layout.parts import in_parts
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources
@@ -41,13 +40,17 @@ from tessera.array._ops.io import store as objects
 from tessera.array._ops.io.destination import FETCH_BYTES, Destination
 
 OPTIONS = {"compute", "flush", "lock", "regions"}  # those that xarray passes
+OPEN_FILES_MAX = 128  # as in xarray's cache, which serves any further files of a compute
 
-_open_writes: weakref.WeakSet[_FileWrite] = weakref.WeakSet()
+Filler = Callable[[], contextlib.AbstractContextManager[None]]
+
+_open_writes: weakref.WeakSet[FileWrite] = weakref.WeakSet()
 
 
-class _FileWrite(objects.ObjectWrite):
+class FileWrite(objects.ObjectWrite):
     """A write of whole variables of one file. `variables` is empty if the targets are not known."""
 
+    fillers: Sequence[Filler] = ()  # of a deferred write: each provides the draft of a file
     _filling: object = None
     _rest: Sequence[tuple[Destination, list[Any]]] = ()  # for xarray's engine, with their elements
     _transactions: contextlib.ExitStack | None = None
@@ -60,13 +63,14 @@ class _FileWrite(objects.ObjectWrite):
         regions: Sequence[Any],
     ) -> None:
         super().__init__([x.copy() for x in arrays], regions, lock)
-        self._variables = variables
+        self.variables = variables
         self._suited = [_suits_engine(x, one) for x, one in zip(arrays, variables, strict=False)]
         rest = (x for x, is_suited in zip(arrays, self._suited, strict=False) if not is_suited)
         self.suits_engine = any(self._suited) and sum(x.nbytes for x in rest) <= FETCH_BYTES
-        files = deferred_files.get({})
-        paths = {one.opened.path for one in variables if one.opened} or files.keys()
-        self._deferred = [Incomplete(files[path], variables) for path in paths if path in files]
+        self.path = variables[0].opened.path if variables and variables[0].opened else None
+
+    def deferred_to(self, targets: Sequence[Any]) -> Delayed:
+        return deferred(self, *(Captured(target, by_reference=True) for target in targets))
 
     def with_arrays(self, change: Callable[[Any], Any]) -> objects.ObjectWrite:
         """The engine needs the dtype of the variable, so wider floats are rounded here."""
@@ -82,14 +86,14 @@ class _FileWrite(objects.ObjectWrite):
     def _hand_over(self, read: Sources) -> None:
         require(self.suits_engine, "it has large variables that the engine does not write")
         require(not self._is_read(read), "the compute reads a variable that it writes")
-        opened = self._variables[0].opened
+        opened = self.variables[0].opened
         require(opened is not None, "the target is not a local path")
         assert opened is not None
         require(len(_open_writes) < OPEN_FILES_MAX, f"{OPEN_FILES_MAX} files are being written")
         require(not is_shared(opened), "another dataset or write refers to the file")
-        close_store(self._variables[0].store)  # xarray opens it again if it is needed
+        close_store(self.variables[0].store)  # xarray opens it again if it is needed
         session = sessions.current()
-        rows = list(zip(self._variables, self.destinations, self._suited, strict=True))
+        rows = list(zip(self.variables, self.destinations, self._suited, strict=True))
         try:
             with engine_may_refuse():  # xarray's engine either can do more, or fails too
                 self._filling = _core.filling_open(session, os.fsencode(opened.path))
@@ -136,9 +140,8 @@ class _FileWrite(objects.ObjectWrite):
 
     def needs_staging(self, read: Sources) -> bool:
         self._transactions = contextlib.ExitStack()
-        for incomplete in self._deferred:
-            self._transactions.enter_context(incomplete.file.transaction())
-            incomplete.restore()
+        for filler in self.fillers:
+            self._transactions.enter_context(filler())
         if any(self._suited):
             FastPath.WRITE_NETCDF.choose(self._hand_over, read)
         return not self.streams and super().needs_staging(read)
@@ -150,8 +153,8 @@ class _FileWrite(objects.ObjectWrite):
         if self.streams:
             _core.filling_commit(sessions.current(), self._filling)
             self._write_rest()
-        if self._deferred and self._variables:
-            close_store(self._variables[0].store)
+        if self.fillers and self.variables:
+            close_store(self.variables[0].store)
         if self._transactions is not None:
             self._transactions.close()
 
@@ -186,24 +189,29 @@ def _whole_variables(targets: Any, regions: Any) -> list[FileVariable]:
     return variables if is_one_file and all(region is None for region in regions) else []
 
 
-@functools.wraps(objects.store, assigned=("__doc__",))
-def store(sources: Any, targets: Any, *args: Any, **options: Any) -> Any:
-    """`store` for xarray's writers, which pass the variables of one file or store at a time."""
-    if args or not isinstance(sources, (list, tuple)) or any(is_unknown(x.shape) for x in sources):
-        return objects.store(sources, targets, *args, **options)
+def file_write(
+    sources: Any, targets: Any, options: dict[str, Any], has_drafts: bool = False
+) -> FileWrite | None:
+    """Return the write for the arguments of `store`, or None if it is an ordinary one."""
+    if not isinstance(sources, (list, tuple)) or any(is_unknown(x.shape) for x in sources):
+        return None
     regions = options.get("regions") or [None] * len(sources)
     variables = _whole_variables(targets, regions)
-    if not deferred_files.get(None) and not (variables and options.keys() <= OPTIONS):
-        return objects.store(sources, targets, **options)
+    if not has_drafts and not (variables and options.keys() <= OPTIONS):
+        return None
     warn_unknown("to_netcdf", options, tuple(OPTIONS))
     for variable in variables:
         variable.use_stored_names()
     arrays = [without_undeclared_mask(in_parts(x)) for x in sources]
-    write = _FileWrite(arrays, variables, options.get("lock", True), regions)
-    later = deferred(write, *(Captured(target, by_reference=True) for target in targets))
-    if not options.get("compute", True):
-        return later
-    opened = variables[0].opened if variables else None
-    if opened is not None and takes_lazy(opened.path, later, write.suits_engine):
-        return None
-    return later.compute()
+    return FileWrite(arrays, variables, options.get("lock", True), regions)
+
+
+@functools.wraps(objects.store, assigned=("__doc__",))
+def store(sources: Any, targets: Any, *args: Any, **options: Any) -> Any:
+    """`store` for xarray's writers, which pass the variables of one file or store at a time."""
+    if not args and (dataset_write := current.get()) is not None:
+        return dataset_write.store(sources, targets, **options)
+    if args or (write := file_write(sources, targets, options)) is None:
+        return objects.store(sources, targets, *args, **options)
+    later = write.deferred_to(targets)
+    return later.compute() if options.get("compute", True) else later

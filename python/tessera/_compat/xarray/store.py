@@ -21,7 +21,7 @@ from xarray.core import indexing
 
 from tessera._compat.xarray import peers
 from tessera._compat.xarray.backend import QUIET_BYTES, _Stored
-from tessera._compat.xarray.guard import watch
+from tessera._compat.xarray.writers.sources import watch
 from tessera._util import shared_files
 from tessera._util.warnings import warn
 from tessera.array._ops.io.entry import Entry, NativeDataset, is_lacking

@@ -233,7 +233,7 @@ def test_a_worker_that_lacks_the_marker_does_not_write(client, monkeypatch):
     monkeypatch.setattr(Destination, "begin_in_python", lambda d, m: (m.remove(), begin(d, m)))
     with pytest.raises(OSError, match="does not reach the client's store"):
         da.from_array(WORDS, 3).store(target)
-    assert os.listdir("a") == ["zarr.json"]
+    assert sorted(os.listdir("a")) == [".tessera-unfinished", "zarr.json"]
 
 
 @pytest.mark.parametrize("make", [threading.Lock, Lock, lambda: True])

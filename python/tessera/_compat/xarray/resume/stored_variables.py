@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Any
 
-from tessera._compat.xarray.resume.records import FINISHED, UNFINISHED, Facts, Objects, Record
 from tessera._serialize.identity import digest
+from tessera.array._ops.io.records import FINISHED, UNFINISHED, Facts, Objects, Record
 
 DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
 GROUP_DOCUMENTS = ("zarr.json", ".zattrs", ".zmetadata")

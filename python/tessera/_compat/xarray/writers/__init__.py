@@ -1,2 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What Tessera does around xarray's `to_netcdf`, `to_zarr` and `save_mfdataset`."""
+"""The transactions around xarray's `to_netcdf`, `to_zarr` and `save_mfdataset`.
+
+Start with dataset_write.py.
+"""

@@ -7,24 +7,30 @@ import functools
 import importlib
 import inspect
 import types
+from collections.abc import Collection
 from typing import Any
 
 import xarray
+from xarray.namedarray.pycompat import is_chunked_array
 
 from tessera._compat.patches import Function, with_module, wraps
 from tessera._compat.releases import has, internal
-from tessera._compat.xarray.chunking.stores import with_storable_chunks
-from tessera._compat.xarray.guard import check_target, check_targets
 from tessera._compat.xarray.internals.engines import close_store
-from tessera._compat.xarray.internals.managers import closing_once, note_manager, note_open_files
-from tessera._compat.xarray.overwrite import overwrite
-from tessera._compat.xarray.saving import drafted
-from tessera._compat.xarray.writers import postponed
-from tessera._compat.xarray.writers.appending import rolling_back
+from tessera._compat.xarray.internals.managers import (
+    closing_once,
+    note_manager,
+    note_open_files,
+    opened_by,
+)
+from tessera._compat.xarray.writers.dataset_write import current
+from tessera._compat.xarray.writers.netcdf_write import NetcdfDatasetWrite
+from tessera._compat.xarray.writers.zarr_folders import Folder
+from tessera._compat.xarray.writers.zarr_write import ZarrDatasetWrite
 from tessera._graph.collections import lazy_variables
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
-from tessera._util import policy
+from tessera.array._ops.io.records import objects_in
+from tessera.array._ops.io.unfinished import UnfinishedFile, report_group
 
 module_available = internal("xarray.namedarray.utils:module_available")
 
@@ -74,26 +80,63 @@ CLOSES_APART = has(f"{WRITERS}:delayed_close_after_writes")  # or else each writ
     reads=("mode", "group", "compute"),
 )
 def _write(usual: Function, /, *args: Any, **keywords: Any) -> Any:
-    """xarray empties its target before it reads the first variable."""
     given = inspect.signature(usual).bind(*args, **keywords).arguments
-    check_target(usual.__name__, given)
-    if usual.__name__.endswith("to_zarr"):
-        args = (with_storable_chunks(args[0], given), *args[1:])
-    replaces_store = usual.__name__.endswith("to_zarr") and given.get("mode") == "w"
+    is_zarr, outer = usual.__name__.endswith("to_zarr"), _zarr_write()
     if not CLOSES_APART and not given.get("compute", True) and _may_defer(args[0]):
         usual = _deferring(usual)
-    if replaces_store and lazy_variables(args[0]):
-        return overwrite(usual, *args, **keywords)
-    if given.get("append_dim") is not None and lazy_variables(args[0]):
-        with rolling_back():
-            return usual(*args, **keywords)
-    for name in given.keys() & {"path_or_file", "filepath"}:
-        with (
-            drafted(args[:1], [given[name]], [given.get("group")], given) as (target,),
-            postponed.writing(given),
-        ):
-            return usual(**given | {name: target})
-    return usual(*args, **keywords)
+    # `save_mfdataset` makes such a call for each file, and older releases for each node of a tree.
+    if given.get("multifile") or (is_zarr and outer is not None and outer.resumable is not None):
+        return usual(*args, **keywords)
+    if not is_zarr and given.keys().isdisjoint(("path_or_file", "filepath")):
+        given = {"dataset": args[0], "path_or_file": None} | given
+    return (ZarrDatasetWrite if is_zarr else NetcdfDatasetWrite)(given).run(usual, given)
+
+
+def _zarr_write() -> ZarrDatasetWrite | None:
+    return write if isinstance(write := current.get(), ZarrDatasetWrite) else None
+
+
+@wraps("xarray.backends.zarr:_get_open_params", reads=("store", "mode", "group"))
+def _open_group(usual: Function, /, *args: Any, **keywords: Any) -> Any:
+    options = inspect.signature(usual).bind(*args, **keywords).arguments
+    if (write := _zarr_write()) is not None and options["mode"] != "r":
+        return write.open_group(usual, options)
+    try:
+        return usual(*args, **keywords)
+    except (FileNotFoundError, KeyError, ValueError):  # a killed write may have left no group
+        if (folder := Folder.of(options)) is not None:
+            report_group(folder.objects)
+        raise
+
+
+@wraps("xarray.backends:ZarrStore.__init__")
+def _warn_of_group(usual: Function, /, store: Any, *args: Any, **keywords: Any) -> None:
+    usual(store, *args, **keywords)
+    if (objects := objects_in(store.zarr_group.store, store.zarr_group.path)) is not None:
+        report_group(objects)
+
+
+@wraps("xarray.backends:ZarrStore.store")
+def _define(usual: Function, /, store: Any, variables: Any, *args: Any, **keywords: Any) -> Any:
+    if (write := _zarr_write()) is not None:
+        write.define(store, variables)
+    return usual(store, variables, *args, **keywords)
+
+
+@wraps("xarray.backends.common:ArrayWriter.add")
+def _add(usual: Function, /, writer: Any, source: Any, target: Any, region: Any = None) -> None:
+    write = None if is_chunked_array(source) else current.get()
+    if write is None or not write.takes_loaded(source, target, region):
+        usual(writer, source, target, region)
+
+
+@wraps("xarray.backends.common:ArrayWriter.sync", reads=("compute",))
+def _fill(usual: Function, /, writer: Any, *args: Any, **keywords: Any) -> Any:
+    sync = functools.partial(usual, writer, *args, **keywords)
+    if (write := _zarr_write()) is None:
+        return sync()
+    options = inspect.signature(usual).bind(writer, *args, **keywords).arguments
+    return write.fill(writer, sync, options.get("chunkmanager_store_kwargs") or {})
 
 
 @wraps("xarray.backends:CachingFileManager.__init__", reads=("manager_id",))
@@ -101,6 +144,9 @@ def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) ->
     """xarray does not remember which file it opened, only the path."""
     usual(manager, *args, **keywords)
     note_manager(manager, is_copy=keywords.get("manager_id") is not None)
+    is_reader = keywords.get("manager_id") is None and keywords.get("mode") in ("r", "r+", "a")
+    if is_reader and (opened := opened_by(manager)) is not None:
+        UnfinishedFile(opened.path).report()
 
 
 @wraps("xarray.backends:CachingFileManager.close")
@@ -119,26 +165,12 @@ def _may_defer(*datasets: Any) -> bool:
 
 @wraps("xarray:save_mfdataset", everywhere=True, reads=("paths", "mode", "groups", "compute"))
 def _save_files(usual: Function, /, datasets: Any, *args: Any, **keywords: Any) -> Any:
-    """One dataset may be saved over the source of another, and `compute=False` needs Dask."""
-    call = inspect.signature(usual).bind(datasets, *args, **keywords)
-    given = call.arguments
-    check_targets(datasets, given["paths"], given.get("mode", "w"))
+    given = inspect.signature(usual).bind(datasets, *args, **keywords).arguments
+    more, lists = given.pop("kwargs", {}), [datasets, given["paths"]]
+    lists += [] if given.get("groups") is None else [given["groups"]]
+    are_lists = all(isinstance(x, Collection) for x in lists) and len(set(map(len, lists))) == 1
+    if not are_lists or not all(isinstance(one, xarray.Dataset) for one in datasets):
+        return usual(datasets, *args, **keywords)  # which raises
     if not given.get("compute", True) and _may_defer(*datasets):
         usual = _deferring(usual)
-    groups = [None] * len(datasets) if given.get("groups") is None else given["groups"]
-    are_datasets = all(isinstance(one, xarray.Dataset) for one in datasets)
-    if not are_datasets or not len(datasets) == len(given["paths"]) == len(groups):
-        return usual(*call.args, **call.kwargs)  # which raises
-    with (
-        drafted(list(datasets), list(given["paths"]), groups, given) as paths,
-        postponed.writing(given, together=paths),
-    ):
-        given["paths"] = paths
-        return usual(*call.args, **call.kwargs)
-
-
-@wraps("xarray.backends.common:ArrayWriter.add", when=policy.passes_for_dask)
-def _add(usual: Function, /, writer: Any, source: Any, target: Any, region: Any = None) -> None:
-    """The netCDF library would compress a variable in memory on one thread."""
-    if region or not postponed.takes_loaded(source, target):
-        usual(writer, source, target, region)
+    return NetcdfDatasetWrite(given).run(usual, given | more)

@@ -12,9 +12,11 @@ from typing import TYPE_CHECKING, Any
 
 from tessera import _core
 from tessera._graph.sources import Sources
+from tessera._util import scoped
 from tessera._util.warnings import warn
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.store import store
+from tessera.array._ops.io.unfinished import UnfinishedFile, is_writing
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -71,9 +73,12 @@ def _begin_draft(
 
     if (draft := drafts.draft_of(filename, sum(x.nbytes for x in arrays.values()))) is None:
         return None
-    writing = draft.writing(keeps_contents=True, changes=list(map(os.fsdecode, arrays)))
+    names = list(map(os.fsdecode, arrays))
+    writing = draft.writing(keeps_contents=True, changes=names)
     read = Sources(list(arrays.values()))
-    return drafts.begin(stack, writing, lambda: read.may_include_path(draft.path))
+    if name := drafts.begin(stack, writing, lambda: read.may_include_path(draft.path)):
+        draft.observe(UnfinishedFile(draft.path).observer(names))
+    return name
 
 
 def _needs_staging(h5py: Any, filename: Any, arrays: Mapping[str, Array]) -> bool:
@@ -144,7 +149,7 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
     h5py = importlib.import_module("h5py")
     if isinstance(filename, (str, bytes, os.PathLike)):
         filename = os.path.expanduser(filename)
-    with contextlib.ExitStack() as stack:
+    with scoped.variable(is_writing, True), contextlib.ExitStack() as stack:
         staged = None
         if (draft := _begin_draft(stack, filename, arrays)) is not None:
             filename = draft
@@ -152,6 +157,9 @@ def to_hdf5(filename: Any, *args: Any, chunks: Any = True, **options: Any) -> No
             folder = os.path.dirname(os.path.realpath(filename))
             temporary = stack.enter_context(tempfile.TemporaryFile(dir=folder))
             staged = _stage(h5py, filename, arrays, stack.enter_context(h5py.File(temporary, "w")))
+        if draft is None and isinstance(filename, (str, bytes, os.PathLike)):
+            record = UnfinishedFile(os.fsdecode(filename))
+            stack.enter_context(record.in_place(list(map(os.fsdecode, arrays))))
         file = stack.enter_context(h5py.File(filename, "a"))
         new = [path for path in arrays if path not in file]
         try:

@@ -17,6 +17,7 @@ from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, normalize
 from tessera.array._base.dtypes import dtype_name, has_native_order, is_encoded
 from tessera.array._base.encoded import encoded, storage_of, stored
+from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -116,6 +117,7 @@ def save_npy(x: Array, path: Any, quick: bool) -> None:
         save_npy(stored(x), partial, True)
         _relabel(partial, x, quick)
         _core.publish_file(os.fsencode(partial), os.fsencode(target), not quick)
+        UnfinishedFile(target).remove([WHOLE])
     finally:
         if os.path.exists(partial):
             os.unlink(partial)

@@ -23,6 +23,7 @@ from tessera.array._ops.io.entry import Entry as Entry
 from tessera.array._ops.io.entry import NativeDataset, entry_of
 from tessera.array._ops.io.files import native_text
 from tessera.array._ops.io.npy import has_encoded, open_encoded, open_raw, save_slabs
+from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 from tessera.array._ops.manipulation.join import concatenate, stack
 
 if TYPE_CHECKING:
@@ -334,6 +335,7 @@ def from_npy(path: str | os.PathLike[str], chunks: Chunks = "auto") -> Array:
     array([3, 4, 5])
     """
     path = shared_files.fresh(os.path.expanduser(path))
+    UnfinishedFile(os.fsdecode(path)).report()
     data = np.load(path, mmap_mode="r")
     if is_encoded(data.dtype):
         return open_encoded(path, data, chunks)
@@ -378,6 +380,7 @@ def from_npy_stack(
     """
     if isinstance(dirname, (str, os.PathLike)):
         folder = shared_files.fresh(os.path.expanduser(dirname))
+        UnfinishedFile(f"{folder}/info").report()
         info = _read_info(folder)
         count = sum(name.endswith(".npy") and name[:-4].isdigit() for name in os.listdir(folder))
         if info is not None:
@@ -424,7 +427,8 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
 
     x, folder = expression_of(x, "to_npy_stack"), os.path.expanduser(dirname)
     sizes, axis = x.chunks[axis], axis % x.ndim
-    os.makedirs(shared_files.fresh(folder), exist_ok=True)
+    is_new = not shared_files.exists(folder)
+    os.makedirs(folder, exist_ok=True)
     chunks = tuple(sizes if a == axis else (size,) for a, size in enumerate(x.shape))
     names = [*(f"{number}.npy" for number in range(len(sizes))), "info"]
     prefix = f"{folder}/.{os.urandom(8).hex()}"
@@ -433,8 +437,12 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
         save_slabs(x, axis, partials[:-1], f"{prefix}.partial")
         with open(partials[-1], "wb") as file:
             pickle.dump({"chunks": chunks, "dtype": x.dtype, "axis": axis}, file)
+        (record := UnfinishedFile(f"{folder}/info")).add([WHOLE])
         for path, name in zip(partials, names, strict=True):
             os.replace(path, f"{folder}/{name}")
+        record.remove([WHOLE])
     finally:
         for path in filter(os.path.exists, partials):
             os.unlink(path)
+        if is_new and not os.listdir(folder):
+            os.rmdir(folder)

@@ -38,6 +38,8 @@ from tessera.array._functions.sliced import lock_of
 from tessera.array._ops.apply.blockwise import blockwise
 from tessera.array._ops.io.destination import Destination
 from tessera.array._ops.io.routes import Router, ThreadRouter
+from tessera.array._ops.io.unfinished import Unfinished
+from tessera.array._ops.io.zarr_region import is_writable_array
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -77,6 +79,8 @@ class ObjectWrite(Write):
         self.arrays, self.regions, self.lock = arrays, regions, lock_of(lock)
         self.given_lock = None if isinstance(lock, bool) else lock
         self.destinations: list[Destination] = []
+        self._unrecorded: list[Destination] = []  # as they were before a route divided them
+        self._records: list[Unfinished] = []
 
     @property
     def _planned(self) -> list[Destination]:
@@ -85,9 +89,21 @@ class ObjectWrite(Write):
     def _grids(self) -> list[Destination]:
         return [one for one in self.destinations if has_grid(one.x)]
 
+    def _record(self, destinations: Sequence[Destination]) -> None:
+        """Give Zarr arrays a record before they change. The engine records its own writes."""
+        chosen = set(destinations)
+        due = [one for one in self._unrecorded if one in chosen]
+        self._unrecorded = [one for one in self._unrecorded if one not in chosen]
+        for one in due:
+            if one.storing is None and one.x.size > 0 and is_writable_array(one.target):
+                key = one.region.key([slice(0, size) for size in one.x.shape])
+                if (record := Unfinished.of_array(one.target, key)) is not None:
+                    self._records.append(record)
+                    record.begin()
+
     def _write_objects(self) -> None:
         """Write the grids, which are in no plan, before any target changes."""
-        grids = self._grids()
+        self._record(grids := self._grids())
         if writers := [one.writer for one in grids if one.writer is not None]:
             compute_all(*writers)
         own = [one for one in grids if one.writer is None]
@@ -117,6 +133,7 @@ class ObjectWrite(Write):
         made = copy.copy(self)
         make = partial(Destination, lock=self.lock, given_lock=self.given_lock)
         made.destinations = list(map(make, self.arrays, targets, self.regions))
+        made._unrecorded, made._records = list(made.destinations), []
         return made
 
     def begin(self) -> Sequence[Any]:
@@ -125,6 +142,7 @@ class ObjectWrite(Write):
             for destination in self._planned:
                 if destination.writer is None:
                     router.begin(destination)
+        self._record(self._unrecorded)
         return self.sources
 
     def commit(self) -> None:
@@ -133,10 +151,14 @@ class ObjectWrite(Write):
         for destination in self.destinations:
             if destination.storing is not None:
                 _core.store_commit(sessions.current(), destination.storing)
+        for record in self._records:
+            record.commit()
 
     def close(self) -> None:
         for destination in self.destinations:
             destination.close()
+        for record in self._records:
+            record.abort()
         if self._router is not None:
             self._router.close()
 
@@ -160,6 +182,8 @@ class ObjectWrite(Write):
     def needs_staging(self, read: Sources) -> bool:
         if (router := _router_for(read)) is not None:
             self._choose_routes(router, read)
+            if any(one.writer is not None for one in self.destinations):
+                self._record(self._unrecorded)
             if any(one.writer is None for one in self._planned):
                 return True
         return self._is_read(read)
@@ -171,6 +195,7 @@ class ObjectWrite(Write):
 
     def begin_staged(self, persisted: Sequence[Any]) -> None:
         self._replace_sources(persisted)
+        self._record(self._unrecorded)
         self._write_objects()
         for destination in self._planned:
             if destination.writer is None:

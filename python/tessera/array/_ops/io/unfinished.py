@@ -1,15 +1,259 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Warns the readers of a Zarr store, but not its writers, of a write that has not finished."""
+"""The records of writes that have not finished, and the warnings of their readers.
+
+A record is stored before its write changes anything, and stays if that fails or is killed. A later
+write removes it by writing all of its elements. docs/guide/resume.md specifies the formats.
+"""
 
 from __future__ import annotations
 
+import contextlib
 import contextvars
+import json
+import os
+import unicodedata
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from typing import Any
 
+from tessera._graph.writes import Transaction
+from tessera._serialize.identity import digest
+from tessera._util import shared_files
+from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
+from tessera.array._ops.io.drafting.draft_names import is_running, owner
+from tessera.array._ops.io.records import UNFINISHED, VERSION, Objects, Record, objects_in
+
+Box = Sequence[range]  # the indices along each axis
+
+WHOLE = ""  # in place of the name of a variable: the array or the file itself
+# Hundreds of programs may write regions of one store, and must not all read each other's records.
+EXAMINED_MAX = 16
 
 is_writing = contextvars.ContextVar("is_writing", default=False)
 
 
 def report(message: str | None) -> None:
+    """Warn a reader, but not a writer that opens its target."""
     if message is not None and not is_writing.get():
         warn(message)
+
+
+def canonical_name(name: str) -> str:
+    """Return the same text for all spellings of the path of a variable."""
+    parts = (part for part in name.split("/") if part not in ("", "."))
+    return unicodedata.normalize("NFC", "/".join(parts))
+
+
+def _message(location: str, where: str) -> str:
+    return (
+        f"{location} has an unfinished write, which was interrupted or is still running, so it "
+        f"may lack data; see {where}"
+    )
+
+
+def _names(objects: Objects, folder: str = UNFINISHED) -> list[str]:
+    try:
+        return [name for name in objects.names(folder) if name.endswith(".json")]
+    except Exception:  # each kind of store refuses a listing in its own way
+        return []
+
+
+def report_group(objects: Objects) -> None:
+    """Warn if a group, or in a directory one of its members, has a record."""
+    if is_writing.get():
+        return
+    members: list[str] = []
+    with contextlib.suppress(OSError):
+        members = objects.names("") if type(objects) is Objects else []
+    for prefix in ("", *(f"/{name}" for name in members)):
+        if _names(objects, f"{prefix}/{UNFINISHED}".lstrip("/")):
+            warn(_message(f"{objects.root}{prefix}", f"its folder {UNFINISHED}"))
+            return
+
+
+def _fields(box: Box) -> Record:
+    return {"start": [one.start for one in box], "shape": [one.stop - one.start for one in box]}
+
+
+def _covers(box: Box | None, fields: Record) -> bool:
+    if box is None or len(box) != len(fields["start"]):
+        return False
+    triples = zip(box, fields["start"], fields["shape"], strict=True)
+    return all(x.step == 1 and x.start <= start <= x.stop - size for x, start, size in triples)
+
+
+def _others(objects: Objects, names: Sequence[str]) -> Iterator[tuple[str, Record]]:
+    """Yield the records of writes that are not resumable, and not known to be running."""
+    for key in (f"{UNFINISHED}/{name}" for name in names[:EXAMINED_MAX]):
+        with contextlib.suppress(OSError, ValueError):  # it is damaged, or from a later release
+            record = objects.record(key)
+            if record and not (record.get("resumable") or is_running(record.get("owner"))):
+                yield key, record
+
+
+def remove_beyond(array: Any, shape: Sequence[int]) -> None:
+    """Remove the records of the elements that an array has lost by returning to `shape`."""
+    if (objects := objects_in(array.store, array.path)) is not None:
+        for key, record in _others(objects, _names(objects)):
+            if any(x >= size for x, size in zip(record.get("start", ()), shape, strict=False)):
+                objects.remove(key)
+
+
+class Unfinished(Transaction):
+    """The record of a write to the variables of a Zarr group, or with WHOLE to an array."""
+
+    def __init__(self, objects: Objects, boxes: Mapping[str, Box]) -> None:
+        self._objects, self._boxes = objects, boxes
+        self._place = digest(repr(sorted(boxes.items())).encode())[:8]
+        self._id = f"{self._place}{os.urandom(3).hex()}01"
+        self.key = f"{UNFINISHED}/{self._id}.json"
+        self._earlier: list[str] = []  # the records that were there when this write began
+        self._written: dict[str, tuple[Any, Any]] = {}  # arrays and regions that are complete
+        self._is_open = False
+
+    @classmethod
+    def of_array(cls, array: Any, key: Any) -> Unfinished | None:
+        """Return the record for an index of slices, ranges and integers, if the store can have one."""
+        if (objects := objects_in(array.store, array.path)) is None:
+            return None
+        index = [*(key or ()), *[slice(None)] * len(array.shape)]
+        picked = (
+            one if type(one) is range else range(size)[one]
+            for size, one in zip(array.shape, index, strict=False)
+        )
+        return cls(objects, {WHOLE: [x if type(x) is range else range(x, x + 1) for x in picked]})
+
+    def _put(self, **fields: Any) -> None:
+        record: Record = {"version": VERSION, "id": self._id, "resumable": False}
+        if WHOLE in self._boxes:
+            record |= {"mode": "region", **_fields(self._boxes[WHOLE]), "stored_bytes": None}
+        else:
+            names = [name for name in self._boxes if name not in self._written] or self._boxes
+            record |= {"mode": "dataset", "variables": {x: _fields(self._boxes[x]) for x in names}}
+        self._objects.put(self.key, json.dumps(record | fields, indent=2).encode())
+
+    def begin(self, boxes: Mapping[str, Box] | None = None) -> None:
+        """Store the record, or store it again with the variables that are known by now."""
+        self._boxes = self._boxes if boxes is None else boxes
+        if not self._is_open:
+            others = (name for name in _names(self._objects) if not name.startswith(self._id))
+            self._earlier = sorted(others, key=lambda name: not name.startswith(self._place))
+        with contextlib.suppress(PermissionError):  # the user may write only the arrays of a group
+            self._put(owner=owner())
+            self._is_open = True
+
+    def note_written(self, name: str, array: Any, region: Any) -> None:
+        """Note that a variable of the group has been written from memory."""
+        self._written[name] = array, region
+
+    def _remove_covered(self, names: Sequence[str]) -> None:
+        for key, record in _others(self._objects, names):
+            with contextlib.suppress(AttributeError, LookupError, OSError, TypeError):
+                theirs = record["variables"] if record["mode"] == "dataset" else {WHOLE: record}
+                if theirs and all(_covers(self._boxes.get(x), theirs[x]) for x in theirs):
+                    self._objects.remove(key)
+
+    def commit(self) -> None:
+        """End a write that has succeeded, and remove the earlier records that it covers."""
+        if self._is_open and self._earlier:
+            for array, region in self._written.values():
+                if (own := Unfinished.of_array(array, region)) is not None:
+                    own._remove_covered(_names(own._objects))
+            self._remove_covered(self._earlier)
+        self.withdraw()
+
+    def withdraw(self) -> None:
+        """End a write that has left nothing incomplete."""
+        was_open, self._is_open = self._is_open, False
+        try:
+            if was_open:
+                self._objects.remove(self.key)
+        except PermissionError:
+            warn(f"cannot delete {self._objects.root}/{self.key}, so readers will warn of it")
+
+    def abort(self) -> None:
+        """End a write that has failed. Without its owner, a later write may remove the record."""
+        was_open, self._is_open = self._is_open, False
+        with contextlib.suppress(Exception):  # the disk may be full, or the server gone
+            if was_open and self._objects.get(self.key) is not None:
+                self._put()
+
+
+def recording(array: Any, key: Any = None) -> contextlib.AbstractContextManager[None]:
+    """Return a context in which an array of zarr-python, or a part of it, is incomplete."""
+    record = Unfinished.of_array(array, key)
+    return contextlib.nullcontext() if record is None else record.attempt()
+
+
+class UnfinishedFile:
+    """The record beside a file. It lists the variables that may be incomplete."""
+
+    def __init__(self, path: str) -> None:
+        self._path = os.path.realpath(path)
+        folder, name = os.path.split(self._path)
+        self._objects, self._key = Objects(folder), f".{name}{UNFINISHED}"
+
+    def _variables(self) -> set[str]:
+        try:
+            record = self._objects.record(self._key)
+            return set() if record is None else set(record["variables"])
+        except OSError:  # such as a name that is too long
+            return set()
+        except (LookupError, TypeError, ValueError):
+            return {WHOLE}
+
+    def _replace(self, variables: set[str]) -> None:
+        with contextlib.suppress(OSError):  # a writable file may be in a directory that is not
+            if variables:
+                record = {"version": VERSION, "mode": "file", "variables": sorted(variables)}
+                self._objects.put(self._key, json.dumps(record, indent=2).encode())
+            else:
+                self._objects.remove(self._key)
+
+    def add(self, variables: Collection[str]) -> set[str]:
+        """Add the paths of variables to the record, and return those that it did not have."""
+        old = self._variables()
+        if new := set(map(canonical_name, variables)) - old:
+            self._replace(old | new)
+        return new
+
+    def remove(self, variables: Collection[str], *, but: Collection[str] = ()) -> None:
+        """Note that some variables are complete. WHOLE stands for all."""
+        if old := self._variables():
+            done = old if WHOLE in variables else set(map(canonical_name, variables))
+            self._replace(old - (done - set(map(canonical_name, but))))
+
+    def observer(self, variables: Collection[str]) -> Callable[[BaseException | None], None]:
+        """Return an observer of a draft, which notes that its variables have been published."""
+        return lambda error: self.remove(variables) if error is None else None
+
+    @contextlib.contextmanager
+    def in_place(self, variables: Collection[str]) -> Iterator[None]:
+        """Keep the record while a library writes the file itself, and afterwards if that fails."""
+        before, added = version_of(self._path), self.add(variables)
+        try:
+            yield
+        except BaseException:
+            if before is None and os.path.isfile(self._path):
+                with contextlib.suppress(OSError):
+                    os.unlink(self._path)
+            if version_of(self._path) == before:
+                self._replace(self._variables() - added)
+            raise
+        self.remove(variables)
+
+    @contextlib.contextmanager
+    def patching(self, is_intact: Callable[[], bool]) -> Iterator[None]:
+        """Keep the record while bytes of the file are replaced. `is_intact` is asked on failure."""
+        added, is_done = self.add([WHOLE]), False
+        try:
+            yield
+            is_done = True
+        finally:
+            if is_done or is_intact():
+                self._replace(self._variables() - added)
+
+    def report(self) -> None:
+        """Warn a reader if the file has a record."""
+        if not is_writing.get() and shared_files.exists(f"{self._objects.root}/{self._key}"):
+            warn(_message(self._path, f"the file {self._key} beside it"))

@@ -301,7 +301,7 @@ def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, 
 
 def _replace(target: zarr_python.Target, return_stored: bool, x: Any) -> Any:
     array = target.created(x, overwrite=True)
-    return store(zarr_python.aligned(x, array), array, False, return_stored=return_stored)
+    return zarr_python.fill(x, array, return_stored=return_stored)
 
 
 def _append(target: zarr_python.Target, axis: int, return_stored: bool, x: Any) -> Any:
@@ -338,7 +338,7 @@ def _write_through_zarr(x: Any, how: _Request, settings: dict[str, Any]) -> Any:
     if how.overwrite and target.is_replaced(x):
         return _after_computing(x, partial(_replace, target, how.return_stored), how.compute)
     array = target.created(x)
-    return store(zarr_python.aligned(x, array), array, False, **ends)
+    return zarr_python.fill(x, array, **ends)
 
 
 def _flattened(settings: dict[str, Any], component: str | None) -> tuple[dict[str, Any], Any]:

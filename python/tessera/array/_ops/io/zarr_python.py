@@ -3,12 +3,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from tessera._graph.sources import Sources
-from tessera._graph.writes import Write
+from tessera._graph.writes import Write, carrying
 from tessera._util import shared_files
 from tessera._util.locations import plain_directory
 from tessera._util.warnings import warn
@@ -17,6 +18,7 @@ from tessera.array._base.stored_grids import Grid, grid_of, units_of
 from tessera.array._ops.io import zarr2
 from tessera.array._ops.io.files import File, Stream, is_url, library, options_for_fsspec, text_of
 from tessera.array._ops.io.store import store
+from tessera.array._ops.io.unfinished import Unfinished, recording, remove_beyond
 
 
 def _zarr() -> Any:
@@ -288,6 +290,14 @@ def aligned(x: Any, array: Any) -> Any:
     return x.rechunk(tuple(sizes))
 
 
+def fill(x: Any, array: Any, compute: bool = True, return_stored: bool = False) -> Any:
+    """Write all of a new array, which is incomplete even if no task of the write has run."""
+    with recording(array) if compute else contextlib.nullcontext():
+        made = store(aligned(x, array), array, False, compute=compute, return_stored=return_stored)
+    record = None if compute or return_stored else Unfinished.of_array(array, None)
+    return made if record is None else carrying(made, record)
+
+
 def append(x: Any, target: Target, axis: int) -> Any:
     """Write `x` behind the end of an array. After a failure the array has its old shape."""
     array = target.opened()
@@ -297,11 +307,16 @@ def append(x: Any, target: Target, axis: int) -> Any:
     axis %= len(old)
     if x.ndim != len(old) or any(x.shape[a] != old[a] for a in range(x.ndim) if a != axis):
         raise ValueError(f"to_zarr: {x.shape} does not fit {old} along axis {axis}")
-    array.resize(tuple(size + x.shape[a] * (a == axis) for a, size in enumerate(old)))
+    added = [
+        range(size, size + x.shape[a]) if a == axis else range(size) for a, size in enumerate(old)
+    ]
     try:
-        store(x, array, regions=(slice(None),) * axis + (slice(old[axis], None),))
+        with recording(array, added):
+            array.resize(tuple(one.stop for one in added))
+            store(x, array, regions=(slice(None),) * axis + (slice(old[axis], None),))
     except BaseException:
         array.resize(old)
+        remove_beyond(array, old)
         raise
     target.label(array)
     _warn_if_consolidated(array)

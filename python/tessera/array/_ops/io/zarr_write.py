@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shutil
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
@@ -15,9 +16,12 @@ from tessera._graph.writes import Write
 from tessera._runtime.read_logs import ReadLog
 from tessera._runtime.sessions import current
 from tessera._serialize.identity import combined_key
+from tessera._util.warnings import warn
 from tessera.array._base import encoded
 from tessera.array._ops.creation.basic import zeros_like
 from tessera.array._ops.io.files import is_url
+from tessera.array._ops.io.records import DOCUMENTS, Objects
+from tessera.array._ops.io.unfinished import WHOLE, Unfinished
 from tessera.array._ops.io.zarr_settings import APPEND, CREATE, REGION, REPLACE, Options
 
 if TYPE_CHECKING:
@@ -90,7 +94,36 @@ class ZarrWrite(Write):
     def sources(self) -> Sequence[Any]:
         return [self.x]
 
+    def _record(self) -> Unfinished | None:
+        """Return a record for the whole array, if it is in a directory and is not resumable."""
+        if is_url(self.place) or self.is_zip or self.options.resume_key is not None:
+            return None
+        return Unfinished(Objects(self.place), {WHOLE: list(map(range, self.x.shape))})
+
+    def _lacks_room(self, read: Sources) -> bool:
+        """Whether the disk can hold the new array only in place of an old one that nothing reads."""
+        if self._record() is None or not os.path.isdir(self.place):
+            return False
+        if (free := shutil.disk_usage(self.place).free) >= self.x.nbytes:
+            return False
+        old = sum(facts.size for facts in Objects(self.place).survey("").values())
+        return free < old and not read.may_include_path(self.place)
+
+    def _remove_old_chunks(self) -> None:
+        """The commit replaces the record together with the directory."""
+        warn(
+            f"to_zarr: there is no room for both versions of {self.place}, so the old one goes first"
+        )
+        folder, record = Objects(self.place), self._record()
+        assert record is not None
+        record.begin()
+        record.abort()
+        for name in folder.names(""):
+            if not name.startswith(".") and name not in DOCUMENTS:
+                folder.remove_member(name)
+
     def needs_staging(self, read: Sources) -> bool:
+        self._run.may_remove_old = self.options.mode == REPLACE and self._lacks_room(read)
         # A new array and a zip file replace the old one only at the commit.
         is_in_place = self.options.mode in (REGION, APPEND) and not self.is_zip
         if not is_in_place or not read.include_path(self.place):
@@ -106,7 +139,8 @@ class ZarrWrite(Write):
         """Identify a resumable write before any of its functions runs, and log what they read."""
         options = self.options
         if options.resume_key is None:
-            yield
+            with super().surrounding_tasks():
+                yield
             return
         from tessera.array._ops.io.fingerprints import Fingerprints
 
@@ -160,7 +194,7 @@ class ZarrWrite(Write):
             if is_new and not is_needed:
                 _core.store_commit(current(), self._run.storing)
                 self.options = self.options._replace(mode=REGION, attributes=None)
-                self.dimensions = ()
+                self.dimensions, self.transaction = (), self._record()
         finally:
             self.close()
 
@@ -170,7 +204,10 @@ class ZarrWrite(Write):
             self._run.has_turn = _turns.take(self.place, waits=False)
             if not self._run.has_turn:
                 return []  # commit() computes it
-        return [self._start(self.x, self.options)]
+        written = self._start(self.x, self.options)
+        if self._run.may_remove_old:
+            self._remove_old_chunks()
+        return [written]
 
     def commit(self) -> Any:
         if not hasattr(self._run, "storing"):

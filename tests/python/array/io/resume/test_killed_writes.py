@@ -8,6 +8,8 @@ import sys
 import killed_writer
 import numpy as np
 import pytest
+import tessera.array  # noqa: F401
+import xarray as xr
 import zarr
 from daemons import PATIENCE, Daemons, until
 from killed_writer import CHUNKS, OLD_ROWS, VALUES, dataset
@@ -69,6 +71,9 @@ def test_a_process_is_killed(tmp_path, options, place, kind, victim):  # noqa: F
     if kind == "append" and victim == "scheduler":  # the client lives to restore the old length
         np.testing.assert_array_equal(found, VALUES[:OLD_ROWS])
         return
+    if client.returncode != 0:
+        with pytest.warns(UserWarning, match="has an unfinished write"):
+            xr.open_zarr(location, storage_options=given)
     assert np.all((found == VALUES) | ((found == before) & (client.returncode != 0)))
     if kind == "tree" and client.returncode == 0:
         np.testing.assert_array_equal(*elements(location, "g/v", given), -VALUES)

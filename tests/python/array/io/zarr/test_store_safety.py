@@ -254,7 +254,8 @@ def test_a_server_that_ignores_a_condition_is_reported(server, capfd, ignored): 
         da.arange(start, start + 2).to_zarr(f"s3://{bucket}", region=slice(start, start + 2))
     equal(zarr.open_array(server.root / bucket)[...], np.arange(8))
     assert capfd.readouterr().err.count(f"s3://{bucket} does not honour") == bool(ignored)
-    assert sum("Content-MD5" in headers for _, headers in server.log) == 5 + (ignored != "If-Match")
+    puts = sum("Content-MD5" in headers for _, headers in server.log)
+    assert puts == 4 + 5 + (ignored != "If-Match")  # the first four are the records
 
 
 def test_appends_of_threads_take_turns(place):

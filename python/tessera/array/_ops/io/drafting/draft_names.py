@@ -51,10 +51,20 @@ def _start_of(pid: int) -> int:
     return 0 if fields[0] == b"Z" else int(fields[19])
 
 
+def owner() -> str:
+    """Return "SYSTEM-PID-START" for this process."""
+    return f"{_system()}-{os.getpid()}-{_start_of(os.getpid())}"
+
+
+def is_running(text: object) -> bool:
+    """Whether a result of `owner` names a process that runs on this host."""
+    found = re.fullmatch(r"([0-9a-f]{12})-(\d+)-(\d+)", str(text))
+    return found is not None and found[1] == _system() and _start_of(int(found[2])) == int(found[3])
+
+
 def new_path(folder: str, target: str) -> str:
     """Return the path in `folder` of a new draft of the file `target`."""
-    owner = f"{_system()}-{os.getpid()}-{_start_of(os.getpid())}"
-    return os.path.join(folder, f".{_digest(target)}-{owner}-{os.urandom(4).hex()}.partial")
+    return os.path.join(folder, f".{_digest(target)}-{owner()}-{os.urandom(4).hex()}.partial")
 
 
 def _drafts_in(folder: str) -> list[re.Match[str]]:

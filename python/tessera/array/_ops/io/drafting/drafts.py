@@ -42,7 +42,7 @@ class Draft:
 
     def __init__(self, path: str, folder: str) -> None:
         self.path, self.name = path, draft_names.new_path(folder, path)
-        self._lock = threading.RLock()
+        self.lock = threading.RLock()
         self._depth = 0
         self._copy: WorkingCopy | None = None
         self._failure: BaseException | None = None
@@ -108,7 +108,7 @@ class Draft:
         With `keeps_contents` the draft starts as a copy of the file. If `changes` then names the
         variables that may be written, only what has changed is published, and in place.
         """
-        with self._lock:
+        with self.lock:
             self._depth += 1
             try:
                 if self._depth == 1:
@@ -160,11 +160,6 @@ def draft_of(target: Any, size: int) -> Draft | None:
         return None
     with _registering:
         return _drafts.setdefault(path, Draft(path, folder))
-
-
-def is_draft(path: str) -> bool:
-    with _registering:
-        return any(draft.name == path for draft in _drafts.values())
 
 
 def begin(

@@ -9,24 +9,18 @@ from __future__ import annotations
 import contextlib
 import os
 import struct
-import unicodedata
 from importlib import import_module
 from typing import Any
 
 from tessera import _core
 from tessera._runtime import sessions
 from tessera.array._ops.io.entry import Entry, NativeDataset
+from tessera.array._ops.io.unfinished import canonical_name
 
 Range = tuple[int, int]  # the start and the end of some bytes
 
 ENTRIES_MAX = 2**16  # links of HDF5 can form cycles
 UNKNOWN_BYTES_MAX = 2**20  # these are copied faster than h5py finds them
-
-
-def canonical_name(name: str) -> str:
-    """Return the same text for all spellings of the path of a variable."""
-    parts = (part for part in name.split("/") if part not in ("", "."))
-    return unicodedata.normalize("NFC", "/".join(parts))
 
 
 def _by_engine(path: str) -> dict[str, list[Range]]:

@@ -17,7 +17,8 @@ from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
 from tessera._util.file_version import version_of
-from tessera.array._ops.io.drafting.extents import Range, canonical_name, extents_of
+from tessera.array._ops.io.drafting.extents import Range, extents_of
+from tessera.array._ops.io.unfinished import UnfinishedFile, canonical_name
 
 BLOCK_BYTES = 2**18
 MOVE_BYTES_MAX = 2**28
@@ -133,6 +134,7 @@ class WorkingCopy:
         self._extents = extents_of(path) if may_be_sparse and self._size >= SPARSE_BYTES_MIN else {}
         self._holes = _joined(one for some in self._extents.values() for one in some)
         self._omitted = set(self._extents)
+        self._is_intact = True  # the original has its old bytes
         with self._opened(allows_readers=False) as (original, copy):
             self._variables_move = _is_netcdf3(original)
             self._require_room(_total(present := _complement(self._holes, self._size)))
@@ -204,6 +206,7 @@ class WorkingCopy:
         size, saved = os.fstat(copy).st_size, _complement(self._holes, self._size)
         _copy(original, copy, saved, shift=size)
         latest: tuple[int, bytes] | None = None
+        self._is_intact = False
         try:
             _copy(copy, original, [(self._size, size)])  # a full disk fails here
             for index, move in enumerate(moves):
@@ -217,6 +220,7 @@ class WorkingCopy:
                     _write(original, os.pread(original, move.size, move.place), move.offset)
                 _copy(copy, original, [(size + start, size + end) for start, end in saved], -size)
             os.ftruncate(original, self._size)
+            self._is_intact = True
             raise
         os.ftruncate(original, size)
 
@@ -235,6 +239,7 @@ class WorkingCopy:
         Each changed block is then exchanged with the copy's, from which it can be restored.
         """
         size, exchanged = os.fstat(copy).st_size, list[Range]()
+        self._is_intact = False
         try:
             self._move_tail(original, copy, size)
             for offset, count in _blocks(_complement(self._holes, min(size, self._size))):
@@ -246,13 +251,17 @@ class WorkingCopy:
         except BaseException:
             os.ftruncate(original, self._size)
             _copy(copy, original, exchanged)
+            self._is_intact = True
             raise
         os.ftruncate(original, size)
 
     def merge(self) -> None:
         """Give the original the contents of the copy, or leave it as it was if that fails."""
         moves = self._moved_blocks()
-        with self._opened(allows_readers=True) as (original, copy):  # tasks may have opened it
+        with (
+            self._opened(allows_readers=True) as (original, copy),  # tasks may have opened it
+            UnfinishedFile(self._path).patching(lambda: self._is_intact),
+        ):
             omitted = _joined((x.place, x.place + x.size) for x in moves) or self._holes
             if not all(_is_zero(copy, *one) for one in omitted):
                 raise OSError(f"cannot write {self._path}: another variable would change too")

@@ -1,5 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One resumable call of xarray's `to_zarr`. resuming.py explains the idea."""
+"""One resumable call of xarray's `to_zarr`.
+
+xarray first defines the variables and writes those in memory. The lazy ones then become resumable
+writes of regions, of which the engine keeps track. To continue an interrupted call, the documents of
+its variables are put back as they were before it. xarray then repeats its own steps with the same
+results, and without emptying the store. A call that has finished is skipped.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +18,6 @@ from typing import Any
 
 from tessera._compat.patches import Function
 from tessera._compat.xarray.resume import stored_variables
-from tessera._compat.xarray.resume.records import FINISHED, UNFINISHED, Record, objects_at
 from tessera._compat.xarray.resume.stored_variables import (
     GROUP_DOCUMENTS,
     OVERWRITER,
@@ -32,6 +37,7 @@ from tessera.array._ops.io import zarr_region
 from tessera.array._ops.io.entry import is_lacking
 from tessera.array._ops.io.files import is_url, native_text
 from tessera.array._ops.io.fingerprints import Fingerprints, UnidentifiedError
+from tessera.array._ops.io.records import FINISHED, UNFINISHED, Record, objects_at
 from tessera.array._ops.io.store import store
 from tessera.array._ops.io.zarr import to_zarr
 from tessera.array._ops.io.zarr_write import joined

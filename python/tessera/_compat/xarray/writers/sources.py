@@ -2,18 +2,18 @@
 """Keeps track of the files that xarray's variables are still in, so that none is saved over.
 
 xarray empties the target before it reads the first variable, and offers a backend no hook between
-the two. So writers/patches.py wraps its writers with this check.
+the two. So each write of a dataset begins with this check.
 """
 
 from __future__ import annotations
 
 import os
 import weakref
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from tessera._compat.xarray.internals.layers import backend_of
-from tessera._graph.collections import ARRAYS
+from tessera._graph.collections import ARRAYS, lazy_variables, variables_of
 from tessera._graph.sources import Sources
 from tessera._util.locations import (
     arrays_around,
@@ -22,7 +22,6 @@ from tessera._util.locations import (
     identity,
     is_zarr_array,
     location_of,
-    store_locations,
 )
 
 LAZY = ARRAYS
@@ -112,11 +111,17 @@ def _sources_among(
     ]
 
 
-def _check(name: str, datasets: Iterable[Any], targets: list[str], is_emptied: bool) -> None:
+def check_sources(
+    name: str, datasets: Sequence[Any], targets: list[str], *, is_emptied: bool
+) -> None:
+    """Raise if the writer `name` would destroy a source of the datasets or trees."""
     targets = [
         x for x in targets if not os.path.isabs(x) or os.path.exists(x) or arrays_around(x, ())
     ]
-    variables = [item for one in datasets for item in one.variables.items()]
+    nodes = [
+        x for one in datasets for x in (one.subtree if hasattr(type(one), "subtree") else [one])
+    ]
+    variables = [item for node in nodes for item in node.variables.items()]
     suspects = targets and _sources_among(targets, [x for _, x in variables], is_emptied, False)
     for key, variable in variables if suspects else ():
         for target in _sources_among(suspects, [variable], is_emptied, True):
@@ -127,27 +132,11 @@ def _check(name: str, datasets: Iterable[Any], targets: list[str], is_emptied: b
             )
 
 
-def check_target(name: str, arguments: dict[str, Any]) -> None:
-    """Raise if the writer `name` would empty a source of the dataset among its `arguments`."""
-    dataset = next(iter(arguments.values()))
-    is_tree, name = name.startswith("_datatree_"), name.removeprefix("_datatree_")
-    mode = arguments.get("mode")
-    if name == "to_zarr":
-        stores = [
-            x for x in (arguments.get("store"), arguments.get("chunk_store")) if x is not None
-        ]
-        group = arguments.get("group") or ""
-        targets = [x for one in stores for x in store_locations(one, group)] if mode == "w" else []
-    else:
-        targets = file_locations(arguments.get("path_or_file", arguments.get("filepath")))
-    _check(name, dataset.subtree if is_tree else [dataset], targets, mode != "a")
-
-
-def check_targets(datasets: Any, paths: Any, mode: str) -> None:
-    """Raise if `save_mfdataset` would empty a file that any of the datasets reads."""
-    if isinstance(datasets, Collection) and isinstance(
-        paths, Collection
-    ):  # xarray refuses anything else
-        targets = [location for path in paths for location in file_locations(path)]
-        known = [one for one in datasets if hasattr(one, "variables")]
-        _check("save_mfdataset", known, targets, mode != "a")
+def may_read(datasets: Sequence[Any], path: str) -> bool:
+    """Whether a variable may come from the file, also through one of xarray's own lazy arrays."""
+    lazy = [x._data for one in datasets for x in lazy_variables(one)]
+    unloaded = (x for one in datasets for x in variables_of(one) if not x._in_memory)
+    sources = (x.encoding.get("source") for x in unloaded if x.chunks is None)
+    return Sources(lazy).may_include_path(path) or any(
+        isinstance(source, str) and os.path.realpath(source) == path for source in sources
+    )

@@ -1,28 +1,34 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The records of xarray's resumable writes, which docs/guide/resume.md specifies.
+"""The folders in which writes keep their records, which docs/guide/resume.md specifies.
 
-The engine records which chunks of each variable are done. These records describe the call of
-`to_zarr` as a whole. That of an unfinished call lies in the group. That of a finished one lies in
-the folder of a variable, because zarr-python warns of unknown members of a group.
+The record of an unfinished call of xarray lies in the group. That of a finished, resumable one lies
+in the folder of a variable, because zarr-python warns of unknown members of a group.
 """
 
 from __future__ import annotations
 
 import contextlib
+import errno
 import fcntl
 import json
 import os
 import shutil
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
+from importlib import import_module
 from typing import Any, NamedTuple
 
 from tessera._serialize.identity import unique_key
 from tessera._util import shared_files
 from tessera._util.file_version import version_of
+from tessera._util.locations import PLAIN_STORES, store_locations
 from tessera.array._ops.io.files import is_url, library
 
 VERSION = 1
 UNFINISHED, FINISHED = ".tessera-unfinished", ".tessera-finished"
+DOCUMENTS = (".zmetadata", "zarr.json", ".zgroup", ".zarray", ".zattrs")
+PUT_ATTEMPTS = 16
+# The places that are known to list and delete what they store. An archive, for example, may not.
+SCHEMES = ("s3://", "gs://", "abfs://", "memory://")
 
 Record = dict[str, Any]
 
@@ -50,12 +56,22 @@ class Objects:
     def put(self, key: str, content: bytes) -> None:
         folder = os.path.dirname(path := f"{self.root}/{key}")
         temporary = f"{folder}/.{unique_key()}.partial"
-        while not os.path.exists(temporary):
-            os.makedirs(folder, exist_ok=True)
-            # Another writer removes the folder if it finds that empty.
-            with contextlib.suppress(FileNotFoundError), open(temporary, "wb") as file:
-                file.write(content)
-        os.replace(temporary, path)
+        for attempts_left in reversed(range(PUT_ATTEMPTS)):
+            try:
+                os.makedirs(shared_files.fresh(folder), exist_ok=True)
+                with open(temporary, "wb") as file:
+                    file.write(content)
+                os.replace(temporary, path)
+                return
+            except OSError as error:
+                with contextlib.suppress(OSError):
+                    os.unlink(temporary)
+                # Another writer removes the folder if it finds that empty.
+                if (
+                    error.errno not in (errno.ENOENT, errno.EEXIST, errno.ESTALE)
+                    or not attempts_left
+                ):
+                    raise
 
     def remove(self, key: str) -> None:
         with contextlib.suppress(FileNotFoundError):
@@ -72,6 +88,13 @@ class Objects:
     def remove_tree(self, folder: str) -> None:
         with contextlib.suppress(FileNotFoundError):
             shutil.rmtree(f"{self.root}/{folder}")
+
+    def remove_member(self, key: str) -> None:
+        """Remove a file, a link or a folder of a directory."""
+        if os.path.isdir(path := f"{self.root}/{key}") and not os.path.islink(path):
+            self.remove_tree(key)
+        else:
+            self.remove(key)
 
     def survey(self, folder: str) -> dict[str, Facts]:
         """Return all objects below a folder, by their keys within it."""
@@ -183,3 +206,84 @@ class _Bucket(Objects):
 
 def objects_at(location: str, options: Mapping[str, Any] | None) -> Objects:
     return _Bucket(location, options) if is_url(location) else Objects(location)
+
+
+class InStore(Objects):
+    """The objects below a path in a store of zarr-python 3. They have neither times nor locks."""
+
+    def __init__(self, store: Any, path: str, location: str) -> None:
+        super().__init__(location)
+        self._store, self._path = store, path
+
+    def _key(self, key: str) -> str:
+        return f"{self._path}/{key}".strip("/")
+
+    def _wait(self, *requests: Any) -> list[Any]:
+        async def together() -> list[Any]:
+            return list(await import_module("asyncio").gather(*requests))
+
+        return list(import_module("zarr.core.sync").sync(together()))
+
+    def _list(self, listing: Any) -> list[str]:
+        async def collect() -> list[str]:
+            return [name async for name in listing]
+
+        if hasattr(self._store, "fs"):
+            self._store.fs.invalidate_cache()
+        return list(self._wait(collect())[0])
+
+    def get(self, key: str) -> bytes | None:
+        prototype = import_module("zarr.core.buffer").default_buffer_prototype()
+        (found,) = self._wait(self._store.get(self._key(key), prototype))
+        return None if found is None else bytes(found.to_bytes())
+
+    def put(self, key: str, content: bytes) -> None:
+        if os.path.isabs(self.root):  # fsspec makes no directories by default
+            os.makedirs(os.path.dirname(f"{self.root}/{key}"), exist_ok=True)
+        prototype = import_module("zarr.core.buffer").default_buffer_prototype()
+        self._wait(self._store.set(self._key(key), prototype.buffer.from_bytes(content)))
+
+    def remove(self, key: str) -> None:
+        self._wait(self._store.delete(self._key(key)))
+        if os.path.isabs(self.root):
+            with contextlib.suppress(OSError):
+                os.rmdir(f"{self.root}/{UNFINISHED}")
+
+    def names(self, folder: str) -> list[str]:
+        return [name for name in self._list(self._store.list_dir(self._key(folder))) if name]
+
+    def remove_tree(self, folder: str) -> None:
+        self._wait(self._store.delete_dir(self._key(folder)))
+
+    def remove_members(self, names: Collection[str]) -> None:
+        """Remove objects and folders. All documents in them go before the first chunk."""
+        prefix = f"{self._path}/".lstrip("/")
+        keys = [key.lstrip("/") for key in self._list(self._store.list_prefix(prefix))]
+        own = [name for name in names if f"{prefix}{name}" in keys]
+        self._wait(*(self._store.delete(self._key(name)) for name in own))
+        inner = (key for key in keys if key.startswith(prefix) and "/" in key[len(prefix) :])
+        self._wait(*(self._store.delete(x) for x in inner if x.rpartition("/")[2] in DOCUMENTS))
+        self._wait(*(self._store.delete_dir(self._key(x)) for x in names if x not in own))
+
+
+def objects_in(store: Any, path: str) -> Objects | None:
+    """Return the folder of a group or an array of zarr-python, if its store can hold records."""
+    kind = type(store)
+    if not kind.__module__.startswith(("zarr.", "tessera.")):
+        return None
+    if kind.__name__ in PLAIN_STORES:
+        return Objects(store_locations(store, path)[0])
+    if kind.__name__ not in ("FsspecStore", "UrlStore", "ObjectStore", "MemoryStore"):
+        return None
+    if not hasattr(store, "list_dir"):  # it is of zarr-python 2
+        return None
+    location, *others = store_locations(store, path)
+    if hasattr(store, "fs"):
+        is_directory = os.path.isabs(location) and not os.path.isfile(store_locations(store)[0])
+        if others or not (is_directory or location.startswith(SCHEMES)):
+            return None
+    elif type(getattr(store, "store", None)).__name__ == "HTTPStore":
+        return None
+    elif type(getattr(store, "store", None)).__name__ != "LocalStore" and os.path.isabs(location):
+        location = f"{kind.__name__}:{location}"
+    return InStore(store, path, location)

@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: Apache-2.0
+"""After a failure, a target has its old data or warns. A refused write leaves nothing behind."""
+
+import contextlib
+import os
+import pathlib
+import pickle
+import shutil
+import subprocess
+import sys
+import warnings
+from concurrent.futures import ThreadPoolExecutor
+
+import numpy as np
+import pytest
+import tessera
+import tessera.array as da
+import xarray as xr
+import zarr
+from counting import bytes_moved
+from daemons import PATIENCE
+from test_minio import bucket, minio  # noqa: F401
+from test_store_program import in_a_room  # noqa: F401
+from test_worker_buckets import options  # noqa: F401
+from test_xarray_to_netcdf import ENGINES, failing_while
+
+pytestmark = pytest.mark.filterwarnings("ignore:Consolidated metadata")
+
+VALUES = np.arange(12.0)
+OLD = xr.Dataset({"v": ("t", -VALUES, {}, {"chunks": (1,)})}, {"x": [1, 2]}, {"title": "old"})
+
+
+def unfinished():
+    return pytest.warns(UserWarning, match="has an unfinished write")
+
+
+@contextlib.contextmanager
+def quiet():
+    with warnings.catch_warnings():
+        warnings.filterwarnings("error", ".*(unfinished|not recognized)")
+        yield
+
+
+def files(folder="."):
+    paths = pathlib.Path(folder).rglob("*")
+    return {str(path): path.is_file() and path.read_bytes() for path in paths}
+
+
+def series(values):
+    return xr.Dataset({"v": ("t", values)})
+
+
+def failing_early():
+    """Return an array whose compute fails before the plan of a write begins."""
+    return da.from_delayed(tessera.delayed(lambda: 1 / 0)(), (12,), float) + da.zeros(12, chunks=1)
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [["0:999:19", "--failures", "2"], ["3:5", "--failures", "0", "--kills", "1", "--client"]],
+    ids=["embedded", "client"],
+)
+def test_some_programs_of_the_gate_keep_the_rule(arguments):
+    command = [sys.executable, "-m", "tessera", "-m", "differential.faults", *arguments]
+    subprocess.run(command, cwd=pathlib.Path(__file__).parents[2], check=True, timeout=1500)
+
+
+@pytest.mark.parametrize("zarr_format", [2, 3])
+@pytest.mark.parametrize("mode", ["w", "a"])
+def test_a_refused_write_leaves_a_store_as_it_was(zarr_format, mode):
+    OLD.to_zarr("a.zarr", zarr_format=zarr_format)
+    before = xr.load_dataset("a.zarr"), files().keys()
+    new = xr.Dataset(
+        {"v": ("t", VALUES), "u": ("t", da.ones(12, chunks=5))}, attrs={"title": "new"}
+    )
+    with pytest.raises(ValueError, match="would overlap"):
+        new.to_zarr("a.zarr", mode=mode, zarr_format=zarr_format, encoding={"u": {"chunks": (3,)}})
+    with quiet():
+        assert xr.load_dataset("a.zarr").identical(before[0]) and files().keys() == before[1]
+
+
+REFUSALS = {
+    "encoding": lambda x: series(x).to_zarr("a/b.zarr", group="g/h", encoding={"v": {"bad": 1}}),
+    "tree": lambda x: xr.DataTree.from_dict({"g/h": series(x)}).to_zarr(
+        "a/b.zarr", encoding={"/g/h": {"v": {"bad": 1}}}
+    ),
+    "region": lambda x: series(x).to_zarr("a/b.zarr", region={"t": slice(12)}),
+    "netcdf": lambda x: series(x).to_netcdf("a.nc", encoding={"v": {"bad": 1}}),
+    "loaded": lambda x: series(VALUES).to_netcdf("a.nc", encoding={"v": {"bad": 1}}),
+    "array": lambda x: x.to_zarr("a/b.zarr", "g/h/v", chunks=(5,), shards=(7,)),
+    "hdf5": lambda x: x.to_hdf5("a.h5", "v", compression="bad"),
+}
+
+
+@pytest.mark.parametrize("write", REFUSALS.values(), ids=REFUSALS)
+def test_a_refused_write_creates_nothing(write):
+    with pytest.raises((ValueError, FileNotFoundError)):
+        write(da.ones(12, chunks=3))
+    assert os.listdir() == []
+
+
+def test_an_overwrite_removes_the_old_chunks_before_it_writes():
+    def look(block):
+        assert not list(pathlib.Path().rglob("old"))
+        return block
+
+    OLD.rename(v="old").to_zarr("a.zarr")
+    series(da.from_array(VALUES, 4).map_blocks(look, meta=VALUES[:0])).to_zarr("a.zarr", mode="w")
+    assert xr.load_dataset("a.zarr").identical(series(VALUES))
+
+
+def test_an_array_that_does_not_fit_beside_the_old_one_replaces_it_in_place(monkeypatch):
+    da.from_array(-VALUES, 4).to_zarr("a.zarr")
+    usage = shutil.disk_usage(".")._replace(free=50)
+    monkeypatch.setattr(shutil, "disk_usage", lambda path: usage)
+    (da.from_zarr("a.zarr") * 2).to_zarr("a.zarr", overwrite=True)  # which needs the old one
+    np.testing.assert_array_equal(zarr.open_array("a.zarr")[:], -2 * VALUES)
+    with pytest.warns(UserWarning, match="no room for both versions"):
+        da.arange(12.0, chunks=4).to_zarr("a.zarr", overwrite=True)
+    with quiet():
+        np.testing.assert_array_equal(da.from_zarr("a.zarr"), VALUES)
+
+
+def test_a_failed_addition_is_undone(anywhere):
+    OLD.to_zarr("a.zarr")
+    with pytest.raises(ZeroDivisionError):
+        series(failing_while("broken")).rename(v="u").to_zarr("a.zarr", mode="a")
+    with quiet():
+        assert xr.load_dataset("a.zarr").identical(OLD)
+
+
+def test_a_failed_append_does_not_change_the_other_variables():
+    OLD.to_zarr("a.zarr")
+    with pytest.raises(ZeroDivisionError):
+        series(failing_while("broken")).assign(x=[3, 4]).to_zarr("a.zarr", append_dim="t")
+    with quiet():
+        assert xr.load_dataset("a.zarr").identical(OLD)
+
+
+EARLY = {
+    "dataset": lambda x: series(x).to_zarr("a.zarr", compute=False).compute(),
+    "array": lambda x: x.to_zarr("a.zarr", "v", compute=False).compute(),
+    "fallback": lambda x: x.to_zarr("a.zarr", "v", order="C", zarr_format=2),
+}
+
+
+@pytest.mark.parametrize("write", EARLY.values(), ids=EARLY)
+def test_a_failure_before_the_first_chunk_is_recorded(write):
+    with pytest.raises(ZeroDivisionError):
+        write(failing_early())
+    with unfinished():
+        da.from_zarr("a.zarr", "v")
+
+
+@pytest.mark.parametrize("zarr_format", [2, 3])
+def test_a_template_that_regions_fill_is_an_ordinary_store(zarr_format):
+    def write(start):
+        part = series(da.from_array(VALUES[start : start + 2], 2))
+        part.to_zarr("a.zarr", region={"t": slice(start, start + 2)})
+
+    series(da.zeros(12, chunks=2)).to_zarr("a.zarr", compute=False, zarr_format=zarr_format)
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(write, range(0, 12, 2)))
+    with quiet():
+        assert xr.load_dataset("a.zarr", consolidated=False).identical(series(VALUES))
+    assert not [name for name in files() if ".tessera" in name]
+
+
+@pytest.mark.parametrize("place", ["directory", "bucket"])
+def test_only_a_write_of_the_same_elements_ends_the_record_of_a_region(place, options, tmp_path):  # noqa: F811
+    url, given = (
+        ("a.zarr", None) if place == "directory" else (f"s3://data/{tmp_path.name}", options)
+    )
+    OLD.to_zarr(url, storage_options=given)
+
+    def write(x, start, stop):
+        series(x[start:stop]).to_zarr(url, region={"t": slice(start, stop)}, storage_options=given)
+
+    with pytest.raises(ZeroDivisionError):
+        write(failing_while("broken").rechunk(-1).rechunk(1), 4, 8)
+    for start, stop in (0, 4), (5, 12), (3, 9):
+        with unfinished():
+            xr.open_zarr(url, storage_options=given)
+        with unfinished():
+            da.from_zarr(url, "v", storage_options=given)
+        write(VALUES, start, stop)
+    with quiet():
+        np.testing.assert_array_equal(xr.open_zarr(url, storage_options=given).v, VALUES)
+        da.from_zarr(url, "v", storage_options=given)
+
+
+def test_an_overwrite_in_a_bucket_warns_until_it_is_repeated(options, tmp_path):  # noqa: F811
+    url, given = f"s3://data/{tmp_path.name}", {"storage_options": options}
+    OLD.to_zarr(url, **given)
+    with pytest.raises(ZeroDivisionError):
+        series(failing_while("broken")).to_zarr(url, mode="w", **given)
+    with unfinished():
+        xr.open_zarr(url, **given)
+    series(da.from_array(VALUES, 4)).to_zarr(url, mode="w", **given)
+    with quiet():
+        assert xr.open_zarr(url, **given).load().identical(series(VALUES))
+
+
+def test_a_write_leaves_the_record_of_one_that_is_running():
+    def interfere(block):
+        series(VALUES).to_zarr("a.zarr", mode="r+")
+        seen.extend(os.listdir("a.zarr/.tessera-unfinished"))
+        return block
+
+    OLD.to_zarr("a.zarr")
+    seen, x = [], da.ones(1).map_blocks(interfere, meta=VALUES[:0])
+    series(x).to_zarr("a.zarr", region={"t": slice(1)})
+    assert len(seen) == 1 and not os.path.exists("a.zarr/.tessera-unfinished")
+
+
+def test_a_task_that_follows_a_deferred_write_finds_it_finished():
+    later = series(da.from_array(VALUES, 4)).to_zarr("a.zarr", compute=False)
+    later = pickle.loads(pickle.dumps(later))
+    names = tessera.delayed(lambda _: sorted(os.listdir("a.zarr")))(later).compute()
+    assert names == ["v", "zarr.json"]
+
+
+@ENGINES
+def test_a_deferred_netcdf_file_warns_until_it_is_filled(engine):
+    later = series(da.from_array(VALUES, 4)).to_netcdf("a.nc", engine=engine, compute=False)
+    with unfinished():
+        xr.open_dataset("a.nc", engine=engine).close()
+    with unfinished():
+        da.open_store("a.nc")
+    later.compute()
+    assert os.listdir() == ["a.nc"] and xr.load_dataset("a.nc").identical(series(VALUES))
+
+
+def hundred_groups(engine):
+    group = xr.Dataset({"a": ("y", np.arange(12_000.0))})
+    xr.DataTree.from_dict({f"g{i}": group for i in range(100)}).to_netcdf("a.nc", engine=engine)
+
+
+@ENGINES
+def test_a_small_group_is_added_without_moving_the_file(engine):
+    hundred_groups(engine)
+    new = series(da.from_array(VALUES, 4))
+    new.to_netcdf("a.nc", "a", group="first", engine=engine)  # which imports what it needs
+    moved = bytes_moved(lambda: new.to_netcdf("a.nc", "a", group="second", engine=engine))
+    assert moved < os.path.getsize("a.nc") / 2
+    assert os.listdir() == ["a.nc"] and xr.load_dataset("a.nc", group="second").identical(new)
+
+
+def test_a_small_group_that_fails_or_is_refused_leaves_the_file():
+    hundred_groups("netcdf4")
+    new, before = series(failing_while("broken")), files()
+    with pytest.raises(ZeroDivisionError):
+        new.to_netcdf("a.nc", "a", group="new")
+    with pytest.raises(ValueError, match="unexpected encoding"):
+        series(da.ones(3)).to_netcdf("a.nc", "a", group="new", encoding={"v": {"bad": 1}})
+    assert files() == before
