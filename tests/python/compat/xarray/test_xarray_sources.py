@@ -94,6 +94,17 @@ def test_an_engine_reads_a_replaced_file_only_while_it_has_it_open(tmp_path, eng
         mean_of(ds)
 
 
+def test_a_file_that_is_saved_over_while_it_is_open_is_opened_anew(tmp_path):
+    """xarray shares the handles of a path, and gives those of all paths one id."""
+    paths = tmp_path / "a.nc", tmp_path / "b.nc"
+    for path, value in zip(paths, (10, 20), strict=True):
+        save_packed(path, value, 0.5)
+    with xr.open_dataset(paths[0]) as first, xr.open_dataset(paths[1]) as second:
+        assert mean_of(pickle.loads(pickle.dumps(first))) == 10
+        second.chunk(**OURS).to_netcdf(paths[0])
+        assert (float(xr.load_dataset(paths[0]).v.mean()), mean_of(first)) == (20, 10)
+
+
 def test_a_file_that_was_removed_is_read_through_its_handle(tmp_path):
     save_packed(tmp_path / "a.nc", 10, 0.5)
     with xr.open_dataset(tmp_path / "a.nc") as ds:

@@ -8,7 +8,7 @@ import inspect
 import os
 import weakref
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -26,43 +26,56 @@ class Opened:
         self.headers: dict[str, Any] = {}  # of its groups, as far as the library has read them
 
 
-# By the ids of the managers. The copies of a manager have its id, and share the entry.
+# By `_key_of` the managers. Those that have the same handle, such as copies, share the entry.
 _opened: weakref.WeakValueDictionary[Any, Opened] = weakref.WeakValueDictionary()
 _opened_earlier: dict[Any, Opened] = {}  # before the program first used Tessera
+
+
+def _key_of(manager_id: Any, args: Sequence[Any]) -> tuple[Any, str] | None:
+    """Return the id and the path of a manager, or None if it has no path."""
+    return (manager_id, str(args[0])) if args and isinstance(args[0], (str, Path)) else None
+
+
+def shared_id(path: Any) -> str:
+    """Return the id with which managers share their handle of a file.
+
+    xarray's own id is the same for all versions of a path, so a file that a draft has replaced
+    would be opened with its old contents.
+    """
+    return f"shared {hash(version_of(path))}"
 
 
 def note_manager(manager: Any, is_copy: bool) -> None:
     """Record which file a new `CachingFileManager` is about to open."""
     with releases.Reporting("xarray"):
-        key, path = manager._manager_id, next(iter(manager._args), None)
-        if not is_copy and isinstance(path, (str, Path)):
-            _opened[key] = manager._tessera_opened = Opened(str(path))
-        else:
-            manager._tessera_opened = _opened.get(key)
-        if manager._tessera_opened is not None:
-            manager._tessera_opened.managers.add(manager)
+        key = _key_of(manager._manager_id, manager._args)
+        opened = _opened.get(key)
+        if opened is None and key is not None and not is_copy:
+            opened = _opened[key] = Opened(key[1])
+        manager._tessera_opened = opened
+        if opened is not None:
+            opened.managers.add(manager)
 
 
 def note_open_files() -> None:
     """Record the files that xarray has open already, if they are still at their paths."""
     with releases.Reporting("xarray"):
         cache: Any = releases.internal("xarray.backends.file_manager:FILE_CACHE")
-        keys = list(cache)  # each has the opener, its arguments, and finally the manager's id
-        paths = {
-            key[-1]: str(key[1][0]) for key in keys if key[1] and isinstance(key[1][0], (str, Path))
-        }
-        if not paths:
+        # Each key of the cache has the opener, its arguments, and finally the manager's id.
+        keys = list(filter(None, (_key_of(key[-1], key[1]) for key in list(cache))))
+        if not keys:
             return
         held = {version_of(f"/proc/self/fd/{name}") for name in os.listdir("/proc/self/fd")}
-        counts = Counter(paths.values())  # two managers of a path may have different files open
-        for key, path in paths.items():
-            if counts[path] == 1 and (opened := Opened(path)).state in held:
+        counts = Counter(path for _, path in keys)  # two managers may have different files open
+        for key in keys:
+            if counts[key[1]] == 1 and (opened := Opened(key[1])).state in held:
                 _opened[key] = _opened_earlier[key] = opened
 
 
 def opened_by(manager: Any) -> Opened | None:
     """Return the record of a manager's file. A file object has none."""
-    if (earlier := _opened_earlier.get(getattr(manager, "_manager_id", None))) is not None:
+    key = _key_of(getattr(manager, "_manager_id", None), getattr(manager, "_args", ()))
+    if (earlier := _opened_earlier.get(key)) is not None:
         earlier.managers.add(manager)
     return getattr(manager, "_tessera_opened", earlier)
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import functools
 import importlib
 import inspect
+import os
 import types
 from collections.abc import Collection
 from typing import Any
@@ -21,6 +22,7 @@ from tessera._compat.xarray.internals.managers import (
     note_manager,
     note_open_files,
     opened_by,
+    shared_id,
 )
 from tessera._compat.xarray.writers.dataset_write import current
 from tessera._compat.xarray.writers.netcdf_write import NetcdfDatasetWrite
@@ -142,9 +144,12 @@ def _fill(usual: Function, /, writer: Any, *args: Any, **keywords: Any) -> Any:
 @wraps("xarray.backends:CachingFileManager.__init__", reads=("manager_id",))
 def _note_file(usual: Function, /, manager: Any, *args: Any, **keywords: Any) -> None:
     """xarray does not remember which file it opened, only the path."""
+    is_copy = keywords.get("manager_id") is not None
+    if keywords.get("share") and not is_copy and isinstance(args[1], (str, os.PathLike)):
+        keywords["manager_id"] = shared_id(args[1])
     usual(manager, *args, **keywords)
-    note_manager(manager, is_copy=keywords.get("manager_id") is not None)
-    is_reader = keywords.get("manager_id") is None and keywords.get("mode") in ("r", "r+", "a")
+    note_manager(manager, is_copy)
+    is_reader = not is_copy and keywords.get("mode") in ("r", "r+", "a")
     if is_reader and (opened := opened_by(manager)) is not None:
         UnfinishedFile(opened.path).report()
 
