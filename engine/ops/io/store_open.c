@@ -53,7 +53,7 @@ warn_of_rounded_mask(const tess_dataset *dataset, const char *name, const struct
         if (strcmp(tsi_json_text(entry->attribute_dtypes, masks[i]), "float64") == 0 &&
             rounded != mask && rounded != other) {
             tsi_log(TSI_LOG_WARNING, "rounded mask",
-                    "%s: the %s %g of '%s' is rounded to float32; xarray would not apply it",
+                    "%s: the %s %g of '%s' is rounded to float32; xarray may not apply it",
                     dataset->path, masks[i], mask, name);
         }
     }

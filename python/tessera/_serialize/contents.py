@@ -27,7 +27,9 @@ from tessera._util.libraries import is_library_function, is_library_module, pack
 
 # Python and the standard library add these to a class, some of them only when it is first used.
 CLASS_DETAILS = (
+    "__annotate_func__",
     "__annotations__",
+    "__annotations_cache__",
     "__dataclass_fields__",
     "__dict__",
     "__firstlineno__",

@@ -18,6 +18,7 @@ from tessera._runtime.fast_paths import require
 
 # Since 2026.12, xarray casts SciPy's result to the dtype of the input.
 KEEPS_DTYPE = "dtype" in inspect.signature(internal("xarray.core.missing:_interpnd")).parameters
+module_available = internal("xarray.namedarray.utils:module_available")
 
 PROBES = {"linear": "interp", "nearest": "interp nearest"}
 
@@ -63,6 +64,10 @@ def _along_axis(x: Any, axis: int, labels: _Labels) -> Any:
     else:
         low, high = da.take(x, above - 1, axis=axis), da.take(x, above, axis=axis)
         high = high.rechunk(low.chunks)
+    if module_available("scipy", "1.18"):
+        first, last = old[above - 1], old[above]
+        rising, falling = (new - first) / (last - first), (last - new) / (last - first)
+        return rising[column] * high + falling[column] * low
     high = high * x.dtype.type(1)  # a function may return integers instead of the declared floats
     slope = (high - low) / (old[above] - old[above - 1])[column]
     return slope * (new - old[above - 1])[column] + low

@@ -15,6 +15,7 @@ from tessera._graph.layout.parts import build_parts
 from tessera._runtime.chunk_sizes import total
 from tessera.array._base.auto_chunks import Axis, regular
 from tessera.array._base.chunks import axes_in, has_automatic, normalize_chunks
+from tessera.array._base.stored_grids import grid_of
 from tessera.array._chunking.axes import (
     chunks_of,
     common,
@@ -99,7 +100,7 @@ def converted(call: Call, made: Any) -> Sequence[Axis] | None:
         return common([whole(made.shape), chunks_of(source)])
     if not has_automatic(wish) or hasattr(source, "to_dask_array"):
         return None
-    own = getattr(source, "shards", None) or getattr(source, "chunks", None)
+    own = grid_of(source, "shards") or grid_of(source, "chunks")
     previous = own if isinstance(own, tuple) and len(own) == made.ndim else None
     return normalize_chunks(wish, made.shape, dtype=made.dtype, previous_chunks=previous)
 

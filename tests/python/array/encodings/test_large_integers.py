@@ -166,7 +166,7 @@ def test_masked_times_are_reduced_without_their_masked_elements(anywhere, dtype,
 @pytest.mark.parametrize("name", ["min", "max", "nanmin", "nanmax", "sum"])
 def test_reductions_of_times_take_where_and_initial(name):
     values, initial = counts("narrow", True).view("m8[ns]"), np.timedelta64(2**60 + 31, "ns")
-    options = {"axis": 1, "where": np.arange(14) % 3 > 0, "initial": initial}
+    options = {"axis": 1, "where": np.arange(14) % 3 == 0, "initial": initial}
     found = getattr(da, name)(da.from_array(values, (2, 5)), **options)
     assert_array_equal(found.compute(), getattr(np, name)(values, **options), strict=True)
     with pytest.raises(TypeError, match="not supported for datetime64"):

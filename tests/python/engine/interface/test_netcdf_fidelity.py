@@ -11,7 +11,6 @@ import netCDF4
 import numpy as np
 import pytest
 import tessera.array as da
-import xarray as xr
 from c_library import call
 from daemons import PATIENCE
 from test_netcdf_writer import F32, file, scheduler, stored  # noqa: F401
@@ -178,8 +177,7 @@ def test_coordinates_are_copied_from_enclosing_groups(file):
     assert dump("made.nc") == dump("in.nc")
 
 
-def test_a_mask_that_xarray_would_miss_causes_a_warning(capfd):
+def test_a_mask_that_is_rounded_causes_a_warning(capfd):
     generate("dimensions: x = 1; variables: float v(x); v:missing_value = 1e20; data: v = 1e20;")
-    assert xr.load_dataset("in.nc").v.notnull().all()
     assert np.isnan(da.from_hdf5("in.nc", "v", decode_cf=True).compute()).all()
     assert "rounded mask" in capfd.readouterr().err

@@ -265,4 +265,7 @@ def where(condition: Any, x: Any = None, y: Any = None) -> Array | tuple[Array, 
     if x is None or y is None:
         raise ValueError("where: either both or neither of x and y should be given")
     condition, x, y = chunked_alike((condition, x, y))
+    for number, other in (x, y), (y, x):
+        if type(number) is int and getattr(other, "dtype", np.dtype(float)).kind in "biu":
+            np.where(True, number, np.zeros((), other.dtype))  # NumPy 2.5 refuses an overflow
     return FUNCTIONS["where"](asarray(condition), x, y)

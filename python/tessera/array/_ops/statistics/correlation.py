@@ -67,7 +67,7 @@ def rankdata(
 
     Notes
     -----
-    SciPy chooses the dtype by whether there actually is a NaN. Dask does not have this function.
+    SciPy returns floats for all methods since 1.18. Dask does not have this function.
 
     Examples
     --------
@@ -190,8 +190,9 @@ def linregress(
 
     Notes
     -----
-    As in SciPy, the compute raises ValueError if the `x` of a series is constant. Dask does not have
-    this function.
+    As in SciPy 1.17, the compute raises ValueError if the `x` of a series is constant, and a line
+    through two points has a p-value and no error. Later releases give NaN in both cases. Dask does
+    not have this function.
     """
     fields = make.linregress(*_arguments("linregress", x, y, alternative, axis, nan_policy))
     points, y_mean, x_std = (take_field(fields, axis or 0, i) for i in (POINTS, Y_MEAN, X_STD))

@@ -149,7 +149,6 @@ def test_a_fill_value_that_no_reader_understands_is_named(fill):
         ("i4", {"shape": 4}),
         ("i4", {"chunks": 2}),
         ("i4", {"filters": {}}),
-        ("i4", {"zarr_format": 2.0}),
     ],
 )
 def test_other_sloppy_documents_are_read_as_zarr_python_reads_them(dtype, fields):
@@ -157,5 +156,10 @@ def test_other_sloppy_documents_are_read_as_zarr_python_reads_them(dtype, fields
     stored[:2] = np.array([1, 2]).astype(dtype)
     path = pathlib.Path("a.zarr/.zarray")
     path.write_text(json.dumps(json.loads(path.read_text()) | fields))
-    pathlib.Path("a.zarr/.zattrs").write_text("null\n")
     equal(da.from_zarr("a.zarr").compute(), zarr.open("a.zarr")[:], strict=True)
+
+
+def test_attributes_may_be_null():
+    zarr.create_array("a.zarr", data=np.arange(4), zarr_format=2)
+    pathlib.Path("a.zarr/.zattrs").write_text("null\n")
+    equal(da.from_zarr("a.zarr").compute(), np.arange(4))

@@ -4,6 +4,7 @@
 import numpy as np
 import pytest
 import tessera.array as da
+from tessera._util import mode
 
 
 @pytest.mark.parametrize("dtype", ["int32", "float64", "complex128"])
@@ -80,7 +81,7 @@ def test_numbers_out_of_range_are_refused():
     with pytest.raises(OverflowError, match="initial=300 does not fit int8"):
         x.max(initial=300)
     with pytest.raises(ValueError, match="has fewer than"):
-        da.tensordot(x, x, 2**62)
+        da.tensordot(x, x, 99 if mode.is_dask else 2**62)  # Dask would list all those axes
 
 
 def test_arange_takes_stop_by_name():

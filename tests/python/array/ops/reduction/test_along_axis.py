@@ -53,7 +53,7 @@ def test_all_real_dtypes_are_accepted(dtype):
     y, x = draw((30, 3)).astype(int).astype(dtype), np.arange(30)
     lazy, wide = da.from_array(y, 17), y.astype(float)
     ranks = da.stats.rankdata(lazy, "min", axis=0, nan_policy="raise")
-    assert_array_equal(ranks.compute(), stats.rankdata(y, "min", axis=0), strict=True)
+    assert_array_equal(ranks.compute(), stats.rankdata(y, "min", axis=0).astype(int), strict=True)
     assert_allclose(da.polyfit_along_axis(x, lazy, 2).coefficients, np.polyfit(x, wide, 2))
     assert_array_equal(da.interp_along_axis(x, x, lazy), wide)
     rho = da.stats.spearmanrho(lazy[:, 0], lazy[:, 1], nan_policy="omit").statistic
@@ -78,9 +78,14 @@ def test_lines_and_rank_correlations_are_those_of_scipy(shape, chunks, axis, nam
     x, y = draw(shape, 1, [np.nan]), draw(shape, 2, [np.nan, 1])
     result = getattr(da.stats, name)(x, da.from_array(y, chunks), axis=axis, nan_policy=policy)
     expected = getattr(stats, name)(x, y, axis=axis, nan_policy=policy)
-    assert_allclose(da.stack(result), tuple(expected), atol=1e-7)
     if name == "linregress":
-        assert_allclose(result.intercept_stderr, expected.intercept_stderr)
+        # A line through two points has the p-value 0 and no error. Since 1.18, SciPy gives NaN.
+        is_pair = np.isfinite(x + y).sum(axis) == 2
+        is_line = is_pair & np.isfinite(expected.slope)
+        assert_allclose(result.intercept_stderr, np.where(is_line, 0, expected.intercept_stderr))
+        pvalue = np.where(is_line, expected.slope == 0, expected.pvalue)
+        expected = *expected[:3], pvalue, np.where(is_line, 0, expected.stderr)
+    assert_allclose(da.stack(result), tuple(expected), atol=1e-7)
 
 
 @recent_scipy
@@ -207,4 +212,6 @@ def test_constant_series_have_the_correlations_of_scipy(count):
     for name in "linregress", "pearsonr":
         found = tessera.compute(*getattr(da.stats, name)(x, lazy, axis=-1))
         expected = [tuple(getattr(stats, name)(x, row)) for row in y]
+        if name == "linregress" and count == 2:  # SciPy has NaN here since 1.18
+            expected = [(*fields[:3], 1, 0) for fields in expected]
         assert_allclose(np.transpose(found), expected, atol=1e-12)
