@@ -4,6 +4,7 @@
 
 #include <math.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "engine/base/memory.h"
 #include "engine/storage/backend/tree.h"
@@ -496,7 +497,7 @@ static tess_array *
 unreadable(void)
 {
     succeeds(tess_save_npy(noise(4, 10, TESS_F32), at("gone.npy")));
-    tess_array *x = tess_load_npy(session, at("gone.npy"), (tess_chunks){0});
+    tess_array *x = tess_load_npy(session, at("gone.npy"), TESS_CHUNKS_AUTO);
     cr_assert(tess_array_status(x) == TESS_OK && unlink(at("gone.npy")) == 0);
     return x;
 }

@@ -144,5 +144,7 @@ tess_status
 tsi_objects_list(const struct tsi_objects *objects, const char *folder, struct tsi_names *names,
                  struct tsi_error *error)
 {
-    return tsi_backend_of(objects->location)->list(objects, folder, names, error);
+    return tsi_objects_can_list(objects)
+               ? tsi_backend_of(objects->location)->list(objects, folder, names, error)
+               : tsi_error_set(error, TESS_EIO, "the store cannot be listed");
 }

@@ -28,6 +28,24 @@ mark_of(const char *path)
     return tsi_shared_fs_stat(AT_FDCWD, path, &info, 0) == 0 ? tsi_file_state_of(&info).mark : 0;
 }
 
+// Counts the directories that are missing at the end of the path of the array or group.
+static int
+count_missing(const struct tess_storing *storing)
+{
+    char path[TSI_PATH_MAX];
+    struct stat info;
+    int count = 0;
+    char *slash = tsi_disk_join(path, storing->root, storing->name, NULL) == TESS_OK
+                      ? strrchr(path, '/')
+                      : NULL;
+    for (; slash != NULL && tsi_shared_fs_stat(AT_FDCWD, path, &info, AT_SYMLINK_NOFOLLOW) != 0;
+         slash = strrchr(path, '/')) {
+        *slash = '\0';
+        count++;
+    }
+    return count;
+}
+
 static tess_status
 stand_in_for_zip(struct tess_storing *storing, struct tsi_error *error)
 {
@@ -44,6 +62,7 @@ stand_in_for_zip(struct tess_storing *storing, struct tsi_error *error)
     memcpy(storing->zip, storing->root, sizeof storing->zip);
     memcpy(storing->root, directory, sizeof storing->root);
     storing->zip_mark = mark_of(storing->zip);
+    storing->made_count = count_missing(storing);
     status = tsi_disk_make(directory, false, error);
     struct stat info;
     const bool is_empty =
@@ -88,24 +107,6 @@ climb_to_root(struct tess_storing *storing, struct tsi_error *error)
         memcpy(storing->name, name, sizeof name);
     }
     return status;
-}
-
-// Counts the directories that are missing at the end of the path of the array or group.
-static int
-count_missing(const struct tess_storing *storing)
-{
-    char path[TSI_PATH_MAX];
-    struct stat info;
-    int count = 0;
-    char *slash = tsi_disk_join(path, storing->root, storing->name, NULL) == TESS_OK
-                      ? strrchr(path, '/')
-                      : NULL;
-    for (; slash != NULL && tsi_shared_fs_stat(AT_FDCWD, path, &info, AT_SYMLINK_NOFOLLOW) != 0;
-         slash = strrchr(path, '/')) {
-        *slash = '\0';
-        count++;
-    }
-    return count;
 }
 
 static tess_status

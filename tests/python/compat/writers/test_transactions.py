@@ -18,7 +18,6 @@ import tessera.array as da
 import xarray as xr
 import zarr
 from counting import bytes_moved
-from daemons import PATIENCE
 from test_minio import bucket, minio  # noqa: F401
 from test_store_program import in_a_room  # noqa: F401
 from test_worker_buckets import options  # noqa: F401
@@ -129,6 +128,13 @@ def test_a_failed_addition_is_undone(anywhere):
         assert xr.load_dataset("a.zarr").identical(OLD)
 
 
+def test_a_refused_variable_leaves_the_group_that_has_its_name():
+    xr.DataTree.from_dict({"/": OLD, "u": series(VALUES)}).to_zarr("a.zarr")
+    with pytest.raises((ValueError, AttributeError)):
+        series(da.ones(12)).rename(v="u").to_zarr("a.zarr", mode="a")
+    assert xr.load_dataset("a.zarr", group="u").identical(series(VALUES))
+
+
 def test_a_failed_append_does_not_change_the_other_variables():
     OLD.to_zarr("a.zarr")
     with pytest.raises(ZeroDivisionError):
@@ -177,7 +183,7 @@ def test_only_a_write_of_the_same_elements_ends_the_record_of_a_region(place, op
         series(x[start:stop]).to_zarr(url, region={"t": slice(start, stop)}, storage_options=given)
 
     with pytest.raises(ZeroDivisionError):
-        write(failing_while("broken").rechunk(-1).rechunk(1), 4, 8)
+        write(failing_while("broken")[::-1].rechunk(1).cumsum(), 4, 8)
     for start, stop in (0, 4), (5, 12), (3, 9):
         with unfinished():
             xr.open_zarr(url, storage_options=given)

@@ -55,10 +55,10 @@ class _Group:
 
     def __init__(self, store: Any, variables: Mapping[str, Any], is_new: bool) -> None:
         self.node, self.is_new = store.zarr_group, is_new
-        self.members = set(getattr(store, "members", ()))
+        self.members = set(store.members if hasattr(store, "members") else self.node)
         self._attrs, self._is_region = dict(self.node.attrs), store._write_region is not None
         arrays = dict(store.arrays() if hasattr(store, "arrays") else self.node.arrays())
-        self._added = [name for name in variables if name not in arrays]
+        self._added = [name for name in variables if name not in self.members]
         self._lengthened: dict[str, tuple[tuple[int, ...], int]] = {}  # old shapes, added lengths
         self.boxes: dict[str, Box] = {}
         for name, variable in variables.items():
@@ -91,6 +91,8 @@ class _Group:
         for name in self._added:
             if name in self.node:
                 del self.node[name]
+            elif self.is_new and (objects := objects_in(self.node.store, self.node.path)):
+                objects.remove_tree(name)  # the folder of an array that has no document yet
         if dict(self.node.attrs) != self._attrs:
             self.node.attrs.put(self._attrs)
 

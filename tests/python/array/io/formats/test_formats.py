@@ -492,4 +492,4 @@ def test_a_stack_is_computed_once_and_a_failure_leaves_nothing(tmp_path):
     same(da.from_npy_stack(tmp_path / "a"), np.arange(60) - 29.5)
     with pytest.raises(ZeroDivisionError):
         da.to_npy_stack(tmp_path / "b", x.map_blocks(lambda b: 1 // 0, meta=np.empty(0)))
-    assert not list((tmp_path / "b").iterdir())
+    assert not (tmp_path / "b").exists()
