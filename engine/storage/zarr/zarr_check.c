@@ -85,7 +85,12 @@ tsi_zarr_compare(const struct tsi_zarr_node *node, const struct tsi_layout *layo
     for (int a = 0; a < least->ndim && is_same; a++) {
         is_same = entry->layout.shape.size[a] >= least->size[a];
     }
+    // The library that has given the metadata may accept a document that the engine does not.
+    const bool is_unknown = layout->location.has_given_metadata && entry->refusal.is_unsupported;
     tess_entry_free((tess_entry *)entry);
+    if (is_unknown) {
+        return tsi_error_unsupported(error, TESS_EFORMAT, "the stored metadata is not supported");
+    }
     return is_same
                ? TESS_OK
                : tsi_error_set(error, TESS_EFORMAT, "the array has changed since it was opened%s",

@@ -45,7 +45,7 @@ struct chain {
     struct tsi_codecs *codecs;
     struct tsi_layout *layout; // NULL in the chain of an index
     tess_dtype dtype;          // of what the last step makes
-    bool is_of_netcdf;
+    bool may_be_of_netcdf;
     bool is_transposed;
     bool has_bytes;   // format 3: the elements have become bytes
     const char *name; // of the codec that is read
@@ -238,7 +238,7 @@ add_known(struct chain *chain, const struct known *known)
         // With a size of 0, numcodecs does not shuffle, whereas NetCDF takes that of the elements.
         if (codec.width == 0) {
             const bool is_of_netcdf =
-                chain->is_of_netcdf || json_is_string(setting(chain, "elementsize"));
+                chain->may_be_of_netcdf || json_is_string(setting(chain, "elementsize"));
             codec.width = is_of_netcdf ? (int)tess_dtype_bytes(chain->dtype) : 1;
         }
     } else if (codec.kind == TSI_CODEC_LZMA) {
@@ -347,6 +347,15 @@ read_shards(struct chain *chain)
                              : status;
 }
 
+// NetCDF may omit its own fields. Unlike zarr-python 3, it never names the default separator.
+static bool
+may_be_of_netcdf(const struct tsi_zarr_node *node)
+{
+    const char *separator = tsi_json_text(node->document, "dimension_separator");
+    return tsi_zarr_netcdf_fields(node) != NULL ||
+           (node->format == 2 && strcmp(separator, ".") != 0);
+}
+
 tess_status
 tsi_zarr_codecs(const struct tsi_zarr_node *node, bool is_big_endian, struct tsi_layout *layout,
                 struct tsi_error *error)
@@ -355,7 +364,7 @@ tsi_zarr_codecs(const struct tsi_zarr_node *node, bool is_big_endian, struct tsi
                           .codecs = &layout->codecs,
                           .layout = layout,
                           .dtype = layout->dtype,
-                          .is_of_netcdf = tsi_zarr_netcdf_fields(node) != NULL,
+                          .may_be_of_netcdf = may_be_of_netcdf(node),
                           .error = error};
     const json_t *list = json_object_get(node->document, node->format == 3 ? "codecs" : "filters");
     if (node->format == 3) {

@@ -104,6 +104,8 @@ NARROWER: tuple[tuple[str, str, type[Exception]], ...] = (
     ("TESS_ELOST", " were lost while they ran it", WorkerLostError),
     ("TESS_ELOST", ": the function crashed worker ", WorkerLostError),
     ("TESS_EFORMAT", " not supported", UnsupportedError),
+    ("TESS_EFORMAT", "the array is gone", UnsupportedError),
+    ("TESS_EFORMAT", "the server redirects to another page", UnsupportedError),
 )
 
 NO_PYTHON_ON_WORKERS = (

@@ -34,6 +34,7 @@ shares_interpreters = False  # by default, a worker runs calls on threads of its
 retries_crashes = False  # by default, a task that crashes its worker runs up to three more times
 serves_launchers = False  # a Scheduler listens on the network, and clients wait for its keys
 looks_up_dask_names = False  # Tessera itself uses the Client, compute and persist of `import dask`
+opens_with_libraries = False  # zarr-python and fsspec resolve the target of `to_zarr`
 passes_for_dask = False  # xarray and flox take the arrays for Dask's, so they need fewer wrappers
 loads_for_xarray = True  # lazy labels, masks and objects are computed where xarray would refuse
 

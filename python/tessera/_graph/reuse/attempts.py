@@ -32,7 +32,7 @@ def may_recover(memo: Memo, error: BaseException) -> bool:
 
 def _switch_readers(error: FormatError, arrays: Sequence[Any], how: Scheduling) -> None:
     """Leave the sources of a failed plan to their libraries, and note that in the error."""
-    switched = [handle.switch_reader() for handle in handles_of(arrays, how)]
+    switched = [handle.switch_reader(error) for handle in handles_of(arrays, how)]
     if any(switched):
         error.has_other_reader = True
         warn(

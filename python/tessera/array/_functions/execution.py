@@ -101,8 +101,8 @@ class FunctionHandle(Handle):
             _core.annotate_retries(self.token, self.retries)
             weakref.finalize(self, _core.annotate_retries, self.token, -1)
 
-    def switch_reader(self) -> bool:
-        return switch_to_library(self.kernel)
+    def switch_reader(self, error: errors.FormatError) -> bool:
+        return switch_to_library(self.kernel, error)
 
     def stand_in(self, result: Any) -> Any:
         return apply(lambda _: (), [], [(result.dtype, result.chunks)])[0]

@@ -17,11 +17,13 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from tessera import _core
+from tessera._runtime.errors import FormatError
 from tessera._runtime.fast_paths import DeclinedError
 from tessera._runtime.limits import CHUNK_OBJECTS_MAX
 from tessera._serialize.registry import registered
 from tessera._util.file_version import version_of
 from tessera._util.locations import location_of
+from tessera.array._base.encoded import encoded, stored
 from tessera.array._functions.apply import Task, apply
 
 if TYPE_CHECKING:
@@ -57,11 +59,13 @@ class Rereading(NamedTuple):
     """When a plan needs another reader, and how that reads given chunks.
 
     `renew` returns the engine's array anew if the library's settings have changed, and may decline.
+    `recovers` is the class of the engine's errors after which the library reads.
     """
 
     condition: Condition | None
     read: Callable[[Any], Array]
     renew: Callable[[Planning, Any], Array | None] | None = None
+    recovers: type[FormatError] = FormatError
     is_refused: bool = False
 
     def replacement(self, planning: Planning, chunks: Any) -> Array | None:
@@ -86,6 +90,8 @@ def with_rereading(x: Array, rereading: Rereading) -> Array:
     has_too_many_chunks = max(x.numblocks, default=0) > CHUNK_OBJECTS_MAX  # for a reader in Python
     if rereading.condition is None or has_too_many_chunks:
         return x
+    if x._encoded is not None:
+        return encoded(with_rereading(stored(x), rereading), x.dtype)
     _rereadings[kernel := partial(_run_identity)] = rereading
     return apply(kernel, [x], [(x.dtype, x.chunks)])[0]
 
@@ -94,10 +100,10 @@ def rereading_of(kernel: Any) -> Rereading | None:
     return _rereadings.get(kernel) if type(kernel) is partial else None
 
 
-def switch_to_library(kernel: Any) -> bool:
+def switch_to_library(kernel: Any, error: FormatError) -> bool:
     """Let the other library read from now on. Returns False if there is none, or it already does."""
     rereading = rereading_of(kernel)
-    if rereading is None or rereading.is_refused:
+    if rereading is None or rereading.is_refused or not isinstance(error, rereading.recovers):
         return False
     _rereadings[kernel] = rereading._replace(is_refused=True)
     return True

@@ -26,6 +26,7 @@ from tessera._graph.layout.parts import build_parts
 from tessera._runtime import sessions
 from tessera._serialize.pickling import is_open, recording
 from tessera._util import policy
+from tessera.array._base.encoded import stored
 from tessera.array._functions.rereading import Planning, rereading_of
 from tessera.array._functions.watched import watch_of, without_watch
 from tessera.array._translate.calls import LabelledCall, UserCall, calls_user, user_call
@@ -299,7 +300,7 @@ def _chosen_reader(
         home, lambda: sessions.is_local(home) or is_open(home, ask_cluster), parts.handle.workers
     )
     if (other := rereading.replacement(planning, x.chunks)) is not None:
-        return (other,)
+        return (stored(other),)
     return (placeholder := _placeholder(0, x)), placeholder, parts.inputs[0]
 
 

@@ -171,7 +171,9 @@ class DescribedDataset(NativeDataset):
         super().__init__(location, options, False, missing_is_error, consolidated)
         path, server = os.fsencode(location), server_fields(options, location)
         flags = False, missing_is_error
-        self._handle = _core.dataset_open(sessions.current(), path, *flags, server, consolidated, metadata)
+        self._handle = _core.dataset_open(
+            sessions.current(), path, *flags, server, consolidated, metadata
+        )
 
 
 class _RemoteFile(File):

@@ -76,7 +76,9 @@ def place_of(system: Any, path: str) -> Place:
     if scheme == "http":
         return Place(url.rstrip("/"), web.options_of(system, url))
     bucket = url.split("/")[2]
-    return Place(url, amazon.options_of(system) if scheme == "s3" else google.options_of(system, bucket))
+    return Place(
+        url, amazon.options_of(system) if scheme == "s3" else google.options_of(system, bucket)
+    )
 
 
 def require_usual_misses(store: Any) -> None:

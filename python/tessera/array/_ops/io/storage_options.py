@@ -25,12 +25,25 @@ GOOGLE_SCHEMES = ("gs", "gcs")
 BUCKET_SCHEMES = ("s3", *GOOGLE_SCHEMES)
 # Directory buckets and access points on Outposts, whose requests are signed in other ways.
 SPECIAL_BUCKET_ENDS = ("--x-s3", "--xa-s3", "--op-s3")
-SERVER_OPTIONS = ("anon", "forbidden_is_missing", "attempts", "timeout", "requests_max", "environment")
+SERVER_OPTIONS = (
+    "anon",
+    "forbidden_is_missing",
+    "attempts",
+    "timeout",
+    "requests_max",
+    "environment",
+)
 # Options that the file systems of fsspec do not take, by scheme.
 OWN_OPTIONS = {
-"s3": ("timeout", "region_name", "aws_access_key_id", "aws_secret_access_key", "aws_session_token"),
-**dict.fromkeys(GOOGLE_SCHEMES, ("anon", "profile")),
-**dict.fromkeys(("http", "https"), ("anon",)),
+    "s3": (
+        "timeout",
+        "region_name",
+        "aws_access_key_id",
+        "aws_secret_access_key",
+        "aws_session_token",
+    ),
+    **dict.fromkeys(GOOGLE_SCHEMES, ("anon", "profile")),
+    **dict.fromkeys(("http", "https"), ("anon",)),
 }
 TIMEOUT_MS_MAX = 2**31 - 1
 # Options of s3fs that are supported only with the value that they have by default.

@@ -17,11 +17,10 @@ from tessera._graph.compute import persist_now
 from tessera._graph.delayed import Delayed
 from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._graph.writes import deferred, perform
-from tessera._util import mode as dask_mode
 from tessera._runtime.fast_paths import require
 from tessera._runtime.sessions import current
 from tessera._runtime.settings import resumes_writes
-from tessera._util import scoped, shared_files
+from tessera._util import policy, scoped, shared_files
 from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base import adapt
 from tessera.array._base.chunk_types import is_foreign
@@ -60,7 +59,8 @@ __all__ = ["consolidate_zarr", "from_zarr", "to_zarr", "to_zarr_group"]
 
 def _location_of(url: Any, storage_options: Mapping[str, Any] | None) -> str | None:
     """Return the path or URL by which the library reaches `url`, or None if it cannot."""
-    if hasattr(url, "path") and type(getattr(url, "store", None)).__name__ == "LocalStore":  # an array or a group
+    is_node = hasattr(url, "path")  # an array or a group
+    if is_node and type(getattr(url, "store", None)).__name__ == "LocalStore":
         return text_of(f"{url.store.root}/{url.path}")
     text = text_of(url)
     # Keys cannot be added to a URL with a query. The library refuses that, and a password.
@@ -88,9 +88,11 @@ def is_opened_by_library(url: Any, storage_options: Mapping[str, Any] | None) ->
     return has_file_system(text) and not has_own_options(text, storage_options)
 
 
-def _as_in_dask(location: str, how: _Request, settings: dict[str, Any]) -> tuple[_Request, dict[str, Any]]:
+def _as_libraries_resolve(
+    location: str, how: _Request, settings: dict[str, Any]
+) -> tuple[_Request, dict[str, Any]]:
     """Return the arguments of a native write with what the libraries resolve, or decline."""
-    from tessera.array._ops.io import zarr_config
+    from tessera.array._ops.io.clients import zarr_config
     from tessera.array._ops.io.file_systems import place_of_store
 
     settings = zarr_config.with_defaults(settings, how.append_axis is None and not how.is_in_place)
@@ -103,7 +105,7 @@ def _as_in_dask(location: str, how: _Request, settings: dict[str, Any]) -> tuple
 
 def _as_in_array(array: Any, location: str, settings: dict[str, Any]) -> dict[str, Any]:
     """Return the settings of a native write into an array of zarr-python, or decline."""
-    from tessera.array._ops.io.zarr_config import require_usual
+    from tessera.array._ops.io.clients.zarr_config import require_usual
 
     require_usual(array)
     is_hidden = array.metadata.zarr_format == 2 and os.path.exists(f"{location}/zarr.json")
@@ -262,8 +264,8 @@ def _as_writer(opener: Callable[[], Any]) -> Any:
 def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
     if hasattr(how.url, "shape"):
         settings = _as_in_array(how.url, location, settings)
-    elif dask_mode.is_dask:
-        how, settings = _as_in_dask(location, how, settings)
+    elif policy.opens_with_libraries:
+        how, settings = _as_libraries_resolve(location, how, settings)
     storage_options = copy.deepcopy(with_configuration(location, how.storage_options))
     server = server_of(storage_options, location)
     options = Options(REPLACE if how.overwrite else CREATE, server=server)

@@ -14,9 +14,9 @@ from tessera import _core
 from tessera._runtime.fast_paths import engine_may_refuse, require
 from tessera._runtime.sessions import current
 from tessera._util import shared_files
+from tessera.array._ops.io.clients.zarr_config import configured_workers, require_usual, with_limits
 from tessera.array._ops.io.file_systems import Place, class_of, place_of_store
 from tessera.array._ops.io.storage_options import server_fields
-from tessera.array._ops.io.zarr_config import configured_workers, require_usual, with_limits
 from tessera.array._ops.io.zarr_settings import REGION, Options
 
 
@@ -106,5 +106,8 @@ def begin(x: Any, target: Any, address: Address, start: tuple[int, ...]) -> tupl
         told = _core.dataset_describe(session, stored, b"")
         is_same = told["format"] == f"zarr{target.metadata.zarr_format}"
         require(is_same, "an array of the other format has the same name")
-        require(_contains(tuple(told["shape"]), target.shape), "the stored array is smaller than the target")
+        require(
+            _contains(tuple(told["shape"]), target.shape),
+            "the stored array is smaller than the target",
+        )
         return _core.store_begin(session, location, b"", options, x)

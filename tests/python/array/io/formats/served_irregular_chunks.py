@@ -74,7 +74,7 @@ ZARR_CASES = {
     "filter": ([numcodecs.Shuffle(4), numcodecs.Zlib()], lambda data: flushed(shuffled(data))),
     "inner padding": (
         [numcodecs.Zlib(), numcodecs.GZip()],
-        lambda data: gzip.compress(padded(zlib.compress)(data)),
+        lambda data: gzip.compress(zlib.compress(data) + bytes(66_000)),  # near zarr-python's limit
     ),
 }
 DEFLATED = {"compression": "gzip"}

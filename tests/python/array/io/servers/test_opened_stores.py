@@ -5,6 +5,7 @@ Every address is that of a test's server, and every key is made up.
 """
 
 import itertools
+import json
 import os
 import shutil
 
@@ -208,6 +209,7 @@ def test_a_proxy_is_used_only_if_the_library_uses_it(server, mirror, monkeypatch
     assert (agents(server), agents(mirror)) == (set(), {"tessera"})
 
 
+@pytest.mark.any_dask
 def test_the_limits_of_the_program_reach_the_engine(server, mirror, monkeypatch):
     usual, servers = zarr_arrays._dataset_of, []
 
@@ -289,7 +291,8 @@ def test_two_formats_in_one_directory_are_kept_apart(tmp_path):
     zarr.create_array(tmp_path / "b", data=A + 1, zarr_format=2)
     shutil.copytree(tmp_path / "b", tmp_path / "a", dirs_exist_ok=True)
     old, new = (zarr.open_array(tmp_path / "a", zarr_format=version) for version in (2, 3))
-    assert "native reader" in (x := da.from_zarr(old)).explain()
+    x = da.from_zarr(old)
+    assert "native reader" in x.explain()
     same(x.compute(), A + 1)
     da.from_array(A + 2).store(old)
     same([old[...], new[...]], [A + 2, A])
@@ -304,6 +307,21 @@ def test_the_engine_reads_the_times_of_zarr_python(server, version):
     x = by_library(f"{server.url}/t")
     assert "native reader" in x.explain()
     same(x.compute(), times, strict=True)
+
+
+def test_the_library_reads_a_document_on_a_server_that_the_engine_refuses(server):
+    zarr.create_array(server.root / "a", data=A, chunks=(5, 3), zarr_format=2)
+    path = server.root / "a/.zarray"
+    path.write_text(json.dumps(json.loads(path.read_text()) | {"filters": {}}))
+    same(by_library(f"{server.url}/a").compute(), A)
+
+
+def test_a_damaged_chunk_is_not_left_to_the_library(server):
+    zarr.create_array(server.root / "a", data=A, chunks=(5, 3))
+    (server.root / "a/c/1/0").write_bytes(b"damaged")
+    with pytest.raises(ValueError, match="c/1/0"):
+        by_library(f"{server.url}/a").compute()
+    assert agents(server) == {"tessera"}
 
 
 def test_a_shuffle_of_size_zero_is_none(tmp_path):

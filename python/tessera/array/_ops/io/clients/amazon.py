@@ -88,7 +88,9 @@ class _Resolved:
         http = client._endpoint.http_session
         require(http._verify and not http._cert_file, "it has its own rules for certificates")
         is_unsigned = config.signature_version is import_module("botocore").UNSIGNED
-        require(is_unsigned or config.signature_version in ("s3v4", "v4"), "it signs in another way")
+        require(
+            is_unsigned or config.signature_version in ("s3v4", "v4"), "it signs in another way"
+        )
         found = None if is_unsigned else client._request_signer._credentials
         settings = {"endpoint_url": endpoint, "region_name": client.meta.region_name}
         values: dict[str, str | None] = {**variables("AWS_"), "AWS_SECURITY_TOKEN": None}

@@ -14,7 +14,14 @@ from tessera.array._ops.io.storage_options import CACHE_OPTIONS
 # Options of fsspec that affect neither which objects are meant nor how they are requested.
 LOCAL_OPTIONS = (*CACHE_OPTIONS, "asynchronous", "loop", "max_concurrency", "batch_size")
 # The variables that choose the trusted certificates, and the home directory.
-SYSTEM_VARIABLES = ("CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "SSL_CERT_FILE", "SSL_CERT_DIR", "CONDA_PREFIX", "HOME")
+SYSTEM_VARIABLES = (
+    "CONDA_PREFIX",
+    "CURL_CA_BUNDLE",
+    "HOME",
+    "REQUESTS_CA_BUNDLE",
+    "SSL_CERT_DIR",
+    "SSL_CERT_FILE",
+)
 NO_PROXY = {"no_proxy": "*"}
 RESOLVED_ENDPOINT = "_TESSERA_S3_ENDPOINT"  # see engine/storage/backend/aws.h
 

@@ -148,7 +148,9 @@ def address_of(store: Any) -> tuple[str, dict[str, Any]]:
         return f"file://{prefix.rstrip('/')}", {}
     limits = _limits_of(store)
     if kind == "HTTPStore":
-        return store.url.rstrip("/"), limits | {"environment": environment_of(variables() | NO_PROXY)}
+        return store.url.rstrip("/"), limits | {
+            "environment": environment_of(variables() | NO_PROXY)
+        }
     scheme = "s3" if kind == "S3Store" else "gs"
     url = f"{scheme}://{store.config['bucket']}/{store.prefix or ''}".rstrip("/")
     return url, limits | _options_of_bucket(store, scheme)

@@ -11,13 +11,13 @@ import numpy as np
 
 from tessera._runtime.fast_paths import require
 from tessera.array._base.stored_grids import units_of
+from tessera.array._ops.io.clients.zarr_config import configured_workers, with_limits
 from tessera.array._ops.io.storage_options import (
     has_settings,
     is_native,
     reach_workers,
     server_fields,
 )
-from tessera.array._ops.io.zarr_config import configured_workers, with_limits
 
 INLINE = WHOLE_FILE = -1
 

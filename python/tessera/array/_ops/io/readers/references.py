@@ -12,7 +12,13 @@ from typing import Any
 import numpy as np
 
 from tessera._runtime.fast_paths import require
-from tessera.array._ops.io.file_systems import SCHEMES, class_of, place_of, require_usual_misses, unwrapped
+from tessera.array._ops.io.file_systems import (
+    SCHEMES,
+    class_of,
+    place_of,
+    require_usual_misses,
+    unwrapped,
+)
 from tessera.array._ops.io.readers.chunk_table import WHOLE_FILE, ChunkTable, chunk_counts
 
 ENCODED = b"base64:"

@@ -17,15 +17,17 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from tessera import _core
+from tessera._runtime.errors import UnsupportedError
 from tessera._runtime.fast_paths import DeclinedError, declining, engine_may_refuse, require
 from tessera._runtime.sessions import current
 from tessera._serialize.identity import Remembered
-from tessera._util import shared_files
+from tessera._util import scoped, shared_files
 from tessera._util.locations import plain_directory
 from tessera.array._base.chunks import Chunks, normalize
 from tessera.array._functions.rereading import Planning, Rereading, files_change
 from tessera.array._ops.convert import from_array
-from tessera.array._ops.io.entry import DescribedDataset, Entry
+from tessera.array._ops.io.clients.zarr_config import configured_workers, require_usual, with_limits
+from tessera.array._ops.io.entry import DescribedDataset, Entry, NativeDataset
 from tessera.array._ops.io.file_systems import (
     PLAIN_FSSPEC_STORES,
     Place,
@@ -36,7 +38,7 @@ from tessera.array._ops.io.file_systems import (
 from tessera.array._ops.io.readers import manifests, references
 from tessera.array._ops.io.readers.chunk_table import ChunkTable
 from tessera.array._ops.io.readers.reader import Reading, array_like, require_numbers
-from tessera.array._ops.io.zarr_config import configured_workers, require_usual, with_limits
+from tessera.array._ops.io.unfinished import is_writing
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -109,9 +111,18 @@ def _dataset_of(array: Any, place: Place, is_consolidated: bool = True) -> Descr
         return DescribedDataset(*place, _metadata_of(array), *rules)
 
 
-def _entry_of(dataset: DescribedDataset, name: str) -> Entry:
+def _entry_of(dataset: NativeDataset, name: str) -> Entry:
     with engine_may_refuse():
         return Entry(dataset, name)
+
+
+def _local_entry(array: Any, path: str, name: str) -> Entry:
+    """Tasks compare the stored document with the given one, so the engine must understand both."""
+    with scoped.variable(is_writing, True):  # the other entry warns of an unfinished write
+        refusal = _entry_of(NativeDataset(path, None), name).refusal
+    entry = _entry_of(_dataset_of(array, Place(path, {})), name)
+    require(not refusal, f"the engine refuses it: {refusal}")
+    return entry
 
 
 class _Server:
@@ -156,7 +167,10 @@ def directory_of(array: Any) -> str | None:
     store = array.store
     is_of_fsspec = class_of(store) in PLAIN_FSSPEC_STORES
     inner = class_of(unwrapped(store.fs) if is_of_fsspec else getattr(store, "store", None))
-    is_of_obstore = class_of(store) == ("zarr", "ObjectStore") and inner == ("obstore", "LocalStore")
+    is_of_obstore = class_of(store) == ("zarr", "ObjectStore") and inner == (
+        "obstore",
+        "LocalStore",
+    )
     if is_of_obstore or (is_of_fsspec and inner == ("fsspec", "LocalFileSystem")):
         return f"{place_of_store(store).location}/{array.path}".rstrip("/")
     return plain_directory(array)
@@ -184,11 +198,11 @@ def read_store(array: Any, chunks: Chunks) -> Reading:
     store, renew = array.store, None
     if (path := directory_of(array)) is not None:
         condition = files_change(f"{path}/{name}" for name in ARRAY_DOCUMENTS)
-        entry = _entry_of(_dataset_of(array, Place(path, {})), "")
+        entry = _local_entry(array, path, "")
     elif class_of(store) == ("zarr", "ZipStore") and getattr(store, "read_only", False):
         path = shared_files.absolute(store.path)
         condition = files_change([path])
-        entry = _entry_of(_dataset_of(array, Place(path, {})), array.path)
+        entry = _local_entry(array, path, array.path)
     else:
         _require_elements(array)
         (place := _place_for(array, configured_workers())).require_reachable()
@@ -197,5 +211,6 @@ def read_store(array: Any, chunks: Chunks) -> Reading:
         entry = _entry_of(_dataset_of(array, place, is_consolidated), array.path)
     _require_elements(array)  # a local entry has warned of an unfinished write by now
     require_usual(array)
-    rereading = Rereading(condition, partial(from_array, array), renew)
+    # The engine reads all irregular chunks of Zarr, so the library could only hide real damage.
+    rereading = Rereading(condition, partial(from_array, array), renew, UnsupportedError)
     return Reading(array_like(entry, array, chunks), rereading)

@@ -12,8 +12,8 @@ from typing import Any
 
 from tessera import config
 from tessera._runtime.fast_paths import require
-from tessera._runtime.settings_known import SYNCHRONOUS
 from tessera._runtime.machine import processors
+from tessera._runtime.settings_known import SYNCHRONOUS
 from tessera.array._ops.io import zarr2
 from tessera.array._ops.io.clients.common import class_of, require_known
 
@@ -84,6 +84,9 @@ def require_usual(array: Any) -> None:
     changed_settings()
     foreign = [x for x in _codecs_in(array.metadata) if class_of(x)[0] not in CODEC_PACKAGES]
     require(not foreign, f"it has the codecs {[type(x).__name__ for x in foreign]}")
+    has_no_size = any(getattr(x, "elementsize", None) == 0 for x in _codecs_in(array.metadata))
+    is_clear = not has_no_size or "_nczarr_array" in array.attrs
+    require(is_clear, "it has a shuffle of size 0, which NetCDF and numcodecs define differently")
 
 
 def configured_workers() -> int | None:
