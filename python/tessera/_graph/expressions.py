@@ -17,6 +17,7 @@ from tessera import _core
 from tessera._graph.scheduling import Scheduling, without_passes
 from tessera._runtime import limits
 from tessera._runtime.chunk_sizes import packed_sizes
+from tessera._runtime.errors import FormatError
 from tessera._runtime.sessions import current
 
 TARGET, TOKEN, CHUNK, CHUNK_COUNT, COST, IS_REPEATED = range(6)  # as in tess_planned_task
@@ -41,7 +42,7 @@ class Handle(bytearray):
         """Yield keys in Dask's form for its tasks, for a function that chooses their retries."""
         return iter(())
 
-    def switch_reader(self) -> bool:
+    def switch_reader(self, error: FormatError) -> bool:
         """Let another library read what the engine reads in its place. Returns whether that is new."""
         return False
 

@@ -77,7 +77,8 @@ def _summary(what: str, a: Any, axis: Axis, nan_policy: str = "propagate") -> tu
     """The sizes of samples, their means, and the sums of the squared distances from these."""
     x, folded, known = _folded(what, asarray(a, float), axis, nan_policy)
     n = of_some("count" if known is None else "nancount", x, folded, True).astype(float)
-    mean, var = (np.mean, np.var) if known is None else (np.nanmean, np.nanvar)
+    mean: Any = np.mean if known is None else np.nanmean
+    var: Any = np.var if known is None else np.nanvar
     return n, mean(x, axis), n * var(x, axis)
 
 

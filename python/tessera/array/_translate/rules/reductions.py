@@ -75,7 +75,8 @@ def _axes(axis: Value, ndim: int) -> Sequence[int]:
 @functools.lru_cache(256)
 def _dtype(name: str, dtype: np.dtype[Any], wanted: DTypeLike | None = None) -> np.dtype[Any]:
     options = {} if wanted is None else {"dtype": wanted}
-    return np.asarray(getattr(np, name)(np.ones(1, dtype), **options)).dtype
+    made: np.dtype[Any] = np.asarray(getattr(np, name)(np.ones(1, dtype), **options)).dtype
+    return made
 
 
 def _finished(node: Node, axes: Sequence[int], keepdims: Value, out: Value) -> Tracer:
