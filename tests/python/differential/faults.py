@@ -319,13 +319,15 @@ class Trial:
 
         with STEPS.calling(copy):
             later = target.call()
-        if later is not None:  # the definition alone is an ordinary result
+        if later is not None and self.program.kind.startswith("netcdf"):
+            self._check(target.copy_to("template"), "definition")
+        elif later is not None:  # a Zarr store may be only defined, to be filled in regions
             self.allowed.append(target.copy_to("template").seen())
             assert "warning" not in self.allowed[-1].values() and not target.litter(), self.program
         with STEPS.calling(copy):
             dask.compute(later)
         self._check_finished(target, "without a fault")
-        self.step_count, self._has_template = len(copies), later is not None
+        self.step_count = len(copies)
         contents = set()
         for step, one in enumerate(copies):
             files = (x for x in sorted(pathlib.Path(one.folder).rglob("*")) if x.is_file())
@@ -402,9 +404,14 @@ def main() -> None:
         STEPS.install(room := os.path.realpath(stack.enter_context(tempfile.TemporaryDirectory())))
         for number in range(len(PROGRAMS))[slice(*options.numbers)]:
             with tempfile.TemporaryDirectory(dir=room) as folder, contextlib.chdir(folder):
-                _run(number, options, counts)
+                try:
+                    _run(number, options, counts)
+                except AssertionError as error:
+                    print(f"FAILED {error}")
+                    counts["fault"] += 1
             counts["program"] += 1
     print(dict(counts))
+    sys.exit(1 if counts["fault"] else 0)
 
 
 if __name__ == "__main__":

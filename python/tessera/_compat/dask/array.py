@@ -92,6 +92,8 @@ def from_zarr(
     try:
         opened = zarr_python.open_array(store, component, **options | {"mode": "r"})
     except (ValueError, TypeError) as error:
+        if isinstance(error, OSError):
+            zarr_python.report_missing(store, component)
         if isinstance(error, OSError) or not isinstance(url, (str, os.PathLike)):
             raise
         return or_else(error, natively)  # Tessera writes bfloat16, which zarr-python may not know

@@ -3,7 +3,7 @@
 
 xarray saves lazy variables to a draft of each file, so that a failure changes nothing. Its handles
 refer to the draft throughout, and are closed between the attempts. A file that is written in place,
-or whose new variables a deferred write has yet to fill, has a record beside it instead.
+or whose variables a deferred write has yet to fill, has a record beside it instead.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ class _File:
 
     def __init__(self, draft: Draft, changes: list[str] | None) -> None:
         self.draft, self.changes, self.record = draft, changes, UnfinishedFile(draft.path)
-        self.unfilled: list[FileVariable] = []
+        self.pending: list[str] = []  # the variables that a deferred write has yet to fill
 
     @contextlib.contextmanager
     def writing(self, *, keeps_contents: bool = True, size: Size = UNKNOWN_SIZE) -> Iterator[str]:
@@ -106,8 +106,7 @@ class _File:
     def note_saved(self, error: BaseException | None) -> None:
         """End the record of an earlier write, as far as the published draft has made up for it."""
         if error is None:
-            unfilled = [one.path_in_file for one in self.unfilled]
-            self.record.remove([WHOLE] if self.changes is None else self.changes, but=unfilled)
+            self.record.remove([WHOLE] if self.changes is None else self.changes, but=self.pending)
 
     def warn_of_leftovers(self, variables: Sequence[str]) -> None:
         """Warn if the file has what a failed write has left of a variable that is now appended."""
@@ -123,11 +122,11 @@ class _File:
 
     def filler(self, variables: Sequence[FileVariable]) -> netcdf.Filler:
         """Return the context for each attempt to fill variables, whose definition is in the draft."""
+        self.pending += [one.path_in_file for one in variables]
+        added = self.record.add(self.pending)
         if self.changes is not None and os.path.exists(self.draft.path):
             before = NativeDataset(self.draft.path, None)
             variables = [one for one in variables if not _has_member(before, one.path_in_file)]
-        self.unfilled += variables
-        added = self.record.add([one.path_in_file for one in variables])
         self.draft.observe(lambda error: None if error is None else self.record.remove(added))
         return functools.partial(self._filling, list(variables), {})
 
@@ -144,8 +143,8 @@ class _File:
         self, own: list[FileVariable], names: dict[FileVariable, str], error: BaseException | None
     ) -> None:
         if error is None:
-            self.record.remove([*(self.changes or ()), *(one.path_in_file for one in own)])
-            self.unfilled = [one for one in self.unfilled if one not in own]
+            self.record.remove([*(self.changes or ()), *self.pending])
+            self.pending = []
             own.clear()
             names.clear()
             return
@@ -369,4 +368,4 @@ class NetcdfDatasetWrite(DatasetWrite):
 
     def begin(self) -> None:
         for file in self._files.values():
-            file.record.add([one.path_in_file for one in file.unfilled])
+            file.record.add(file.pending)

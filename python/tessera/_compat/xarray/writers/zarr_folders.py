@@ -18,6 +18,8 @@ from tessera.array._ops.io import zarr2
 from tessera.array._ops.io.records import DOCUMENTS, UNFINISHED, InStore, Objects, objects_in
 from tessera.array._ops.io.unfinished import Unfinished
 
+REQUEST_SECONDS_MAX = 30
+
 
 def _objects_of(store: Any, group: str, storage_options: Any) -> Objects | None:
     """Return the folder that zarr-python is going to open, if that is certain."""
@@ -37,6 +39,19 @@ def _objects_of(store: Any, group: str, storage_options: Any) -> Objects | None:
         make(store, path=group, storage_options=storage_options)
     )
     return objects_in(place.store, place.path)
+
+
+def wait_for_requests() -> None:
+    """If one of several requests fails, zarr-python raises while the others are still running."""
+    if zarr2.is_installed():
+        return
+    asyncio = import_module("asyncio")
+
+    async def wait() -> None:
+        if others := asyncio.all_tasks() - {asyncio.current_task()}:
+            await asyncio.wait(others, timeout=REQUEST_SECONDS_MAX)
+
+    import_module("zarr.core.sync").sync(wait())
 
 
 def _outermost_missing(path: str) -> str | None:
@@ -160,6 +175,7 @@ class Folder:
 
 
 def _remove_empty_group(objects: Objects) -> None:
-    if {*(names := objects.names(""))} <= {*DOCUMENTS}:
+    names = objects.names("")
+    if all(name in DOCUMENTS or name.endswith(".partial") for name in names):
         for name in names:
             objects.remove(name)

@@ -11,14 +11,14 @@ from __future__ import annotations
 import contextlib
 import inspect
 import warnings
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from tessera._compat.xarray.chunking.stores import with_storable_chunks
 from tessera._compat.xarray.writers.dataset_write import DatasetWrite, current
 from tessera._compat.xarray.writers.sources import check_sources
-from tessera._compat.xarray.writers.zarr_folders import Folder
+from tessera._compat.xarray.writers.zarr_folders import Folder, wait_for_requests
 from tessera._graph.writes import carrying
 from tessera._runtime import settings
 from tessera._util import scoped
@@ -70,6 +70,10 @@ class _Group:
             sizes = _stored_sizes(arrays[name]) if name in arrays else {}
             self.boxes[name] = _box_of(store, variable, sizes)
 
+    def expect(self, children: Iterable[str]) -> None:
+        """Note the groups that the call is going to write below this one."""
+        self._added += [name for name in children if name not in self.members]
+
     def paths_of_overwritten(self) -> set[str]:
         """Return the arrays in which the call replaces elements that others may have written."""
         kept = () if self._is_region else (*self._added, *self._lengthened)
@@ -92,7 +96,7 @@ class _Group:
             if name in self.node:
                 del self.node[name]
             elif self.is_new and (objects := objects_in(self.node.store, self.node.path)):
-                objects.remove_tree(name)  # the folder of an array that has no document yet
+                objects.remove_tree(name)  # the folder of a member that has no document yet
         if dict(self.node.attrs) != self._attrs:
             self.node.attrs.put(self._attrs)
 
@@ -110,6 +114,8 @@ class ZarrDatasetWrite(DatasetWrite):
         self._loaded: list[tuple[Any, Any, Any]] = []  # sources, targets and regions that wait
         self._filled: set[str] | None = None  # the arrays whose elements may have changed
         self._consolidates = False
+        data = next(iter(given.values()))
+        self._children = list(data.children) if hasattr(type(data), "children") else []
 
     def _run(self, writer: Callable[..., Any], given: dict[str, Any]) -> Any:
         name, data = next(iter(given.items()))
@@ -134,6 +140,7 @@ class ZarrDatasetWrite(DatasetWrite):
             yield
         except BaseException as error:
             try:
+                wait_for_requests()
                 self._undo()
             except Exception as failure:  # which must not hide the failure of the write
                 error.add_note(f"The store may be incomplete, since restoring it failed: {failure}")
@@ -174,6 +181,7 @@ class ZarrDatasetWrite(DatasetWrite):
             self._records[group.node.path] = self._folder.record
         elif (objects := objects_in(group.node.store, group.node.path)) is not None:
             self._records[group.node.path] = Unfinished(objects, group.boxes)
+        group.expect(() if self._groups else self._children)
         self._groups.append(group)
         self._consolidates = store._consolidate_on_close
         if (record := self._records.get(group.node.path)) is not None:

@@ -58,17 +58,18 @@ def _names(objects: Objects, folder: str = UNFINISHED) -> list[str]:
         return []
 
 
-def report_group(objects: Objects) -> None:
-    """Warn if a group, or in a directory one of its members, has a record."""
+def report_group(objects: Objects) -> bool:
+    """Warn if a group, or in a directory one of its members, has a record. Return whether it has."""
     if is_writing.get():
-        return
+        return False
     members: list[str] = []
     with contextlib.suppress(OSError):
         members = objects.names("") if type(objects) is Objects else []
     for prefix in ("", *(f"/{name}" for name in members)):
         if _names(objects, f"{prefix}/{UNFINISHED}".lstrip("/")):
             warn(_message(f"{objects.root}{prefix}", f"its folder {UNFINISHED}"))
-            return
+            return True
+    return False
 
 
 def _fields(box: Box) -> Record:

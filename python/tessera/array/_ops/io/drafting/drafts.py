@@ -60,9 +60,15 @@ class Draft:
         if beside < needed <= own + old:
             raise NoRoomError(self.path)
 
+    def _remove(self) -> None:
+        with contextlib.suppress(FileNotFoundError):
+            os.truncate(self.name, 0)  # HDF5 does not close a file that it has failed to write
+            os.unlink(self.name)
+
     def _begin(self, keeps_contents: bool, merges: bool, size: Size) -> None:
         self._merges = merges
         self.remove_abandoned()
+        self._remove()
         if os.path.exists(self.path):  # or else the library creates it with the usual permissions
             os.close(os.open(self.name, os.O_CREAT | os.O_EXCL, 0o600))
             if keeps_contents:
@@ -83,9 +89,8 @@ class Draft:
         _core.publish_file(os.fsencode(self.name), os.fsencode(self.path), False)
 
     def _end(self) -> None:
-        with contextlib.suppress(FileNotFoundError):
-            os.truncate(self.name, 0)  # HDF5 does not close a file that it has failed to write
-            os.unlink(self.name)
+        with contextlib.suppress(OSError):  # the next write of the file removes it
+            self._remove()
         failure, observers = self._failure, self._observers
         self._copy, self._failure, self._observers = None, None, []
         for observer in observers:
