@@ -73,10 +73,25 @@ Test(retry, the_time_that_a_request_survives_does_not_depend_on_chance)
     }
 }
 
+Test(retry, the_default_timeout_grows_for_a_slow_server)
+{
+    const struct tsi_retry_policy policy = {.timeout_ns = 30 * TSI_SECOND, .timeout_grows = true};
+    const uint64_t seconds[] = {30, 90, 270};
+    struct tsi_retry retry = {0};
+    uint64_t pause_ns = 0;
+    for (int i = 0; i < 3; i++) {
+        const struct tsi_retry_failure stall = {.stalled_ns = seconds[i] * TSI_SECOND};
+        cr_assert_eq(tsi_retry_timeout_ns(&policy, &retry), stall.stalled_ns);
+        cr_assert_eq(tsi_retry_timeout_ns(&usual, &retry), usual.timeout_ns);
+        cr_assert_eq(tsi_retry_next(&policy, &retry, stall, &pause_ns), i < 2);
+    }
+}
+
 Test(retry, a_number_of_attempts_is_exact)
 {
     for (int attempts = 1; attempts < 100; attempts++) {
-        const struct tsi_retry_policy policy = {attempts, usual.timeout_ns, false};
+        const struct tsi_retry_policy policy = {.attempts = attempts,
+                                                .timeout_ns = usual.timeout_ns};
         cr_assert_eq(fail_for_ever(&policy, TSI_RETRY_THROTTLED, 1).failures, attempts);
         cr_assert_eq(fail_for_ever(&policy, TSI_RETRY_PERMANENT, 1).failures, 1);
     }

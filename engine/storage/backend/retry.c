@@ -11,6 +11,8 @@
 #include "engine/base/clock.h"
 #include "engine/base/number.h"
 
+#define STALLS_MAX 3 // if the timeout grows
+#define TIMEOUT_GROWTH 3
 #define ATTEMPTS_MIN 5
 #define DOUBLINGS_MAX 16
 #define PAUSE_MAX_NS (20 * TSI_SECOND)
@@ -74,12 +76,24 @@ tsi_retry_classify(int status, const char *code, size_t length)
                : TSI_RETRY_PERMANENT;
 }
 
+uint64_t
+tsi_retry_timeout_ns(const struct tsi_retry_policy *policy, const struct tsi_retry *retry)
+{
+    uint64_t timeout_ns = policy->timeout_ns;
+    for (int i = 0; policy->timeout_grows && i < retry->stalls && i + 1 < STALLS_MAX; i++) {
+        timeout_ns *= TIMEOUT_GROWTH;
+    }
+    return timeout_ns;
+}
+
 bool
 tsi_retry_next(const struct tsi_retry_policy *policy, struct tsi_retry *retry,
                struct tsi_retry_failure failure, uint64_t *pause_ns)
 {
     retry->failures++;
-    if (failure.kind == TSI_RETRY_PERMANENT) {
+    retry->stalls += failure.kind == TSI_RETRY_TRANSIENT && failure.stalled_ns > 0;
+    if (failure.kind == TSI_RETRY_PERMANENT ||
+        (policy->timeout_grows && policy->attempts == 0 && retry->stalls >= STALLS_MAX)) {
         return false;
     }
     uint64_t *waited_ns = &retry->waited_ns[failure.kind];

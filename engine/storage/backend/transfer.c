@@ -292,7 +292,8 @@ watch_progress(struct batch *batch, struct tsi_request *request, uint64_t suspen
     if (info_of(request, CURLINFO_PRETRANSFER_TIME_T) == 0) {
         return watch_connecting(batch, request, now);
     }
-    const struct trouble stall = {"the server has stalled", false, batch->policy.timeout_ns};
+    const struct trouble stall = {"the server has stalled", false,
+                                  tsi_retry_timeout_ns(&batch->policy, &request->retry)};
     return has_stalled(batch, request, stall.stalled_ns, now) ? finish(batch, request, stall)
                                                               : TESS_OK;
 }
@@ -467,7 +468,8 @@ tsi_transfer_run(const struct tsi_objects *objects, struct tsi_request *requests
     struct batch batch = {
         .route = {.objects = objects, .is_cancelled = is_cancelled, .user = &batch},
         .policy = {.timeout_ns = given_ns > 0 ? given_ns : TIMEOUT_MS * TSI_MILLISECOND,
-                   .is_in_task = objects->task != NULL},
+                   .is_in_task = objects->task != NULL,
+                   .timeout_grows = given_ns == 0},
         .connect_timeout_ns = given_ns > 0 ? given_ns : CONNECT_TIMEOUT_NS,
         .open_count = count,
         .is_cleanup = requests[0].is_cleanup,
