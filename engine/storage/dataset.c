@@ -214,8 +214,10 @@ describe_in(const struct tess_dataset *dataset, const struct tsi_objects *object
     return status;
 }
 
+enum purpose { TO_LOCATE, TO_READ, TO_INSPECT };
+
 static tess_status
-describe(const struct tess_dataset *dataset, const char *name, bool wants_details,
+describe(const struct tess_dataset *dataset, const char *name, enum purpose purpose,
          struct tsi_entry **entry, struct tsi_error *error)
 {
     // A directory may have got members since it was opened, whereas a file must be as it was.
@@ -229,7 +231,8 @@ describe(const struct tess_dataset *dataset, const char *name, bool wants_detail
     if (*entry == NULL) {
         return tsi_entry_no_memory(error);
     }
-    (*entry)->wants_details = wants_details;
+    (*entry)->wants_details = purpose == TO_INSPECT;
+    (*entry)->is_only_located = purpose == TO_LOCATE;
     (*entry)->layout.missing_is_error = dataset->missing_is_error; // for the details
     char whole[TSI_PATH_MAX];
     tess_status status = tsi_disk_join(whole, dataset->inner, name != NULL ? name : "", error);
@@ -260,12 +263,19 @@ tess_status
 tsi_dataset_describe(const struct tess_dataset *dataset, const char *name, struct tsi_entry **entry,
                      struct tsi_error *error)
 {
-    return describe(dataset, name, false, entry, error);
+    return describe(dataset, name, TO_READ, entry, error);
 }
 
 tess_status
 tsi_dataset_inspect(const struct tess_dataset *dataset, const char *name, struct tsi_entry **entry,
                     struct tsi_error *error)
 {
-    return describe(dataset, name, true, entry, error);
+    return describe(dataset, name, TO_INSPECT, entry, error);
+}
+
+tess_status
+tsi_dataset_find_elements(const struct tess_dataset *dataset, const char *name,
+                          struct tsi_entry **entry, struct tsi_error *error)
+{
+    return describe(dataset, name, TO_LOCATE, entry, error);
 }

@@ -42,6 +42,10 @@ tess_status tsi_dataset_describe(const struct tess_dataset *dataset, const char 
 tess_status tsi_dataset_inspect(const struct tess_dataset *dataset, const char *name,
                                 struct tsi_entry **entry, struct tsi_error *error);
 
+// Like tsi_dataset_describe(), for a caller that only wants to know where the elements are.
+tess_status tsi_dataset_find_elements(const struct tess_dataset *dataset, const char *name,
+                                      struct tsi_entry **entry, struct tsi_error *error);
+
 // `name`, which may be NULL, without slashes at its ends or doubled. Fails with TESS_EINVAL for
 // "..".
 tess_status tsi_dataset_name(char out[TSI_PATH_MAX], const char *name, struct tsi_error *error);

@@ -111,6 +111,12 @@ tsi_entry_add_dimension(struct tsi_entry *entry, struct tsi_entry_dimension dime
     return TESS_OK;
 }
 
+struct tsi_file_state
+tsi_entry_file_state(const struct tsi_entry *entry, const struct tsi_disk_file *file)
+{
+    return entry->is_only_located ? tsi_disk_state(file) : tsi_disk_state_with_fingerprint(file);
+}
+
 void
 tsi_entry_set_flat(struct tsi_entry *entry, const struct tsi_disk_file *file, int64_t offset,
                    bool is_fortran, bool is_big_endian)
@@ -119,7 +125,7 @@ tsi_entry_set_flat(struct tsi_entry *entry, const struct tsi_disk_file *file, in
     int order[TESS_NDIM_MAX];
     entry->is_flat = true;
     entry->file = (struct tsi_flat_file){.path = file->name,
-                                         .state = tsi_disk_state_with_fingerprint(file),
+                                         .state = tsi_entry_file_state(entry, file),
                                          .offset = offset,
                                          .is_big_endian = is_big_endian};
     tsi_flat_order(shape->ndim, is_fortran, order);

@@ -65,6 +65,7 @@ struct tsi_entry {
     bool is_bare_dimension; // it stands for a dimension of NetCDF-4, and is not a variable
     struct tsi_strings_type string_type;
     bool wants_details;
+    bool is_only_located; // no task reads its elements
     struct tsi_entry_details details;
     bool is_flat;
     struct tsi_flat_file file;
@@ -88,6 +89,10 @@ tess_status tsi_entry_set_stored_text(struct tsi_entry *entry, const char *name,
 // Adds a copy of `dimension` to the details, in the order of the ids.
 tess_status tsi_entry_add_dimension(struct tsi_entry *entry, struct tsi_entry_dimension dimension,
                                     struct tsi_error *error);
+
+// Returns the state by which the tasks that read the entry recognize its file.
+struct tsi_file_state tsi_entry_file_state(const struct tsi_entry *entry,
+                                           const struct tsi_disk_file *file);
 
 // Makes the array, whose dtype and shape are told, one that lies in `file` from `offset` on.
 void tsi_entry_set_flat(struct tsi_entry *entry, const struct tsi_disk_file *file, int64_t offset,

@@ -63,7 +63,7 @@ tess_status(tess_dataset_visit_extents)(tess_session *session, const tess_datase
     if (dataset == NULL || visit == NULL) {
         status = tsi_error_set(&error, TESS_EINVAL, "an argument is NULL");
     } else if (tsi_dataset_is_netcdf(dataset) && !tsi_backend_of(&dataset->location)->is_remote) {
-        status = tsi_dataset_describe(dataset, name, &entry, &error);
+        status = tsi_dataset_find_elements(dataset, name, &entry, &error);
         if (status == TESS_OK) {
             status = visit_entry(dataset, entry, (struct tsi_hdf5_visitor){visit, context}, &error);
         }

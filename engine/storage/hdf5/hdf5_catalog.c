@@ -111,6 +111,7 @@ start_again(struct tsi_entry **entry, struct tsi_error *error)
         return tsi_entry_no_memory(error);
     }
     fresh->wants_details = (*entry)->wants_details;
+    fresh->is_only_located = (*entry)->is_only_located;
     tess_entry_free((tess_entry *)*entry);
     *entry = fresh;
     return TESS_OK;

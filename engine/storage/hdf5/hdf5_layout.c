@@ -30,7 +30,7 @@ tsi_hdf5_layout_begin(struct tsi_entry *entry, const struct tsi_disk_file *file)
     if (file != NULL) {
         layout->location = (struct tsi_location){.backend = TSI_BACKEND_FILE,
                                                  .path = file->name,
-                                                 .state = tsi_disk_state_with_fingerprint(file)};
+                                                 .state = tsi_entry_file_state(entry, file)};
     }
     layout->dtype = entry->told.dtype;
     layout->shape = entry->told.shape;

@@ -14,8 +14,9 @@ from typing import Any
 
 from tessera import _core
 from tessera._runtime import sessions
+from tessera._util import scoped
 from tessera.array._ops.io.entry import Entry, NativeDataset
-from tessera.array._ops.io.unfinished import canonical_name
+from tessera.array._ops.io.unfinished import canonical_name, is_writing
 
 Range = tuple[int, int]  # the start and the end of some bytes
 
@@ -23,13 +24,20 @@ ENTRIES_MAX = 2**16  # links of HDF5 can form cycles
 UNKNOWN_BYTES_MAX = 2**20  # these are copied faster than h5py finds them
 
 
+def _located(dataset: NativeDataset, name: str) -> list[Range]:
+    with contextlib.suppress(OSError, ValueError):
+        words = _core.dataset_extents(sessions.current(), dataset.handle, os.fsencode(name))
+        return list(struct.iter_unpack("QQ", words))
+    return []
+
+
 def _by_engine(path: str) -> dict[str, list[Range]]:
     dataset, names, found = NativeDataset(path, None), [""], dict[str, list[Range]]()
     for name in names:
         with contextlib.suppress(OSError, ValueError):
-            if not (entry := Entry(dataset, name)).is_group:
-                words = _core.dataset_extents(sessions.current(), dataset.handle, os.fsencode(name))
-                found.setdefault(canonical_name(name), []).extend(struct.iter_unpack("QQ", words))
+            # Locating a variable reads much less of the file than its entry does.
+            if (ranges := _located(dataset, name)) or not (entry := Entry(dataset, name)).is_group:
+                found.setdefault(canonical_name(name), []).extend(ranges)
             elif len(names) < ENTRIES_MAX:
                 names += [f"{name}/{member}" for member in entry.members]
     return found
@@ -64,7 +72,8 @@ def _by_h5py(path: str, names: list[str]) -> dict[str, list[Range]]:
 
 def extents_of(path: str) -> dict[str, list[Range]]:
     """Return the ranges of each variable by its canonical name."""
-    found = _by_engine(path)
+    with scoped.variable(is_writing, True):
+        found = _by_engine(path)
     known = sum(end - start for ranges in found.values() for start, end in ranges)
     others = [name for name, ranges in found.items() if not ranges]
     if others and os.path.getsize(path) - known > UNKNOWN_BYTES_MAX:
