@@ -156,13 +156,15 @@ in_object(const struct reader *reader, const char *key, const char *origin, tess
 }
 
 static tess_status
-miss(struct reader *reader, const char *key, const struct tsi_part *part)
+miss(struct reader *reader, const char *key, const struct tsi_part *part, bool is_in_shard)
 {
-    if (reader->layout->missing_is_error) {
+    // To zarr-python, a chunk that the index of a shard omits is empty, and not missing.
+    const struct tsi_layout *layout = reader->layout;
+    if (layout->missing_is_error && !(is_in_shard && layout->location.has_given_metadata)) {
         return tsi_error_set(reader->error, TESS_EFORMAT, "%s: a chunk is missing", key);
     }
     reader->task->has_missed = true;
-    tsi_part_fill(part, reader->layout->fill);
+    tsi_part_fill(part, layout->fill);
     return TESS_OK;
 }
 
@@ -319,7 +321,7 @@ deliver(struct reader *reader, const struct wanted *wanted)
                              wanted->key);
     }
     if (get->is_missing) {
-        return miss(reader, wanted->key, &wanted->part);
+        return miss(reader, wanted->key, &wanted->part, false);
     }
     if (get->is_range) {
         chunk = (struct tsi_span){get->into + (wanted->extent.offset - (uint64_t)get->offset),
@@ -511,7 +513,7 @@ read_inner_chunks(void *context, int64_t first, int64_t end, unsigned char *work
                                          TSI_RECIPE_SIZE_MAX, &extent, error));
         if (status == TESS_OK) {
             status = extent.bytes > 0 ? want(&reader, layout, cells->key, &walk, extent)
-                                      : miss(&reader, cells->key, &walk.part);
+                                      : miss(&reader, cells->key, &walk.part, true);
         }
     }
     return status == TESS_OK ? fetch_wanted(&reader) : status;
@@ -528,7 +530,7 @@ read_shard(struct reader *reader, const struct tsi_layout *layout, const char *k
                           .into = reader->index};
     tess_status status = tsi_objects_get(reader->objects, &get, 1, reader->error);
     if (status != TESS_OK || get.is_missing) {
-        return status != TESS_OK ? status : miss(reader, key, part);
+        return status != TESS_OK ? status : miss(reader, key, part, false);
     }
     struct tsi_span index = {get.into, get.bytes};
     const struct shard_state state = {

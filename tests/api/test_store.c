@@ -522,6 +522,7 @@ Test(store, a_refused_write_leaves_nothing_behind)
         cr_assert_neq(tess_store(x, at("c.zip"), "g/h/v", refused[i]), TESS_OK);
         cr_assert_neq(tess_store(x, at("a/b/c.zip"), "g/h/v", refused[i]), TESS_OK);
     }
+    cr_assert_eq(tess_store(x, at("a/b/c.zarr"), "g/zarr.json", NULL), TESS_EINVAL);
     cr_assert_neq(tess_store_group(session, at("a/b/c.zarr"), "g/h", refused[2]), TESS_OK);
     cr_assert_neq(tess_save_npy(x, at("a/b.npy")), TESS_OK);
     cr_assert_neq(tess_save_npy(lost, at("b.npy")), TESS_OK);

@@ -328,9 +328,10 @@ set_proxy(const struct tsi_request *request, const struct tsi_route *route)
 }
 
 // Whether a redirection has led to an address that no longer ends in the key, such as that of an
-// error page. Documents are exempt, since a reader asks for those of both formats on trial.
+// error page. A bucket that has moved says "NoSuchKey" itself, so any redirection of one counts.
+// Documents are exempt, since a reader asks for those of both formats on trial.
 static bool
-is_astray(const struct tsi_request *request)
+is_astray(const struct tsi_request *request, const struct tsi_route *route)
 {
     const char *slash = strrchr(request->key, '/');
     const char *name = slash != NULL ? slash + 1 : request->key;
@@ -340,7 +341,8 @@ is_astray(const struct tsi_request *request)
     }
     const size_t end = strcspn(request->url, "?#");
     const size_t length = strlen(request->key);
-    return length > 0 && (end <= length || request->url[end - length - 1] != '/' ||
+    return length > 0 && (route->server.endpoint != NULL || end <= length ||
+                          request->url[end - length - 1] != '/' ||
                           memcmp(request->url + end - length, request->key, length) != 0);
 }
 
@@ -356,7 +358,7 @@ tsi_request_prepare(struct tsi_request *request, struct tsi_route *route)
         .result = request->answer.result,
         .forbidden_is_missing =
             route->objects->location->forbidden_is_missing && request->query == NULL,
-        .astray_status = is_astray(request) ? tsi_objects_doubt(route->objects) : TESS_OK,
+        .astray_status = is_astray(request, route) ? tsi_objects_doubt(route->objects) : TESS_OK,
         .plan = request->answer.plan};
     request->url = request->url != NULL ? request->url : first_url(request, route);
     request->region = route->server.region;

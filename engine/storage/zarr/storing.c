@@ -128,6 +128,25 @@ open_on_disk(struct tess_storing *storing, bool makes, struct tsi_error *error)
                : status;
 }
 
+// A member cannot have the name of a document of its group.
+static tess_status
+check_name(const char *name, struct tsi_error *error)
+{
+    static const char *const documents[] = {"zarr.json", ".zarray", ".zattrs", ".zgroup",
+                                            ".zmetadata"};
+    for (const char *part = name; *part != '\0'; part += *part == '/') {
+        const size_t length = strcspn(part, "/");
+        for (size_t i = 0; i < sizeof documents / sizeof *documents; i++) {
+            if (strlen(documents[i]) == length && memcmp(part, documents[i], length) == 0) {
+                return tsi_error_set(error, TESS_EINVAL, "Zarr reserves the name '%s'",
+                                     documents[i]);
+            }
+        }
+        part += length;
+    }
+    return TESS_OK;
+}
+
 tess_status
 tsi_storing_open(struct tess_storing *storing, const char *location, const char *name,
                  const tess_store_options *options, bool makes, struct tsi_error *error)
@@ -142,6 +161,7 @@ tsi_storing_open(struct tess_storing *storing, const char *location, const char 
     storing->pid = getpid();
     storing->objects = (struct tsi_objects){.location = &storing->location, .prefix = ""};
     tess_status status = tsi_dataset_name(storing->name, name, error);
+    status = status == TESS_OK ? check_name(storing->name, error) : status;
     status = status == TESS_OK ? tsi_dataset_locate(&storing->location, storing->root, location,
                                                     TSI_DATASET_SERVER(options), error)
                                : status;

@@ -301,8 +301,8 @@ tsi_zarr_describe(const struct tsi_objects *objects, const struct tsi_zarr_node 
     struct tsi_zarr_node node = tsi_backend_of(objects->location)->is_remote
                                     ? recall(root, name)
                                     : (struct tsi_zarr_node){0};
-    // Members that consolidated metadata describes cost no request, so only their root is asked.
-    const bool is_asked = node.format == 0 || name[0] == '\0';
+    // Arrays that consolidated metadata describes cost no request, so only their groups are asked.
+    const bool is_asked = node.format == 0 || name[0] == '\0' || !node.is_array;
     tess_status status = node.format == 0 ? tsi_zarr_fetch(objects, name, &node, error) : TESS_OK;
     node.ignores_consolidated = root->ignores_consolidated;
     if (status == TESS_OK && is_asked) {
@@ -354,9 +354,6 @@ tess_status
 tsi_zarr_describe_given(const struct tsi_objects *objects, const struct tsi_zarr_node *node,
                         const char *name, struct tsi_entry *entry, struct tsi_error *error)
 {
-    if (node->ignores_consolidated || !tsi_backend_of(objects->location)->is_remote) {
-        entry->unfinished = tsi_zarr_record_warning(objects, name, &entry->arena);
-    }
     tsi_zarr_parse(node, entry);
     const tess_status status = tsi_zarr_place(objects, name, entry, error);
     if (status == TESS_OK) {

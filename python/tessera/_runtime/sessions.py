@@ -18,6 +18,7 @@ _WORKER_SCHEDULER = os.environ.get("TESSERA_RUNNER_SCHEDULER")
 
 _embedded: list[_core.Session] = []
 _own: list[_core.Session] = []
+_temporary: set[_core.Session] = set()
 _clients: list[_core.Session] = []
 _inner: dict[tuple[int, int], _core.Session] = {}  # by thread, and by the depth of its calls
 dispatchers: dict[_core.Session, Any] = {}  # which submit the calls of the open clients
@@ -75,6 +76,17 @@ def of_thread() -> _core.Session:
     return _inner[key]
 
 
+@contextlib.contextmanager
+def temporary() -> Iterator[None]:
+    """Return a context in which this thread uses an embedded session of its own."""
+    with contextlib.closing(own := _core.Session("embedded", threads=1)), using(own):
+        _temporary.add(own)
+        try:
+            yield
+        finally:
+            _temporary.discard(own)
+
+
 def inner_of_thread() -> _core.Session | None:
     """Return the session whose tasks this thread runs, if a function on chunks has opened it."""
     return next((session for session in list(_inner.values()) if session.has_thread()), None)
@@ -122,7 +134,7 @@ def is_local(session: _core.Session) -> bool:
         "",
         "embedded",
     )
-    return is_default or session in _own or session in list(_inner.values())
+    return is_default or session in (*_own, *_temporary, *_inner.values())
 
 
 def clients() -> int:

@@ -15,7 +15,6 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
-from tessera import _core
 from tessera._runtime import sessions
 from tessera._runtime.fast_paths import FastPath, declining, engine_may_refuse
 from tessera.array._ops.io.entry import NativeDataset
@@ -62,8 +61,7 @@ def _is_remote_netcdf(path: Any) -> bool:
 def _opened(place: Place, name: str) -> NativeDataset:
     dataset = NativeDataset(*place)
     # A session serves one thread at a time, and a dataset outlives it.
-    own = _core.Session("embedded", threads=1)
-    with contextlib.closing(own), sessions.using(own), engine_may_refuse():
+    with sessions.temporary(), engine_may_refuse():
         dataset.describe(name)
     return dataset
 

@@ -134,7 +134,8 @@ class _FileCheck:
         self.first = self.accepted = opened.state
         # If the file was written before this, what xarray saw can no longer be found out.
         state, variable = version_of(self.path), FileVariable(data)
-        if state != self.first and not (variable.is_open() and not self.first.is_same_file(state)):
+        is_held = variable.is_open() and not self.first.is_same_file(state)
+        if state != self.first and not is_held and not opened.is_only_touched():
             raise changed(self.path)
         self.then = variable.inspect(_of_netcdf)
 

@@ -155,10 +155,19 @@ def chunks_for(source: Any, chunks: Chunks) -> tuple[tuple[int, ...], ...]:
     return normalize_chunks(chunks, source.shape, dtype=source.dtype, previous_chunks=previous)
 
 
+def report_source(source: Any) -> None:
+    """Warn if `source` is an array of zarr-python that has an unfinished write."""
+    if type(source).__module__.startswith("zarr.") and is_zarr_array(source):
+        from tessera.array._ops.io.unfinished import report_array
+
+        report_array(source.store, source.path)
+
+
 def read_lazily(
     source: Any, chunks: Chunks, lock: Any = False, getitem: Any = None, meta: Any = None
 ) -> Any:
     """Return an array whose tasks slice `source`."""
+    report_source(source)
     sizes = chunks_for(source, chunks)
     reader = source, getitem, lock_of(lock)
     spans = tuple(range(sum(axis)) for axis in sizes)

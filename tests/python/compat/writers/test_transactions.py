@@ -12,6 +12,7 @@ import warnings
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
+import obstore.store
 import pytest
 import tessera
 import tessera.array as da
@@ -122,8 +123,9 @@ def test_an_array_that_does_not_fit_beside_the_old_one_replaces_it_in_place(monk
 
 def test_a_failed_addition_is_undone(anywhere):
     OLD.to_zarr("a.zarr")
+    added = series(failing_while("broken")).rename(v="u").assign_coords(x=OLD.x)
     with pytest.raises(ZeroDivisionError):
-        series(failing_while("broken")).rename(v="u").to_zarr("a.zarr", mode="a")
+        added.to_zarr("a.zarr", mode="a")
     with quiet():
         assert xr.load_dataset("a.zarr").identical(OLD)
 
@@ -207,6 +209,58 @@ def test_an_overwrite_in_a_bucket_warns_until_it_is_repeated(options, tmp_path):
         assert xr.open_zarr(url, **given).load().identical(series(VALUES))
 
 
+STORES = {
+    "obstore": lambda: zarr.storage.ObjectStore(
+        obstore.store.LocalStore(os.path.abspath("a"), mkdir=True)
+    ),
+    "wrapper": lambda: zarr.storage.WrapperStore(zarr.storage.LocalStore("a.zarr")),
+    "suffix": lambda: "a.zip",
+    "fragment": lambda: "a#1",
+}
+
+
+@pytest.mark.parametrize("make", STORES.values(), ids=STORES)
+def test_an_overwrite_of_another_kind_of_store_warns_until_it_is_repeated(make):
+    OLD.to_zarr(make(), mode="w")
+    with pytest.raises(ZeroDivisionError):
+        series(failing_while("broken")).to_zarr(make(), mode="w")
+    with unfinished():
+        xr.open_zarr(make())
+    with unfinished():
+        da.asarray(zarr.open_array(make(), path="v", mode="r"))
+    series(da.from_array(VALUES, 4)).to_zarr(make(), mode="w")
+    with quiet():
+        assert xr.open_zarr(make()).load().identical(series(VALUES))
+
+
+@ENGINES
+def test_a_refused_dataset_in_memory_leaves_the_netcdf_file(engine):
+    OLD.to_netcdf("a.nc", engine=engine)
+    before = files()
+    with pytest.raises(ValueError, match="unexpected encoding"):
+        series(VALUES).to_netcdf("a.nc", engine=engine, encoding={"v": {"bad": 1}})
+    assert files() == before
+
+
+@pytest.mark.parametrize("kind", ["dataset", "stack"])
+def test_an_overwrite_on_a_full_disk_removes_the_old_data_first(monkeypatch, kind):
+    def write(x):
+        return da.to_npy_stack("a", x) if kind == "stack" else series(x).to_zarr("a", mode="w")
+
+    write(da.from_array(-VALUES, 3))
+    usage = shutil.disk_usage(".")._replace(free=0)
+    monkeypatch.setattr(shutil, "disk_usage", lambda path: usage)
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", ".*no room for both versions")
+        with pytest.raises(ZeroDivisionError):
+            write(failing_while("broken"))
+        assert not os.path.exists("a/3.npy") and not list(pathlib.Path("a").rglob("v/c/3"))
+        write(da.from_array(VALUES, 3))
+    with quiet():
+        found = da.from_npy_stack("a") if kind == "stack" else xr.open_zarr("a").v
+        np.testing.assert_array_equal(found, VALUES)
+
+
 def test_a_write_leaves_the_record_of_one_that_is_running():
     def interfere(block):
         series(VALUES).to_zarr("a.zarr", mode="r+")
@@ -250,6 +304,17 @@ def test_a_small_group_is_added_without_moving_the_file(engine):
     moved = bytes_moved(lambda: new.to_netcdf("a.nc", "a", group="second", engine=engine))
     assert moved < os.path.getsize("a.nc") / 2
     assert os.listdir() == ["a.nc"] and xr.load_dataset("a.nc", group="second").identical(new)
+
+
+def test_a_deferred_group_gives_no_warning_and_a_tree_does_not_move_the_file():
+    hundred_groups("netcdf4")
+    new, size = series(da.from_array(VALUES, 4)), os.path.getsize("a.nc")
+    with quiet():
+        new.to_netcdf("a.nc", "a", group="first", compute=False).compute()
+        tree = xr.DataTree.from_dict({"second": new})
+        assert bytes_moved(lambda: tree.to_netcdf("a.nc", mode="a")) < size / 2
+    for name in "first", "second":
+        assert xr.load_dataset("a.nc", group=name).identical(new)
 
 
 def test_a_small_group_that_fails_or_is_refused_leaves_the_file():

@@ -325,10 +325,11 @@ def test_open_files_are_protected_from_writers(files, tmp_path, engine):
     paths = [shutil.copy(path, tmp_path) for path in files("plain")]
     with xr.open_mfdataset(paths, engine=engine, **OURS) as ds:
         expected = ds.t.compute()
-        with pytest.raises(OSError, match=r"denied|already open"):
-            expected.to_netcdf(paths[3], engine=engine)
+        with pytest.raises(OSError, match=r"denied|already open|HDF error"):
+            expected.to_netcdf(paths[3], "a", engine=engine)
         with open(paths[3]) as file, pytest.raises(BlockingIOError):
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        (-expected).to_netcdf(paths[3], engine=engine)  # a new file takes its name
         xr.testing.assert_identical(ds.t.compute(), expected)
     expected.to_netcdf(paths[3], engine=engine)
 

@@ -3,6 +3,7 @@
 
 import contextlib
 import copy
+import gc
 import os
 import pickle
 import shutil
@@ -103,6 +104,22 @@ def test_a_file_that_is_saved_over_while_it_is_open_is_opened_anew(tmp_path):
         assert mean_of(pickle.loads(pickle.dumps(first))) == 10
         second.chunk(**OURS).to_netcdf(paths[0])
         assert (float(xr.load_dataset(paths[0]).v.mean()), mean_of(first)) == (20, 10)
+
+
+@pytest.mark.parametrize("engine", ["netcdf4", "h5netcdf"])
+def test_a_file_may_be_touched_before_chunking(tmp_path, engine):
+    save_packed(tmp_path / "a.nc", 10, 0.5)
+    with xr.open_dataset(tmp_path / "a.nc", engine=engine) as ds:
+        os.utime(tmp_path / "a.nc", (1, 1))
+        assert mean_of(ds) == 10
+
+
+def test_a_lazy_array_keeps_its_removed_file_open(tmp_path):
+    xr.Dataset({"v": ("x", np.ones(600_000))}).to_netcdf(tmp_path / "a.nc")
+    x = xr.open_dataset(tmp_path / "a.nc", chunks={}, **OURS).v[1:] + 1
+    gc.collect()
+    (tmp_path / "a.nc").unlink()
+    assert x.mean() == 2
 
 
 def test_a_file_that_was_removed_is_read_through_its_handle(tmp_path):

@@ -7,6 +7,7 @@ import contextlib
 import inspect
 import os
 import weakref
+import zlib
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -16,14 +17,33 @@ from tessera._compat import releases
 from tessera._compat.xarray.internals import probes
 from tessera._util.file_version import version_of
 
+START_BYTES = 2**16  # in which formats keep most of their metadata
+
+
+def _checksum_of_start(path: str) -> int | None:
+    try:
+        with open(path, "rb", buffering=0) as file:
+            return zlib.crc32(file.read(START_BYTES))
+    except (OSError, ValueError):
+        return None
+
 
 class Opened:
     """A local file as it was just before xarray opened it."""
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, is_read: bool = True) -> None:
         self.path, self.state = os.path.abspath(path), version_of(path)
+        self._start = _checksum_of_start(path) if is_read and os.path.isfile(path) else None
         self.managers: weakref.WeakSet[Any] = weakref.WeakSet()
         self.headers: dict[str, Any] = {}  # of its groups, as far as the library has read them
+
+    def is_only_touched(self) -> bool:
+        """Whether this is still the same file, with the same size and the same start."""
+        now = version_of(self.path)
+        if self._start is None or now is None or self.state is None:
+            return False
+        is_alike = now.is_same_file(self.state) and now.size == self.state.size
+        return is_alike and _checksum_of_start(self.path) == self._start
 
 
 # By `_key_of` the managers. Those that have the same handle, such as copies, share the entry.
@@ -51,7 +71,7 @@ def note_manager(manager: Any, is_copy: bool) -> None:
         key = _key_of(manager._manager_id, manager._args)
         opened = _opened.get(key)
         if opened is None and key is not None and not is_copy:
-            opened = _opened[key] = Opened(key[1])
+            opened = _opened[key] = Opened(key[1], manager._mode == "r")
         manager._tessera_opened = opened
         if opened is not None:
             opened.managers.add(manager)

@@ -39,7 +39,14 @@ def _release(files: Sequence[_File], *, waits: bool = True) -> None:
 class _Reference(bytearray):
     """Memory that the engine holds for as long as an expression needs it."""
 
-    holder: Holder
+    owner: object
+
+
+def anchor_of(owner: object) -> Any:
+    """Return an array that keeps `owner` alive, for `_core.watch_sources`."""
+    reference = _Reference(1)
+    reference.owner = owner
+    return lent(reference, "uint8", [[1]])
 
 
 class Holder:
@@ -62,12 +69,6 @@ class Holder:
                 _files[file] = True
                 if os.pread(file.descriptor, len(HDF5_SIGNATURE), 0) == HDF5_SIGNATURE:
                     locks.lock(file.descriptor, path, engine)
-
-    def as_array(self) -> Any:
-        """Return an array that keeps this holder alive."""
-        reference = _Reference(1)
-        reference.holder = self
-        return lent(reference, "uint8", [[1]])
 
     def release(self) -> None:
         _release(getattr(self, "_files", ()))  # the pickles of earlier releases have no state

@@ -8,7 +8,7 @@ from typing import Any
 import xarray
 
 from tessera import _core
-from tessera._compat.xarray.many_files.held import Holder
+from tessera._compat.xarray.many_files.held import Holder, anchor_of
 from tessera._runtime.fast_paths import declining, engine_may_refuse
 from tessera.array._ops.io.headers import Headers
 
@@ -27,7 +27,7 @@ class Request:
         self, paths: list[str], options: dict[str, Any], holder: Holder, *, is_preprocessed: bool
     ) -> None:
         self.holder, self.is_preprocessed = holder, is_preprocessed
-        self._anchor = holder.as_array()
+        self._anchor = anchor_of(holder)
         self.options, self.chunks = options, options["chunks"]
         group = (options | (options.get("backend_kwargs") or {})).get("group")
         with engine_may_refuse():

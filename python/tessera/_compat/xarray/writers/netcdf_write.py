@@ -36,6 +36,7 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.writes import carrying
 from tessera._runtime.fast_paths import FastPath, require
 from tessera._util import policy, scoped
+from tessera._util.file_version import FileVersion, version_of
 from tessera._util.locations import file_locations
 from tessera._util.warnings import warn
 from tessera.array._ops.convert import from_array
@@ -127,8 +128,17 @@ class _File:
         if self.changes is not None and os.path.exists(self.draft.path):
             before = NativeDataset(self.draft.path, None)
             variables = [one for one in variables if not _has_member(before, one.path_in_file)]
-        self.draft.observe(lambda error: None if error is None else self.record.remove(added))
+        self.draft.observe(
+            functools.partial(self._end_defining, added, version_of(self.draft.path))
+        )
         return functools.partial(self._filling, list(variables), {})
+
+    def _end_defining(
+        self, added: set[str], before: FileVersion | None, error: BaseException | None
+    ) -> None:
+        """An interrupt may arrive when the definition has been published already."""
+        if error is not None and version_of(self.draft.path) == before:
+            self.record.remove(added)
 
     @contextlib.contextmanager
     def _filling(self, own: list[FileVariable], names: dict[FileVariable, str]) -> Iterator[None]:
@@ -194,20 +204,25 @@ def _draft_for(target: Any, size: int) -> Draft | None:
     return drafts.draft_of(path, size)
 
 
+def _groups_of(dataset: Any, group: str | None) -> list[str]:
+    """Return the outermost groups in which a dataset or a tree changes anything."""
+    if group or not hasattr(type(dataset), "subtree"):
+        return [group or ""]
+    return [""] if dataset.variables or dataset.attrs else list(dataset.children)
+
+
 def _is_small_new_group(dataset: Any, path: str, group: str | None) -> bool:
     """Whether a draft, which has the metadata of all groups, would cost far more than the group."""
-    if not group or not group.isascii() or not os.path.exists(path):
+    groups, variables = _groups_of(dataset, group), list(variables_of(dataset))
+    if not all(name and name.isascii() for name in groups) or not os.path.exists(path):
         return False
-    size, chunked = (
-        os.path.getsize(path),
-        (x for x in variables_of(dataset) if x.chunks is not None),
-    )
+    size = os.path.getsize(path)
     return (
         size > SMALL_FILE_BYTES
-        and dataset.nbytes <= min(SMALL_BYTES, size * SMALL_SHARE)
-        and all(is_expression(x._data) for x in chunked)
+        and sum(x.nbytes for x in variables) <= min(SMALL_BYTES, size * SMALL_SHARE)
+        and all(is_expression(x._data) for x in variables if x.chunks is not None)
         and shutil.disk_usage(path).free > SPARE_BYTES
-        and not _has_group(path, group)
+        and not any(_has_group(path, name) for name in groups)
     )
 
 
@@ -284,8 +299,10 @@ class NetcdfDatasetWrite(DatasetWrite):
             return call(datasets, targets)
 
     def _uses_drafts(self, datasets: Sequence[Any]) -> bool:
-        if self._mode not in ("w", "a") or not any(map(lazy_variables, datasets)):
+        if self._mode not in ("w", "a"):
             return False
+        if not any(map(lazy_variables, datasets)):  # an append would have to copy the file
+            return self._mode == "w" and not self.is_deferred
         # Only our own deferred writes know how to fill a draft.
         chunked = (x for one in datasets for x in variables_of(one) if x.chunks is not None)
         return not self.is_deferred or (

@@ -7,7 +7,10 @@ zarr-python would remove the files of an overwritten group in any order, and a r
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
+import re
+import shutil
 from collections.abc import Mapping
 from importlib import import_module
 from typing import Any
@@ -19,24 +22,23 @@ from tessera.array._ops.io.records import DOCUMENTS, UNFINISHED, InStore, Object
 from tessera.array._ops.io.unfinished import Unfinished
 
 REQUEST_SECONDS_MAX = 30
+DEFINITION_BYTES = 2**22  # the room that new documents may need while the old group is still there
 
 
-def _objects_of(store: Any, group: str, storage_options: Any) -> Objects | None:
+def _objects_of(store: Any, group: str, options: Mapping[str, Any]) -> Objects | None:
     """Return the folder that zarr-python is going to open, if that is certain."""
-    if "\\" in group or {".", ".."} & {*group.split("/")}:
+    if store is None or "\\" in group or {".", ".."} & {*group.split("/")}:
         return None
-    store = os.fspath(store) if isinstance(store, os.PathLike) else store
-    if isinstance(store, str) and "://" not in store and "::" not in store:
-        path = os.path.join(os.getcwd(), store, group).rstrip("/")
-        is_plain = bool(store) and not store.endswith(".zip") and not storage_options
-        return Objects(path) if is_plain and not os.path.isfile(path) else None
-    if not isinstance(store, str) and (zarr2.is_installed() or hasattr(store, "list_dir")):
+    if zarr2.is_installed():
+        store = os.fspath(store) if isinstance(store, os.PathLike) else store
+        is_other = isinstance(store, str) and (re.search(r"://|::|\.zip$|^$", store) is not None)
+        return None if is_other or options.get("storage_options") else objects_in(store, group)
+    if hasattr(store, "list_dir"):
         return objects_in(store, group)
-    if store is None or zarr2.is_installed():
-        return None
     make = import_module("zarr.storage._common").make_store_path
+    mode = "r" if options["mode"] in ("r", "r+") else None  # which creates no directory
     place = import_module("zarr.core.sync").sync(
-        make(store, path=group, storage_options=storage_options)
+        make(store, path=group, mode=mode, storage_options=options.get("storage_options"))
     )
     return objects_in(place.store, place.path)
 
@@ -52,6 +54,10 @@ def wait_for_requests() -> None:
             await asyncio.wait(others, timeout=REQUEST_SECONDS_MAX)
 
     import_module("zarr.core.sync").sync(wait())
+
+
+def _is_full(folder: str) -> bool:
+    return shutil.disk_usage(folder).free < DEFINITION_BYTES
 
 
 def _outermost_missing(path: str) -> str | None:
@@ -81,7 +87,7 @@ class Folder:
             return None
         missing = _outermost_missing(store_locations(store, group)[0])
         try:
-            objects = _objects_of(store, group, options.get("storage_options"))
+            objects = _objects_of(store, group, options)
         except (ImportError, OSError, TypeError, ValueError):  # which xarray is going to report
             return None
         if objects is None or (options["mode"] == "w" and os.path.islink(objects.root)):
@@ -96,20 +102,28 @@ class Folder:
         if names and mode != "w":
             return False
         self.record, self.is_new = Unfinished(self.objects, {}), True
+        # The documents go first, so that no reader opens what has lost some of its chunks.
+        members = sorted({*names} - {UNFINISHED}, key=lambda name: name not in DOCUMENTS)
+        if names and type(self.objects) is Objects and _is_full(self.objects.root):
+            self.lacks_old = True
+            self.record.begin_removing(functools.partial(self._remove, members))
+            self._remove_other_records()
+            return True
         self.record.begin()
         if names:
-            self._empty(names)
+            self._empty(members)
         return True
+
+    def _remove(self, members: list[str]) -> None:
+        for name in members:
+            self.objects.remove_member(name)
 
     @property
     def _aside(self) -> str:
         assert self.record is not None
         return f"{self.objects.root}/{self.record.key.removesuffix('.json')}"
 
-    def _empty(self, names: list[str]) -> None:
-        """The documents go first, so that no reader opens what has lost some of its chunks."""
-        assert self.record is not None
-        members = sorted({*names} - {UNFINISHED}, key=lambda name: name not in DOCUMENTS)
+    def _empty(self, members: list[str]) -> None:
         if isinstance(self.objects, InStore):
             self.lacks_old = True
             self.objects.remove_members(members)

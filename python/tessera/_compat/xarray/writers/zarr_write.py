@@ -212,8 +212,8 @@ class ZarrDatasetWrite(DatasetWrite):
         if self.resumable is not None:
             with scoped.variable(current, None):
                 return self.resumable.store(writer, options) if writer.sources else sync()
-        # An append rewrites the variables that it does not lengthen, which could not be undone.
-        if self.is_deferred or not self._appends:
+        # The variables in memory come last, since they may replace labels, which cannot be undone.
+        if self.is_deferred or all(group.is_new for group in self._groups):
             self._write_loaded()
         self._begin_filling([] if self.is_deferred else writer.targets)
         made = sync()

@@ -166,14 +166,11 @@ class DescribedDataset(NativeDataset):
         options: Mapping[str, Any],
         metadata: str,
         missing_is_error: bool,
-        consolidated: bool,
     ) -> None:
-        super().__init__(location, options, False, missing_is_error, consolidated)
+        super().__init__(location, options, False, missing_is_error)
         path, server = os.fsencode(location), server_fields(options, location)
         flags = False, missing_is_error
-        self._handle = _core.dataset_open(
-            sessions.current(), path, *flags, server, consolidated, metadata
-        )
+        self._handle = _core.dataset_open(sessions.current(), path, *flags, server, True, metadata)
 
 
 class _RemoteFile(File):

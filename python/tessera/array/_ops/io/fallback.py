@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera._util.warnings import warn
+from tessera.array._functions.sliced import report_source
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io import hdf5_read, netcdf3, zarr_python
 from tessera.array._ops.io.entry import Entry, ForeignDataset
@@ -122,5 +123,7 @@ def array_of(entry: Entry, chunks: Chunks, decode_cf: bool) -> Array:
         is_unsized = source.dtype.hasobject or source.dtype.kind == "T"
         chunks = (entry.chunks or -1) if is_unsized or "zarr" in entry.format else "auto"
     reading = offer(source, chunks)
+    if reading is not None:
+        report_source(source)
     x = from_array(source, chunks) if reading is None else reading.array()
     return _unpacked(x, entry) if decode_cf and x.dtype.kind in "iuf" else x

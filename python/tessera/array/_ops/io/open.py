@@ -4,19 +4,21 @@
 from __future__ import annotations
 
 import os
+import shutil
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera import _core
+from tessera._graph.sources import Sources
 from tessera._runtime.sessions import current
 from tessera._util import shared_files
-from tessera._util.warnings import warn_unknown
+from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, Size, normalize, shape_of
 from tessera.array._base.dtypes import is_encoded
-from tessera.array._functions.sliced import chunks_for
+from tessera.array._functions.sliced import chunks_for, report_source
 from tessera.array._ops import convert
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.entry import Entry as Entry
@@ -117,6 +119,7 @@ def from_array(
 
         sizes = chunks_for(x, chunks)
         if (reading := offer(x, sizes)) is not None:
+            report_source(x)
             warn_unknown("from_array", unknown, ("fancy", "inline_array"))
             return reading._replace(stored=reading.stored.rechunk(sizes)).array()
     return convert.from_array(x, chunks, name, lock, **options)
@@ -397,6 +400,18 @@ def from_npy_stack(
     return x
 
 
+def _make_room(x: Array, record: UnfinishedFile, paths: list[str]) -> None:
+    """Remove the old files of a stack if the new ones fit only in their place."""
+    old = list(filter(os.path.isfile, paths))
+    if not old or shutil.disk_usage(old[0]).free >= x.nbytes + x.nbytes // len(paths):
+        return
+    if not any(map(Sources([x]).may_include_path, old)):
+        warn("to_npy_stack: there is no room for both versions, so the old one goes first")
+        record.add([WHOLE])
+        for path in old:
+            os.unlink(path)
+
+
 def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     """Compute an array and write one NPY file for each chunk along an axis.
 
@@ -433,11 +448,13 @@ def to_npy_stack(dirname: Location, x: Any, axis: int = 0) -> None:
     names = [*(f"{number}.npy" for number in range(len(sizes))), "info"]
     prefix = f"{folder}/.{os.urandom(8).hex()}"
     partials = [f"{prefix}.{name}.partial" for name in names]
+    record = UnfinishedFile(f"{folder}/info")
     try:
+        _make_room(x, record, [f"{folder}/{name}" for name in names[:-1]])
         save_slabs(x, axis, partials[:-1], f"{prefix}.partial")
         with open(partials[-1], "wb") as file:
             pickle.dump({"chunks": chunks, "dtype": x.dtype, "axis": axis}, file)
-        (record := UnfinishedFile(f"{folder}/info")).add([WHOLE])
+        record.add([WHOLE])
         for path, name in zip(partials, names, strict=True):
             os.replace(path, f"{folder}/{name}")
         record.remove([WHOLE])

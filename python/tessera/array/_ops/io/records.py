@@ -13,7 +13,7 @@ import fcntl
 import json
 import os
 import shutil
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from importlib import import_module
 from typing import Any, NamedTuple
 
@@ -224,9 +224,9 @@ class InStore(Objects):
 
         return list(import_module("zarr.core.sync").sync(together()))
 
-    def _list(self, listing: Any) -> list[str]:
-        async def collect() -> list[str]:
-            return [name async for name in listing]
+    def _list(self, lister: Callable[[str], Any], prefix: str) -> list[str]:
+        async def collect() -> list[str]:  # obstore can begin a listing only in the event loop
+            return [name async for name in lister(prefix)]
 
         if hasattr(self._store, "fs"):
             self._store.fs.invalidate_cache()
@@ -250,7 +250,15 @@ class InStore(Objects):
                 os.rmdir(f"{self.root}/{UNFINISHED}")
 
     def names(self, folder: str) -> list[str]:
-        return [name for name in self._list(self._store.list_dir(self._key(folder))) if name]
+        system = getattr(self._store, "fs", None)
+        if type(system).__name__ == "S3FileSystem" and hasattr(system, "_lsdir"):
+            # If a folder is missing, `ls` would go on to list its parent, with all its chunks.
+            path = f"{self._store.path}/{self._key(folder)}".rstrip("/")
+            with contextlib.suppress(FileNotFoundError):
+                (found,) = self._wait(system._lsdir(path, refresh=True))
+                return [name for one in found if (name := one["name"].rpartition("/")[2])]
+            return []
+        return [name for name in self._list(self._store.list_dir, self._key(folder)) if name]
 
     def remove_tree(self, folder: str) -> None:
         self._wait(self._store.delete_dir(self._key(folder)))
@@ -258,7 +266,7 @@ class InStore(Objects):
     def remove_members(self, names: Collection[str]) -> None:
         """Remove objects and folders. All documents in them go before the first chunk."""
         prefix = f"{self._path}/".lstrip("/")
-        keys = [key.lstrip("/") for key in self._list(self._store.list_prefix(prefix))]
+        keys = [key.lstrip("/") for key in self._list(self._store.list_prefix, prefix)]
         own = [name for name in names if f"{prefix}{name}" in keys]
         self._wait(*(self._store.delete(self._key(name)) for name in own))
         inner = (key for key in keys if key.startswith(prefix) and "/" in key[len(prefix) :])
@@ -269,6 +277,11 @@ class InStore(Objects):
 def objects_in(store: Any, path: str) -> Objects | None:
     """Return the folder of a group or an array of zarr-python, if its store can hold records."""
     kind = type(store)
+    if kind is str:
+        return Objects(store_locations(store, path)[0])
+    if any(base.__name__ == "WrapperStore" for base in kind.__mro__):
+        inner = objects_in(store._store, path)
+        return None if inner is None else InStore(store, path, inner.root)
     if not kind.__module__.startswith(("zarr.", "tessera.")):
         return None
     if kind.__name__ in PLAIN_STORES:

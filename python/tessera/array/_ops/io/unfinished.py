@@ -58,18 +58,39 @@ def _names(objects: Objects, folder: str = UNFINISHED) -> list[str]:
         return []
 
 
-def report_group(objects: Objects) -> bool:
-    """Warn if a group, or in a directory one of its members, has a record. Return whether it has."""
+def report_group(objects: Objects) -> None:
+    """Warn if a group, or in a directory one of its members, has a record."""
     if is_writing.get():
-        return False
+        return
     members: list[str] = []
     with contextlib.suppress(OSError):
         members = objects.names("") if type(objects) is Objects else []
     for prefix in ("", *(f"/{name}" for name in members)):
         if _names(objects, f"{prefix}/{UNFINISHED}".lstrip("/")):
             warn(_message(f"{objects.root}{prefix}", f"its folder {UNFINISHED}"))
-            return True
-    return False
+            return
+
+
+def _concerns(objects: Objects, key: str, name: str) -> bool:
+    """Whether a record of a group is about its variable `name`, or does not say."""
+    with contextlib.suppress(OSError, ValueError):
+        record = objects.record(key)
+        return record is not None and name in (record.get("variables") or [name])
+    return True
+
+
+def report_array(store: Any, path: str) -> None:
+    """Warn if an array of zarr-python has a record, or its group has one that is about it."""
+    parent, _, name = path.strip("/").rpartition("/")
+    if is_writing.get() or (own := objects_in(store, path.strip("/"))) is None:
+        return
+    is_folder = type(own) is Objects  # whose store may be the array itself
+    group = Objects(os.path.dirname(own.root)) if is_folder else objects_in(store, parent)
+    name = os.path.basename(own.root) if is_folder else name
+    if _names(own):
+        warn(_message(own.root, f"its folder {UNFINISHED}"))
+    elif name and group and any(_concerns(group, f"{UNFINISHED}/{x}", name) for x in _names(group)):
+        warn(_message(group.root, f"its folder {UNFINISHED}"))
 
 
 def _fields(box: Box) -> Record:
@@ -143,6 +164,13 @@ class Unfinished(Transaction):
             self._put(owner=owner())
             self._is_open = True
 
+    def begin_removing(self, remove: Callable[[], None]) -> None:
+        """Begin the record on a full disk, where `remove` deletes the old data to make room."""
+        with contextlib.suppress(OSError):  # an empty file may still fit
+            self._objects.put(self.key, b"")
+        remove()
+        self.begin()
+
     def note_written(self, name: str, array: Any, region: Any) -> None:
         """Note that a variable of the group has been written from memory."""
         self._written[name] = array, region
@@ -204,12 +232,18 @@ class UnfinishedFile:
             return {WHOLE}
 
     def _replace(self, variables: set[str]) -> None:
-        with contextlib.suppress(OSError):  # a writable file may be in a directory that is not
+        record = {"version": VERSION, "mode": "file", "variables": sorted(variables)}
+        try:
             if variables:
-                record = {"version": VERSION, "mode": "file", "variables": sorted(variables)}
                 self._objects.put(self._key, json.dumps(record, indent=2).encode())
             else:
                 self._objects.remove(self._key)
+        except OSError:
+            # An empty record stands for the whole file, and needs no room on a full disk. Even
+            # that fails for a writable file in a directory that is not.
+            with contextlib.suppress(OSError):
+                if variables:
+                    self._objects.put(self._key, b"")
 
     def add(self, variables: Collection[str]) -> set[str]:
         """Add the paths of variables to the record, and return those that it did not have."""

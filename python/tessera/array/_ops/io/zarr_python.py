@@ -17,9 +17,8 @@ from tessera.array._base.chunks import listed_sizes, normalize_chunks
 from tessera.array._base.stored_grids import Grid, grid_of, units_of
 from tessera.array._ops.io import zarr2
 from tessera.array._ops.io.files import File, Stream, is_url, library, options_for_fsspec, text_of
-from tessera.array._ops.io.records import Objects, objects_in
 from tessera.array._ops.io.store import store
-from tessera.array._ops.io.unfinished import Unfinished, recording, remove_beyond, report_group
+from tessera.array._ops.io.unfinished import Unfinished, recording, remove_beyond
 
 
 def _zarr() -> Any:
@@ -78,16 +77,6 @@ def open_array(where: Any, name: str | None, mode: str, **options: Any) -> Any:
         if not str(error).endswith(("'zarr.json'", "base 10: 'zarr'")):
             raise
     return _zarr().open_array(**given | {"zarr_format": 2})
-
-
-def report_missing(where: Any, name: str | None) -> None:
-    """Warn if an unfinished write of an array or of its group may be why the array is missing."""
-    path = (name or "").strip("/")
-    for folder in dict.fromkeys((path, path.rpartition("/")[0])):
-        is_path = isinstance(where, str)
-        objects = Objects(os.path.join(where, folder)) if is_path else objects_in(where, folder)
-        if objects is not None and report_group(objects):
-            return
 
 
 def _wrong_node_errors() -> Any:

@@ -116,11 +116,14 @@ class ZarrWrite(Write):
         )
         folder, record = Objects(self.place), self._record()
         assert record is not None
-        record.begin()
+
+        def remove() -> None:
+            for name in folder.names(""):
+                if not name.startswith(".") and name not in DOCUMENTS:
+                    folder.remove_member(name)
+
+        record.begin_removing(remove)
         record.abort()
-        for name in folder.names(""):
-            if not name.startswith(".") and name not in DOCUMENTS:
-                folder.remove_member(name)
 
     def needs_staging(self, read: Sources) -> bool:
         self._run.may_remove_old = self.options.mode == REPLACE and self._lacks_room(read)

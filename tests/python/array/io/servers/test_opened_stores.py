@@ -242,7 +242,9 @@ def test_only_the_stores_own_answer_means_a_missing_chunk(server):
     with pytest.raises(OSError):  # s3fs follows no redirection
         by_library("s3://plain", anon=True).compute()
     places["plain/c/0/0"] = "/moved/plain/c/0/0?signature=1"
-    same(da.from_zarr("s3://plain")[:5, :3].compute(), 0)
+    same(da.from_zarr(f"{server.url}/plain")[:5, :3].compute(), 0)
+    with pytest.raises(OSError, match="redirects to another page"):  # it does not say NoSuchKey
+        da.from_zarr("s3://plain").compute()
 
 
 def test_a_store_may_allow_no_missing_chunk(server):
@@ -281,7 +283,8 @@ def test_the_engine_asks_once_for_all_arrays_of_a_store(server, scheme):
     group = zarr.open_consolidated(url, mode="r", storage_options=options)
     server.asked()
     arrays = [da.from_array(array, array.chunks) for _, array in group.arrays()]
-    assert len(server.asked()) == 1
+    listings = 2 * len(arrays) if scheme == "s3" else 0  # for the records of array and group
+    assert len(server.asked()) == 1 + listings
     same(da.stack(arrays).compute(), [A] * 5)
     assert agents(server) == {"tessera"}
 
@@ -322,6 +325,48 @@ def test_a_damaged_chunk_is_not_left_to_the_library(server):
     with pytest.raises(ValueError, match="c/1/0"):
         by_library(f"{server.url}/a").compute()
     assert agents(server) == {"tessera"}
+
+
+def test_a_zip_store_stays_with_its_file(tmp_path):
+    for name, values in ("a.zip", A), ("b.zip", -A):
+        with zarr.storage.ZipStore(tmp_path / name, mode="w") as store:
+            zarr.create_array(store, data=values)
+    with zarr.storage.ZipStore(tmp_path / "a.zip", mode="r") as store:
+        array = zarr.open_array(store, mode="r")
+        assert "native reader" in da.from_zarr(array).explain()
+        os.replace(tmp_path / "b.zip", tmp_path / "a.zip")
+        same(da.from_zarr(array).compute(), A)
+
+
+def test_a_relative_store_is_the_one_that_zarr_python_finds_at_the_compute(tmp_path, monkeypatch):
+    for name, values in ("a", A), ("b", -A):
+        zarr.create_array(tmp_path / name / "x", data=values)
+    monkeypatch.chdir(tmp_path / "a")
+    x = da.from_zarr(zarr.open_array("x", mode="r"))
+    for folder, values in ("b", -A), (".", A):  # in the last, zarr-python would find no chunks
+        monkeypatch.chdir(tmp_path / folder)
+        same(x.compute(), values)
+
+
+def test_a_store_whose_method_was_replaced_is_read_through_it(tmp_path, mocker):
+    array = zarr.create_array(tmp_path / "a", data=A)
+    spy = mocker.spy(array.store, "get")
+    same(da.from_zarr(array).compute(), A)
+    assert spy.call_count > 0
+
+
+def test_a_client_with_handlers_of_events_makes_the_requests(server, mirror):
+    array = zarr.open_array("s3://b/a", mode="r")
+    array.store.fs._s3.meta.events.register("before-sign.s3", lambda **_: None)
+    same(da.from_zarr(array).compute(), A)
+    assert agents(server) == {"aiobotocore"}
+
+
+def test_an_empty_chunk_of_a_shard_is_not_missing(tmp_path):
+    values = np.repeat([1, 0, 2, 2], 2)
+    zarr.create_array(tmp_path / "a", data=values, chunks=(2,), shards=(4,))
+    with zarr.config.set({"array.read_missing_chunks": False}):
+        same(da.from_zarr(zarr.open_array(tmp_path / "a")).compute(), values)
 
 
 def test_a_shuffle_of_size_zero_is_none(tmp_path):

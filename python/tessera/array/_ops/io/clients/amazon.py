@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from importlib import import_module
 from typing import Any
 
@@ -50,6 +51,7 @@ RENEWED = {
     "iam-role": "",
     "sso": "",
 }
+OWN_PACKAGES = {"aiobotocore", "botocore", "s3fs"}
 AMAZON = re.compile(r"https://s3(\.[a-z]{2}(-[a-z]+)+-\d+)?\.amazonaws\.com")
 
 
@@ -62,6 +64,15 @@ def _client_of(system: Any) -> Any:
             else:
                 system.connect()
     return system._s3
+
+
+def _has_hooks(node: Mapping[str, Any]) -> bool:
+    """Whether a program has registered a handler in a tree of botocore's events."""
+    handlers = (x for some in node["values"] or () for x in some)
+    packages = {
+        str(getattr(getattr(x, "func", x), "__module__", "")).split(".")[0] for x in handlers
+    }
+    return not packages <= OWN_PACKAGES or any(map(_has_hooks, node["children"].values()))
 
 
 def _renewing_variables(session: Any, method: str) -> dict[str, str | None]:
@@ -138,6 +149,8 @@ def options_of(system: Any) -> dict[str, Any]:
     require_known("storage options", given, OPTIONS)
     require(not system.req_kw and not system.s3_additional_kwargs, "its requests have options")
     resolved = _resolved(client := _client_of(system))
+    events = client.meta.events._emitter._handlers._root
+    require(not _has_hooks(events), "the program handles events of its client")
     if not resolved.environment:
         resolved.fill(client, system.session)
     named = given.keys() & S3_OPTIONS

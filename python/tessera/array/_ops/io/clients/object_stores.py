@@ -67,7 +67,8 @@ def _seconds_in(text: str | None) -> float | None:
 def _limits_of(store: Any) -> dict[str, Any]:
     client, retries = store.client_options or {}, store.retry_config or {}
     require_known("client options", client, CLIENT_OPTIONS)
-    require_known("settings of retries", retries, ("max_retries",))
+    # The pauses between attempts are the engine's own.
+    require_known("settings of retries", retries, ("backoff", "max_retries", "retry_timeout"))
     proxies = ("http_proxy", "https_proxy", "all_proxy")
     require(not any(name.lower() in proxies for name in os.environ), "it may use a proxy")
     read = _seconds_in(client.get("read_timeout") or client.get("timeout"))

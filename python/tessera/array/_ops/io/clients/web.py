@@ -53,7 +53,9 @@ def proxy_variables(session: Any, options: Any, url: str) -> dict[str, str]:
 
     require(not _has_netrc(), "its session may log in with a .netrc file")
     proxies = {} if proxy_bypass(host) else getproxies()
-    return {f"{name}_proxy": proxies[name] for name in ("http", "https", "no") if name in proxies}
+    # Unlike libcurl, Python does not understand ranges of addresses, such as 10.0.0.0/8.
+    proxies["no"] = ",".join(x for x in proxies.get("no", "").split(",") if "/" not in x)
+    return {f"{name}_proxy": proxies[name] for name in ("http", "https", "no") if proxies.get(name)}
 
 
 def options_of(system: Any, url: str) -> dict[str, Any]:

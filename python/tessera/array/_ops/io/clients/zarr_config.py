@@ -82,6 +82,11 @@ def _codecs_in(owner: Any) -> Iterator[Any]:
 def require_usual(array: Any) -> None:
     """Decline unless zarr-python codes the chunks of `array` with its own classes and settings."""
     changed_settings()
+    store = array.store
+    replaced = [
+        name for name in getattr(store, "__dict__", ()) if callable(getattr(type(store), name, 0))
+    ]
+    require(not replaced, f"the program has replaced the methods {replaced} of its store")
     foreign = [x for x in _codecs_in(array.metadata) if class_of(x)[0] not in CODEC_PACKAGES]
     require(not foreign, f"it has the codecs {[type(x).__name__ for x in foreign]}")
     has_no_size = any(getattr(x, "elementsize", None) == 0 for x in _codecs_in(array.metadata))

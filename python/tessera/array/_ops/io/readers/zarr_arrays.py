@@ -9,7 +9,6 @@ subclass or a wrapper may change the bytes.
 
 from __future__ import annotations
 
-import json
 import os
 from collections.abc import Callable
 from functools import partial
@@ -21,10 +20,10 @@ from tessera._runtime.errors import UnsupportedError
 from tessera._runtime.fast_paths import DeclinedError, declining, engine_may_refuse, require
 from tessera._runtime.sessions import current
 from tessera._serialize.identity import Remembered
-from tessera._util import scoped, shared_files
+from tessera._util import scoped
 from tessera._util.locations import plain_directory
 from tessera.array._base.chunks import Chunks, normalize
-from tessera.array._functions.rereading import Planning, Rereading, files_change
+from tessera.array._functions.rereading import Condition, Planning, Rereading, files_change
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.clients.zarr_config import configured_workers, require_usual, with_limits
 from tessera.array._ops.io.entry import DescribedDataset, Entry, NativeDataset
@@ -35,7 +34,7 @@ from tessera.array._ops.io.file_systems import (
     place_of_store,
     unwrapped,
 )
-from tessera.array._ops.io.readers import manifests, references
+from tessera.array._ops.io.readers import hdf5, manifests, references
 from tessera.array._ops.io.readers.chunk_table import ChunkTable
 from tessera.array._ops.io.readers.reader import Reading, array_like, require_numbers
 from tessera.array._ops.io.unfinished import is_writing
@@ -105,10 +104,9 @@ def read_table(array: Any, chunks: Chunks) -> Reading:
     return Reading(_opened(array, table, chunks), rereading)
 
 
-def _dataset_of(array: Any, place: Place, is_consolidated: bool = True) -> DescribedDataset:
+def _dataset_of(array: Any, place: Place) -> DescribedDataset:
     with engine_may_refuse():
-        rules = _missing_is_error(array), is_consolidated
-        return DescribedDataset(*place, _metadata_of(array), *rules)
+        return DescribedDataset(*place, _metadata_of(array), _missing_is_error(array))
 
 
 def _entry_of(dataset: NativeDataset, name: str) -> Entry:
@@ -118,45 +116,31 @@ def _entry_of(dataset: NativeDataset, name: str) -> Entry:
 
 def _local_entry(array: Any, path: str, name: str) -> Entry:
     """Tasks compare the stored document with the given one, so the engine must understand both."""
-    with scoped.variable(is_writing, True):  # the other entry warns of an unfinished write
+    with scoped.variable(is_writing, True):  # the caller looks for an unfinished write
         refusal = _entry_of(NativeDataset(path, None), name).refusal
-    entry = _entry_of(_dataset_of(array, Place(path, {})), name)
     require(not refusal, f"the engine refuses it: {refusal}")
-    return entry
+    return _entry_of(_dataset_of(array, Place(path, {})), name)
 
 
 class _Server:
-    """What one request of the engine shows about a store, for all of its arrays.
+    """Whether the engine can use a store, as its request for the document of one array shows.
 
-    The request fails if the server refuses the engine. A bucket is asked for its consolidated
-    metadata, because the arrays in it are not listed for unfinished writes. Otherwise the request is
-    for the array's own document, without which tasks could not tell whether the array has changed.
+    Without such documents, tasks could not tell whether an array has changed.
     """
 
     def __init__(self) -> None:
-        self._consolidated: set[str] | None = None
-        self._refusal = ""
+        self._refusal: str | None = None
 
-    def _ask(self, array: Any, place: Place) -> set[str]:
-        is_old, dataset = array.metadata.zarr_format == 2, _dataset_of(array, place)
-        with engine_may_refuse():
-            if not array.path or place.location.startswith("http"):
-                own = dataset.read(f"{array.path}/{'.zarray' if is_old else 'zarr.json'}")
-                require(own is not None, "its server has only consolidated metadata")
-                return set()
-            root = json.loads(dataset.read(".zmetadata" if is_old else "zarr.json") or "{}")
-        keys = (root if is_old else root.get("consolidated_metadata") or {}).get("metadata", ())
-        return {key.removesuffix("/.zarray") for key in keys}
-
-    def is_consolidated(self, array: Any, place: Place) -> bool:
+    def require_usable(self, array: Any, place: Place) -> None:
+        if self._refusal is None:
+            name = ".zarray" if array.metadata.zarr_format == 2 else "zarr.json"
+            try:
+                with engine_may_refuse():
+                    own = _dataset_of(array, place).read(f"{array.path}/{name}")
+                self._refusal = "its server has only consolidated metadata" if own is None else ""
+            except DeclinedError as declined:  # it has been retried, and would fail for each array
+                self._refusal = str(declined)
         require(not self._refusal, self._refusal)
-        try:
-            if self._consolidated is None:
-                self._consolidated = self._ask(array, place)
-        except DeclinedError as declined:  # it has been retried, and would fail for each array
-            self._refusal = str(declined)
-            raise
-        return array.path in self._consolidated
 
 
 _server_of = Remembered(lambda store: _Server())
@@ -176,6 +160,22 @@ def directory_of(array: Any) -> str | None:
     return plain_directory(array)
 
 
+def _directory_changes(array: Any, path: str) -> Condition | None:
+    """Return the condition that zarr-python would no longer read the array that is at `path` now."""
+    documents_change = files_change(f"{path}/{name}" for name in ARRAY_DOCUMENTS)
+    root = str(getattr(array.store, "root", "/"))
+    require(not root.startswith("~"), "zarr-python does not expand its path")
+    if os.path.isabs(root):
+        return documents_change
+
+    def changes(planning: Planning) -> bool:
+        """A relative path may lead to another store after a change of the working directory."""
+        has_other = (now := directory_of(array)) != path and os.path.isdir(now or "")
+        return has_other or (documents_change is not None and documents_change(planning))
+
+    return changes
+
+
 def _place_for(array: Any, workers: int | None) -> Place:
     location, options = place_of_store(array.store)
     return Place(location, with_limits(options, workers))
@@ -189,28 +189,25 @@ def _renewed(array: Any, opened: Place, planning: Planning, chunks: Chunks) -> A
     return array_like(entry, array, chunks).rechunk(chunks)
 
 
-def _require_elements(array: Any) -> None:
+def read_store(array: Any, chunks: Chunks) -> Reading:
     if array.dtype.kind not in "mM":
         require_numbers(array)
-
-
-def read_store(array: Any, chunks: Chunks) -> Reading:
+    require_usual(array)
     store, renew = array.store, None
     if (path := directory_of(array)) is not None:
-        condition = files_change(f"{path}/{name}" for name in ARRAY_DOCUMENTS)
+        condition = _directory_changes(array, path)
         entry = _local_entry(array, path, "")
     elif class_of(store) == ("zarr", "ZipStore") and getattr(store, "read_only", False):
-        path = shared_files.absolute(store.path)
+        archive = getattr(store, "_zf", None)
+        require(archive is not None, "its zip file is not open")
+        path = hdf5.place_of_file(getattr(archive, "fp", None)).location
         condition = files_change([path])
         entry = _local_entry(array, path, array.path)
     else:
-        _require_elements(array)
         (place := _place_for(array, configured_workers())).require_reachable()
         condition, renew = place.becomes_unreachable(), partial(_renewed, array, place)
-        is_consolidated = _server_of(store).is_consolidated(array, place)
-        entry = _entry_of(_dataset_of(array, place, is_consolidated), array.path)
-    _require_elements(array)  # a local entry has warned of an unfinished write by now
-    require_usual(array)
+        _server_of(store).require_usable(array, place)
+        entry = _entry_of(_dataset_of(array, place), array.path)
     # The engine reads all irregular chunks of Zarr, so the library could only hide real damage.
     rereading = Rereading(condition, partial(from_array, array), renew, UnsupportedError)
     return Reading(array_like(entry, array, chunks), rereading)
