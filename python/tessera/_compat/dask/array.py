@@ -77,7 +77,8 @@ def from_zarr(
     **options: Any,
 ) -> Any:
     """Like tessera.array.from_zarr, but zarr-python opens the array if it can."""
-    from tessera.array._ops.io import unfinished, zarr_python
+    from tessera.array._base import record_warnings
+    from tessera.array._ops.io import zarr_python
     from tessera.array._ops.io.entry import or_else
     from tessera.array._ops.io.zarr import is_opened_by_library
 
@@ -93,7 +94,7 @@ def from_zarr(
         opened = zarr_python.open_array(store, component, **options | {"mode": "r"})
     except (ValueError, TypeError) as error:
         if isinstance(error, OSError):
-            unfinished.report_array(store, component or "")  # which may be why it is missing
+            record_warnings.report_array(store, component or "")  # which may be why it is missing
         if isinstance(error, OSError) or not isinstance(url, (str, os.PathLike)):
             raise
         return or_else(error, natively)  # Tessera writes bfloat16, which zarr-python may not know

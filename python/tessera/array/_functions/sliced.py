@@ -20,6 +20,7 @@ from tessera._util.locations import is_zarr_array
 from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_foreign, is_scipy
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.encoded import can_be_stored
+from tessera.array._base.record_warnings import report_source
 from tessera.array._base.stored_chunks import refresh_chunks, require_directory
 from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task
@@ -153,14 +154,6 @@ def chunks_for(source: Any, chunks: Chunks) -> tuple[tuple[int, ...], ...]:
     own = units_of(source)
     previous = own if isinstance(own, tuple) else None
     return normalize_chunks(chunks, source.shape, dtype=source.dtype, previous_chunks=previous)
-
-
-def report_source(source: Any) -> None:
-    """Warn if `source` is an array of zarr-python that has an unfinished write."""
-    if type(source).__module__.startswith("zarr.") and is_zarr_array(source):
-        from tessera.array._ops.io.unfinished import report_array
-
-        report_array(source.store, source.path)
 
 
 def read_lazily(

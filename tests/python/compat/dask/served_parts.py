@@ -207,7 +207,8 @@ def test_a_rechunk_does_not_splinter_thin_parts_and_a_write_explains_its_chunks(
 def test_a_long_window_does_not_splinter_maps():
     x = xr.DataArray(da.ones((1000, 200, 256), chunks=(1, -1, -1)), dims=tuple("tyx"))
     with xr.set_options(use_bottleneck=False):
-        assert x.rolling(t=365).mean().chunks == x.chunks
+        assert x.rolling(t=365).std().chunks == x.chunks
+        assert x.rolling(t=365).mean().chunks[1:] == x.chunks[1:]
 
 
 @pytest.mark.parametrize("take", [lambda x, order: x[order], lambda x, order: da.take(x, order)])

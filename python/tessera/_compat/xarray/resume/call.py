@@ -18,6 +18,7 @@ from typing import Any
 
 from tessera._compat.patches import Function
 from tessera._compat.xarray.resume import stored_variables
+from tessera._compat.xarray.resume.buckets import objects_at
 from tessera._compat.xarray.resume.stored_variables import (
     GROUP_DOCUMENTS,
     OVERWRITER,
@@ -33,11 +34,11 @@ from tessera._graph.sources import Sources
 from tessera._runtime.read_logs import ReadLog
 from tessera._serialize.identity import combined_key
 from tessera._util.warnings import warn, warn_unknown
+from tessera.array._base.records import FINISHED, UNFINISHED, Record
 from tessera.array._ops.io import zarr_region
 from tessera.array._ops.io.entry import is_lacking
 from tessera.array._ops.io.files import is_url, native_text
 from tessera.array._ops.io.fingerprints import Fingerprints, UnidentifiedError
-from tessera.array._ops.io.records import FINISHED, UNFINISHED, Record, objects_at
 from tessera.array._ops.io.store import store
 from tessera.array._ops.io.zarr import to_zarr
 from tessera.array._ops.io.zarr_write import joined

@@ -12,7 +12,7 @@ from functools import cached_property
 from typing import Any
 
 from tessera._serialize.identity import digest
-from tessera.array._ops.io.records import FINISHED, UNFINISHED, Facts, Objects, Record
+from tessera.array._base.records import FINISHED, UNFINISHED, Facts, Objects, Record
 
 DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
 GROUP_DOCUMENTS = ("zarr.json", ".zattrs", ".zmetadata")

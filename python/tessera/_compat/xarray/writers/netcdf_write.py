@@ -39,11 +39,12 @@ from tessera._util import policy, scoped
 from tessera._util.file_version import FileVersion, version_of
 from tessera._util.locations import file_locations
 from tessera._util.warnings import warn
+from tessera.array._base.record_warnings import is_writing
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.drafting import drafts
 from tessera.array._ops.io.drafting.drafts import UNKNOWN_SIZE, Draft, Size
 from tessera.array._ops.io.entry import Entry, NativeDataset
-from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile, is_writing
+from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 
 INCOMPLETE = "_incomplete"  # ends the name of a variable that a failed write has left
 COMPRESSION_KEYS = ("zlib", "compression", "szip", "zstd", "bzip2", "blosc")

@@ -31,8 +31,9 @@ from tessera._compat.xarray.writers.zarr_write import ZarrDatasetWrite
 from tessera._graph.collections import lazy_variables
 from tessera._graph.delayed import Delayed
 from tessera._graph.snapshots import Captured
-from tessera.array._ops.io.records import objects_in
-from tessera.array._ops.io.unfinished import UnfinishedFile, report_group
+from tessera.array._base.record_warnings import report_group
+from tessera.array._base.records import objects_in
+from tessera.array._ops.io.unfinished import UnfinishedFile
 
 module_available = internal("xarray.namedarray.utils:module_available")
 

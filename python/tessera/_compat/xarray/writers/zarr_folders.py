@@ -17,8 +17,8 @@ from typing import Any
 
 from tessera import _core
 from tessera._util.locations import store_locations
+from tessera.array._base.records import DOCUMENTS, UNFINISHED, InStore, Objects, objects_in
 from tessera.array._ops.io import zarr2
-from tessera.array._ops.io.records import DOCUMENTS, UNFINISHED, InStore, Objects, objects_in
 from tessera.array._ops.io.unfinished import Unfinished
 
 REQUEST_SECONDS_MAX = 30

@@ -16,6 +16,7 @@ from tessera import _core
 from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._runtime import sessions
 from tessera._serialize.secrets import StorageOptions
+from tessera.array._base import record_warnings
 from tessera.array._base.auto_chunks import parts_in
 from tessera.array._base.chunks import (
     Chunks,
@@ -26,7 +27,6 @@ from tessera.array._base.chunks import (
 )
 from tessera.array._base.encoded import encoded
 from tessera.array._base.stored_grids import Grid, clipped
-from tessera.array._ops.io import unfinished
 from tessera.array._ops.io.files import File, is_url, library, split_at_file
 from tessera.array._ops.io.packing import without_packing
 from tessera.array._ops.io.storage_options import server_fields, server_of, with_configuration
@@ -275,7 +275,7 @@ class Entry:
         self._take(name, dataset.describe(name))
 
     def _take(self, name: str, told: dict[str, Any]) -> None:
-        unfinished.report(told.get("unfinished"))
+        record_warnings.report(told.get("unfinished"))
         self._source: Any = told["source"]  # what another reader slices
         self.name = name.strip("/")
         self.format: str = told["format"]

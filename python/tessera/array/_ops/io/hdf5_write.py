@@ -14,9 +14,10 @@ from tessera import _core
 from tessera._graph.sources import Sources
 from tessera._util import scoped
 from tessera._util.warnings import warn
+from tessera.array._base.record_warnings import is_writing
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.store import store
-from tessera.array._ops.io.unfinished import UnfinishedFile, is_writing
+from tessera.array._ops.io.unfinished import UnfinishedFile
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array

@@ -18,7 +18,8 @@ from tessera._util.warnings import warn, warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, Size, normalize, shape_of
 from tessera.array._base.dtypes import is_encoded
-from tessera.array._functions.sliced import chunks_for, report_source
+from tessera.array._base.record_warnings import report_source
+from tessera.array._functions.sliced import chunks_for
 from tessera.array._ops import convert
 from tessera.array._ops.convert import expression_of
 from tessera.array._ops.io.entry import Entry as Entry

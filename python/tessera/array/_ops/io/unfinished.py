@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The records of writes that have not finished, and the warnings of their readers.
+"""The records of writes that have not finished.
 
 A record is stored before its write changes anything, and stays if that fails or is killed. A later
 write removes it by writing all of its elements. docs/guide/resume.md specifies the formats.
@@ -8,7 +8,6 @@ write removes it by writing all of its elements. docs/guide/resume.md specifies 
 from __future__ import annotations
 
 import contextlib
-import contextvars
 import json
 import os
 import unicodedata
@@ -20,8 +19,9 @@ from tessera._serialize.identity import digest
 from tessera._util import shared_files
 from tessera._util.file_version import version_of
 from tessera._util.warnings import warn
+from tessera.array._base.record_warnings import is_writing, record_names, warning_of
+from tessera.array._base.records import UNFINISHED, VERSION, Objects, Record, objects_in
 from tessera.array._ops.io.drafting.draft_names import is_running, owner
-from tessera.array._ops.io.records import UNFINISHED, VERSION, Objects, Record, objects_in
 
 Box = Sequence[range]  # the indices along each axis
 
@@ -29,68 +29,11 @@ WHOLE = ""  # in place of the name of a variable: the array or the file itself
 # Hundreds of programs may write regions of one store, and must not all read each other's records.
 EXAMINED_MAX = 16
 
-is_writing = contextvars.ContextVar("is_writing", default=False)
-
-
-def report(message: str | None) -> None:
-    """Warn a reader, but not a writer that opens its target."""
-    if message is not None and not is_writing.get():
-        warn(message)
-
 
 def canonical_name(name: str) -> str:
     """Return the same text for all spellings of the path of a variable."""
     parts = (part for part in name.split("/") if part not in ("", "."))
     return unicodedata.normalize("NFC", "/".join(parts))
-
-
-def _message(location: str, where: str) -> str:
-    return (
-        f"{location} has an unfinished write, which was interrupted or is still running, so it "
-        f"may lack data; see {where}"
-    )
-
-
-def _names(objects: Objects, folder: str = UNFINISHED) -> list[str]:
-    try:
-        return [name for name in objects.names(folder) if name.endswith(".json")]
-    except Exception:  # each kind of store refuses a listing in its own way
-        return []
-
-
-def report_group(objects: Objects) -> None:
-    """Warn if a group, or in a directory one of its members, has a record."""
-    if is_writing.get():
-        return
-    members: list[str] = []
-    with contextlib.suppress(OSError):
-        members = objects.names("") if type(objects) is Objects else []
-    for prefix in ("", *(f"/{name}" for name in members)):
-        if _names(objects, f"{prefix}/{UNFINISHED}".lstrip("/")):
-            warn(_message(f"{objects.root}{prefix}", f"its folder {UNFINISHED}"))
-            return
-
-
-def _concerns(objects: Objects, key: str, name: str) -> bool:
-    """Whether a record of a group is about its variable `name`, or does not say."""
-    with contextlib.suppress(OSError, ValueError):
-        record = objects.record(key)
-        return record is not None and name in (record.get("variables") or [name])
-    return True
-
-
-def report_array(store: Any, path: str) -> None:
-    """Warn if an array of zarr-python has a record, or its group has one that is about it."""
-    parent, _, name = path.strip("/").rpartition("/")
-    if is_writing.get() or (own := objects_in(store, path.strip("/"))) is None:
-        return
-    is_folder = type(own) is Objects  # whose store may be the array itself
-    group = Objects(os.path.dirname(own.root)) if is_folder else objects_in(store, parent)
-    name = os.path.basename(own.root) if is_folder else name
-    if _names(own):
-        warn(_message(own.root, f"its folder {UNFINISHED}"))
-    elif name and group and any(_concerns(group, f"{UNFINISHED}/{x}", name) for x in _names(group)):
-        warn(_message(group.root, f"its folder {UNFINISHED}"))
 
 
 def _fields(box: Box) -> Record:
@@ -116,7 +59,7 @@ def _others(objects: Objects, names: Sequence[str]) -> Iterator[tuple[str, Recor
 def remove_beyond(array: Any, shape: Sequence[int]) -> None:
     """Remove the records of the elements that an array has lost by returning to `shape`."""
     if (objects := objects_in(array.store, array.path)) is not None:
-        for key, record in _others(objects, _names(objects)):
+        for key, record in _others(objects, record_names(objects)):
             if any(x >= size for x, size in zip(record.get("start", ()), shape, strict=False)):
                 objects.remove(key)
 
@@ -158,7 +101,7 @@ class Unfinished(Transaction):
         """Store the record, or store it again with the variables that are known by now."""
         self._boxes = self._boxes if boxes is None else boxes
         if not self._is_open:
-            others = (name for name in _names(self._objects) if not name.startswith(self._id))
+            others = (name for name in record_names(self._objects) if not name.startswith(self._id))
             self._earlier = sorted(others, key=lambda name: not name.startswith(self._place))
         with contextlib.suppress(PermissionError):  # the user may write only the arrays of a group
             self._put(owner=owner())
@@ -187,7 +130,7 @@ class Unfinished(Transaction):
         if self._is_open and self._earlier:
             for array, region in self._written.values():
                 if (own := Unfinished.of_array(array, region)) is not None:
-                    own._remove_covered(_names(own._objects))
+                    own._remove_covered(record_names(own._objects))
             self._remove_covered(self._earlier)
         self.withdraw()
 
@@ -291,4 +234,4 @@ class UnfinishedFile:
     def report(self) -> None:
         """Warn a reader if the file has a record."""
         if not is_writing.get() and shared_files.exists(f"{self._objects.root}/{self._key}"):
-            warn(_message(self._path, f"the file {self._key} beside it"))
+            warn(warning_of(self._path, f"the file {self._key} beside it"))

@@ -22,11 +22,11 @@ from tessera._runtime.sessions import current
 from tessera._runtime.settings import resumes_writes
 from tessera._util import policy, scoped, shared_files
 from tessera._util.warnings import warn, warn_unknown
-from tessera.array._base import adapt
+from tessera.array._base import adapt, record_warnings
 from tessera.array._base.chunk_types import is_foreign
 from tessera.array._base.chunks import Chunks, normalize_chunks
 from tessera.array._ops.convert import asarray, from_array, in_native_order, without_mask
-from tessera.array._ops.io import unfinished, zarr2, zarr_python
+from tessera.array._ops.io import zarr2, zarr_python
 from tessera.array._ops.io.entry import Entry, NativeDataset, entry_of
 from tessera.array._ops.io.files import has_file_system, is_url, native_text, text_of
 from tessera.array._ops.io.open import open_store
@@ -257,7 +257,7 @@ def _converted(x: Array, stored: Array, url: Any) -> Array:
 
 def _as_writer(opener: Callable[[], Any]) -> Any:
     """Open the target of a write, of which other parts may be unfinished."""
-    with scoped.variable(unfinished.is_writing, True):
+    with scoped.variable(record_warnings.is_writing, True):
         return opener()
 
 

@@ -18,9 +18,9 @@ from tessera._runtime.sessions import current
 from tessera._serialize.identity import combined_key
 from tessera._util.warnings import warn
 from tessera.array._base import encoded
+from tessera.array._base.records import DOCUMENTS, Objects
 from tessera.array._ops.creation.basic import zeros_like
 from tessera.array._ops.io.files import is_url
-from tessera.array._ops.io.records import DOCUMENTS, Objects
 from tessera.array._ops.io.unfinished import WHOLE, Unfinished
 from tessera.array._ops.io.zarr_settings import APPEND, CREATE, REGION, REPLACE, Options
 

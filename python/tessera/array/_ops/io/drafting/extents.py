@@ -15,8 +15,9 @@ from typing import Any
 from tessera import _core
 from tessera._runtime import sessions
 from tessera._util import scoped
+from tessera.array._base.record_warnings import is_writing
 from tessera.array._ops.io.entry import Entry, NativeDataset
-from tessera.array._ops.io.unfinished import canonical_name, is_writing
+from tessera.array._ops.io.unfinished import canonical_name
 
 Range = tuple[int, int]  # the start and the end of some bytes
 

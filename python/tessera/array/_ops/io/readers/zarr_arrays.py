@@ -23,6 +23,7 @@ from tessera._serialize.identity import Remembered
 from tessera._util import scoped
 from tessera._util.locations import plain_directory
 from tessera.array._base.chunks import Chunks, normalize
+from tessera.array._base.record_warnings import is_writing
 from tessera.array._functions.rereading import Condition, Planning, Rereading, files_change
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.clients.zarr_config import configured_workers, require_usual, with_limits
@@ -37,7 +38,6 @@ from tessera.array._ops.io.file_systems import (
 from tessera.array._ops.io.readers import hdf5, manifests, references
 from tessera.array._ops.io.readers.chunk_table import ChunkTable
 from tessera.array._ops.io.readers.reader import Reading, array_like, require_numbers
-from tessera.array._ops.io.unfinished import is_writing
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
