@@ -186,12 +186,15 @@ class Trial:
 def _first_results(attempts: Sequence[Callable[[], Any]]) -> list[Any]:
     """Return the results of the first call that works, or raise the error of the first."""
     errors = []
-    for attempt in attempts:
-        try:
-            return list(attempt())
-        except Exception as error:
-            errors.append(error)
-    raise errors[0]
+    try:
+        for attempt in attempts:
+            try:
+                return list(attempt())
+            except Exception as error:
+                errors.append(error)
+        raise errors[0]
+    finally:
+        errors.clear()  # their tracebacks refer to this frame, and would keep the operands alive
 
 
 def result_types(
