@@ -209,6 +209,12 @@ def test_large_operands_fit_small_workers():
         client.wait_for_workers(1)  # until then, a plan does not know how much a worker may use
         for taken, values in zip(built_before, wanted, strict=True):
             np.testing.assert_array_equal(taken.compute(), values)
+
+
+def test_only_a_matrix_that_exceeds_the_workers_is_decomposed_in_blocks():
+    small = LocalCluster(n_workers=1, threads_per_worker=1, memory_limit=worker_limit(100 << 20))
+    with small, Client(small) as client:
+        client.wait_for_workers(1)
         for n, is_jacobi in ((1050, False), (2100, True)):
             assert uses_jacobi(da.linalg.eigh(da.ones((n, n), chunks=200))[1]) == is_jacobi
 
