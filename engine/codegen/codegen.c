@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "engine/base/hash.h"
+#include "engine/base/threshold.h"
 #include "engine/kernel/kernel.h"
 
 enum {
@@ -66,7 +67,8 @@ tsi_codegen_is_wanted(int64_t elements)
     if (mode == 0) {
         tsi_codegen_set_mode(read_mode());
     }
-    return mode == TSI_CODEGEN_ALWAYS || (mode == TSI_CODEGEN_AUTO && elements >= ELEMENTS_MIN);
+    return mode == TSI_CODEGEN_ALWAYS ||
+           (mode == TSI_CODEGEN_AUTO && elements >= tsi_threshold(ELEMENTS_MIN));
 }
 
 static bool

@@ -13,6 +13,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/team.h"
+#include "engine/base/threshold.h"
 #include "engine/kernel/kernel.h"
 
 // The least that one thread takes of a copy, and the unit of its borders on a long axis.
@@ -173,14 +174,15 @@ copy_box(int ndim, const int64_t *size, size_t bytes, bool past, void *out,
     for (int i = 0; i < count; i++) {
         total *= axes[i].size;
     }
-    if (count > 0 && total / STEP_BYTES > 1) {
-        struct shared_copy copy = {count,
-                                   axes,
-                                   bytes,
-                                   past,
-                                   out,
-                                   in,
-                                   tsi_number_smaller(total / STEP_BYTES, tsi_team_portion())};
+    if (count > 0 && total / tsi_threshold(STEP_BYTES) > 1) {
+        struct shared_copy copy = {
+            count,
+            axes,
+            bytes,
+            past,
+            out,
+            in,
+            tsi_number_smaller(total / tsi_threshold(STEP_BYTES), tsi_team_portion())};
         (void)tsi_team_for(copy.steps, copy_step, &copy, NULL);
     } else if (count >= 0) {
         copy_axes(count, axes, bytes, past, out, in);

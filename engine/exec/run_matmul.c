@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/exec/box.h"
 #include "engine/kernel/matmul.h"
 #include "engine/program/product.h"
@@ -204,7 +205,7 @@ static tess_status
 multiply_stack(struct tsi_run *run, const struct tsi_kernel_stack *stack, int64_t product_bytes)
 {
     enum { PIECE_ELEMENTS = 1 << 20 };
-    const int64_t most = PIECE_ELEMENTS / stack->m / stack->n / (stack->k + 1) + 1;
+    const int64_t most = tsi_threshold(PIECE_ELEMENTS) / stack->m / stack->n / (stack->k + 1) + 1;
     struct tsi_kernel_stack piece = *stack;
     tess_status status = tsi_run_check(run);
     for (int64_t first = 0; first < stack->count && status == TESS_OK; first += most) {

@@ -11,6 +11,7 @@
 #include "engine/base/memory.h"
 #include "engine/base/reads.h"
 #include "engine/base/status.h"
+#include "engine/base/threshold.h"
 
 struct entry {
     struct entry *next;
@@ -183,5 +184,5 @@ tsi_function_is_streamed(const tess_task *task)
     enum { BYTES_MIN = 2 << 20 };
     const tess_box *result = task->results;
     return ((const struct tsi_function_task *)task)->result_strides != NULL &&
-           result->count >= BYTES_MIN / (int64_t)tess_dtype_bytes(result->dtype);
+           result->count >= tsi_threshold(BYTES_MIN) / (int64_t)tess_dtype_bytes(result->dtype);
 }

@@ -13,13 +13,14 @@
 
 #include "engine/base/log.h"
 #include "engine/base/memory.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/lifetime/owner.h"
 
 // Spans of a file are long enough with less than this together, whatever memory there is.
 #define GATHER_BYTES_MAX ((uint64_t)64 << 20)
 
 // With less, what each part costs by itself shows.
-#define PART_BYTES ((uint64_t)128 << 10)
+#define PART_BYTES ((uint64_t)tsi_threshold(128 << 10))
 
 bool
 tsi_session_init(struct tess_session *session, const struct tess_session_options *options)
@@ -38,7 +39,7 @@ tsi_session_init(struct tess_session *session, const struct tess_session_options
     session->gather_bytes_max = GATHER_BYTES_MAX;
     session->fetched_bytes = session->whole_bytes = session->whole_bytes_max = UINT64_MAX;
     session->part_bytes = PART_BYTES;
-    session->chunk_bytes = TSI_CHUNK_BYTES;
+    session->chunk_bytes = (uint64_t)tsi_threshold(TSI_CHUNK_BYTES);
     return true;
 }
 

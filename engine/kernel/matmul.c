@@ -7,6 +7,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/team.h"
+#include "engine/base/threshold.h"
 #include "engine/kernel/blas.h"
 #include "engine/kernel/chosen.h"
 #include "engine/kernel/matmul_large.h"
@@ -188,7 +189,7 @@ tsi_kernel_matmul_stack(const struct tsi_kernel_stack *stack, struct tsi_error *
     const int64_t length = stack->m > 1 ? stack->m : stack->n;
     const int64_t most = length * stack->k *
                          (stack->m > 1 ? 1 + stack->n / PRODUCTS_OF_ELEMENT : 1) /
-                         PART_ELEMENTS_MIN;
+                         tsi_threshold(PART_ELEMENTS_MIN);
     const int64_t least = most > 1 && stack->count == 1 ? least_part(stack) : 0;
     if (least == 0 || length < 2 * least) {
         return multiply(stack, error);

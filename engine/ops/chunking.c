@@ -9,10 +9,11 @@
 #include <math.h>
 
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/ops/builder.h"
 
 // 4 MiB; the last step of a sort holds nine times as much.
-#define TASK_WORDS_MAX (INT64_C(1) << 19)
+#define TASK_WORDS_MAX tsi_threshold(1 << 19)
 // Small chunks are put together until there are no more tasks than this.
 #define TASKS_ENOUGH 128
 // With so many times the root of a line's length a sort has 64 piles at least (fields.c).

@@ -13,6 +13,7 @@
 
 #include "engine/base/compare.h"
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/constructors/view.h"
 #include "engine/optimize/slices.h"
 #include "engine/optimize/takes.h"
@@ -152,7 +153,7 @@ split_at_gaps(struct tsi_rewrite *rewrite, const struct take *take, const struct
               int64_t work, double *share)
 {
     const int64_t across = work / tsi_axis_chunk_size_max(line);
-    const int64_t gap_min = (GAP_ELEMENTS_MIN - 1) / across + 1;
+    const int64_t gap_min = (tsi_threshold(GAP_ELEMENTS_MIN) - 1) / across + 1;
     int64_t *sizes =
         tsi_rewrite_alloc(rewrite, (size_t)(line->count + 2 * take->count), sizeof *sizes);
     int64_t used = 0;

@@ -5,6 +5,7 @@
 #include "engine/optimize/join_calls.h"
 
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 
 // Whether `input` supplies the chunks of `x` from `first` on along `axis`, and all of the others.
 static bool
@@ -117,7 +118,7 @@ is_short(const struct tess_array *x, int axis)
     for (int a = axis; a < x->grid.ndim; a++) {
         bytes *= tsi_axis_chunk_size_max(&x->grid.axis[a]);
     }
-    return x->grid.axis[axis].count == 1 && bytes <= SPAN_BYTES_MAX;
+    return x->grid.axis[axis].count == 1 && bytes <= tsi_threshold(SPAN_BYTES_MAX);
 }
 
 // Copies `count` slices into one chunk along the axis.

@@ -5,6 +5,7 @@
 // made in those at once. Each chunk can then be made where it is needed.
 
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/constructors/view.h"
 #include "engine/graph/session.h"
 #include "engine/optimize/takes.h"
@@ -73,7 +74,8 @@ static struct tess_array *
 look_up_in_chunks(struct tsi_rewrite *rewrite, struct tess_array *x)
 {
     struct tess_array *take = x->operand[0];
-    if (take->kind != TSI_NODE_CALL || count_chunk_bytes(x, &x->grid) < CHUNK_BYTES_MIN ||
+    if (take->kind != TSI_NODE_CALL ||
+        count_chunk_bytes(x, &x->grid) < (uint64_t)tsi_threshold(CHUNK_BYTES_MIN) ||
         !is_rechunk(x) || tsi_order_sole_user(rewrite->order, take) == NULL) {
         return NULL;
     }

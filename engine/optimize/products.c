@@ -10,13 +10,14 @@
 #include "engine/base/machine.h"
 #include "engine/base/number.h"
 #include "engine/base/product_block.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/constructors/view.h"
 #include "engine/graph/session.h"
 #include "engine/optimize/rewrite.h"
 
 // The sizes from which a product is divided.
-#define MULTIPLICATIONS_MIN 0x1p26
-#define ELEMENTS_MIN 0x1p20
+#define MULTIPLICATIONS_MIN ((double)tsi_threshold(1 << 26))
+#define ELEMENTS_MIN ((double)tsi_threshold(1 << 20))
 
 // The share of the work in the largest block above which it is divided.
 #define SHARE_MAX 0.65
@@ -206,7 +207,7 @@ lengthen_rows(struct tsi_rewrite *rewrite, const struct tess_array *x)
                                ? find_rows_in_place(rewrite, x, side)
                                : NULL;
     if (a == NULL || a->grid.axis[1].count == 1 || longest(a, 0) < TSI_PRODUCT_ROWS_MIN ||
-        tsi_grid_chunk_elements_max(&a->grid) < TSI_PRODUCT_ELEMENTS_MIN ||
+        tsi_grid_chunk_elements_max(&a->grid) < tsi_threshold(TSI_PRODUCT_ELEMENTS_MIN) ||
         x->operand[1 - side]->grid.axis[side].count > a->grid.axis[0].count) {
         return NULL;
     }

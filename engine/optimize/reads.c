@@ -14,6 +14,7 @@
 #include "engine/base/excerpt.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/calls/describe.h"
 #include "engine/optimize/rewrite.h"
 
@@ -24,8 +25,8 @@
 // A call is cut anew if the view's chunks are so many times longer on an axis, and if a grain is
 // worth a read of its own. Its chunks then grow up to the size of automatic ones.
 #define LONGER_TIMES 4
-#define GRAIN_BYTES_MIN (INT64_C(64) << 10)
-#define CHUNK_BYTES_MAX (INT64_C(16) << 20)
+#define GRAIN_BYTES_MIN tsi_threshold(64 << 10)
+#define CHUNK_BYTES_MAX tsi_threshold(16 << 20)
 
 struct reading {
     int ndim;

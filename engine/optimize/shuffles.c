@@ -6,13 +6,14 @@
 
 #include <math.h>
 
+#include "engine/base/threshold.h"
 #include "engine/optimize/rewrite.h"
 
 bool
 tsi_shuffles_is_needed(const struct tess_array *view)
 {
     enum { ELEMENTS_MIN = 1 << 25, FAN_IN_MIN = 16, FAN_OUT_MIN = 4 };
-    if (view->kind != TSI_NODE_VIEW || tsi_node_count(view) < ELEMENTS_MIN) {
+    if (view->kind != TSI_NODE_VIEW || tsi_node_count(view) < tsi_threshold(ELEMENTS_MIN)) {
         return false;
     }
     const struct tsi_grid *source = &view->operand[0]->grid;

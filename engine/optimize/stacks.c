@@ -11,6 +11,7 @@
 
 #include <string.h>
 
+#include "engine/base/threshold.h"
 #include "engine/function/descriptor.h"
 #include "engine/graph/constructors/view.h"
 #include "engine/optimize/join_calls.h"
@@ -209,7 +210,7 @@ reduce_short_axes(struct tsi_rewrite *rewrite, const struct tess_array *x,
     const int last = operand->grid.ndim - 1;
     const int64_t count = tsi_node_count(operand) / tsi_node_count(x);
     tess_dtype dtype = TESS_NONE;
-    if (tsi_node_count(x) < SHORT_RESULTS_MIN || count < 2 || count > SHORT_MAX ||
+    if (tsi_node_count(x) < tsi_threshold(SHORT_RESULTS_MIN) || count < 2 || count > SHORT_MAX ||
         (axes >> last & 1) == 0 || combining_op(x, &dtype) == TSI_OP_COUNT ||
         count_values(operand, VALUES_MAX / (int)count) > VALUES_MAX / count) {
         return NULL;

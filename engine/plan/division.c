@@ -10,6 +10,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/calls/call_words.h"
 
 enum {
@@ -79,7 +80,7 @@ rate(const struct tsi_division *division, uint32_t index, struct rating *ratings
     struct rating *rating = &ratings[index];
     rating->bytes = elements * (int64_t)tess_dtype_bytes(x->dtype);
     if (node->operand_count > 0) {
-        rating->is_small = elements <= SMALL_ELEMENTS;
+        rating->is_small = elements <= tsi_threshold(SMALL_ELEMENTS);
         key = tsi_hash_add(key, x->kind == TSI_NODE_MAP ? (uint64_t)x->op << 8 : x->kind);
         rating->is_narrow =
             x->kind == TSI_NODE_VIEW && elements < tsi_node_count(x->operand[0]) / 2;

@@ -12,6 +12,7 @@
 #include <math.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/threshold.h"
 
 enum {
     // A pile matters if it has this many bytes, or this part of the memory.
@@ -117,7 +118,8 @@ mark_candidates(struct search *search)
 {
     const struct tsi_program *program = search->program;
     const struct tsi_rehearsal_op *seen = search->best->ops;
-    double least_bytes = fmin(PILE_BYTES_MIN, search->room_bytes / PILE_ROOM_PART);
+    double least_bytes =
+        fmin((double)tsi_threshold(PILE_BYTES_MIN), search->room_bytes / PILE_ROOM_PART);
     for (int i = 0; i < program->op_count; i++) {
         if (seen[i].held_bytes / MINOR_PART > least_bytes && !is_persisted(program, i)) {
             least_bytes = seen[i].held_bytes / MINOR_PART;

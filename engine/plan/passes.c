@@ -9,6 +9,7 @@
 #include <math.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/threshold.h"
 #include "engine/plan/leaders.h"
 
 enum {
@@ -340,7 +341,8 @@ is_small(const struct tsi_program *program, double room_bytes)
                      : 0;
     }
     return bytes <= room_bytes &&
-           bytes < fmax(JOB_BYTES_MIN, (double)TASK_BYTES_MIN * program->task_count);
+           bytes < fmax((double)tsi_threshold(JOB_BYTES_MIN),
+                        (double)tsi_threshold(TASK_BYTES_MIN) * program->task_count);
 }
 
 static void

@@ -5,6 +5,7 @@
 
 #include "engine/plan/plan.h"
 
+#include "engine/base/threshold.h"
 #include "engine/graph/dtypes/half.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/session.h"
@@ -312,8 +313,8 @@ is_mostly_rows(const struct tsi_plan_builder *builder)
     for (size_t i = 0; i < builder->nodes.count; i++) {
         const struct tsi_plan_node *node = &builder->nodes.items[i];
         if (node->chosen && !tsi_node_is_leaf(node->array) && node->array->kind == TSI_NODE_CAST) {
-            rows +=
-                tsi_node_is_stored(node->array) && tsi_node_count(node->array) <= ROW_ELEMENTS_MAX;
+            rows += tsi_node_is_stored(node->array) &&
+                    tsi_node_count(node->array) <= tsi_threshold(ROW_ELEMENTS_MAX);
         }
     }
     return rows > builder->ops.count / 4 * 3;

@@ -8,6 +8,7 @@
 // A fused operation reads the results of another where they are. They are picked, which copies
 // them, only for targets and for readers that cannot be stages.
 
+#include "engine/base/threshold.h"
 #include "engine/plan/plan_stage.h"
 
 enum { BUFFER_BYTES_MAX = 16 << 20, LOOKED_AT_MIN = 32 };
@@ -40,7 +41,7 @@ static bool
 is_one_band(const struct tsi_chunk_op *op)
 {
     return tsi_grid_chunk_count(&op->loop) == 1 &&
-           tsi_grid_element_count(&op->loop) <= TSI_STAGE_UNBANDED_MAX;
+           tsi_grid_element_count(&op->loop) <= tsi_threshold(TSI_STAGE_UNBANDED_MAX);
 }
 
 // Whether a TILE follows its source on the first axis and on those with several chunks.
@@ -95,7 +96,8 @@ divides_chunks(const struct tsi_plan_builder *builder, const struct tsi_chunk_op
     bool does = false;
     for (int k = 0; k < op->input_count && op->work != TSI_WORK_CALL; k++) {
         const struct tsi_grid *source = &builder->ops.items[op->inputs[k].op].array;
-        const bool is_large = tsi_grid_element_count(source) > TSI_STAGE_UNBANDED_MAX;
+        const bool is_large =
+            tsi_grid_element_count(source) > tsi_threshold(TSI_STAGE_UNBANDED_MAX);
         for (int a = 0; a < source->ndim && is_large && !does; a++) {
             const int axis = op->inputs[k].map.axis[a].axis;
             does = axis >= 0 && op->loop.axis[axis].count > 1 &&

@@ -8,6 +8,7 @@
 // loop and its norm. That saves only one read of the array, so it pays only if picking the array
 // copies nothing (engine/exec/fused/bundle.h), and if a chunk would not stay in the cache anyway.
 
+#include "engine/base/threshold.h"
 #include "engine/plan/plan_flow.h"
 #include "engine/plan/plan_merger.h"
 
@@ -66,7 +67,8 @@ suits_fold(const struct tsi_plan_builder *builder, int index)
 {
     const struct tsi_chunk_op *op = &builder->ops.items[index];
     bool suits = op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_STORE &&
-                 op->tile.instruction_count > 1 && tsi_chunk_op_bytes_max(op) >= FOLDED_BYTES_MIN;
+                 op->tile.instruction_count > 1 &&
+                 tsi_chunk_op_bytes_max(op) >= (size_t)tsi_threshold(FOLDED_BYTES_MIN);
     for (int i = 0; i < builder->program->target_count && suits; i++) {
         const struct tsi_target *target = &builder->program->targets[i];
         suits = target->op != index || target->mode != TSI_TARGET_DELIVER;

@@ -12,6 +12,7 @@
 //   writing it to memory and reading it back. What costs less is computed again: in x − mean(x)
 //   with x random, x is made twice and never stored.
 
+#include "engine/base/threshold.h"
 #include "engine/optimize/shuffles.h"
 #include "engine/plan/plan_build.h"
 
@@ -22,10 +23,10 @@
 #define FLOPS_AGAIN_IN_ONE_MAX 10
 
 // Below this many elements, another operation costs more than any repetition.
-#define REPEATED_ELEMENTS_MIN 32768
+#define REPEATED_ELEMENTS_MIN tsi_threshold(32768)
 
 // The elements of a mask that may have to wait for the last of its readers.
-#define SHARED_MASK_MAX (1 << 24)
+#define SHARED_MASK_MAX tsi_threshold(1 << 24)
 
 // Where a node is computed in place: in the tile program of node `root`, below VIEW `view` (−1:
 // none). Different views of one node are different elements, so they are computed each for itself.

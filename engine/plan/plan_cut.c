@@ -12,11 +12,12 @@
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/session.h"
 #include "engine/plan/plan_build.h"
 
-#define SPAN_BYTES ((uint64_t)256 << 10)
-#define PART_BYTES ((uint64_t)1 << 20)
+#define SPAN_BYTES ((uint64_t)tsi_threshold(256 << 10))
+#define PART_BYTES ((uint64_t)tsi_threshold(1 << 20))
 #define PARTS_LOOKED_AT 1024
 
 tess_status
@@ -282,26 +283,27 @@ tsi_plan_cut_result(struct tsi_plan_builder *builder, const struct tess_array *a
     struct tsi_chunk_op *op = &builder->ops.items[*number];
     enum { BAND_BYTES = 4 << 20, BANDS_MIN = 4, ROW_BYTES_MIN = 64 << 10, SHARED_BYTES_MIN = 1024 };
     const int64_t bytes = (int64_t)tess_dtype_bytes(array->dtype);
-    const int64_t bands = tsi_node_count(array) * bytes / BAND_BYTES;
+    const int64_t bands = tsi_node_count(array) * bytes / tsi_threshold(BAND_BYTES);
     const struct input_bytes inputs = measure_inputs(builder, op);
-    if (bands < BANDS_MIN || array->session->whole_bytes < BAND_BYTES ||
-        !array->session->is_local || inputs.computed > BAND_BYTES / 4) {
+    if (bands < BANDS_MIN || array->session->whole_bytes < (uint64_t)tsi_threshold(BAND_BYTES) ||
+        !array->session->is_local || inputs.computed > (uint64_t)tsi_threshold(BAND_BYTES) / 4) {
         return TESS_OK;
     }
     int64_t row_bytes = bytes;
     for (int a = op->loop.ndim - 1; a >= 0; a--) {
         row_bytes *= tsi_axis_chunk_size_min(&op->loop.axis[a]);
         if (op->loop.axis[a].count > 1) {
-            row_bytes = a > 0 ? row_bytes : ROW_BYTES_MIN;
+            row_bytes = a > 0 ? row_bytes : tsi_threshold(ROW_BYTES_MIN);
             break;
         }
     }
     const bool is_costly = has_transposed_input(op) || inputs.touched > array->session->whole_bytes;
-    const int64_t least = is_costly ? SHARED_BYTES_MIN : ROW_BYTES_MIN;
+    const int64_t least =
+        is_costly ? tsi_threshold(SHARED_BYTES_MIN) : tsi_threshold(ROW_BYTES_MIN);
     if (row_bytes >= least && tsi_grid_chunk_count(&op->loop) >= BANDS_MIN) {
         return TESS_OK;
     }
-    int64_t room = BAND_BYTES / bytes;
+    int64_t room = tsi_threshold(BAND_BYTES) / bytes;
     for (int a = op->loop.ndim - 1; a >= 0; a--) {
         const int64_t size = op->loop.axis[a].size;
         const int64_t count = (size - 1) / tsi_number_larger(room, 1) + 1;

@@ -9,6 +9,7 @@
 #include <math.h>
 
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/plan/plan_stage.h"
 #include "engine/program/sweep.h"
 
@@ -163,7 +164,8 @@ count_extra_elements(const struct tsi_stages *stages, const struct tsi_chunk_op 
         boxes *= parts + edges;
         rows *= a == last ? (repeats - 1) * parts + edges : 1;
     }
-    return (repeats - 1) * elements + (boxes - bands) * BOX_ELEMENTS + rows * ROW_ELEMENTS;
+    return (repeats - 1) * elements + (boxes - bands) * (double)tsi_threshold(BOX_ELEMENTS) +
+           rows * ROW_ELEMENTS;
 }
 
 // Adds the cost of the halo of a stage. Returns false if the stage is too large for one task.
@@ -219,7 +221,8 @@ add_stage(struct tally *tally, int index, const bool *is_picked)
     const double written = count_bytes(&op->array, op->dtype);
     tally->separate +=
         share_computed(tally->flow->builder, op) * (add_inputs(tally, index) + written) +
-        TASK_BYTES * (double)tsi_grid_chunk_count(&op->loop) + count_join_bytes(op);
+        (double)tsi_threshold(TASK_BYTES) * (double)tsi_grid_chunk_count(&op->loop) +
+        count_join_bytes(op);
     if (!tally->stages->halos[index].is_output) {
         return;
     }
@@ -227,7 +230,7 @@ add_stage(struct tally *tally, int index, const bool *is_picked)
     // An output is copied from its buffer. That counts if the whole chunk is in the cache anyway.
     tally->fused += tally->stages->fused.band_axis < 0 ? 3 * written : written;
     if (is_picked[entry->op]) {
-        tally->picked += 2 * written + TASK_BYTES * tally->tasks;
+        tally->picked += 2 * written + (double)tsi_threshold(TASK_BYTES) * tally->tasks;
     } else if (entry->last_reader >= 0) {
         const int phase = tally->flow->order[entry->last_reader].phase;
         tally->first_phase = (int)tsi_number_smaller(tally->first_phase, phase);
@@ -280,7 +283,7 @@ tsi_stages_choose(const struct tsi_stages *stages, const struct tsi_flow *flow, 
     struct tally tally = {.stages = stages,
                           .flow = flow,
                           .tasks = tasks,
-                          .fused = TASK_BYTES * tasks,
+                          .fused = (double)tsi_threshold(TASK_BYTES) * tasks,
                           .first_phase = INT_MAX};
     int best = stages->fused.inner.op_count;
     double best_ratio = INFINITY;
@@ -296,7 +299,8 @@ tsi_stages_choose(const struct tsi_stages *stages, const struct tsi_flow *flow, 
             cost / tally.separate * (leaves_misfit(&tally, first) ? MISFIT_PENALTY : 1);
         const double bonus = i == 1 && is_whole ? WHOLE_BONUS : 1;
         if (ratio <= bonus * best_ratio && cost <= RATIO_MAX * tally.separate &&
-            tally.separate - cost >= SAVED_BYTES_MIN * tasks && are_sources_covered(&tally)) {
+            tally.separate - cost >= (double)tsi_threshold(SAVED_BYTES_MIN) * tasks &&
+            are_sources_covered(&tally)) {
             best = i;
             best_ratio = ratio;
         }

@@ -13,11 +13,12 @@
 #include "engine/base/number.h"
 #include "engine/base/product_block.h"
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/plan/plan_build.h"
 
 // A block takes so many chunks of the inner axis at most, and as many bytes of both operands. Both
 // are bounds of what a task has to have in memory at once.
-#define GROUP_BYTES_MAX ((int64_t)256 << 20)
+#define GROUP_BYTES_MAX tsi_threshold(256 << 20)
 
 // Blocks are not put together if there are fewer of them then, since they are what runs side by
 // side.
@@ -30,8 +31,8 @@
 
 // A left operand is thin if the right one is this many times its size, and at least this large.
 #define THIN_RATIO 64
-#define THIN_BYTES_MIN ((int64_t)4 << 20)
-#define STREAMED_BYTES ((int64_t)16 << 20)
+#define THIN_BYTES_MIN tsi_threshold(4 << 20)
+#define STREAMED_BYTES tsi_threshold(16 << 20)
 
 struct product {
     struct tsi_grid loop;
@@ -125,7 +126,7 @@ follow_rows(struct tsi_grid *loop, const struct tess_array *array, const struct 
     const struct tsi_axis *rows = &matrix->axis[matrix->ndim - 1 - side];
     if (inputs[side].map.ndim == 0 || inputs[side].map.axis[0].axis != 2 ||
         tsi_axis_chunk_size_max(rows) < TSI_PRODUCT_ROWS_MIN ||
-        tsi_grid_chunk_elements_max(matrix) < TSI_PRODUCT_ELEMENTS_MIN ||
+        tsi_grid_chunk_elements_max(matrix) < tsi_threshold(TSI_PRODUCT_ELEMENTS_MIN) ||
         rows->count < loop->axis[2].count) {
         return false;
     }

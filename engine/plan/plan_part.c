@@ -22,20 +22,21 @@
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/constructors/slice.h"
 #include "engine/plan/moves.h"
 #include "engine/plan/shuffle.h"
 
 // A task that takes less than so many bytes of each of so many chunks is served by a shuffle, even
 // if it could have them all.
-#define PIECE_BYTES_MIN 1024
+#define PIECE_BYTES_MIN ((uint64_t)tsi_threshold(1024))
 #define PIECES_MIN 256
 
 // A task that would hold more than this for a strided slice gets only the selected elements.
-#define STRIDED_BYTES_MAX (INT64_C(2) << 20)
+#define STRIDED_BYTES_MAX tsi_threshold(2 << 20)
 
 // Between hosts, that is so for all chunks of this size.
-#define FETCHED_BYTES_MIN (INT64_C(32) << 10)
+#define FETCHED_BYTES_MIN tsi_threshold(32 << 10)
 
 // A task may read this many times `whole_bytes` of the caller's memory in place.
 #define IN_PLACE_FACTOR 3

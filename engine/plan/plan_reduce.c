@@ -19,13 +19,14 @@
 
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/session.h"
 #include "engine/plan/plan_build.h"
 #include "engine/program/builtin.h"
 #include "engine/program/validate.h"
 
 // Accumulators of a chunk that was cut finer, so that a window of them stays in the caches.
-#define NARROW_BYTES ((int64_t)1 << 20)
+#define NARROW_BYTES tsi_threshold(1 << 20)
 
 // To cut accumulators that are made costs a copy. It is done where a fold would have so many times
 // what a task may have of chunks that it uses in part, which is most of a worker's memory.
@@ -110,12 +111,12 @@ choose_width(const struct tess_array *array, int64_t rows)
     enum { LARGE_ELEMENTS = 1 << 16, HUGE_ELEMENTS = 1 << 19, THIN_ROWS = 4 };
     const int64_t elements = tsi_grid_chunk_elements_max(&array->grid);
     const struct tsi_grid *left = &array->operand[0]->grid;
-    if (elements < LARGE_ELEMENTS || rows == 0 ||
+    if (elements < tsi_threshold(LARGE_ELEMENTS) || rows == 0 ||
         (array->kind == TSI_NODE_MATMUL &&
          left->axis[left->ndim - 1].size / rows <= TSI_FOLD_FANIN)) {
         return TSI_FOLD_FANIN;
     }
-    if (elements < HUGE_ELEMENTS) {
+    if (elements < tsi_threshold(HUGE_ELEMENTS)) {
         return tsi_number_larger(4, TSI_FOLD_FANIN / rows);
     }
     return rows < THIN_ROWS ? 4 : 2;
@@ -205,7 +206,7 @@ take_thin_chunks_together(struct tsi_plan_builder *builder, const struct tess_ar
         tsi_saturate_multiply((uint64_t)tsi_grid_chunk_elements_max(&op->loop), element_bytes);
     const bool fits = window_bytes / 2 <= array->session->whole_bytes ||
                       tsi_plan_reads_in_place(builder, array, op);
-    if (fits && row >= ROW_MIN && axis->size > 1 && axis->count == axis->size &&
+    if (fits && row >= tsi_threshold(ROW_MIN) && axis->size > 1 && axis->count == axis->size &&
         tsi_axis_chunk_size_max(axis) == 1 && tsi_plan_is_in_order(builder, op)) {
         *axis = tsi_axis_regular(axis->size, tsi_number_smaller(axis->size, TSI_FOLD_FANIN));
     }
@@ -230,7 +231,7 @@ take_whole_rows(struct tsi_plan_builder *builder, const struct tess_array *array
     enum { ROW_BYTES_MAX = 2048, TASKS_MIN = 8, ELEMENTS_MIN = 1 << 18 };
     const int last = op->loop.ndim - 1;
     if (last < 1 || op->input_count == 0 || !is_exact(array) ||
-        tsi_grid_chunk_elements_max(&op->loop) < ELEMENTS_MIN ||
+        tsi_grid_chunk_elements_max(&op->loop) < tsi_threshold(ELEMENTS_MIN) ||
         !tsi_plan_reads_in_place(builder, array, op)) {
         return;
     }

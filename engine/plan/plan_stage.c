@@ -6,6 +6,7 @@
 #include "engine/plan/plan_stage.h"
 
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/program/product.h"
 
 enum {
@@ -235,7 +236,8 @@ choose_bands(struct tsi_stages *stages, const struct tsi_flow *flow)
                 tsi_number_larger(multiple, tsi_product_band_rows(op, tsi_fused_product_axis(op)));
         }
     }
-    fused->band_axis = elements > TSI_STAGE_UNBANDED_MAX ? choose_band_axis(&stages->loop) : -1;
+    fused->band_axis =
+        elements > tsi_threshold(TSI_STAGE_UNBANDED_MAX) ? choose_band_axis(&stages->loop) : -1;
     fused->band_rows = 1;
     if (fused->band_axis >= 0) {
         const int64_t row =
@@ -245,7 +247,8 @@ choose_bands(struct tsi_stages *stages, const struct tsi_flow *flow)
             1 + (multiple > 1) + instructions / BAND_INSTRUCTIONS / (fused->inner.op_count - 1),
             BAND_GROWTH_MAX);
         fused->band_rows =
-            tsi_number_larger(growth * BAND_BYTES / bytes / row / multiple, 1) * multiple;
+            tsi_number_larger(growth * tsi_threshold(BAND_BYTES) / bytes / row / multiple, 1) *
+            multiple;
     }
 }
 
@@ -264,7 +267,8 @@ divide_among_threads(struct tsi_stages *stages)
     }
     const int64_t size = may ? stages->loop.axis[a].size : 0;
     const int64_t parts = tsi_number_smaller(
-        stages->threads, tsi_number_smaller(size / PART_ROWS_MIN, elements / PART_ELEMENTS_MIN));
+        stages->threads,
+        tsi_number_smaller(size / PART_ROWS_MIN, elements / tsi_threshold(PART_ELEMENTS_MIN)));
     if (parts < 2) {
         return;
     }

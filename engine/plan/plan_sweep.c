@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/plan/plan_merger.h"
 
 enum {
@@ -33,7 +34,7 @@ may_be_member(const struct tsi_plan_builder *builder, const struct tsi_chunk_op 
 {
     return op->work == TSI_WORK_TILE && op->tile.sink == TSI_SINK_REDUCE &&
            tsi_tile_joined(&op->tile) == 0 &&
-           tsi_grid_chunk_elements_max(&op->loop) >= ELEMENTS_MIN &&
+           tsi_grid_chunk_elements_max(&op->loop) >= tsi_threshold(ELEMENTS_MIN) &&
            (int64_t)tsi_chunk_op_bytes_max(op) <= 2 * tsi_grid_chunk_elements_max(&op->loop) &&
            tsi_plan_is_in_order(builder, op);
 }

@@ -7,6 +7,7 @@
 // and the inputs of operations that depend on chunks, get their own chunks back. This changes the
 // order of sums, so it depends on nothing but the expression.
 
+#include "engine/base/threshold.h"
 #include "engine/graph/constructors/view.h"
 #include "engine/optimize/join_calls.h"
 #include "engine/optimize/pastes.h"
@@ -18,7 +19,7 @@ static bool
 is_small(const struct tess_array *x)
 {
     const int64_t count = tsi_node_count(x);
-    return count > 0 && count <= SMALL_ELEMENTS;
+    return count > 0 && count <= tsi_threshold(SMALL_ELEMENTS);
 }
 
 // The chunks in which `x` is computed if nothing depends on them.

@@ -9,6 +9,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 
 enum {
     STAGE_PARTS = 1 << 21, // if the memory allows
@@ -163,7 +164,8 @@ tsi_shuffle_plan(struct tsi_plan_builder *builder, const struct tsi_shuffle *shu
                   *count + 5 > TSI_SHUFFLE_GRIDS_MAX;
         grids[*count] = stages.grid;
         const bool has_parts = cut(&stages, is_last ? needed : least);
-        if (has_slab && (!has_parts || before * chunk_bytes(&stages) / slab < PIECE_BYTES_MIN)) {
+        if (has_slab &&
+            (!has_parts || before * chunk_bytes(&stages) / slab < tsi_threshold(PIECE_BYTES_MIN))) {
             ++*count;
         }
         if (has_parts) {

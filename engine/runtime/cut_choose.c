@@ -11,6 +11,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/function/descriptor.h"
 #include "engine/graph/calls/call_words.h"
 #include "engine/graph/dtypes/half.h"
@@ -226,7 +227,8 @@ add_summaries(struct survey *survey)
         bool reads_much = false;
         for (int k = 0; k < tsi_node_input_count(x); k++) {
             finding_of(survey, x->operand[k])->is_summary = true;
-            reads_much = reads_much || tsi_node_count(x->operand[k]) >= SUMMARIZED_ELEMENTS_MIN;
+            reads_much = reads_much ||
+                         tsi_node_count(x->operand[k]) >= tsi_threshold(SUMMARIZED_ELEMENTS_MIN);
         }
         if (reads_much && x->marks.is_in_loop && !x->marks.is_listed && is_cuttable(x)) {
             has_memory = add(survey, x);
@@ -319,8 +321,8 @@ tsi_cut_choose(struct tess_session *session, const struct tsi_plan_target *targe
     if (session->iterations.listed.count == 0 || !looks_at_loop(targets, count)) {
         return true;
     }
-    struct survey survey = {choice, count,
-                            .elements_max = count == 0 ? ELEMENTS_WITHOUT_COMPUTE : 0};
+    struct survey survey = {
+        choice, count, .elements_max = count == 0 ? tsi_threshold(ELEMENTS_WITHOUT_COMPUTE) : 0};
     bool has_memory = true;
     for (int i = 0; i < count && has_memory; i++) {
         has_memory = tsi_vec_push(&choice->arrays, tsi_half_stored(targets[i].array));

@@ -13,6 +13,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/memory.h"
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/program/user.h"
 #include "engine/runtime/local.h"
 #include "engine/runtime/scatter.h"
@@ -264,7 +265,7 @@ tsi_local_run_directly(struct tsi_local *local, struct tess_future *future)
 {
     const struct tsi_program *program = future->plan.program;
     if ((!future->is_awaited && future->session->watch == NULL) || future->tally == NULL ||
-        program->task_count > TASKS_MAX || !is_self_contained(program) ||
+        program->task_count > tsi_threshold(TASKS_MAX) || !is_self_contained(program) ||
         tsi_program_library_bytes(program) > 0) {
         return false;
     }

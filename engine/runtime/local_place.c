@@ -19,11 +19,12 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/threshold.h"
 #include "engine/exec/fused/bundle.h"
 #include "engine/runtime/scatter.h"
 
 // Smaller chunks are copied sooner than their places are found.
-#define PLACED_BYTES_MIN ((size_t)64 << 10)
+#define PLACED_BYTES_MIN ((size_t)tsi_threshold(64 << 10))
 
 // A chunk in parts of rows, or one that was made for a join.
 struct apart {

@@ -8,19 +8,20 @@
 #include <stdbool.h>
 
 #include "engine/base/team.h"
+#include "engine/base/threshold.h"
 #include "engine/kernel/kernel.h"
 
 // Boxes of at least so many bytes are streamed, and so are all parts of a result of at least so
 // many, in spans of at least so many.
-#define STREAM_BYTES_MIN ((int64_t)2 << 20)
-#define STREAM_RESULT_BYTES_MIN ((int64_t)16 << 20)
+#define STREAM_BYTES_MIN tsi_threshold(2 << 20)
+#define STREAM_RESULT_BYTES_MIN tsi_threshold(16 << 20)
 #define STREAM_SPAN_MIN ((int64_t)2 << 10)
 
 // Between looks at whether to go on.
-#define PIECE_BYTES ((int64_t)16 << 20)
+#define PIECE_BYTES tsi_threshold(16 << 20)
 
 // What is copied by one thread of a team.
-#define STEP_BYTES ((int64_t)2 << 20)
+#define STEP_BYTES tsi_threshold(2 << 20)
 
 struct box {
     int ndim;

@@ -7,6 +7,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/team.h"
+#include "engine/base/threshold.h"
 #include "engine/exec/box.h"
 #include "engine/exec/threads/share.h"
 
@@ -127,7 +128,7 @@ see_in_place(struct tsi_run *run, struct tsi_chunk_set set, const struct tsi_gri
 }
 
 // The least that one thread copies.
-#define STEP_BYTES (1 << 20)
+#define STEP_BYTES ((size_t)tsi_threshold(1 << 20))
 
 struct gathering {
     const tess_box *box;

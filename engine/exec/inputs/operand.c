@@ -8,13 +8,14 @@
 #include "engine/exec/inputs/operand.h"
 
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/exec/box.h"
 #include "engine/exec/inputs/operand_file.h"
 #include "engine/exec/inputs/window.h"
 #include "engine/exec/threads/share.h"
 
 // Arrays of at least so many bytes are not in a cache when they are complete.
-#define NONTEMPORAL_BYTES_MIN ((int64_t)8 << 20)
+#define NONTEMPORAL_BYTES_MIN tsi_threshold(8 << 20)
 #define STREAM_SPAN_MIN ((int64_t)16 << 10)
 // The elements that a step of a shared copy takes of each chunk, on average.
 #define STEP_PIECE_MIN 1024

@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "engine/base/threshold.h"
 #include "engine/exec/inputs/pieces.h"
 #include "engine/exec/reductions/tile_drawn.h"
 #include "engine/exec/reductions/tile_rows.h"
@@ -52,7 +53,7 @@ is_for_bands(const struct folding *folding)
     const struct tsi_chunk_op *const op = folding->run->op;
     const struct tsi_tile_reduce *const reduce = &op->tile.reduce;
     return reduce->finish && op->input_count > 0 &&
-           tsi_tile_fold_count(folding->run) >= BANDED_RESULTS_MIN &&
+           tsi_tile_fold_count(folding->run) >= tsi_threshold(BANDED_RESULTS_MIN) &&
            count_band(folding, folding->tiling.block) >= BAND_MIN &&
            tsi_reduction_result_dtype((enum tsi_reduction)reduce->reduction,
                                       (tess_dtype)reduce->dtype) == (tess_dtype)op->dtype;
@@ -87,7 +88,7 @@ goes_in_order(const struct folding *folding)
         bytes += folding->fold.plane_bytes[i] * (size_t)folding->fold.accumulators;
     }
     return folding->method != BY_BANDS && folding->run->op->input_count > 0 &&
-           bytes <= CACHED_BYTES_MAX;
+           bytes <= (size_t)tsi_threshold(CACHED_BYTES_MAX);
 }
 
 static tess_status

@@ -7,6 +7,7 @@
 
 #include "engine/base/buf.h"
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 
 enum {
     SECTION_ELEMENTS_MIN = 1 << 17,
@@ -39,7 +40,7 @@ tess_status
 tsi_partial_begin(struct tsi_run *run, struct tsi_tile_fold *fold, void *memory)
 {
     struct tsi_sections *sections = &fold->sections;
-    const int64_t most = run->elements / SECTION_ELEMENTS_MIN;
+    const int64_t most = run->elements / tsi_threshold(SECTION_ELEMENTS_MIN);
     const int64_t chunks = most > 1 ? tsi_grid_chunk_count(&run->op->loop) : INT64_MAX;
     if (chunks > CHUNKS_MAX) {
         return TESS_OK;

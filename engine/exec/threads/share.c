@@ -8,6 +8,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/team.h"
+#include "engine/base/threshold.h"
 #include "engine/codegen/codegen.h"
 
 // A tile program on fewer elements is never shared.
@@ -73,7 +74,7 @@ int64_t
 tsi_share_steps(const struct tsi_run *run)
 {
     enum { FLOPS_PER_NS = 3, STEPS_OF_THREAD = 4 };
-    if (run->elements < ELEMENTS_MIN || tsi_team_size() == 1) {
+    if (run->elements < tsi_threshold(ELEMENTS_MIN) || tsi_team_size() == 1) {
         return 1;
     }
     const double ns = (double)run->elements * tsi_chunk_op_flops(run->op) / FLOPS_PER_NS;
@@ -96,7 +97,7 @@ tsi_share_strips(const struct tsi_run *run)
 struct tsi_sections
 tsi_share_divide(const struct tsi_run *run, const struct tsi_tiling *tiling, uint32_t reduced)
 {
-    if (run->elements < ELEMENTS_MIN) {
+    if (run->elements < tsi_threshold(ELEMENTS_MIN)) {
         return (struct tsi_sections){.count = 1};
     }
     const bool has_strips = (reduced >> tiling->axis[0] & 1) != 0;

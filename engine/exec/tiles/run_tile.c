@@ -6,6 +6,7 @@
 // A program that only moves elements, such as a rechunk, a slice or a transpose, has no tiles: each
 // source chunk's part is copied to its place in the output at once.
 
+#include "engine/base/threshold.h"
 #include "engine/exec/box.h"
 #include "engine/exec/inputs/files.h"
 #include "engine/exec/inputs/pieces.h"
@@ -131,7 +132,8 @@ tsi_run_store_views(struct tsi_run *run, const struct tsi_operand *views, void *
     tsi_box_strides(run->op->loop.ndim, run->size, store.bytes, dense);
     store.stride = strides != NULL ? strides : dense;
     store.is_output = is_output;
-    store.is_cached = !is_output || tsi_grid_element_count(&run->op->loop) <= CACHED_ELEMENTS_MAX;
+    store.is_cached =
+        !is_output || tsi_grid_element_count(&run->op->loop) <= tsi_threshold(CACHED_ELEMENTS_MAX);
     if (store.is_cached || !tsi_nontemporal_pays(run->op)) {
         bool is_done = false;
         const tess_status status =

@@ -14,6 +14,7 @@
 
 #include "engine/base/memory.h"
 #include "engine/base/text.h"
+#include "engine/base/threshold.h"
 
 enum {
     // Rows of a chunk that is cut on several axes are multiples of this, so that they start on
@@ -153,7 +154,7 @@ void
 tsi_chunks_fit(struct tsi_grid *grid, uint32_t axes, size_t element_bytes, int64_t limit_bytes,
                const int64_t *previous)
 {
-    const int64_t bytes = limit_bytes > 0 ? limit_bytes : TSI_CHUNKS_BYTES;
+    const int64_t bytes = limit_bytes > 0 ? limit_bytes : tsi_threshold(TSI_CHUNKS_BYTES);
     choose_even(grid, axes, elements_for(grid, axes, (int64_t)((uint64_t)bytes / element_bytes)),
                 previous, limit_bytes > 0 ? 1 : CHOSEN_MULTIPLE,
                 previous != NULL && bytes >= TINY_BYTES);
@@ -166,7 +167,8 @@ tsi_chunks_choose(struct tsi_grid *grid, uint32_t axes, tess_dtype dtype, enum t
     if (way == TSI_CHUNKS_EVEN) {
         tsi_chunks_fit(grid, axes, bytes, 0, NULL);
     } else {
-        const double elements = elements_for(grid, axes, TSI_CHUNKS_BYTES / (int64_t)bytes);
+        const double elements =
+            elements_for(grid, axes, tsi_threshold(TSI_CHUNKS_BYTES) / (int64_t)bytes);
         choose_spans(grid, axes, (int64_t)fmax(elements, 1), way == TSI_CHUNKS_C_SPANS);
     }
 }

@@ -9,6 +9,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/calls/describe.h"
 #include "engine/graph/constructors/view.h"
 #include "engine/graph/dtypes/complex.h"
@@ -34,9 +35,10 @@ cut_inner_axis(const struct tess_array *x, const struct tess_array *y)
     const int64_t length = longest(y, -1) == 1   ? longest(x, -1)
                            : longest(x, -2) == 1 ? longest(y, -2)
                                                  : longer;
-    return tsi_axis_regular(
-        x->grid.axis[x->grid.ndim - 1].size,
-        taken <= TAKEN_MAX ? length : tsi_number_smaller(longest(x, -1), longest(y, -2)));
+    return tsi_axis_regular(x->grid.axis[x->grid.ndim - 1].size,
+                            taken <= tsi_threshold(TAKEN_MAX)
+                                ? length
+                                : tsi_number_smaller(longest(x, -1), longest(y, -2)));
 }
 
 // A task needs each operand in one piece. If several tasks read the same blocks of `x`, these are

@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "engine/base/threshold.h"
 #include "engine/graph/calls/call_words.h"
 #include "engine/graph/session.h"
 #include "engine/runtime/backend.h"
@@ -79,8 +80,9 @@ tsi_direct_take(struct tsi_builder *builder, tess_array *x, tess_array *const *i
     struct tsi_grid tasks = *grid;
     const int64_t length = grid->axis[axis].size;
     if (tsi_grid_chunk_count(grid) < TASKS_ENOUGH &&
-        tsi_axis_chunk_size_max(&grid->axis[axis]) > INDICES_MIN) {
-        const int64_t step = tsi_number_larger(INDICES_MIN, (length - 1) / TASKS_ENOUGH + 1);
+        tsi_axis_chunk_size_max(&grid->axis[axis]) > tsi_threshold(INDICES_MIN)) {
+        const int64_t step =
+            tsi_number_larger(tsi_threshold(INDICES_MIN), (length - 1) / TASKS_ENOUGH + 1);
         tasks.axis[axis] = tsi_axis_regular(length, step);
     }
     struct tsi_call_input inputs[TESS_NDIM_MAX + 1] = {tsi_call_whole(x)};

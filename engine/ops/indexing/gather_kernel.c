@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/function/rows.h"
 #include "engine/kernel/kernel.h"
 
@@ -68,7 +69,8 @@ prefetch(const struct line *line, int64_t bytes)
 {
     enum { CACHE_LINE = 64, CACHE_BYTES = 512 << 10 };
     const int64_t all = (int64_t)line->length * line->width * bytes;
-    if (bytes < CACHE_LINE && all <= CACHE_BYTES && line->count * line->width >= all / CACHE_LINE) {
+    if (bytes < CACHE_LINE && all <= tsi_threshold(CACHE_BYTES) &&
+        line->count * line->width >= all / CACHE_LINE) {
         for (int64_t at = 0; at < all; at += CACHE_LINE) {
             (void)((const volatile unsigned char *)line->named)[at];
         }

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "engine/base/threshold.h"
 #include "engine/ops/indexing/indices_kernel.h"
 #include "engine/ops/manipulation/reshape.h"
 
@@ -38,7 +39,7 @@ read_repeated(struct tsi_builder *builder, const tess_array *indices, const stru
 {
     const int64_t count = tsi_grid_element_count(grid);
     if (indices->kind != TSI_NODE_MEMORY || indices->kept || indices->needs_binding ||
-        indices->dtype != TESS_I64 || count > LISTED_MAX) {
+        indices->dtype != TESS_I64 || count > tsi_threshold(LISTED_MAX)) {
         return NULL;
     }
     int64_t *list = tsi_builder_alloc(builder, count, sizeof *list);

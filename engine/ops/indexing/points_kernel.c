@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/function/parts.h"
 #include "engine/function/rows.h"
 #include "engine/kernel/kernel.h"
@@ -14,7 +15,7 @@
 // Points that are loaded ahead of their turn, so that many wait for memory at once.
 #define AHEAD 32
 // Shorter spans are not worth non-temporal stores.
-#define STREAMED_SPAN_MIN 4096
+#define STREAMED_SPAN_MIN tsi_threshold(4096)
 
 enum { SPAN_NS = 4, BYTES_A_NS = 8 };
 

@@ -4,6 +4,7 @@
 
 #include "engine/ops/indexing/runs.h"
 
+#include "engine/base/threshold.h"
 #include "engine/ops/indexing/points.h"
 
 enum {
@@ -37,7 +38,8 @@ tsi_runs_take(struct tsi_builder *builder, tess_array *x, const int64_t *list, i
 {
     const struct tsi_axis *line = &x->grid.axis[axis];
     const int64_t row = tsi_grid_chunk_elements_max(&x->grid) / tsi_axis_chunk_size_max(line);
-    const int64_t rows_min = (RUN_BYTES_MIN / (int64_t)tess_dtype_bytes(x->dtype) - 1) / row + 1;
+    const int64_t rows_min =
+        (tsi_threshold(RUN_BYTES_MIN) / (int64_t)tess_dtype_bytes(x->dtype) - 1) / row + 1;
     const int64_t most =
         tsi_number_smaller(tsi_number_larger(count / rows_min, line->count), RUNS_MAX);
     int64_t *chunks = tsi_builder_alloc(builder, most, sizeof *chunks);

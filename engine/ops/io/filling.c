@@ -10,6 +10,7 @@
 
 #include "engine/base/saturate.h"
 #include "engine/base/sink.h"
+#include "engine/base/threshold.h"
 #include "engine/ops/io/netcdf.h"
 #include "engine/ops/io/runs.h"
 #include "engine/storage/entry.h"
@@ -17,7 +18,7 @@
 #include "engine/storage/reorder.h"
 
 // The size of a task's result, unless a single chunk needs more.
-#define TASK_BYTES (INT64_C(5) << 20)
+#define TASK_BYTES tsi_threshold(5 << 20)
 // Memory for blocks that arrive early: this much, or this part of the session's limit.
 #define EARLY_BYTES (UINT64_C(64) << 20)
 #define EARLY_PART 16

@@ -7,18 +7,19 @@
 #include "engine/ops/io/runs.h"
 
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/session.h"
 #include "engine/ops/chunking.h"
 
 // Runs of at most SHORT_BYTES are lengthened up to LONG_BYTES.
-#define SHORT_BYTES (INT64_C(4) << 10)
-#define LONG_BYTES (INT64_C(32) << 10)
+#define SHORT_BYTES tsi_threshold(4 << 10)
+#define LONG_BYTES tsi_threshold(32 << 10)
 // Joined chunks take at most this part of the memory limit, which on a cluster is not known.
 #define GROUP_PART 8
 #define GROUP_BYTES_MAX (INT64_C(256) << 20)
 #define CLUSTER_GROUP_BYTES (INT64_C(64) << 20)
 // Of the chunks that are read or written.
-#define TASK_BYTES (INT64_C(4) << 20)
+#define TASK_BYTES tsi_threshold(4 << 20)
 
 static int64_t
 group_bytes_of(const tess_session *session)

@@ -10,6 +10,7 @@
 #include "engine/base/limits.h"
 #include "engine/base/number.h"
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/arguments/chunks.h"
 #include "engine/graph/lifetime/owner.h"
 #include "engine/graph/session.h"
@@ -17,8 +18,8 @@
 #include "engine/storage/backend/transfer.h"
 
 // Of the elements of such a task, at most. Those of a server are as large as automatic chunks.
-#define DISK_TASK_BYTES (INT64_C(4) << 20)
-#define AUTO_TASK_BYTES (INT64_C(16) << 20)
+#define DISK_TASK_BYTES tsi_threshold(4 << 20)
+#define AUTO_TASK_BYTES tsi_threshold(16 << 20)
 // How long a request of a write runs before it may be cancelled.
 #define WRITE_DELAY_NS 1000000000
 

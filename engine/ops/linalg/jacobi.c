@@ -14,6 +14,7 @@
 
 #include <math.h>
 
+#include "engine/base/threshold.h"
 #include "engine/graph/session.h"
 #include "engine/runtime/backend.h"
 
@@ -59,11 +60,11 @@ tsi_jacobi_is_needed(const tess_array *x, int sides, bool wants_vectors)
     // Without vectors LAPACK takes twice the rows in less memory.
     const int64_t n = tsi_matrix_shorter(x);
     const int64_t rows = wants_vectors ? n : n / 2;
-    if (rows <= SMALL_ROWS_MAX ||
+    if (rows <= tsi_threshold(SMALL_ROWS_MAX) ||
         (rows <= WHOLE_TILES_MAX * tsi_matrix_tile(x) && n <= TSI_DENSE_ELEMENTS_MAX / n)) {
         return false;
     }
-    return rows > WHOLE_ROWS_MAX || !fits_workers(x, sides, wants_vectors);
+    return rows > tsi_threshold(WHOLE_ROWS_MAX) || !fits_workers(x, sides, wants_vectors);
 }
 
 // The rows of `x` made orthogonal, in any order, with some of zeros among them.

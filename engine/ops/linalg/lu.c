@@ -11,6 +11,7 @@
 // *slabs* that fit: each waits until the one before is done, and then takes all steps so far while
 // it stays in memory. The tasks are the same with any slabs, and so are the bits.
 
+#include "engine/base/threshold.h"
 #include "engine/graph/session.h"
 #include "engine/ops/linalg/matrix.h"
 #include "engine/runtime/backend.h"
@@ -199,7 +200,7 @@ static bool
 is_one_task(const tess_array *x)
 {
     return x->status == TESS_OK && tess_array_count(x) > 0 &&
-           tsi_number_larger(tsi_matrix_rows(x), tsi_matrix_columns(x)) <= WHOLE_MAX;
+           tsi_number_larger(tsi_matrix_rows(x), tsi_matrix_columns(x)) <= tsi_threshold(WHOLE_MAX);
 }
 
 // Right sides that fit a panel are eliminated beside the matrix.

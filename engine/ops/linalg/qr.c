@@ -8,6 +8,7 @@
 // I + Σ lies between 1 and 2 whatever the matrix, so this is as stable as Householder's of one
 // column, and it is all products of tiles.
 
+#include "engine/base/threshold.h"
 #include "engine/ops/linalg/qr_panels.h"
 #include "engine/ops/linalg/tall.h"
 
@@ -95,7 +96,8 @@ static void
 factor_tiles(tess_array *x, int64_t added, tess_array *made[2])
 {
     const int64_t own = tsi_matrix_tile(x);
-    const int64_t parts = tsi_matrix_shorter(x) <= own ? 1 : (own - 1) / WIDTH_MAX + 1;
+    const int64_t parts =
+        tsi_matrix_shorter(x) <= own ? 1 : (own - 1) / tsi_threshold(WIDTH_MAX) + 1;
     const int64_t tile = tsi_matrix_widen(x, (own - 1) / parts + 1);
     struct reflection reflections[TSI_MATRIX_STEPS_MAX];
     tess_array *rows[TSI_MATRIX_STEPS_MAX];

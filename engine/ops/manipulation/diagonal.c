@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 
+#include "engine/base/threshold.h"
 #include "engine/ops/manipulation/reshape.h"
 
 // Chunks along the side of a square, unless the squares, each a few operations, would be too many.
@@ -86,7 +87,8 @@ TSI_BUILD(diag, tess_array *x, int64_t offset)
     }
     // A square of so many float64 is a chunk of the usual size.
     enum { SIDE_MAX = 1448 };
-    const struct tsi_axis side = tsi_chunking_split_axis(builder, &row->grid.axis[0], SIDE_MAX);
+    const struct tsi_axis side =
+        tsi_chunking_split_axis(builder, &row->grid.axis[0], tsi_threshold(SIDE_MAX));
     tess_array *is_on =
         tess_eye(x->session, side.size, side.size, offset, TESS_CHUNKS_NONE, TESS_BOOL);
     return tess_where(tsi_array_rechunk(is_on, &(struct tsi_grid){2, {side, side}}), row,

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/constructors/view.h"
 #include "engine/ops/manipulation/reshape.h"
 
@@ -40,7 +41,7 @@ repeat_by_view(struct tsi_builder *builder, tess_array *x, int64_t times, int ax
     // More copies than these are put together to larger chunks.
     enum { COPIES_APART_MAX = 64 };
     const struct tsi_axis *line = &x->grid.axis[axis];
-    const bool keeps_chunks = !is_each && times <= COPIES_APART_MAX;
+    const bool keeps_chunks = !is_each && times <= tsi_threshold(COPIES_APART_MAX);
     struct tsi_grid grid = x->grid;
     struct tsi_grid pair = {.ndim = 2};
     pair.axis[is_each ? 0 : 1] = is_each || keeps_chunks ? *line : tsi_axis_regular(line->size, 0);

@@ -10,6 +10,7 @@
 
 #include <math.h>
 
+#include "engine/base/threshold.h"
 #include "engine/ops/builder.h"
 #include "engine/ops/scan/running_kernel.h"
 
@@ -77,11 +78,12 @@ scan_dense(struct scan *scan, tess_array *x)
     const int64_t each =
         tsi_number_larger(tsi_chunking_room(x) / tsi_grid_chunk_elements_max(&x->grid), 1);
     const int64_t segments =
-        parts <= CHAINED_MAX
+        parts <= tsi_threshold(CHAINED_MAX)
             ? parts
-            : tsi_number_smaller(tsi_number_larger((line->count - 1) / each + 1, CHAINED_MAX),
-                                 SEGMENTS_MAX);
-    if (line->count <= (beside >= SIDE_BY_SIDE_LEAST ? CHAINED_MAX : 2)) {
+            : tsi_number_smaller(
+                  tsi_number_larger((line->count - 1) / each + 1, tsi_threshold(CHAINED_MAX)),
+                  SEGMENTS_MAX);
+    if (line->count <= (beside >= SIDE_BY_SIDE_LEAST ? tsi_threshold(CHAINED_MAX) : 2)) {
         return chain(scan, x, line->count);
     }
     if (line->size / line->count < ROWS_TOTALLED_LEAST || segments == 1) {

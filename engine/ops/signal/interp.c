@@ -5,6 +5,7 @@
 
 #include <math.h>
 
+#include "engine/base/threshold.h"
 #include "engine/graph/dtypes/complex.h"
 #include "engine/ops/statistics/batch.h"
 
@@ -46,7 +47,7 @@ in_small_table(tess_array *x, tess_array *places, tess_array *values)
 static tess_array *
 interpolate(tess_session *session, tess_array *x, tess_array *places, tess_array *values)
 {
-    if (!tsi_complex_is(values) && tess_array_count(places) <= SMALL_TABLE_MAX) {
+    if (!tsi_complex_is(values) && tess_array_count(places) <= tsi_threshold(SMALL_TABLE_MAX)) {
         return in_small_table(x, places, values);
     }
     tess_array *one = tess_scalar_int(session, 1);

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <math.h>
 
+#include "engine/base/threshold.h"
 #include "engine/graph/dtypes/complex.h"
 #include "engine/ops/scan/running_kernel.h"
 #include "engine/ops/signal/sliding.h"
@@ -183,7 +184,7 @@ average_padded(tess_array *padded, int axis, tess_dtype dtype, const struct tsi_
 {
     enum { DIRECT_MAX = 64 };
     const int64_t size = tsi_array_size(padded, axis) - grid->axis[axis].size + 1;
-    if (size > DIRECT_MAX) {
+    if (size > tsi_threshold(DIRECT_MAX)) {
         const struct tsi_step step = {TSI_RUN(moving, axis, TSI_RUNNING_MEAN), .grid = grid,
                                       .dtype = dtype == TESS_F32 ? dtype : TESS_F64};
         return convert(tsi_sliding_step(step, padded, NULL), dtype);

@@ -9,11 +9,12 @@
 
 #include <string.h>
 
+#include "engine/base/threshold.h"
 #include "engine/ops/sort/keys_kernel.h"
 #include "engine/ops/sort/ordinal_kernel.h"
 
 // Fewer keys than this are not worth the search for their range.
-#define COUNTED_MIN 512
+#define COUNTED_MIN tsi_threshold(512)
 // The counts of such a range stay in the second-level cache.
 #define COUNTED_RANGE_MAX 65536
 #define PROBES 8

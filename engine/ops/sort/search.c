@@ -6,11 +6,12 @@
 
 #include "engine/ops/sort/search_kernel.h"
 
+#include "engine/base/threshold.h"
 #include "engine/graph/dtypes/complex.h"
 #include "engine/ops/sort/fields.h"
 
 // Records of the sorted array that one task looks through.
-#define SORTED_MAX (INT64_C(1) << 19)
+#define SORTED_MAX tsi_threshold(1 << 19)
 // Lookups of an element that take about as long as sorting it twice.
 #define LOOKUPS_MAX 16
 

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "engine/base/number.h"
+#include "engine/base/threshold.h"
 #include "engine/kernel/chosen.h"
 #include "engine/ops/statistics/fit_state_kernel.h"
 #include "tessera/statistics.h"
@@ -363,8 +364,8 @@ finish_parts(const void *task, const struct tsi_batch_group *inputs, struct tsi_
 struct tsi_resources
 tsi_resources_fit(const tess_task *largest)
 {
-    const int64_t threads =
-        tsi_number_smaller(largest->inputs->count / THREAD_ELEMENTS_MIN + 1, THREADS_MAX);
+    const int64_t threads = tsi_number_smaller(
+        largest->inputs->count / tsi_threshold(THREAD_ELEMENTS_MIN) + 1, THREADS_MAX);
     return (struct tsi_resources){.workspace_bytes =
                                       (uint64_t)threads * sizeof(struct tsi_fit_group)};
 }

@@ -10,6 +10,7 @@
 #include <math.h>
 
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/arguments/axes.h"
 #include "engine/graph/dtypes/complex.h"
 #include "engine/ops/indexing/points.h"
@@ -54,7 +55,7 @@ of_nothing(tess_array *x, const struct grouping *by, tess_statistic statistic)
 {
     const struct tsi_grid grid =
         tsi_chunking_replace(&x->grid, by->axis, by->labels->grid.ndim,
-                             tsi_axis_regular(by->groups, TSI_GROUP_WORDS_MAX));
+                             tsi_axis_regular(by->groups, tsi_threshold(TSI_GROUP_WORDS_MAX)));
     const tess_dtype dtype = result_dtype(x, statistic);
     double value = tsi_dtype_kind(dtype) == TSI_KIND_FLOAT ? NAN : 0;
     if (statistic == TESS_STATISTIC_SUM || statistic == TESS_STATISTIC_PROD) {
@@ -93,7 +94,8 @@ sweep(tess_array *x, const struct grouping *by, int planes,
       const tsi_group_sweep_parameters *parameters)
 {
     const int axes = by->labels->grid.ndim;
-    const struct tsi_axis groups = tsi_axis_regular(by->groups, TSI_GROUP_WORDS_MAX / planes);
+    const struct tsi_axis groups =
+        tsi_axis_regular(by->groups, tsi_threshold(TSI_GROUP_WORDS_MAX) / planes);
     const struct tsi_grid grid = cut_for_states(x, by, tsi_axis_chunk_size(&groups, 0) * planes);
     const struct tsi_grid line = tsi_chunking_part(&grid, tsi_chunking_axes(by->axis, axes));
     const struct tsi_grid loop = tsi_chunking_replace(&grid, by->axis + axes, 0, groups);
@@ -285,8 +287,8 @@ cut_as_operand(tess_array *made, const tess_array *x, const struct grouping *by)
     const struct tsi_grid grid =
         tsi_chunking_replace(&x->grid, by->axis, by->labels->grid.ndim, made->grid.axis[by->axis]);
     const int64_t elements = tsi_grid_chunk_elements_max(&grid);
-    const bool fits =
-        elements <= TSI_GROUP_WORDS_MAX || elements <= tsi_grid_chunk_elements_max(&x->grid);
+    const bool fits = elements <= tsi_threshold(TSI_GROUP_WORDS_MAX) ||
+                      elements <= tsi_grid_chunk_elements_max(&x->grid);
     return fits ? tsi_array_rechunk(made, &grid) : made;
 }
 
@@ -354,7 +356,7 @@ groupby_list(tess_array *x, struct grouping by, const int64_t *labels, tess_stat
     for (int64_t i = 0; list != NULL && i < count; i++) {
         list[i] = labels[i] >= 0 && labels[i] < by.groups ? labels[i] : -1;
     }
-    by.list = by.groups <= TSI_GROUP_WORDS_MAX ? list : NULL;
+    by.list = by.groups <= tsi_threshold(TSI_GROUP_WORDS_MAX) ? list : NULL;
     by.labels = tsi_points_array(by.builder, list, tsi_axis_regular(count, TESS_WHOLE_AXIS));
     return tsi_builder_ok(by.builder, by.labels) ? groupby(x, by, statistic) : NULL;
 }

@@ -5,9 +5,10 @@
 
 #include "engine/base/number.h"
 #include "engine/base/team.h"
+#include "engine/base/threshold.h"
 #include "engine/ops/statistics/group_kernel.h"
 
-#define BLOCK_ELEMENTS (INT64_C(1) << 17)
+#define BLOCK_ELEMENTS tsi_threshold(1 << 17)
 // This is a multiple of all tiles, and long enough for the processor to prefetch.
 #define COLUMNS_UNIT 4096
 // The lines of a block share the search for runs of labels. A block therefore gets this many lines,

@@ -7,17 +7,18 @@
 #include <inttypes.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/dtypes/complex.h"
 #include "engine/ops/builder.h"
 #include "engine/ops/sort/search_kernel.h"
 #include "engine/runtime/backend.h"
 
 // The most bins that are not divided, and the most elements that are gathered for a task.
-#define ONE_PASS_MAX (1 << 21)
+#define ONE_PASS_MAX tsi_threshold(1 << 21)
 
 // The most bins that are divided into ranges, and the usual limit of one range.
 #define RANGED_MAX (INT64_C(1) << 32)
-#define RANGE_MAX (1 << 22)
+#define RANGE_MAX tsi_threshold(1 << 22)
 
 // For divided bins, a segment of so many times ONE_PASS_MAX elements is added in sequence.
 #define SEGMENT_PARTS 8

@@ -10,6 +10,7 @@
 #include <math.h>
 
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/graph/dtypes/complex.h"
 #include "engine/ops/sort/fields.h"
 #include "engine/ops/statistics/quantile_rule_kernel.h"
@@ -20,7 +21,7 @@
 #define DIGIT_BITS_MAX 16
 #define DIGIT_BITS_MIN 4
 // Elements of a chunk that is better not made as a whole.
-#define GATHERED_CHUNK_MAX (INT64_C(1) << 24)
+#define GATHERED_CHUNK_MAX tsi_threshold(1 << 24)
 
 tess_dtype
 tsi_ranks_dtype(const tess_array *x, tess_quantile_method method)

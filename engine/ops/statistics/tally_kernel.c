@@ -8,6 +8,7 @@
 
 #include "engine/base/dtype.h"
 #include "engine/base/saturate.h"
+#include "engine/base/threshold.h"
 #include "engine/ops/sort/edges_kernel.h"
 #include "engine/ops/sort/ordinal_kernel.h"
 
@@ -120,7 +121,7 @@ ADD_TILE(add_reals, double, weights[i])
         }                                                                                          \
     }
 #define AHEAD_SUMS 32
-#define CACHED_BINS_MAX (1 << 20)
+#define CACHED_BINS_MAX tsi_threshold(1 << 20)
 
 static int64_t
 list_inside(const uint64_t *labels, int64_t count, struct range range, uint16_t *inside)

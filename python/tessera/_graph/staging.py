@@ -28,9 +28,10 @@ from tessera._graph.nodes import Kind, Node, Request, postorder
 from tessera._graph.placement import only_assembles, place
 from tessera._graph.program import Program
 from tessera._graph.scheduling import Scheduling
+from tessera._util.thresholds import threshold
 
-BATCH_BYTES = 2**28
-BATCH_BLOCKS = 256
+BATCH_BYTES = threshold(2**28)
+BATCH_BLOCKS = threshold(256)
 
 
 class Stage(NamedTuple):

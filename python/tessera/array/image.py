@@ -15,6 +15,7 @@ import numpy as np
 from tessera._graph.delayed import Delayed
 from tessera._runtime.fast_paths import FastPath, require
 from tessera._util import shared_files
+from tessera._util.thresholds import threshold
 from tessera.array import from_delayed, moveaxis, stack
 from tessera.array._functions.rereading import Rereading, files_change, with_rereading
 from tessera.array._ops.convert import from_array
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
 __all__ = ["imread"]
 
-SHORT_FILES_MAX = 64  # their metadata is read in a few hundredths of a second
+SHORT_FILES_MAX = threshold(64)  # their metadata is read in a few hundredths of a second
 
 
 def _is_imread_of(module: str, read: Callable[[str], Any]) -> bool:

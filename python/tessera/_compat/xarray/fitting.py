@@ -10,11 +10,12 @@ import numpy as np
 
 import tessera.array as da
 from tessera._graph.collections import is_expression
+from tessera._util.thresholds import threshold
 from tessera.array._base.calls import make
 
 TERMS_MAX = 12  # of the engine's fit
 POINTS_MAX = 2**21  # likewise
-THICK_ROWS_MIN = 16  # of a chunk whose product is much smaller than itself
+THICK_ROWS_MIN = threshold(16)  # of a chunk whose product is much smaller than itself
 
 
 def _of_block(lhs: Any, rcond: float | None, block: Any) -> Any:

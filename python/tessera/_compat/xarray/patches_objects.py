@@ -26,6 +26,7 @@ from tessera._graph.collections import has_grid, is_expression, lazy_variables
 from tessera._graph.compute import compute
 from tessera._graph.delayed import Delayed
 from tessera._util import policy
+from tessera._util.thresholds import threshold
 from tessera.array._base.adapt import ChunkTypeError
 from tessera.array._base.calls import make
 from tessera.array._grid.arrays import starts_with_date
@@ -39,7 +40,7 @@ LAZY_REDUCTIONS = [
     for name in ("max", "min", "mean", "first", "last")
 ]
 INCOMPLETE_DTYPES = [np.dtype(code) for code in ("S", "U", "M8", "m8")]
-WRITTEN_AT_ONCE_BYTES = 2**20  # of a variable of times or of fixed-width strings
+WRITTEN_AT_ONCE_BYTES = threshold(2**20)  # of a variable of times or of fixed-width strings
 
 
 def _is_objects(x: Any) -> bool:

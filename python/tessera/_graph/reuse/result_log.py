@@ -21,8 +21,9 @@ import numpy as np
 from tessera import _core
 from tessera._serialize.identity import unique_key
 from tessera._util.nested import SCALARS, parts_of
+from tessera._util.thresholds import threshold
 
-SMALL_BYTES = 2**25  # of results that may simply stay in memory
+SMALL_BYTES = threshold(2**25)  # of results that may simply stay in memory
 FIRST_BYTES_MAX = 2**27  # of the first chunks, of which each thread makes one for each function
 ENTRY_BYTES = 256
 PARTS_MAX = 64  # of a container whose size is worth finding

@@ -19,8 +19,9 @@ from tessera._graph.expressions import in_form_of, substituted_throughout, with_
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Calls, Deferred
 from tessera._runtime import sessions
+from tessera._util.thresholds import threshold
 
-LARGE_BYTES = 2**18
+LARGE_BYTES = threshold(2**18)
 SHARED_MAX = 8  # results of unknown size that are kept while a program runs
 
 

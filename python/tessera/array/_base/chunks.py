@@ -19,6 +19,7 @@ from tessera import _core, config
 from tessera._graph.expressions import packed as packed
 from tessera._graph.layout.parts import follows_dask
 from tessera._runtime.chunk_sizes import axis_for_engine, closed_form, largest, regular_sizes, total
+from tessera._util.thresholds import threshold
 from tessera.array._base import auto_chunks
 from tessera.utils import parse_bytes
 
@@ -32,7 +33,7 @@ AxisChunks = tuple[int | bytes, ...]
 Sizes = tuple[tuple[int, ...], ...]  # of all chunks on each axis
 Chunking = dict[Hashable, tuple[int, ...]]  # the chunks of axes, by their labels
 
-AUTO_BYTES = 2**24
+AUTO_BYTES = threshold(2**24, least=16)
 WHOLE = -1
 AUTO = 0
 

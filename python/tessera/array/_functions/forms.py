@@ -13,12 +13,13 @@ from typing import Any, NamedTuple
 from tessera import _core
 from tessera._graph.collections import is_expression
 from tessera._util import policy
+from tessera._util.thresholds import threshold
 from tessera.array._functions.layouts import Layout, layout_of
 from tessera.array._functions.stand_ins import Outcome
 
 NAMES = {*_core.ELEMENTWISE, "__getitem__", "__setitem__"}
 FORMS_MAX = 256
-CHUNKS_MAX = 4096  # along an axis, since a form lists them
+CHUNKS_MAX = threshold(4096)  # along an axis, since a form lists them
 ORDINARY_MAX = 127  # every dtype holds the numbers from 0 to this one
 
 

@@ -28,10 +28,11 @@ from tessera._serialize import pickling, registry
 from tessera._serialize.identity import serial_of, unique_key
 from tessera._serialize.secrets import for_cluster
 from tessera._util import policy
+from tessera._util.thresholds import threshold
 from tessera.array._base.encoded import stored
 
-PART_BYTES_MIN = 2**12  # of a function or an argument
-INLINE_BYTES_MAX = 2**16  # of the rest
+PART_BYTES_MIN = threshold(2**12)  # of a function or an argument
+INLINE_BYTES_MAX = threshold(2**16)  # of the rest
 SENT_BYTES_MAX = 2**28  # of the memory that an array reads, if a function refers to it
 LINGER_BYTES_MIN, LINGER_SECONDS = 2**20, 2.0  # for parts that are slow to unpickle
 

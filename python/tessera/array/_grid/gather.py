@@ -22,13 +22,14 @@ from tessera import _core
 from tessera._graph.tasks import ChunkIndex, task
 from tessera._runtime import sessions
 from tessera._serialize.tokens import tokenize
+from tessera._util.thresholds import threshold
 from tessera.array._base.chunk_types import as_chunk, concatenated, indexed, is_scipy, leading, like
 from tessera.array._grid.arrays import block_of
 from tessera.array._grid.grid import Grid, spans_of
 from tessera.array._grid.indexing import groups_of
 from tessera.array._ops.creation.basic import coordinates, full
 
-POSITIONS_KEPT_MAX = 2**16  # more are computed chunk by chunk
+POSITIONS_KEPT_MAX = threshold(2**16)  # more are computed chunk by chunk
 
 
 def _flat(indices: Sequence[Any], shape: Sequence[int], zero: Any) -> Any:

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from tessera._util.thresholds import threshold
 from tessera.array._base.dtypes import has_native_order
 from tessera.array._translate.declined import require
 
@@ -25,8 +26,8 @@ Bounds = tuple[int, int]  # the least and the greatest value of integers
 AxisMap = tuple[int | None, int, int]
 
 DTYPES = "?bBhHiIlLqQfdFD"
-COMPARED_BYTES_MAX = 2**20  # larger constants are told apart by their identity
-FOLDED_SIZE_MAX = 4096  # of a constant that assignments and broadcasts are evaluated for
+COMPARED_BYTES_MAX = threshold(2**20)  # larger constants are told apart by their identity
+FOLDED_SIZE_MAX = threshold(4096)  # of a constant that assignments and broadcasts are evaluated for
 NODES_MAX = 600
 
 

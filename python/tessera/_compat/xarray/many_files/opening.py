@@ -26,8 +26,9 @@ from tessera._compat.xarray.many_files.kinds import Kinds
 from tessera._compat.xarray.many_files.request import Request
 from tessera._compat.xarray.many_files.series import open_series
 from tessera._runtime.fast_paths import FastPath, declining, require
+from tessera._util.thresholds import threshold
 
-FILES_MIN = 6  # of one kind; a model costs about as much as opening four
+FILES_MIN = threshold(6)  # of one kind; a model costs about as much as opening four
 ENGINES = (None, "netcdf4", "h5netcdf")
 SIMILAR = FastPath.OPEN_SIMILAR_FILES
 OF_COMBINING = ("compat", "data_vars", "coords", "join", "combine_attrs")

@@ -19,11 +19,12 @@ from tessera._compat.xarray.many_files.kinds import Attributes
 from tessera._compat.xarray.many_files.request import Request
 from tessera._graph.layout.parts import with_chunks
 from tessera._runtime.fast_paths import engine_may_refuse, require
+from tessera._util.thresholds import threshold
 from tessera.array._base.auto_chunks import parts_in
 from tessera.array._functions.sliced import read_lazily
 from tessera.array._ops.io.headers import Header
 
-COMPARED_BYTES_MAX = 2**26  # that are in memory at once
+COMPARED_BYTES_MAX = threshold(2**26)  # that are in memory at once
 
 Chunks = tuple[tuple[int, ...], ...]
 

@@ -38,6 +38,7 @@ from tessera._runtime.fast_paths import FastPath, require
 from tessera._util import policy, scoped
 from tessera._util.file_version import FileVersion, version_of
 from tessera._util.locations import file_locations
+from tessera._util.thresholds import threshold
 from tessera._util.warnings import warn
 from tessera.array._base.record_warnings import is_writing
 from tessera.array._ops.convert import from_array
@@ -48,10 +49,12 @@ from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 
 INCOMPLETE = "_incomplete"  # ends the name of a variable that a failed write has left
 COMPRESSION_KEYS = ("zlib", "compression", "szip", "zstd", "bzip2", "blosc")
-LOADED_BYTES_MIN = 2**20  # opening the file again costs as much as compressing a tenth of that
+LOADED_BYTES_MIN = threshold(
+    2**20
+)  # opening the file again costs as much as compressing a tenth of that
 # A new group is small if it has at most so many bytes, and at most this share of those of its file.
 SMALL_BYTES, SMALL_SHARE = 2**22, 1 / 16
-SMALL_FILE_BYTES = 2**16  # a draft of such a file costs less than writing a group twice
+SMALL_FILE_BYTES = threshold(2**16)  # a draft of such a file costs less than writing a group twice
 SPARE_BYTES = 2**26  # that the disk must have for a write in place
 
 

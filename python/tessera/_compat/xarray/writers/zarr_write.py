@@ -23,6 +23,7 @@ from tessera._graph.writes import carrying
 from tessera._runtime import settings
 from tessera._util import scoped
 from tessera._util.locations import store_locations
+from tessera._util.thresholds import threshold
 from tessera.array._base import record_warnings
 from tessera.array._base.records import objects_in
 from tessera.array._ops.io import unfinished
@@ -32,7 +33,9 @@ from tessera.array._ops.io.unfinished import Box, Unfinished
 if TYPE_CHECKING:
     from tessera._compat.xarray.resume.call import Call
 
-LOADED_BYTES_MAX = 2**26  # of the encoded variables that wait while further groups are defined
+LOADED_BYTES_MAX = threshold(
+    2**26
+)  # of the encoded variables that wait while further groups are defined
 
 
 def _stored_sizes(array: Any) -> dict[str, int]:

@@ -14,6 +14,7 @@ from tessera._graph.layout.parts import follows_dask
 from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._runtime.sessions import current
 from tessera._serialize.registry import registered
+from tessera._util.thresholds import threshold
 from tessera.array._base.chunks import Chunking, auto_bytes, shape_of, sizes_of
 from tessera.array._base.dtypes import has_native_order
 from tessera.array._chunking.windows import with_whole_axes
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
 __all__ = ["apply_gufunc", "as_gufunc", "frompyfunc", "gufunc"]
 
 EAGER = (np.ndarray, np.generic, int, float, type(None))
-CONSTANT_BYTES_MAX = 2**17
+CONSTANT_BYTES_MAX = threshold(2**17)
 
 
 def _transposed(x: Array, order: bytes) -> Array:

@@ -10,6 +10,7 @@ import numpy as np
 
 from tessera._graph.collections import is_expression, tasks_of
 from tessera._runtime.limits import check_chunk_objects
+from tessera._util.thresholds import threshold
 from tessera.array._base.calls import make
 from tessera.array._functions.layouts import Layout, axes_of_chunks, declared_chunks
 from tessera.array._functions.recorded import postponed
@@ -17,7 +18,9 @@ from tessera.array._functions.recorded import postponed
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
-SUMMED_CHUNKS_MAX = 2**16  # along an axis; the general path checks the limit on chunk objects
+SUMMED_CHUNKS_MAX = threshold(
+    2**16
+)  # along an axis; the general path checks the limit on chunk objects
 
 
 def _take(x: Array, axis: int, part: Any) -> Array:

@@ -10,6 +10,7 @@ import numpy as np
 
 from tessera import _core
 from tessera._util import policy
+from tessera._util.thresholds import threshold
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.calls import make
@@ -29,7 +30,7 @@ WHOLE = slice(None)
 NUMPY, FIRST, IN_PLACE = range(3)  # tess_points_order
 
 # A mask of NumPy's up to this size is turned into indices, so that nothing has to be counted.
-MASK_LISTED_MAX = 2**20
+MASK_LISTED_MAX = threshold(2**20)
 
 
 def _as_integers(index: Any) -> Any:

@@ -25,6 +25,7 @@ from tessera._runtime.chunk_sizes import closed_form
 from tessera._util import policy
 from tessera._util.gate import Gate
 from tessera._util.locations import is_zarr_array
+from tessera._util.thresholds import threshold
 from tessera.array._base.adapt import MaskError
 from tessera.array._base.chunk_types import ChunkType
 from tessera.array._base.stored_chunks import refresh_chunks
@@ -39,8 +40,8 @@ if TYPE_CHECKING:
     from tessera.array._classes.array import Array
     from tessera.array._ops.io.markers import Marker
 
-FETCH_BYTES = 2**28  # of chunks that come from a cluster at once
-FETCH_CHUNKS = 256
+FETCH_BYTES = threshold(2**28)  # of chunks that come from a cluster at once
+FETCH_CHUNKS = threshold(256)
 
 Unit = int | list[int]  # along one axis: the size of all units, or their boundaries from 0 on
 

@@ -14,13 +14,14 @@ import numpy as np
 from tessera import _core
 from tessera._graph.layout.parts import follows_dask
 from tessera._runtime import sessions
+from tessera._util.thresholds import threshold
 from tessera.array._base.auto_chunks import regular
 from tessera.array._base.chunks import Chunks, normalize
 from tessera.array._ops.io.entry import Entry, parsed
 
 # Earlier releases left smaller variables to xarray's engine, which reads any write in place.
 WRITABLE_BYTES_MAX = 2**22 - 1
-SLAB_BYTES = 2**22
+SLAB_BYTES = threshold(2**22, least=16)
 
 
 class Header(Entry):

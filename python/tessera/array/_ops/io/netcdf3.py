@@ -9,9 +9,10 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._util.thresholds import threshold
 from tessera.array._ops.io.files import File
 
-GAP_BYTES_MAX = 2**16  # of unwanted bytes that one read may take in any case
+GAP_BYTES_MAX = threshold(2**16)  # of unwanted bytes that one read may take in any case
 
 
 class Variable:

@@ -20,6 +20,7 @@ from tessera._graph.cluster import NO_CLIENT, Queue
 from tessera._graph.collections import has_grid
 from tessera._runtime.fast_paths import DeclinedError, FastPath, require
 from tessera._util import shared_files
+from tessera._util.thresholds import threshold
 from tessera.array._ops.io import zarr_region
 from tessera.array._ops.io.destination import Destination
 from tessera.array._ops.io.entry import is_lacking
@@ -31,7 +32,9 @@ BY_ENGINE = "written by the workers"
 BY_PYTHON = "written by the workers, through zarr-python"
 EDGES = "; the client writes the stored chunks that the region covers in part"
 UNSEEN = "the client does not see what the workers write"
-SMALL_BYTES = 2**20  # a single chunk below this size does not repay loading zarr-python on workers
+SMALL_BYTES = threshold(
+    2**20
+)  # a single chunk below this size does not repay loading zarr-python on workers
 # On threads, showing that the engine reaches a bucket takes about as long as writing so many chunks.
 BUCKET_CHUNKS_MIN = 16
 # Stores with one file or object for each key, whose writers need not exclude each other.

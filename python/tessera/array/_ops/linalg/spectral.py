@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from tessera import _core
 from tessera._graph.compute import persist_now
+from tessera._util.thresholds import threshold
 from tessera.array import random
 from tessera.array._base.calls import make, number_of
 from tessera.array._ops.convert import asarray
@@ -17,7 +18,9 @@ from tessera.array._ops.linalg.decompose import SVDResult, _with_signs, qr, svd
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
-HELD_BYTES_MAX = 2**28  # of a matrix that is held between passes in spite of `compute=True`
+HELD_BYTES_MAX = threshold(
+    2**28
+)  # of a matrix that is held between passes in spite of `compute=True`
 
 
 class EigResult(NamedTuple):

@@ -14,6 +14,7 @@ from tessera._graph.collections import has_grid, tasks_of
 from tessera._graph.layout.parts import in_parts, with_chunks
 from tessera._runtime.chunk_sizes import largest
 from tessera._util import policy
+from tessera._util.thresholds import threshold
 from tessera.array._base.auto_chunks import Automatic
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import (
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
     from tessera.array._base.chunks import Chunks, Sizes
     from tessera.array._classes.array import Array
 
-PART_BYTES_MIN = 2**18
+PART_BYTES_MIN = threshold(2**18)
 
 __all__ = ["rechunk"]
 

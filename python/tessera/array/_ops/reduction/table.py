@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._util.thresholds import threshold
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Axes, axes_of
 from tessera.array._base.dtypes import kind_of
@@ -26,8 +27,8 @@ if TYPE_CHECKING:
 Axis = Axes | None
 Function = Callable[..., "Array"]
 
-LISTED_MAX = 2**18  # labels of groups that are copied into a plan
-SWEPT_TWICE_MAX = 8  # chunks along the axis of a variance
+LISTED_MAX = threshold(2**18)  # labels of groups that are copied into a plan
+SWEPT_TWICE_MAX = threshold(8)  # chunks along the axis of a variance
 
 # In the order of tess_statistic.
 STATISTICS = (

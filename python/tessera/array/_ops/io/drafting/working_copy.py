@@ -17,12 +17,13 @@ from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
 from tessera._util.file_version import version_of
+from tessera._util.thresholds import threshold
 from tessera.array._ops.io.drafting.extents import Range, extents_of
 from tessera.array._ops.io.unfinished import UnfinishedFile, canonical_name
 
 BLOCK_BYTES = 2**18
 MOVE_BYTES_MAX = 2**28
-SPARSE_BYTES_MIN = 2**16  # a smaller file is copied faster than it is examined
+SPARSE_BYTES_MIN = threshold(2**16)  # a smaller file is copied faster than it is examined
 
 
 class Move(NamedTuple):

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from tessera._runtime.fast_paths import engine_may_refuse, require
 from tessera._util import shared_files
 from tessera._util.file_version import version_of
+from tessera._util.thresholds import threshold
 from tessera.array._functions.rereading import Condition, Rereading, files_change
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.entry import Entry, NativeDataset
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
     from tessera.array._base.chunks import Chunks
 
 # h5py reads a smaller dataset in less time than the engine needs to open its file again.
-DATASET_BYTES_MIN = 2**20
+DATASET_BYTES_MIN = threshold(2**20)
 FILES_OF_FSSPEC = (
     ("fsspec", "HTTPFile"),
     ("fsspec", "LocalFileOpener"),
