@@ -82,8 +82,7 @@ tsi_py_plain_assigned(struct tsi_py_operand *operand, tess_dtype dtype)
     if (operand->kind == TSI_PY_REAL) {
         return dtype == TESS_F64 || (dtype == TESS_F32 && fabs(operand->real) <= (double)FLT_MAX);
     }
-    return operand->kind == TSI_PY_ARRAY ||
-           (operand->kind == TSI_PY_WHOLE && holds(dtype, operand->whole));
+    return operand->kind == TSI_PY_WHOLE && holds(dtype, operand->whole);
 }
 
 bool

@@ -138,11 +138,18 @@ build_slice(const struct call *call, tess_session *session)
     return (tess_slice)(array_at(call, 0), *call->key);
 }
 
+// An array of another dtype is left to the package, which casts it as `astype` does.
 static bool
 read_assignment(struct call *call)
 {
-    return read_slice(call) && take_operand(call, 2) &&
-           tsi_py_plain_assigned(&call->operands[1], tess_array_dtype(array_at(call, 0)));
+    if (!read_slice(call) || !take_operand(call, 2)) {
+        return false;
+    }
+    const tess_dtype dtype = tess_array_dtype(array_at(call, 0));
+    if (call->operands[1].kind == TSI_PY_ARRAY) {
+        return tess_array_dtype(array_at(call, 1)) == dtype;
+    }
+    return tsi_py_plain_assigned(&call->operands[1], dtype);
 }
 
 static tess_array *

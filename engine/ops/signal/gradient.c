@@ -35,7 +35,8 @@ at_end(struct intervals all, int64_t own, int64_t next, int order)
                       : tess_subtract(last.slopes, bend(last, some_of(all, next, next + 1)));
 }
 
-// With even spacing an element has no part in its own derivative.
+// If the whole axis has even spacing, an element has no part in its own derivative. Otherwise it
+// has one everywhere, as in NumPy, so a missing element has no derivative.
 static tess_array *
 inside(tess_array *x, struct intervals all)
 {
@@ -47,8 +48,8 @@ inside(tess_array *x, struct intervals all)
     if (all.widths->grid.ndim == 0) {
         return even;
     }
-    return tess_where(tess_equal(before.widths, after.widths), even,
-                      tess_add(before.slopes, bend(before, after)));
+    tess_array *is_even = tess_all(tess_equal(before.widths, after.widths), TESS_AXES_ALL);
+    return tess_where(is_even, even, tess_add(before.slopes, bend(before, after)));
 }
 
 static tess_array *
