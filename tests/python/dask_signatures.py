@@ -84,7 +84,7 @@ def members(kind):
 def served():
     """Return the signatures of Dask mode by "module:name", and leave out what comes from Dask."""
     from tessera._compat.dask.modules import SOURCES
-    from tessera.array._base.adapt import DASK_NAMES
+    from tessera.array._base.catalog import traits_of
 
     found = {}
     for module in SOURCES:
@@ -92,7 +92,7 @@ def served():
             if name[0] == "_" or not callable(value):
                 continue
             found[f"{module}:{name}"] = own = parameters(value)
-            for place, other in enumerate(DASK_NAMES.get(name, ()) if own else ()):
+            for place, other in enumerate(traits_of(name).dask_names if own else ()):
                 own[place] = other, int(Parameter.POSITIONAL_OR_KEYWORD), own[place][2]
             for method, function in members(value) if isinstance(value, type) else ():
                 found[f"{module}:{name}.{method}"] = parameters(function)

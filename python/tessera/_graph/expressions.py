@@ -275,6 +275,9 @@ class Cover:
                 return by_box[box].rechunk(chunks)
             if rest is not None:
                 return rest[self.layout.region_of_box(box)].rechunk(chunks)
-            return zeros(chunks, dtype)
+            if dtype.kind in "biufc":
+                return zeros(chunks, dtype)
+            shape = tuple(map(sum, chunks))  # times and strings have no dtype in the engine
+            return pieces[0].__array_namespace__().zeros(shape, dtype=dtype).rechunk(chunks)
 
         return _joined(self._tree, 0, piece).rechunk((*self.layout.chunks, *whole))

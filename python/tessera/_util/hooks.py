@@ -29,7 +29,7 @@ _HOMES = {
     "in_memory": "array._grid.rules:in_memory",
     "is_dask_collection": "_compat.dask.graphs:is_dask_collection",
     "masked_of_parts": "array._classes.masked:of_parts",
-    "masked_operator": "array._classes.masked:operate",
+    "masked_operator": "array._classes.masked_rules:operate",
     "observer_for": "_compat.dask.callbacks:observer_for",
     "sliced_grid": "array._grid.arrays:sliced",
     "watch_libraries": "_compat.patches:watch",

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 # Importing these modules registers all functions of the package that a plan may name.
 WITH_FUNCTIONS = (
-    "tessera.array._classes.masked",
+    "tessera.array._classes.masked_rules",
     "tessera.array._encodings.dispatch",
     "tessera.array._functions.execution",
     "tessera.array._functions.released",

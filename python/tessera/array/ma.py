@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-import tessera.array as da
 from tessera import _core
 from tessera._graph import collections as _collections
 from tessera._runtime import sessions as _sessions
@@ -20,14 +19,14 @@ from tessera._util import policy
 from tessera._util import warnings as _warnings
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.missing import explain_missing as _explain_missing
+from tessera.array._classes import internal as _internal
+from tessera.array._classes import masked_rules as _rules
 from tessera.array._classes.dispatch import adapt as _adapt
-from tessera.array._classes.dispatch import dispatch as _dispatch
 from tessera.array._classes.masked import MaskedArray as MaskedArray
 from tessera.array._classes.masked import are_known_to_differ
 from tessera.array._classes.masked import masked as _masked
 from tessera.array._functions.origins import is_recorded, with_fallback
 from tessera.array._ops.convert import asarray
-from tessera.array._ops.elementwise.table import where as _plain_where
 from tessera.array._ops.reduction.table import Axis
 
 if TYPE_CHECKING:
@@ -95,7 +94,7 @@ def masked_array(
             f"masked_array: the mask has the shape {hidden.shape}, but the data has the shape "
             f"{x.shape}"
         )
-    made = x._view(da.asarray(x.data, dtype), hidden | x.mask if keep_mask else hidden)
+    made = x._view(_internal.asarray(x.data, dtype), hidden | x.mask if keep_mask else hidden)
     if hard_mask is not None:
         made._hardened(hard_mask or None)
     made._was_clear = False
@@ -133,8 +132,8 @@ def masked_where(condition: Any, a: Any, copy: bool = True) -> MaskedArray:
     """
     if np.ndim(condition) > 0 and are_known_to_differ(condition, a):
         raise IndexError(
-            f"masked_where: the condition has the shape {da.shape(condition)}, but the array has "
-            f"the shape {da.shape(a)}"
+            f"masked_where: the condition has the shape {_internal.shape(condition)}, but the array has "
+            f"the shape {_internal.shape(a)}"
         )
     return masked_array(a, condition)
 
@@ -156,7 +155,7 @@ def masked_greater(x: Any, value: Any, copy: bool = True) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return masked_where(da.greater(x, value), x)
+    return masked_where(_internal.greater(x, value), x)
 
 
 def masked_greater_equal(x: Any, value: Any, copy: bool = True) -> MaskedArray:
@@ -176,7 +175,7 @@ def masked_greater_equal(x: Any, value: Any, copy: bool = True) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return masked_where(da.greater_equal(x, value), x)
+    return masked_where(_internal.greater_equal(x, value), x)
 
 
 def masked_less(x: Any, value: Any, copy: bool = True) -> MaskedArray:
@@ -196,7 +195,7 @@ def masked_less(x: Any, value: Any, copy: bool = True) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return masked_where(da.less(x, value), x)
+    return masked_where(_internal.less(x, value), x)
 
 
 def masked_less_equal(x: Any, value: Any, copy: bool = True) -> MaskedArray:
@@ -216,7 +215,7 @@ def masked_less_equal(x: Any, value: Any, copy: bool = True) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return masked_where(da.less_equal(x, value), x)
+    return masked_where(_internal.less_equal(x, value), x)
 
 
 def masked_not_equal(x: Any, value: Any, copy: bool = True) -> MaskedArray:
@@ -236,7 +235,7 @@ def masked_not_equal(x: Any, value: Any, copy: bool = True) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return masked_where(da.not_equal(x, value), x)
+    return masked_where(_internal.not_equal(x, value), x)
 
 
 def masked_equal(a: Any, value: Any, copy: bool = True) -> MaskedArray:
@@ -256,7 +255,7 @@ def masked_equal(a: Any, value: Any, copy: bool = True) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return masked_array(a, da.equal(a, value), value)
+    return masked_array(a, _internal.equal(a, value), value)
 
 
 def masked_values(
@@ -284,7 +283,9 @@ def masked_values(
     """
     data = getdata(x)
     return masked_array(
-        x, da.isclose(data, value, rtol, atol) if data.dtype.kind == "f" else data == value, value
+        x,
+        _internal.isclose(data, value, rtol, atol) if data.dtype.kind == "f" else data == value,
+        value,
     )
 
 
@@ -349,7 +350,7 @@ def masked_invalid(a: Any, copy: bool = True) -> MaskedArray:
     >>> float(da.ma.masked_invalid(da.asarray([1, da.nan, 3, da.inf])).mean())
     2.0
     """
-    return masked_array(a, ~da.isfinite(getdata(a)))
+    return masked_array(a, ~_internal.isfinite(getdata(a)))
 
 
 def fix_invalid(a: Any, fill_value: Any = None) -> MaskedArray:
@@ -368,7 +369,7 @@ def fix_invalid(a: Any, fill_value: Any = None) -> MaskedArray:
         The masked array.
     """
     x = masked_invalid(a)
-    return x._view(x.like(x.data, ~da.isfinite(x.data)).filled(fill_value), x.mask)
+    return x._view(x.like(x.data, ~_internal.isfinite(x.data)).filled(fill_value), x.mask)
 
 
 def filled(a: Any, fill_value: Any = None) -> Array:
@@ -507,9 +508,9 @@ def average(
         Without `weights`, Dask counts the missing elements too.
     """
     x, each = _masked(a), None if weights is None else filled(weights, 0)
-    mean, total = da.average(x.data, axis, each, True, keepdims, where=~x.mask)
+    mean, total = _internal.average(x.data, axis, each, True, keepdims, where=~x.mask)
     is_plain = policy.keeps_averages_plain and not has_mask(a) and not has_mask(weights)
-    made = mean if is_plain else x.like(mean, total == 0)
+    made = mean if is_plain else x.like(mean, _rules.with_invalid_quotients(total == 0, mean))
     set_fill_value(made, None)
     return (made, total) if returned else made
 
@@ -527,7 +528,7 @@ def nonzero(a: Any) -> Any:
     tuple of Array
         One array of indices for each axis.
     """
-    return da.nonzero(filled(a, 0))
+    return _internal.nonzero(filled(a, 0))
 
 
 def where(condition: Any, x: Any = None, y: Any = None) -> Any:
@@ -546,7 +547,7 @@ def where(condition: Any, x: Any = None, y: Any = None) -> Any:
         The chosen elements, which are masked where they or the condition are. Without `x` and `y`,
         the result of `nonzero(condition)`.
     """
-    return _dispatch("where", _plain_where, (_masked(condition), x, y), {})
+    return _internal.where(_masked(condition), x, y)
 
 
 def ones_like(a: Any, **options: Any) -> MaskedArray:
@@ -564,7 +565,7 @@ def ones_like(a: Any, **options: Any) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return _masked(a)._view(da.ones_like(getdata(a), **options), getmaskarray(a))
+    return _masked(a)._view(_internal.ones_like(getdata(a), **options), getmaskarray(a))
 
 
 def zeros_like(a: Any, **options: Any) -> MaskedArray:
@@ -584,7 +585,7 @@ def zeros_like(a: Any, **options: Any) -> MaskedArray:
     MaskedArray
         The masked array.
     """
-    return _masked(a)._view(da.zeros_like(getdata(a), **options), getmaskarray(a))
+    return _masked(a)._view(_internal.zeros_like(getdata(a), **options), getmaskarray(a))
 
 
 empty_like = zeros_like

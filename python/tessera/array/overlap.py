@@ -287,11 +287,15 @@ def _by_arrays(given: Any, count: int, what: str) -> list[Any]:
     return given if isinstance(given, list) else [given] * count
 
 
+def _without_empty_chunks(inputs: list[Any]) -> list[Any]:
+    return [(x.rechunk(list(map(_without_empty, x.chunks))), labels) for x, labels in inputs]
+
+
 def _as_long_as_halos(inputs: list[Any], halos: list[list[Halo]], allow_rechunk: bool) -> list[Any]:
     """Dask first merges chunks that are shorter than the depth, and functions rely on that."""
     least: dict[Any, int] = {}
     for (_, labels), own in zip(inputs, halos, strict=True):
-        least |= {x: max(least.get(x, 1), *halo[:2]) for x, halo in zip(labels, own, strict=True)}
+        least |= {x: max(least.get(x, 0), *halo[:2]) for x, halo in zip(labels, own, strict=True)}
     return [
         (_with_long_chunks(x, [least[one] for one in own], allow_rechunk), own) for x, own in inputs
     ]
@@ -364,8 +368,9 @@ def map_overlap(
             "map_overlap: the positional arguments must be a function followed by arrays; pass "
             "all other arguments by keyword"
         )
-    inputs = [from_the_last(x.rechunk(list(map(_without_empty, x.chunks)))) for x in args]
-    inputs = aligned(inputs)[1] if align_arrays else inputs
+    inputs = list(map(from_the_last, args))
+    if align_arrays and len(inputs) > 1:
+        inputs = aligned(_without_empty_chunks(inputs))[1]
     depths, ends = (
         _by_arrays(depth, len(args), "depth"),
         _by_arrays(boundary, len(args), "boundary"),
@@ -373,6 +378,7 @@ def map_overlap(
     halos = list(map(_halos, (x.ndim for x in args), depths, ends))
     if policy.merges_short_chunks:
         inputs = _as_long_as_halos(inputs, halos, allow_rechunk)
+    inputs = _without_empty_chunks(inputs)
     axes = kwargs.get("drop_axis"), kwargs.get("new_axis")
     kept = result_chunking(inputs, kwargs.get("chunks"), *axes)
     arrays = [x.rechunk([None if label in kept else -1 for label in own]) for x, own in inputs]

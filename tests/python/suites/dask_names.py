@@ -4,7 +4,7 @@
 import importlib
 import inspect
 
-from tessera.array._base.adapt import DASK_NAMES
+from tessera.array._base.catalog import traits_of
 
 MODULES = ("", ".fft", ".image", ".lib.stride_tricks", ".linalg", ".ma", ".random", ".stats")
 
@@ -29,7 +29,7 @@ def gaps(path):
             yield name
             continue
         taken, takes_any = keywords(getattr(ours, name))
-        lacking = keywords(function)[0] - taken - set(DASK_NAMES.get(name, ()))
+        lacking = keywords(function)[0] - taken - set(traits_of(name).dask_names)
         yield from (f"{name}({key}=)" for key in sorted(lacking) if not takes_any and key[0] != "_")
 
 

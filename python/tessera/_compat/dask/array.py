@@ -9,6 +9,7 @@ import importlib
 import inspect
 import os
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -30,6 +31,7 @@ from tessera._graph.task_graph import Deferred
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import private, with_name
 from tessera._util.positions import with_positions
+from tessera.array._base.catalog import traits_of
 from tessera.array._base.chunk_types import PROTOCOLS, is_scipy, is_wrapper
 from tessera.array._base.missing import attribute_error
 
@@ -137,6 +139,20 @@ def own_attribute(x: Any, name: str) -> Any:
     return getattr(installed.own(installed.CORE, "Array"), name).__get__(x)
 
 
+def _home_of(function: Any) -> str:
+    """Return the module that defines a function. One that wraps NumPy's claims to be NumPy's."""
+    claimed = str(getattr(function, "__module__", ""))
+    return str(function.__globals__["__name__"]) if inspect.isfunction(function) else claimed
+
+
+def _on_chunks(name: str, /, *args: Any, dtype: Any = None) -> Any:
+    """Apply NumPy's function to each chunk, as Dask's ufuncs do. They would only call ours."""
+    from tessera.array._grid.primitives import apply_to_chunks
+
+    made = apply_to_chunks(getattr(np, name), *args)
+    return made if dtype is None else made.astype(dtype, casting="same_kind")
+
+
 def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
     """Return the function `name` of the installed Dask if it takes these arguments, or else None.
 
@@ -145,10 +161,12 @@ def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
     package, _, name = name.rpartition(".")
     if package == "Array" and installed.is_installed():
         return getattr(installed.own(installed.CORE, "Array"), name, None)
-    for file in [package] if package else ARRAY_FILES:
+    if not package and options.keys() <= {"dtype"} and traits_of(name).takes_frames:
+        return partial(_on_chunks, name)
+    for file in [package] if package else (*ARRAY_FILES, "overlap"):
         if installed.has(module := f"dask.array.{file}", name):
             found = installed.own(module, name)
-            if str(getattr(found, "__module__", "")).startswith("dask."):
+            if _home_of(found).startswith("dask."):
                 with contextlib.suppress(TypeError):
                     inspect.signature(found).bind(*args, **options)
                     return found

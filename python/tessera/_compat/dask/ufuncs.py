@@ -11,7 +11,7 @@ import numpy as np
 
 import tessera.array as da
 from tessera._util.nested import leaves
-from tessera.array._classes.frames import ELEMENTWISE
+from tessera.array._base.catalog import traits_of
 from tessera.array._ops.convert import is_container
 
 
@@ -28,5 +28,11 @@ def _with_eager_path(name: str) -> Callable[..., Any]:
     return call
 
 
-__all__ = [name for name in vars(da) if name in ELEMENTWISE or name in ("frexp", "modf")]
+def _is_like_ufunc(name: str, function: Any) -> bool:
+    """Whether Dask has a function of NumPy's under `name`, which may be the second name of ours."""
+    own = getattr(function, "__name__", name)
+    return hasattr(np, name) and (traits_of(own).takes_frames or own in ("frexp", "modf"))
+
+
+__all__ = [name for name, function in vars(da).items() if _is_like_ufunc(name, function)]
 globals().update({name: _with_eager_path(name) for name in __all__})

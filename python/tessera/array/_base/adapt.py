@@ -16,21 +16,9 @@ from tessera._util import moved
 from tessera._util.nested import SCALARS
 from tessera.array._base.chunk_types import is_foreign, is_wrapper
 
-# Where Dask calls the first parameters otherwise than NumPy, or takes them by name.
-DASK_NAMES = {
-    **dict.fromkeys(("allclose", "isclose"), ("arr1", "arr2")),
-    **dict.fromkeys(("angle", "around", "frexp", "modf", "reshape"), ("x",)),
-    **dict.fromkeys(("empty_like", "full_like", "ones_like", "zeros_like"), ("a",)),
-    **dict.fromkeys(("tril", "triu"), ("m",)),
-    "divmod": ("x", "y"),
-    "linspace": ("start", "stop"),
-    "matmul": ("a", "b"),
-    "shape": ("array",),
-    "tensordot": ("lhs", "rhs"),
-}
-
-# What arguments need, from the least to the most general.
-ENGINE, UNSIZED, MASKS, GRID = range(4)
+# What arguments need, from the least to the most general. An array is CORRECTABLE if it comes from a
+# function, which may return something other than was declared.
+ENGINE, CORRECTABLE, UNSIZED, MASKS, GRID = range(5)
 PLAIN = frozenset({*SCALARS, slice, type, type(...)})
 NESTING_MAX = 32  # since a list may hold itself
 
@@ -79,6 +67,8 @@ def need_of(values: Iterable[Any], depth: int = 0) -> int:
                 found = max(found, MASKS if issubclass(kind, Masked) else GRID)
             elif not x._is_counted:
                 found = max(found, UNSIZED)
+            elif x._origin is not None:
+                found = max(found, CORRECTABLE)
         elif kind is tuple or kind is list:
             if depth < NESTING_MAX and not closed_form(x) and not PLAIN.issuperset(map(type, x)):
                 found = max(found, need_of(x, depth + 1))

@@ -14,6 +14,7 @@ from tessera import _core
 from tessera._runtime.errors import SizeError, UndeclaredError
 from tessera._util import hooks, policy, scoped
 from tessera._util.nested import leaves
+from tessera.array._base.catalog import traits_of
 
 REFUSALS = (TypeError, ValueError, IndexError, NotImplementedError)
 
@@ -37,13 +38,6 @@ def delegate(name: str, function: Callable[..., Any], args: Any, options: dict[s
         return function(*args, **options)
 
 
-def _is_final(name: str, refusal: Exception) -> bool:
-    """A write must not be repeated, and `view` refuses only what would give other bytes."""
-    plain = name.removeprefix("Array.")
-    accesses_files = plain.startswith("to_") or plain in ("from_zarr", "from_npy_stack")
-    return accesses_files or plain == "view" or isinstance(refusal, (SizeError, UndeclaredError))
-
-
 def _has_empty_array(value: Any) -> bool:
     return any(x._is_counted and x.size == 0 for x in leaves(value, _core.Array))
 
@@ -56,7 +50,9 @@ def _hides_error(refusal: Exception, args: Any, made: Any) -> bool:
 
 def after_refusal(refusal: Exception, name: str, args: Any, options: dict[str, Any]) -> Any:
     """Return Dask's result for a refused call, or NotImplemented if the refusal stands."""
-    if _is_final(name, refusal) or _core.is_called_back():  # a translation needs expressions
+    if not traits_of(name).falls_back or isinstance(refusal, (SizeError, UndeclaredError)):
+        return NotImplemented
+    if _core.is_called_back():  # a translation needs expressions
         return NotImplemented
     if name in ("asarray", "asanyarray") and options.get("copy") is False:  # Dask would copy
         return NotImplemented
@@ -69,3 +65,8 @@ def after_refusal(refusal: Exception, name: str, args: Any, options: dict[str, A
         refusal.__context__ = refusal.__context__ or error.with_traceback(None)
         return NotImplemented
     return NotImplemented if _hides_error(refusal, args, made) else made
+
+
+def left_to_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
+    """Return Dask's result for a call that Tessera could serve too, or else NotImplemented."""
+    return after_refusal(TypeError(f"{name}: this call is left to Dask"), name, args, options)

@@ -128,13 +128,19 @@ def _wrapped(x: Any, dtype: np.dtype[Any]) -> Array:
     fits = _elementwise("less", x, -float(lowest))
     made = make.cast(_elementwise("where", fits, make.cast(x, wide.name), lowest), dtype.name)
     if dtype == "uint64":
-        made = _elementwise("where", _elementwise("greater", x, 0), make.cast(x, "uint64"), made)
+        unsigned = _elementwise(
+            "where", _elementwise("less", x, 2.0**64), make.cast(x, "uint64"), 0
+        )
+        made = _elementwise("where", _elementwise("greater", x, 0), unsigned, made)
     return made
 
 
 def cast(x: Any, dtype: Any) -> Array:
     """Convert the elements of `x` as NumPy's `astype` does."""
     kind = dtype_of(dtype)
+    if x.dtype.kind == "c" and kind.kind in "iuf":
+        np.zeros(1, x.dtype).astype(kind)  # for NumPy's warning
+        x = x.real
     backing: Backing | None = x._backing if can_be_stored(kind) else x._as_tasks()
     if backing is not None:
         return backing.cast(kind)

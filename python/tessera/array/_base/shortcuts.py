@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 SCALARS: dict[type, str] = {np.dtype(code).type: np.dtype(code).name for code in "bhilqBHILQfd"}
 
 # These functions do more than apply their row of a table.
-COMPOSED = {"clip", "nanargmax", "nanargmin", "nanstd", "nanvar", "round"}
+COMPOSED = {"clip", "nanargmax", "nanargmin", "nanstd", "nanvar", "nextafter", "round"}
 ROUTINES = ("assign", "dot", "matmul", "roll", "slice", "transpose")
 
 BY_NAME: dict[str, Callable[..., Array | None]] = {

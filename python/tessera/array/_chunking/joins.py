@@ -196,3 +196,24 @@ def padded(call: Call, made: Any) -> Sequence[Axis] | None:
         widths = [np.broadcast_to(named.get(axis, 0), 2) for axis in range(made.ndim)]
     pairs = zip(chunks_of(call[0]), np.broadcast_to(widths, (made.ndim, 2)).tolist(), strict=True)
     return [padded_axis(sizes, before, after, call["mode"]) for sizes, (before, after) in pairs]
+
+
+def flat_differenced(call: Call, made: Any) -> Sequence[Axis] | None:
+    """`ediff1d` subtracts two slices of the flattened array, and joins the ends to the result."""
+    if not made.size:
+        return None
+    (sizes,) = _concatenation([call[0]], None)
+    pieces = [[refined(run(sizes, 1, total(sizes)), run(sizes, 0, total(sizes) - 1))]]
+    if call["to_begin"] is not None:
+        pieces.insert(0, _concatenation([call["to_begin"]], None))
+    if call["to_end"] is not None:
+        pieces.append(_concatenation([call["to_end"]], None))
+    return _joined(pieces, 0)
+
+
+def paired(call: Call, made: Any) -> Sequence[Axis] | None:
+    """Both axes of a covariance matrix have the chunks of the variables."""
+    given = [chunks_of(x) for x in (call[0], call[1]) if x is not None]
+    axis = 0 if call["rowvar"] else 1
+    (sizes,) = _joined([[chunks[axis] if len(chunks) == 2 else (1,)] for chunks in given], 0)
+    return sizes, sizes

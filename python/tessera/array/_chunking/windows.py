@@ -40,9 +40,11 @@ def narrowed(chunks: Sequence[Axis], free: Sequence[int], elements: float) -> li
 
 def with_whole_axes(chunks: Sequence[Axis], axes: Sequence[int]) -> list[Axis]:
     """Make some axes whole, and divide the others so that the chunks keep their size."""
-    joined = [(total(sizes),) if axis in axes else sizes for axis, sizes in enumerate(chunks)]
+    growth = math.prod(total(chunks[axis]) / max(1, largest(chunks[axis])) for axis in sorted(axes))
     free = [axis for axis, sizes in enumerate(chunks) if axis not in axes and largest(sizes) > 1]
-    return narrowed(joined, free, max(1, math.prod(map(largest, chunks))))
+    if growth > 1:  # the quotient is rounded as in Dask
+        chunks = narrowed(chunks, free, max(1, math.prod(map(largest, chunks)) / growth))
+    return [(total(sizes),) if axis in axes else sizes for axis, sizes in enumerate(chunks)]
 
 
 def window_chunks(

@@ -337,7 +337,7 @@ class Array(_core.Array):
     def imag(self) -> Array:
         """The imaginary part of the elements. For a real dtype, this is an array of zeros."""
         return by_rule(
-            elementwise, FUNCTIONS["imag"] if self._encoded is None else zeros_like, self
+            elementwise, zeros_like if self.dtype.kind in "mMSUV" else FUNCTIONS["imag"], self
         )
 
     def __array_namespace__(self, *, api_version: str | None = None) -> ModuleType:

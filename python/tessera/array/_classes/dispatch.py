@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The point at which a call of a public function or method goes to the engine, or elsewhere.
 
-The choice depends only on the arguments. If one is masked or needs a grid of Python tasks, the call
-goes to array/_grid/rules.py. If one has an unknown size, the call may be recorded. In Dask
-mode, the result then gets its chunks from array/_chunking.
+`enter` is the public entry. Only there does Dask mode change the meaning of a call, or pass it to
+Dask. `dispatch` then chooses an implementation from the arguments and the operation's record. If an
+argument is masked or needs a grid of Python tasks, the call goes to array/_grid/rules.py. If one has
+an unknown size, the call may be recorded. In Dask mode, the result gets its chunks from
+array/_chunking. Other operations call `dispatch` through `internal.py`.
 """
 
 from __future__ import annotations
@@ -16,59 +18,25 @@ from functools import partial
 from types import FunctionType
 from typing import Any, cast
 
-import numpy as np
-
 from tessera import _core
 from tessera._graph.collections import Masked, arrays_of
 from tessera._graph.layout.parts import follows_dask
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
-from tessera._util import hooks, policy
+from tessera._util import hooks, moved, policy
 from tessera._util.nested import leaves, mapped
-from tessera._util.warnings import warn
 from tessera.array._base import shortcuts
-from tessera.array._base.adapt import DASK_NAMES, MASKS, UNSIZED, has_mask, need_of
+from tessera.array._base.adapt import CORRECTABLE, MASKS, UNSIZED, need_of
+from tessera.array._base.catalog import traits_of
 from tessera.array._base.declare import Function
-from tessera.array._base.delegation import REFUSALS, after_refusal
-from tessera.array._base.mask_flags import CLEAR, clearness
+from tessera.array._base.delegation import REFUSALS, after_refusal, left_to_dask
+from tessera.array._base.traits import Kind, Loss, Replay
 from tessera.array._chunking.calls import Call, apply_rule
 from tessera.array._chunking.table import rule_of
-from tessera.array._classes.frames import ELEMENTWISE, apply_to_frames
+from tessera.array._classes.frames import apply_to_frames
+from tessera.array._classes.mask_loss import with_loss_of_masks
 from tessera.array._functions import recorded
-from tessera.array._functions.unsized import without_undeclared_mask
-from tessera.array._ops.elementwise.table import where
+from tessera.array._functions.whole_calls import replayable_call
 from tessera.array._ops.sort.producers import RULES
-
-JOINING = ("column_stack", "concat", "concatenate", "dstack", "hstack", "stack", "vstack")
-
-# The sizes of their results depend on the elements.
-SELECTING = {
-    "argwhere",
-    "bincount",
-    "intersect1d",
-    "setdiff1d",
-    "setxor1d",
-    "union1d",
-    "unique",
-    "unique_all",
-    "unique_counts",
-    "unique_inverse",
-    "unique_values",
-}
-# These build no array, and take all kinds.
-NOT_DISPATCHED = (
-    "compute",
-    "compute_chunk_sizes",
-    "copy",
-    "explain",
-    "item",
-    "persist",
-    "store",
-    "to_dask_dataframe",
-    "to_delayed",
-    "to_device",
-    "to_svg",
-    "visualize",
-)
 
 _adapted: dict[Callable[..., Any], Callable[..., Any]] = {}
 _FIRST_PARAMETER = re.compile(r"(Parameters\n *-+\n)( *)(\w+) : .*\n(?:\2 .*\n)*")
@@ -132,7 +100,7 @@ def _apply_to_masked(
     Otherwise it would count the elements and the mask in separate computes, which may see different
     results of a function.
     """
-    is_in_place = name in ("__setitem__", "put", "put_along_axis") or "out" in options
+    is_in_place = traits_of(name).kind is Kind.ASSIGNMENT or "out" in options
     if is_in_place or not recorded.may_record(name, args, options):
         return call()
     with contextlib.suppress(ComputeNeeded):
@@ -159,43 +127,50 @@ def _by_need(name: str, function: Callable[..., Any], args: Any, options: dict[s
         if need == MASKS and not all(x._is_counted for x in leaves((args, options), _core.Array)):
             return _apply_to_masked(name, function, args, options, call)
         return call()
-    if need == UNSIZED or name in SELECTING:
+    traits = traits_of(name)
+    if need == UNSIZED or traits.kind is Kind.SELECTION:
         return _apply_unsized(name, function, args, options)
+    if need == CORRECTABLE and traits.replay is Replay.CALL:
+        return replayable_call(name, function, partial(_entered, name, function), args, options)
     return function(*args, **options)
 
 
 def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
-    """Call the public function `name`, whose implementation for expressions is `function`."""
+    """Call the operation `name`, whose implementation for expressions is `function`."""
     if follows_dask() and (rule := rule_of(name, function, args, options)) is not None:
         return apply_rule(rule, Call(function, args, options), partial(_by_need, name, function))
     return _by_need(name, function, args, options)
 
 
-def _where_of_data(*args: Any) -> Any:
-    return where(*map(without_undeclared_mask, args))
+def enter(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
+    """Like `dispatch`, but for a call from a program, to which the policies of Dask mode apply."""
+    traits = traits_of(name)
+    may_take_frames = traits.takes_frames and policy.keeps_frames
+    if may_take_frames and (made := apply_to_frames(name, args, options)) is not NotImplemented:
+        return made
+    is_special = (
+        traits.leaves_to_dask and args and traits.leaves_to_dask(Call(function, args, options))
+    )
+    if is_special and (made := left_to_dask(name, args, options)) is not NotImplemented:
+        return made
+    try:
+        if traits.loses_masks is Loss.NEVER:
+            return dispatch(name, function, args, options)
+        return with_loss_of_masks(name, partial(dispatch, name, function), args, options)
+    except REFUSALS as refusal:
+        if (made := after_refusal(refusal, name, args, options)) is NotImplemented:
+            raise
+    return made
 
 
-def where_with_masks(*args: Any) -> Any:
-    """Unlike the public `where`, this keeps in both modes a mask that a function has not declared."""
-    return dispatch("where", where, args, {})
-
-
-def _where_of_masked(args: Any) -> Any:
-    """NumPy's `where` ignores masks. Only `ma.where` keeps them."""
-    if policy.drops_masks_in_where:
-        args = [x.data if isinstance(x, Masked) else x for x in args]
-        args = [np.asarray(x) if np.ma.isMaskedArray(x) else x for x in args]
-    elif clearness(args) != CLEAR:
-        warn(
-            "where: the result keeps the masks of the arguments, whereas NumPy and Dask drop them; "
-            "call ma.where to keep them, or pass ma.getdata(x) to drop them"
-        )
-    return dispatch("where", _where_of_data, args, {})
+def _entered(name: str, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:
+    return enter(name, function, args, options)
 
 
 def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a function that passes its calls to `dispatch`, and knows Dask's parameter names."""
-    names, joins = DASK_NAMES.get(name, ()), name in JOINING
+    """Return a function that passes its calls to `enter`, and knows Dask's parameter names."""
+    traits = traits_of(name)
+    names, joins = traits.dask_names, traits.kind is Kind.JOIN
 
     @functools.wraps(function)
     def call(*args: Any, **options: Any) -> Any:
@@ -208,20 +183,9 @@ def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
             args = (*args, options.pop(names[len(args)]))
         if joins and args and isinstance(args[0], Iterator):
             args = (list(args[0]), *args[1:])
-        may_take_frames = policy.keeps_frames and name in ELEMENTWISE
-        if may_take_frames and (made := apply_to_frames(name, args, options)) is not NotImplemented:
-            return made
-        is_choice = name == "where" and len(args) == 3 and not options
-        if is_choice and any(map(has_mask, args)):
-            return _where_of_masked(args)
-        try:
-            return dispatch(name, _where_of_data if is_choice else function, args, options)
-        except REFUSALS as refusal:
-            if (made := after_refusal(refusal, name, args, options)) is NotImplemented:
-                raise
-        return made
+        return enter(name, function, args, options)
 
-    return function if function.__name__ in NOT_DISPATCHED else call
+    return function if traits.kind is Kind.CONTROL else call
 
 
 def adapt(namespace: dict[str, Any]) -> None:
@@ -232,7 +196,8 @@ def adapt(namespace: dict[str, Any]) -> None:
         if type(function) is FunctionType and name == function.__name__ and name[0] != "_":
             is_listed = not prefix or name in namespace.get("__all__", ())
             is_operation = is_listed or function.__module__ == module
-            if is_operation and function not in _adapted and name not in NOT_DISPATCHED:
+            is_control = traits_of(prefix + name).kind is Kind.CONTROL
+            if is_operation and function not in _adapted and not is_control:
                 _adapted[function] = dispatching(prefix + name, function)
                 _adapted[function].__module__ = module  # so that a pickle holds its name
     for name, function in list(namespace.items()):
@@ -260,3 +225,6 @@ def method(function: Function, name: str | None = None) -> Function:
     made.__doc__ = _for_method(function.__doc__ or "", code.co_varnames[0])
     is_public = function.__name__[0] != "_" and not function.__module__.endswith(".methods")
     return cast(Function, dispatching(function.__name__ if is_public else made.__qualname__, made))
+
+
+globals()["__getattr__"] = partial(moved.attribute, __name__)

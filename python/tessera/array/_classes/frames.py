@@ -11,14 +11,6 @@ import numpy as np
 
 from tessera import _core
 
-UFUNCS = {
-    name
-    for name, function in vars(np).items()
-    if isinstance(function, np.ufunc) and function.nout == 1 and function.signature is None
-}
-OTHERS = {"angle", "clip", "fix", "i0", "imag", "iscomplex", "isreal", "nan_to_num", "real", "sinc"}
-ELEMENTWISE = UFUNCS | OTHERS
-
 
 def _is_lazy_frame(x: Any) -> bool:
     return hasattr(type(x), "_elemwise") and hasattr(type(x), "to_dask_array")
@@ -28,8 +20,9 @@ def apply_to_frames(name: str, args: Sequence[Any], options: dict[str, Any]) -> 
     """Return the result of an element-wise function, or NotImplemented if it works on arrays."""
     if (pandas := sys.modules.get("pandas")) is None:
         return NotImplemented
-    function, frame = getattr(np, name), next(filter(_is_lazy_frame, args), None)
-    if frame is not None and name in UFUNCS:
+    function = getattr(np, name.removeprefix("Array."))
+    frame = next(filter(_is_lazy_frame, args), None)
+    if frame is not None and isinstance(function, np.ufunc):
         return function(*args, **options)
     if any(isinstance(x, _core.Array) for x in (*args, *options.values())):
         return NotImplemented

@@ -7,51 +7,32 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 
-import tessera.array as da
+import tessera.array
 from tessera import _core
 from tessera._graph.collections import Backing, has_grid
 from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import tokenize
-from tessera._util import policy
-from tessera._util.nested import leaves, mapped
-from tessera.array._base.adapt import MASKS, Masked, MaskError, become, has_mask, need_of
-from tessera.array._base.calls import make
+from tessera._util import moved
+from tessera._util.nested import leaves
+from tessera.array._base.adapt import MASKS, Masked, MaskError, has_mask, need_of
 from tessera.array._base.dtypes import cast_exactly, constant
 from tessera.array._base.encoded import cast
-from tessera.array._base.mask_flags import CLEAR, clearness
+from tessera.array._base.mask_flags import CLEAR, PRESUMED
+from tessera.array._classes import internal
 from tessera.array._classes.array import Array
-from tessera.array._classes.dispatch import dispatch, where_with_masks
 from tessera.array._classes.display import known_axes
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
 from tessera.array._functions.layouts import Axis
-from tessera.array._ops.convert import (
-    WEAK,
-    asarray,
-    expression_of,
-    is_container,
-    masked_of_numpy,
-    without_mask,
-)
-from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out
-from tessera.array._ops.indexing.keys import warn_of_masked_condition
-
-# Results of these are masked where they are not defined.
-DIVIDING = ("divide", "floor_divide", "fmod", "remainder")
-PARTIAL = (*DIVIDING, "acos", "acosh", "asin", "atanh", "log", "log10", "log2", "power", "sqrt")
-
-# The operators of numpy.ma that leave the first operand's elements under the mask.
-PRESERVING = ("add", "subtract", "multiply", "divide", "floor_divide", "power")
-PRODUCTS = ("dot", "matmul", "outer", "tensordot")
-UNMASKING = ("histogram", "linalg.", "stats.")  # their formulas assume that nothing is missing
-ASSIGNING = ("assign", "put", "put_along_axis", "setitem")
-OF_ELEMENTS = {*FUNCTIONS, "around", "isclose", "nan_to_num", "ufunc"}
+from tessera.array._functions.origins import is_recorded, with_fallback
+from tessera.array._ops.convert import asarray, expression_of, is_container, masked_of_numpy
 
 
 @registered
@@ -74,9 +55,9 @@ def _spread(truths: Any, data: Array) -> Array:
     """Return a new array of bool with the shape and the chunks of `data`."""
     made = expression_of(asarray(truths, bool), "masked_array").copy()
     if not data._is_counted and not made.ndim:
-        made = da.zeros_like(data, bool) | made
+        made = internal.zeros_like(data, bool) | made
     elif (data._is_counted or made._is_counted) and made.chunks != data.chunks:
-        made = da.broadcast_to(made, data.shape).rechunk(data.chunks)
+        made = internal.broadcast_to(made, data.shape).rechunk(data.chunks)
     return made
 
 
@@ -247,7 +228,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         value = self.fill_value if fill_value is None else fill_value
         if fill_value is not None and np.isscalar(value):
             value = MaskedArray(self.data, False, value).fill_value  # which checks it
-        made: Array = where_with_masks(self.mask, asarray(value).astype(self.dtype), self.data)
+        made: Array = internal.where(self.mask, asarray(value).astype(self.dtype), self.data)
         return made
 
     def compressed(self) -> Array:
@@ -312,7 +293,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         None, Delayed or MaskedArray
             What `tessera.array.store` returns.
         """
-        return da.store(self, target, **options)
+        return tessera.array.store(self, target, **options)
 
     def delayed(self) -> Delayed:
         """Return the whole array as one delayed value.
@@ -368,7 +349,7 @@ def of_parts(parts: Sequence[Any], fill: Any, was_clear: int) -> MaskedArray:
 def are_known_to_differ(x: Any, y: Any) -> bool:
     """Compare two shapes. Unknown sizes are left to the compute, which may find other ones."""
     if getattr(x, "_is_counted", True) and getattr(y, "_is_counted", True):
-        return bool(da.shape(x) != da.shape(y))
+        return bool(internal.shape(x) != internal.shape(y))
     return np.ndim(x) != np.ndim(y)
 
 
@@ -377,15 +358,34 @@ def has_only_masks(values: Any) -> bool:
     return need_of(values) == MASKS
 
 
+def may_have_mask(x: Any) -> bool:
+    """Whether `x` is masked, or comes from a function that may return a mask after all."""
+    return has_mask(x) or (is_recorded(x) and x._is_counted)
+
+
+def _mask_of(x: Any) -> Array:
+    return masked(x).mask
+
+
+def _with_possible_mask(x: Array) -> MaskedArray:
+    """Split the result of a function, which may turn out to have a mask that it has not declared."""
+    nowhere = (x != x) & False  # the function has to run for this, or nobody would find the mask
+    made = MaskedArray(with_fallback(x, data_of, (x,)), with_fallback(nowhere, _mask_of, (x,)))
+    made._was_clear = PRESUMED
+    return made
+
+
 def masked(x: Any) -> MaskedArray:
     """Anything as a masked array."""
     if isinstance(x, np.ma.MaskedArray):
         return masked_of_numpy(x, asarray)
     x = asarray(x) if is_container(x) else x
     if isinstance(x, (list, tuple)) and leaves(x, (MaskedArray, np.ma.MaskedArray)):
-        x = da.stack([masked(part) for part in x])
+        x = internal.stack([masked(part) for part in x])
     if isinstance(x, MaskedArray):
         return x
+    if may_have_mask(x):
+        return _with_possible_mask(x)
     made = MaskedArray(x)
     made._was_clear = CLEAR
     return made
@@ -395,171 +395,7 @@ def data_of(x: Any) -> Any:
     """An operand without its mask."""
     if x is np.ma.masked:
         return False
-    return masked(x).data if has_mask(x) else x
+    return masked(x).data if may_have_mask(x) else x
 
 
-def as_index(x: Any) -> Any:
-    """Remove the mask of an index. A condition that is missing does not hold."""
-    if not isinstance(x, MaskedArray):
-        return x
-    if policy.ignores_index_masks:
-        return x.data
-    if x.dtype != bool:
-        return without_mask(x, "x[…]")
-    warn_of_masked_condition()
-    return x.filled(False)
-
-
-def _protected(old: MaskedArray, new: MaskedArray) -> MaskedArray:
-    """Undo an assignment where the mask is hard, and the element was or has become missing."""
-    is_kept = old._hardness & (old.mask | new.mask)
-    made = old._view(where_with_masks(is_kept, old.data, new.data), new.mask | is_kept)
-    made._was_clear = new._was_clear
-    return made
-
-
-def moved(name: str, letters: str, args: Any) -> Any:
-    """Apply an operation that only moves elements to the data and to the masks.
-
-    `letters` is its row of SIGNATURES in array/_encodings/moves.py.
-    """
-    pairs = [
-        (x if letter in "xXv" else mapped(as_index, x), letter in "xXv")
-        for x, letter in zip(args, letters, strict=True)
-    ]
-
-    def call(part: Callable[[Any], Any]) -> Any:
-        return getattr(make, name)(*(mapped(part, x) if moves else x for x, moves in pairs))
-
-    if not (found := leaves(pairs, MaskedArray)):
-        return call(data_of)
-
-    def joined(data: Array, mask: Array, hardness: Array | None = None) -> Any:
-        made = found[0].like(data, mask)._hardened(hardness)
-        made._was_clear = clearness(*found)
-        may_reset = letters[0] == "X" and policy.resets_fill_values
-        if may_reset and len({repr(x.fill_value) for x in found}) > 1:
-            made.fill_value = None
-        return made
-
-    parts = [call(data_of), call(lambda x: masked(x).mask)]
-    if name in ASSIGNING:
-        is_soft = getattr(args[0], "_hardness", None) is None
-        return joined(*parts) if is_soft else _protected(args[0], joined(*parts))
-    if any(x._hardness is not None for x in found):
-        parts.append(call(lambda x: masked(x)._hardness_array()))
-    return tuple(map(joined, *parts)) if type(parts[0]) is tuple else joined(*parts)
-
-
-def _assign(function: Any, x: Any, key: Any, value: Any) -> None:
-    if value is np.ma.masked:  # NumPy leaves the elements as they are
-        made: Any = masked(x).copy()
-        (mask := made.mask)[key] = True
-        made.mask, made._was_clear = mask, 0
-        become(x, made)
-    else:
-        stays_plain = not has_mask(x) and has_mask(value) and clearness(value) == CLEAR
-        function(x, key, data_of(value) if stays_plain else value)
-
-
-def _of_elements(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
-    args = [masked(x) if type(x) in (list, tuple) else x for x in args]
-    made = dispatch(
-        name, function, tuple(map(data_of, args)), {key: data_of(x) for key, x in options.items()}
-    )
-    first, *others = (masked(x) for x in (*args, *options.values()) if has_mask(x))
-    mask = first.mask
-    for other in others:
-        mask = mask | other.mask
-    if name in PARTIAL:
-        mask = mask | ~da.isfinite(made)
-    if name in DIVIDING:
-        mask = mask | da.equal(data_of(args[1]), 0)
-    return (
-        tuple(first._view(x, mask) for x in made)
-        if isinstance(made, tuple)
-        else first._view(made, mask)
-    )
-
-
-def _reduced(name: str, function: Any, x: MaskedArray, args: Any, options: dict[str, Any]) -> Any:
-    options = dict(zip(function.__code__.co_varnames[1:], args, strict=False)) | options
-    options["where"] = there = ~x.mask & options.get("where", True)
-    plain = name.removeprefix("nan")
-    if plain in ("min", "max"):
-        lowest = 0 if x.dtype == bool else -np.inf
-        options.setdefault("initial", np.inf if plain == "min" else lowest)
-        there = there if plain == name else there & ~da.isnan(x.data)
-    made = function(x.data, **options)
-    if plain in ("argmin", "argmax", "count_nonzero"):
-        return da.maximum(made, 0)
-    count = da.sum(there, options.get("axis"), keepdims=options.get("keepdims", False))
-    mask = count <= max(options.get("correction") or options.get("ddof", 0), 0)
-    keeps_fill = (
-        name in ("var", "std") and not policy.resets_fill_values
-    )  # as only these do in NumPy
-    return x.like(made, mask) if keeps_fill else MaskedArray(made, mask)
-
-
-def _multiplied(function: Any, args: Any, options: dict[str, Any]) -> MaskedArray:
-    """Sums of the products whose factors are both there; missing where there is none."""
-    x, y = masked(args[0]), masked(args[1])
-    pairs = function(*((~one.mask).astype("float32") for one in (x, y)), *args[2:], **options)
-    return MaskedArray(function(x.filled(0), y.filled(0), *args[2:], **options), pairs == 0)
-
-
-def _chosen(condition: Any, x: Any = None, y: Any = None) -> Any:
-    holds = masked(condition)
-    if x is None or y is None:
-        return da.where(holds.filled(0), data_of(x), data_of(y))
-    masks = (False if type(one) in WEAK else masked(one).mask for one in (x, y))
-    return MaskedArray(
-        where_with_masks(holds.data, data_of(x), data_of(y)),
-        da.where(holds.data, *masks) | holds.mask,
-    )
-
-
-def apply(name: str, function: Any, args: Any, options: dict[str, Any]) -> Any:
-    """Call a public function, which knows no masks, with arguments that have some."""
-    if name == "__setitem__":
-        return _assign(function, *args)
-    if name.startswith(UNMASKING):
-        args, options = mapped(
-            lambda x: without_mask(masked(x), name) if has_mask(x) else x, (args, options)
-        )
-        return function(*args, **options)
-    if name == "isin":  # which ignores masks in NumPy too
-        return function(*map(data_of, args), **options)
-    is_reduction = name in (*_core.REDUCTIONS, "median")
-    if not args or not (is_reduction or name in (*OF_ELEMENTS, *PRODUCTS, "cumsum", "cumprod")):
-        return function(*args, **options)  # its operations come to array/_grid/primitives.py
-    if (out := options.get("out")) is not None:
-        rest = {key: x for key, x in options.items() if key != "out"}
-        where = True if is_reduction else rest.pop("where", True)
-        made = dispatch(name, function, args, rest)
-        is_plain = clearness(args, options) == CLEAR and not leaves(out, MaskedArray)
-        return assigned_to_out(name, data_of(made) if is_plain else made, out, where)
-    if is_reduction:
-        made = _reduced(name, function, masked(args[0]), args[1:], options)
-    elif name == "where":
-        made = _chosen(*args, **options)
-    elif name in OF_ELEMENTS:
-        made = _of_elements(name, function, args, options)
-    elif name in PRODUCTS:
-        made = _multiplied(function, args, options)
-    else:
-        x = masked(args[0])
-        made = function(x.filled(name == "cumprod"), *args[1:], **options)
-        made = MaskedArray(made, x.mask.reshape(made.shape))
-    for part in leaves(made, MaskedArray):
-        part._was_clear = clearness(args, options)
-    return made
-
-
-def operate(name: str, *operands: Any) -> Any:
-    """The operator of the operation `name`, where an operand is masked."""
-    made = getattr(da, name)(*operands)
-    if name not in PRESERVING or made._was_clear == CLEAR:
-        return made
-    before = asarray(data_of(operands[0])).astype(made.dtype)
-    return made._view(where_with_masks(made.mask, before, made.data), made.mask)
+globals()["__getattr__"] = partial(moved.attribute, __name__)

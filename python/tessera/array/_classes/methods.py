@@ -111,9 +111,6 @@ def astype(
         raise TypeError(
             f"astype: cannot cast {self.dtype} to {np.dtype(dtype)} under the rule {casting!r}"
         )
-    if self.dtype.kind == "c" and dtype_of(dtype).kind in "iuf":
-        np.zeros(1, self.dtype).astype(dtype)  # for NumPy's warning
-        return self.real.astype(dtype, order=order)
     kind = dtype_of(dtype)
     if not copy and self.dtype == dtype:
         made = self

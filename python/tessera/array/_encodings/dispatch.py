@@ -15,19 +15,21 @@ from typing import Any
 
 import numpy as np
 
-import tessera.array as da
 from tessera import _core
 from tessera._graph.plan import explained
 from tessera._serialize.registry import registered
-from tessera.array._base.adapt import MASKS, has_mask, need_of
+from tessera._util import moved
+from tessera.array._base.adapt import MASKS, need_of
+from tessera.array._base.catalog import traits_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._base.encoded import cast, storage_of, stored
-from tessera.array._classes.dispatch import where_with_masks
+from tessera.array._base.traits import Masks, Replay
+from tessera.array._classes import internal
 from tessera.array._encodings import moves, strings, times
 from tessera.array._encodings.time_units import cast_time
 from tessera.array._functions.apply import Task
 from tessera.array._functions.marshal import apply
-from tessera.array._functions.origins import arrays_in, changed_arrays, derived_by_shape
+from tessera.array._functions.origins import arrays_in, changed_arrays, derived_by_shape, widened
 from tessera.array._functions.unsized import derived
 from tessera.array._ops.convert import asarray
 
@@ -45,34 +47,6 @@ ROUTINES: dict[str, Callable[..., Any]] = {
 }
 
 
-# Routines that need the real array at once. All others are recorded for a pending array.
-IMMEDIATE = ("explain", "explain_many", "expression_read", "persist", "save_npy", "settle")
-# Routines that are recorded for any array with an origin: no caller derives their arguments from a
-# shape, which may have been declared wrongly.
-REPLAYED = ("concatenate", "stack", "transpose")
-PRODUCTS = ("dot", "matmul", "tensordot")
-# As in Dask, the operations whose names start so accumulate or pad in the dtype that was declared.
-IN_DECLARED_DTYPE = (
-    *("sum", "prod", "mean", "var", "std", "cum", "average", "moment", "trace", "einsum"),
-    *("pad", "moving", "rolling", "groupby", "inner", "vdot", "vecdot", *PRODUCTS),
-)
-
-
-def _is_repeatable(name: str) -> bool:
-    """Whether a routine is replayed if chunks have the declared sizes, but another type."""
-    return name not in (*IMMEDIATE, *REPLAYED)
-
-
-def _where(*operands: Any) -> Any:
-    """Unlike the public `where`, this keeps masks in both modes."""
-    return (da.ma.where if any(map(has_mask, operands)) else where_with_masks)(*operands)
-
-
-def _public(name: str) -> Any:
-    """The function of the package, which takes masked arrays too."""
-    return _where if name == "where" else getattr(da, name)
-
-
 def _routine(name: str, *args: Any) -> Any:
     """Unlike the functions of the extension, this can be hashed by its name."""
     return getattr(_core.routines, name)(*args)
@@ -87,7 +61,7 @@ def _assign_after_reading(x: Any, key: Any, values: Any) -> Any:
     if made._backing is not None or x.dtype.kind == "V":
         return made
     old = _routine("slice", x, key)
-    values = _public("where")((old != old) & False, old, asarray(values, x.dtype))
+    values = internal.where((old != old) & False, old, asarray(values, x.dtype))
     return _routine("assign", x, key, values)
 
 
@@ -95,9 +69,9 @@ def _product(name: str, *args: Any) -> Any:
     """A function may have returned masks that it had not declared. They leave out terms."""
     function = partial(_routine, name)
     if need_of(args) == MASKS:
-        from tessera.array._classes import masked
+        from tessera.array._classes import masked_rules
 
-        return masked.apply(name, function, args, {})
+        return masked_rules.apply(name, function, args, {})
     return function(*args)
 
 
@@ -121,43 +95,33 @@ def _family(args: Any) -> Any:
 def elementwise(name: str, *operands: Any) -> Any:
     """Apply an element-wise operation of the library's table."""
     if _has_origin(operands):
-        return derived(
-            name, partial(_core.map, _core.ELEMENTWISE[name][0]), operands, _public(name)
-        )
+        function = partial(_core.map, _core.ELEMENTWISE[name][0])
+        return derived(name, function, operands, partial(internal.call, name))
     if name == "where":
         return moves.where(*operands)
     return _checked(name, _family(operands).elementwise(name, *operands), operands)
 
 
-def _uses_declared_dtype(name: str) -> bool:
-    return name.removeprefix("nan").startswith(IN_DECLARED_DTYPE)
-
-
-def _widened(x: Any, declared: np.dtype[Any]) -> Any:
-    """Convert an array that has turned out narrower than it was declared."""
-    is_narrower = x.dtype != declared and np.can_cast(x.dtype, declared)
-    return x.astype(declared) if is_narrower else x
-
-
 def _with_widened(function: Callable[..., Any], first: int, dtypes: list[Any], *args: Any) -> Any:
     """Call `function`. The arrays in `args[first:]` get at least their declared `dtypes`."""
     rest = iter(dtypes)
-    return function(*args[:first], *changed_arrays(lambda x: _widened(x, next(rest)), args[first:]))
+    return function(*args[:first], *changed_arrays(lambda x: widened(x, next(rest)), args[first:]))
 
 
 def _keeping_declarations(name: str, function: Callable[..., Any], args: Any) -> Callable[..., Any]:
     """Return `function` for a replay. Indices that were declared as integers do not become masks."""
-    if not _uses_declared_dtype(name) and name not in moves.SIGNATURES:
+    traits = traits_of(name)
+    if not traits.uses_declared_dtype and not traits.parameters:
         return function
-    first = int(name in moves.SIGNATURES)
+    first = 1 if traits.parameters else 0
     dtypes = [x.dtype for x in arrays_in(args[first:])]
     return partial(_with_widened, function, first, dtypes) if dtypes else function
 
 
 def _reduced(name: str, declared: np.dtype[Any], x: Any, **options: Any) -> Any:
     """Replay a reduction. As in Dask, sums of floats have the dtype that was declared."""
-    x = _widened(x, declared) if _uses_declared_dtype(name) else x
-    made = _public(name)(x, **options)
+    x = widened(x, declared) if traits_of(name).uses_declared_dtype else x
+    made = internal.call(name, x, **options)
     is_wider = made.dtype == x.dtype != declared and declared.kind == x.dtype.kind == "f"
     return made.astype(declared) if is_wider and not name.endswith(("min", "max")) else made
 
@@ -180,19 +144,28 @@ def reduction(name: str, args: tuple[Any, ...]) -> Any:
     return _checked(name, made, args)
 
 
+def _derived_routine(name: str, args: Any) -> Any:
+    """Call an operation of the C library, and record it for the correction of its operands."""
+    traits = traits_of(name)
+    function = partial(_product if traits.masks is Masks.MULTIPLIED else _routine, name)
+    if traits.replay is Replay.NEVER:
+        return derived(name, function, args, None)
+    if traits.replay is Replay.ANY_SHAPE:
+        replay = partial(internal.call, name) if traits.moves else function
+        return derived(name, function, args, replay, moves=traits.moves)
+    may_hide_mask = name == "assign" and args[0]._origin is not None and args[0]._is_counted
+    chosen: Callable[..., Any] = _assign_after_reading if may_hide_mask else function
+    if all(x._is_counted for x in arrays_in(args)):
+        chosen = _keeping_declarations(name, chosen, args)
+        return derived_by_shape(name, chosen, args, moves=bool(traits.parameters))
+    is_deferred = any(x._is_pending for x in arrays_in(args))
+    return derived(name, chosen, args, chosen if is_deferred else None)
+
+
 def routine(name: str, *args: Any) -> Any:
     """Call an operation of the C library by its name."""
     if _has_origin(args):
-        may_hide_mask = name == "assign" and args[0]._origin is not None and args[0]._is_counted
-        usual = partial(_product if name in PRODUCTS else _routine, name)
-        function = _assign_after_reading if may_hide_mask else usual
-        if _is_repeatable(name) and all(x._is_counted for x in arrays_in(args)):
-            function = _keeping_declarations(name, function, args)
-            return derived_by_shape(name, function, args, moves=name in moves.SIGNATURES)
-        if name in REPLAYED:
-            return derived(name, function, args, _public(name), moves=True)
-        is_deferred = name not in IMMEDIATE and any(x._is_pending for x in arrays_in(args))
-        return derived(name, function, args, function if is_deferred else None, moves=False)
+        return _derived_routine(name, args)
     rule = ROUTINES.get(name) or _family(args).ROUTINES.get(name)
     return _checked(name, NotImplemented if rule is None else rule(*args), args)
 
@@ -230,3 +203,6 @@ def converted(x: Any, dtype: np.dtype[Any]) -> Any:
     # Formatting and parsing are left to NumPy.
     kernel = partial(_run_astype, np.lib.format.dtype_to_descr(dtype))
     return apply(kernel, [asarray(x)], [(dtype, x.chunks)])[0]
+
+
+globals()["__getattr__"] = partial(moved.attribute, __name__)

@@ -9,47 +9,12 @@ from typing import Any
 
 from tessera import _core
 from tessera.array._base.calls import make
+from tessera.array._base.catalog import CATALOG, traits_of
 from tessera.array._base.encoded import encoded, storage_of, stored
 from tessera.array._encodings.times import common_dtype
 from tessera.array._ops.convert import asarray
 from tessera.array._ops.manipulation.shape import axis_of, broadcast_to
 
-# The parameters of each operation that moves elements, by a letter each:
-#   x  the array          X  several, cast to a common dtype     v  values, cast to the dtype of x
-#   a  an axis of x       o  an order of its axes                i  indices with its number of axes
-#   s  a shape            n  a count for each axis               c  chunks
-#   k  a key, which may have an ellipsis
-#   -  anything that does not depend on a hidden axis
-SIGNATURES = {
-    "array_split": "xa--",
-    "assign": "x-v",
-    "block": "Xn",
-    "broadcast_to": "xs",
-    "compress": "x-a",
-    "concatenate": "Xa",
-    "delete": "x-a",
-    "diagonal": "x-aa",
-    "getitem": "xk---",
-    "insert": "x-va",
-    "put": "x-va",
-    "put_along_axis": "xiva",
-    "rechunk": "xc",
-    "repeat": "x-a",
-    "repeat_each": "x-a",
-    "reshape": "xs",
-    "reshape_chunks": "xsc",
-    "roll": "x-a",
-    "setitem": "xk---v",
-    "slice": "x-",
-    "sliding_window_view": "x-a",
-    "split": "xa--",
-    "stack": "X-",
-    "take": "x-a",
-    "take_along_axis": "xia",
-    "tile": "xn",
-    "transpose": "xo",
-}
-APPENDING_AN_AXIS = ("diagonal", "sliding_window_view")
 PAD_CONSTANT, PAD_COPIES = 0, range(2, 6)  # modes of tessera/pad.h
 
 
@@ -70,7 +35,8 @@ def _argument(name: str, letter: str, value: Any, dtype: Any, ndim: int) -> Any:
 
 
 def _moved(name: str, *args: Any) -> Any:
-    letters = SIGNATURES[name]
+    traits = traits_of(name)
+    letters = traits.parameters
     arrays = args[0] if letters[0] == "X" else args[:1]
     dtype = common_dtype(*arrays) if letters[0] == "X" else args[0].dtype
     pairs = list(zip(letters, args, strict=True))
@@ -82,7 +48,7 @@ def _moved(name: str, *args: Any) -> Any:
     )
     if isinstance(made, tuple):
         return tuple(encoded(part, dtype) for part in made)
-    return encoded(made.mT if name in APPENDING_AN_AXIS and storage_of(dtype)[1] else made, dtype)
+    return encoded(made.mT if traits.appends_axis and storage_of(dtype)[1] else made, dtype)
 
 
 def _pad_values(x: Any, axis: int, before: int, after: int, mode: int, *ends: Any) -> Any:
@@ -127,7 +93,7 @@ def _atleast_3d(x: Any) -> Any:
 
 
 ROUTINES: dict[str, Callable[..., Any]] = {
-    **{name: partial(_moved, name) for name in SIGNATURES},
+    **{name: partial(_moved, name) for name, traits in CATALOG.items() if traits.parameters},
     "atleast_3d": _atleast_3d,
     "pad": _pad,
     "pad_values": _pad_values,

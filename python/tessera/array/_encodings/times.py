@@ -280,6 +280,7 @@ ROUTINES: dict[str, Rule] = {
         [_keys(x) if x.dtype.kind in "mM" else x for x in keys], axis
     ),
     "diff": _diff,
+    "outer": lambda a, b: a.reshape(-1, 1) * b.reshape(1, -1),
     "cumsum": _cumsum,
     "fill_forward": _fill_forward,
     "divmod": lambda a, b: (a // b, a % b),

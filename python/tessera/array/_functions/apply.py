@@ -51,6 +51,13 @@ def _declared(results: Sequence[Result]) -> tuple[Any, ...]:
     )
 
 
+def _of_stored_form(x: Array, dtype: np.dtype[Any]) -> Array:
+    """The engine stores complex numbers as pairs along a last axis, and float16 as integers."""
+    if x.dtype == dtype:
+        return x
+    return x.view(dtype)[..., 0] if dtype.kind == "c" else x.view(dtype)
+
+
 def apply(
     kernel: Kernel,
     inputs: Sequence[Array],
@@ -73,7 +80,7 @@ def apply(
     if (handle := _applied.get(key)) is not None and (
         found := _core.find_result(current(), handle)
     ):
-        return found
+        return [_of_stored_form(found[0], np.dtype(results[0][0]))]
     handle = FunctionHandle(kernel, math.prod(map(len, results[0][1])), is_source=not inputs)
     handle.results = [(np.dtype(dtype), tuple(map(tuple, chunks))) for dtype, chunks in results]
     handle.annotate(retries)

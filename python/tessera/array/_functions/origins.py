@@ -14,6 +14,8 @@ from collections.abc import Callable, Sequence
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
+
 from tessera import _core
 from tessera._graph.annotations import annotated_retries
 from tessera._graph.collections import (
@@ -291,6 +293,12 @@ def redeclared(x: Any, dtype: Any) -> Any:
     return with_chunks_of(x, made)
 
 
+def widened(x: Any, declared: Any) -> Any:
+    """Convert an array that has turned out narrower than it was declared."""
+    is_narrower = x.dtype != declared and np.can_cast(x.dtype, declared)
+    return x.astype(declared) if is_narrower else x
+
+
 def _for_same_shapes(name: str, function: Callable[..., Any], shapes: Any, *args: Any) -> Any:
     for x, shape in zip(arrays_in(args), shapes, strict=True):
         if x.shape != shape:
@@ -301,11 +309,16 @@ def _for_same_shapes(name: str, function: Callable[..., Any], shapes: Any, *args
     return function(*args)
 
 
+def for_same_shapes(name: str, function: Callable[..., Any], args: Any) -> Callable[..., Any]:
+    """Return a replay of `function` that refuses arrays with other shapes than those in `args`."""
+    return partial(_for_same_shapes, name, function, [x.shape for x in arrays_in(args)])
+
+
 def derived_by_shape(
     name: str, function: Callable[..., Any], args: Any, *, moves: bool = False
 ) -> Any:
     """Return `function(*args)` for counted arrays, whose other arguments suit only their shapes."""
-    replay = partial(_for_same_shapes, name, function, [x.shape for x in arrays_in(args)])
+    replay = for_same_shapes(name, function, args)
     return replayable(function(*bare(args)), replay, args, moves=moves)
 
 

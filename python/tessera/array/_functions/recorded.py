@@ -31,6 +31,8 @@ from tessera._runtime.dry_run import ComputeNeeded, dry_run, is_dry_run
 from tessera._serialize.tokens import given_name, key_of, with_name
 from tessera._util import scoped
 from tessera._util.nested import SCALARS, leaves, mapped
+from tessera.array._base.catalog import traits_of
+from tessera.array._base.traits import Kind
 from tessera.array._functions.forms import Known, form_of, recall, remember
 from tessera.array._functions.layouts import (
     Layout,
@@ -42,33 +44,6 @@ from tessera.array._functions.layouts import (
     with_layout,
 )
 from tessera.array._functions.stand_ins import inferred
-
-# The number of chunks that these return does not depend on the sizes of the chunks.
-KEEP_CHUNKS = {
-    *_core.ELEMENTWISE,
-    *_core.REDUCTIONS,
-    "apply_along_axis",
-    "around",
-    "astype",
-    "blockwise",
-    "clip",
-    "map_blocks",
-    "round",
-    "concatenate",
-    "hstack",
-    "stack",
-    "vstack",
-    "cumprod",
-    "cumsum",
-    "expand_dims",
-    "moveaxis",
-    "swapaxes",
-    "transpose",
-    "empty_like",
-    "full_like",
-    "ones_like",
-    "zeros_like",
-}
 
 
 class _Thread(threading.local):
@@ -243,7 +218,7 @@ def postponed(function: Callable[..., Any], args: Any, layout: Layout) -> Any:
 
 def _keeps_chunks(name: str, args: Any) -> bool:
     if name not in ("__getitem__", "slice"):
-        return name in KEEP_CHUNKS
+        return traits_of(name).keeps_chunk_count
     x, key = args[0], args[1] if isinstance(args[1], tuple) else args[1:]
     return _takes_unknown_axes_whole(x, [part for part in key if part is not None])
 
@@ -312,7 +287,7 @@ def _with_sizes_computed(call: Callable[[], Any]) -> Any:
 def may_record(name: str, args: Any, options: dict[str, Any]) -> bool:
     """Whether a public call may be tried in a dry run, and be made again later."""
     is_repeatable = not any(isinstance(arg, Iterator) for arg in (*args, *options.values()))
-    writes = name.removeprefix("Array.").startswith("to_")  # which needs the real arrays, once
+    writes = traits_of(name).kind is Kind.WRITE  # which needs the real arrays, once
     return is_repeatable and not (writes or _thread.is_replaying or is_dry_run())
 
 

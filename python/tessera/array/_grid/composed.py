@@ -10,11 +10,11 @@ from typing import Any
 
 import numpy as np
 
-import tessera.array as da
 from tessera import _core
 from tessera._graph.collections import Masked
 from tessera.array._base.calls import make
 from tessera.array._base.chunk_types import nested
+from tessera.array._classes import internal
 from tessera.array._encodings import moves
 from tessera.array._grid.grid import spans_of
 from tessera.array._grid.indexing import along
@@ -72,13 +72,15 @@ def _pad(x: Any, axis: int, before: int, after: int, mode: int) -> Any:
 
 
 def _triangle(is_lower: bool, x: Any, k: int) -> Any:
-    below = da.tri(x.shape[-2], x.shape[-1], k - (not is_lower), bool, x.chunks[-2:])
-    return da.where(below if is_lower else ~below, x, np.zeros((), x.dtype))
+    below = internal.tri(x.shape[-2], x.shape[-1], k - (not is_lower), bool, x.chunks[-2:])
+    return internal.where(below if is_lower else ~below, x, np.zeros((), x.dtype))
 
 
 def _select(conditions: Sequence[Any], choices: Sequence[Any], otherwise: Any) -> Any:
     pairs = zip(conditions[::-1], choices[::-1], strict=True)
-    return functools.reduce(lambda rest, pair: da.where(pair[0], pair[1], rest), pairs, otherwise)
+    return functools.reduce(
+        lambda rest, pair: internal.where(pair[0], pair[1], rest), pairs, otherwise
+    )
 
 
 def _diff(x: Any, times: int, axis: int) -> Any:
@@ -118,7 +120,7 @@ def _dense_truths(chunk: Any) -> Any:
 def _of_truths(name: str, x: Any, *args: Any) -> Any:
     """The positions of true elements are numbers, so the engine finds them."""
     if isinstance(x, Masked):
-        truths = da.ma.filled(da.astype(x, bool), False)
+        truths = x.astype(bool).filled(False)
     else:
         sized = x._as_tasks().grid.sized(name).as_array()
         truths = sized.map_blocks(_dense_truths, meta=np.empty(0, bool))
@@ -136,7 +138,7 @@ ROUTINES: dict[str, Callable[..., Any]] = {
     "compress": lambda x, mask, axis: x[along(axis, mask)],
     "delete": partial(_by_positions, np.delete),
     "diff": _diff,
-    "inner": lambda x, y: da.tensordot(x, y, (-1, -1)) if x.ndim and y.ndim else x * y,
+    "inner": lambda x, y: internal.tensordot(x, y, (-1, -1)) if x.ndim and y.ndim else x * y,
     "outer": lambda x, y: x.reshape(-1, 1) * y.reshape(1, -1),
     "pad": _pad,
     "roll": _roll,
@@ -146,6 +148,6 @@ ROUTINES: dict[str, Callable[..., Any]] = {
     "trace": lambda x, *where: x.diagonal(*where).sum(-1),
     "tril": partial(_triangle, True),
     "triu": partial(_triangle, False),
-    "vdot": lambda x, y: da.dot(x.ravel().conj(), y.ravel()),
+    "vdot": lambda x, y: internal.dot(x.ravel().conj(), y.ravel()),
     "vector_norm": _vector_norm,
 }

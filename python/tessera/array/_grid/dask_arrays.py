@@ -22,10 +22,10 @@ from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.identity import expression_key
 from tessera._util.nested import mapped
 from tessera._util.warnings import warn
+from tessera.array._base.catalog import traits_of
+from tessera.array._base.traits import Grids
 from tessera.array._grid.from_graph import array_from_graph
 
-# These functions of Dask keep the type of foreign chunks. Others mostly fail, some only in a task.
-FOR_FOREIGN_CHUNKS = ("corrcoef", "cov", "diag", "gradient", "linalg.norm")
 # These methods of Dask's arrays call only methods that ours have too, so they need no conversion.
 BORROWED_METHODS = ("to_backend", "to_tiledb")
 
@@ -85,7 +85,7 @@ def call_with_dask_arrays(function: Callable[..., Any], /, *args: Any, **options
 
 def function_for_foreign_chunks(name: str) -> Callable[..., Any] | None:
     """Return Dask's function `name`, adapted to our arrays, or None if it cannot be used."""
-    if name not in FOR_FOREIGN_CHUNKS or not has_dask():
+    if traits_of(name).grids is not Grids.DELEGATED or not has_dask():
         return None
     function = operator.attrgetter(name)(importlib.import_module("dask.array"))
     return partial(call_with_dask_arrays, function)

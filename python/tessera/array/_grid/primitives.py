@@ -14,16 +14,15 @@ from typing import Any
 
 import numpy as np
 
-import tessera.array as da
 from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._util.nested import leaves, mapped
 from tessera.array._base.adapt import refusal
 from tessera.array._base.calls import make
+from tessera.array._base.catalog import CATALOG, traits_of
 from tessera.array._base.chunk_types import concatenated, is_foreign, is_scipy
 from tessera.array._base.mask_flags import CLEAR, clearness
-from tessera.array._classes import masked
-from tessera.array._encodings.moves import SIGNATURES
+from tessera.array._classes import internal, masked, masked_rules
 from tessera.array._grid import blockwise, composed, indexing, moves, products, reductions, ufuncs
 from tessera.array._grid.arrays import _viewed as _viewed  # in old pickles
 from tessera.array._grid.arrays import array_of, constant_of, layout
@@ -50,15 +49,20 @@ def _operand(x: Any) -> Any:
     return grid_of(x) if has_axes else x
 
 
+def apply_to_chunks(function: Callable[..., Any], *args: Any) -> Any:
+    """Apply an element-wise function to the chunks of arguments that broadcast, in Python tasks."""
+    operands = list(map(_operand, args))
+    if not any(isinstance(x, Grid) for x in operands):
+        operands[0] = grid_of(args[0])
+    made = blockwise.elementwise(function, *operands)
+    return tuple(map(array_of, made)) if type(made) is tuple else array_of(made)
+
+
 def elementwise(name: str, *args: Any, **options: Any) -> Any:
     """Apply an element-wise function, which has the name and the arguments of NumPy's."""
     if not options and name in _core.ELEMENTWISE and masked.has_only_masks(args):
-        return getattr(da, name)(*args)
-    operands = list(map(_operand, (*args, *options.values())))
-    if not any(isinstance(x, Grid) for x in operands):
-        operands[0] = grid_of(args[0])
-    made = blockwise.elementwise(partial(ufuncs.call, name, tuple(options)), *operands)
-    return tuple(map(array_of, made)) if type(made) is tuple else array_of(made)
+        return internal.call(name, *args)
+    return apply_to_chunks(partial(ufuncs.call, name, tuple(options)), *args, *options.values())
 
 
 def reduction(name: str, args: tuple[Any, ...]) -> Any:
@@ -67,12 +71,12 @@ def reduction(name: str, args: tuple[Any, ...]) -> Any:
     if has_grid(x):
         return array_of(reductions.reduced(name, grid_of(x), axes, keepdims, *rest))
     ddof = {"ddof": rest[0]} if _core.REDUCTIONS[name][1] and rest else {}
-    return getattr(da, name)(x, axis=axes, keepdims=keepdims, **ddof)
+    return internal.call(name, x, axis=axes, keepdims=keepdims, **ddof)
 
 
 def _gathered(name: str, *args: Any) -> Grid:
     """Apply any operation that only moves elements."""
-    moving = [at for at, letter in enumerate(SIGNATURES[name]) if letter in "xv"]
+    moving = [at for at, letter in enumerate(traits_of(name).parameters) if letter in "xv"]
     others = [None if at in moving else mapped(_dense_index, x) for at, x in enumerate(args)]
 
     def move(*positions: Any) -> Any:
@@ -86,7 +90,7 @@ def _gathered(name: str, *args: Any) -> Grid:
 
 def _dense_index(x: Any) -> Any:
     if not has_grid(x):
-        return masked.as_index(x)
+        return masked_rules.as_index(x)
     if has_grid(made := array_of(blockwise.elementwise(reductions.densified, grid_of(x).counted))):
         raise IndexError(f"indices must be plain integers or booleans, not {x!r}")
     return made
@@ -195,7 +199,7 @@ ON_GRIDS: dict[str, Callable[..., Any]] = {
     "unique": _unique,
 }
 ROUTINES: dict[str, Callable[..., Any]] = {
-    **{name: partial(_gathered, name) for name in SIGNATURES},
+    **{name: partial(_gathered, name) for name, traits in CATALOG.items() if traits.parameters},
     **{name: partial(elementwise, name) for name in (*UFUNCS, "around", "isclose")},
     **{name: partial(_on_grids, rule) for name, rule in ON_GRIDS.items()},
     **composed.ROUTINES,
@@ -210,8 +214,8 @@ ROUTINES: dict[str, Callable[..., Any]] = {
 def routine(name: str, *args: Any) -> Any:
     """Call an operation of the C library by its name."""
     has_only_masks = masked.has_only_masks(args)
-    if has_only_masks and name in SIGNATURES:
-        return masked.moved(name, SIGNATURES[name], args)
+    if has_only_masks and traits_of(name).parameters:
+        return masked_rules.moved(name, args)
     # Masks that hide nothing are not worth leaving the engine for.
     is_fast = has_only_masks and clearness(args) == CLEAR and name not in composed.ROUTINES
     made = ROUTINES[name](*args) if name in ROUTINES and not is_fast else NotImplemented

@@ -21,9 +21,12 @@ from tessera._util import policy
 from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import ChunkTypeError, MaskError
+from tessera.array._base.catalog import traits_of
 from tessera.array._base.chunk_types import foreign_meta, is_foreign, is_wrapper
-from tessera.array._base.delegation import delegate, function_of_dask, is_delegated
-from tessera.array._classes import masked
+from tessera.array._base.delegation import REFUSALS, delegate, function_of_dask, is_delegated
+from tessera.array._base.mask_flags import PRESUMED, clearness
+from tessera.array._base.traits import Grids
+from tessera.array._classes import masked, masked_rules
 from tessera.array._grid.arrays import converted
 from tessera.array._grid.dask_arrays import function_for_foreign_chunks
 from tessera.array._grid.primitives import elementwise
@@ -33,25 +36,6 @@ from tessera.array._ops.elementwise.table import FUNCTIONS
 
 Function = Callable[..., Any]
 
-# These have the arguments of NumPy's functions, and treat each element on its own.
-LIKE_NUMPY = (
-    "isclose",
-    "isnull",
-    "nan_to_num",
-    "ma.filled",
-    "ma.fix_invalid",
-    "ma.getdata",
-    "ma.getmaskarray",
-    "ma.masked_array",
-    "ma.masked_equal",
-    "ma.masked_inside",
-    "ma.masked_invalid",
-    "ma.masked_outside",
-    "ma.masked_values",
-    "ma.masked_where",
-    "ma.where",
-)
-CONVERTING = ("array", "asarray", "astype")
 ARITIES = {name: getattr(function, "nin") for name, function in FUNCTIONS.items()}  # noqa: B009
 
 
@@ -91,9 +75,10 @@ RULES: dict[str, Function] = {
 
 def _called(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     if masked.has_only_masks((args, *options.values())):
-        return masked.apply(name, function, args, options)
+        return masked_rules.apply(name, function, args, options)
+    grids = traits_of(name).grids
     if hasattr(np, name) and any(map(is_wrapper, leaves(args, object))):
-        if name not in CONVERTING:
+        if grids is not Grids.CONVERTED:
             return getattr(np, name)(*args, **options)  # which the wrapper implements
         made = args[0] if is_wrapper(args[0]) else np.stack(args[0])
         dtype = args[1] if args[1:] else options.get("dtype")
@@ -101,7 +86,7 @@ def _called(name: str, function: Function, args: Any, options: dict[str, Any]) -
     if name == "ma.masked_array" and len(args) == 3:  # NumPy has the dtype in third place
         args, options = args[:2], options | {"fill_value": args[2]}
     is_in_place = name == "nan_to_num" and not options.get("copy", args[1:2] != (False,))
-    if (name in LIKE_NUMPY and args and not is_in_place) or (
+    if (grids is Grids.CHUNKWISE and args and not is_in_place) or (
         len(args) == ARITIES.get(name) and not options
     ):
         return elementwise(name, *args, **options)
@@ -129,11 +114,29 @@ def _of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
     return function_for_foreign_chunks(name) if has_foreign_chunks else None
 
 
-def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
-    """Call the public function `name`, whose implementation for expressions is `function`.
+def _for_presumed_masks(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
+    """Return Dask's result for masks that may hide nothing, or NotImplemented if we keep the call.
 
-    Only the call shows whether it has a rule: `pad` has one for some modes, for example.
+    An operation without a rule would presume that such a mask is clear. Only the compute would find
+    that it is not, and by then it is too late for Dask's function.
     """
+    given = (args, *options.values())
+    if not masked.has_only_masks(given) or clearness(*given) != PRESUMED:
+        return NotImplemented
+    if masked_rules.has_rule(name, function, args, options):
+        return NotImplemented
+    if _core.is_called_back() or (theirs := _of_dask(name, args, options)) is None:
+        return NotImplemented
+    try:
+        return delegate(name, theirs, args, options)
+    except REFUSALS:  # we take more chunkings than Dask
+        return NotImplemented
+
+
+def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
+    """Call the public function `name`, whose implementation for expressions is `function`."""
+    if (made := _for_presumed_masks(name, function, args, options)) is not NotImplemented:
+        return made
     if name.startswith("ma."):  # masked arrays are always in this machine's byte order
         args = mapped(in_native_order, args)
     try:

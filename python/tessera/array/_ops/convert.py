@@ -72,6 +72,12 @@ def is_container(x: Any) -> bool:
     return not isinstance(x, _core.Array) and hasattr(x, "to_dask_array")
 
 
+def accumulating_dtype(x: Array, dtype: DTypeLike | None) -> DTypeLike | None:
+    """Return the `dtype=` of a reduction or a scan. NumPy keeps times, whatever number it names."""
+    is_ignored = dtype is not None and x.dtype.kind in "mM" and np.dtype(dtype).kind in "biufc"
+    return None if is_ignored else dtype
+
+
 def without_mask(x: Any, name: str) -> Any:
     """Return `x` for the operation `name`, which knows no masks, or raise if it may have one."""
     if not isinstance(x, Masked):

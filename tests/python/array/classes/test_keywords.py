@@ -142,7 +142,7 @@ def test_an_order_that_cannot_be_known_is_reported():
         da.from_array(DATA).T.ravel("K")
     for call in (lambda: da.ones(2, order="X"), lambda: da.unravel_index([1], (2, 2), order="K")):
         with pytest.raises(ValueError, match="order"):
-            call()
+            tessera.compute(call())
 
 
 @pytest.mark.parametrize(

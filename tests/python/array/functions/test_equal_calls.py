@@ -31,6 +31,11 @@ def scaled(block, factor=2):
     return block * factor
 
 
+def reversed_block(block):
+    CALLS.append(block)
+    return block[::-1]
+
+
 def noisy(block, rng):
     return block + rng.random(block.shape)
 
@@ -136,3 +141,16 @@ def test_the_arguments_of_a_freed_call_are_freed():
     gc.collect()
     da.ones(1).compute()
     assert alive() is None
+
+
+@pytest.mark.parametrize("dtype", ["c8", "c16", "f2", "M8[s]", "U3", "?"])
+def test_the_second_of_two_equal_calls_has_the_dtype_of_the_first(dtype):
+    data = np.arange(6).astype(dtype)
+    x = da.from_array(data, 2)
+
+    made = [da.map_blocks(reversed_block, x, meta=data[:0]) for _ in range(2)]
+    CALLS.clear()
+
+    for found in tessera.compute(*made):
+        same(found, data[[1, 0, 3, 2, 5, 4]], strict=True)
+    assert len(CALLS) == 3

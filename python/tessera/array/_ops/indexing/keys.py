@@ -155,7 +155,7 @@ def _values(x: Array, value: Any) -> Any:
     """Convert what is assigned to `x`. A number becomes a constant, which no task has to read."""
     if type(value) in (bool, int, float) and x.dtype.type in SCALARS and _core.is_plain(x):
         return _core.full(x.session, (), (), x.dtype_name, np.array(value, x.dtype).item())
-    return value if isinstance(value, _core.Array) else asarray(value, x.dtype)
+    return asarray(value, x.dtype)
 
 
 def _write(x: Array, key: Any, order: int, value: Any) -> None:

@@ -15,7 +15,7 @@ from tessera.array._base.calls import make
 from tessera.array._base.chunks import Axes, axes_of
 from tessera.array._base.dtypes import kind_of
 from tessera.array._base.encoded import cast
-from tessera.array._ops.convert import asarray, optional
+from tessera.array._ops.convert import accumulating_dtype, asarray, optional
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, required
 from tessera.array._ops.manipulation.axes import moveaxis
 
@@ -125,11 +125,15 @@ def _reduce(
     initial: Any = None,
 ) -> Array:
     x = asarray(a)
+    dtype = accumulating_dtype(x, dtype)
     if dtype is not None:
         if name in NONE and np.dtype(dtype).kind in "iu" and kind_of(x.dtype) in "fc":
             isnan = _core.map(_core.ELEMENTWISE["isnan"][0], x)  # integers have no NaN to skip
             x = _core.map(_core.ELEMENTWISE["where"][0], isnan, NONE[name], x)
         x = cast(x, dtype)
+    if name in ("nanvar", "nanstd") and x.dtype.kind in "biu":  # which differ for a large ddof
+        name = name.removeprefix("nan")
+        number = _core.REDUCTIONS[name][0]
     axes = axes_of(axis, x.ndim, name)
     if where is True and name in ("nanvar", "nanstd") and _is_long(x, axes):
         made = _variance_in_one_pass(x, name, axes, keepdims, ddof)

@@ -6,7 +6,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from tessera.array._base.calls import make
-from tessera.array._ops.convert import asarray
+from tessera.array._ops.convert import accumulating_dtype, asarray
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, where
 from tessera.array._ops.indexing.take import along
 from tessera.array._ops.manipulation.join import concatenate
@@ -26,6 +26,7 @@ def _scan(
     if method not in ("sequential", "blelloch"):  # which say how Dask makes its graph
         raise ValueError(f"{name}: method must be 'sequential' or 'blelloch', not {method!r}")
     line, axis = along(x, axis if asarray(x).ndim > 0 else None, name)
+    dtype = accumulating_dtype(line, dtype)
     if dtype is None and line.dtype.kind in "fc" and line._backing is None:
         return assigned_to_out(name, getattr(make, name)(line, axis), out)
     # The library knows no masks or objects, and a cast could hide NaN from it.

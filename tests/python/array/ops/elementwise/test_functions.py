@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 from grids import DTYPES, GRIDS, check, values, wide
+from tessera._util import policy
 from tessera.array._ops.elementwise import composed
 
 SPECIAL = [0.0, -0.0, np.inf, -np.inf, np.nan, 1.5, -2.5, 5e-324, -1e300, 8.0, -8.0, 0.1]
@@ -22,7 +23,8 @@ def compare(name, dtype, operands):
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         want = function(*operands)
-        if np.asarray(want).dtype.kind == "f" and np.dtype(dtype).kind != "f":
+        is_exact = name == "spacing" and policy.falls_back_to_dask
+        if np.asarray(want).dtype.kind == "f" and np.dtype(dtype).kind != "f" and not is_exact:
             want = function(*map(wide, operands))
     got = getattr(da, name)(*(da.from_array(x, chunks=3) for x in operands))
     if not isinstance(want, tuple):

@@ -11,6 +11,7 @@ import pytest
 import tessera.array as da
 from grids import DTYPES, GRIDS, check, values, wide
 from tessera import _core
+from tessera._util import policy
 from tessera.array._ops.elementwise.table import ALIASES
 
 
@@ -45,7 +46,12 @@ def test_operation_is_numpys(name):
         want = expected(name, operands)
         arrays = [da.from_array(x, chunks=chunks) for x in operands]
         if (name, dtype) == ("round", "bool"):
-            want = operands[0]  # which NumPy makes numbers of
+            if policy.falls_back_to_dask:  # Dask declares bool, but computes NumPy's float16
+                np.testing.assert_array_equal(da.round(*arrays).compute(), np.round(*operands))
+                continue
+            want = operands[0]
+        if name == "nextafter" and policy.falls_back_to_dask:  # its step depends on the dtype
+            want = np.nextafter(*operands)
         if name in ("gcd", "lcm") and dtype == "bool":
             want = expected(name, [x.astype("int8") for x in operands])
         if want is None:

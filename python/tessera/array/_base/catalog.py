@@ -1,0 +1,359 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The record of each operation. `traits.py` explains the fields.
+
+A name is that of a public function, of an operation of the C library, or of both. A method has the
+record of the function of its name. The records below are ordered by kind, and each family starts
+with the traits that its members share.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import numpy as np
+
+from tessera import _core
+from tessera.array._base.traits import Grids, Kind, Loss, Masks, Replay, Traits
+
+CATALOG: dict[str, Traits] = {}
+UNKNOWN = Traits()
+SMALL_INTEGERS = "?bBhH"  # the type codes that NumPy converts to float16 or float32
+
+
+def traits_of(name: str) -> Traits:
+    """Return the record of an operation, or the default record if it has none."""
+    return CATALOG.get(name) or CATALOG.get(name.removeprefix("Array."), UNKNOWN)
+
+
+def _add(names: str, family: Traits, **changes: Any) -> None:
+    for name in names.split():
+        assert name not in CATALOG, f"{name} has two records"
+        ufunc = vars(np).get(name)
+        is_ufunc = isinstance(ufunc, np.ufunc) and ufunc.nout == 1 and ufunc.signature is None
+        CATALOG[name] = family._replace(**{"takes_frames": is_ufunc} | changes)
+
+
+def _add_others(names: Any, family: Traits) -> None:
+    """Add the rows of a table of the C library that have no record yet."""
+    _add(" ".join(name for name in names if name not in CATALOG), family)
+
+
+def _for_dtypes(codes: str) -> Callable[[Any], bool]:
+    """Return a test of whether the first argument of a call has one of these type codes."""
+    return lambda call: isinstance(call[0], _core.Array) and call[0].dtype.char in codes
+
+
+def _computes_in_integers(call: Any) -> bool:
+    return call["dtype"] is not None and np.dtype(call["dtype"]).kind in "biu"
+
+
+# Element-wise functions
+
+ROW = Traits(
+    Kind.ELEMENTWISE,
+    "general.elementwise",
+    keeps_chunk_count=True,
+    masks=Masks.UNITED,
+    replay=Replay.STEPS,
+)
+_add("where", ROW, masks=Masks.CHOSEN, loses_masks=Loss.ALWAYS)
+_add("clip i0 imag real", ROW, takes_frames=True)
+_add("sinc", ROW, takes_frames=True, loses_masks=Loss.ALWAYS)
+_add("angle", ROW, takes_frames=True, dask_names=("x",))
+_add("nextafter", ROW, leaves_to_dask=_for_dtypes(SMALL_INTEGERS))
+_add("round", ROW, leaves_to_dask=_for_dtypes("?"))
+_add_others(_core.ELEMENTWISE, ROW)
+_add("astype", ROW, masks=Masks.PASSED, grids=Grids.CONVERTED)
+
+COMPOSED = Traits(Kind.ELEMENTWISE, "general.elementwise", masks=Masks.UNITED)
+_add("bitwise_count deg2rad fabs float_power isnat isneginf isposinf ldexp", COMPOSED)
+_add("rad2deg rint", COMPOSED)
+_add("spacing", COMPOSED, leaves_to_dask=_for_dtypes(SMALL_INTEGERS))
+_add("Array.conjugate ufunc", COMPOSED, replay=Replay.STEPS)
+_add("around", COMPOSED, keeps_chunk_count=True, dask_names=("x",), leaves_to_dask=_for_dtypes("?"))
+_add("frexp modf", COMPOSED, dask_names=("x",))
+_add("divmod", COMPOSED, dask_names=("x", "y"))
+_add("isreal", COMPOSED, takes_frames=True)
+_add("iscomplex", COMPOSED, takes_frames=True, loses_masks=Loss.ALWAYS)
+_add("isclose", COMPOSED, grids=Grids.CHUNKWISE, dask_names=("arr1", "arr2"))
+_add("nan_to_num", COMPOSED, grids=Grids.CHUNKWISE, takes_frames=True)
+_add("allclose", COMPOSED, masks=Masks.PASSED, dask_names=("arr1", "arr2"))
+_add("isnull", COMPOSED, masks=Masks.PASSED, loses_masks=Loss.ALWAYS, grids=Grids.CHUNKWISE)
+_add("notnull select", COMPOSED, masks=Masks.PASSED, loses_masks=Loss.ALWAYS)
+_add(
+    "tril triu",
+    COMPOSED,
+    chunks="general.resized",
+    masks=Masks.PASSED,
+    loses_masks=Loss.ALWAYS,
+    dask_names=("m",),
+)
+_add("choose", COMPOSED, masks=Masks.NONE)
+_add("isin", COMPOSED, chunks="general.resized", masks=Masks.IGNORED)
+_add("digitize interp", COMPOSED, chunks="general.resized", masks=Masks.NONE)
+_add("searchsorted", COMPOSED, chunks="general.searched", masks=Masks.NONE)
+
+# Reductions
+
+REDUCTION = Traits(
+    Kind.REDUCTION,
+    "general.folded",
+    keeps_chunk_count=True,
+    masks=Masks.REDUCED,
+    replay=Replay.STEPS,
+)
+_add("sum prod mean nansum nanprod nanmean", REDUCTION, uses_declared_dtype=True)
+_add(
+    "var std nanvar nanstd",
+    REDUCTION,
+    uses_declared_dtype=True,
+    leaves_to_dask=_computes_in_integers,
+)
+_add_others(_core.REDUCTIONS, REDUCTION)
+_add("reduce_where", REDUCTION, chunks=None, keeps_chunk_count=False, replay=Replay.ANY_SHAPE)
+
+STATISTIC = Traits(Kind.REDUCTION, "general.inherited")
+_add("median", STATISTIC, chunks="general.ranked", masks=Masks.REDUCED)
+_add("nanmedian percentile", STATISTIC, chunks="general.ranked")
+_add(
+    "nanpercentile nanquantile quantile",
+    STATISTIC,
+    chunks="general.ranked",
+    leaves_to_dask=_for_dtypes("?"),
+)
+_add(
+    "average",
+    STATISTIC,
+    chunks="general.reduced",
+    uses_declared_dtype=True,
+    masks=Masks.PASSED,
+    masks_if=lambda call: call["weights"] is None,
+)
+_add("moment", STATISTIC, chunks="general.reduced", uses_declared_dtype=True)
+_add("trace", STATISTIC, uses_declared_dtype=True, masks=Masks.PASSED)
+_add("groupby groupby_list groupby_quantile nanaverage", STATISTIC, uses_declared_dtype=True)
+_add("corrcoef cov", STATISTIC, chunks="joins.paired", grids=Grids.DELEGATED)
+_add("argtopk topk", STATISTIC, chunks="general.top")
+_add("histogram histogram2d histogram_bin_edges histogramdd", STATISTIC, chunks="general.single")
+_add("lstsq_along_axis polyfit_along_axis", STATISTIC)
+_add("stats.kurtosis stats.linregress stats.moment stats.pearsonr stats.skew", STATISTIC)
+_add("stats.spearmanrho", STATISTIC)
+_add("stats.chisquare stats.f_oneway stats.kurtosistest stats.normaltest", STATISTIC, chunks=None)
+_add("stats.power_divergence stats.skewtest", STATISTIC, chunks=None)
+_add("stats.ttest_1samp stats.ttest_ind stats.ttest_rel", STATISTIC, chunks=None)
+
+# Scans, and other operations along an axis
+
+SCAN = Traits(Kind.SCAN, "general.scanned", uses_declared_dtype=True)
+_add("cumsum", SCAN, keeps_chunk_count=True, masks=Masks.SCANNED)
+_add("cumprod", SCAN, keeps_chunk_count=True, masks=Masks.SCANNED, neutral=1)
+_add("nancumsum", SCAN, masks=Masks.SCANNED)
+_add("nancumprod", SCAN, masks=Masks.SCANNED, neutral=1)
+_add("cumulative_prod cumulative_sum", SCAN, masks=Masks.PASSED)
+_add("cummax cummin groupby_scan nancummax nancummin", SCAN)
+_add(
+    "push",
+    SCAN,
+    chunks="general.resized",
+    uses_declared_dtype=False,
+    leaves_to_dask=_for_dtypes(SMALL_INTEGERS + "IL"),
+)
+
+ALONG = Traits(Kind.OTHER, "general.resized")
+_add("diff", ALONG, chunks="joins.differenced", masks=Masks.PASSED, replay=Replay.STEPS)
+_add("ediff1d", ALONG, chunks="joins.flat_differenced", masks=Masks.PASSED, replay=Replay.STEPS)
+_add("gradient", ALONG, grids=Grids.DELEGATED)
+_add("argpartition argsort convolve correlate lexsort partition sort", ALONG)
+_add("interp_along_axis stats.rankdata", ALONG, chunks="general.inherited")
+_add(
+    "moving_max moving_mean moving_min moving_sum rolling rolling_axes",
+    ALONG,
+    chunks=None,
+    uses_declared_dtype=True,
+)
+_add("fft.fft fft.fft2 fft.fftn fft.hfft fft.rfft fft.rfft2 fft.rfftn", ALONG)
+_add("fft.ifft fft.ifft2 fft.ifftn fft.ihfft fft.irfft fft.irfft2 fft.irfftn", ALONG)
+
+# Products and linear algebra
+
+PRODUCT = Traits(
+    Kind.PRODUCT, uses_declared_dtype=True, masks=Masks.MULTIPLIED, replay=Replay.STEPS
+)
+_add("dot", PRODUCT, chunks="general.tensordot")
+_add("tensordot", PRODUCT, chunks="general.tensordot", dask_names=("lhs", "rhs"))
+_add("matmul", PRODUCT, chunks="general.matmul", dask_names=("a", "b"))
+_add("outer", PRODUCT, chunks="reshapes.outer", uses_declared_dtype=False, loses_masks=Loss.ALWAYS)
+_add("einsum einsum_ordered", PRODUCT, chunks="general.einsum", masks=Masks.PASSED)
+_add("inner matvec", PRODUCT, chunks="general.inherited", masks=Masks.PASSED)
+_add("vdot", PRODUCT, masks=Masks.PASSED)
+_add("vecdot vecmat", PRODUCT, chunks="general.inherited", masks=Masks.NONE, replay=Replay.CALL)
+
+LINALG = Traits(Kind.OTHER, "general.inherited")
+_add("cross linalg.cholesky linalg.lu linalg.qr linalg.svd linalg.svdvals", LINALG)
+_add("linalg.cond linalg.det linalg.matrix_norm linalg.matrix_rank linalg.slogdet", LINALG)
+_add("linalg.inv linalg.matrix_power linalg.pinv linalg.tensorinv", LINALG)
+_add("linalg.lstsq linalg.solve linalg.solve_triangular linalg.tensorsolve", LINALG)
+_add("linalg.eig linalg.eigh linalg.eigvals linalg.eigvalsh", LINALG)
+_add("linalg.compression_level linalg.compression_matrix linalg.svd_compressed", LINALG)
+_add("linalg.norm", LINALG, chunks="general.reduced", grids=Grids.DELEGATED)
+_add("linalg.vector_norm", LINALG, chunks="general.reduced")
+_add("kron linalg.cross linalg.diagonal linalg.multi_dot linalg.outer", LINALG, chunks=None)
+_add("linalg.sfqr linalg.trace linalg.tsqr", LINALG, chunks=None)
+
+# Moves
+
+MOVE = Traits(Kind.MOVE, masks=Masks.PASSED, replay=Replay.STEPS)
+_add(
+    "transpose",
+    MOVE,
+    chunks="general.viewed",
+    keeps_chunk_count=True,
+    parameters="xo",
+    replay=Replay.ANY_SHAPE,
+)
+_add("expand_dims moveaxis swapaxes", MOVE, chunks="general.viewed", keeps_chunk_count=True)
+_add("atleast_1d atleast_2d atleast_3d flip fliplr flipud", MOVE, chunks="general.viewed")
+_add("matrix_transpose permute_dims rollaxis rot90 squeeze", MOVE, chunks="general.viewed")
+_add("reshape", MOVE, chunks="reshapes.reshaped", parameters="xs", dask_names=("x",))
+_add("ravel", MOVE, chunks="reshapes.reshaped")
+_add("reshape_chunks", MOVE, parameters="xsc")
+_add("rechunk", MOVE, parameters="xc")
+_add("__getitem__", MOVE, chunks="selections.indexed")
+_add("getitem", MOVE, parameters="xk---")
+_add("slice", MOVE, parameters="x-")
+_add("take", MOVE, chunks="selections.taken", parameters="x-a")
+_add("take_along_axis", MOVE, chunks="general.inherited", parameters="xia")
+_add("compress delete repeat_each", MOVE, parameters="x-a")
+_add("insert", MOVE, chunks="joins.inserted", parameters="x-va")
+_add("append", MOVE, chunks="joins.appended")
+_add("repeat", MOVE, chunks="joins.repeated", parameters="x-a")
+_add("roll", MOVE, chunks="joins.rolled", parameters="x-a")
+_add("tile", MOVE, chunks="joins.tiled", parameters="xn")
+_add("array_split split", MOVE, parameters="xa--")
+_add("diagonal", MOVE, parameters="x-aa", appends_axis=True)
+_add("dsplit extract hsplit reshape_blockwise resize shuffle unify_chunks unstack vsplit", MOVE)
+_add("overlap.overlap overlap.trim_internal overlap.trim_overlap", MOVE)
+_add(
+    "sliding_window_view",
+    MOVE,
+    chunks="windows.sliding",
+    parameters="x-a",
+    appends_axis=True,
+    loses_masks=Loss.ALWAYS,
+)
+_add("broadcast_to", MOVE, chunks="joins.broadcast", parameters="xs", loses_masks=Loss.IF_ENLARGED)
+_add("broadcast_arrays", MOVE, chunks="joins.broadcast_together", loses_masks=Loss.IF_ENLARGED)
+_add("meshgrid", MOVE, chunks="reshapes.meshed", loses_masks=Loss.IF_ENLARGED)
+_add("array asarray", MOVE, chunks="general.converted", grids=Grids.CONVERTED)
+_add(
+    "fft.fftshift fft.ifftshift",
+    MOVE,
+    chunks="joins.centered",
+    masks=Masks.NONE,
+    replay=Replay.CALL,
+)
+
+JOIN = MOVE._replace(kind=Kind.JOIN, keeps_chunk_count=True)
+_add("concatenate", JOIN, chunks="joins.concatenated", parameters="Xa", replay=Replay.ANY_SHAPE)
+_add("stack", JOIN, chunks="joins.stacked", parameters="X-", replay=Replay.ANY_SHAPE)
+_add("hstack", JOIN, chunks="joins.hstacked")
+_add("vstack", JOIN, chunks="joins.vstacked")
+_add("concat", JOIN, chunks="joins.concatenated", keeps_chunk_count=False)
+_add("column_stack", JOIN, chunks="joins.hstacked", keeps_chunk_count=False)
+_add("dstack", JOIN, chunks="joins.dstacked", keeps_chunk_count=False)
+_add("block", MOVE, chunks="joins.blocked", parameters="Xn")
+
+ASSIGNMENT = MOVE._replace(kind=Kind.ASSIGNMENT, chunks="general.inherited")
+_add("__setitem__", ASSIGNMENT)
+_add("assign", ASSIGNMENT, parameters="x-v")
+_add("setitem", ASSIGNMENT, parameters="xk---v")
+_add("put", ASSIGNMENT, parameters="x-va")
+_add("put_along_axis", ASSIGNMENT, parameters="xiva")
+
+# These add elements that the operand does not have.
+PADDING = Traits(Kind.OTHER, "joins.padded", uses_declared_dtype=True)
+COPYING_MODES = ("constant", "edge", "empty", "reflect", "symmetric", "wrap")
+_add("pad", PADDING, masks=Masks.PASSED, masks_if=lambda call: call["mode"] in COPYING_MODES)
+_add("pad_statistic pad_values", PADDING)
+_add("diag", LINALG, grids=Grids.DELEGATED)
+_add("diagflat", LINALG)
+_add("Array.view", UNKNOWN, falls_back=False)  # it refuses only what would give other bytes
+
+# Selections
+
+SELECTION = Traits(Kind.SELECTION, "general.single", replay=Replay.STEPS)
+EXTRAS_OF_UNIQUE = ("return_index", "return_inverse", "return_counts")
+_add(
+    "unique",
+    SELECTION,
+    masks=Masks.PASSED,
+    masks_if=lambda call: not any(call[name] for name in EXTRAS_OF_UNIQUE),
+)
+_add("unique_values", SELECTION, masks=Masks.PASSED)
+_add("bincount intersect1d setdiff1d setxor1d unique_counts", SELECTION)
+_add("union1d", SELECTION, loses_masks=Loss.ALWAYS)
+_add("unique_all unique_inverse", SELECTION, chunks=None)
+_add("argwhere", SELECTION, chunks=None, masks=Masks.PASSED)
+
+# The engine counts the results of these by itself.
+INDICES = Traits(Kind.OTHER, masks=Masks.PASSED, replay=Replay.STEPS)
+_add("flatnonzero nonzero", INDICES)
+_add("ravel_multi_index unravel_index", UNKNOWN)
+
+# New arrays
+
+CREATION = Traits(Kind.CREATION, "general.created", masks=Masks.PASSED, replay=Replay.STEPS)
+_add("arange empty fft.fftfreq fft.rfftfreq full ones tri zeros", CREATION)
+_add("linspace", CREATION, dask_names=("start", "stop"))
+_add(
+    "empty_like full_like ones_like zeros_like",
+    CREATION,
+    chunks="general.created_like",
+    keeps_chunk_count=True,
+    dask_names=("a",),
+)
+_add("eye identity", CREATION, chunks="general.identity")
+_add("indices", CREATION, chunks="general.coordinates")
+_add("from_array", CREATION, chunks="general.converted")
+_add("from_delayed from_dlpack", CREATION, chunks=None)
+_add("tril_indices tril_indices_from triu_indices triu_indices_from", CREATION, chunks=None)
+
+# Functions on chunks
+
+FUNCTION = Traits(Kind.FUNCTION, masks=Masks.PASSED, replay=Replay.STEPS)
+_add("blockwise map_blocks", FUNCTION, keeps_chunk_count=True)
+_add("apply_along_axis", FUNCTION, chunks="general.along_lines", keeps_chunk_count=True)
+_add("apply_gufunc as_gufunc frompyfunc fromfunction gufunc map_overlap", FUNCTION)
+_add("apply_over_axes coarsen cumreduction fft.fft_wrap reduction", FUNCTION)
+_add("piecewise", FUNCTION, masks=Masks.NONE, replay=Replay.CALL)
+
+# The module ma
+
+MASKING = Traits(Kind.OTHER, masks=Masks.PASSED, replay=Replay.STEPS)
+_add("ma.filled ma.fix_invalid ma.getdata ma.getmaskarray", MASKING, grids=Grids.CHUNKWISE)
+_add("ma.masked_array ma.masked_equal ma.masked_inside", MASKING, grids=Grids.CHUNKWISE)
+_add("ma.masked_invalid ma.masked_outside ma.masked_values", MASKING, grids=Grids.CHUNKWISE)
+_add("ma.masked_where ma.where", MASKING, grids=Grids.CHUNKWISE)
+_add("ma.masked_greater ma.masked_greater_equal ma.masked_not_equal", MASKING)
+_add("ma.masked_less ma.masked_less_equal", MASKING)
+_add("ma.count ma.nonzero ma.ones_like ma.set_fill_value ma.zeros_like", MASKING)
+_add("ma.average", MASKING, uses_declared_dtype=True, replay=Replay.CALL)
+
+# Files, and calls that build no array
+
+ACCESS = Traits(Kind.READ, masks=Masks.PASSED, replay=Replay.STEPS)
+_add("consolidate_zarr from_hdf5 from_npy from_raw open_store", ACCESS)
+_add("from_npy_stack from_zarr", ACCESS, falls_back=False)
+_add("to_hdf5 to_npy to_npy_stack to_zarr to_zarr_group", ACCESS, kind=Kind.WRITE, falls_back=False)
+_add("save_npy", ACCESS, kind=Kind.WRITE, replay=Replay.NEVER)
+
+QUERY = Traits(Kind.QUERY, masks=Masks.PASSED, replay=Replay.STEPS)
+_add("broadcast_shapes can_cast finfo iinfo iscomplexobj isdtype may_share_memory", QUERY)
+_add("ndim register_chunk_type result_type shares_memory size", QUERY)
+_add("shape", QUERY, dask_names=("array",))
+
+CONTROL = Traits(Kind.CONTROL, masks=Masks.PASSED, replay=Replay.NEVER)
+_add("compute compute_chunk_sizes copy explain item persist store visualize", CONTROL)
+_add("to_dask_dataframe to_delayed to_device to_svg", CONTROL)
+_add("explain_many expression_read settle", CONTROL)

@@ -1,0 +1,261 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What operations do with masked arrays. The record of an operation names its rule.
+
+A rule calls the operation for the elements, and builds the mask of the result beside it. The
+implementation of an operation without a rule gets only plain arrays.
+"""
+
+from __future__ import annotations
+
+import functools
+import operator
+from collections.abc import Callable
+from typing import Any
+
+import numpy as np
+
+from tessera._util import policy
+from tessera._util.nested import leaves, mapped
+from tessera.array._base.adapt import become, has_mask
+from tessera.array._base.calls import make
+from tessera.array._base.catalog import traits_of
+from tessera.array._base.mask_flags import CLEAR, clearness
+from tessera.array._base.traits import Kind, Masks
+from tessera.array._chunking.calls import Call
+from tessera.array._classes import internal
+from tessera.array._classes.dispatch import dispatch
+from tessera.array._classes.masked import MaskedArray, data_of, masked, may_have_mask
+from tessera.array._ops.convert import WEAK, asarray, without_mask
+from tessera.array._ops.elementwise.table import assigned_to_out
+from tessera.array._ops.indexing.keys import warn_of_masked_condition
+
+Function = Callable[..., Any]
+
+
+def _is_beyond_one(x: Any) -> Any:
+    return (x < -1) | (x > 1)
+
+
+def _is_tiny_divisor(x: Any, y: Any) -> Any:
+    """Whether the divisor is zero, or so small that the quotient would overflow."""
+    sizes = [abs(one if one.dtype.kind in "fc" else one.astype(float)) for one in (x, y)]
+    return sizes[0].astype(float) * np.finfo(float).tiny >= sizes[1]
+
+
+# The functions that numpy.ma masks outside their domains: where that is, and what it puts there.
+DOMAINS: dict[str, tuple[Function, int]] = {
+    "acos": (_is_beyond_one, 0),
+    "acosh": (lambda x: x < 1, 1),
+    "asin": (_is_beyond_one, 0),
+    "atanh": (lambda x: (x < -1 + 1e-15) | (x > 1 - 1e-15), 0),
+    "sqrt": (lambda x: x < 0, 0),
+    **dict.fromkeys(("log", "log10", "log2"), (lambda x: x <= 0, 1)),
+    **dict.fromkeys(("divide", "floor_divide", "fmod", "remainder"), (_is_tiny_divisor, 1)),
+}
+
+# The operators that numpy.ma defines itself, and whether they mask results that are not finite.
+# They leave the elements of the first operand under the mask.
+OPERATORS = {
+    "add": False,
+    "subtract": False,
+    "multiply": False,
+    "divide": True,
+    "floor_divide": True,
+    "power": True,
+}
+
+
+def as_index(x: Any) -> Any:
+    """Remove the mask of an index. A condition that is missing does not hold."""
+    if not isinstance(x, MaskedArray):
+        return x
+    if policy.ignores_index_masks:
+        return x.data
+    if x.dtype != bool:
+        return without_mask(x, "x[…]")
+    warn_of_masked_condition()
+    return x.filled(False)
+
+
+def _protected(old: MaskedArray, new: MaskedArray) -> MaskedArray:
+    """Undo an assignment where the mask is hard, and the element was or has become missing."""
+    is_kept = old._hardness & (old.mask | new.mask)
+    made = old._view(internal.where(is_kept, old.data, new.data), new.mask | is_kept)
+    made._was_clear = new._was_clear
+    return made
+
+
+def moved(name: str, args: Any) -> Any:
+    """Apply an operation of the C library that only moves elements to the data and to the masks."""
+    traits = traits_of(name)
+    pairs = [
+        (x if letter in "xXv" else mapped(as_index, x), letter in "xXv")
+        for x, letter in zip(args, traits.parameters, strict=True)
+    ]
+
+    def call(part: Callable[[Any], Any]) -> Any:
+        return getattr(make, name)(*(mapped(part, x) if moves else x for x, moves in pairs))
+
+    if not (found := leaves(pairs, MaskedArray)):
+        return call(data_of)
+
+    def joined(data: Any, mask: Any, hardness: Any = None) -> Any:
+        made = found[0].like(data, mask)._hardened(hardness)
+        made._was_clear = clearness(*found)
+        may_reset = traits.parameters[0] == "X" and policy.resets_fill_values
+        if may_reset and len({repr(x.fill_value) for x in found}) > 1:
+            made.fill_value = None
+        return made
+
+    parts = [call(data_of), call(lambda x: masked(x).mask)]
+    if traits.kind is Kind.ASSIGNMENT:
+        is_soft = getattr(args[0], "_hardness", None) is None
+        return joined(*parts) if is_soft else _protected(args[0], joined(*parts))
+    if any(x._hardness is not None for x in found):
+        parts.append(call(lambda x: masked(x)._hardness_array()))
+    return tuple(map(joined, *parts)) if type(parts[0]) is tuple else joined(*parts)
+
+
+def _assign(function: Function, x: Any, key: Any, value: Any) -> None:
+    if value is np.ma.masked:  # NumPy leaves the elements as they are
+        made: Any = masked(x).copy()
+        (mask := made.mask)[key] = True
+        made.mask, made._was_clear = mask, 0
+        become(x, made)
+    elif (
+        isinstance(x, MaskedArray) and has_mask(key) and not has_mask(value) and x._hardness is None
+    ):
+        function(data := x.data.copy(), key, value)  # with such an index, NumPy leaves the mask
+        become(x, x._view(data, x.mask))
+    else:
+        stays_plain = not has_mask(x) and has_mask(value) and clearness(value) == CLEAR
+        function(x, key, data_of(value) if stays_plain else value)
+
+
+def _united(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
+    args = [masked(x) if type(x) in (list, tuple) else x for x in args]
+    operands = tuple(map(data_of, args))
+    made = dispatch(name, function, operands, {key: data_of(x) for key, x in options.items()})
+    given = (*args, *options.values())
+    first = masked(next(filter(has_mask, given)))
+    mask = functools.reduce(operator.or_, (masked(x).mask for x in given if may_have_mask(x)))
+    if name in DOMAINS:
+        is_outside, filler = DOMAINS[name]
+        numbers = [asarray(x) for x in operands[: function.nin]]  # type: ignore[attr-defined]
+        outside = is_outside(*(x.astype("int64") if x.dtype.kind == "m" else x for x in numbers))
+        made, mask = internal.where(outside, asarray(filler, made.dtype), made), mask | outside
+    if isinstance(made, tuple):
+        return tuple(first._view(x, mask) for x in made)
+    return first._view(made, mask)
+
+
+def _chosen(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
+    call = Call(function, args, options)
+    holds, x, y = masked(call["condition"]), call["x"], call["y"]
+    if x is None or y is None:
+        return internal.where(holds.filled(0), data_of(x), data_of(y))
+    masks = (False if type(one) in WEAK else masked(one).mask for one in (x, y))
+    return MaskedArray(
+        internal.where(holds.data, data_of(x), data_of(y)),
+        internal.where(holds.data, *masks) | holds.mask,
+    )
+
+
+def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
+    x, plain = masked(args[0]), name.removeprefix("nan")
+    options = dict(zip(function.__code__.co_varnames[1:], args[1:], strict=False)) | options
+    options["where"] = there = ~x.mask & options.get("where", True)
+    along = {"axis": options.get("axis"), "keepdims": options.get("keepdims", False)}
+    is_extreme = plain in ("min", "max")
+    may_lack_numbers = is_extreme and plain != name and "initial" not in options
+    if is_extreme:
+        lowest = 0 if x.dtype == bool else -np.inf
+        options.setdefault("initial", np.inf if plain == "min" else lowest)
+    made = function(x.data, **options)
+    if plain in ("argmin", "argmax", "count_nonzero"):
+        return internal.maximum(made, 0)
+    if may_lack_numbers and made.dtype.kind in "fc":
+        made = internal.where(internal.any(there & ~internal.isnan(x.data), **along), made, np.nan)
+    degrees = max(options.get("correction") or options.get("ddof", 0), 0)
+    mask = internal.sum(there, **along) <= degrees
+    if plain in ("mean", "var", "std"):
+        mask = with_invalid_quotients(mask, made)
+    keeps_fill = name in ("var", "std") and not policy.resets_fill_values  # as only these do
+    return x.like(made, mask) if keeps_fill else MaskedArray(made, mask)
+
+
+def with_invalid_quotients(mask: Any, mean: Any) -> Any:
+    """Add the means that are not finite to a mask. numpy.ma does so when it divides arrays."""
+    return mask | ~internal.isfinite(mean) if mean.ndim and mean.dtype.kind in "fc" else mask
+
+
+def _scanned(name: str, function: Function, args: Any, options: dict[str, Any]) -> MaskedArray:
+    x = masked(args[0])
+    made = function(x.filled(traits_of(name).neutral), *args[1:], **options)
+    return MaskedArray(made, x.mask.reshape(made.shape))
+
+
+def _multiplied(name: str, function: Function, args: Any, options: dict[str, Any]) -> MaskedArray:
+    """Sum the products whose factors are both there. A sum is missing where there is none."""
+    x, y = masked(args[0]), masked(args[1])
+    pairs = function(*((~one.mask).astype("float32") for one in (x, y)), *args[2:], **options)
+    return MaskedArray(function(x.filled(0), y.filled(0), *args[2:], **options), pairs == 0)
+
+
+RULES: dict[Masks, Callable[[str, Function, Any, dict[str, Any]], Any]] = {
+    Masks.UNITED: _united,
+    Masks.CHOSEN: _chosen,
+    Masks.REDUCED: _reduced,
+    Masks.SCANNED: _scanned,
+    Masks.MULTIPLIED: _multiplied,
+}
+
+
+def has_rule(name: str, function: Function, args: Any, options: dict[str, Any]) -> bool:
+    """Whether a call of the operation `name` can take masked arrays."""
+    traits = traits_of(name)
+    if traits.masks is Masks.NONE:
+        return False
+    return traits.masks_if is None or traits.masks_if(Call(function, args, options))
+
+
+def _on_elements(function: Function, unmask: Function, args: Any, options: dict[str, Any]) -> Any:
+    args, options = mapped(lambda x: unmask(masked(x)) if has_mask(x) else x, (args, options))
+    return function(*args, **options)
+
+
+def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
+    """Call the operation `name` with arguments that have masks. `function` implements it."""
+    rule = traits_of(name).masks
+    if not has_rule(name, function, args, options):
+        return _on_elements(function, lambda x: without_mask(x, name), args, options)
+    if rule is Masks.IGNORED:
+        return _on_elements(function, data_of, args, options)
+    if name == "__setitem__":
+        return _assign(function, *args)
+    if rule is Masks.PASSED or not args:
+        return function(*args, **options)  # its operations come to array/_grid/primitives.py
+    if (out := options.get("out")) is not None:
+        rest = {key: x for key, x in options.items() if key != "out"}
+        where = True if rule is Masks.REDUCED else rest.pop("where", True)
+        made = dispatch(name, function, args, rest)
+        is_plain = clearness(args, options) == CLEAR and not leaves(out, MaskedArray)
+        return assigned_to_out(name, data_of(made) if is_plain else made, out, where)
+    made = RULES[rule](name, function, args, options)
+    for part in leaves(made, MaskedArray):
+        part._was_clear = clearness(args, options)
+    return made
+
+
+def operate(name: str, *operands: Any) -> Any:
+    """The operator of the operation `name`, where an operand is masked."""
+    made = internal.call(name, *operands)
+    if name not in OPERATORS:
+        return made
+    mask = made.mask
+    if OPERATORS[name] and made.dtype.kind in "fc":
+        mask = mask | ~internal.isfinite(made.data)
+    if made._was_clear == CLEAR:
+        return made._view(made.data, mask)
+    before = asarray(data_of(operands[0])).astype(made.dtype)
+    return made._view(internal.where(mask, before, made.data), mask)
