@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The calls for which Tessera's result is right and differs from that of Dask or its libraries.
+
+`--verify` names these differences as likely causes, but still reports the results as different.
+docs/reference/verification.md shows the same list. The names are stable, because recordings and
+tests refer to them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
+
+Variables = Mapping[str, Any]
+
+
+class KnownDifference(NamedTuple):
+    """One difference, and how to recognize it in the run on Dask.
+
+    An array is affected if it is created while `function` is running, and `applies` is true of that
+    function's local variables. `function` consists of a package and a name.
+    """
+
+    name: str
+    calls: tuple[str, ...]
+    text: str
+    function: tuple[str, str]
+    applies: Callable[[Variables], bool]
+
+
+def _is_masked(array: Any) -> bool:
+    return type(getattr(array, "_meta", None)).__name__ == "MaskedArray"
+
+
+def _reduces_times(variables: Variables) -> bool:
+    return bool(variables.get("is_npdatetime"))
+
+
+def _selects_booleans(variables: Variables) -> bool:
+    selects = str(variables.get("func")).endswith(("min", "max", "first", "last"))
+    return selects and bool(variables.get("is_bool_array"))
+
+
+DIFFERENCES = (
+    KnownDifference(
+        "exact-percentile",
+        ("dask.array.percentile",),
+        "For an array with one axis, Dask approximates the percentiles from those of the chunks. "
+        "Tessera's are exact.",
+        ("dask", "percentile"),
+        lambda variables: getattr(variables.get("a"), "ndim", None) == 1,
+    ),
+    KnownDifference(
+        "rolling-ddof",
+        ("rolling().var", "rolling().std"),
+        "When xarray uses bottleneck, it ignores `ddof`. Tessera obeys it.",
+        ("xarray", "_bottleneck_reduce"),
+        lambda variables: bool(variables.get("kwargs", {}).get("ddof")),
+    ),
+    KnownDifference(
+        "rolling-skipna",
+        ("rolling().var", "rolling().std", "rolling().median"),
+        "When xarray uses bottleneck, it ignores `skipna=False`. "
+        "Tessera gives NaN for a window that contains NaN.",
+        ("xarray", "_bottleneck_reduce"),
+        lambda variables: variables.get("kwargs", {}).get("skipna") is False,
+    ),
+    KnownDifference(
+        "flox-nat",
+        ("flox.groupby_reduce", "groupby", "resample"),
+        "flox reduces NaT as if it were the smallest integer. "
+        "Tessera skips or propagates it, as with NaN.",
+        ("flox", "groupby_reduce"),
+        _reduces_times,
+    ),
+    KnownDifference(
+        "flox-empty-boolean-group",
+        ("flox.groupby_reduce", "groupby", "resample"),
+        "flox gives `True` as the minimum, maximum, first or last element of an empty group of "
+        "booleans if the fill value is NaN. Tessera gives NaN.",
+        ("flox", "groupby_reduce"),
+        _selects_booleans,
+    ),
+    KnownDifference(
+        "masked-median",
+        ("dask.array.median",),
+        "Dask's median of a masked array counts the masked elements. Tessera leaves them out.",
+        ("dask", "median"),
+        lambda variables: _is_masked(variables.get("x")),
+    ),
+    KnownDifference(
+        "masked-unique",
+        ("dask.array.unique",),
+        "Dask's `unique` returns the values that lie under a mask. "
+        "Tessera returns one masked element for all of them, as NumPy does.",
+        ("dask", "unique"),
+        lambda variables: _is_masked(variables.get("ar")),
+    ),
+)
+BY_NAME = {difference.name: difference for difference in DIFFERENCES}
