@@ -14,7 +14,7 @@ import importlib
 import inspect
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from types import FrameType
 from typing import Any, NamedTuple
 
@@ -162,6 +162,30 @@ def user_site() -> Site | None:
                 site = Site(module, path, frame.f_lineno)
         frame = frame.f_back
     return site
+
+
+def callers() -> Iterator[tuple[str, FrameType]]:
+    """Yield the frames of this thread from the innermost, each with the name of its package.
+
+    The package of the user's own code is "". The frames that observe the program are left out.
+    """
+    frame: FrameType | None = sys._getframe()
+    while frame is not None:
+        module, path = _module_of(frame), frame.f_code.co_filename
+        if module == "__main__" or not (is_library_file(path) or path.startswith("<")):
+            yield "", frame
+        elif not module.startswith("tessera._verify"):
+            yield module.partition(".")[0], frame
+        frame = frame.f_back
+
+
+def is_called_by_program(ignored: Iterable[str] = ()) -> bool:
+    """Whether the user's code, in a task or not, has called this without Dask or Tessera between.
+
+    It is not if one of the `ignored` packages lies between.
+    """
+    others = (*REPLACED, *ignored)
+    return next((name for name, _ in callers() if not name or name in others), None) == ""
 
 
 @contextlib.contextmanager

@@ -1,33 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
 """Notices, in the run on Dask, why results may differ from Tessera's although both are correct.
 
-The causes are random numbers, single precision and factorizations. The run on Tessera does not use
-this module, so that nothing but the observed calls is changed there.
+The causes are random numbers, single precision, factorizations and the known differences. Each is a
+trait of an array, which the arrays that are computed from it inherit. The run on Tessera does not
+use this module.
 """
 
 from __future__ import annotations
 
 import functools
+import itertools
+import math
+import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from types import FrameType
 from typing import Any
 
 from tessera._util.imports import when_imported
-from tessera._util.libraries import is_library_file
+from tessera._verify import calls, known, locations
+from tessera._verify.earlier import overlap
 from tessera._verify.recording import TRAITS, Result
 
 SINGLE_PRECISION = ("float16", "float32", "complex64")
+RANDOM_TRAITS = frozenset({"is_random", "may_be_random", "follows_unseeded"})
+PARTS_MAX = 1000  # of one result, that get traits of their own
 
-
-def _callers_in_dask() -> list[str]:
-    """Return the full names of the functions of Dask that are creating an array."""
-    callers = []
-    frame: FrameType | None = sys._getframe(2)
-    while frame is not None and (name := str(frame.f_globals.get("__name__"))).startswith("dask."):
-        callers.append(f"{name}.{frame.f_code.co_name}")
-        frame = frame.f_back
-    return callers
+Frames = list[tuple[str, FrameType]]
 
 
 def _leaves(value: Any) -> Iterator[Any]:
@@ -45,17 +44,48 @@ def _names_in(value: Any) -> Any:
     graph = value.__dask_graph__() if hasattr(type(value), "__dask_graph__") else None
     if hasattr(graph, "layers"):
         return graph.layers  # type: ignore[union-attr]
-    return (key[0] if isinstance(key, tuple) else key for key in graph or ())
+    return [key[0] if isinstance(key, tuple) else key for key in graph or ()]
 
 
-def _depends_on(names: set[Any], arguments: Any) -> bool:
-    return bool(names) and any(not names.isdisjoint(_names_in(x)) for x in _leaves(arguments))
+def named_parts(name: str, value: Any) -> Iterator[tuple[str, Any]]:
+    """Yield the collections in a value, with the names that values.py gives to their results."""
+    kind = type(value).__name__
+    if kind in ("Dataset", "DataArray") and hasattr(value, "coords"):
+        variables = value.variables if kind == "Dataset" else value.coords.variables
+        yield from ((f"{name}[{key!r}]", variable) for key, variable in variables.items())
+        yield name, value if kind == "Dataset" else value.variable
+    elif isinstance(value, dict):
+        for key, item in value.items():
+            yield from named_parts(f"{name}[{key!r}]", item)
+    elif isinstance(value, (list, tuple)):
+        for i, item in enumerate(value):
+            yield from named_parts(f"{name}[{i}]", item)
+    else:
+        yield name, value
 
 
-def _global_state() -> tuple[int, ...]:
-    """Return enough of the state of NumPy's global generator to notice that it was used."""
-    state = sys.modules["numpy.random"].get_state(legacy=False)["state"]
-    return (int(state["key"][0]), state["pos"]) if "key" in state else ()
+def _known_in(frames: Frames) -> Iterator[str]:
+    running = {(package, frame.f_code.co_name): frame for package, frame in frames}
+    for difference in known.DIFFERENCES:
+        frame = running.get(difference.function)
+        if frame is not None and difference.applies(frame.f_locals):
+            yield difference.name
+
+
+def _sizes_in(value: Any) -> set[int]:
+    """Return the sizes of the arrays in a value. A scalar has too little to be recognized by."""
+    arrays = (x for _, x in named_parts("", value) if hasattr(type(x), "ndim"))
+    sizes = (math.prod(x.shape) for x in arrays)
+    return {size for size in sizes if isinstance(size, int) and size > 1}
+
+
+def add_traits(result: Result, traits: Iterable[str]) -> None:
+    """Set the fields of a result for some traits."""
+    for trait in traits:
+        if trait not in known.BY_NAME:
+            setattr(result, trait, True)
+        elif trait not in result.known:
+            result.known.append(trait)
 
 
 class Causes:
@@ -63,24 +93,43 @@ class Causes:
 
     def __init__(self) -> None:
         # For each trait, the names of the arrays and futures that have it.
-        self._names: dict[str, set[Any]] = {trait: set() for trait in TRAITS}
-        self._has_unseeded = self._has_written_random = False
-        self._unseeded_state: tuple[int, ...] | None = None
+        self._names: dict[str, set[Any]] = {x: set() for x in (*TRAITS, *known.BY_NAME)}
+        self._opened: set[str] = set()  # the locations of the sources of arrays
+        self._random_files: dict[str, set[int]] = {}  # by location, the sizes of their arrays
+        self._random_sizes: set[int] = set()  # of the random arrays that the program has received
+        self._first_random_ns = math.inf  # the start of the first call with a random result
         when_imported("dask.array.core", self._watch_arrays)
-        when_imported("numpy.random", self._watch_numpy)
 
-    def _own_traits(self, array: Any, callers: list[str]) -> dict[str, bool]:
-        """Return which traits a new array has, regardless of its inputs."""
+    def _note_source(self, frame: FrameType) -> bool:
+        """Note what a function such as `from_array` reads, and return whether it may be random."""
+        variables, name = frame.f_locals, frame.f_code.co_name
+        source = variables.get("x") if name == "from_array" else None
+        location = locations.of_array(source)
+        if name == "from_npy_stack":
+            location = os.path.realpath(variables["dirname"])
+        if location == locations.MEMORY:
+            return not self._random_sizes.isdisjoint(_sizes_in(source))
+        if location:
+            self._opened.add(location)
+        return any(not (location and x) or overlap(location, x) for x in self._random_files)
 
-        def is_made_in(prefix: str) -> bool:
-            return any(caller.startswith(f"dask.array.{prefix}") for caller in callers)
+    def _own_traits(self, array: Any) -> set[str]:
+        """Return the traits of a new array, regardless of its inputs."""
+        frames = list(itertools.takewhile(lambda x: x[0], calls.callers()))
+        in_dask = [frame for _, frame in itertools.takewhile(lambda x: x[0] == "dask", frames)]
 
-        return {
-            "is_random": is_made_in("random."),
-            "may_be_random": self._has_written_random and is_made_in("core.from_"),
+        def callers_in(prefix: str) -> list[FrameType]:
+            names = (f"{x.f_globals['__name__']}.{x.f_code.co_name}" for x in in_dask)
+            return list(itertools.compress(in_dask, (x.startswith(prefix) for x in names)))
+
+        traits = {
+            "is_random": callers_in("dask.array.random."),
+            "may_be_random": any(map(self._note_source, callers_in("dask.array.core.from_")[:1])),
             "has_float32_input": getattr(array.dtype, "name", "") in SINGLE_PRECISION,
-            "has_factorized_input": is_made_in("linalg.") and not is_made_in("linalg.norm"),
+            "has_factorized_input": callers_in("dask.array.linalg.")
+            and not callers_in("dask.array.linalg.norm"),
         }
+        return {trait for trait, has_it in traits.items() if has_it}.union(_known_in(frames))
 
     def _watch_arrays(self) -> None:
         array_class = sys.modules["dask.array.core"].Array
@@ -89,53 +138,67 @@ class Causes:
         @functools.wraps(usual)
         def create(*args: Any, **keywords: Any) -> Any:
             array = usual(*args, **keywords)
-            own = self._own_traits(array, _callers_in_dask())
-            for trait, names in self._names.items():
-                if own[trait] or _depends_on(names, array):
-                    names.add(array.name)  # which a persisted array keeps
+            for trait in self._own_traits(array) | self.traits_of(array):
+                self._names[trait].add(array.name)  # which a persisted array keeps
             return array
 
         array_class.__new__ = staticmethod(create)
 
-    def _watch_numpy(self) -> None:
-        module: Any = sys.modules["numpy.random"]
-        self._unseeded_state = _global_state()
-        usual_seed, usual_generator = module.seed, module.default_rng
+    def traits_of(self, value: Any) -> set[str]:
+        """Return the traits of all collections and futures in a value."""
+        if not any(self._names.values()):
+            return set()
+        inputs = [_names_in(leaf) for leaf in _leaves(value)]
+        return {
+            trait
+            for trait, names in self._names.items()
+            if names and not all(map(names.isdisjoint, inputs))
+        }
 
-        def seed(seed: Any = None) -> None:
-            self._check_global_generator()
-            usual_seed(seed)
-            self._unseeded_state = _global_state() if seed is None else None
+    def note_parts(self, result: Result, parts: Mapping[str, Any], common: set[str]) -> None:
+        """Note the traits of each collection that a result consists of, and some that all have."""
+        for name, collection in parts.items() if len(parts) <= PARTS_MAX else [("", dict(parts))]:
+            traits = self.traits_of(collection) | common
+            add_traits(result, traits)
+            result.part_traits[name] = sorted(traits.union(result.part_traits.get(name, ())))
 
-        def default_rng(seed: Any = None) -> Any:
-            if seed is None and not is_library_file(sys._getframe(1).f_code.co_filename):
-                self._has_unseeded = True
-            return usual_generator(seed)
+    def note_return(self, returned: Any, traits: set[str], start_ns: int) -> None:
+        """Follow the traits of a call into the futures and arrays that it has returned."""
+        for leaf in _leaves(returned):
+            if type(leaf).__name__ == "Future":
+                for trait in traits:
+                    self._names[trait].add(leaf.key)
+            elif hasattr(type(leaf), "__dask_graph__") and leaf.__dask_graph__() is not None:
+                if "follows_unseeded" in traits:  # it keeps the other traits with its name
+                    self._names["follows_unseeded"].update(_names_in(leaf))
+            elif traits & RANDOM_TRAITS:
+                self._random_sizes |= _sizes_in(leaf)
+        if traits & RANDOM_TRAITS:
+            self._first_random_ns = min(self._first_random_ns, start_ns)
 
-        for function, usual in (seed, usual_seed), (default_rng, usual_generator):
-            functools.update_wrapper(function, usual).__module__ = module.__name__  # for pickle
-            setattr(module, function.__name__, function)
+    def note_write(self, location: str, contents: Mapping[str, Any], traits: set[str]) -> None:
+        """Follow the traits of a call into its target."""
+        if traits & RANDOM_TRAITS and location == locations.MEMORY:
+            self._random_sizes |= _sizes_in(dict(contents))
+        elif traits & RANDOM_TRAITS:
+            self._random_files.setdefault(location, set()).update(_sizes_in(dict(contents)))
 
-    def _check_global_generator(self) -> None:
-        if self._unseeded_state is not None:
-            self._has_unseeded |= _global_state() != self._unseeded_state
+    def note_read(self, path: str) -> None:
+        """Note that the program opens a file with Python's own functions."""
+        for location, sizes in list(self._random_files.items()):
+            if location and overlap(location, path):
+                self._random_sizes |= sizes
 
-    def note_arguments(self, result: Result, arguments: Any) -> None:
-        """Note from what the collections and futures among a call's arguments are computed."""
-        for trait, names in self._names.items():
-            setattr(result, trait, _depends_on(names, arguments))
+    def has_opened(self, location: str) -> bool:
+        """Whether an array has a file or folder as its source."""
+        return any(overlap(location, x) for x in list(self._opened))
 
-    def note_return(self, result: Result, returned: Any, has_written: bool) -> None:
-        """Follow the traits of a call into the futures and files that it has made."""
-        self._has_written_random |= has_written and result.is_random
-        keys = {x.key for x in _leaves(returned) if type(x).__name__ == "Future"}
-        for trait, names in self._names.items():
-            if getattr(result, trait):
-                names.update(keys)
+    def annotate_file(self, result: Result, changed_ns: int) -> None:
+        """Note what a file may depend on, if the calls that wrote it were not observed."""
+        result.may_be_random |= changed_ns >= self._first_random_ns
+        add_traits(result, (name for name in known.BY_NAME if self._names[name]))
 
     def annotate(self, result: Result) -> None:
         """Note in a result what came before it."""
-        self._check_global_generator()
-        result.follows_random = bool(self._names["is_random"])
-        result.follows_unseeded = self._has_unseeded
+        result.follows_random = self._first_random_ns < math.inf
         result.follows_float32 = bool(self._names["has_float32_input"])

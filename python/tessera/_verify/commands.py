@@ -6,12 +6,14 @@ from __future__ import annotations
 import contextlib
 import importlib.util
 import os
+import secrets
 import sys
 from collections.abc import Callable
 
 from tessera._util.warnings import PACKAGE
 from tessera._verify import recording
 from tessera._verify.causes import Causes
+from tessera._verify.draws import Draws
 from tessera._verify.observer import Observer
 from tessera._verify.recording import Outcome, Recording, RecordingError, Result
 
@@ -51,14 +53,15 @@ def record(path: str, program: Callable[[], None], outputs: list[str]) -> int:
     spec = importlib.util.find_spec("dask")
     if spec is None or str(spec.origin).startswith(PACKAGE):
         raise RecordingError("--record runs the program on Dask, which is not installed")
-    writer, count = recording.Writer(path), 0
+    seed = secrets.randbits(52)
+    writer, count = recording.Writer(path, seed), 0
 
     def add(result: Result) -> None:
         nonlocal count
         writer.add(result)
         count += 1
 
-    outcome = _observed(program, Observer(add, outputs, Causes()))
+    outcome = _observed(program, Observer(add, outputs, Draws(seed), Causes(), []))
     writer.close(outcome)
     from tessera._verify.report import counted
 
@@ -73,7 +76,8 @@ def verify(
     """Run a program, compare its results with the recording in `path`, and return the exit status."""
     dask = recording.load(path)
     results: list[Result] = []
-    outcome = _observed(program, Observer(results.append, outputs, None))
+    observer = Observer(results.append, outputs, Draws(dask.seed), None, dask.results)
+    outcome = _observed(program, observer)
     from tessera._verify import comparison, differences, report
 
     tolerance = differences.Tolerance(rtol, atol)

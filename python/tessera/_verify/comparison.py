@@ -4,21 +4,23 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
 import enum
 import itertools
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from tessera._verify import differences
+from tessera._verify import differences, known, leftovers
 from tessera._verify.differences import Tolerance, Tolerated
 from tessera._verify.files import UNKNOWN_FORMAT
-from tessera._verify.recording import Recording, Result, Summary
+from tessera._verify.recording import TRAITS, Recording, Result, Summary
 from tessera._verify.summaries import NoSummaryError
 
 CANDIDATES = 64  # how many unordered results are tried as the partner of one
 RANDOM = "it depends on random numbers, and Tessera's are not Dask's"
-UNSEEDED = "the program has drawn NumPy's random numbers without a seed"
-REREAD = "its input was opened after the program had written random numbers"
+UNSEEDED = "the runs have drawn other random numbers, in tasks or without a seed"
+REREAD = "it may depend on the random numbers of an earlier result"
+OLD_FORMAT = "an earlier release has divided this file otherwise; record it again"
 AFTER_FLOAT32 = "an earlier float32 array may explain so small a difference"
 AMPLIFIED = "a factorization can amplify rounding errors to this size"
 AMPLIFICATION_MAX = 100
@@ -40,12 +42,14 @@ class Finding(NamedTuple):
     remarks: list[str]
     tolerated: Tolerated = Tolerated()
     follows_random: bool = False
+    known: tuple[str, ...] = ()  # the known differences that are likely causes
 
 
 class _Remark(NamedTuple):
     verdict: Verdict
     text: str = ""
     tolerated: Tolerated = Tolerated()
+    known: tuple[str, ...] = ()
 
 
 def _doubt(dask: Result) -> str:
@@ -55,7 +59,7 @@ def _doubt(dask: Result) -> str:
 
 def _of_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Tolerance) -> _Remark:
     if dask.is_random:
-        return _Remark(Verdict.NOT_COMPARED)
+        return _Remark(Verdict.NOT_COMPARED, RANDOM)
     try:
         text, tolerated = differences.of_values(theirs, ours, tolerance, dask.has_float32_input)
     except NoSummaryError as reason:
@@ -75,7 +79,21 @@ def _of_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Toleranc
     return _Remark(Verdict.DIFFERENT, text)
 
 
-def _of_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
+def _for_part(name: str, dask: Result, tessera: Result) -> Result:
+    """Return Dask's result with the traits of one of its parts."""
+    ends = [i for i, character in enumerate(name) if character in "[./"]
+    starts = [name[:i] for i in (*ends, len(name)) if name[:i] in dask.part_traits]
+    if starts:
+        # A file has the traits of all writes to it. In a value, a coordinate has only its own.
+        traits = {x for start in starts[0 if dask.file else -1 :] for x in dask.part_traits[start]}
+        flags: dict[str, Any] = {trait: trait in traits for trait in TRAITS}
+        dask = dataclasses.replace(dask, **flags, known=sorted(traits - set(TRAITS)))
+    if dask.draws and dask.draws != tessera.draws:
+        dask = dataclasses.replace(dask, follows_unseeded=True)
+    return dask
+
+
+def _of_contents(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
     is_by_chance = dask.is_random or bool(_doubt(dask))
     if name not in dask.parts or name not in tessera.parts:
         if "..." in dask.omitted or "..." in tessera.omitted:
@@ -93,6 +111,24 @@ def _of_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> 
     return _Remark(Verdict.DIFFERENT, text)
 
 
+def _of_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
+    theirs, ours = dask.parts.get(name), tessera.parts.get(name)
+    if theirs and ours and (doubt := leftovers.of_chunks(theirs, ours, tessera.is_region)):
+        return _Remark(Verdict.NOT_COMPARED, doubt)
+    with_traits = _for_part(name, dask, tessera)
+    remark = _of_contents(name, with_traits, tessera, tolerance)
+    if remark.verdict is Verdict.EQUAL and ours:
+        doubt = leftovers.of_equal(ours, dask, tessera)
+        return _Remark(Verdict.NOT_COMPARED, doubt) if doubt else remark
+    if remark.verdict is not Verdict.DIFFERENT:
+        return remark
+    if doubt := leftovers.of_different(theirs, ours, dask, tessera):
+        return _Remark(Verdict.NOT_COMPARED, f"{remark.text}; {doubt}")
+    if dask.file and not dask.draws and not (theirs and ours and theirs.shape == ours.shape):
+        return _Remark(Verdict.NOT_COMPARED, f"{remark.text}; {OLD_FORMAT}")
+    return remark._replace(known=tuple(with_traits.known))
+
+
 def _remarks(dask: Result, tessera: Result, tolerance: Tolerance) -> Iterator[tuple[str, _Remark]]:
     if dask.raised != tessera.raised:
         theirs, ours = (f"raised {x.raised}" if x.raised else "succeeded" for x in (dask, tessera))
@@ -104,8 +140,6 @@ def _remarks(dask: Result, tessera: Result, tolerance: Tolerance) -> Iterator[tu
             yield name, _of_part(name, dask, tessera, tolerance)
     for name, reason in omitted.items():
         yield name.strip("."), _Remark(Verdict.NOT_COMPARED, reason)
-    if dask.is_random and not dask.raised:
-        yield "", _Remark(Verdict.NOT_COMPARED, RANDOM)
 
 
 def _judge(dask: Result | None, tessera: Result | None, tolerance: Tolerance) -> Finding:
@@ -125,7 +159,8 @@ def _judge(dask: Result | None, tessera: Result | None, tolerance: Tolerance) ->
         max((x.tolerated.relative for _, x in remarks), default=0.0),
         max((x.tolerated.absolute for _, x in remarks), default=0.0),
     )
-    return Finding(tessera, verdict, texts, tolerated, dask.follows_random)
+    causes = tuple(x for x in known.BY_NAME if any(x in remark.known for _, remark in remarks))
+    return Finding(tessera, verdict, texts, tolerated, dask.follows_random, causes)
 
 
 def _sort_key(result: Result) -> Any:
@@ -156,20 +191,23 @@ def _in_any_order(dask: list[Result], tessera: list[Result], tolerance: Toleranc
     return findings + [_judge(*pair, tolerance) for pair in itertools.zip_longest(remaining, rest)]
 
 
-def _by_site(recording: Recording) -> dict[Any, list[Result]]:
+def _by_site(recording: Recording, shared_files: set[str]) -> dict[Any, list[Result]]:
+    """Files that belong to no line are paired by their names, if both runs have those."""
     groups = collections.defaultdict(list)
     for result in sorted(recording.results, key=lambda x: x.number):
-        groups[result.module, result.line, result.call].append(result)
+        name = result.file if not result.line and result.file in shared_files else ""
+        groups[result.module, result.line, result.call, name].append(result)
     return groups
 
 
 def compare(dask: Recording, tessera: Recording, tolerance: Tolerance) -> list[Finding]:
     """Return a finding for each result of either run, in the order of the calls."""
-    all_theirs, all_ours = _by_site(dask), _by_site(tessera)
+    shared_files = {x.file for x in dask.results} & {x.file for x in tessera.results}
+    all_theirs, all_ours = _by_site(dask, shared_files), _by_site(tessera, shared_files)
     findings: list[Finding] = []
     for site in all_theirs | all_ours:
         theirs, ours = all_theirs.get(site, []), all_ours.get(site, [])
-        if any(result.is_unordered for result in theirs + ours):
+        if any(result.is_unordered or not result.line for result in theirs + ours):
             findings += _in_any_order(theirs, ours, tolerance)
         else:
             findings += [_judge(*pair, tolerance) for pair in itertools.zip_longest(theirs, ours)]

@@ -100,6 +100,17 @@ def _small_errors(
     return ~(errors <= atol + rtol * sizes), Tolerated(float(relative), float(absolute))
 
 
+def _chunks_of(summary: Summary, box: list[tuple[int, int]]) -> str:
+    """Return a clause with the stored chunks that hold a box, if those are known."""
+    sizes, origin = summary.history.chunk_shape, summary.history.origin
+    if not sizes or not len(sizes) == len(origin) == len(box):
+        return ""
+    axes = list(zip(box, origin, sizes, strict=True))
+    first = [(offset + start) // size for (start, _), offset, size in axes]
+    last = [(offset + stop - 1) // size for (_, stop), offset, size in axes]
+    return f" (chunk {first})" if first == last else f" (chunks {first} to {last})"
+
+
 def _of_small(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Difference:
     theirs, ours = _elements(dask), _elements(tessera)
     differs, tolerated = _small_errors(theirs, ours, rtol, atol)
@@ -113,20 +124,24 @@ def _of_small(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Diff
         return Difference(f"the value is {values}")
     index = [int(i) for i in np.unravel_index(first, dask.shape)]
     count = f"{differs.sum()} of {differs.size} elements differ"
-    return Difference(f"{count}; the one at {index} is {values}")
+    chunk = _chunks_of(tessera, [(i, i + 1) for i in index])
+    return Difference(f"{count}; the one at {index}{chunk} is {values}")
 
 
 def _edges(shape: list[int]) -> list[list[int]]:
     return [cell_edges(*pair) for pair in zip(shape, cell_counts(shape), strict=True)]
 
 
-def _place(shape: list[int], differs: NDArray[np.bool_]) -> str:
+def _place(summary: Summary, differs: NDArray[np.bool_]) -> str:
     """Describe the first of the cells that differ."""
-    cell = np.unravel_index(int(differs.argmax()), cell_counts(shape))
-    box = ", ".join(f"{e[i]}:{e[i + 1]}" for e, i in zip(_edges(shape), cell, strict=True))
-    if differs.sum() == 1:
-        return f"within [{box}]"
-    return f"in {differs.sum()} of {differs.size} regions, first within [{box}]"
+    cell = np.unravel_index(int(differs.argmax()), cell_counts(summary.shape))
+    box = [(e[i], e[i + 1]) for e, i in zip(_edges(summary.shape), cell, strict=True)]
+    text = f"within [{', '.join(f'{a}:{b}' for a, b in box)}]{_chunks_of(summary, box)}"
+    return (
+        text
+        if differs.sum() == 1
+        else f"in {differs.sum()} of {differs.size} regions, first {text}"
+    )
 
 
 def _ranges(dask: Summary, tessera: Summary) -> str:
@@ -160,8 +175,8 @@ def _of_sums(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Diffe
     # A change of order leaves the total as it was, apart from rounding.
     change = abs(dask.totals[scale] - tessera.totals[scale]) / math.sqrt(sizes.sum())
     if change < largest * 1e-6 and dask.unordered_digest == tessera.unordered_digest:
-        return Difference(f"{OTHER_ORDER} {_place(dask.shape, errors > allowed)}")
-    place, size = _place(dask.shape, errors > allowed), f"by about {largest:.1g} (relative)"
+        return Difference(f"{OTHER_ORDER} {_place(tessera, errors > allowed)}")
+    place, size = _place(tessera, errors > allowed), f"by about {largest:.1g} (relative)"
     return Difference(f"the values differ {size} {place}{_ranges(dask, tessera)}")
 
 
@@ -177,7 +192,7 @@ def _of_large(dask: Summary, tessera: Summary, rtol: float, atol: float) -> Diff
         return _of_sums(dask, tessera, rtol, atol) if _is_inexact(dask) else Difference()
     if _is_integer(dask) and atol and _have_close_limits(dask, tessera, atol):
         return _of_sums(dask, tessera, rtol, atol)
-    place = _place(dask.shape, differs)
+    place = _place(tessera, differs)
     if _is_inexact(dask) and dask.not_finite == tessera.not_finite:
         return Difference(f"NaN or infinite values are in other places {place}")
     if _is_inexact(dask):

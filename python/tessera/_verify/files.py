@@ -6,18 +6,19 @@ from __future__ import annotations
 import hashlib
 import importlib
 import importlib.util
-import itertools
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
+from tessera._verify import zarr_chunks
+from tessera._verify.earlier import Earlier, is_zarr, matches
+from tessera._verify.recording import History
 from tessera._verify.summaries import Box, NoSummaryError, Source
 from tessera._verify.values import Part, array_parts, labels_of, parts_of
 
-ZARR_METADATA = ("zarr.json", ".zgroup", ".zarray")
 TABLE_BYTES_MAX = 2**29  # a table is read whole
 UNKNOWN_FORMAT = "unknown format"  # the label of a file of which only the bytes can be compared
 
@@ -27,11 +28,17 @@ def _dtype_of(variable: Any) -> np.dtype[Any]:
     return np.dtype(object if variable.dtype is str else variable.dtype)
 
 
-def stored_array(name: str, target: Any, region: Any = None) -> Iterator[Part]:
-    """Yield an object that is indexed like an array, or the region of it that some slices select."""
-    slices = (region,) if isinstance(region, slice) else tuple(region or ())
-    slices += (slice(None),) * (len(target.shape) - len(slices))
-    ranges = [range(length)[one] for one, length in zip(slices, target.shape, strict=True)]
+def ranges_of(shape: tuple[int, ...], region: Any) -> list[range]:
+    """Return the indices along each axis that a region selects."""
+    keys = list(region) if isinstance(region, (tuple, list)) else [] if region is None else [region]
+    at = next((i for i, key in enumerate(keys) if key is ...), len(keys))
+    keys[at : at + 1] = [slice(None)] * (len(shape) - len(keys) + (at < len(keys)))
+    found = [range(length)[key] for key, length in zip(keys, shape, strict=True)]
+    return [x if isinstance(x, range) else range(x, x + 1) for x in found]
+
+
+def stored_array(name: str, target: Any, ranges: list[range], history: History) -> Iterator[Part]:
+    """Yield a region of an object that is indexed like an array."""
 
     def read(box: Box) -> Any:
         parts = [whole[one] for whole, one in zip(ranges, box, strict=True)]
@@ -40,7 +47,8 @@ def stored_array(name: str, target: Any, region: Any = None) -> Iterator[Part]:
     chunks = getattr(target, "chunks", None)
     if not isinstance(chunks, tuple) or not all(isinstance(x, int) and x for x in chunks):
         chunks = None
-    return array_parts(name, Source(tuple(map(len, ranges)), _dtype_of(target), read, chunks))
+    shape = tuple(map(len, ranges))
+    return array_parts(name, Source(shape, _dtype_of(target), read, chunks, {}, history))
 
 
 def _variable(name: str, variable: Any, chunks: Any, labels: dict[str, str]) -> Iterator[Part]:
@@ -48,18 +56,41 @@ def _variable(name: str, variable: Any, chunks: Any, labels: dict[str, str]) -> 
     return array_parts(name, Source(shape, dtype, lambda box: variable[box or ...], chunks, labels))
 
 
-def _of_zarr_node(name: str, node: Any) -> Iterator[Part]:
+def _dimensions_of(array: Any) -> Any:
+    names = getattr(getattr(array, "metadata", None), "dimension_names", None)
+    return names or array.attrs.get("_ARRAY_DIMENSIONS")
+
+
+def _of_zarr_node(name: str, node: Any, earlier: Earlier) -> Iterator[Part]:
     if hasattr(node, "shape"):
-        dimensions = getattr(getattr(node, "metadata", None), "dimension_names", None)
-        labels = labels_of(node.attrs, dimensions or node.attrs.get("_ARRAY_DIMENSIONS"))
-        yield from _variable(name, node, node.chunks, labels)
+        history = zarr_chunks.history_of(node, ranges_of(node.shape, None), earlier)
+        read, labels = (
+            zarr_chunks.reader(node, history),
+            labels_of(node.attrs, _dimensions_of(node)),
+        )
+        yield from array_parts(
+            name, Source(node.shape, node.dtype, read, node.chunks, labels, history)
+        )
     else:
         for key in sorted(node):
-            yield from _of_zarr_node(f"{name}/{key}", node[key])
+            yield from _of_zarr_node(f"{name}/{key}", node[key], earlier)
 
 
-def _of_zarr(name: str, path: Path) -> Iterator[Part]:
-    return _of_zarr_node(name, importlib.import_module("zarr").open(str(path), mode="r"))
+def _open_zarr(path: Path | str) -> Any:
+    return importlib.import_module("zarr").open(str(path), mode="r")
+
+
+def zarr_regions(
+    path: str, names: Iterable[str], region: Mapping[Any, slice]
+) -> Iterator[tuple[str, Any, list[range]]]:
+    """Yield the name, the array and the indices of each variable that has a dimension of a region."""
+    for name in names:
+        if is_zarr(path + name):
+            array = _open_zarr(path + name)
+            dimensions = _dimensions_of(array) or ()
+            if not region.keys().isdisjoint(dimensions):
+                slices = [region.get(x, slice(None)) for x in dimensions]
+                yield name, array, ranges_of(array.shape, slices)
 
 
 def _of_netcdf_group(name: str, group: Any) -> Iterator[Part]:
@@ -154,34 +185,36 @@ BY_SIGNATURE: dict[tuple[bytes, ...], Reader] = {
 BY_SUFFIX: dict[str, Reader] = {".npz": _of_npz, ".csv": _of_table, ".part": _of_table}
 
 
-def _reader_of(path: Path) -> Reader:
-    if path.is_dir():
-        return _of_zarr
+def reader_of(path: Path) -> Reader | None:
+    """Return the function that reads the arrays of a file, if its format is known."""
     with open(path, "rb") as file:
         start = file.read(8)
     found = (reader for signatures, reader in BY_SIGNATURE.items() if start.startswith(signatures))
-    return next(found, BY_SUFFIX.get(path.suffix, _of_bytes))
+    return next(found, BY_SUFFIX.get(path.suffix))
 
 
-def _of_path(name: str, path: Path, start_ns: int) -> Iterator[Part]:
-    if path.is_dir() and not any((path / x).exists() for x in ZARR_METADATA):
+def _of_path(name: str, path: Path, earlier: Earlier) -> Iterator[Part]:
+    if path.is_dir() and not is_zarr(path):
         for entry in sorted(x for x in os.listdir(path) if not x.startswith(".")):
-            yield from _of_path(f"{name}/{entry}", path / entry, start_ns)
-    elif any(x.stat().st_ctime_ns >= start_ns for x in itertools.chain([path], path.rglob("*"))):
-        yield from _reader_of(path)(name, path)
-    else:  # what the other run has left would be equal to itself
+            yield from _of_path(f"{name}/{entry}", path / entry, earlier)
+    elif not earlier.has_changed(str(path)):  # what the other run has left would be equal to itself
         yield name, NoSummaryError("it is older than the run")
+    elif path.is_dir():
+        yield from _of_zarr_node(name, _open_zarr(path), earlier)
+    else:
+        for key, part in (reader_of(path) or _of_bytes)(name, path):
+            if isinstance(part, Source):
+                part.history = History(earlier.is_reused(str(path)))
+            yield key, part
 
 
-def file_parts(path: str, start_ns: int) -> Iterator[Part]:
-    """Yield the arrays of a file or folder that a run, which started at that time, has written.
+def file_parts(path: str, earlier: Earlier) -> Iterator[Part]:
+    """Yield the arrays of a file or folder that the run has written.
 
     Each array can be read until the next one is requested.
     """
-    if "*" in os.path.basename(path):  # the names of Dask's partitions
-        for match in sorted(Path(path).parent.glob(os.path.basename(path))):
-            yield from _of_path(f"/{match.name}", match, start_ns)
-    elif os.path.exists(path):
-        yield from _of_path("", Path(path), start_ns)
-    else:
+    found = matches(path)
+    for match in found:
+        yield from _of_path("" if match == path else f"/{Path(match).name}", Path(match), earlier)
+    if not found:
         yield "", NoSummaryError("it does not exist")

@@ -14,13 +14,33 @@ from dataclasses import dataclass, field
 from typing import Any
 
 FORMAT = "tessera recording"
-VERSION = 1
+VERSION = 2  # version 1 lacks the fields that are marked below
 # The fields of a result that it inherits from the arrays from which it is computed.
-TRAITS = ("is_random", "may_be_random", "has_float32_input", "has_factorized_input")
+TRAITS = (
+    *("is_random", "may_be_random", "follows_unseeded"),
+    *("has_float32_input", "has_factorized_input"),
+)
 
 
 class RecordingError(Exception):
     """A file cannot be used as a recording."""
+
+
+@dataclass
+class History:
+    """What is known about the origin of a stored array.
+
+    Only a Zarr array in a directory has a `chunk_shape`. Its chunks are numbered in C order, and a
+    set of them is a list of ranges. A chunk that neither exists nor was removed is in no set.
+    """
+
+    is_reused: bool = False  # its file or folder existed before the run, and was not replaced
+    chunk_shape: list[int] | None = None
+    chunk_counts: list[int] = field(default_factory=list)  # along each axis of the whole array
+    origin: list[int] = field(default_factory=list)  # of the region, unless that has steps
+    written: list[list[int]] = field(default_factory=list)  # or removed
+    kept: list[list[int]] = field(default_factory=list)
+    has_shared_chunks: bool = False  # another write may account for a written chunk
 
 
 @dataclass
@@ -37,6 +57,7 @@ class Summary:
     totals: dict[str, float] = field(default_factory=dict)  # for each scale, the unweighted sum
     limits: list[float] = field(default_factory=list)  # the smallest and largest finite values
     not_finite: int = 0
+    history: History = field(default_factory=History, compare=False)  # since version 2
 
 
 @dataclass
@@ -55,12 +76,23 @@ class Result:
     is_unordered: bool = False  # its position among the results of its line depends on timing
     # Only a run on Dask fills in the remaining fields.
     is_random: bool = False
-    may_be_random: bool = False  # an input was opened after random numbers had been written
+    may_be_random: bool = False  # an input may hold the random numbers of an earlier result
     follows_random: bool = False
-    follows_unseeded: bool = False
+    follows_unseeded: bool = False  # tasks drew random numbers; in version 1, anything did
     follows_float32: bool = False
     has_float32_input: bool = False
     has_factorized_input: bool = False
+    # Since version 2. Only a run on Dask fills in the first three.
+    known: list[str] = field(default_factory=list)  # the known differences that it may show
+    part_traits: dict[str, list[str]] = field(default_factory=dict)  # by the start of their names
+    is_own_input: bool = False  # the program had opened this file before it wrote it
+    draws: str = ""  # a hash of the random numbers that the program had drawn before
+    location: str = ""  # the file that holds it, relative to the first working directory if inside
+    start: str = ""  # a fingerprint of the target before the first write, if it existed
+    end: str = ""  # the same after the last write
+    writes: int = 0  # a hash of the observed calls that wrote it, regardless of their order
+    is_region: bool = False  # it has exactly the elements that one call writes
+    has_regions: bool = False  # calls that wrote regions of this file have their own results
 
 
 @dataclass
@@ -70,7 +102,6 @@ class Outcome:
     seconds: float
     peak_bytes: int
     failure: str = ""
-    other_files: list[str] = field(default_factory=list)  # written, but not summarized
 
 
 @dataclass
@@ -79,6 +110,8 @@ class Recording:
 
     results: list[Result]
     outcome: Outcome
+    version: int = VERSION
+    seed: int = 0  # of the random generators that the program does not seed
 
 
 def _header_of(path: str) -> dict[str, Any] | None:
@@ -94,7 +127,7 @@ def _header_of(path: str) -> dict[str, Any] | None:
 class Writer:
     """Writes a recording while the program runs. It replaces no other kind of file."""
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, seed: int) -> None:
         try:
             if os.path.exists(path) and os.path.getsize(path) and _header_of(path) is None:
                 raise RecordingError(f"{path} exists and is not a recording; choose another name")
@@ -102,7 +135,7 @@ class Writer:
             self._file = open(path, "wb", buffering=0)  # noqa: SIM115
         except OSError as error:
             raise RecordingError(f"cannot write {path}: {error.strerror}") from None
-        self._write({"format": FORMAT, "version": VERSION})
+        self._write({"format": FORMAT, "version": VERSION, "seed": seed})
 
     def _write(self, fields: dict[str, Any]) -> None:
         self._file.write(json.dumps(fields).encode() + b"\n")
@@ -115,8 +148,12 @@ class Writer:
         self._file.close()
 
 
+def _summary_from(fields: dict[str, Any]) -> Summary:
+    return Summary(**fields | {"history": History(**fields.get("history", {}))})
+
+
 def _result_from(fields: dict[str, Any]) -> Result:
-    parts = {name: Summary(**summary) for name, summary in fields["parts"].items()}
+    parts = {name: _summary_from(summary) for name, summary in fields["parts"].items()}
     return Result(**fields | {"parts": parts})
 
 
@@ -126,13 +163,13 @@ def load(path: str) -> Recording:
         header = _header_of(path)
         if header is None:
             raise RecordingError(f"{path} is not a recording; make one with --record")
-        if header.get("version") != VERSION:
+        if header.get("version") not in range(1, VERSION + 1):
             raise RecordingError(f"{path} was recorded by a later release of Tessera")
         with open(path, "rb") as file:
             _, *lines = map(json.loads, file)
-        return Recording(
-            [_result_from(line["result"]) for line in lines[:-1]], Outcome(**lines[-1]["outcome"])
-        )
+        results, ending = [_result_from(x["result"]) for x in lines[:-1]], lines[-1]["outcome"]
+        outcome = Outcome(ending["seconds"], ending["peak_bytes"], ending["failure"])
+        return Recording(results, outcome, header["version"], header.get("seed", 0))
     except OSError as error:
         raise RecordingError(f"cannot read {path}: {error.strerror}") from None
     except (ValueError, LookupError, TypeError):

@@ -6,6 +6,7 @@ from __future__ import annotations
 import linecache
 from collections.abc import Iterator
 
+from tessera._verify import known
 from tessera._verify.comparison import Finding, Verdict
 from tessera._verify.recording import Outcome, Result
 
@@ -50,6 +51,8 @@ def _details(findings: list[Finding], verdict: Verdict) -> Iterator[str]:
         yield from (f"    - {remark}" for remark in first.remarks[:REMARKS_MAX])
         if len(first.remarks) > REMARKS_MAX:
             yield f"    - and {counted(len(first.remarks) - REMARKS_MAX, 'more part')}"
+        for name in dict.fromkeys(name for x in (first, *later) for name in x.known):
+            yield f"    Likely cause ({name}): {known.BY_NAME[name].text}"
         if verdict is Verdict.DIFFERENT and first.follows_random:
             yield f"    {AFTER_RANDOM}"
     if len(by_site) > PLACES_MAX:
@@ -93,11 +96,6 @@ def lines(findings: list[Finding], dask: Outcome, tessera: Outcome) -> Iterator[
     for verdict, title in titles.items():
         if details := list(_details(findings, verdict)):
             yield from ("", title, *details)
-    if files := tessera.other_files:
-        yield from ("", "The program has also written these files. To compare one, use --output:")
-        yield from (f"  {path}" for path in files[:PLACES_MAX])
-        if len(files) > PLACES_MAX:
-            yield f"  and {counted(len(files) - PLACES_MAX, 'more file')}"
     if tolerated := list(_tolerated(findings)):
         yield from ("", TOLERATED, *tolerated)
     yield from ("", f"{'':8}{'Time':>12}{'Peak memory':>14}")

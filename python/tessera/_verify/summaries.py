@@ -25,7 +25,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tessera._verify.recording import Summary
+from tessera._verify.recording import History, Summary
 
 CELLS = 256  # an array with no more elements than this is stored whole
 READ_ELEMENTS = 2**22
@@ -51,6 +51,7 @@ class Source:
     read: Callable[[Box], Any]
     chunks: Sequence[int] | None = None
     labels: dict[str, str] = field(default_factory=dict)
+    history: History = field(default_factory=History)
 
 
 def cell_counts(shape: Sequence[int]) -> list[int]:
@@ -135,7 +136,8 @@ def _mixed(words: NDArray[np.uint64]) -> NDArray[np.uint64]:
 
 def _text_of(element: Any) -> str:
     text = repr(element)
-    if " at 0x" in text and not isinstance(element, (str, bytes)):
+    is_vague = " at 0x" in text or "..." in text  # NumPy and pandas abbreviate long arrays
+    if is_vague and not isinstance(element, (str, bytes)):
         raise NoSummaryError(f"it contains objects of the type {type(element).__name__}")
     if len(text) <= TEXT_CHARACTERS:
         return text
@@ -240,7 +242,7 @@ def _listed(values: NDArray[Any]) -> list[Any]:
 
 def summarize(source: Source) -> Summary:
     """Return the summary of an array, or raise NoSummaryError."""
-    summary = Summary(list(source.shape), str(source.dtype), source.labels)
+    summary = Summary(list(source.shape), str(source.dtype), source.labels, history=source.history)
     size = math.prod(source.shape)
     with np.errstate(all="ignore"):
         if size > CELLS:

@@ -4,9 +4,12 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
+import inspect
 import itertools
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from tessera._verify.calls import Call
@@ -19,22 +22,36 @@ TARGET_NAMES = (
     *("dirname", "raster_path", "path_or_buf"),
 )
 STORE_POSITIONS = {"targets": 1, "regions": 3, "compute": 4, "return_stored": 5}
+UNNAMED_VARIABLE = "__xarray_dataarray_variable__"
 NAMES_MAX = 10_000  # of the strings of one result that are tried as paths
 
 
 class Target(NamedTuple):
-    """A local path, an array with a region, or else only a description."""
+    """A local path, an array, or else only a description.
+
+    The region of an array is a tuple of slices, and that of a path maps dimensions to slices.
+    `contents` has the collections that are written, by the names of their parts.
+    """
 
     description: str
     path: str = ""
     array: Any = None
     region: Any = None
+    contents: Mapping[str, Any] = MappingProxyType({})
 
 
 def _argument(call: Call, position: int, *names: str, default: Any = None) -> Any:
     if position < len(call.args):
         return call.args[position]
     return next((call.keywords[name] for name in names if name in call.keywords), default)
+
+
+def _named(call: Call, name: str) -> Any:
+    """Return an argument by the name of its parameter, or None."""
+    with contextlib.suppress(TypeError, ValueError):
+        if name not in call.keywords:
+            return inspect.signature(call.function).bind_partial(*call.args).arguments.get(name)
+    return call.keywords.get(name)
 
 
 def _is_method(call: Call) -> bool:
@@ -51,6 +68,11 @@ def computed_by(call: Call) -> Any:
     return _argument(call, 1, "collections", "futures") if is_of_client else call.args[0]
 
 
+def of_path(text: str) -> Target:
+    """Return the target for a local path."""
+    return Target(text, os.path.realpath(os.path.expanduser(text)))
+
+
 def _target_of(value: Any, region: Any = None) -> Target:
     if hasattr(type(value), "__getitem__") and hasattr(value, "shape"):
         return Target(f"a target of the type {type(value).__name__}", array=value, region=region)
@@ -61,7 +83,30 @@ def _target_of(value: Any, region: Any = None) -> Target:
     text = os.fsdecode(value).removeprefix("file://")
     if "://" in text:
         return Target(f"a target on {text.partition('://')[0].rpartition(':')[2]}")
-    return Target(text, os.path.abspath(os.path.expanduser(text)))
+    return of_path(text)
+
+
+def _inner_path(call: Call) -> str:
+    """Return the group or array of its target that a call writes, as the name of a part."""
+    inner = str(_named(call, "group") or _named(call, "component") or "").strip("/")
+    return f"/{inner}" if inner else ""
+
+
+def _contents(call: Call, source: Any) -> dict[str, Any]:
+    """Return what a call writes to one target. The name "" stands for all of the target."""
+    inner, kind = _inner_path(call), type(source).__name__
+    if call.name == "to_hdf5":
+        arguments = call.args[1:]
+        if _is_method(call):
+            arguments = (_argument(call, 2, "datapath"), source)
+        pairs = [arguments] if len(arguments) == 2 else dict(*arguments).items()
+        return {f"/{str(name).strip('/')}": array for name, array in pairs}
+    if call.name in ("to_zarr", "to_netcdf", "save_mfdataset") and kind == "Dataset":
+        return {f"{inner}/{name}": variable for name, variable in source.variables.items()}
+    if call.name in ("to_zarr", "to_netcdf") and kind == "DataArray":
+        variables = {source.name or UNNAMED_VARIABLE: source.variable, **source.coords.variables}
+        return {f"{inner}/{name}": variable for name, variable in variables.items()}
+    return {inner: source}
 
 
 def of_write(call: Call) -> list[Target]:
@@ -70,16 +115,32 @@ def of_write(call: Call) -> list[Target]:
     value = _argument(call, positions.get(call.name, 1), *TARGET_NAMES)
     if value is None:
         return [Target("a target in memory")]
-    return [_target_of(one) for one in (value if isinstance(value, (list, tuple)) else [value])]
+    source, region = _argument(call, 0, "arr", "datasets"), _named(call, "region")
+    if call.name == "to_npy_stack":
+        source = _argument(call, 1, "x")
+    if not isinstance(value, (list, tuple)):
+        target = _target_of(value, region)
+        has_slices = isinstance(region, Mapping) and "auto" not in region.values()
+        target = target._replace(region=region) if has_slices else target
+        return [target._replace(contents=_contents(call, source))]
+    is_paired = isinstance(source, (list, tuple)) and len(source) == len(value)
+    pairs = zip(value, source if is_paired else [source] * len(value), strict=True)
+    return [_target_of(path)._replace(contents=_contents(call, x)) for path, x in pairs]
 
 
 def of_store(call: Call) -> list[Target]:
     """Return the targets of `store`."""
+    sources = _argument(call, 0, "sources")
     targets = _argument(call, STORE_POSITIONS["targets"], "targets", "target")
     regions = _argument(call, STORE_POSITIONS["regions"], "regions")
-    targets = targets if isinstance(targets, (list, tuple)) else [targets]
-    is_one_region = not regions or isinstance(regions, slice) or isinstance(regions[0], slice)
-    return list(map(_target_of, targets, [regions] * len(targets) if is_one_region else regions))
+    if not isinstance(sources, (list, tuple)):
+        sources, targets = [sources], [targets]
+    if not regions or not isinstance(regions, list):
+        regions = [regions] * len(targets)
+    return [
+        _target_of(target, region)._replace(contents={"": source})
+        for source, target, region in zip(sources, targets, regions, strict=False)
+    ]
 
 
 def of_names(values: Iterable[Any], start_ns: int) -> list[Target]:
@@ -108,11 +169,22 @@ def returns_stored(call: Call) -> bool:
     return _option(call, "return_stored", False)
 
 
-def replaces(call: Call) -> bool:
-    """Whether a call discards what its targets held before."""
-    if any(call.keywords.get(name) for name in ("component", "append", "append_dim", "region")):
-        return False
-    if call.name in ("to_zarr", "to_hdf5", "to_parquet", "to_hdf"):
-        is_whole = call.keywords.get("mode") == "w" and not call.keywords.get("group")
-        return is_whole or bool(call.keywords.get("overwrite"))
-    return str(_argument(call, 2, "mode")) not in ("a", "at")
+def replaced_path(call: Call, target: Target) -> str:
+    """Return the file or folder whose earlier contents a call discards, if there is one."""
+    mode = _named(call, "mode")
+    if not target.path or any(_named(call, x) for x in ("append", "append_dim", "region")):
+        return ""
+    if call.name == "to_zarr":
+        return target.path + _inner_path(call) if mode == "w" or _named(call, "overwrite") else ""
+    if call.name in ("to_hdf5", "to_hdf"):
+        return target.path if mode == "w" else ""
+    return "" if str(mode).startswith(("a", "r")) else target.path
+
+
+def digest(call: Call, target: Target) -> int:
+    """Return a hash of which elements a call writes, as far as its arguments show that."""
+    indexes = getattr(call.args[0], "indexes", None) if call.name == "to_zarr" and call.args else {}
+    labels = [(len(index), index[:1].tolist()) for index in (indexes or {}).values()]
+    names = sorted(target.contents)
+    text = repr((call.site.line, target.region, labels, names))
+    return int.from_bytes(hashlib.blake2b(text.encode(), digest_size=6).digest(), "little")

@@ -53,7 +53,8 @@ def array_parts(name: str, source: Source) -> Iterator[Part]:
             return column[..., *box[count:]]
 
         chunks = source.chunks and (*source.chunks, *dtype.shape)
-        part = Source(source.shape + dtype.shape, dtype.base, read, chunks, source.labels)
+        shape = source.shape + dtype.shape
+        part = dataclasses.replace(source, shape=shape, dtype=dtype.base, read=read, chunks=chunks)
         yield from array_parts(f"{name}[{field!r}]", part)
 
 
