@@ -138,11 +138,16 @@ def _of_npz(name: str, path: Path) -> Iterator[Part]:
 
 def _of_tiff(name: str, path: Path) -> Iterator[Part]:
     if not importlib.util.find_spec("rasterio"):
-        yield from parts_of(name, importlib.import_module("tifffile").imread(path, out="memmap"))
+        with importlib.import_module("tifffile").TiffFile(path) as file:
+            for number, series in enumerate(file.series):
+                key = f"{name}/series {number}" if number else name
+                yield from parts_of(key, series.asarray(out="memmap"))
         return
     with importlib.import_module("rasterio").open(path) as file:
-        for number, page in enumerate(file.subdatasets or [path]):
-            yield from _of_raster(f"{name}/{number}" if file.subdatasets else name, page)
+        # They have names such as GTIFF_DIR:10:PATH, and rasterio sorts them as text.
+        pages = sorted(file.subdatasets, key=lambda page: (len(page), page))
+    for number, page in enumerate(pages or [path]):
+        yield from _of_raster(f"{name}/{number}" if pages else name, page)
 
 
 def _of_raster(name: str, path: Path | str) -> Iterator[Part]:

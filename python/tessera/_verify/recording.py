@@ -7,6 +7,7 @@ docs/reference/verification.md describes the format.
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import json
 import os
@@ -157,6 +158,18 @@ def _result_from(fields: dict[str, Any]) -> Result:
     return Result(**fields | {"parts": parts})
 
 
+def _renumber_pages(result: Result) -> None:
+    """Version 1 has numbered the pages of a TIFF file in the order 1, 10, 11, 2 and so on."""
+    files = collections.defaultdict(list)
+    for name, summary in result.parts.items():
+        file, _, page = name.rpartition("/")
+        if page.isdigit() and "crs" in summary.labels:
+            files[file].append(summary)
+    for file, pages in files.items():
+        numbers = sorted(range(len(pages)), key=lambda number: f"{number + 1}_")
+        result.parts |= {f"{file}/{x}": page for x, page in zip(numbers, pages, strict=True)}
+
+
 def load(path: str) -> Recording:
     """Read a recording, or raise RecordingError."""
     try:
@@ -168,6 +181,8 @@ def load(path: str) -> Recording:
         with open(path, "rb") as file:
             _, *lines = map(json.loads, file)
         results, ending = [_result_from(x["result"]) for x in lines[:-1]], lines[-1]["outcome"]
+        for result in results if header["version"] == 1 else ():
+            _renumber_pages(result)
         outcome = Outcome(ending["seconds"], ending["peak_bytes"], ending["failure"])
         return Recording(results, outcome, header["version"], header.get("seed", 0))
     except OSError as error:

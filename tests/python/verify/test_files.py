@@ -9,6 +9,7 @@ import rasterio
 import tifffile
 import xarray as xr
 from tessera._verify.differences import Tolerance, of_types, of_values
+from tessera._verify.earlier import Earlier
 from tessera._verify.files import file_parts
 from tessera._verify.summaries import summarize
 
@@ -54,8 +55,9 @@ WRITERS = {
 
 def summaries_of(folder, name, values):
     folder.mkdir()
+    earlier = Earlier()
     WRITERS[name](folder / name, values)
-    return {key: summarize(source) for key, source in file_parts(str(folder / name), 0)}
+    return {key: summarize(source) for key, source in file_parts(str(folder / name), earlier)}
 
 
 def different(first, second):
