@@ -12,6 +12,7 @@ import enum
 import functools
 import importlib
 import inspect
+import itertools
 import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
@@ -132,6 +133,7 @@ class _Thread(threading.local):
 _thread = _Thread()
 _observers: list[Callable[[Call], Any]] = []  # empty in a process that has unpickled a wrapper
 _wrappers: dict[Function, Function] = {}
+_running: list[None] = []  # an item for each observed call that has not returned, in any thread
 
 
 def _module_of(frame: FrameType) -> str:
@@ -188,13 +190,31 @@ def is_called_by_program(ignored: Iterable[str] = ()) -> bool:
     return next((name for name, _ in callers() if not name or name in others), None) == ""
 
 
+def is_trial() -> bool:
+    """Whether Dask or Tessera is calling the user's function in order to build an array.
+
+    They do so to find the type of its result, and not equally often.
+    """
+    if _thread.is_in_call or threading.current_thread() is not threading.main_thread():
+        return False
+    groups = itertools.groupby((x for x, _ in callers() if not x or x in ENGINES), bool)
+    return sum(not is_engine for is_engine, _ in groups) > 1
+
+
+def is_any_running() -> bool:
+    """Whether any thread is inside an observed call."""
+    return bool(_running)
+
+
 @contextlib.contextmanager
 def unobserved() -> Any:
     """Let the calls of this thread pass."""
     before, _thread.is_in_call = _thread.is_in_call, True
+    _running.append(None)
     try:
         yield
     finally:
+        _running.pop()
         _thread.is_in_call = before
 
 

@@ -25,6 +25,8 @@ AFTER_FLOAT32 = "an earlier float32 array may explain so small a difference"
 AMPLIFIED = "a factorization can amplify rounding errors to this size"
 AMPLIFICATION_MAX = 100
 
+Pair = tuple[Result | None, Result | None]  # of Dask and of Tessera
+
 
 class Verdict(enum.IntEnum):
     """A result has the highest verdict of its parts."""
@@ -52,12 +54,12 @@ class _Remark(NamedTuple):
     known: tuple[str, ...] = ()
 
 
-def _doubt(dask: Result) -> str:
+def _chance_reason(dask: Result) -> str:
     """Return why a difference of this result need not be an error, if there is a reason."""
     return REREAD if dask.may_be_random else UNSEEDED if dask.follows_unseeded else ""
 
 
-def _of_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Tolerance) -> _Remark:
+def _compare_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Tolerance) -> _Remark:
     if dask.is_random:
         return _Remark(Verdict.NOT_COMPARED, RANDOM)
     try:
@@ -68,7 +70,7 @@ def _of_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Toleranc
         return _Remark(Verdict.EQUAL, tolerated=tolerated)
     if UNKNOWN_FORMAT in theirs.labels:
         return _Remark(Verdict.NOT_COMPARED, "the bytes differ, and the format is unknown")
-    if doubt := _doubt(dask):
+    if doubt := _chance_reason(dask):
         return _Remark(Verdict.NOT_COMPARED, f"{doubt}; {text}")
     if dask.follows_float32 and not differences.of_values(theirs, ours, tolerance, True).text:
         return _Remark(Verdict.NOT_COMPARED, f"{AFTER_FLOAT32}; {text}")
@@ -79,7 +81,7 @@ def _of_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Toleranc
     return _Remark(Verdict.DIFFERENT, text)
 
 
-def _for_part(name: str, dask: Result, tessera: Result) -> Result:
+def _with_traits_of_part(name: str, dask: Result, tessera: Result) -> Result:
     """Return Dask's result with the traits of one of its parts."""
     ends = [i for i, character in enumerate(name) if character in "[./"]
     starts = [name[:i] for i in (*ends, len(name)) if name[:i] in dask.part_traits]
@@ -93,8 +95,8 @@ def _for_part(name: str, dask: Result, tessera: Result) -> Result:
     return dask
 
 
-def _of_contents(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
-    is_by_chance = dask.is_random or bool(_doubt(dask))
+def _compare_contents(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
+    is_by_chance = dask.is_random or bool(_chance_reason(dask))
     if name not in dask.parts or name not in tessera.parts:
         if "..." in dask.omitted or "..." in tessera.omitted:
             return _Remark(Verdict.NOT_COMPARED)
@@ -103,20 +105,20 @@ def _of_contents(name: str, dask: Result, tessera: Result, tolerance: Tolerance)
     theirs, ours = dask.parts[name], tessera.parts[name]
     text = differences.of_types(theirs, ours)
     if not text:
-        return _of_values(theirs, ours, dask, tolerance)
+        return _compare_values(theirs, ours, dask, tolerance)
     if is_by_chance and theirs.dtype[:2] == "<U":  # the dtype of a string depends on its length
         return _Remark(Verdict.NOT_COMPARED, text)
     if differences.have_same_elements(theirs, ours) and not dask.is_random:
-        text += f"; {_of_values(theirs, ours, dask, tolerance).text or 'the values are equal'}"
+        text += f"; {_compare_values(theirs, ours, dask, tolerance).text or 'the values are equal'}"
     return _Remark(Verdict.DIFFERENT, text)
 
 
-def _of_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
+def _compare_part(name: str, dask: Result, tessera: Result, tolerance: Tolerance) -> _Remark:
     theirs, ours = dask.parts.get(name), tessera.parts.get(name)
     if theirs and ours and (doubt := leftovers.of_chunks(theirs, ours, tessera.is_region)):
         return _Remark(Verdict.NOT_COMPARED, doubt)
-    with_traits = _for_part(name, dask, tessera)
-    remark = _of_contents(name, with_traits, tessera, tolerance)
+    with_traits = _with_traits_of_part(name, dask, tessera)
+    remark = _compare_contents(name, with_traits, tessera, tolerance)
     if remark.verdict is Verdict.EQUAL and ours:
         doubt = leftovers.of_equal(ours, dask, tessera)
         return _Remark(Verdict.NOT_COMPARED, doubt) if doubt else remark
@@ -137,7 +139,7 @@ def _remarks(dask: Result, tessera: Result, tolerance: Tolerance) -> Iterator[tu
     omitted = dask.omitted | tessera.omitted
     for name in dask.parts | tessera.parts:
         if name not in omitted:
-            yield name, _of_part(name, dask, tessera, tolerance)
+            yield name, _compare_part(name, dask, tessera, tolerance)
     for name, reason in omitted.items():
         yield name.strip("."), _Remark(Verdict.NOT_COMPARED, reason)
 
@@ -200,15 +202,28 @@ def _by_site(recording: Recording, shared_files: set[str]) -> dict[Any, list[Res
     return groups
 
 
+def _joined_by_file(pairs: list[Pair]) -> list[Pair]:
+    """Pair the files that the runs began at other lines, as when only the first creates a store."""
+    lone = {x.file: x for x, ours in pairs if x and x.file and not x.is_region and not ours}
+    joined = [
+        (lone.pop(ours.file, None) if ours and not theirs else theirs, ours)
+        for theirs, ours in pairs
+    ]
+    taken = {theirs.number for theirs, ours in joined if theirs and ours}
+    return [(x, ours) for x, ours in joined if ours or (x and x.number not in taken)]
+
+
 def compare(dask: Recording, tessera: Recording, tolerance: Tolerance) -> list[Finding]:
     """Return a finding for each result of either run, in the order of the calls."""
     shared_files = {x.file for x in dask.results} & {x.file for x in tessera.results}
     all_theirs, all_ours = _by_site(dask, shared_files), _by_site(tessera, shared_files)
     findings: list[Finding] = []
+    pairs: list[Pair] = []
     for site in all_theirs | all_ours:
         theirs, ours = all_theirs.get(site, []), all_ours.get(site, [])
         if any(result.is_unordered or not result.line for result in theirs + ours):
             findings += _in_any_order(theirs, ours, tolerance)
         else:
-            findings += [_judge(*pair, tolerance) for pair in itertools.zip_longest(theirs, ours)]
+            pairs += itertools.zip_longest(theirs, ours)
+    findings += [_judge(*pair, tolerance) for pair in _joined_by_file(pairs)]
     return sorted(findings, key=lambda finding: finding.result.number)

@@ -8,11 +8,13 @@ write is compared instead.
 from __future__ import annotations
 
 import inspect
+from collections.abc import Callable
 from typing import Any
 
 from tessera._util.nested import leaves
 from tessera._verify import targets
 from tessera._verify.calls import Call
+from tessera._verify.outputs import Write
 
 # The attributes that identify a future or a delayed value, a data frame, and an array.
 IDENTIFIERS = ("key", "_name", "name")
@@ -28,26 +30,54 @@ def _identity(value: Any) -> str | None:
     return next((str(found) for name in names if (found := getattr(value, name))), None)
 
 
+def _identities_in(value: Any) -> set[str]:
+    return set(filter(None, map(_identity, leaves(value, object))))
+
+
 class DeferredWrites:
-    """The collections and futures that stand for writes."""
+    """The collections and futures that stand for writes.
 
-    def __init__(self) -> None:
-        self._identities: set[str] = set()
+    The writes of each call are passed to `on_done` when the program has waited for them,
+    unless they cannot be told from others.
+    """
 
-    def add(self, value: Any) -> None:
+    def __init__(self, on_done: Callable[[list[Write]], None]) -> None:
+        self._on_done = on_done
+        self._writes: dict[str, list[Write]] = {}  # by identity
+        self._awaited: dict[int, set[str]] = {}  # by the id of a call's writes
+        self._ambiguous: set[str] = set()  # Dask names a write by the contents of its target
+
+    def add(self, value: Any, writes: list[Write]) -> None:
         """Note what a deferred write has returned."""
-        self._identities.update(filter(None, map(_identity, leaves(value, object))))
+        identities = _identities_in(value)
+        self._ambiguous.update(x for x in identities if self._writes.get(x))
+        if not self._ambiguous.isdisjoint(identities):
+            writes = []
+        self._writes.update(dict.fromkeys(identities, writes))
+        self._awaited[id(writes)] = identities
 
     def follow(self, call: Call, value: Any) -> Any:
         """Note which futures and persisted collections in the value of a call stand for writes.
 
         Return the value with an empty tuple in the place of each write.
         """
-        return self._without_writes(targets.computed_by(call), value) if self._identities else value
+        return self._without_writes(targets.computed_by(call), value) if self._writes else value
+
+    def _note_value(self, identity: str, value: Any) -> None:
+        """Replace a collection or future by those that its value consists of, if there are any."""
+        writes = self._writes[identity]
+        successors = _identities_in(value)
+        self._writes.update(dict.fromkeys(successors, writes))
+        awaited = self._awaited[id(writes)]
+        awaited.discard(identity)
+        awaited.update(successors)
+        if not awaited:
+            self._on_done(writes)
+            writes.clear()
 
     def _without_writes(self, computed: Any, value: Any) -> Any:
-        if _identity(computed) in self._identities:
-            self.add(value)
+        if (identity := _identity(computed)) and identity in self._writes:
+            self._note_value(identity, value)
             return ()
         if isinstance(computed, dict) and isinstance(value, dict):
             return {key: self._without_writes(computed.get(key), x) for key, x in value.items()}

@@ -10,6 +10,7 @@ from __future__ import annotations
 import collections
 import functools
 import hashlib
+import os
 import random
 import sys
 import threading
@@ -20,6 +21,7 @@ from tessera._util.imports import when_imported
 from tessera._verify import calls
 
 GENERATORS_MAX = 100  # the newest ones are watched
+SOURCES = ("numpy", "random")
 TASK_THREADS = "Dask-Default-Threads"  # of workers in this process, which run between the calls
 
 
@@ -39,12 +41,21 @@ def _state_of(generator: Any) -> str:
     return repr((int(state["key"][0]), state["pos"]) if "pos" in state else state)
 
 
+def _is_in_program() -> bool:
+    return calls.user_site() is not None and not calls.is_trial()
+
+
+def _is_direct() -> bool:
+    """Whether the user's code itself has called into the module `random`."""
+    return next((name for name, _ in calls.callers() if name != "random"), None) == ""
+
+
 class Draws:
     """The random generators of NumPy and of Python in one run."""
 
     def __init__(self, seed: int) -> None:
         self.digest = _hash_of()  # of the draws outside of observed calls, up to the last check
-        self._seed, self._lock = seed, threading.RLock()
+        self._seed, self._pid, self._lock = seed, os.getpid(), threading.RLock()
         self._seeds_given: collections.Counter[Any] = collections.Counter()
         self._states: dict[Any, str] = {}  # of NumPy's bit generators
         self._global: Any = None
@@ -54,6 +65,8 @@ class Draws:
 
     def _is_repeatable(self) -> bool:
         """Whether a draw happens at the same point of both runs. Note the program's other draws."""
+        if os.getpid() != self._pid or calls.is_trial():  # forked children must not draw alike
+            return False
         if threading.current_thread() is threading.main_thread() and calls.user_site():
             return True
         self._has_task_drawn |= calls.is_called_by_program(["importlib"])
@@ -61,7 +74,10 @@ class Draws:
 
     def _next_seed(self) -> int:
         """Libraries are imported at other times in each run, so each caller has its own seeds."""
-        site, frame = calls.user_site(), next(x for name, x in calls.callers() if name != "numpy")
+        site, frame = (
+            calls.user_site(),
+            next(x for name, x in calls.callers() if name not in SOURCES),
+        )
         key = site and site.line, frame.f_globals.get("__name__")
         self._seeds_given[key] += 1
         return int(_hash_of(self._seed, key, self._seeds_given[key]), 16)
@@ -81,7 +97,7 @@ class Draws:
 
         def default_rng(seed: Any = None) -> Any:
             generator = usual_generator(seed)
-            if seed is None and calls.user_site():
+            if seed is None and os.getpid() == self._pid and _is_in_program():
                 self._watch(generator.bit_generator)
             return generator
 
@@ -91,25 +107,54 @@ class Draws:
         self._global = module.mtrand._rand._bit_generator
         self._watch(self._global)
 
-    def _share_python(self) -> None:
-        """Libraries also draw from `random`, so the program's own calls get another generator."""
-        own = random.Random(self._seed)
+    def _python_seed(self, given: Any) -> Any:
+        is_shared = given is None and _is_direct() and self._is_repeatable()
+        return self._next_seed() if is_shared else given
 
+    def _share_python_draws(self, own: random.Random) -> None:
         def shared(name: str, usual: Callable[..., Any]) -> Callable[..., Any]:
             def draw(*args: Any, **keywords: Any) -> Any:
-                if name in ("seed", "setstate", "getstate"):
-                    self._has_python_seed |= calls.is_called_by_program(["importlib"])
-                elif not self._has_python_seed:
-                    is_direct = next(calls.callers(), ("random",))[0] == ""
-                    if is_direct and self._is_repeatable():
-                        return getattr(own, name)(*args, **keywords)
+                if not self._has_python_seed and _is_direct() and self._is_repeatable():
+                    return getattr(own, name)(*args, **keywords)
                 return usual(*args, **keywords)
 
             return draw
 
         for name in random.__all__:
-            if hasattr(own, name):
+            if hasattr(own, name) and name not in ("seed", "getstate", "setstate"):
                 _replace(random, name, shared(name, getattr(random, name)))
+
+    def _share_python(self) -> None:
+        """Libraries also draw from `random`, so the program's own calls get another generator.
+
+        That ends as soon as anything sets the state of the usual one.
+        """
+        own = random.Random(self._seed)
+        usual_seed, usual_get, usual_set = random.seed, random.getstate, random.setstate
+        usual_method = random.Random.seed
+
+        def seed(a: Any = None, version: int = 2) -> None:
+            usual_seed(self._python_seed(a), version)
+            self._has_python_seed |= a is not None or _is_direct()
+
+        def getstate() -> Any:
+            if not self._has_python_seed and _is_direct() and self._is_repeatable():
+                setstate(own.getstate())
+            return usual_get()
+
+        def setstate(state: Any) -> None:
+            usual_set(state)
+            self._has_python_seed = True
+
+        @functools.wraps(usual_method)
+        def seed_method(generator: random.Random, a: Any = None, version: int = 2) -> None:
+            usual_method(generator, self._python_seed(a), version)
+
+        usual_seed(self._seed + 1)  # for the draws that libraries make on behalf of the program
+        self._share_python_draws(own)
+        for function in seed, getstate, setstate:
+            _replace(random, function.__name__, function)
+        random.Random.seed = seed_method  # type: ignore[assignment, method-assign]
 
     def _changes(self) -> list[tuple[str, str]]:
         states = {generator: _state_of(generator) for generator in self._states}

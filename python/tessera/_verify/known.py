@@ -86,7 +86,7 @@ DIFFERENCES = (
         ("dask.array.median",),
         "Dask's median of a masked array counts the masked elements. Tessera leaves them out.",
         ("dask", "median"),
-        lambda variables: _is_masked(variables.get("x")),
+        lambda variables: _is_masked(variables.get("a")),
     ),
     KnownDifference(
         "masked-unique",

@@ -36,10 +36,11 @@ class Observer:
         recorded: list[Result],
     ) -> None:
         self._draws, self._causes, self._has_outputs = draws, causes, bool(outputs)
-        self._pid, self._deferred = os.getpid(), DeferredWrites()
+        self._pid = os.getpid()
         self._results = Results(add, draws, causes)
         with self._results.aside():
             self._outputs = Outputs(self._results, causes, outputs, recorded)
+        self._deferred = DeferredWrites(self._outputs.note_done)
         calls.observe(self._on_call)
 
     def _complete_value(self, result: Result, call: Call, value: Any) -> None:
@@ -100,7 +101,7 @@ class Observer:
         if is_write:
             self._outputs.after(writes, common)
             if targets.is_deferred(call) and not targets.returns_stored(call):
-                self._deferred.add(value)
+                self._deferred.add(value, writes)
         elif call.kind is Kind.PERSIST:
             self._deferred.follow(call, value)
         else:

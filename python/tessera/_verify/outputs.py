@@ -27,9 +27,10 @@ OTHER_FILE = "output"  # the call of a file that no observed call has written
 # The audit events that destroy files, with the number of their arguments that are paths.
 DESTROYING_EVENTS = {"os.remove": 1, "os.rename": 2, "shutil.rmtree": 1, "shutil.move": 2}
 NOT_LOCAL = "only local files and arrays are read back"
+LOST = "a library has replaced it before it could be read"
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(eq=False)
 class Write:
     """One target of a call, from before the call until it is read back."""
 
@@ -39,6 +40,10 @@ class Write:
     start: str  # the fingerprint of the target before the call
     since_ns: int
     is_own_input: bool
+
+    @property
+    def is_file(self) -> bool:
+        return self.location not in ("", locations.MEMORY)
 
 
 def _is_by_tessera() -> bool:
@@ -67,7 +72,7 @@ class Outputs:
         self._pid, self._lock = os.getpid(), results.lock
         self._directory, self.earlier = os.path.realpath(os.getcwd()), Earlier()
         self._files: dict[str, Result] = {}  # by path, those that have no summary yet
-        self._deferred: list[tuple[Result, Write]] = []
+        self._deferred: dict[Write, list[Result]] = {}  # those that may not have run yet
         self._covered: set[str] = set()  # the locations that have a result
         self._opened: set[str] = set()  # what the program's own code has opened for writing
         self._named = [(x, fingerprint(x.path)) for x in map(targets.of_path, named)]
@@ -109,17 +114,29 @@ class Outputs:
     def _complete_within(self, place: str) -> None:
         """Summarize what is affected if something at this path is destroyed."""
         with self._lock:
-            for result, write in list(self._deferred):
-                if result.is_region and result.location and overlap(write.location, place):
-                    self._deferred = [x for x in self._deferred if x[0] is not result]
-                    self._complete_region(result, write)
+            self.note_done([x for x in self._deferred if x.is_file and overlap(x.location, place)])
             for path in [path for path in self._files if overlap(path, place)]:
                 self._complete_file(self._files.pop(path), path)
+
+    def _abandon_within(self, place: str) -> None:
+        """Give up the stores in a folder that a library's thread removes, as zarr-python's does.
+
+        They cannot be read in that thread, and must not be judged by what replaces them.
+        """
+        with self._lock:
+            unwritten = {write.location for write in self._deferred}
+            for path in [x for x in self._files if Path(x).is_relative_to(place)]:
+                if path not in unwritten:
+                    result = self._files.pop(path)
+                    result.omitted[""] = LOST
+                    self._results.complete(result, tuple)
 
     def _on_open(self, path: str, flags: int) -> None:
         if flags & (os.O_WRONLY | os.O_RDWR):
             path = os.path.realpath(path)
             if flags & os.O_TRUNC and not _is_by_tessera():
+                if path in self._files and calls.user_site():
+                    self._complete_within(path)
                 self.earlier.discard(path)
             if calls.is_called_by_program(other_files.NO_RESULTS):
                 self._opened.add(path)
@@ -130,6 +147,8 @@ class Outputs:
         if calls.user_site():
             for path in paths:
                 self._complete_within(path)
+        elif event == "shutil.rmtree" and not (calls.is_any_running() or _is_by_tessera()):
+            self._abandon_within(paths[0])
         if _is_by_tessera() or event == "shutil.move":  # which renames or copies in turn
             return
         if event != "os.rename":
@@ -195,21 +214,21 @@ class Outputs:
         result.has_regions |= target.region is not None
         self._note_call(result, write, common)
         if targets.is_deferred(call):
-            self._deferred.append((result, write))
+            self._deferred.setdefault(write, []).append(result)
 
     def _note_region(self, write: Write, common: set[str]) -> None:
         call, target = write.call, write.target
         result = self._results.new(call.site, call.name, regions.description(target))
         result.start, result.writes, result.is_region = write.start, 1, True
         self._note_call(result, write, common)
-        if write.location not in ("", locations.MEMORY):
+        if write.is_file:
             result.location = self._name_of(write.location)
             self._covered.add(write.location)
         if not target.path and target.array is None:
             result.omitted[""] = NOT_LOCAL
             self._results.complete(result, tuple)
         elif targets.is_deferred(call):
-            self._deferred.append((result, write))
+            self._deferred.setdefault(write, []).append(result)
         else:
             self._complete_region(result, write)
 
@@ -225,13 +244,21 @@ class Outputs:
                     traits = self._causes.traits_of(dict(write.target.contents)) | common
                     self._causes.note_write(write.location, write.target.contents, traits)
 
+    def note_done(self, writes: list[Write]) -> None:
+        """Summarize the regions of deferred writes, before the program changes or closes them."""
+        with self._lock:
+            for write in writes:
+                for result in self._deferred.pop(write, ()):
+                    if result.is_region:
+                        self._complete_region(result, write)
+
     def note_task_draws(self, since_ns: int) -> None:
         """Note that the tasks of a call have drawn random numbers, and may have run writes."""
         with self._lock:
-            for result, write in self._deferred:
-                is_file = write.location not in ("", locations.MEMORY)
-                if not is_file or _changed_ns(write.location) >= since_ns:
-                    self._note_call(result, write, {"follows_unseeded"})
+            for write, results in self._deferred.items():
+                if not write.is_file or _changed_ns(write.location) >= since_ns:
+                    for result in results:
+                        self._note_call(result, write, {"follows_unseeded"})
 
     def note_returned(self, of_call: Result, target: Target) -> None:
         """Note a new file whose path a task has returned."""
@@ -260,10 +287,8 @@ class Outputs:
     def finish(self) -> None:
         """Summarize all that the program has left."""
         other_files.flush_open_files()
+        self.note_done(list(self._deferred))
         self._complete_within(os.sep)
-        for result, write in self._deferred:
-            if result.is_region:
-                self._complete_region(result, write)
         for target, start in self._named:
             self._complete_unobserved("--output", target, start)
         for path in self._other_files():

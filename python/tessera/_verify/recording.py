@@ -166,7 +166,7 @@ def _renumber_pages(result: Result) -> None:
         if page.isdigit() and "crs" in summary.labels:
             files[file].append(summary)
     for file, pages in files.items():
-        numbers = sorted(range(len(pages)), key=lambda number: f"{number + 1}_")
+        numbers = sorted(range(len(pages)), key=lambda number: str(number + 1))
         result.parts |= {f"{file}/{x}": page for x, page in zip(numbers, pages, strict=True)}
 
 

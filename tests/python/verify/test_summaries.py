@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from tessera._verify import summaries
 from tessera._verify.differences import OTHER_ORDER, Tolerance, of_types, of_values
-from tessera._verify.recording import Summary
+from tessera._verify.recording import _summary_from
 from tessera._verify.summaries import Source, summarize
 
 SHAPES = [(7, 5), (1009,), (37, 53), (3, 41, 2, 19)]
@@ -20,7 +20,7 @@ DTYPES = [*NUMBERS, "?", "M8[s]", "m8[ns]", "U3", "S3", "O"]
 def summary_of(array, chunks=None):
     """The summary passes through JSON, as in a recording."""
     made = summarize(Source(array.shape, array.dtype, lambda box: array[box], chunks))
-    return Summary(**json.loads(json.dumps(dataclasses.asdict(made))))
+    return _summary_from(json.loads(json.dumps(dataclasses.asdict(made))))
 
 
 def difference(first, second, **tolerance):

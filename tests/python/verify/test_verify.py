@@ -1,60 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`python -m tessera --record` and `--verify` on whole programs.
+"""`python -m tessera --record` and `--verify` on whole programs."""
 
-A fault is planted through the variable FAULT, which is set only in the run on Tessera.
-"""
-
-import os
 import re
 import shutil
-import subprocess
-import sys
-import textwrap
 
 import folders
 import pytest
-
-EQUAL, DIFFERENT, USAGE, INCONCLUSIVE = range(4)
-START = """\
-import os
-import dask, dask.array as da, numpy as np
-FAULT = int(os.environ.get("FAULT", 0))
-x = da.arange(6000.0, chunks=700).reshape(60, 100) / 7
-"""
+from verifying import (
+    DIFFERENT,
+    EQUAL,
+    INCONCLUSIVE,
+    USAGE,
+    lines_under,
+    tessera,
+    verified,
+    write_program,
+)
 
 
 @pytest.fixture(autouse=True)
 def room(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("PYTHONHASHSEED", raising=False)
-
-
-def tessera(*words, **variables):
-    command, env = [sys.executable, "-m", "tessera", *words], os.environ | variables
-    return subprocess.run(
-        command, env=env, capture_output=True, text=True, timeout=300, check=False
-    )
-
-
-def write_program(body):
-    with open("program.py", "w") as file:
-        file.write(START + textwrap.dedent(body).lstrip("\n"))
-
-
-def verified(body, *options):
-    """Return the status and the report for a program whose fifth line is the first of `body`."""
-    write_program(body)
-    recorded = tessera("--record", "dask.jsonl", *options, "program.py")
-    assert recorded.returncode == 0, recorded.stderr
-    run = tessera("--verify", "dask.jsonl", *options, "program.py", FAULT="1")
-    return run.returncode, run.stderr
-
-
-def lines_under(title, report):
-    """Return the remarks of one section of a report, by the number of the line."""
-    section = report.partition(f"\n{title}")[2].partition("\n\n")[0]
-    _, *pieces = re.split(r"(?m)^  \S*program\.py:(\d+)", section)
-    return dict(zip(map(int, pieces[::2]), pieces[1::2], strict=True))
 
 
 def test_each_run_uses_its_own_engine_and_equal_results_are_equal():
@@ -169,7 +136,7 @@ def test_what_cannot_be_compared_is_never_equal():
         noise = da.random.default_rng(1).normal(size=100, chunks=30).persist()
         (x + noise * 0).sum().compute()
         x.max().compute()
-        (x + np.random.rand()).compute()
+        x.map_blocks(lambda block: block + np.random.default_rng().random()).compute()
     """)
     assert status == INCONCLUSIVE
     assert "6 results: 4 not compared, 2 equal" in report
@@ -208,20 +175,20 @@ def test_iteration_and_the_writers_of_frames_and_bags_are_observed():
     assert list(lines_under("Different", report)) == [9, 10, 11, 12, 13]
 
 
-def test_files_that_tasks_name_are_compared_and_other_files_are_listed(tmp_path, monkeypatch):
+def test_files_that_tasks_name_or_the_program_opens_are_compared(tmp_path, monkeypatch):
     (tmp_path / ".hidden").mkdir()
     monkeypatch.chdir(tmp_path / ".hidden")
     status, report = verified("""
         import pathlib
         def save(path): return np.save(path, np.arange(9) + FAULT) or path
         dask.compute([dask.delayed(save)(path) for path in ("a.npy", pathlib.Path("b.npy"))])
-        np.save("own.npy", x.compute())
-        np.save(".cache.npy", 0)
+        np.save("own.npy", x.compute() + FAULT)
+        np.save(".cache.npy", FAULT)
     """)
     assert status == DIFFERENT
-    assert "4 results: 2 different, 2 equal" in report
+    assert "5 results: 3 different, 2 equal" in report
     assert "(output of a.npy)" in lines_under("Different", report)[7]
-    assert re.search(r"use --output:\n  \S+/own\.npy\n\n", report)
+    assert "\n  output of own.npy\n" in report
 
 
 def test_only_float32_inputs_widen_the_tolerance():
@@ -316,6 +283,14 @@ def test_a_recording_of_version_1_can_be_used():
     assert "3 results: 3 different" in run.stderr
 
 
+def test_the_files_in_a_recording_of_version_1_can_be_compared():
+    for name in "files.py", "files.jsonl":
+        shutil.copy(folders.HELPERS / "verify/version-1" / f"{name}.txt", name)
+    run = tessera("--verify", "files.jsonl", "--output", "movie.tif", "files.py", FAULT="1")
+    assert "3 results: 1 different, 2 equal" in run.stderr
+    assert re.findall(r"- (\d+): ", run.stderr) == ["7"]
+
+
 @pytest.mark.parametrize(
     ("words", "content", "message"),
     [
@@ -324,7 +299,7 @@ def test_a_recording_of_version_1_can_be_used():
         ("--verify missing", "", "cannot read missing"),
         ("--verify file", "print(1)", "file is not a recording"),
         ("--verify file", '{"format": "tessera recording", "version": 1}', "incomplete"),
-        ("--verify file", '{"format": "tessera recording", "version": 2}', "a later release"),
+        ("--verify file", '{"format": "tessera recording", "version": 3}', "a later release"),
         ("--verify file --rtol -1", "", "--rtol needs a number"),
         ("--record file --verify file", "", "cannot be combined"),
         ("--rtol 1", "", "--rtol needs --verify"),

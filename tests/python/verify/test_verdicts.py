@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What `--verify` says about files that Dask has left, random draws and known differences.
+
+Starting a program takes most of the time, so each program has many cases. A comment at the end of a
+line names the section of the report that has to list it. No other line may be listed.
+"""
+
+import random
+import re
+from pathlib import Path
+
+import folders
+import numpy as np
+import pytest
+import zarr
+from tessera._verify import known
+from verifying import lines_under, verified
+
+
+@pytest.fixture(autouse=True)
+def room(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def checked_report(body):
+    _, report = verified(body)
+    assert "ended with" not in report, report
+    lines = Path("program.py").read_text().splitlines()
+    for title in "Different", "Not compared":
+        expected = {number for number, line in enumerate(lines, 1) if f"# {title}" in line}
+        assert set(lines_under(title, report)) == expected, report
+    return report
+
+
+def test_only_what_the_run_on_tessera_has_written_is_equal():
+    report = checked_report("""
+        import h5py, xarray as xr, zarr
+        y = da.arange(1.0, 401.0, chunks=100)
+        def data(array): return xr.Dataset({"v": ("t", array)})
+        def array(path, mode="a"): return zarr.open_array(path, mode=mode, shape=400, chunks=100)
+        def extend(path): return {"append_dim": "t"} if os.path.exists(path) else {}
+        parts = [(slice(i, i + 100),) for i in range(0, 400, 100)]
+
+        for part in parts: da.to_zarr(y[part], array("regions.zarr"), region=part)
+        wrong = y + FAULT * (y == 250)
+        for part in parts: da.to_zarr(wrong[part], array("wrong.zarr"), region=part)  # Different
+        write = da.store(y, array("skipped.zarr"), compute=False)  # Not compared
+        FAULT or write.compute()
+        data(y).to_zarr("never.zarr", mode="w", compute=False)
+        data(y).to_zarr("appended.zarr", **extend("appended.zarr"))  # Not compared
+        FAULT or data(y).to_zarr("template.zarr", compute=False)
+        data(y).to_zarr("template.zarr", mode="a")  # Not compared
+        y.to_hdf5("kept.h5", "/v")  # Not compared
+        FAULT or np.save("left.npy", 1)
+
+        data(wrong).to_netcdf("twice.nc")  # Different
+        data(y).to_netcdf("twice.nc")
+        data(wrong).to_netcdf("truncated.nc")  # Different
+        open("truncated.nc", "w").write("text")
+        wrong.to_zarr("replaced.zarr", overwrite=True)  # Not compared
+        array("replaced.zarr", "w")[:] = 1
+
+        buffer = np.zeros(400)
+        da.store(wrong, buffer, compute=False).compute()  # Different
+        buffer[:] = 0
+        with h5py.File("closed.h5", "w") as file:
+            da.store(y, file.create_dataset("v", (400,), "f8"), compute=False).compute()
+        for write in [da.store(y, np.zeros(400), compute=False) for _ in range(3)]: write.compute()
+    """)
+    assert "(to_zarr of [200:300] of a target of the type Array)\n" in report
+    assert re.search(r"output of left\.npy\n +- it is older than the run", report)
+    assert "only the run on Tessera has this result" not in report
+    for name in "regions.zarr", "skipped.zarr":
+        np.testing.assert_array_equal(zarr.open_array(name)[:], np.arange(1.0, 401.0))
+    assert (np.load("left.npy"), Path("truncated.nc").read_text()) == (1, "text")
+
+
+def test_a_draw_excuses_only_what_may_depend_on_it():
+    report = checked_report("""
+        import multiprocessing, random
+        def draws(): return random.random(), random.Random().random(), np.random.default_rng().random()
+        with multiprocessing.get_context("fork").Pool(1, maxtasksperchild=1) as pool:
+            assert len(set(pool.apply(draws) + pool.apply(draws))) == 6
+
+        (x + sum(draws()) + np.random.rand() + np.random.RandomState().rand()).compute()
+        (x + random.getstate()[1][5] * random.random()).compute()
+        random.seed(), np.random.seed()
+        (x + random.random() + np.random.rand()).compute()
+        (x + np.random.rand() + FAULT).compute()  # Different
+
+        noise = da.random.random(10)
+        dask.compute(noise, x)  # Not compared
+        dask.compute(noise, x + FAULT)  # Different
+        noisy = x.map_blocks(lambda block: block + np.random.default_rng().random())
+        (x + FAULT).compute()  # Different
+        noisy.compute()  # Not compared
+        da.store(x + FAULT, np.zeros(x.shape))  # Different
+        da.percentile(x.ravel() ** 2, [33]).compute()  # Different
+
+        random.seed(1), np.random.seed(2)
+        seeded = random.random(), random.Random(3).random(), np.random.rand()
+        np.save("seeded.npy", [*seeded, np.random.default_rng(4).random()])
+    """)
+    assert re.findall(r"Likely cause \((.+?)\)", report) == ["exact-percentile"]
+    generators = (
+        *(random.Random(1), random.Random(3)),
+        *(np.random.RandomState(2), np.random.default_rng(4)),
+    )
+    assert np.load("seeded.npy").tolist() == [generator.random() for generator in generators]
+
+
+@pytest.mark.thorough
+def test_each_known_difference_is_named_as_a_likely_cause():
+    report = checked_report("""
+        import flox, xarray as xr
+        xr.set_options(use_bottleneck=True, use_numbagg=False)
+        y = da.arange(40.0, chunks=10) ** 2
+        masked, gaps = da.ma.masked_greater(y, 900), xr.DataArray(da.where(y == 9, np.nan, y))
+        times = da.from_array(np.array(["2000", "NaT", "2001", "2002"], "M8[ns]"), 2)
+        def grouped(array, func, **options):
+            return flox.groupby_reduce(array, [0, 0, 2, 2], func=func, engine="flox", **options)[0]
+        empty = {"expected_groups": np.arange(3), "fill_value": np.nan}
+
+        da.percentile(y, [33]).compute()  # Different: exact-percentile
+        gaps.rolling(dim_0=5).var(ddof=1).compute()  # Different: rolling-ddof
+        (-gaps).rolling(dim_0=5, min_periods=1).std(skipna=False).compute()  # Different: rolling-skipna
+        grouped(times, "nanmean").compute()  # Different: flox-nat
+        grouped(y[:4] > 9, "max", **empty).compute()  # Different: flox-empty-boolean-group
+        da.median(masked, axis=0).compute()  # Different: masked-median
+        da.unique(masked).compute()  # Different: masked-unique
+        (y + FAULT).compute()  # Different:
+    """)
+    lines = Path("program.py").read_text().splitlines()
+    named = []
+    for number, remarks in lines_under("Different", report).items():
+        causes = re.findall(r"Likely cause \((.+?)\)", remarks)
+        assert causes == lines[number - 1].partition("# Different:")[2].split(), report
+        named += causes
+    assert named == list(known.BY_NAME)
+
+
+def test_the_manual_lists_the_known_differences():
+    page = (folders.SOURCE / "docs/reference/verification.md").read_text("utf-8")
+    section = page.partition("\n## Known differences\n")[2].partition("\n## ")[0]
+    assert re.findall(r"(?m)^\| `.*", section) == [
+        f"| `{x.name}` | {', '.join(f'`{call}`' for call in x.calls)} | {x.text} |"
+        for x in known.DIFFERENCES
+    ]
