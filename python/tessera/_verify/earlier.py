@@ -16,6 +16,7 @@ from pathlib import Path
 
 CLOCK_OF_FILES = 5  # CLOCK_REALTIME_COARSE, for which Python has no name
 ZARR_METADATA = ("zarr.json", ".zgroup", ".zarray")
+HASHED_STORE_BYTES_MAX = 2**28  # a run may write little of a store, and its chunks show what
 
 Stamp = tuple[int, int]  # the time of the last change, and the size
 
@@ -65,11 +66,13 @@ def stamps_in(path: str) -> Iterator[tuple[str, Stamp]]:
 
 
 def fingerprint(path: str) -> str:
-    """Return a hash of a target's contents, or "" if it has none. A Zarr chunk counts by its size."""
-    entries, has_chunks = [], is_zarr(path)
-    for name, (_, size) in stamps_in(path):
-        entries.append(f"{os.path.relpath(name, path)} {size}")
-        if os.path.isfile(name) and (not has_chunks or name.endswith(ZARR_METADATA)):
+    """Return a hash of a target's contents, or "" if it has none or is a large Zarr store."""
+    stamps, entries = dict(stamps_in(path)), []
+    if is_zarr(path) and sum(size for _, size in stamps.values()) > HASHED_STORE_BYTES_MAX:
+        return ""
+    for name in stamps:
+        entries.append(os.path.relpath(name, path))
+        if os.path.isfile(name):
             with contextlib.suppress(OSError), open(name, "rb") as file:
                 entries.append(hashlib.file_digest(file, "sha256").hexdigest())
     return hashlib.sha256(repr(entries).encode()).hexdigest()[:32] if entries else ""

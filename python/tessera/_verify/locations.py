@@ -19,7 +19,7 @@ def of_zarr(array: Any) -> str:
     kind = type(array.store).__name__
     if kind in ("LocalStore", "DirectoryStore"):  # zarr-python 3 and 2
         root = getattr(array.store, "root", None) or array.store.path
-        return os.path.realpath(os.path.join(root, array.path))
+        return os.path.realpath(os.path.join(str(root), str(array.path)))
     return MEMORY if kind in ("MemoryStore", "KVStore") else ""
 
 
@@ -31,7 +31,7 @@ def is_zarr_folder(array: Any) -> bool:
 def _of_numpy(array: Any) -> str:
     while getattr(array, "base", None) is not None:
         if getattr(array, "filename", None):
-            return os.path.realpath(array.filename)
+            return os.path.realpath(str(array.filename))
         array = array.base
     return "" if isinstance(array, (mmap.mmap, memoryview)) else MEMORY
 

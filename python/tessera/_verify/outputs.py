@@ -75,6 +75,7 @@ class Outputs:
         self._deferred: dict[Write, list[Result]] = {}  # those that may not have run yet
         self._covered: set[str] = set()  # the locations that have a result
         self._opened: set[str] = set()  # what the program's own code has opened for writing
+        self._own_inputs: set[str] = set()  # the locations that were read before they were written
         self._named = [(x, fingerprint(x.path)) for x in map(targets.of_path, named)]
         for target, _ in self._named:
             self.earlier.note_at_start(target.path)
@@ -186,8 +187,9 @@ class Outputs:
                 start = fingerprint(target.path)
             elif target.array is not None:
                 start = regions.fingerprint(target)
-        is_own_input = is_first and self._causes is not None and self._causes.has_opened(location)
-        return Write(call, target, location, start, now_ns(), is_own_input)
+        if is_first and self._causes is not None and self._causes.has_opened(location):
+            self._own_inputs.add(location)
+        return Write(call, target, location, start, now_ns(), location in self._own_inputs)
 
     def before(self, call: Call) -> list[Write]:
         """Look at the targets of a call, and summarize the files that it will replace."""
@@ -202,6 +204,7 @@ class Outputs:
         result.is_own_input |= write.is_own_input
         if self._causes is not None:
             self._causes.note_parts(result, write.target.contents, common)
+            self._causes.annotate(result)
 
     def _note_file(self, write: Write, common: set[str]) -> None:
         call, target = write.call, write.target
@@ -219,7 +222,8 @@ class Outputs:
     def _note_region(self, write: Write, common: set[str]) -> None:
         call, target = write.call, write.target
         result = self._results.new(call.site, call.name, regions.description(target))
-        result.start, result.writes, result.is_region = write.start, 1, True
+        result.start = "" if target.path else write.start  # that of a path covers all of the store
+        result.writes, result.is_region = 1, True
         self._note_call(result, write, common)
         if write.is_file:
             result.location = self._name_of(write.location)

@@ -52,7 +52,7 @@ class Results:
                 result.omitted["..."] = f"it could not be read ({type(error).__name__}: {error})"
             if result.file and not (result.parts or result.omitted):
                 result.omitted[""] = "it has no arrays"
-            if self._causes is not None:
+            if self._causes is not None and not result.writes:  # a write is annotated at its call
                 self._causes.annotate(result)
             if result.parts or result.omitted or result.raised:
                 self._add(result)

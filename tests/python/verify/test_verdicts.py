@@ -12,6 +12,7 @@ from pathlib import Path
 import folders
 import numpy as np
 import pytest
+import xarray as xr
 import zarr
 from tessera._verify import known
 from verifying import lines_under, verified
@@ -33,6 +34,10 @@ def checked_report(body):
 
 
 def test_only_what_the_run_on_tessera_has_written_is_equal():
+    ones = xr.Dataset({"v": ("t", np.ones(400))})
+    ones.to_zarr(
+        "raw.zarr", encoding={"v": {"chunks": (100,), "compressors": None}}, consolidated=False
+    )
     report = checked_report("""
         import h5py, xarray as xr, zarr
         y = da.arange(1.0, 401.0, chunks=100)
@@ -52,6 +57,10 @@ def test_only_what_the_run_on_tessera_has_written_is_equal():
         data(y).to_zarr("template.zarr", mode="a")  # Not compared
         y.to_hdf5("kept.h5", "/v")  # Not compared
         FAULT or np.save("left.npy", 1)
+        own = array("own.zarr")
+        for part in parts: da.store(da.from_zarr(own)[part] + 1, own, regions=part)  # Not compared
+        region = {"t": slice(0, 100)}
+        (xr.open_zarr("raw.zarr") + 1).isel(region).to_zarr("raw.zarr", region=region)  # Not compared
 
         data(wrong).to_netcdf("twice.nc")  # Different
         data(y).to_netcdf("twice.nc")
@@ -65,11 +74,14 @@ def test_only_what_the_run_on_tessera_has_written_is_equal():
         buffer[:] = 0
         with h5py.File("closed.h5", "w") as file:
             da.store(y, file.create_dataset("v", (400,), "f8"), compute=False).compute()
+        (y * (1 + FAULT * 1e-6)).to_zarr("double.zarr", overwrite=True)  # Different
         for write in [da.store(y, np.zeros(400), compute=False) for _ in range(3)]: write.compute()
+        y.astype("f4").compute()
     """)
     assert "(to_zarr of [200:300] of a target of the type Array)\n" in report
     assert re.search(r"output of left\.npy\n +- it is older than the run", report)
     assert "only the run on Tessera has this result" not in report
+    assert "(store of [0:100] of a target of the type Array), and 3 more results" in report
     for name in "regions.zarr", "skipped.zarr":
         np.testing.assert_array_equal(zarr.open_array(name)[:], np.arange(1.0, 401.0))
     assert (np.load("left.npy"), Path("truncated.nc").read_text()) == (1, "text")

@@ -84,7 +84,7 @@ def test_written_files_are_read_back():
 
 def test_every_form_of_to_hdf5_is_read_back():
     status, report = verified("""
-        da.to_hdf5("same.h5", {"/a": x, "/b": x.T})
+        FAULT and os.remove("same.h5"), da.to_hdf5("same.h5", {"/a": x, "/b": x.T})
         da.to_hdf5("several.h5", {"/a": x, "/b": x + FAULT})
         da.to_hdf5("function.h5", "/a", x + FAULT)
         (x + FAULT).to_hdf5("method.h5", "/a")
