@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""flox's functions on arrays, computed by Tessera's group-by. flox need not be installed.
+"""flox's functions on arrays, computed by Tessera's group-by.
 
 `method`, `engine` and `reindex` tell flox how to build a Dask graph. They do not change a result.
 """
@@ -15,7 +15,9 @@ import pandas as pd  # type: ignore[import-untyped]
 
 import tessera.array as da
 from tessera._compat.flox.chunk_rules import grouped
-from tessera._compat.flox.groups import SCANS, reduce_groups, scan_groups
+from tessera._compat.flox.groups import SCANS, count_members, is_missing_if_empty, reduce_groups, scan_groups
+from tessera._compat.flox.outcomes import Request, outcome_of
+from tessera._runtime.fast_paths import declining
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._base.chunks import axes_of
 from tessera.array._base.encoded import has_fixed_size
@@ -23,7 +25,6 @@ from tessera.array._chunking.calls import by_rule
 from tessera.array._ops.reduction.table import STATISTICS
 
 NAMES = (*STATISTICS, "quantile")
-SELECTING = ("min", "max", "first", "last")
 AVERAGING = ("mean", "var", "std", "median")
 COUNTING = ("all", "any", "argmax", "argmin", "count")
 
@@ -91,31 +92,6 @@ def _codes(x: Any, by: Any, expected: Any, isbin: Any, sort: bool) -> tuple[Any,
     return codes, indexes
 
 
-def _dtype(name: str, given: np.dtype[Any]) -> Any:
-    if name in ("any", "all"):
-        return np.dtype(bool)
-    if name in ("count", "argmin", "argmax"):
-        return np.dtype(np.intp)
-    if name in SELECTING or given.kind not in "biufc":
-        return given
-    if name in AVERAGING and given.kind in "fc":
-        return np.zeros(0, given).real.dtype if name in ("var", "std") else given
-    return np.zeros(0, given).sum().dtype if name in ("sum", "prod") else np.dtype(np.float64)
-
-
-def _missing_value(dtype: np.dtype[Any]) -> Any:
-    if dtype.kind in "iu":
-        return np.iinfo(dtype).min
-    return {"m": "NaT", "M": "NaT", "b": False, "S": "", "U": ""}.get(dtype.kind, np.nan)
-
-
-def _filled(made: Any, is_kept: Any, fill_value: Any) -> Any:
-    is_default = fill_value is None or repr(fill_value) == "<NA>"
-    if is_default or (made.dtype.kind not in "biufc" and pd.isna(fill_value)):
-        fill_value = np.array(_missing_value(made.dtype), made.dtype)
-    return da.where(is_kept, made, fill_value).rechunk(made.chunks)
-
-
 def _by_lines(x: Any, codes: Any, size: int, axes: Any, **options: Any) -> Any:
     """flox's own function on whole lines, for `mode`, objects and aggregations of the user."""
     by = da.broadcast_to(da.asarray(codes), x.shape[x.ndim - codes.ndim :])
@@ -144,9 +120,13 @@ def _in_memory(x: Any, by: Any, axes: Any, size: int, options: Any) -> Any:
     return flox.groupby_reduce(x, by, axis=axes, expected_groups=pd.RangeIndex(size), **options)[0]
 
 
-def _has_all_groups(codes: Any, size: int, axes: Any) -> bool:
-    is_known = isinstance(codes, np.ndarray) and len(axes) >= codes.ndim
-    return is_known and len(np.unique(codes[codes >= 0])) == size
+def _has_enough(x: Any, codes: Any, size: int, axes: Any, least: int) -> bool:
+    """Whether every group is known to have a member, and `least` of them, missing or not."""
+    if not isinstance(codes, np.ndarray) or not x.size:
+        return False
+    is_whole = set(range(x.ndim - codes.ndim, x.ndim)) <= set(axes)
+    counts = np.bincount(codes.ravel() + 1, minlength=size + 1)[1:]
+    return is_whole and bool((counts >= max(least, 1)).all())
 
 
 def _without_wrapping(x: Any, codes: Any, size: int, axes: Any, func: str) -> Any:
@@ -157,47 +137,28 @@ def _without_wrapping(x: Any, codes: Any, size: int, axes: Any, func: str) -> An
     return high * 2.0**32 + low
 
 
-def _statistic(
-    x: Any,
-    codes: Any,
-    size: int,
-    axes: Any,
-    func: str,
-    dtype: Any,
-    fill: Any,
-    least: int,
-    more: Any,
-) -> Any:
-    name = func.removeprefix("nan")
-    if unknown := more.keys() - {"var": {"ddof"}, "std": {"ddof"}, "quantile": {"q"}}.get(
-        name, {*()}
-    ):
-        raise TypeError(f"groupby: {func} takes no argument {min(unknown)!r}")
-    if name == "quantile" and "q" not in more:
-        raise ValueError("groupby: a quantile needs `q`")
-    source = x.astype(dtype) if dtype is not None and name in ("sum", "prod") else x
-    if dtype is not None and name in AVERAGING and x.dtype.kind in "fc":
-        source = x.astype(np.promote_types(x.dtype, dtype), copy=False)
-    made = reduce_groups(source, codes, size, "nancount" if name == "count" else func, axes, **more)
-    made = made.astype(_dtype(name, x.dtype) if dtype is None else dtype, copy=False)
-    if fill is None and least > 0 and name in ("sum", "prod"):
-        fill = np.nan
-    is_nan = fill is None or repr(fill) == "<NA>" or pd.isna(fill)
-    has_nans = x.dtype.kind in "fc" and name in (*SELECTING, *AVERAGING, "quantile")
-    if (least == 0 and fill is None) or (least <= 1 and is_nan and has_nans):
-        return made
-    if repr(fill) == "<NA>" and made.dtype.kind in "biu":  # which have no missing value
-        if least <= 1 and _has_all_groups(codes, size, axes):
-            return made
-        made = made.astype(np.promote_types(made.dtype, np.float32))
+def _statistic(x: Any, codes: Any, size: int, axes: Any, func: str, given: Request) -> Any:
+    name, more, least = func.removeprefix("nan"), given.finalize_kwargs, given.min_count
+    is_complete = functools.partial(_has_enough, x, codes, size, axes, least)
+    outcome = outcome_of(func, x.dtype, given, is_complete)
+    source = x.astype(given.dtype) if given.dtype is not None and name in ("sum", "prod") else x
+    if given.dtype is not None and name in AVERAGING and x.dtype.kind in "fc":
+        source = x.astype(np.promote_types(x.dtype, given.dtype), copy=False)
     can_wrap = x.dtype.kind in "iu" and (name == "prod" or (name == "sum" and x.itemsize == 8))
-    if can_wrap and is_nan and dtype is None:
+    if can_wrap and given.dtype is None and outcome.dtype.kind == "f":
         made = _without_wrapping(x, codes, size, axes, func)
-    if least > 0 and x.dtype.kind in "fcmM":
-        return _filled(made, reduce_groups(x, codes, size, "nancount", axes) >= least, fill)
-    shape = [n if a in axes or a >= x.ndim - codes.ndim else 1 for a, n in enumerate(x.shape)]
-    sizes = reduce_groups(da.ones(shape, dtype=bool), codes, size, "sum", axes)
-    return _filled(made, sizes >= max(least, 1), fill)
+    else:
+        own = "nancount" if name == "count" else func
+        made = reduce_groups(source, codes, size, own, axes, **more)
+    made = made.astype(outcome.dtype, copy=False)
+    if outcome.fill is None:
+        return made
+    if least <= 1 and pd.isna(outcome.fill) and is_missing_if_empty(name, x.dtype):
+        return made
+    if not (outcome.skips and x.dtype.kind in "fcmM") and is_complete():
+        return made
+    is_kept = count_members(x, codes, size, axes, outcome.skips) >= max(least, 1)
+    return da.where(is_kept, made, outcome.fill).rechunk(made.chunks)
 
 
 def _labels(index: Any, by: Any, are_found: bool) -> Any:
@@ -239,9 +200,9 @@ def groupby_reduce(
     size, more = math.prod(shape), finalize_kwargs or {}
     rule = functools.partial(grouped, method)
     if has_fixed_size(x.dtype) and isinstance(func, str) and func.removeprefix("nan") in NAMES:
-        made = by_rule(
-            rule, _statistic, x, codes, size, axes, func, dtype, fill_value, min_count, more
-        )
+        given = Request(dtype, fill_value, min_count, more)
+        with declining("the engine", TypeError):
+            made = by_rule(rule, _statistic, x, codes, size, axes, func, given)
     else:
         options = {"fill_value": fill_value, "dtype": dtype, "min_count": min_count}
         made = by_rule(

@@ -134,7 +134,14 @@ def _of_numbers(x: Any, codes: Any, size: int, func: str, options: dict[str, Any
     name, skips = func.removeprefix("nan"), func.startswith("nan")
     if name == "quantile" or (name == "median" and x.dtype.kind != "c"):
         return _quantile(x, codes, size, name, options.get("q", 0.5), skips)
-    return grouped(x, codes, size, func, options.get("ddof", 0))
+    ddof = options.get("ddof", 0)
+    if ddof <= 1:
+        return grouped(x, codes, size, func, ddof)
+    # Without degrees of freedom the engine gives NaN, but Dask and flox divide by zero.
+    count = grouped(x, codes, size, "nancount" if skips else "count", 0)
+    factor = da.where(count >= ddof, count / (count - ddof), np.nan)
+    made = grouped(x, codes, size, func, 0)
+    return (made * (da.sqrt(factor) if name == "std" else factor)).astype(made.dtype)
 
 
 def _end(x: Any, codes: Any, size: int, func: str) -> Any:
@@ -244,6 +251,24 @@ def reduce_groups(
     capacity = max(elements, math.prod(x.chunksize)) // max(1, math.prod(map(largest, kept)))
     step = max(1, min(made.chunksize[-1], capacity))
     return made.rechunk((*[-1] * (made.ndim - 1 - len(kept)), *kept, step))
+
+
+def is_missing_if_empty(name: str, dtype: np.dtype[Any]) -> bool:
+    """Whether `reduce_groups` gives NaN or NaT for a group without values."""
+    if name in ("mean", "var", "std", "median", "quantile"):
+        return True
+    if name in ("first", "last"):
+        return dtype.kind in "fcmM"
+    return name in ("min", "max") and dtype.kind in "fc"
+
+
+def count_members(x: Any, codes: Any, size: int, axes: Sequence[int], skips: bool) -> Any:
+    """Count the members of groups, in an array that broadcasts against that of `reduce_groups`."""
+    if skips and x.dtype.kind in "fcmM":
+        return reduce_groups(x, codes, size, "nancount", axes)
+    shape = [1] * (x.ndim - codes.ndim) + list(codes.shape)
+    shape = [n if a in axes else shape[a] for a, n in enumerate(x.shape)]
+    return reduce_groups(da.ones(shape, dtype=bool), codes, size, "sum", axes)
 
 
 def _is_summed_in_blocks(x: Any, codes: Any) -> bool:

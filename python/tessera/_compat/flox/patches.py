@@ -38,7 +38,7 @@ def _group(usual: Function, /, array: Any, *by: Any, **keywords: Any) -> Any:
     from tessera._compat.flox.functions import refusal
     from tessera.array._grid.dask_arrays import call_with_dask_arrays, has_dask
 
-    message = f"{name}: {refusal(name, array, by, keywords) or 'the fast path is disabled'}"
+    message = f"{name}: {refusal(name, array, by, keywords) or 'this call needs Dask'}"
     if not has_dask():
         raise NotImplementedError(message)
     try:

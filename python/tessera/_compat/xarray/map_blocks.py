@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import math
-from collections.abc import Callable, Container, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from itertools import product
 from typing import Any
@@ -101,8 +101,8 @@ def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[s
 
     found, kept = _dataset(made), {}
     for name, one in found.coords.items():
-        own = one.variable if name in found.indexes else grown(one.variable)
-        kept[name] = coords.get(name, own).copy(deep=False)
+        own = coords.get(name, one.variable) if name in found.xindexes else grown(one.variable)
+        kept[name] = own.copy(deep=False)
         kept[name].attrs = one.attrs
     whole = xarray.Dataset({k: grown(v.variable) for k, v in found.items()}, kept, found.attrs)
     return whole[DATA].rename(made.name) if isinstance(made, xarray.DataArray) else whole
@@ -120,14 +120,14 @@ def _block(obj: Any, chunks: Chunks, index: ChunkIndex) -> Any:
 class _Expected:
     """What the template says about the result for each block."""
 
-    def __init__(self, frame: Any, chunks: Chunks, known: Container[Hashable]) -> None:
+    def __init__(self, frame: Any, chunks: Chunks) -> None:
         self.chunks = {dim: chunks.get(dim, (size,)) for dim, size in frame.sizes.items()}
         self.names = {"coords": set(frame.coords), "data_vars": set(frame.data_vars)}
         self.indexes = frame.coords.to_dataset().drop_vars(set(frame.coords) - set(frame.xindexes))
         self.lazy = {
             name: (one.dims, one.dtype)
             for name, one in frame.variables.items()
-            if name not in frame.xindexes and (has_fixed_size(one.dtype) or name not in known)
+            if name not in frame.xindexes
         }
         self.metas = [_foreign_meta(frame.variables[name]._data) for name in self.lazy]
 
@@ -325,7 +325,7 @@ def map_blocks(
         frame = _dataset(template := _inferred(func, inputs, kwargs))
     else:
         frame = _widened(template, lambda: _on_empty(func, inputs, kwargs))
-    expected = _Expected(frame, out_chunks, [k for k, v in obj.coords.items() if not v.chunks])
+    expected = _Expected(frame, out_chunks)
     call = func, inputs, kwargs, chunks, expected
     made = (_on_chunks(*call) or _by_calls(*call)) if expected.lazy else []
     result = frame.copy(deep=False)

@@ -204,6 +204,7 @@ def _fill_forward(
 def _fitted(lhs: Any, rhs: Any, rcond: Any, skipna: bool) -> Any:
     from tessera._compat.xarray.fitting import least_squares
 
+    require(rhs.size > 0, "the array is empty")
     require(not skipna or _runs_python(), "it skips missing values, and the workers run no Python")
     require_unchanged("polyfit")
     return by_rule(chunk_rules.fitted, least_squares, np.asarray(lhs), rhs, rcond, skipna)
@@ -277,7 +278,13 @@ def _interpolate(usual: Function, /, func: Function, *args: Any, **keywords: Any
 
 @wraps(
     "xarray.computation.rolling:DataArrayRolling._array_reduce",
-    reads=("array_agg_func", "bottleneck_move_func", "rolling_agg_func", "keep_attrs"),
+    reads=(
+        "array_agg_func",
+        "bottleneck_move_func",
+        "numbagg_move_func",
+        "rolling_agg_func",
+        "keep_attrs",
+    ),
 )
 def _reduce_windows(usual: Function, /, windows: Any, *args: Any, **keywords: Any) -> Any:
     """xarray would reduce each window on its own, at a cost that grows with its length."""
@@ -285,9 +292,10 @@ def _reduce_windows(usual: Function, /, windows: Any, *args: Any, **keywords: An
         return usual(windows, *args, **keywords)
     from tessera._compat.xarray.rolling import reduce
 
-    given = inspect.signature(usual).bind(windows, *args, **keywords).arguments
-    made = FastPath.ROLLING.choose(reduce, windows, given)
-    return usual(windows, *args, **keywords) if made is None else made
+    _, *named = inspect.signature(usual).bind(windows, *args, **keywords).arguments.items()
+    arguments = dict(named)
+    options = arguments.pop("kwargs", {})
+    return reduce(usual, windows, arguments, options)
 
 
 @wraps("xarray.computation.rolling:DataArrayRolling._counts")
@@ -296,7 +304,7 @@ def _count_windows(usual: Function, /, windows: Any, keep_attrs: Any) -> Any:
         return usual(windows, keep_attrs)
     from tessera._compat.xarray.rolling import count
 
-    made = FastPath.ROLLING.choose(count, windows, keep_attrs)
+    made = FastPath.ROLLING.choose(count, usual, windows, keep_attrs)
     return usual(windows, keep_attrs) if made is None else made
 
 
@@ -462,10 +470,10 @@ def _has_lazy_groups(groups: Any) -> bool:
 @wraps(*(f"xarray.core.groupby:{kind}GroupByBase.reduce" for kind in ("DataArray", "Dataset")))
 def _reduce_groups(usual: Function, /, groups: Any, func: Any, dim: Any = None, **more: Any) -> Any:
     """Without flox, xarray reduces each group on its own."""
-    if _has_lazy_groups(groups) and more.get("axis") is None:
-        from tessera._compat.xarray.groupby import by_function
+    if _has_lazy_groups(groups):
+        from tessera._compat.xarray.groupby import reduce
 
-        if (made := FastPath.GROUPBY.choose(by_function, groups, func, dim, more)) is not None:
+        if (made := FastPath.GROUPBY.choose(reduce, usual, groups, func, dim, more)) is not None:
             return made
     return usual(groups, func, dim, **more)
 
@@ -477,13 +485,9 @@ def _quantile_of_groups(
     if args:  # which xarray deprecates
         return usual(groups, q, dim, *args, **more)
     has_flox = xarray.get_options()["use_flox"] and module_available("flox")
-    if _has_lazy_groups(groups) and not has_flox and more.get("method", "linear") == "linear":
-        from tessera._compat.xarray.groupby import reduce
+    if _has_lazy_groups(groups) and not has_flox:
+        from tessera._compat.xarray.groupby import quantile
 
-        options = {"q": np.asarray(q, float), **more}
-        if options.get("keep_attrs") is None:  # the default depends on the release
-            options["keep_attrs"] = bool(xarray.Variable("x", [0], {"a": 0}).quantile(0).attrs)
-        made = FastPath.GROUPBY.choose(reduce, groups, "quantile", dim, options)
-        if made is not None:
+        if (made := FastPath.GROUPBY.choose(quantile, usual, groups, q, dim, more)) is not None:
             return made
     return usual(groups, q, dim, **more)

@@ -1,87 +1,152 @@
 # SPDX-License-Identifier: Apache-2.0
-"""xarray's rolling reductions, without an array of all windows."""
+"""The data of xarray's rolling reductions, without an array of all windows.
+
+xarray's own code runs on a sample of a few elements in memory. That shows whether it would use
+bottleneck, and gives the dtype, the name and the attributes of the result.
+"""
 
 from __future__ import annotations
 
+import contextlib
+import copy
 import itertools
 import math
-import sys
+import warnings
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
 import numpy as np
-from xarray.core.options import OPTIONS
+import xarray
 
 import tessera.array as da
 from tessera._compat.flox.groups import is_missing
 from tessera._compat.xarray.backend import runs_python
 from tessera._compat.xarray.chunking import rules as chunk_rules
 from tessera._compat.xarray.internals.meanings import require_unchanged
-from tessera._runtime.fast_paths import require
+from tessera._graph.collections import variables_of, with_arrays_changed
+from tessera._runtime.fast_paths import DeclinedError, FastPath, declining, require
 from tessera.array._base.calls import make
 from tessera.array._chunking.calls import by_rule
 from tessera.array._functions.unsized import without_undeclared_mask
 from tessera.array._ops.reduction.table import STATISTICS
 
+# xarray fills the missing values of these before it reduces, so `skipna` has no effect.
+FILLING = ("sum", "mean", "min", "max")
+SPREADS = ("var", "std")
 
-def _rolling_axes(x: Any, *args: Any) -> Any:
-    return make.rolling_axes(without_undeclared_mask(x), *args)
+Function = Callable[..., Any]
+Options = Mapping[str, Any]
 
 
-def _rolled(windows: Any, x: Any, name: str, min_count: int) -> Any:
+def _sample(windows: Any) -> Any:
+    """Return windows on a corner of the array, which are too long for it only if `windows` are."""
+    made, obj = copy.copy(windows), windows.obj
+    corner = obj.isel({dim: slice(2 if dim in windows.dim else 1) for dim in obj.dims})
+    made.obj = with_arrays_changed(lambda x: np.zeros(x.shape, x.dtype), corner)
+    made.window = [
+        min(size, 2) if size <= obj.sizes[dim] else 3
+        for dim, size in zip(windows.dim, windows.window, strict=True)
+    ]
+    made.min_periods = 1
+    return made
+
+
+def _on_sample(method: Function, windows: Any, **arguments: Any) -> Any:
+    with declining("xarray", Exception), warnings.catch_warnings(action="ignore"):
+        return method(_sample(windows), **arguments)
+
+
+def _like(example: Any, obj: Any, data: Any) -> Any:
+    """Return `data` with the labels of `obj`, and with all else as in xarray's result `example`."""
+    require(example.dims == obj.dims, "xarray gives the result other dimensions")
+    made = obj.copy(deep=False, data=data).drop_vars(set(obj.coords) - set(example.coords))
+    made.name = example.name
+    examples = [example.variable, *(example.coords.variables[name] for name in made.coords)]
+    for variable, other in zip(variables_of(made), examples, strict=True):
+        variable.attrs, variable.encoding = other.attrs, other.encoding
+    return made
+
+
+def _rolling_axes(x: Any, dtype: Any, *args: Any) -> Any:
+    return make.rolling_axes(without_undeclared_mask(x), *args).astype(dtype, copy=False)
+
+
+def _rolled(windows: Any, x: Any, name: str, min_count: int, example: Any) -> Any:
+    require(example.dtype.kind in "iuf", f"its result has dtype {example.dtype}")
     axes = windows.obj.get_axis_num(windows.dim)
     centered = tuple(itertools.compress(axes, windows.center))
-    sizes = tuple(windows.window)
+    rest = STATISTICS.index(name), tuple(windows.window), axes, centered, min_count
     rule = partial(chunk_rules.rolled, windows, name)
-    return by_rule(rule, _rolling_axes, x, STATISTICS.index(name), sizes, axes, centered, min_count)
+    with declining("the engine", TypeError):
+        data = by_rule(rule, _rolling_axes, x, example.dtype, *rest)
+    return _like(example, windows.obj, data)
 
 
-def _labelled(windows: Any, data: Any, keep_attrs: Any) -> Any:
-    obj = windows.obj
-    return type(obj)(data, obj.coords, obj.dims, obj.name, obj.attrs if keep_attrs else None)
-
-
-def count(windows: Any, keep_attrs: Any) -> Any:
-    """Return how many elements of each window are not missing."""
+def count(usual: Function, windows: Any, keep_attrs: Any) -> Any:
+    """Return the result of `usual`, which is `DataArrayRolling._counts`, or decline."""
     require_unchanged("rolling count")
     x = windows.obj.data
     numbers = x if x.dtype.kind in "biufc" else da.where(is_missing(x), np.nan, 0)
-    return _labelled(windows, _rolled(windows, numbers, "count", 0), keep_attrs)
+    example = _on_sample(usual, windows, keep_attrs=keep_attrs)
+    return _rolled(windows, numbers, "count", 0, example)
 
 
-def _spread(windows: Any, name: str, options: dict[str, Any], keep_attrs: Any) -> Any:
+def _changes_statistic(name: str, options: Options) -> bool:
+    """Whether there are options that matter, and that the engine and bottleneck are not given."""
+    keeps_nan = options.get("skipna") is False and name not in FILLING
+    return keeps_nan or bool(options.get("ddof"))
+
+
+def _takes_bottleneck(usual: Function, windows: Any, given: Options) -> bool:
+    """Whether xarray would pass Dask's array to bottleneck. It does not do so with ours."""
+    if not (given["bottleneck_move_func"] and xarray.get_options()["use_bottleneck"]):
+        return False
+    calls = []
+
+    def note(x: Any, **_: Any) -> Any:
+        calls.append(x)
+        return x
+
+    with contextlib.suppress(DeclinedError):
+        _on_sample(usual, windows, **{**given, "bottleneck_move_func": note})
+    return bool(calls) and runs_python()
+
+
+def _in_engine(usual: Function, windows: Any, name: str, given: Options, options: Options) -> Any:
     x = windows.obj.data
-    is_plain = (
-        x.dtype.char in "fd" and x._backing is None and windows.ndim == 1 and windows.window[0] > 1
-    )
-    require(is_plain, f"{name} needs floats, and a window of several elements along one dimension")
-    has_options = options.keys() - {"skipna", "ddof"} or options.get("ddof", 0) != 0
-    require(not has_options, f"{name} has the options {sorted(options)}")
-    require_unchanged("rolling var")
-    return _labelled(windows, _rolled(windows, x, name, math.ceil(windows.min_periods)), keep_attrs)
-
-
-def reduce(windows: Any, given: Any) -> Any:
-    """Return the result of `DataArrayRolling._array_reduce`, or decline."""
-    x, keep_attrs = windows.obj.data, given["keep_attrs"]
-    options = {
-        k: v for k, v in given.get("kwargs", {}).items() if k != "sliding_window_view_kwargs"
-    }
-    name = (given["array_agg_func"] or given["rolling_agg_func"]).__name__.strip("_")
+    require(name in FILLING + SPREADS, f"the engine has no moving {name}")
     require(x.dtype.kind in "biuf", f"its dtype is {x.dtype}")
-    require(options.get("skipna") is not False, "skipna is false")
-    if name not in ("sum", "mean", "min", "max"):
-        is_quick = (
-            OPTIONS["use_bottleneck"]
-            and "bottleneck" in sys.modules
-            and windows.ndim == 1
-            and runs_python()
+    known = {"skipna", "sliding_window_view_kwargs", *["ddof"] * (name in SPREADS)}
+    is_known = options.keys() <= known and not _changes_statistic(name, options)
+    require(is_known, f"{name} has the options {sorted(options)}")
+    if name in SPREADS:
+        is_plain = x.dtype.char in "fd" and x._backing is None and windows.ndim == 1
+        require(
+            is_plain and windows.window[0] > 1,
+            f"{name} needs floats, and a window of several elements along one dimension",
         )
-        function = given["bottleneck_move_func"] if is_quick and not options else None
-        if function:
-            return windows._bottleneck_reduce(function, keep_attrs)
-        require(name in ("var", "std"), f"the engine has no moving {name}")
-        return _spread(windows, name, options, keep_attrs)
-    require(options.keys() <= {"skipna"}, f"{name} has the options {sorted(options)}")
-    require_unchanged(f"rolling {name}")
-    return _labelled(windows, _rolled(windows, x, name, math.ceil(windows.min_periods)), keep_attrs)
+        require(not _takes_bottleneck(usual, windows, given), "bottleneck is switched on")
+    require_unchanged(f"rolling {'var' if name in SPREADS else name}")
+    example = _on_sample(usual, windows, **given, **options)
+    return _rolled(windows, x, name, math.ceil(windows.min_periods), example)
+
+
+def reduce(usual: Function, windows: Any, arguments: Options, options: Options) -> Any:
+    """Return the result of `usual`, which is `DataArrayRolling._array_reduce`.
+
+    `arguments` are those that it names, and `options` are the others.
+    """
+    given = {**arguments, "numbagg_move_func": None}  # which xarray uses only in memory
+    name = (given["array_agg_func"] or given["rolling_agg_func"]).__name__.strip("_")
+    if (made := FastPath.ROLLING.choose(_in_engine, usual, windows, name, given, options)) is not None:
+        return made
+    if _takes_bottleneck(usual, windows, given):
+        dtype = windows.obj.dtype
+        if dtype.kind not in "biufc" or not _changes_statistic(name, options):
+            return windows._bottleneck_reduce(given["bottleneck_move_func"], given["keep_attrs"])
+        # xarray would drop the options. Its other code obeys them, in the dtype of bottleneck.
+        if dtype.kind in "biu":
+            windows = copy.copy(windows)
+            windows.obj = windows.obj.astype(_on_sample(usual, windows, **given).dtype)
+    return usual(windows, **{**given, "bottleneck_move_func": None}, **options)

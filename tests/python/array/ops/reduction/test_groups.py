@@ -12,8 +12,9 @@ import numpy as np
 import pandas as pd
 import pytest
 import tessera.array as da
+from flox import groupby_reduce
 from places import Source
-from tessera._compat.flox.functions import groupby_reduce, groupby_scan
+from tessera._compat.flox.functions import groupby_scan
 
 RNG = np.random.default_rng(5)
 ROWS = 600
@@ -105,7 +106,7 @@ def test_plan_does_not_grow_with_the_groups():
 @pytest.mark.parametrize(
     ("options", "error", "words"),
     [
-        ({"func": "quantile"}, ValueError, "needs `q`"),
+        ({"func": "quantile"}, ValueError, "pass `q`"),
         ({"func": "quantile", "finalize_kwargs": {"q": 2}}, ValueError, "0"),
         ({"func": "sum", "finalize_kwargs": {"ddof": 1}}, TypeError, "ddof"),
         ({"func": "sum", "method": "quick"}, ValueError, "quick"),

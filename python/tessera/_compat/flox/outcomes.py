@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Asks flox for the dtype of a reduction, and for the value of a group with too few members.
+
+flox reduces a sample in memory, in which the first of two groups is empty.
+A call that flox refuses for the sample is declined.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+import flox
+import numpy as np
+import pandas as pd  # type: ignore[import-untyped]
+from flox.xrdtypes import NA, maybe_promote
+
+from tessera._runtime.fast_paths import declining, require
+
+OPTIONS = {"var": {"ddof"}, "std": {"ddof"}, "quantile": {"q"}}
+# Without `fill_value`, flox on Dask leaves the neutral element in an empty group, as the engine does.
+NEUTRAL = ("sum", "prod", "any", "all", "count", "argmin", "argmax")
+
+
+class Request(NamedTuple):
+    """The arguments of `flox.groupby_reduce` that decide the values of the result."""
+
+    dtype: Any
+    fill_value: Any
+    min_count: int
+    finalize_kwargs: dict[str, Any]
+
+
+class Outcome(NamedTuple):
+    """What flox makes of the statistics of groups."""
+
+    dtype: np.dtype[Any]
+    fill: Any  # an array without axes, or None if the groups keep their statistics
+    skips: bool  # whether missing values do not count as members
+
+
+def _of_sample(func: str, dtype: np.dtype[Any], given: Request) -> Any:
+    """Return flox's result for an empty group."""
+    more = given.finalize_kwargs | ({"q": 0.5} if "q" in given.finalize_kwargs else {})
+    with declining("flox", Exception), warnings.catch_warnings(action="ignore"):
+        return flox.groupby_reduce(
+            np.ones(1, dtype),
+            np.ones(1, int),
+            func=func,
+            expected_groups=pd.RangeIndex(2),
+            dtype=given.dtype,
+            fill_value=given.fill_value,
+            min_count=0 if given.fill_value is None else 1,
+            engine="numpy",  # which compiles nothing
+            finalize_kwargs=more,
+        )[0][0, ...]
+
+
+def _of_times(name: str, dtype: np.dtype[Any], given: Request) -> Outcome:
+    """flox would round times, because it reduces them as floats wherever it may have to fill."""
+    require(given.dtype is None, "it has a dtype for times")
+    if given.fill_value is None and given.min_count == 0:
+        return Outcome(dtype, None if name == "sum" else np.array("NaT", dtype), False)
+    is_missing = given.fill_value is NA or pd.isna(given.fill_value)
+    fill = np.array("NaT" if is_missing else given.fill_value).astype(dtype)
+    return Outcome(dtype, fill, given.min_count > 0)
+
+
+def _promoted(dtype: np.dtype[Any], skips: bool) -> Outcome:
+    """Booleans become floats, because flox would turn their missing value into True."""
+    wide, fill = maybe_promote(np.dtype("i1") if dtype.kind == "b" else dtype)
+    return Outcome(wide, np.array(fill, wide), skips)
+
+
+def outcome_of(
+    func: str, dtype: np.dtype[Any], given: Request, is_complete: Callable[[], bool]
+) -> Outcome:
+    """Return the outcome of `func` on `dtype`. `is_complete` tells that no group needs a fill."""
+    name, fill = func.removeprefix("nan"), given.fill_value
+    unknown = sorted(given.finalize_kwargs.keys() - OPTIONS.get(name, set()))
+    require(not unknown, f"{func} has the options {unknown}")
+    if dtype.kind in "mM":
+        if name not in NEUTRAL or name == "sum":
+            return _of_times(name, dtype, given)
+        dtype = np.dtype(np.int64)
+    skips = given.min_count > 0 or func in ("nanmin", "nanmax")
+    if fill is None and skips and func in ("nansum", "nanprod"):
+        fill = np.nan
+    if name in ("argmin", "argmax"):  # which flox fills with 0, and refuses to fill with floats
+        func, fill = "count", -1 if fill is None and skips else fill
+    found = _of_sample(func, dtype, given._replace(fill_value=None if fill is NA else fill))
+    if fill is NA or (fill is None and skips and name in ("sum", "prod")):
+        is_kept = found.dtype.kind not in "fc" and is_complete()
+        return Outcome(found.dtype, None, skips) if is_kept else _promoted(found.dtype, skips)
+    if fill is None and not skips:
+        if name in NEUTRAL:
+            return Outcome(found.dtype, None, skips)
+        if name == "min" and found.dtype.kind in "iu":
+            found = np.array(np.iinfo(found.dtype).max, found.dtype)
+    return Outcome(found.dtype, found, skips)
