@@ -17,11 +17,12 @@ import tessera.array as da
 from tessera._compat.flox.chunk_rules import grouped
 from tessera._compat.flox.groups import SCANS, count_members, is_missing_if_empty, reduce_groups, scan_groups
 from tessera._compat.flox.outcomes import Request, outcome_of
-from tessera._runtime.fast_paths import declining
+from tessera._runtime.fast_paths import declining, require
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._base.chunks import axes_of
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._chunking.calls import by_rule
+from tessera.array._grid.dask_arrays import has_dask
 from tessera.array._ops.reduction.table import STATISTICS
 
 NAMES = (*STATISTICS, "quantile")
@@ -236,12 +237,15 @@ def groupby_scan(
     if name.endswith("fill") and x.dtype.kind != "f":
         return x
     codes, indexes = _codes(x, by, None, False, False)
+    is_trivial = codes.shape[-1] == 1 or codes.shape == tuple(map(len, indexes))
+    require(not (is_trivial and has_dask()), "each group has one member")  # flox only casts then
     shape = x.shape[x.ndim - codes.ndim :]
     lines = np.arange(math.prod(shape[:-1])).reshape(*shape[:-1], 1)
     codes = np.broadcast_to(codes + lines * (math.prod(map(len, indexes)) + 1), shape).ravel()
     line = da.asarray(x, dtype).reshape(*x.shape[: -len(shape)], codes.size)
     step = -1 if name == "bfill" else 1
-    made = scan_groups(line[..., ::step], codes[::step], name)[..., ::step]
+    with declining("the engine", TypeError):
+        made = scan_groups(line[..., ::step], codes[::step], name)[..., ::step]
     return made.reshape(x.shape).rechunk(x.chunks)
 
 

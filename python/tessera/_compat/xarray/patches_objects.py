@@ -21,6 +21,7 @@ from tessera._compat.patches import Function, wraps
 from tessera._compat.releases import internal
 from tessera._compat.xarray.patches import _is_ours, _loaded
 from tessera._compat.xarray.quantities import is_lazy_quantity
+from tessera._compat.xarray.strings import has_unknown_width
 from tessera._compat.xarray.writers.patches import WRITERS
 from tessera._graph.collections import has_grid, is_expression, lazy_variables
 from tessera._graph.compute import compute
@@ -67,22 +68,18 @@ def _find_manager(usual: Function, /, *args: Any) -> Any:
     return usual(*ours[:1], *(x for x in args if not _is_ours(x)))
 
 
-def _has_no_width(x: Any) -> bool:
-    return has_grid(x) and x.dtype.itemsize == 0
-
-
 @wraps("xarray.core.dtypes:result_type", everywhere=True)
 def _common_dtype(usual: Function, /, *operands: Any, **keywords: Any) -> Any:
     """Strings of unknown width must not be cut to the width of other strings."""
     found = usual(*operands, **keywords)
-    is_open = any(map(_has_no_width, operands)) and found.kind in "SU"
+    is_open = any(map(has_unknown_width, operands)) and found.kind in "SU"
     return np.dtype(found.kind) if is_open else found
 
 
 @wraps("xarray.conventions:encode_cf_variable", everywhere=True)
 def _encode(usual: Function, /, var: Any, *args: Any, **keywords: Any) -> Any:
     """A file needs the width of strings beforehand, and the labels of an enumeration."""
-    encoded = usual(var.compute() if _has_no_width(var._data) else var, *args, **keywords)
+    encoded = usual(var.compute() if has_unknown_width(var._data) else var, *args, **keywords)
     if _is_ours(encoded._data):
         from tessera._compat.xarray.enumerations import with_labels
 
@@ -175,9 +172,11 @@ def _dtype_after_cast(dtype: Any, block: Any) -> Any:
     return block.astype(dtype).dtype
 
 
-@wraps("xarray.core.duck_array_ops:astype", when=policy.loads_for_xarray)
+@wraps("xarray.core.duck_array_ops:astype")
 def _cast(usual: Function, /, data: Any, dtype: Any, **keywords: Any) -> Any:
     """NumPy takes a missing width or time unit from the elements, and xarray relies on it."""
+    if has_unknown_width(data) and data.dtype == dtype:  # which must not cut the strings
+        return data.copy()
     if _is_objects(data) and _is_non_numeric(data) and np.dtype(dtype) in INCOMPLETE_DTYPES:
         find = functools.partial(_dtype_after_cast, dtype)
         dtype = np.result_type(

@@ -16,6 +16,7 @@ import xarray
 
 import tessera.array as da
 from tessera._compat.releases import internal
+from tessera._graph.layout.parts import follows_dask
 from tessera._runtime.fast_paths import require
 
 DATA = "<the array>"  # the name of the variable of a DataArray
@@ -52,7 +53,8 @@ class _OfScan(_StandIn):
     """Its group is the whole object, so the result is in order."""
 
     def _infer_concat_args(self, example: Any) -> tuple[Hashable, None]:
-        return self.real._group_dim, None
+        require(self._group_dim in example.dims, "no variable keeps the grouped dimension")
+        return self._group_dim, None
 
 
 class _OfReduction(_StandIn):
@@ -67,9 +69,10 @@ class _OfReduction(_StandIn):
         self.is_filled = False
         if real._by_chunked:  # xarray has not stacked the dimensions of such labels
             codes, obj = real.encoded.codes, real._original_obj
+            along = [name for name, one in obj.coords.items() if set(one.dims) & set(codes.dims)]
             corner = dict.fromkeys(codes.dims if codes.ndim > 1 else (), slice(1))
             self.group1d, self._obj, self._stacked_dim, self._inserted_dims = ensure_1d(
-                codes.isel(corner), obj.isel(corner, missing_dims="ignore")
+                codes.isel(corner), obj.drop_vars(along).isel(corner, missing_dims="ignore")
             )
             self._group_dim, self._by_chunked = self.group1d.dims[0], False
 
@@ -98,6 +101,11 @@ class _OfReduction(_StandIn):
 
     def _filled(self, joined: Any) -> Any:
         made = {k: self._for_all_groups(k, v) for k, v in data_variables(joined).items()}
+        lazy = [one for one in made.values() if isinstance(one._data, da.Array)]
+        if follows_dask() and len(lazy) > 1:  # there all variables have the same chunks of groups
+            sizes = max((one.chunksizes[self._result_dim] for one in lazy), key=len)
+            for one in lazy:
+                one._data = one._data.rechunk({one.get_axis_num(self._result_dim): sizes})
         return joined.drop_dims(self._result_dim).assign(made)
 
     def _infer_concat_args(self, example: Any) -> tuple[Hashable, None]:
