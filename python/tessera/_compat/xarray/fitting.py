@@ -15,6 +15,7 @@ from tessera.array._base.calls import make
 TERMS_MAX = 12  # of the engine's fit
 POINTS_MAX = 2**21  # likewise
 THICK_ROWS_MIN = 16  # of a chunk whose product is much smaller than itself
+CONDITION_MAX = 1e10  # beyond which our fits and NumPy's differ in the sixth digit
 
 
 def _of_block(lhs: Any, rcond: float | None, block: Any) -> Any:
@@ -45,7 +46,7 @@ def _by_products(lhs: Any, rhs: Any, cutoff: float) -> tuple[Any, Any]:
 
 def _is_overdetermined(lhs: Any, cutoff: float) -> bool:
     values = np.linalg.svd(lhs, compute_uv=False)
-    return len(lhs) > lhs.shape[1] and bool(values[-1] > cutoff * values[0])
+    return len(lhs) > lhs.shape[1] and bool(values[-1] > max(cutoff, 1 / CONDITION_MAX) * values[0])
 
 
 def _in_one_pass(lhs: Any, rhs: Any, cutoff: float, skipna: bool) -> tuple[Any, Any]:

@@ -25,7 +25,7 @@ from tessera._compat.xarray.quantities import (
 from tessera._compat.xarray.readers import with_true_dtype
 from tessera._compat.xarray.times import date_field
 from tessera._compat.xarray.unchanged import checked_getitem
-from tessera._compat.xarray.strings import is_text, note_guessed_width
+from tessera._compat.xarray.strings import is_text, note_guessed_width, of_vectorized
 from tessera._graph.collections import has_grid
 from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._serialize.tokens import given_name, with_name
@@ -76,11 +76,8 @@ def _apply_gufunc(func: Callable[..., Any], signature: str, *args: Any, **kwargs
     dtypes: Any = given if isinstance(given, (list, tuple)) else [given]
     involved = [*dtypes, *(x.dtype for x in args if hasattr(x, "dtype"))]
     if not any(map(_stays_in_memory, involved)):
-        # NumPy ignores the width of strings when it vectorizes. It is declared all the same if a
-        # compute can correct it.
-        if kwargs.get("vectorize") and given is not None and not policy.widens_dtypes:
-            kinds = map(np.dtype, dtypes)
-            kwargs["output_dtypes"] = [one.kind if one.kind in "SU" else one for one in kinds]
+        if kwargs.get("vectorize") and given is not None:
+            kwargs["output_dtypes"] = [of_vectorized(np.dtype(one), args[0]) for one in dtypes]
         made = da.apply_gufunc(func, signature, *map(with_units_inside, args), **kwargs)
         if kwargs.get("vectorize") or any(map(is_text, args)):
             for one in made if isinstance(made, tuple) else [made]:

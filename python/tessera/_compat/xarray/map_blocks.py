@@ -67,13 +67,20 @@ def _on_empty(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[s
 
 
 def _widened(template: Any, sample: Callable[[], Any]) -> Any:
-    """Dask does not hold a result to the dtypes of the template, so integers may become floats."""
+    """Dask does not hold a result to the dtypes of the template, so integers may become floats.
+
+    Times and strings may become anything, which a compute could not correct.
+    """
     frame = _dataset(template).copy(deep=False)
-    exact = [name for name, one in frame.items() if one.dtype.kind in "biu"]
+    exact = [name for name, one in frame.items() if one.dtype.kind in "biumMSU"]
     with contextlib.suppress(Exception):  # a function that needs a template may refuse the sample
         made = _dataset(sample()) if exact else {}
         for name in exact:
-            frame[name] = frame[name].astype(np.result_type(frame[name].dtype, made[name].dtype))
+            variable, found = frame.variables[name], made[name].dtype
+            if variable.dtype.kind in "biu" and found.kind in "biufc":
+                frame[name] = frame[name].astype(np.result_type(variable.dtype, found))
+            elif variable.dtype.kind != found.kind:
+                variable._data = np.broadcast_to(np.zeros((), found), variable.shape)
     return frame
 
 

@@ -205,6 +205,7 @@ def _fitted(lhs: Any, rhs: Any, rcond: Any, skipna: bool) -> Any:
     from tessera._compat.xarray.fitting import least_squares
 
     require(rhs.size > 0, "the array is empty")
+    require(rhs.dtype.kind in "biufc", f"its dtype is {rhs.dtype}")
     require(not skipna or _runs_python(), "it skips missing values, and the workers run no Python")
     require_unchanged("polyfit")
     return by_rule(chunk_rules.fitted, least_squares, np.asarray(lhs), rhs, rcond, skipna)

@@ -132,6 +132,16 @@ def _in_engine(usual: Function, windows: Any, name: str, given: Options, options
     return _rolled(windows, x, name, math.ceil(windows.min_periods), example)
 
 
+def _as_floats(windows: Any) -> Any:
+    """Return the windows on the float64 values that bottleneck makes of integers and times."""
+    made, x = copy.copy(windows), windows.obj.data
+    numbers = x.astype(np.float64)
+    if x.dtype.kind in "mM":
+        numbers = da.where(is_missing(x), np.nan, numbers)
+    made.obj = windows.obj.copy(deep=False, data=numbers)
+    return made
+
+
 def reduce(usual: Function, windows: Any, arguments: Options, options: Options) -> Any:
     """Return the result of `usual`, which is `DataArrayRolling._array_reduce`.
 
@@ -141,12 +151,14 @@ def reduce(usual: Function, windows: Any, arguments: Options, options: Options) 
     name = (given["array_agg_func"] or given["rolling_agg_func"]).__name__.strip("_")
     if (made := FastPath.ROLLING.choose(_in_engine, usual, windows, name, given, options)) is not None:
         return made
-    if _takes_bottleneck(usual, windows, given):
-        dtype = windows.obj.dtype
-        if dtype.kind not in "biufc" or not _changes_statistic(name, options):
-            return windows._bottleneck_reduce(given["bottleneck_move_func"], given["keep_attrs"])
-        # xarray would drop the options. Its other code obeys them, in the dtype of bottleneck.
-        if dtype.kind in "biu":
-            windows = copy.copy(windows)
-            windows.obj = windows.obj.astype(_on_sample(usual, windows, **given).dtype)
-    return usual(windows, **{**given, "bottleneck_move_func": None}, **options)
+    if not _takes_bottleneck(usual, windows, given):
+        return usual(windows, **{**given, "bottleneck_move_func": None}, **options)
+    if windows.obj.dtype.kind in "biufc" and _changes_statistic(name, options):
+        # xarray would drop these options. Its other code obeys them.
+        floats = _as_floats(windows) if windows.obj.dtype.kind in "biu" else windows
+        made = usual(floats, **{**given, "bottleneck_move_func": None}, **options)
+    else:
+        floats = _as_floats(windows) if windows.obj.dtype.kind in "mM" else windows
+        made = floats._bottleneck_reduce(given["bottleneck_move_func"], given["keep_attrs"])
+    dtype = usual(_sample(windows), **given).dtype  # which raises if bottleneck refuses the dtype
+    return made if made.dtype == dtype else made.copy(deep=False, data=made.data.astype(dtype))

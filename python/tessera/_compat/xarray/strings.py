@@ -10,7 +10,10 @@ from __future__ import annotations
 import weakref
 from typing import Any
 
+import numpy as np
+
 from tessera._graph.collections import ARRAYS, has_grid
+from tessera._util import policy
 from tessera.array._functions.origins import is_recorded
 
 _guessing: weakref.WeakSet[Any] = weakref.WeakSet()  # the steps whose widths are guesses
@@ -19,6 +22,16 @@ _guessing: weakref.WeakSet[Any] = weakref.WeakSet()  # the steps whose widths ar
 def is_text(x: Any) -> bool:
     """Whether `x` is a lazy array of strings with a fixed width."""
     return isinstance(x, ARRAYS) and x.dtype.kind in "SU"
+
+
+def of_vectorized(dtype: np.dtype[Any], first: Any) -> np.dtype[Any]:
+    """Return the dtype to declare for `numpy.vectorize`, which ignores the width of strings."""
+    if dtype.kind not in "SU":
+        return dtype
+    if not policy.widens_dtypes:
+        return np.dtype(dtype.kind)
+    is_inherited = dtype.itemsize == 0 and is_text(first) and first.dtype.kind == dtype.kind
+    return np.dtype(first.dtype) if is_inherited else dtype
 
 
 def note_guessed_width(x: Any) -> None:

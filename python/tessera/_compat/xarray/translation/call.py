@@ -24,7 +24,7 @@ from tessera._graph.expressions import Handle
 from tessera._runtime import sessions
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
 from tessera._util import policy
-from tessera.array._base.dtypes import is_wider
+from tessera.array._base.dtypes import is_encoded, is_wider
 from tessera.array._translate.calls import BLOCK, UserCall
 from tessera.array._translate.declined import Declined, Widened, require
 from tessera.array._translate.environment import Environment
@@ -42,6 +42,8 @@ def _converted(x: Any, number: int, dtype: Any, environment: Environment) -> Any
         return x
     if policy.widens_dtypes and is_wider(x, dtype):
         raise Widened(number, x.dtype, dtype)
+    if policy.widens_dtypes and is_encoded(dtype):  # only a task can have this corrected
+        raise Declined(f"returns {x.dtype} where the template has {dtype}")
     call = UserCall(np.asarray, ((BLOCK, 0),), {}, (), None, {}, None)
     returned = [*environment.returned, (number, x.dtype)]
     trace = Traces(call, [x.dtype], [dtype], environment)
