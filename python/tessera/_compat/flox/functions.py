@@ -15,7 +15,13 @@ import pandas as pd  # type: ignore[import-untyped]
 
 import tessera.array as da
 from tessera._compat.flox.chunk_rules import grouped
-from tessera._compat.flox.groups import SCANS, count_members, is_missing_if_empty, reduce_groups, scan_groups
+from tessera._compat.flox.groups import (
+    SCANS,
+    count_members,
+    is_missing_if_empty,
+    reduce_groups,
+    scan_groups,
+)
 from tessera._compat.flox.outcomes import Request, outcome_of
 from tessera._runtime.fast_paths import declining, require
 from tessera.array._base.chunk_types import foreign_meta

@@ -2,7 +2,8 @@
 """Asks flox for the dtype of a reduction, and for the value of a group with too few members.
 
 flox reduces a sample in memory, in which the first of two groups is empty.
-A call that flox refuses for the sample is declined.
+A call that flox refuses for the sample is declined. Functions import flox themselves, because
+workers without it import this module.
 """
 
 from __future__ import annotations
@@ -11,10 +12,8 @@ import warnings
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-import flox
 import numpy as np
 import pandas as pd  # type: ignore[import-untyped]
-from flox.xrdtypes import NA, maybe_promote
 
 from tessera._runtime.fast_paths import declining, require
 
@@ -40,8 +39,17 @@ class Outcome(NamedTuple):
     skips: bool  # whether missing values do not count as members
 
 
+def _asks_for_missing(fill_value: Any) -> bool:
+    """Whether this is flox's placeholder for the missing value of any dtype."""
+    from flox.xrdtypes import NA
+
+    return fill_value is NA
+
+
 def _of_sample(func: str, dtype: np.dtype[Any], given: Request) -> Any:
     """Return flox's result for an empty group."""
+    import flox
+
     more = given.finalize_kwargs | ({"q": 0.5} if "q" in given.finalize_kwargs else {})
     with declining("flox", Exception), warnings.catch_warnings(action="ignore"):
         return flox.groupby_reduce(
@@ -62,13 +70,15 @@ def _of_times(name: str, dtype: np.dtype[Any], given: Request) -> Outcome:
     require(given.dtype is None, "it has a dtype for times")
     if given.fill_value is None and given.min_count == 0:
         return Outcome(dtype, None if name == "sum" else np.array("NaT", dtype), False)
-    is_missing = given.fill_value is NA or pd.isna(given.fill_value)
+    is_missing = _asks_for_missing(given.fill_value) or pd.isna(given.fill_value)
     fill = np.array("NaT" if is_missing else given.fill_value).astype(dtype)
     return Outcome(dtype, fill, given.min_count > 0)
 
 
 def _promoted(dtype: np.dtype[Any], skips: bool) -> Outcome:
     """Booleans become floats, because flox would turn their missing value into True."""
+    from flox.xrdtypes import maybe_promote
+
     wide, fill = maybe_promote(np.dtype("i1") if dtype.kind == "b" else dtype)
     return Outcome(wide, np.array(fill, wide), skips)
 
@@ -89,8 +99,9 @@ def outcome_of(
         fill = np.nan
     if name in ("argmin", "argmax"):  # which flox fills with 0, and refuses to fill with floats
         func, fill = "count", -1 if fill is None and skips else fill
-    found = _of_sample(func, dtype, given._replace(fill_value=None if fill is NA else fill))
-    if fill is NA or (fill is None and skips and name in ("sum", "prod")):
+    is_missing = _asks_for_missing(fill)
+    found = _of_sample(func, dtype, given._replace(fill_value=None if is_missing else fill))
+    if is_missing or (fill is None and skips and name in ("sum", "prod")):
         is_kept = found.dtype.kind not in "fc" and is_complete()
         return Outcome(found.dtype, None, skips) if is_kept else _promoted(found.dtype, skips)
     if fill is None and not skips:

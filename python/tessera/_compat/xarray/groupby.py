@@ -18,7 +18,12 @@ from xarray.core import duck_array_ops
 
 import tessera.array as da
 from tessera._compat.flox import chunk_rules
-from tessera._compat.flox.groups import count_members, is_missing_if_empty, reduce_groups, scan_groups
+from tessera._compat.flox.groups import (
+    count_members,
+    is_missing_if_empty,
+    reduce_groups,
+    scan_groups,
+)
 from tessera._compat.xarray import stand_in_groups
 from tessera._compat.xarray.internals.meanings import require_unchanged
 from tessera._compat.xarray.stand_in_groups import data_variables

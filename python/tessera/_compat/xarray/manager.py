@@ -23,9 +23,9 @@ from tessera._compat.xarray.quantities import (
     without_units,
 )
 from tessera._compat.xarray.readers import with_true_dtype
+from tessera._compat.xarray.strings import is_text, note_guessed_width, of_vectorized
 from tessera._compat.xarray.times import date_field
 from tessera._compat.xarray.unchanged import checked_getitem
-from tessera._compat.xarray.strings import is_text, note_guessed_width, of_vectorized
 from tessera._graph.collections import has_grid
 from tessera._graph.layout.parts import follows_dask, with_chunks
 from tessera._serialize.tokens import given_name, with_name

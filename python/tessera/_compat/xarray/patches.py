@@ -30,7 +30,7 @@ from tessera._graph.collections import (
     lazy_variables,
     variables_of,
 )
-from tessera._runtime.fast_paths import FastPath, require
+from tessera._runtime.fast_paths import FastPath, declining, require
 from tessera._util import policy
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._chunking.calls import by_rule
@@ -188,7 +188,8 @@ def _pushed(array: Any, n: Any, axis: int) -> Any:
     from tessera.array import push
 
     require_unchanged("ffill")
-    return with_units_of(array, push(without_units(array), n, axis))
+    with declining("the engine", TypeError):
+        return with_units_of(array, push(without_units(array), n, axis))
 
 
 @wraps("xarray.core.duck_array_ops:push", everywhere=True)

@@ -149,7 +149,9 @@ def reduce(usual: Function, windows: Any, arguments: Options, options: Options) 
     """
     given = {**arguments, "numbagg_move_func": None}  # which xarray uses only in memory
     name = (given["array_agg_func"] or given["rolling_agg_func"]).__name__.strip("_")
-    if (made := FastPath.ROLLING.choose(_in_engine, usual, windows, name, given, options)) is not None:
+    if (
+        made := FastPath.ROLLING.choose(_in_engine, usual, windows, name, given, options)
+    ) is not None:
         return made
     if not _takes_bottleneck(usual, windows, given):
         return usual(windows, **{**given, "bottleneck_move_func": None}, **options)

@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Results of groups, windows and blocks have the labels and dtypes that xarray gives in memory."""
+
+from importlib.util import find_spec
+
+import numpy as np
+import pandas as pd
+import pytest
+import tessera.array as da
+import xarray as xr
+from xarray.groupers import BinGrouper, SeasonGrouper, UniqueGrouper
+
+pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
+needs_flox = pytest.mark.skipif(not find_spec("flox"), reason="needs flox")
+needs_bottleneck = pytest.mark.skipif(not find_spec("bottleneck"), reason="needs bottleneck")
+
+RNG = np.random.default_rng(7)
+TIME = pd.to_datetime(["2001-01-05", "2001-01-09", "2001-01-20", "2001-03-01", "2001-04-02"])
+FLOATS = np.where(RNG.random((5, 3)) < 0.3, np.nan, RNG.integers(1, 9, (5, 3)))
+DS = xr.Dataset(
+    {
+        "heat": (("time", "x"), FLOATS, {"units": "K"}),
+        "large": ("time", 2**60 + np.arange(5)),
+        "small": (("x", "time"), RNG.integers(0, 9, (3, 5), "i1")),
+        "static": ("x", [4, 5, 6]),
+    },
+    {
+        "time": ("time", TIME, {"axis": "T"}),
+        "x": ("x", [10, 20, 30], {"axis": "X"}),
+        "kind": ("time", list("babba")),
+        "level": ("time", [0, 3, 3, 0, 1]),
+        "height": ("x", [0.5, 1.5, 0.5]),
+        "cell": (("time", "x"), RNG.integers(0, 3, (5, 3))),
+        "run": 1,
+    },
+    {"title": "stations"},
+)
+
+GROUPED = {
+    "static variable in an empty month": lambda ds: ds.resample(time="MS").max(),
+    "count of an empty bin": lambda ds: ds.groupby_bins("level", [-1, 1, 2, 3]).count(),
+    "min_count of integers": lambda ds: ds.large.groupby("kind").sum(min_count=1),
+    "min_count without skipping": lambda ds: ds.groupby("kind").sum(min_count=9, skipna=False),
+    "min_count of floats": lambda ds: ds.heat.groupby("kind").prod(min_count=2),
+    "unique labels": lambda ds: ds.heat.groupby("x").mean(),
+    "quantiles": lambda ds: ds.groupby("kind").quantile([0.25, 1]),
+    "one quantile": lambda ds: ds.heat.groupby("time.month").quantile(0.5, ...),
+    "no attributes": lambda ds: ds.groupby("level").min(keep_attrs=False),
+    "map of labels": lambda ds: ds.heat.groupby("cell").std(),
+    "two groupers": lambda ds: ds.small.groupby(["kind", "level"]).max(),
+    "bins and labels": lambda ds: ds.heat.groupby(
+        level=BinGrouper([-1, 1, 2, 3]), height=UniqueGrouper()
+    ).sum(),
+    "seasons": lambda ds: ds.heat.groupby(time=SeasonGrouper(["JF", "MA"])).mean(),
+    "overlapping seasons": lambda ds: ds.heat.groupby(time=SeasonGrouper(["JFM", "MA"])).mean(),
+    "level of an index": lambda ds: ds.heat.stack(z=("time", "x")).groupby("x").sum(),
+    "other calendar": lambda ds: ds.convert_calendar("noleap").resample(time="MS").last(),
+    "scan": lambda ds: ds.groupby("kind").cumsum(),
+    "complex quantile": lambda ds: (ds.small * 1j).groupby("kind").median(),
+    "extreme strings": lambda ds: (
+        ds.static.copy(data=ds.static.data.astype("U1")).groupby("height").first()
+    ),
+}
+ROLLING = {
+    "unnamed": lambda ds: ds.heat.rename(None).rolling(time=2).mean(),
+    "count": lambda ds: ds.heat.rolling(time=3).count(keep_attrs=False),
+    "small integers": lambda ds: ds.small.rolling(time=2, center=True).sum(),
+    "variance of booleans": lambda ds: (ds.small > 3).rolling(time=2).var(),
+    "median": lambda ds: ds.heat.rolling(time=2, min_periods=1).median(),
+    "dataset": lambda ds: ds.drop_vars("large").rolling(time=3, min_periods=1).max(),
+    "long window": lambda ds: ds.heat.rolling(time=9, min_periods=1).std(),
+}
+
+
+def chunked(obj, chunks=2):
+    """Return `obj` with lazy data, and with its coordinates in memory."""
+    return obj.chunk(chunks, chunked_array_type="tessera").assign_coords(obj.coords)
+
+
+def arrays_of(obj):
+    ds = obj.to_dataset(name="data") if isinstance(obj, xr.DataArray) else obj
+    return {name: (one.dims, one.dtype, one.attrs) for name, one in ds.variables.items()}
+
+
+def assert_same(found, expected):
+    found = found.compute()
+    xr.testing.assert_allclose(found, expected, rtol=1e-6)
+    assert arrays_of(found) == arrays_of(expected)
+    assert found.attrs == expected.attrs
+    assert getattr(found, "name", None) == getattr(expected, "name", None)
+
+
+@pytest.mark.parametrize("name", GROUPED)
+def test_groups_without_flox(name):
+    with xr.set_options(use_flox=False):
+        assert_same(GROUPED[name](chunked(DS)), GROUPED[name](DS))
+
+
+@pytest.mark.parametrize("use_bottleneck", [False, pytest.param(True, marks=needs_bottleneck)])
+@pytest.mark.parametrize("name", ROLLING)
+def test_windows(name, use_bottleneck):
+    with xr.set_options(use_bottleneck=use_bottleneck):
+        assert_same(ROLLING[name](chunked(DS)), ROLLING[name](DS))
+
+
+@pytest.mark.parametrize("use_flox", [False, pytest.param(True, marks=needs_flox)])
+def test_the_plan_does_not_grow_with_the_groups(use_flox):
+    def lines(groups):
+        labels = xr.DataArray(np.arange(600) % groups, dims="t", name="g")
+        ds = xr.Dataset({"v": ("t", da.ones(600, chunks=300)), "static": 1.0})
+        with xr.set_options(use_flox=use_flox):
+            return len(ds.groupby(labels).mean().v.data.explain().splitlines())
+
+    assert lines(200) < 2 * lines(4)
+
+
+@needs_flox
+@pytest.mark.parametrize("func", ["min", "max", "mean", "first", "last"])
+def test_flox_gives_no_date_to_an_empty_group(func):
+    when = xr.DataArray(TIME[::-1], {"time": TIME})
+    found = getattr(chunked(when).resample(time="MS"), func)()
+    with xr.set_options(use_flox=False):
+        xr.testing.assert_equal(found, getattr(when.resample(time="MS"), func)())
+
+
+@needs_flox
+@pytest.mark.parametrize("fill_value", [0, -7, np.nan])
+@pytest.mark.parametrize("func", ["nanmax", "min", "nansum", "count", "nanmean", "nanlast"])
+@pytest.mark.parametrize("name", ["heat", "small"])
+def test_flox_decides_the_dtype_and_the_value_of_an_empty_group(name, func, fill_value):
+    import flox
+
+    data, labels = DS[name].transpose(..., "time").values, DS.level.values
+    options = {"func": func, "expected_groups": np.arange(4), "fill_value": fill_value}
+    found = flox.groupby_reduce(da.from_array(data, 2), labels, **options)[0]
+    expected = flox.groupby_reduce(data, labels, **options)[0]
+    np.testing.assert_allclose(found.compute(), expected, strict=True)
+
+
+@needs_bottleneck
+@pytest.mark.parametrize("limit", [None, 1, 3])
+@pytest.mark.parametrize("method", ["ffill", "bfill"])
+def test_complex_numbers_are_filled(method, limit):
+    waves = DS.heat * (1 + 2j)
+    with xr.set_options(use_bottleneck=True):
+        found, expected = (getattr(x, method)("time", limit) for x in (chunked(waves), waves))
+        assert_same(found, expected)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda part: part.sortby("heat"),
+        lambda part: part.assign_coords(level=part.level.astype(str)),
+        lambda part: part.assign_coords(kind=part.kind.roll(time=1)),
+    ],
+)
+def test_map_blocks_takes_coordinates_from_the_result(change):
+    ds = DS[["heat"]].isel(x=0).drop_vars("time").fillna(0)
+    found, expected = chunked(ds, -1).map_blocks(change).compute(), change(ds)
+    xr.testing.assert_identical(found, expected)
+
+
+def test_strings_that_grow_are_not_cut():
+    words = xr.DataArray(["ab", "ca", "d"], dims="x")
+    found, expected = (x.str.replace("a", "xyz").roll(x=1) for x in (chunked(words), words))
+    xr.testing.assert_equal(found.compute(), expected)
+
+
+def test_a_fit_of_an_empty_selection():
+    found, expected = (x.isel(x=[]).polyfit("time", 1) for x in (chunked(DS.heat), DS.heat))
+    xr.testing.assert_equal(found.compute(), expected)
