@@ -72,6 +72,13 @@ def _of_groups(cohorts: list[Any], count: int) -> Axis:
     return sizes if total(sizes) == count else selected(sizes, count)
 
 
+def is_map_reduce(method: str | None, x: Any, codes: Any, count: int, axes: Sequence[int]) -> bool:
+    """Whether flox would give each chunk a partial result for all groups, even for empty ones."""
+    if isinstance(codes, _core.Array) or len(axes) != codes.ndim or method == "map-reduce":
+        return True
+    return not _cohorts(codes, x.chunks[-codes.ndim :], count, method, is_large=False)
+
+
 def grouped(method: str | None, call: Call, made: Any) -> Sequence[Axis]:
     """The rule of a function of an array, its codes, the number of groups and the reduced axes."""
     x, codes, count, axes = call.args[:4]

@@ -14,7 +14,7 @@ import numpy as np
 import pandas as pd  # type: ignore[import-untyped]
 
 import tessera.array as da
-from tessera._compat.flox.chunk_rules import grouped
+from tessera._compat.flox.chunk_rules import grouped, is_map_reduce
 from tessera._compat.flox.groups import (
     SCANS,
     count_members,
@@ -22,7 +22,7 @@ from tessera._compat.flox.groups import (
     reduce_groups,
     scan_groups,
 )
-from tessera._compat.flox.outcomes import Request, outcome_of
+from tessera._compat.flox.outcomes import Grouping, Request, outcome_of
 from tessera._runtime.fast_paths import declining, require
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._base.chunks import axes_of
@@ -32,6 +32,7 @@ from tessera.array._grid.dask_arrays import has_dask
 from tessera.array._ops.reduction.table import STATISTICS
 
 NAMES = (*STATISTICS, "quantile")
+SELECTING = ("min", "max", "first", "last")
 AVERAGING = ("mean", "var", "std", "median")
 COUNTING = ("all", "any", "argmax", "argmin", "count")
 
@@ -144,10 +145,13 @@ def _without_wrapping(x: Any, codes: Any, size: int, axes: Any, func: str) -> An
     return high * 2.0**32 + low
 
 
-def _statistic(x: Any, codes: Any, size: int, axes: Any, func: str, given: Request) -> Any:
+def _statistic(
+    x: Any, codes: Any, size: int, axes: Any, func: str, given: Request, grouping: Grouping
+) -> Any:
     name, more, least = func.removeprefix("nan"), given.finalize_kwargs, given.min_count
-    is_complete = functools.partial(_has_enough, x, codes, size, axes, least)
-    outcome = outcome_of(func, x.dtype, given, is_complete)
+    outcome = outcome_of(func, x.dtype, given, grouping)
+    if given.dtype is not None and name in SELECTING and has_dask():
+        require(np.can_cast(x.dtype, given.dtype), "its dtype cannot hold the elements")
     source = x.astype(given.dtype) if given.dtype is not None and name in ("sum", "prod") else x
     if given.dtype is not None and name in AVERAGING and x.dtype.kind in "fc":
         source = x.astype(np.promote_types(x.dtype, given.dtype), copy=False)
@@ -157,12 +161,14 @@ def _statistic(x: Any, codes: Any, size: int, axes: Any, func: str, given: Reque
     else:
         own = "nancount" if name == "count" else func
         made = reduce_groups(source, codes, size, own, axes, **more)
+    if name.startswith("arg") and len(axes) > 1:  # flox keeps the index along the last axis
+        made = da.where(made < 0, made, made % max(x.shape[axes[-1]], 1))
     made = made.astype(outcome.dtype, copy=False)
     if outcome.fill is None:
         return made
     if least <= 1 and pd.isna(outcome.fill) and is_missing_if_empty(name, x.dtype):
         return made
-    if not (outcome.skips and x.dtype.kind in "fcmM") and is_complete():
+    if not (outcome.skips and x.dtype.kind in "fcmM") and grouping.is_complete():
         return made
     is_kept = count_members(x, codes, size, axes, outcome.skips) >= max(least, 1)
     return da.where(is_kept, made, outcome.fill).rechunk(made.chunks)
@@ -208,8 +214,12 @@ def groupby_reduce(
     rule = functools.partial(grouped, method)
     if has_fixed_size(x.dtype) and isinstance(func, str) and func.removeprefix("nan") in NAMES:
         given = Request(dtype, fill_value, min_count, more)
+        grouping = Grouping(
+            functools.partial(_has_enough, x, codes, size, axes, min_count),
+            functools.partial(is_map_reduce, method, x, codes, size, axes),
+        )
         with declining("the engine", TypeError):
-            made = by_rule(rule, _statistic, x, codes, size, axes, func, given)
+            made = by_rule(rule, _statistic, x, codes, size, axes, func, given, grouping)
     else:
         options = {"fill_value": fill_value, "dtype": dtype, "min_count": min_count}
         made = by_rule(

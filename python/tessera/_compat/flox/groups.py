@@ -206,7 +206,9 @@ def _folded_first(x: Any, codes: Any, size: int, func: str, axes: Any, flat: Any
         func = name = "sum"
     if name == "sum" and x.dtype.kind in "fc":
         x = x.astype(wide)
-    return _reduced(getattr(da, func)(x, flat, keepdims=True), codes, size, func, axes, {})
+    folded = getattr(da, func)(x, flat, keepdims=True)
+    # A partial sum or product is NaN only because of infinities, and that must not be skipped.
+    return _reduced(folded, codes, size, name if name in ("sum", "prod") else func, axes, {})
 
 
 def _reduced(x: Any, codes: Any, size: int, func: str, axes: Any, options: dict[str, Any]) -> Any:

@@ -18,7 +18,7 @@ import pandas as pd  # type: ignore[import-untyped]
 from tessera._runtime.fast_paths import declining, require
 
 OPTIONS = {"var": {"ddof"}, "std": {"ddof"}, "quantile": {"q"}}
-# Without `fill_value`, flox on Dask leaves the neutral element in an empty group, as the engine does.
+# With the method "map-reduce", flox leaves the neutral element in an empty group, as the engine does.
 NEUTRAL = ("sum", "prod", "any", "all", "count", "argmin", "argmax")
 
 
@@ -29,6 +29,17 @@ class Request(NamedTuple):
     fill_value: Any
     min_count: int
     finalize_kwargs: dict[str, Any]
+
+
+class Grouping(NamedTuple):
+    """Facts about the labels, which take time to find and are rarely needed."""
+
+    is_complete: Callable[[], bool]  # no group needs a fill
+    is_map_reduce: Callable[[], bool]  # flox would choose that method on Dask
+
+    def is_filled(self) -> bool:
+        """Whether there are empty groups, which flox on Dask would add only to the final result."""
+        return not self.is_complete() and not self.is_map_reduce()
 
 
 class Outcome(NamedTuple):
@@ -59,7 +70,7 @@ def _of_sample(func: str, dtype: np.dtype[Any], given: Request) -> Any:
             expected_groups=pd.RangeIndex(2),
             dtype=given.dtype,
             fill_value=given.fill_value,
-            min_count=0 if given.fill_value is None else 1,
+            min_count=0 if given.fill_value is None else min(given.min_count, 1),
             engine="numpy",  # which compiles nothing
             finalize_kwargs=more,
         )[0][0, ...]
@@ -83,10 +94,25 @@ def _promoted(dtype: np.dtype[Any], skips: bool) -> Outcome:
     return Outcome(wide, np.array(fill, wide), skips)
 
 
-def outcome_of(
-    func: str, dtype: np.dtype[Any], given: Request, is_complete: Callable[[], bool]
+def _without_min_count(
+    func: str, dtype: np.dtype[Any], given: Request, grouping: Grouping
 ) -> Outcome:
-    """Return the outcome of `func` on `dtype`. `is_complete` tells that no group needs a fill."""
+    """Without `min_count`, flox applies `fill_value` only if its method skips empty groups."""
+    name, found = func.removeprefix("nan"), _of_sample(func, dtype, given)
+    if given.fill_value is not None:
+        filled = _of_sample(func, dtype, given._replace(min_count=1))
+        if np.array_equal(found, filled, found.dtype.kind in "fc") or grouping.is_filled():
+            return Outcome(filled.dtype, filled, False)
+    is_integer = found.dtype.kind in "iu"  # of which flox has no missing value
+    if name in NEUTRAL and (is_integer or not grouping.is_filled()):
+        return Outcome(found.dtype, None, False)
+    if name == "min" and is_integer:
+        found = np.array(np.iinfo(found.dtype).max, found.dtype)
+    return Outcome(found.dtype, found, False)
+
+
+def outcome_of(func: str, dtype: np.dtype[Any], given: Request, grouping: Grouping) -> Outcome:
+    """Return the outcome of `func` on an array of `dtype`."""
     name, fill = func.removeprefix("nan"), given.fill_value
     unknown = sorted(given.finalize_kwargs.keys() - OPTIONS.get(name, set()))
     require(not unknown, f"{func} has the options {unknown}")
@@ -100,13 +126,14 @@ def outcome_of(
     if name in ("argmin", "argmax"):  # which flox fills with 0, and refuses to fill with floats
         func, fill = "count", -1 if fill is None and skips else fill
     is_missing = _asks_for_missing(fill)
-    found = _of_sample(func, dtype, given._replace(fill_value=None if is_missing else fill))
-    if is_missing or (fill is None and skips and name in ("sum", "prod")):
-        is_kept = found.dtype.kind not in "fc" and is_complete()
+    if not (skips or is_missing or name in ("argmin", "argmax")):
+        return _without_min_count(func, dtype, given, grouping)
+    found = _of_sample(
+        func, dtype, given._replace(fill_value=None if is_missing else fill, min_count=1)
+    )
+    if is_missing or (fill is None and name in ("sum", "prod")):
+        is_kept = found.dtype.kind not in "fc" and grouping.is_complete()
         return Outcome(found.dtype, None, skips) if is_kept else _promoted(found.dtype, skips)
-    if fill is None and not skips:
-        if name in NEUTRAL:
-            return Outcome(found.dtype, None, skips)
-        if name == "min" and found.dtype.kind in "iu":
-            found = np.array(np.iinfo(found.dtype).max, found.dtype)
-    return Outcome(found.dtype, found, skips)
+    return Outcome(
+        found.dtype, None if fill is None and name in ("argmin", "argmax") else found, skips
+    )

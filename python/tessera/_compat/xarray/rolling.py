@@ -155,9 +155,9 @@ def reduce(usual: Function, windows: Any, arguments: Options, options: Options) 
         return made
     if not _takes_bottleneck(usual, windows, given):
         return usual(windows, **{**given, "bottleneck_move_func": None}, **options)
-    if windows.obj.dtype.kind in "biufc" and _changes_statistic(name, options):
-        # xarray would drop these options. Its other code obeys them.
-        floats = _as_floats(windows) if windows.obj.dtype.kind in "biu" else windows
+    if windows.obj.dtype.kind in "iufc" and _changes_statistic(name, options):
+        # xarray would drop these options. Its other code obeys them, but fails for booleans.
+        floats = _as_floats(windows) if windows.obj.dtype.kind in "iu" else windows
         made = usual(floats, **{**given, "bottleneck_move_func": None}, **options)
     else:
         floats = _as_floats(windows) if windows.obj.dtype.kind in "mM" else windows

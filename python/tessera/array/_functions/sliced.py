@@ -142,8 +142,15 @@ def _has_foreign_decoder(source: Any) -> bool:
     return False
 
 
+def _may_refine_unit(source: Any) -> bool:
+    """xarray declares the unit of times from a variable's ends, but the rest may need a finer one."""
+    dtype = np.dtype(source.dtype)
+    is_coarse = dtype.kind in "mM" and np.datetime_data(dtype)[0] != "ns"
+    return is_coarse and type(source).__module__.startswith("xarray.")
+
+
 def _is_exact(source: Any, getitem: Any) -> bool:
-    if _has_foreign_decoder(source):
+    if _has_foreign_decoder(source) or _may_refine_unit(source):
         return False
     is_plain = getitem is None or str(getattr(getitem, "__module__", "")).startswith("tessera.")
     return is_plain and type(unwrapped(source)).__module__.partition(".")[0] in EXACT_LIBRARIES
