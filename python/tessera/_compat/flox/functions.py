@@ -23,7 +23,7 @@ from tessera._compat.flox.groups import (
     scan_groups,
 )
 from tessera._compat.flox.outcomes import Grouping, Request, outcome_of
-from tessera._runtime.fast_paths import declining, require
+from tessera._runtime.fast_paths import declining
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._base.chunks import axes_of
 from tessera.array._base.encoded import has_fixed_size
@@ -35,6 +35,9 @@ NAMES = (*STATISTICS, "quantile")
 SELECTING = ("min", "max", "first", "last")
 AVERAGING = ("mean", "var", "std", "median")
 COUNTING = ("all", "any", "argmax", "argmin", "count")
+OF_STRINGS = ("count", "first", "last")
+OF_DATES = (*OF_STRINGS, "min", "max", "argmin", "argmax", "mean", "median", "quantile")
+NAMES_OF_KINDS = {"S": OF_STRINGS, "U": OF_STRINGS, "M": OF_DATES, "m": (*OF_DATES, "sum")}
 
 
 def _index(expected: Any, is_binned: bool, sort: bool) -> Any:
@@ -101,7 +104,7 @@ def _codes(x: Any, by: Any, expected: Any, isbin: Any, sort: bool) -> tuple[Any,
 
 
 def _by_lines(x: Any, codes: Any, size: int, axes: Any, **options: Any) -> Any:
-    """flox's own function on whole lines, for `mode`, objects and aggregations of the user."""
+    """flox's own function on whole lines, for the reductions and dtypes that the engine lacks."""
     by = da.broadcast_to(da.asarray(codes), x.shape[x.ndim - codes.ndim :])
     x = x.rechunk({a: -1 if a in axes else "auto" for a in range(x.ndim)})
     reduce = functools.partial(_in_memory, axes=axes, size=size, options=options)
@@ -150,8 +153,6 @@ def _statistic(
 ) -> Any:
     name, more, least = func.removeprefix("nan"), given.finalize_kwargs, given.min_count
     outcome = outcome_of(func, x.dtype, given, grouping)
-    if given.dtype is not None and name in SELECTING and has_dask():
-        require(np.can_cast(x.dtype, given.dtype), "its dtype cannot hold the elements")
     source = x.astype(given.dtype) if given.dtype is not None and name in ("sum", "prod") else x
     if given.dtype is not None and name in AVERAGING and x.dtype.kind in "fc":
         source = x.astype(np.promote_types(x.dtype, given.dtype), copy=False)
@@ -161,8 +162,8 @@ def _statistic(
     else:
         own = "nancount" if name == "count" else func
         made = reduce_groups(source, codes, size, own, axes, **more)
-    if name.startswith("arg") and len(axes) > 1:  # flox keeps the index along the last axis
-        made = da.where(made < 0, made, made % max(x.shape[axes[-1]], 1))
+    if name.startswith("arg"):  # flox has the index along the last axis, and 0 if there is none
+        made = da.maximum(made, 0) % max(x.shape[axes[-1]], 1)
     made = made.astype(outcome.dtype, copy=False)
     if outcome.fill is None:
         return made
@@ -172,6 +173,18 @@ def _statistic(
         return made
     is_kept = count_members(x, codes, size, axes, outcome.skips) >= max(least, 1)
     return da.where(is_kept, made, outcome.fill).rechunk(made.chunks)
+
+
+def _is_in_engine(func: Any, dtype: np.dtype[Any], wanted: Any) -> bool:
+    """Whether the engine has `func` for an array of `dtype`, and a result of the dtype `wanted`."""
+    name = func.removeprefix("nan") if isinstance(func, str) else None
+    if not has_fixed_size(dtype) or name not in NAMES_OF_KINDS.get(dtype.kind, NAMES):
+        return False
+    if wanted is None:
+        return True
+    return dtype.kind not in NAMES_OF_KINDS and (
+        name not in SELECTING or np.can_cast(dtype, wanted)
+    )
 
 
 def _labels(index: Any, by: Any, are_found: bool) -> Any:
@@ -212,7 +225,7 @@ def groupby_reduce(
         min_count = int(has_gaps)
     size, more = math.prod(shape), finalize_kwargs or {}
     rule = functools.partial(grouped, method)
-    if has_fixed_size(x.dtype) and isinstance(func, str) and func.removeprefix("nan") in NAMES:
+    if _is_in_engine(func, x.dtype, dtype):
         given = Request(dtype, fill_value, min_count, more)
         grouping = Grouping(
             functools.partial(_has_enough, x, codes, size, axes, min_count),
@@ -252,9 +265,9 @@ def groupby_scan(
     x, name = da.asarray(array), getattr(func, "name", func)
     if name.endswith("fill") and x.dtype.kind != "f":
         return x
+    if x.dtype.kind == "M":  # which flox adds as integers
+        return groupby_scan(x.view(np.int64), *by, func=func).view(x.dtype)
     codes, indexes = _codes(x, by, None, False, False)
-    is_trivial = codes.shape[-1] == 1 or codes.shape == tuple(map(len, indexes))
-    require(not (is_trivial and has_dask()), "each group has one member")  # flox only casts then
     shape = x.shape[x.ndim - codes.ndim :]
     lines = np.arange(math.prod(shape[:-1])).reshape(*shape[:-1], 1)
     codes = np.broadcast_to(codes + lines * (math.prod(map(len, indexes)) + 1), shape).ravel()
@@ -263,6 +276,14 @@ def groupby_scan(
     with declining("the engine", TypeError):
         made = scan_groups(line[..., ::step], codes[::step], name)[..., ::step]
     return made.reshape(x.shape).rechunk(x.chunks)
+
+
+def _has_single_members(by: Any) -> bool:
+    """Whether flox skips a scan because no group has a second member. It then keeps NaN."""
+    labels = np.asarray(by[0])
+    if len(by) > 1 or labels.ndim != 1:
+        return all(np.shape(one)[-1:] == (1,) for one in by)
+    return labels.size == 1 or bool(pd.Index(labels).nunique() == labels.size)
 
 
 def refusal(name: str, array: Any, by: Any, options: dict[str, Any]) -> str | None:
@@ -282,4 +303,6 @@ def refusal(name: str, array: Any, by: Any, options: dict[str, Any]) -> str | No
         return "`by` has to be in memory; compute it first"
     if np.ravel(options.get("axis", -1)).tolist() not in ([-1], [np.ndim(array) - 1]):
         return "a scan runs along the last axis only"
+    if by and has_dask() and _has_single_members(by):
+        return "each group has one member"
     return None

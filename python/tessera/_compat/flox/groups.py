@@ -16,6 +16,7 @@ import numpy as np
 import tessera.array as da
 from tessera._graph.layout.parts import this_thread
 from tessera._runtime.chunk_sizes import largest
+from tessera._runtime.fast_paths import require
 from tessera.array._base.calls import make
 from tessera.array._encodings import time_statistics as statistics
 from tessera.array._ops.reduction.table import STATISTICS, grouped
@@ -135,6 +136,7 @@ def _of_numbers(x: Any, codes: Any, size: int, func: str, options: dict[str, Any
     if name == "quantile" or (name == "median" and x.dtype.kind != "c"):
         return _quantile(x, codes, size, name, options.get("q", 0.5), skips)
     ddof = options.get("ddof", 0)
+    require(ddof >= 0, "ddof is negative")
     if ddof <= 1:
         return grouped(x, codes, size, func, ddof)
     # Without degrees of freedom the engine gives NaN, but Dask and flox divide by zero.

@@ -78,7 +78,6 @@ def _of_sample(func: str, dtype: np.dtype[Any], given: Request) -> Any:
 
 def _of_times(name: str, dtype: np.dtype[Any], given: Request) -> Outcome:
     """flox would round times, because it reduces them as floats wherever it may have to fill."""
-    require(given.dtype is None, "it has a dtype for times")
     if given.fill_value is None and given.min_count == 0:
         return Outcome(dtype, None if name == "sum" else np.array("NaT", dtype), False)
     is_missing = _asks_for_missing(given.fill_value) or pd.isna(given.fill_value)

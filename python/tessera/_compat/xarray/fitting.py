@@ -14,18 +14,21 @@ from tessera._util.thresholds import threshold
 from tessera.array._base.calls import make
 
 TERMS_MAX = 12  # of the engine's fit
-POINTS_MAX = 2**21  # likewise
+POINTS_MAX = threshold(2**21)  # likewise
 CONDITION_MAX = 1e10  # beyond which our fits and NumPy's differ in the sixth digit
 THICK_ROWS_MIN = threshold(16)  # of a chunk whose product is much smaller than itself
 
 
 def _of_block(lhs: Any, rcond: float | None, block: Any) -> Any:
     """The coefficients of each column, with its residual below them."""
-    from xarray.core.nputils import least_squares
+    from xarray.core.nputils import _nanpolyfit_1d, least_squares
 
     columns = block.reshape(len(block), -1)
-    coefficients, residuals = least_squares(lhs, columns, rcond=rcond, skipna=True)
-    return np.vstack([coefficients, residuals]).reshape(-1, *block.shape[1:])
+    both, has_gaps = np.empty((lhs.shape[1] + 1, columns.shape[1])), np.isnan(columns).any(0)
+    both[:, ~has_gaps] = np.vstack(least_squares(lhs, columns[:, ~has_gaps], rcond, skipna=True))
+    for i in np.flatnonzero(has_gaps):  # for which xarray passes `rcond` on only with Dask
+        both[:, i] = _nanpolyfit_1d(columns[:, i], lhs, rcond=rcond)
+    return both.reshape(len(both), *block.shape[1:])
 
 
 def _of_incomplete(lhs: Any, rcond: float | None, block: Any, is_complete: Any) -> Any:

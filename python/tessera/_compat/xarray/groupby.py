@@ -95,7 +95,7 @@ def _reduced(
     x = variable.set_dims(dict.fromkeys(kept + folded, 1) | {**codes.sizes, **variable.sizes}).data
     by, labels = codes.set_dims(kept + folded).data, groups.encoded.unique_coord
     operands = da.asarray(x), by, labels.size, tuple(range(len(kept), x.ndim))
-    with declining("the engine", TypeError):
+    with declining("the engine", TypeError, ValueError):
         made = by_rule(
             partial(chunk_rules.grouped, None), _statistic, *operands, name, dtype, options
         )

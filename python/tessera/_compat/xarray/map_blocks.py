@@ -48,6 +48,11 @@ def _dataset(obj: Any) -> Any:
     return obj.to_dataset(name=DATA) if isinstance(obj, xarray.DataArray) else obj
 
 
+def _with_plain_coords(ds: Any, coords: Mapping[Hashable, Any]) -> Any:
+    """Add coordinates. xarray would give an index to one that has the name of its dimension."""
+    return ds.assign_coords(xarray.Coordinates(coords, indexes={})) if coords else ds
+
+
 def _foreign_meta(data: Any) -> Any:
     """Return an example of the chunks of `data`, or None if they are NumPy arrays."""
     data = with_units_inside(data)
@@ -111,7 +116,9 @@ def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[s
         own = coords.get(name, one.variable) if name in found.xindexes else grown(one.variable)
         kept[name] = own.copy(deep=False)
         kept[name].attrs = one.attrs
+    plain = {name: kept.pop(name) for name in list(kept) if name not in found.xindexes}
     whole = xarray.Dataset({k: grown(v.variable) for k, v in found.items()}, kept, found.attrs)
+    whole = _with_plain_coords(whole, plain)
     return whole[DATA].rename(made.name) if isinstance(made, xarray.DataArray) else whole
 
 
@@ -185,7 +192,8 @@ class _Labels:
             wide = xarray.Variable(self.dims, next(blocks), attrs)
             loaded[name] = wide.isel(dict.fromkeys(set(self.dims) - set(dims), 0)).transpose(*dims)
         data = {k: loaded.pop(k) if k in loaded else rest.variables[k] for k in self.data_vars}
-        made = xarray.Dataset(data, rest.coords, rest.attrs).assign_coords(loaded)
+        made = xarray.Dataset(data, rest.coords, rest.attrs)
+        made = _with_plain_coords(made, loaded)
         return made[DATA].rename(self.name[0]) if self.name else made
 
 

@@ -67,7 +67,10 @@ def limits_of(dtype: DTypeLike) -> Any:
 
 def _encode_exactly(values: Any, target: np.dtype[Any]) -> Any:
     if values.dtype.kind == "O" and target.kind in "mM":  # such as those of the module datetime
-        values = values.astype(target.char)
+        try:
+            values = values.astype(target.char)
+        except ValueError:
+            return None
     elif values.dtype.kind in "OT":
         values = np.array(values.tolist())
     if values.dtype.kind != target.kind or not np.can_cast(values.dtype, target, "same_kind"):

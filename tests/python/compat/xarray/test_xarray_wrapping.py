@@ -149,6 +149,21 @@ def test_flox_ignores_the_fill_value_of_lazy_labels_without_min_count(func):
 
 
 @needs_flox
+@pytest.mark.parametrize(
+    ("func", "dtype"), [("var", "m8[s]"), ("any", "m8[s]"), ("cumsum", "M8[s]")]
+)
+def test_flox_computes_what_the_engine_lacks_for_times(func, dtype):
+    x = DS.small.reset_coords(drop=True).astype(dtype)
+    found, expected = (getattr(one.groupby(DS.kind), func)() for one in (chunked(x), x))
+    assert_same(found.astype("i8"), expected.astype("i8"))
+
+
+@needs_flox
+def test_flox_keeps_nan_in_a_scan_of_single_members():
+    assert_same(chunked(DS.heat).groupby("time").cumsum(), DS.heat.groupby("time").cumsum())
+
+
+@needs_flox
 def test_flox_counts_an_index_along_the_last_axis():
     import flox
 
@@ -190,10 +205,29 @@ def test_map_blocks_takes_coordinates_from_the_result(change):
     xr.testing.assert_identical(found, expected)
 
 
+@pytest.mark.parametrize("is_lazy", [False, True])
+def test_map_blocks_keeps_labels_that_have_no_index(is_lazy):
+    x = DS.heat.reset_coords(drop=True).drop_indexes("time")
+    lazy = x.chunk(2, chunked_array_type="tessera") if is_lazy else chunked(x)
+    found = lazy.map_blocks(lambda part: part + 1).compute()
+    xr.testing.assert_identical(found, x + 1)
+    assert list(found.xindexes) == ["x"]
+
+
 def test_strings_that_grow_are_not_cut():
     words = xr.DataArray(["ab", "ca", "d"], dims="x")
     found, expected = (x.str.replace("a", "xyz").roll(x=1) for x in (chunked(words), words))
     xr.testing.assert_equal(found.compute(), expected)
+
+
+def test_rcond_applies_to_a_series_with_gaps():
+    x = xr.DataArray([1, np.nan, 4, 2, 8], {"t": [0, 1, 2, 3, 4]})
+    terms = np.vander(np.arange(5.0), 3)
+    scale, is_known = np.sqrt((terms**2).sum(0)), x.notnull().values
+    expected = np.linalg.lstsq((terms / scale)[is_known], x.values[is_known], 0.1)[0] / scale
+    with pytest.warns(np.exceptions.RankWarning):
+        found = chunked(x).polyfit("t", 2, rcond=0.1).polyfit_coefficients.values
+    np.testing.assert_allclose(found, expected)
 
 
 def test_a_fit_of_an_empty_selection():

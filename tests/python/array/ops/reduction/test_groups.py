@@ -51,7 +51,7 @@ def by_loop(data, labels, func, count):
             found[..., group] = np.apply_along_axis(lambda line: of_line(func, line), -1, part)
         elif func == "nanargmax":
             found[..., group] = members[np.where(np.isnan(part), -1, part).argmax(-1)]
-            found[..., group][np.isnan(part).all(-1)] = -1
+            found[..., group][np.isnan(part).all(-1)] = 0
         else:
             with warnings.catch_warnings(action="ignore"):
                 made = getattr(np, func)(part, axis=-1)
