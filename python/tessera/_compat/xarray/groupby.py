@@ -132,7 +132,9 @@ def _dtypes(stand_in: Any, dims: list[Hashable], of_sample: Function) -> dict[Ha
     sample = {}
     for key, variable in data_variables(stand_in._obj).items():
         if stand_in._group_dim in variable.dims:
-            require(isinstance(variable.dtype, np.dtype), f"a variable has dtype {variable.dtype}")
+            # Whether xarray keeps objects depends on their values, which the sample lacks.
+            is_plain = isinstance(variable.dtype, np.dtype) and not variable.dtype.hasobject
+            require(is_plain, f"a variable has dtype {variable.dtype}")
             sample[key] = variable.dims, np.zeros((1,) * variable.ndim, variable.dtype)
     require(sample, "no variable has the grouped dimension")
     ds = xarray.Dataset(sample)
@@ -153,7 +155,7 @@ def _reduce(
     variables, results = data_variables(groups._original_obj), {}
     for key, dtype in _dtypes(stand_in, dims, of_sample).items():
         given = variables[key].dtype
-        require(not given.hasobject and not dtype.hasobject, f"a variable has dtype {given}")
+        require(not dtype.hasobject, f"the result for {given} consists of objects")
         made = _reduced(groups, codes, variables[key], dims, name, dtype, options)
         results[key] = made if is_missing_if_empty(name, given) else blanked(made)
     stand_in.supply(results, blanked)

@@ -125,7 +125,7 @@ def test_grouped_extremes_of_times_are_found_among_close_values(name):
         if name.startswith("nan"):
             places = places[values[row, places] != NAT]
         find = getattr(np, name.removeprefix("nan"))
-        want = places[find(values[row, places].view("M8[ns]"))] if places.size else -1
+        want = places[find(values[row, places].view("M8[ns]"))] if places.size else 0
         assert found[row, group] == want
 
 
