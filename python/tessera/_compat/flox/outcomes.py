@@ -89,7 +89,7 @@ def _promoted(dtype: np.dtype[Any], skips: bool) -> Outcome:
     """Booleans become floats, because flox would turn their missing value into True."""
     from flox.xrdtypes import maybe_promote
 
-    wide, fill = maybe_promote(np.dtype("i1") if dtype.kind == "b" else dtype)
+    wide, fill = maybe_promote(np.dtype("i1") if dtype.kind == "b" else dtype)  # type: ignore[no-untyped-call]
     return Outcome(wide, np.array(fill, wide), skips)
 
 

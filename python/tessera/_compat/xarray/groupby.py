@@ -151,7 +151,7 @@ def _reduce(
     codes, may_be_empty = _numbers_of_groups(groups)
     stand_in = stand_in_groups.for_reduction(groups)
     dims = _dims(groups, stand_in, dim)
-    blanked = _blanking(groups, codes) if may_be_empty else lambda variable: variable
+    blanked: Function = _blanking(groups, codes) if may_be_empty else lambda variable: variable
     variables, results = data_variables(groups._original_obj), {}
     for key, dtype in _dtypes(stand_in, dims, of_sample).items():
         given = variables[key].dtype

@@ -130,9 +130,9 @@ def _subclass(stand_in: type, real: type) -> type:
 
 def for_scan(groups: Any) -> Any:
     """Return a GroupBy that passes the whole object to a function that keeps its shape."""
-    return _subclass(_OfScan, type(groups))(groups, slice(None))
+    return _subclass(_OfScan, groups.__class__)(groups, slice(None))
 
 
 def for_reduction(groups: Any) -> Any:
     """Return a GroupBy whose reductions wrap the variables that are passed to its `supply`."""
-    return _subclass(_OfReduction, type(groups))(groups, slice(0, 1))
+    return _subclass(_OfReduction, groups.__class__)(groups, slice(0, 1))

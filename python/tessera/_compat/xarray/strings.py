@@ -21,7 +21,8 @@ _guessing: weakref.WeakSet[Any] = weakref.WeakSet()  # the steps whose widths ar
 
 def is_text(x: Any) -> bool:
     """Whether `x` is a lazy array of strings with a fixed width."""
-    return isinstance(x, ARRAYS) and x.dtype.kind in "SU"
+    is_lazy = isinstance(x, ARRAYS)
+    return is_lazy and x.dtype.kind in "SU"
 
 
 def of_vectorized(dtype: np.dtype[Any], first: Any) -> np.dtype[Any]:
