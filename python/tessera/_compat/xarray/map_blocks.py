@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import math
-from collections.abc import Callable, Container, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from itertools import product
 from typing import Any
@@ -48,6 +48,11 @@ def _dataset(obj: Any) -> Any:
     return obj.to_dataset(name=DATA) if isinstance(obj, xarray.DataArray) else obj
 
 
+def _with_plain_coords(ds: Any, coords: Mapping[Hashable, Any]) -> Any:
+    """Add coordinates. xarray would give an index to one that has the name of its dimension."""
+    return ds.assign_coords(xarray.Coordinates(coords, indexes={})) if coords else ds
+
+
 def _foreign_meta(data: Any) -> Any:
     """Return an example of the chunks of `data`, or None if they are NumPy arrays."""
     data = with_units_inside(data)
@@ -67,13 +72,20 @@ def _on_empty(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[s
 
 
 def _widened(template: Any, sample: Callable[[], Any]) -> Any:
-    """Dask does not hold a result to the dtypes of the template, so integers may become floats."""
+    """Dask does not hold a result to the dtypes of the template, so integers may become floats.
+
+    Times and strings may become anything, which a compute could not correct.
+    """
     frame = _dataset(template).copy(deep=False)
-    exact = [name for name, one in frame.items() if one.dtype.kind in "biu"]
+    exact = [name for name, one in frame.items() if one.dtype.kind in "biumMSU"]
     with contextlib.suppress(Exception):  # a function that needs a template may refuse the sample
         made = _dataset(sample()) if exact else {}
         for name in exact:
-            frame[name] = frame[name].astype(np.result_type(frame[name].dtype, made[name].dtype))
+            variable, found = frame.variables[name], made[name].dtype
+            if variable.dtype.kind in "biu" and found.kind in "biufc":
+                frame[name] = frame[name].astype(np.result_type(variable.dtype, found))
+            elif variable.dtype.kind != found.kind:
+                variable._data = np.broadcast_to(np.zeros((), found), variable.shape)
     return frame
 
 
@@ -101,10 +113,12 @@ def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[s
 
     found, kept = _dataset(made), {}
     for name, one in found.coords.items():
-        own = one.variable if name in found.indexes else grown(one.variable)
-        kept[name] = coords.get(name, own).copy(deep=False)
+        own = coords.get(name, one.variable) if name in found.xindexes else grown(one.variable)
+        kept[name] = own.copy(deep=False)
         kept[name].attrs = one.attrs
+    plain = {name: kept.pop(name) for name in list(kept) if name not in found.xindexes}
     whole = xarray.Dataset({k: grown(v.variable) for k, v in found.items()}, kept, found.attrs)
+    whole = _with_plain_coords(whole, plain)
     return whole[DATA].rename(made.name) if isinstance(made, xarray.DataArray) else whole
 
 
@@ -120,14 +134,14 @@ def _block(obj: Any, chunks: Chunks, index: ChunkIndex) -> Any:
 class _Expected:
     """What the template says about the result for each block."""
 
-    def __init__(self, frame: Any, chunks: Chunks, known: Container[Hashable]) -> None:
+    def __init__(self, frame: Any, chunks: Chunks) -> None:
         self.chunks = {dim: chunks.get(dim, (size,)) for dim, size in frame.sizes.items()}
         self.names = {"coords": set(frame.coords), "data_vars": set(frame.data_vars)}
         self.indexes = frame.coords.to_dataset().drop_vars(set(frame.coords) - set(frame.xindexes))
         self.lazy = {
             name: (one.dims, one.dtype)
             for name, one in frame.variables.items()
-            if name not in frame.xindexes and (has_fixed_size(one.dtype) or name not in known)
+            if name not in frame.xindexes
         }
         self.metas = [_foreign_meta(frame.variables[name]._data) for name in self.lazy]
 
@@ -178,7 +192,8 @@ class _Labels:
             wide = xarray.Variable(self.dims, next(blocks), attrs)
             loaded[name] = wide.isel(dict.fromkeys(set(self.dims) - set(dims), 0)).transpose(*dims)
         data = {k: loaded.pop(k) if k in loaded else rest.variables[k] for k in self.data_vars}
-        made = xarray.Dataset(data, rest.coords, rest.attrs).assign_coords(loaded)
+        made = xarray.Dataset(data, rest.coords, rest.attrs)
+        made = _with_plain_coords(made, loaded)
         return made[DATA].rename(self.name[0]) if self.name else made
 
 
@@ -325,7 +340,7 @@ def map_blocks(
         frame = _dataset(template := _inferred(func, inputs, kwargs))
     else:
         frame = _widened(template, lambda: _on_empty(func, inputs, kwargs))
-    expected = _Expected(frame, out_chunks, [k for k, v in obj.coords.items() if not v.chunks])
+    expected = _Expected(frame, out_chunks)
     call = func, inputs, kwargs, chunks, expected
     made = (_on_chunks(*call) or _by_calls(*call)) if expected.lazy else []
     result = frame.copy(deep=False)
