@@ -5,7 +5,7 @@
 # in this folder:
 #
 #   run.sh [--isolated] [--bare] [--oldest | --newest | --free-threaded | --cloud] [--direct]
-#          [--collections] BUILD-DIRECTORY [ARGUMENT]...
+#          [--collections | --programs] BUILD-DIRECTORY [ARGUMENT]...
 #
 # pytest runs under python -m tessera, and leaves out the tests with the mark `direct`. With
 # --direct, it runs in plain Python, where `import dask` loads the real Dask.
@@ -14,7 +14,7 @@
 # environment of scripts/python-releases.sh. If the tree was built with a sanitizer, its runtime is
 # loaded into Python. --cloud selects the environment of scripts/cloud-servers.sh. --isolated, which
 # must come first, runs the tests in a network namespace that has only loopback. --collections runs
-# suites/dask_collections.py instead of pytest.
+# suites/dask_collections.py instead of pytest, and --programs the package random_programs.
 
 set -eu
 
@@ -27,14 +27,15 @@ fi
 bare=
 env=python-env
 served="-m tessera"
-collections=
+program=
 while :; do
     case $1 in
     --bare) bare=yes ;;
     --oldest | --newest | --free-threaded | --cloud) env=python-${1#--} ;;
     --direct) served= ;;
     --served) ;; # the default
-    --collections) collections=yes ;;
+    --collections) program=suites/dask_collections.py ;;
+    --programs) program="-m random_programs" ;;
     *) break ;;
     esac
     shift
@@ -72,8 +73,9 @@ if [ -n "$runtime" ]; then
     set -- --capture=sys "$@" # so that the report of a crash is seen
 fi
 cd "$source/tests/python"
-if [ -n "$collections" ]; then
-    "$python" suites/dask_collections.py "$@"
+if [ -n "$program" ]; then
+    # shellcheck disable=SC2086
+    "$python" $program "$@"
     exit
 fi
 # shellcheck disable=SC2086

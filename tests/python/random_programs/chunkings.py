@@ -1,30 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares random expressions on the real Dask and in Dask mode.
+"""Compares the chunks of random expressions on Dask and in Dask mode.
 
-    python random_chunks.py FIRST-SEED COUNT [--small]
-
-Each seed gives a chain of operations that Dask accepts. A second process repeats the chains under
-`python -m tessera`. The arrays have gigabytes and are not computed, unless they are `--small`.
+Each seed gives a chain of operations that Dask accepts, which a child then repeats. The arrays have
+gigabytes and are not computed, unless they are small.
 """
 
 import collections
 import math
-import pickle
 import random
-import subprocess
-import sys
-import tempfile
-import warnings
 from typing import Any
 
-import chunk_vocabulary
-import dask
-import dask.array as da
 import numpy as np
 import pandas as pd
 import xarray as xr
 import zarr
 
+from random_programs import engines, files, templates
+from random_programs.campaign import COMMAND
+from random_programs.helpers import assigned
+from random_programs.libraries import config, da
+
+EQUAL_SHARE_MIN = 0.95
+SMALL_SETTINGS = {"array.chunk-size": "2KiB", "scheduler": "synchronous"}
 STEPS = 4
 CHUNKS_MAX = 400  # beyond which Dask takes long to build a graph
 LENGTH_MAX = 10**5  # of an axis, since some operations make lists of that length
@@ -47,13 +44,8 @@ class Source:
         return (np.arange(math.prod(self.shape)) % 7).reshape(self.shape).astype(self.dtype)[key]
 
 
-def names(folder: str) -> dict[str, Any]:
+def names() -> dict[str, Any]:
     """Return the names that the expressions use."""
-
-    def assigned(x: Any, key: Any, value: Any) -> Any:
-        x = x.copy()
-        x[key] = value
-        return x
 
     def labelled(x: Any) -> Any:
         times, rows, columns = x.shape
@@ -61,13 +53,11 @@ def names(folder: str) -> dict[str, Any]:
         return xr.DataArray(x, coords | {"x": np.arange(float(columns))}, ("time", "y", "x"), "a")
 
     def stored(shape: Shape, dtype: str, chunks: Shape) -> str:
-        zarr.create_array(
-            path := tempfile.mkdtemp(dir=folder), shape=shape, dtype=dtype, chunks=chunks
-        )
+        zarr.create_array(path := files.new_path(), shape=shape, dtype=dtype, chunks=chunks)
         return path
 
     def saved(a: Any, chunks: Shape) -> str:
-        group = zarr.open_group(path := tempfile.mkdtemp(dir=folder))
+        group = zarr.open_group(path := files.new_path())
         group.create_array("a", shape=a.shape, dtype=a.dtype, chunks=chunks, dimension_names=a.dims)
         return path
 
@@ -124,12 +114,13 @@ def observe(text: str, scope: dict[str, Any], is_small: bool) -> Any:
     return found
 
 
-def generate(seed: int, scope: dict[str, Any], is_small: bool) -> Chain:
-    rng, has_labels = random.Random(seed), seed % 2
+def generate(seed: int, is_small: bool) -> Chain:
+    rng, has_labels, scope = random.Random(seed), seed % 2, names()
     ndim = 3 if has_labels else rng.randint(2, 4)
     side = (1000 if is_small else rng.uniform(2e8, 6e8)) ** (1 / ndim)
     shape = tuple(round(side * 2 ** rng.uniform(-0.8, 0.8)) for _ in range(ndim))
-    text = rng.choice(chunk_vocabulary.SOURCES).format(**fields(rng, shape))
+    template = rng.choice(templates.read("chunk_sources"))
+    text = templates.expand(template.text, rng, fields(rng, shape))
     text = f"labelled({text})" if has_labels else text
     chain = [(text, observe(text, scope, is_small))]
     for _ in range(3 * STEPS):
@@ -137,8 +128,9 @@ def generate(seed: int, scope: dict[str, Any], is_small: bool) -> Chain:
         is_usable = shape and min(shape) > 0 and max(shape) <= LENGTH_MAX
         if len(chain) > STEPS or not is_usable or math.prod(map(len, chunks)) > CHUNKS_MAX:
             break
-        template = rng.choice(chunk_vocabulary.XARRAY if has_labels else chunk_vocabulary.ARRAY)
-        text = template.format(**fields(rng, shape, getattr(scope["a"], "dims", None)))
+        template = rng.choice(templates.read("chunk_xarray" if has_labels else "chunk_arrays"))
+        dims = getattr(scope["a"], "dims", None)
+        text = templates.expand(template.text, rng, fields(rng, shape, dims))
         # Dask gives all chunks of a triangle's mask the size of the first, which may be tiny.
         if "da.tri" in text and math.prod(sum(x) // max(x[0], 1) for x in chunks) > CHUNKS_MAX:
             continue
@@ -164,43 +156,33 @@ def verdict(ours: Any, theirs: Any) -> str:
     return "equal" if ours[2] == theirs[2] else "other"
 
 
-def repeat(chains: dict[int, Chain], scope: dict[str, Any], is_small: bool) -> bool:
-    """Print the differences. A chain ends at its first, and its later steps count as unequal."""
-    counts = collections.Counter[str]()
-    for seed, chain in chains.items():
-        for number, (text, theirs) in enumerate(chain):
-            try:
+def repeat(seed: int, chain: Chain, is_small: bool) -> list[str]:
+    """Return the verdict on each step. A chain ends at its first difference, which is printed."""
+    scope = names()
+    for number, (text, theirs) in enumerate(chain):
+        try:
+            with config.set(SMALL_SETTINGS if is_small else {}):
                 ours = observe(text, scope, is_small)
-                kind, found = verdict(ours, theirs), ours[1:3]
-            except Exception as error:
-                kind, found = "error", error
-            counts[kind] += 1
-            if kind != "equal":
-                print(f"{kind}, seed {seed}: {text}")
-                print(f"  from {number and chain[number - 1][1][1:3]!r:.150}")
-                print(f"  ours {found!r:.150}\n  Dask {theirs[1:3]!r:.150}")
-                counts["other"] += len(chain) - number - 1
-                break
+            kind, found = verdict(ours, theirs), ours[1:3]
+        except Exception as error:
+            kind, found = "error", error
+        if kind != "equal":
+            print(f"{kind}, seed {seed}: {text}")
+            print(f"  from {number and chain[number - 1][1][1:3]!r:.150}")
+            print(f"  ours {found!r:.150}\n  Dask {theirs[1:3]!r:.150}")
+            print(f"  repeat: {COMMAND} chunks {seed} 1{' --small' * is_small}", flush=True)
+            return ["equal"] * number + [kind] + ["other"] * (len(chain) - number - 1)
+    return ["equal"] * len(chain)
+
+
+def run(seeds: range, is_small: bool) -> bool:
+    """Whether most chunkings are equal, and the others differ in nothing else and split no axis."""
+    counts = collections.Counter[str]()
+    for seed in seeds:
+        with config.set(SMALL_SETTINGS if is_small else {}):
+            chain = generate(seed, is_small)
+        counts.update(engines.call("usual", repeat, seed, chain, is_small))
+        files.clear()
     share = counts["equal"] / counts.total()
     print(f"{share:.1%} of {counts.total()} chunkings are equal: {dict(counts)}")
-    return share >= 0.95 and counts.keys() <= {"equal", "other"}
-
-
-def main() -> int:
-    warnings.simplefilter("ignore")
-    is_small = "--small" in sys.argv
-    if is_small:
-        dask.config.set({"array.chunk-size": "2KiB", "scheduler": "synchronous"})
-    is_second = "--repeat" in sys.argv
-    assert da.Array.__module__.startswith("tessera" if is_second else "dask")
-    with tempfile.TemporaryDirectory() as folder:
-        if is_second:
-            return int(not repeat(pickle.load(sys.stdin.buffer), names(folder), is_small))
-        first, count = map(int, sys.argv[1:3])
-        chains = {n: generate(n, names(folder), is_small) for n in range(first, first + count)}
-    command = [sys.executable, "-m", "tessera", *sys.argv, "--repeat"]
-    return subprocess.run(command, input=pickle.dumps(chains), check=False).returncode
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    return share >= EQUAL_SHARE_MIN and counts.keys() <= {"equal", "other"}

@@ -1,0 +1,183 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Makes the program of a seed. Each step is tried in memory, and most that fail are dropped."""
+
+import functools
+import random
+import re
+from collections.abc import Collection
+from typing import NamedTuple
+
+import numpy as np
+
+from random_programs import templates
+from random_programs.running import Run, failure, observe
+from random_programs.templates import expand
+
+VOCABULARIES = {
+    "arrays": ("arrays",),
+    "routines": ("arrays", "routines", "submodules"),
+    "xarray": ("xarray",),
+    "pipelines": ("pipelines",),
+}
+FAMILY_WEIGHTS = {"arrays": 20, "routines": 28, "xarray": 50, "pipelines": 2}
+ENGINE_WEIGHTS = {"usual": 8, "divided": 3, "tiny": 4, "tight": 3, "workers": 1, "direct": 2}
+ATTEMPTS = 16  # to add a step
+REFUSED_SHARE = 0.04  # of the steps that NumPy refuses, with which a program ends all the same
+ELEMENTS_MAX = 60_000
+PIPELINE_SHAPE = 120, 18, 20  # larger than the memory limit of the engine "tight"
+
+SETUP = (
+    "{?, flox=False}{?, bottleneck=True}{?{?{?, keep_attrs=False}}}"
+    "{?{?, chunk_size='{64|400}B'}}{?, translate='always'}"
+)
+ELEMENTS = (
+    "{?, dtype='{f4|f4|f4|i8|i4|i2|i1|u1|u1|u8|?|?|c16|f2|M8[ns]|M8[s]|m8[ns]|U3}'}"
+    "{|, flavour='{nan|nan|holes|inf|zeros|ties|offset|extreme|constant}'|, flavour='{nan|holes}'}"
+    "{?{?, layout='{transposed|broadcast|reversed}'}}"
+)
+LABELS = (
+    ", labelled=True{?, time='{hours|months|irregular|duplicate|descending|noleap|360_day}'}"
+    "{?, x='{descending|irregular|duplicate|unsorted|offset|unsigned|text|none}'}{?, y='descending'}"
+)
+MASK = ", mask='{numpy|numpy|declared|undeclared|netcdf}'"
+ARRAY_FILE = ", file='{zarr|hdf5|raw}'"
+LABELLED_FILE = ", file='{maps|cubes|shards|zlib|plain|classic|series}'"
+
+
+class Selection(NamedTuple):
+    """What programs may use. `only` is a pattern that templates must contain."""
+
+    engines: Collection[str] = tuple(ENGINE_WEIGHTS)
+    families: Collection[str] = tuple(VOCABULARIES)
+    only: str = ""
+
+
+def sizes_of(a):
+    return dict(a.sizes) if hasattr(a, "sizes") else dict(enumerate(np.shape(a)))
+
+
+def fields_of(a, rng):
+    """Return the fields of a template.
+
+    `d` and `e` are dimensions, `i` and `j` axes, and `n` is the length of the first of them. `k` is
+    an index, `w` a window and `s` a shift.
+    """
+    sizes = sizes_of(a)
+    spare = ["p", "q"] if hasattr(a, "sizes") else [0, 0]
+    d, e, *_ = rng.sample(list(sizes), len(sizes)) + spare
+    n = max(sizes.get(d, 1), 1)
+    window = rng.choice([1, 2, 2, 3, 3, 4, n, n + 1, n // 2 + 1])
+    shift = rng.choice([1, -1, 2, -3, 0, n, -n - 1])
+    return {"d": d, "e": e, "i": d, "j": e, "n": n, "k": rng.randrange(n), "w": window, "s": shift}
+
+
+def _weighted(weights, rng):
+    return rng.choices(list(weights), list(weights.values()))[0]
+
+
+def _setup(family, engines, rng):
+    engine = _weighted(ENGINE_WEIGHTS, rng)
+    if family == "pipelines":
+        engine = rng.choice(["usual", "tight", "tight", "workers"])
+    # Chunks are visible to functions on plain arrays, and the direct import has its own.
+    if engine not in engines or (engine == "direct" and family != "xarray"):
+        engine = "usual"
+    return expand(f"setup(engine='{engine}'{SETUP * (family != 'pipelines')})", rng, {})
+
+
+def _shape(is_labelled, rng):
+    shape = [rng.choice([1, 2, 3, 4, 5, 6, 7, 9, 12]) for _ in range(rng.choice([1, 2, 2, 2, 3]))]
+    if rng.random() < 0.25:  # long enough for the vector loops and the tiles of the kernels
+        lengths = [33, 70, 150] if is_labelled else [33, 70, 150, 700, 4200]
+        shape[rng.randrange(len(shape))] = rng.choice(lengths)
+    return tuple(shape)
+
+
+def _chunks(shape, rng):
+    if rng.random() < 0.1:  # Tessera computes automatic chunks in parts of its own
+        return ["auto"] * len(shape)
+    return [
+        rng.choice([-1, -1, n // 9 + 1, n // 4 + 2, n // 2 + 1, "uneven"] * 3 + ["empty", n // 20 + 1])
+        for n in shape
+    ]
+
+
+def _source(family, rng):
+    if family == "pipelines":
+        shape = PIPELINE_SHAPE
+        options = "{?, chunks={[1, -1, -1]|[25, -1, -1]|[-1, 3, 7]|[40, 7, 9]}}"
+        options += f", labelled=True, flavour='nan', time='weeks'{LABELLED_FILE}"
+    else:
+        shape = _shape(family == "xarray", rng)
+        options = f", chunks={_chunks(shape, rng)}{ELEMENTS}"
+        if family == "xarray":
+            options += LABELS + LABELLED_FILE * (rng.random() < 0.06)
+        else:
+            options += _weighted({"": 14, MASK: 5, ARRAY_FILE: 1}, rng)
+    return expand(f"a = first = source({shape}, seed={rng.randrange(97)}{options})", rng, {})
+
+
+def _begin(run, family, rng):
+    """Run a source, and return its line. Files cannot hold every dtype."""
+    for _ in range(ATTEMPTS):
+        line = _source(family, rng)
+        try:
+            run.step(line)
+        except Exception:
+            if not re.search("file=|netcdf", line):
+                raise
+        else:
+            return line
+    raise RuntimeError(f"no source can be written, such as {line}")
+
+
+def _is_manageable(a):
+    arrays = getattr(a, "data_vars", {"": a}).values()
+    return all(np.size(x) < ELEMENTS_MAX and 5 > np.ndim(x) == len(sizes_of(x)) for x in arrays)
+
+
+def _candidate(vocabulary, form, a, rng):
+    """Return a step, or None if the chosen template does not apply to `a`."""
+    template = templates.pick(vocabulary, rng)
+    if not template.applies_to(a):
+        return None
+    return form.format(expand(template.text, rng, fields_of(a, rng)))
+
+
+@functools.cache
+def _vocabulary(family, only):
+    return [one for one in templates.read(*VOCABULARIES[family]) if re.search(only, one.text)]
+
+
+def generate(seed, selection):
+    """Return a program, and its outcome in memory."""
+    rng = random.Random(seed)
+    families = [name for name in selection.families if _vocabulary(name, selection.only)]
+    family = _weighted({name: FAMILY_WEIGHTS[name] for name in families}, rng)
+    vocabulary = _vocabulary(family, selection.only)
+    form = "a = ({}).transpose('time', ...)" if family == "pipelines" else "a = {}"
+    with Run("numpy") as run:
+        run.step(setup := _setup(family, selection.engines, rng))
+        lines = [setup, _begin(run, family, rng)]
+        length = len(lines) + rng.choice([1, 2, 2, 3, 3, 4])
+        for _ in range(ATTEMPTS):
+            before = dict(run.scope)
+            if not (line := _candidate(vocabulary, form, before["a"], rng)):
+                continue
+            try:
+                run.step(line)
+            except Exception as error:
+                if rng.random() < REFUSED_SHARE and not isinstance(error, SyntaxError):
+                    return [*lines, line], failure(error)
+                run.scope.update(before)
+                continue
+            if _is_manageable(run.scope["a"]):
+                lines.append(line)
+            else:
+                run.scope.update(before)
+            if len(lines) == length or not sizes_of(run.scope["a"]):
+                break
+        if family == "pipelines":
+            lines.append(_candidate(templates.read("endings"), "a = {}", run.scope["a"], rng))
+            run.step(lines[-1])
+        return lines, observe(run.scope["a"])

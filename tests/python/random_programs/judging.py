@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decides whether a program shows a fault of Tessera.
+
+A fault is a facet in which Tessera differs from both NumPy and Dask, or any difference that a memory
+limit or workers make. Dask runs only if Tessera differs from NumPy.
+"""
+
+import re
+from typing import NamedTuple
+
+import dask.callbacks
+
+from random_programs import engines, excuses
+from random_programs.comparing import differences, first_of, in_words
+from random_programs.running import RAISES, execute, failure
+
+DASK_TASKS_MAX = 20_000
+MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
+REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError"
+
+
+class Verdict(NamedTuple):
+    """`kind` is "fault", "agrees", or the reason for which a difference is not a fault."""
+
+    kind: str
+    facet: str = ""
+    place: str = ""
+    results: dict | None = None  # the facet as each library has it, in words
+
+    @property
+    def is_fault(self):
+        return self.kind == "fault"
+
+
+class TooManyTasks(Exception):
+    """Dask would take too long."""
+
+
+def engine_of(lines):
+    named = re.search(r"engine='(\w+)'", lines[0])
+    return named[1] if named else "usual"
+
+
+def on_tessera(lines, engine=None):
+    try:
+        return engines.call(engine or engine_of(lines), execute, lines, "lazy")
+    except engines.Crash as error:
+        return failure(error)
+
+
+def on_dask(lines):
+    def count(graph):
+        if len(graph) > DASK_TASKS_MAX:
+            raise TooManyTasks
+
+    with dask.callbacks.Callback(start=count):
+        return execute(lines, "lazy")
+
+
+def _fault(key, outcomes, facet=None):
+    found = in_words([outcome.facets.get(key) for outcome in outcomes.values()])
+    results = {
+        name: outcome.error or ("no error" if key == RAISES else text)
+        for (name, outcome), text in zip(outcomes.items(), found, strict=True)
+    }
+    return Verdict("fault", facet or key[0], outcomes["tessera"].place, results)
+
+
+def _judge_bits(lines, ours):
+    engine = engines.SAME_BITS_AS.get(engine_of(lines))
+    if engine is None:
+        return Verdict("agrees")
+    other = on_tessera(lines, engine)
+    if wrong := differences(ours, other, lines, exactly=True):
+        return _fault(first_of(wrong), {engine: other, "tessera": ours}, "bits")
+    return Verdict("agrees")
+
+
+def _is_more_precise(key, lines, ours, eager):
+    if key[0] == "values":
+        return key not in differences(ours, execute(lines, "precise"), lines)
+    # Functions of small integers give float64 instead of float16, as the manual says.
+    return (ours.facets[key], eager.facets.get(key)) == ("float64", "float16")
+
+
+def _excuse(wrong, lines, ours):
+    operand = execute(lines[:-1], "numpy").result
+    for name, corrected in excuses.corrected_programs(lines, operand):
+        if not wrong & differences(ours, execute(corrected, "numpy"), lines):
+            return name
+    return None
+
+
+def judge(lines, eager=None):
+    """Return the verdict on a program. `eager` is its outcome in memory, if that is known."""
+    eager, ours, engine = eager or execute(lines, "numpy"), on_tessera(lines), engine_of(lines)
+    if ours.error.startswith("Crash"):
+        return _fault(RAISES, {"numpy": eager, "tessera": ours}, "crash")
+    if engine == "tight" and ours.error.startswith("MemoryError"):
+        return Verdict("over the memory limit")
+    if not (wrong := differences(ours, eager, lines)):
+        return _judge_bits(lines, ours)
+    theirs = on_dask(lines)
+    if theirs.error.startswith("TooManyTasks"):
+        return Verdict("too large for Dask")
+    # Where Dask has no such function, its error does not justify one of Tessera.
+    is_ours_alone = bool(MISSING_IN_DASK.match(theirs.error))
+    if ours.error.startswith(REFUSALS) and (is_ours_alone or engine == "direct"):
+        return Verdict("refused outside Dask's interface")
+    if not is_ours_alone and not (wrong := wrong & differences(ours, theirs, lines)):
+        return _judge_bits(lines, ours)
+    if eager.error and theirs.error:
+        return Verdict("accepted by Tessera alone")
+    wrong = {key for key in wrong if not _is_more_precise(key, lines, ours, eager)}
+    if not wrong:
+        return Verdict("more precise")
+    if name := _excuse(wrong, lines, ours):
+        return Verdict(f"known as {name}")
+    return _fault(first_of(wrong), {"numpy": eager, "dask": theirs, "tessera": ours})
+
+
+def is_inherited(lines):
+    """Whether the input of the last step explains its difference.
+
+    That is so if the libraries disagree about that input, or if the step amplifies its rounding.
+    """
+    before = on_tessera(lines[:-1])
+    others = [execute(lines[:-1], "numpy"), on_dask(lines[:-1])]
+    if any(differences(before, one, lines) for one in others if not MISSING_IN_DASK.match(one.error)):
+        return True
+    return not differences(on_tessera(lines), execute(lines, "numpy", before.result), lines)
+
+
+def first_fault(lines, eager):
+    """Return the shortest beginning of a program that has a fault, or all of it, and the verdict."""
+    if not (verdict := judge(lines, eager)).is_fault:
+        return lines, verdict
+    for length in range(2, len(lines)):
+        earlier = judge(lines[:length])
+        if earlier.kind.startswith("known"):
+            return lines[:length], earlier
+        if earlier.is_fault:
+            lines, verdict = lines[:length], earlier
+            break
+    if verdict.facet not in ("bits", "crash") and len(lines) > 3 and is_inherited(lines):
+        return lines, Verdict("inherited from an earlier step")
+    return lines, verdict

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs one program in this process, and observes its result.
+
+A program is a list of lines: a call of `setup`, the source, and steps `a = ...`. A step may also use
+`first`, the source, and `previous`, the input of the step before it.
+"""
+
+import contextlib
+import copy
+import functools
+import linecache
+import operator
+import pickle
+import traceback
+from typing import Any, NamedTuple
+
+import flox
+import flox.xarray
+import numpy as np
+import scipy.ndimage
+import xarray as xr
+
+from random_programs import files, helpers, inputs, references, sources
+from random_programs.libraries import IS_TESSERA, config, da, is_lazy
+
+NAMES = {name: value for name, value in vars(helpers).items() if not name.startswith("_")} | {
+    "along": inputs.along,
+    "copy": copy,
+    "flox": flox,
+    "operator": operator,
+    "pickle": pickle,
+    "raster": files.raster,
+    "scipy": scipy,
+    "unchanged": files.unchanged,
+    "written": files.written,
+}
+RAISES = "raises", ""
+
+
+class Outcome(NamedTuple):
+    """What a program gave. `facets` maps (facet, name of a variable) to what is compared."""
+
+    facets: dict
+    result: Any = None
+    error: str = ""
+    place: str = ""  # the innermost line of Tessera in the traceback
+
+
+class Run(contextlib.ExitStack):
+    """The variables, settings and open files of one program.
+
+    `way` is "numpy", "lazy", or "precise", which is NumPy with sources of float64.
+    """
+
+    def __init__(self, way):
+        super().__init__()
+        self.way, self.is_lazy = way, way == "lazy"
+        self.scope = NAMES | {
+            "setup": self.setup,
+            "source": functools.partial(sources.source, self),
+            "xp": da if self.is_lazy else references.NUMPY,
+        }
+
+    def setup(
+        self,
+        flox=True,
+        bottleneck=False,
+        keep_attrs="default",
+        chunk_size=None,
+        translate=True,
+        engine=None,  # which has chosen this process
+    ):
+        options = {"use_flox": flox, "use_bottleneck": bottleneck, "keep_attrs": keep_attrs}
+        self.enter_context(xr.set_options(**options))
+        settings = {"optimization.translate": translate} if IS_TESSERA else {"scheduler": "sync"}
+        if chunk_size:
+            settings["array.chunk-size"] = chunk_size
+        self.enter_context(config.set(settings))
+
+    def step(self, line):
+        name = f"program-{hash(line)}.py"  # translation needs the source of a lambda
+        linecache.cache[name] = len(line), None, [line + "\n"], name
+        self.callback(linecache.cache.pop, name, None)
+        before = self.scope.get("a")
+        exec(compile(line, name, "exec"), self.scope)
+        if not self.is_lazy and is_lazy(self.scope.get("a")):
+            self.scope["a"] = self.scope["a"].compute()
+        self.scope["previous"] = self.scope.get("a") if before is None else before
+
+
+def _facets_of_labels(made):
+    coords = made.coords.variables
+    return {
+        ("attrs", "/"): (repr(made.attrs), {name: repr(c.attrs) for name, c in coords.items()}),
+        ("labels", ""): {
+            name: (c.dims, str(c.dtype), repr(c.values.tolist())) for name, c in coords.items()
+        },
+    }
+
+
+def observe(a):
+    """Compute `a`, and return the outcome."""
+    is_array = hasattr(a, "dims") or isinstance(a, da.Array)
+    made = a.compute() if hasattr(a, "compute") else a
+    a = a if is_array else np.asanyarray(made)
+    facets = {RAISES: False}
+    pairs = {name: (a[name], made[name]) for name in a} if type(a) is xr.Dataset else {"": (a, made)}
+    if isinstance(a, xr.DataArray | xr.Dataset):
+        facets["variables", ""] = sorted(map(str, pairs)), getattr(a, "name", None)
+        facets |= _facets_of_labels(made)
+    for name, (declared, computed) in pairs.items():
+        if isinstance(computed, xr.DataArray):
+            facets["dims", name], facets["attrs", name] = computed.dims, repr(computed.attrs)
+            # The order of the dimensions is a facet of its own.
+            elements = computed.variable.transpose(*sorted(computed.dims)).values
+        else:
+            elements = np.asanyarray(computed)
+        facets["shape", name], facets["values", name] = elements.shape, elements
+        facets["dtype", name], facets["declared", name] = str(elements.dtype), str(declared.dtype)
+    return Outcome(facets, made)
+
+
+def failure(error):
+    places = [
+        f"{frame.filename.split('/tessera/')[-1]}:{frame.lineno}"
+        for frame in traceback.extract_tb(error.__traceback__)
+        if "/tessera/" in frame.filename and not frame.filename.endswith("patches.py")
+    ]
+    text = f"{type(error).__name__}: {str(error)[:200]}"
+    return Outcome({RAISES: True}, error=text, place="".join(places[-1:]))
+
+
+def execute(lines, way, given=None):
+    """Run a program. If `given` is not None, it replaces the input of the last step."""
+    with Run(way) as run:
+        try:
+            for line in lines[:-1]:
+                run.step(line)
+            if given is not None:
+                run.scope["a"] = given
+            run.step(lines[-1])
+            return observe(run.scope["a"])
+        except Exception as error:
+            return failure(error)
