@@ -17,6 +17,8 @@
 #   thorough the other tests pass: all cases and seeds, old libraries, packaging and the site
 #   files    random programs that read and write files give the results of Dask, 100 of each kind;
 #            writes that are interrupted at each step leave the old data or a warning
+#   programs 10,000 random programs, with --long 50,000, give the results of NumPy or Dask; the
+#            variables TESSERA_FIRST_SEED and TESSERA_PROGRAMS select other seeds and another count
 #   nfs      the scenarios of tests/nfs, the main job and some tests of files pass on three emulated
 #            hosts that share NFS 3 and 4.2 (scripts/nfs-hosts.sh); it needs root on Debian for x86-64
 #   direct   the Python tests that gcc runs under python -m tessera pass with a direct import
@@ -45,10 +47,11 @@
 set -eu
 
 cd "$(dirname "$0")/.."
-all_gates="format tidy lint python workflows gcc native thorough files nfs direct newest nogil clang asan tsan sim fuzz instructions"
+all_gates="format tidy lint python workflows gcc native thorough files programs nfs direct newest nogil clang asan tsan sim fuzz instructions"
 logs=build/check
 jobs=$(nproc)
 seeds=1000
+programs=10000
 fuzz_seconds=0
 resumes=
 tsan_labels='race|sim|examples'
@@ -125,6 +128,14 @@ gate_files()
     cmake --preset test
     cmake --build --preset test -j "$jobs" --target python_package
     sh tests/python/run.sh --direct build/test differential/gate.py
+}
+
+gate_programs()
+{
+    cmake --preset test
+    cmake --build --preset test -j "$jobs" --target python_package
+    sh tests/python/run.sh --programs build/test gate --jobs "$jobs" \
+        "${TESSERA_FIRST_SEED:-1000}" "${TESSERA_PROGRAMS:-$programs}"
 }
 
 gate_nfs()
@@ -237,7 +248,7 @@ print_state()
     git rev-parse 'HEAD^{tree}' 2>/dev/null || return
     git diff --binary HEAD | sha256sum
     git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum --
-    echo "$seeds seeds"
+    echo "$seeds seeds, ${TESSERA_PROGRAMS:-$programs} programs from ${TESSERA_FIRST_SEED:-}"
 }
 
 gates=
@@ -245,6 +256,7 @@ for word in "$@"; do
     case $word in
     --long)
         seeds=10000
+        programs=50000
         fuzz_seconds=60
         tsan_labels='race|sim|examples|api|cluster|unit'
         all_gates="$all_gates aarch64"

@@ -22,9 +22,8 @@ from tessera._runtime import sessions
 from tessera._util import hooks
 from tessera._util.thresholds import threshold
 
-COPIED_BYTES_MAX = threshold(
-    2**20
-)  # of the persisted arrays, or on a cluster of all data, in an expression
+# of the persisted arrays, or on a cluster of all data, in an expression
+COPIED_BYTES_MAX = threshold(2**20)
 
 Inputs = dict[tuple[int, int], Any]  # the results of tasks, by the token of a source and a chunk
 

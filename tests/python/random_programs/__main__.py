@@ -5,9 +5,15 @@ import argparse
 import gc
 import sys
 
-from random_programs import campaign, chunkings, coverage, draws, engines, files
+from random_programs import campaign, chunkings, coverage, draws, engines, files, gate
 from random_programs.generating import Selection, generate
 from random_programs.judging import judge
+
+
+def _count(text):
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("must be at least 1")
+    return int(text)
 
 
 def _parser():
@@ -17,7 +23,7 @@ def _parser():
     def seeded(name, text):
         command = commands.add_parser(name, help=text)
         command.add_argument("first", type=int, help="the first seed")
-        command.add_argument("count", type=int, nargs="?", default=1)
+        command.add_argument("count", type=_count, nargs="?", default=1)
         return command
 
     values = seeded("values", "compare programs with NumPy and Dask")
@@ -30,6 +36,8 @@ def _parser():
         command.add_argument("--only", default="", help="a pattern that selects templates")
     chunks = seeded("chunks", "compare the chunks of large arrays with Dask's")
     chunks.add_argument("--small", action="store_true", help="compute small arrays instead")
+    everything = seeded("gate", "run all checks in several processes")
+    everything.add_argument("--jobs", type=_count, default=1, help="the number of processes")
     commands.add_parser("judge", help="judge a given program").add_argument("lines", nargs="+")
     commands.add_parser("coverage", help="list the functions that have no vocabulary")
     commands.add_parser("serve", help="be a child").add_argument("descriptor", type=int)
@@ -48,6 +56,8 @@ def _passes(given):
     if given.command == "coverage":
         return not coverage.run()
     seeds = range(given.first, given.first + given.count)
+    if given.command == "gate":
+        return gate.run(seeds, given.jobs)
     if given.command == "chunks":
         return chunkings.run(seeds, given.small)
     if given.command == "draws":

@@ -7,7 +7,7 @@ import shlex
 
 from random_programs import files
 from random_programs.generating import generate
-from random_programs.judging import first_fault, judge
+from random_programs.judging import engine_of, first_fault, judge
 from random_programs.shrinking import shrink
 
 COMMAND = "sh tests/python/run.sh --programs build/test"
@@ -25,6 +25,13 @@ def group_of(lines, verdict):
     return f"{verdict.facet} of {'.'.join(dict.fromkeys(names)) or 'an operator or index'}"
 
 
+def _needs_its_engine(lines, verdict):
+    """Whether a fault disappears with the usual settings. Such faults are grouped separately."""
+    if (engine := engine_of(lines)) == "usual" or verdict.facet == "bits":
+        return engine != "usual"
+    return not judge([lines[0].replace(f"'{engine}'", "'usual'"), *lines[1:]]).is_fault
+
+
 def describe(title, lines, verdict):
     results = [f"{name}: {text}" for name, text in (verdict.results or {}).items()]
     print(title, *lines, *results, sep="\n    ", flush=True)
@@ -37,9 +44,13 @@ def run(seeds, selection, stops_early=False):
         lines, verdict = first_fault(*generate(seed, selection))
         kinds[verdict.kind] += 1
         if verdict.is_fault:
-            groups[group := group_of(lines, verdict)].append(seed)
+            group = group_of(lines, verdict)
+            if _needs_its_engine(lines, verdict):
+                group += f", in the engine {engine_of(lines)}"
+            groups[group].append(seed)
             if len(groups[group]) == 1:
-                lines, verdict = shrink(lines, verdict, judge)
+                if verdict.facet != "crash":  # for which each attempt would start a process
+                    lines, verdict = shrink(lines, verdict, judge)
                 describe(f"\nSeed {seed}: {group}", lines, verdict)
                 print(f"    repeat: {COMMAND} judge {shlex.join(lines)}", flush=True)
             if stops_early:

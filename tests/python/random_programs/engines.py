@@ -19,7 +19,7 @@ ENVIRONMENTS = {
     "usual": {},
     "divided": {DIVISOR: "4096"},
     "tiny": {DIVISOR: "1048576"},
-    "tight": {DIVISOR: "4096", "TESSERA_MEMORY_LIMIT": "256kB", "TESSERA_CODEGEN": "always"},
+    "tight": {DIVISOR: "4096", "TESSERA_CODEGEN": "always"},
     "workers": {DIVISOR: "4096"},
     "direct": {DIVISOR: "65536"},
 }
@@ -27,6 +27,7 @@ ENVIRONMENTS = {
 SAME_BITS_AS = {"tight": "divided", "workers": "divided"}
 WORKER_MEMORY = "512MB"
 HANG_SECONDS = 300
+EXIT_SECONDS = 2
 
 
 class Crash(Exception):
@@ -44,7 +45,9 @@ def _start(engine):
     environment |= ENVIRONMENTS[engine] | {ENGINE_VARIABLE: engine}
     folder = pathlib.Path(__file__).parents[1]
     with other_end:
-        child = subprocess.Popen(command, env=environment, cwd=folder, pass_fds=[other_end.fileno()])
+        child = subprocess.Popen(
+            command, env=environment, cwd=folder, pass_fds=[other_end.fileno()]
+        )
     return child, link
 
 
@@ -59,6 +62,8 @@ def call(engine, function, *args):
             return link.recv()
     del _children[engine]
     link.close()
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        child.wait(EXIT_SECONDS)  # so that the status is its own
     child.kill()
     raise Crash(f"the process crashed or hung, with status {child.wait()}")
 

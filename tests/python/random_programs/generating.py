@@ -24,7 +24,7 @@ ENGINE_WEIGHTS = {"usual": 8, "divided": 3, "tiny": 4, "tight": 3, "workers": 1,
 ATTEMPTS = 16  # to add a step
 REFUSED_SHARE = 0.04  # of the steps that NumPy refuses, with which a program ends all the same
 ELEMENTS_MAX = 60_000
-PIPELINE_SHAPE = 120, 18, 20  # larger than the memory limit of the engine "tight"
+PIPELINE_SHAPE = 120, 18, 20  # larger than the lowest memory limits of the engine "tight"
 
 SETUP = (
     "{?, flox=False}{?, bottleneck=True}{?{?{?, keep_attrs=False}}}"
@@ -80,8 +80,10 @@ def _setup(family, engines, rng):
     if family == "pipelines":
         engine = rng.choice(["usual", "tight", "tight", "workers"])
     # Chunks are visible to functions on plain arrays, and the direct import has its own.
-    if engine not in engines or (engine == "direct" and family != "xarray"):
+    if engine == "direct" and family != "xarray":
         engine = "usual"
+    if engine not in engines:
+        engine = rng.choice([name for name in engines if name != "direct" or family == "xarray"])
     return expand(f"setup(engine='{engine}'{SETUP * (family != 'pipelines')})", rng, {})
 
 
@@ -97,7 +99,9 @@ def _chunks(shape, rng):
     if rng.random() < 0.1:  # Tessera computes automatic chunks in parts of its own
         return ["auto"] * len(shape)
     return [
-        rng.choice([-1, -1, n // 9 + 1, n // 4 + 2, n // 2 + 1, "uneven"] * 3 + ["empty", n // 20 + 1])
+        rng.choice(
+            [-1, -1, n // 9 + 1, n // 4 + 2, n // 2 + 1, "uneven"] * 3 + ["empty", n // 20 + 1]
+        )
         for n in shape
     ]
 
@@ -153,6 +157,8 @@ def generate(seed, selection):
     """Return a program, and its outcome in memory."""
     rng = random.Random(seed)
     families = [name for name in selection.families if _vocabulary(name, selection.only)]
+    if set(selection.engines) == {"direct"}:
+        families = ["xarray"]
     family = _weighted({name: FAMILY_WEIGHTS[name] for name in families}, rng)
     vocabulary = _vocabulary(family, selection.only)
     form = "a = ({}).transpose('time', ...)" if family == "pipelines" else "a = {}"

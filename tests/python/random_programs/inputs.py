@@ -99,7 +99,9 @@ def _coordinate(length, dim, kind):
             return steps.astype("U3")
     if dim != "time":
         return steps * 0.5
-    return np.datetime64("2000-01-28", "ns") + steps * np.timedelta64(HOURS_APART.get(kind, 24), "h")
+    return np.datetime64("2000-01-28", "ns") + steps * np.timedelta64(
+        HOURS_APART.get(kind, 24), "h"
+    )
 
 
 def with_labels(data, kinds):

@@ -9,14 +9,16 @@ import re
 from typing import NamedTuple
 
 import dask.callbacks
+import numpy as np
 
 from random_programs import engines, excuses
 from random_programs.comparing import differences, first_of, in_words
-from random_programs.running import RAISES, execute, failure
+from random_programs.libraries import da
+from random_programs.running import RAISES, execute, execute_tightly, failure
 
 DASK_TASKS_MAX = 20_000
 MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
-REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError"
+REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError"
 
 
 class Verdict(NamedTuple):
@@ -42,19 +44,33 @@ def engine_of(lines):
 
 
 def on_tessera(lines, engine=None):
+    engine = engine or engine_of(lines)
     try:
-        return engines.call(engine or engine_of(lines), execute, lines, "lazy")
+        if engine == "tight":
+            return engines.call(engine, execute_tightly, lines)
+        return engines.call(engine, execute, lines, "lazy")
     except engines.Crash as error:
         return failure(error)
 
 
-def on_dask(lines):
+def on_dask(lines, given=None):
     def count(graph):
         if len(graph) > DASK_TASKS_MAX:
             raise TooManyTasks
 
     with dask.callbacks.Callback(start=count):
-        return execute(lines, "lazy")
+        return execute(lines, "lazy", given)
+
+
+def _on_dask_if_possible(lines):
+    """If Dask lacks an earlier step, it gets NumPy's input of the last one, in Tessera's chunks."""
+    theirs = on_dask(lines)
+    if not MISSING_IN_DASK.match(theirs.error) or len(lines) <= 3:
+        return theirs
+    operand, chunks = execute(lines[:-1], "numpy").result, on_tessera(lines[:-1]).chunks
+    if chunks is None or tuple(map(sum, chunks)) != np.shape(operand):
+        return theirs
+    return on_dask([*lines[:2], lines[-1]], da.from_array(operand, chunks))
 
 
 def _fault(key, outcomes, facet=None):
@@ -80,7 +96,13 @@ def _is_more_precise(key, lines, ours, eager):
     if key[0] == "values":
         return key not in differences(ours, execute(lines, "precise"), lines)
     # Functions of small integers give float64 instead of float16, as the manual says.
-    return (ours.facets[key], eager.facets.get(key)) == ("float64", "float16")
+    dtypes = ours.facets[key], eager.facets.get(key)
+    if dtypes != ("float64", "float32"):
+        return dtypes == ("float64", "float16")
+    # Ranks are always float64, and so are SciPy's special functions of integers.
+    if "xp.special." in lines[-1]:
+        return execute(lines[:-1], "numpy").result.dtype.kind in "biu"
+    return "xp.stats.rankdata" in lines[-1]
 
 
 def _excuse(wrong, lines, ours):
@@ -96,17 +118,17 @@ def judge(lines, eager=None):
     eager, ours, engine = eager or execute(lines, "numpy"), on_tessera(lines), engine_of(lines)
     if ours.error.startswith("Crash"):
         return _fault(RAISES, {"numpy": eager, "tessera": ours}, "crash")
-    if engine == "tight" and ours.error.startswith("MemoryError"):
-        return Verdict("over the memory limit")
     if not (wrong := differences(ours, eager, lines)):
         return _judge_bits(lines, ours)
-    theirs = on_dask(lines)
+    theirs = _on_dask_if_possible(lines)
     if theirs.error.startswith("TooManyTasks"):
         return Verdict("too large for Dask")
     # Where Dask has no such function, its error does not justify one of Tessera.
     is_ours_alone = bool(MISSING_IN_DASK.match(theirs.error))
     if ours.error.startswith(REFUSALS) and (is_ours_alone or engine == "direct"):
         return Verdict("refused outside Dask's interface")
+    if is_ours_alone and differences(eager, execute(lines, "scrambled"), lines):
+        return Verdict("NumPy ignores the mask")
     if not is_ours_alone and not (wrong := wrong & differences(ours, theirs, lines)):
         return _judge_bits(lines, ours)
     if eager.error and theirs.error:
@@ -126,7 +148,9 @@ def is_inherited(lines):
     """
     before = on_tessera(lines[:-1])
     others = [execute(lines[:-1], "numpy"), on_dask(lines[:-1])]
-    if any(differences(before, one, lines) for one in others if not MISSING_IN_DASK.match(one.error)):
+    if any(
+        differences(before, one, lines) for one in others if not MISSING_IN_DASK.match(one.error)
+    ):
         return True
     return not differences(on_tessera(lines), execute(lines, "numpy", before.result), lines)
 

@@ -35,6 +35,8 @@ NAMES = {name: value for name, value in vars(helpers).items() if not name.starts
     "written": files.written,
 }
 RAISES = "raises", ""
+MEMORY_LIMITS = [2**power for power in range(15, 27)]
+TIGHT_THREADS = 3
 
 
 class Outcome(NamedTuple):
@@ -44,12 +46,20 @@ class Outcome(NamedTuple):
     result: Any = None
     error: str = ""
     place: str = ""  # the innermost line of Tessera in the traceback
+    chunks: tuple | None = None  # of a lazy array without labels
+
+
+def _scrambled(a):
+    data, hidden = np.array(a.data), np.ma.getmaskarray(a)
+    others = np.where(data == np.ones_like(data), np.zeros_like(data), np.ones_like(data))
+    return np.ma.masked_array(np.where(hidden, others, data), hidden)
 
 
 class Run(contextlib.ExitStack):
     """The variables, settings and open files of one program.
 
-    `way` is "numpy", "lazy", or "precise", which is NumPy with sources of float64.
+    `way` is "numpy" or "lazy". It may also be "precise", which is NumPy with sources of float64, or
+    "scrambled", which is NumPy with other elements under the masks.
     """
 
     def __init__(self, way):
@@ -85,6 +95,10 @@ class Run(contextlib.ExitStack):
         exec(compile(line, name, "exec"), self.scope)
         if not self.is_lazy and is_lazy(self.scope.get("a")):
             self.scope["a"] = self.scope["a"].compute()
+        if self.way == "scrambled" and np.ma.isMaskedArray(self.scope.get("a")):
+            self.scope["a"] = _scrambled(self.scope["a"])
+            if before is None:
+                self.scope["first"] = self.scope["a"]
         self.scope["previous"] = self.scope.get("a") if before is None else before
 
 
@@ -104,7 +118,9 @@ def observe(a):
     made = a.compute() if hasattr(a, "compute") else a
     a = a if is_array else np.asanyarray(made)
     facets = {RAISES: False}
-    pairs = {name: (a[name], made[name]) for name in a} if type(a) is xr.Dataset else {"": (a, made)}
+    pairs = (
+        {name: (a[name], made[name]) for name in a} if type(a) is xr.Dataset else {"": (a, made)}
+    )
     if isinstance(a, xr.DataArray | xr.Dataset):
         facets["variables", ""] = sorted(map(str, pairs)), getattr(a, "name", None)
         facets |= _facets_of_labels(made)
@@ -112,12 +128,12 @@ def observe(a):
         if isinstance(computed, xr.DataArray):
             facets["dims", name], facets["attrs", name] = computed.dims, repr(computed.attrs)
             # The order of the dimensions is a facet of its own.
-            elements = computed.variable.transpose(*sorted(computed.dims)).values
+            elements = np.asanyarray(computed.variable.transpose(*sorted(computed.dims)).values)
         else:
             elements = np.asanyarray(computed)
         facets["shape", name], facets["values", name] = elements.shape, elements
         facets["dtype", name], facets["declared", name] = str(elements.dtype), str(declared.dtype)
-    return Outcome(facets, made)
+    return Outcome(facets, made, chunks=a.chunks if isinstance(a, da.Array) else None)
 
 
 def failure(error):
@@ -142,3 +158,17 @@ def execute(lines, way, given=None):
             return observe(run.scope["a"])
         except Exception as error:
             return failure(error)
+
+
+def execute_tightly(lines):
+    """Run a program on Tessera, under the lowest of the memory limits that is enough for it."""
+    from tessera import _core
+    from tessera._runtime import sessions
+
+    for limit in MEMORY_LIMITS:
+        session = _core.Session("embedded", TIGHT_THREADS, limit)
+        with contextlib.closing(session), sessions.using(session):
+            outcome = execute(lines, "lazy")
+        if not outcome.error.startswith("MemoryError"):
+            break
+    return outcome

@@ -4,7 +4,7 @@
 import ast
 import re
 
-NEEDED_KEYWORDS = "labelled", "dask", "depth", "dtype", "output_dtypes"
+NEEDED_KEYWORDS = "labelled", "axis", "dask", "depth", "dtype", "output_dtypes"
 
 
 def _without_a_keyword(line):
@@ -44,7 +44,11 @@ def shrink(lines, verdict, judge):
     while failed < len(candidates := list(_simpler(lines))):
         candidate = candidates[failed]
         found = judge(candidate) if candidate != lines else None
-        if found and found.is_fault and (found.facet, found.place) == (verdict.facet, verdict.place):
+        if (
+            found
+            and found.is_fault
+            and (found.facet, found.place) == (verdict.facet, verdict.place)
+        ):
             lines, verdict = candidate, found
         else:
             failed += 1

@@ -26,6 +26,11 @@ def _is_plain(a):
     return _has_kind("biufc", a) and not np.ma.isMaskedArray(a)
 
 
+def _fits_floats(a):
+    """Whether `a` survives a conversion to float64, through which SciPy's filters pass integers."""
+    return _is_plain(a) and not (_has_kind("iu", a) and (abs(np.asarray(a, float)) > 2**40).any())
+
+
 def _has_floats(a):
     return _is_plain(a) and getattr(a, "dtype", None) in ("f4", "f8") and np.isfinite(a).all()
 
@@ -45,6 +50,7 @@ CONDITIONS = {
     "text": functools.partial(_has_kind, "UO"),
     "integers": functools.partial(_has_kind, "iu"),
     "plain": _is_plain,
+    "moderate": _fits_floats,
     "floats": _has_floats,
     "samples": _has_samples,
 }

@@ -14,7 +14,7 @@ from tessera._util.thresholds import threshold
 from tessera.array._base.calls import make
 
 TERMS_MAX = 12  # of the engine's fit
-POINTS_MAX = 2**21  # likewise
+POINTS_MAX = threshold(2**21)  # likewise
 THICK_ROWS_MIN = threshold(16)  # of a chunk whose product is much smaller than itself
 
 

@@ -49,9 +49,8 @@ from tessera.array._ops.io.unfinished import WHOLE, UnfinishedFile
 
 INCOMPLETE = "_incomplete"  # ends the name of a variable that a failed write has left
 COMPRESSION_KEYS = ("zlib", "compression", "szip", "zstd", "bzip2", "blosc")
-LOADED_BYTES_MIN = threshold(
-    2**20
-)  # opening the file again costs as much as compressing a tenth of that
+# opening the file again costs as much as compressing a tenth of that
+LOADED_BYTES_MIN = threshold(2**20)
 # A new group is small if it has at most so many bytes, and at most this share of those of its file.
 SMALL_BYTES, SMALL_SHARE = 2**22, 1 / 16
 SMALL_FILE_BYTES = threshold(2**16)  # a draft of such a file costs less than writing a group twice

@@ -33,9 +33,8 @@ from tessera.array._ops.io.unfinished import Box, Unfinished
 if TYPE_CHECKING:
     from tessera._compat.xarray.resume.call import Call
 
-LOADED_BYTES_MAX = threshold(
-    2**26
-)  # of the encoded variables that wait while further groups are defined
+# of the encoded variables that wait while further groups are defined
+LOADED_BYTES_MAX = threshold(2**26)
 
 
 def _stored_sizes(array: Any) -> dict[str, int]:

@@ -18,9 +18,8 @@ from tessera.array._functions.recorded import postponed
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
-SUMMED_CHUNKS_MAX = threshold(
-    2**16
-)  # along an axis; the general path checks the limit on chunk objects
+# along an axis; the general path checks the limit on chunk objects
+SUMMED_CHUNKS_MAX = threshold(2**16)
 
 
 def _take(x: Array, axis: int, part: Any) -> Array:

@@ -32,9 +32,8 @@ BY_ENGINE = "written by the workers"
 BY_PYTHON = "written by the workers, through zarr-python"
 EDGES = "; the client writes the stored chunks that the region covers in part"
 UNSEEN = "the client does not see what the workers write"
-SMALL_BYTES = threshold(
-    2**20
-)  # a single chunk below this size does not repay loading zarr-python on workers
+# a single chunk below this size does not repay loading zarr-python on workers
+SMALL_BYTES = threshold(2**20)
 # On threads, showing that the engine reaches a bucket takes about as long as writing so many chunks.
 BUCKET_CHUNKS_MIN = 16
 # Stores with one file or object for each key, whose writers need not exclude each other.

@@ -18,9 +18,8 @@ from tessera.array._ops.linalg.decompose import SVDResult, _with_signs, qr, svd
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
 
-HELD_BYTES_MAX = threshold(
-    2**28
-)  # of a matrix that is held between passes in spite of `compute=True`
+# of a matrix that is held between passes in spite of `compute=True`
+HELD_BYTES_MAX = threshold(2**28)
 
 
 class EigResult(NamedTuple):

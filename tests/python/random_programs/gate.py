@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs all checks on a range of seeds, in several processes."""
+
+import concurrent.futures
+import pathlib
+import subprocess
+import sys
+
+# One seed in so many is also used for each of these checks.
+SIDE_CHECKS = {"chunks": 10, "chunks --small": 30, "draws": 30}
+BATCH_MAX = 2500  # programs, so that a run reports as it goes, and its processes end together
+
+
+def commands(seeds, jobs):
+    """Return the command lines that together check all seeds."""
+    size = min(-(-len(seeds) // jobs), BATCH_MAX)
+    batches = [seeds[start : start + size] for start in range(0, len(seeds), size)]
+    lines = [f"values {batch.start} {len(batch)}" for batch in batches]
+    for check, share in SIDE_CHECKS.items():
+        lines.append(f"{check} {seeds.start} {-(-len(seeds) // share)}")
+    return [*lines, "coverage"]
+
+
+def _passes(line):
+    done = subprocess.run(
+        [sys.executable, "-m", __package__, *line.split()],
+        cwd=pathlib.Path(__file__).parents[1],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        check=False,
+    )
+    print(f"== {line}\n{done.stdout}", flush=True)
+    return done.returncode == 0
+
+
+def run(seeds, jobs):
+    """Print the output of each command, and return whether all have passed."""
+    lines = commands(seeds, jobs)
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        verdicts = list(pool.map(_passes, lines))
+    for line, passes in zip(lines, verdicts, strict=True):
+        print(f"{line}: {'ok' if passes else 'FAILED'}")
+    return all(verdicts)
