@@ -76,6 +76,12 @@ tess_thorough(python.modes_thorough)
 tess_add_python_test(direct --direct ${PROJECT_BINARY_DIR} -m "direct and not thorough")
 set_tests_properties(python.direct PROPERTIES COST 200)
 
+# Random programs against NumPy and Dask, and the check that they reach every operation and patch.
+tess_add_python_test(programs --programs ${PROJECT_BINARY_DIR} short)
+tess_add_python_test(chunks_thorough --programs ${PROJECT_BINARY_DIR} chunks 80 1000)
+tess_add_python_test(small_chunks_thorough --programs ${PROJECT_BINARY_DIR} chunks 1000 300 --small)
+tess_thorough(python.chunks_thorough python.small_chunks_thorough)
+
 # The tests that Dask ships for delayed calls, bags and data frames.
 tess_add_python_test(collections --collections ${PROJECT_BINARY_DIR} --scale 0.15)
 tess_add_python_test(collections_thorough --collections ${PROJECT_BINARY_DIR})

@@ -26,4 +26,4 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: sh scripts/check.sh thorough
+      - run: sh scripts/check.sh thorough programs

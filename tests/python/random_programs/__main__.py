@@ -39,6 +39,7 @@ def _parser():
     everything = seeded("gate", "run all checks in several processes")
     everything.add_argument("--jobs", type=_count, default=1, help="the number of processes")
     commands.add_parser("judge", help="judge a given program").add_argument("lines", nargs="+")
+    commands.add_parser("short", help="run the checks of continuous integration")
     commands.add_parser("coverage", help="list the functions that have no vocabulary")
     commands.add_parser("serve", help="be a child").add_argument("descriptor", type=int)
     return parser
@@ -53,6 +54,8 @@ def _show(lines):
 def _passes(given):
     if given.command == "judge":
         return _show(given.lines)
+    if given.command == "short":
+        return gate.run_short()
     if given.command == "coverage":
         return not coverage.run()
     seeds = range(given.first, given.first + given.count)

@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 
 # A fault is reported with the first of these that differs.
-FACETS = "raises", "variables", "dims", "shape", "values", "dtype", "declared", "labels", "attrs"
+FACETS = "raises variables dims shape values dtype declared fill labels attrs".split()
 ELEMENTS_SHOWN = 12
 TEXT_MAX = 400
 HALF_TOLERANCE = 1e-2

@@ -21,7 +21,7 @@ import numpy as np
 import xarray as xr
 import zarr
 
-from random_programs.libraries import da, is_lazy
+from random_programs.libraries import IS_TESSERA, da, is_lazy
 
 FOLDER_VARIABLE = "RANDOM_PROGRAMS_FOLDER"
 PARTS = 7  # files of a series
@@ -149,3 +149,14 @@ def raster(a):
 def unchanged(a, round_trip):
     """Pass a lazy array through `round_trip(array, new path)`, which must keep its elements."""
     return round_trip(a, new_path()) if isinstance(a, da.Array) else a
+
+
+def overwritten(a, path, involution):
+    """Store a function of a Zarr array into that array, and undo the function.
+
+    Dask may overwrite chunks before it has read them, so it computes them first.
+    """
+    target = zarr.create_array(path, data=np.asarray(a), chunks=_tiles(a.shape))
+    changed = involution(da.from_zarr(target)).rechunk(target.chunks)
+    da.store(changed if IS_TESSERA else changed.persist(), target, lock=False)
+    return involution(da.from_zarr(target))

@@ -1,14 +1,31 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs all checks on a range of seeds, in several processes."""
+"""The short run of continuous integration, and the long run of scripts/check.sh."""
 
 import concurrent.futures
 import pathlib
 import subprocess
 import sys
 
+from random_programs import campaign, chunkings, coverage
+from random_programs.generating import Selection
+
+SHORT_VALUES = [
+    (range(120), Selection(engines=["usual"])),
+    (range(120, 240), Selection(engines=["divided"])),
+    (range(240, 260), Selection(engines=["workers"])),
+]
+SHORT_CHUNKS = range(40)
 # One seed in so many is also used for each of these checks.
 SIDE_CHECKS = {"chunks": 10, "chunks --small": 30, "draws": 30}
 BATCH_MAX = 2500  # programs, so that a run reports as it goes, and its processes end together
+
+
+def run_short():
+    """Return whether all short checks pass. They share their processes, which are slow to start."""
+    faults = sum(campaign.run(seeds, selection) for seeds, selection in SHORT_VALUES)
+    has_chunks_of_dask = chunkings.run(SHORT_CHUNKS, is_small=False)
+    gaps = coverage.run()
+    return has_chunks_of_dask and not faults and not gaps
 
 
 def commands(seeds, jobs):

@@ -39,7 +39,7 @@ LABELS = (
     ", labelled=True{?, time='{hours|months|irregular|duplicate|descending|noleap|360_day}'}"
     "{?, x='{descending|irregular|duplicate|unsorted|offset|unsigned|text|none}'}{?, y='descending'}"
 )
-MASK = ", mask='{numpy|numpy|declared|undeclared|netcdf}'"
+MASK = ", mask='{numpy|filled|declared|undeclared|netcdf}'"
 ARRAY_FILE = ", file='{zarr|hdf5|raw}'"
 LABELLED_FILE = ", file='{maps|cubes|shards|zlib|plain|classic|series}'"
 

@@ -14,7 +14,7 @@ import numpy as np
 from random_programs import engines, excuses
 from random_programs.comparing import differences, first_of, in_words
 from random_programs.libraries import da
-from random_programs.running import RAISES, execute, execute_tightly, failure
+from random_programs.running import RAISES, Outcome, execute, execute_tightly, failure
 
 DASK_TASKS_MAX = 20_000
 MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
@@ -99,10 +99,25 @@ def _is_more_precise(key, lines, ours, eager):
     dtypes = ours.facets[key], eager.facets.get(key)
     if dtypes != ("float64", "float32"):
         return dtypes == ("float64", "float16")
-    # Ranks are always float64, and so are SciPy's special functions of integers.
-    if "xp.special." in lines[-1]:
-        return execute(lines[:-1], "numpy").result.dtype.kind in "biu"
-    return "xp.stats.rankdata" in lines[-1]
+    return "xp.special." in lines[-1] and execute(lines[:-1], "numpy").result.dtype.kind in "biu"
+
+
+def _is_quantile_at_infinity(key, lines, ours, eager):
+    """A quantile next to an infinity is that infinity, as the manual says. NumPy often gives NaN."""
+    if key[0] != "values" or not re.search("quantile|percentile", lines[-1]):
+        return False
+    p, q = ours.facets[key], eager.facets.get(key)
+    if q is None or p.shape != q.shape or q.dtype.kind != "f":
+        return False
+    operand = execute(lines[:-1], "numpy").result
+    operand = operand[key[1]] if key[1] else operand
+    is_lost = np.isnan(q) & np.isin(p, operand) & np.isinf(np.asarray(operand, float)).any()
+    return not differences(Outcome({key: np.where(is_lost, q, p)}), eager, lines)
+
+
+def _is_width_of_strings(key, ours, theirs):
+    """Lazy arrays cannot know the width, so only Dask is a reference for it."""
+    return key[0] == "declared" and bool(theirs.error) and ours.facets[key][:2] in ("<U", "|S")
 
 
 def _excuse(wrong, lines, ours):
@@ -127,15 +142,19 @@ def judge(lines, eager=None):
     is_ours_alone = bool(MISSING_IN_DASK.match(theirs.error))
     if ours.error.startswith(REFUSALS) and (is_ours_alone or engine == "direct"):
         return Verdict("refused outside Dask's interface")
-    if is_ours_alone and differences(eager, execute(lines, "scrambled"), lines):
+    if theirs.error and differences(eager, execute(lines, "scrambled"), lines):
         return Verdict("NumPy ignores the mask")
-    if not is_ours_alone and not (wrong := wrong & differences(ours, theirs, lines)):
+    if not is_ours_alone:
+        wrong &= differences(ours, theirs, lines)
+    if not (wrong := {key for key in wrong if not _is_width_of_strings(key, ours, theirs)}):
         return _judge_bits(lines, ours)
     if eager.error and theirs.error:
         return Verdict("accepted by Tessera alone")
     wrong = {key for key in wrong if not _is_more_precise(key, lines, ours, eager)}
     if not wrong:
         return Verdict("more precise")
+    if all(_is_quantile_at_infinity(key, lines, ours, eager) for key in wrong):
+        return Verdict("quantile next to an infinity")
     if name := _excuse(wrong, lines, ours):
         return Verdict(f"known as {name}")
     return _fault(first_of(wrong), {"numpy": eager, "dask": theirs, "tessera": ours})

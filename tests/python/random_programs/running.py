@@ -13,6 +13,7 @@ import operator
 import pickle
 import traceback
 from typing import Any, NamedTuple
+from unittest import mock
 
 import flox
 import flox.xarray
@@ -28,6 +29,7 @@ NAMES = {name: value for name, value in vars(helpers).items() if not name.starts
     "copy": copy,
     "flox": flox,
     "operator": operator,
+    "overwritten": files.overwritten,
     "pickle": pickle,
     "raster": files.raster,
     "scipy": scipy,
@@ -114,7 +116,7 @@ def _facets_of_labels(made):
 
 def observe(a):
     """Compute `a`, and return the outcome."""
-    is_array = hasattr(a, "dims") or isinstance(a, da.Array)
+    is_array = isinstance(a, da.Array | xr.DataArray | xr.Dataset | xr.Variable)
     made = a.compute() if hasattr(a, "compute") else a
     a = a if is_array else np.asanyarray(made)
     facets = {RAISES: False}
@@ -131,6 +133,10 @@ def observe(a):
             elements = np.asanyarray(computed.variable.transpose(*sorted(computed.dims)).values)
         else:
             elements = np.asanyarray(computed)
+        if np.ma.getmaskarray(elements).shape != elements.shape:  # as after some of Dask's functions
+            raise ValueError("the mask has another shape than the array")
+        if np.ma.is_masked(elements) and elements.ndim > 0:
+            facets["fill", name] = np.asarray(elements.fill_value)
         facets["shape", name], facets["values", name] = elements.shape, elements
         facets["dtype", name], facets["declared", name] = str(elements.dtype), str(declared.dtype)
     return Outcome(facets, made, chunks=a.chunks if isinstance(a, da.Array) else None)
@@ -167,7 +173,8 @@ def execute_tightly(lines):
 
     for limit in MEMORY_LIMITS:
         session = _core.Session("embedded", TIGHT_THREADS, limit)
-        with contextlib.closing(session), sessions.using(session):
+        as_default = mock.patch.multiple(sessions, _embedded=[session], _own=[session])
+        with contextlib.closing(session), as_default:
             outcome = execute(lines, "lazy")
         if not outcome.error.startswith("MemoryError"):
             break

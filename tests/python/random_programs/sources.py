@@ -20,13 +20,18 @@ def _in_layout(data, layout):
 
 
 def _masked(run, data, hidden, origin, chunks):
-    """Return a masked array whose mask comes from NumPy, a netCDF4 variable or a function."""
+    """Return a masked array whose mask comes from NumPy, a netCDF4 variable or a function.
+
+    The origin "filled" is NumPy, with another fill value than the default.
+    """
     stored = np.ma.masked_array(data, hidden)
+    if origin == "filled":
+        stored.fill_value = np.ones((), data.dtype)
     if origin == "netcdf":
         stored = files.stored_array(stored, "netcdf", run)
     if not run.is_lazy:
         return stored[...]
-    if origin in ("numpy", "netcdf"):
+    if origin in ("numpy", "filled", "netcdf"):
         return da.from_array(stored, chunks, lock=origin == "netcdf")
     meta = np.empty((0,) * data.ndim, data.dtype)
     meta = np.ma.masked_array(meta) if origin == "declared" else meta

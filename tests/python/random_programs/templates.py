@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 r"""Reads the files of the vocabulary, and turns their templates into random expressions.
 
-An entry of a file is `[CONDITION:] [WEIGHT] TEMPLATE`, and continues on indented lines. In a
+An entry of a file is `[CONDITIONS:] [WEIGHT] TEMPLATE`, and continues on indented lines. In a
 template, `{p|q}` is a choice, `{?p}` is optional, and `$name` is a macro or a field. The
 operator `|` is written `\|`.
 """
@@ -15,7 +15,7 @@ import numpy as np
 
 FOLDER = pathlib.Path(__file__).with_name("vocabulary")
 CHOICES = re.compile(r"(?<!\\)\|")
-ENTRY = re.compile(r"(?:([a-z]+): )?(?:(\d+) )?(.+)")
+ENTRY = re.compile(r"(?:([a-z ]+): )?(?:(\d+) )?(.+)")
 
 
 def _has_kind(kinds, a):
@@ -26,9 +26,10 @@ def _is_plain(a):
     return _has_kind("biufc", a) and not np.ma.isMaskedArray(a)
 
 
-def _fits_floats(a):
-    """Whether `a` survives a conversion to float64, through which SciPy's filters pass integers."""
-    return _is_plain(a) and not (_has_kind("iu", a) and (abs(np.asarray(a, float)) > 2**40).any())
+def _is_moderate(a):
+    """Whether `a` has no integers that lose digits in fits and filters, which use float64."""
+    arrays = getattr(a, "data_vars", {"": a}).values()
+    return not any((abs(np.asarray(x, float)) > 2**40).any() for x in arrays if _has_kind("iu", x))
 
 
 def _has_floats(a):
@@ -45,12 +46,12 @@ def _has_samples(a):
 
 # What the current array must be like, in memory, for a template to be used.
 CONDITIONS = {
-    None: lambda a: True,
     "times": functools.partial(_has_kind, "mM"),
     "text": functools.partial(_has_kind, "UO"),
     "integers": functools.partial(_has_kind, "iu"),
     "plain": _is_plain,
-    "moderate": _fits_floats,
+    "numbers": functools.partial(_has_kind, "biufc"),
+    "moderate": _is_moderate,
     "floats": _has_floats,
     "samples": _has_samples,
 }
@@ -59,10 +60,10 @@ CONDITIONS = {
 class Template(NamedTuple):
     text: str
     weight: int
-    condition: str | None
+    conditions: list[str]
 
     def applies_to(self, a):
-        return CONDITIONS[self.condition](a)
+        return all(CONDITIONS[name](a) for name in self.conditions)
 
 
 def _entries(name):
@@ -77,7 +78,8 @@ MACROS = dict(entry.split(" = ", 1) for entry in _entries("macros"))
 def read(*names):
     """Return the templates of some files of the vocabulary."""
     found = [ENTRY.fullmatch(entry).groups() for name in names for entry in _entries(name)]
-    return [Template(text, int(weight or 1), condition) for condition, weight, text in found]
+    return [
+ Template(text, int(weight or 1), (conditions or "").split()) for conditions, weight, text in found]
 
 
 def pick(templates, rng):
