@@ -7,7 +7,18 @@ import numpy as np
 import pandas as pd
 
 # A fault is reported with the first of these that differs.
-FACETS = "raises variables dims shape values dtype declared fill labels attrs".split()
+FACETS = [
+    "raises",
+    "variables",
+    "dims",
+    "shape",
+    "values",
+    "dtype",
+    "declared",
+    "fill",
+    "labels",
+    "attrs",
+]
 ELEMENTS_SHOWN = 12
 TEXT_MAX = 400
 HALF_TOLERANCE = 1e-2

@@ -152,11 +152,12 @@ def unchanged(a, round_trip):
 
 
 def overwritten(a, path, involution):
-    """Store a function of a Zarr array into that array, and undo the function.
+    """Store a function of an HDF5 dataset into that dataset, and undo the function.
 
     Dask may overwrite chunks before it has read them, so it computes them first.
     """
-    target = zarr.create_array(path, data=np.asarray(a), chunks=_tiles(a.shape))
-    changed = involution(da.from_zarr(target)).rechunk(target.chunks)
-    da.store(changed if IS_TESSERA else changed.persist(), target, lock=False)
-    return involution(da.from_zarr(target))
+    with h5py.File(path, "w") as file:
+        target = file.create_dataset("a", data=np.asarray(a))
+        changed = involution(da.from_array(target, _tiles(a.shape)))
+        da.store(changed if IS_TESSERA else changed.persist(), target)
+        return da.from_array(involution(target[...]), a.chunks)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from random_programs import templates
-from random_programs.running import Run, failure, observe
+from random_programs.running import Run, failure, has_broken_mask, observe
 from random_programs.templates import expand
 
 VOCABULARIES = {
@@ -136,6 +136,8 @@ def _begin(run, family, rng):
 
 
 def _is_manageable(a):
+    if has_broken_mask(a):
+        return False
     arrays = getattr(a, "data_vars", {"": a}).values()
     return all(np.size(x) < ELEMENTS_MAX and 5 > np.ndim(x) == len(sizes_of(x)) for x in arrays)
 

@@ -114,6 +114,11 @@ def _facets_of_labels(made):
     }
 
 
+def has_broken_mask(a):
+    """Some functions of NumPy and Dask give a mask that has another shape than its array."""
+    return np.ma.isMaskedArray(a) and np.ma.getmaskarray(a).shape != a.shape
+
+
 def observe(a):
     """Compute `a`, and return the outcome."""
     is_array = isinstance(a, da.Array | xr.DataArray | xr.Dataset | xr.Variable)
@@ -133,7 +138,7 @@ def observe(a):
             elements = np.asanyarray(computed.variable.transpose(*sorted(computed.dims)).values)
         else:
             elements = np.asanyarray(computed)
-        if np.ma.getmaskarray(elements).shape != elements.shape:  # as after some of Dask's functions
+        if has_broken_mask(elements):
             raise ValueError("the mask has another shape than the array")
         if np.ma.is_masked(elements) and elements.ndim > 0:
             facets["fill", name] = np.asarray(elements.fill_value)

@@ -79,7 +79,9 @@ def read(*names):
     """Return the templates of some files of the vocabulary."""
     found = [ENTRY.fullmatch(entry).groups() for name in names for entry in _entries(name)]
     return [
- Template(text, int(weight or 1), (conditions or "").split()) for conditions, weight, text in found]
+        Template(text, int(weight or 1), (conditions or "").split())
+        for conditions, weight, text in found
+    ]
 
 
 def pick(templates, rng):
