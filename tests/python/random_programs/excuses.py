@@ -18,13 +18,14 @@ class Excuse(NamedTuple):
 
 ANY_KIND = "biufcmMUO"
 GROUPS = r"\.(groupby|groupby_bins|resample)\("
+WINDOWS = r"\.(rolling|cumulative)\("
 WITHOUT_BOTTLENECK = "bottleneck=True", "bottleneck=False"
 WITHOUT_FLOX = r"^setup\((?!.*flox)", "setup(flox=False, "
 
 EXCUSES = {
-    "rolling-ddof": Excuse(r"\.rolling\(.*\.(std|var)\(ddof=", ANY_KIND, *WITHOUT_BOTTLENECK),
+    "rolling-ddof": Excuse(WINDOWS + r".*\.(std|var)\(ddof=", ANY_KIND, *WITHOUT_BOTTLENECK),
     "rolling-skipna": Excuse(
-        r"\.rolling\(.*\.(std|var|median)\(.*skipna=False", ANY_KIND, *WITHOUT_BOTTLENECK
+        WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, *WITHOUT_BOTTLENECK
     ),
     "flox-nat": Excuse(GROUPS, "mM", *WITHOUT_FLOX),
     "flox-empty-boolean-group": Excuse(GROUPS + r".*\.(min|max|first|last)\(", "b", *WITHOUT_FLOX),

@@ -35,7 +35,8 @@ def _masked(run, data, hidden, origin, chunks):
         return da.from_array(stored, chunks, lock=origin == "netcdf")
     meta = np.empty((0,) * data.ndim, data.dtype)
     meta = np.ma.masked_array(meta) if origin == "declared" else meta
-    operands = da.from_array(data, chunks), da.from_array(hidden, chunks)
+    elements = da.from_array(data, chunks)
+    operands = elements, da.from_array(hidden, elements.chunks)
     return da.map_blocks(opaque(np.ma.masked_array), *operands, dtype=data.dtype, meta=meta)
 
 
