@@ -5,11 +5,13 @@ It is a program of its own, because the generator's parent process must not impo
 """
 
 import json
+import sys
 
 from random_programs import coverage, engines, files
 from random_programs.generating import Selection, generate
 from random_programs.judging import first_fault
 
+ON_TESSERA = "__import__('random_programs').libraries.IS_TESSERA"
 LABELLED = "labelled=True"
 # The options of a source, and what a step gives on Tessera in place of `a`.
 MISTAKES = {
@@ -26,7 +28,7 @@ SEEDS = range(12)
 
 def verdict_on(options, mistake, before=()):
     source = f"a = first = source((4, 3), chunks=[2, 2], {options})"
-    step = f"a = {mistake} if 'tessera' in __import__('sys').modules else a"
+    step = f"a = {mistake} if {ON_TESSERA} else a"
     verdict = first_fault(["setup()", source, *before, step], None)[1]
     return f"{verdict.kind} {verdict.facet}".strip()
 
@@ -48,6 +50,7 @@ def main():
     found["value without Dask"] = verdict_on(*MISTAKES["value"], ["a = xp.sort(a, axis=0)"])
     found["programs"] = programs(), engines.call("usual", programs)
     found["gaps"] = engines.call("usual", gaps_with_a_new_function)
+    found["modules"] = [name for name in sys.modules if name.startswith("tessera")]
     return found
 
 

@@ -41,6 +41,11 @@ def _selects_booleans(variables: Variables) -> bool:
     return selects and bool(variables.get("is_bool_array"))
 
 
+def _is_complex_variance(variables: Variables) -> bool:
+    kind = getattr(getattr(variables.get("array"), "dtype", None), "kind", None)
+    return kind == "c" and str(variables.get("func")).endswith(("var", "std"))
+
+
 DIFFERENCES = (
     KnownDifference(
         "exact-percentile",
@@ -80,6 +85,14 @@ DIFFERENCES = (
         "booleans if the fill value is NaN. Tessera gives NaN.",
         ("flox", "groupby_reduce"),
         _selects_booleans,
+    ),
+    KnownDifference(
+        "flox-complex-variance",
+        ("flox.groupby_reduce", "groupby", "resample"),
+        "flox squares complex deviations instead of their absolute values. "
+        "Tessera's variance is real, as NumPy's is.",
+        ("flox", "groupby_reduce"),
+        _is_complex_variance,
     ),
     KnownDifference(
         "masked-median",

@@ -58,6 +58,10 @@ def test_the_judge_names_what_is_wrong(found, mistake, verdict):
     assert found[mistake] == verdict
 
 
+def test_the_libraries_that_give_the_expected_results_are_not_patched(found):
+    assert not [name for name in found["modules"] if "patches" in name or ".array" in name]
+
+
 def test_a_new_function_needs_vocabulary(found):
     assert "the operation unheard_of has no vocabulary" in found["gaps"]
     assert "the operation average has no vocabulary" not in found["gaps"]

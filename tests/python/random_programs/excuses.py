@@ -29,6 +29,7 @@ EXCUSES = {
     ),
     "flox-nat": Excuse(GROUPS, "mM", *WITHOUT_FLOX),
     "flox-empty-boolean-group": Excuse(GROUPS + r".*\.(min|max|first|last)\(", "b", *WITHOUT_FLOX),
+    "flox-complex-variance": Excuse(GROUPS + r".*\.(std|var)\(", "c", *WITHOUT_FLOX),
     "masked-median": Excuse(r"xp\.median\(", ANY_KIND, r"xp\.median\(", "xp.ma.median("),
 }
 

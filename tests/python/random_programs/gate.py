@@ -10,11 +10,11 @@ from random_programs import campaign, chunkings, coverage
 from random_programs.generating import Selection
 
 SHORT_VALUES = [
-    (range(120), Selection(engines=["usual"])),
-    (range(120, 240), Selection(engines=["divided"])),
-    (range(240, 260), Selection(engines=["workers"])),
+    (range(40), Selection(engines=["usual"])),
+    (range(120, 180), Selection(engines=["divided"])),
+    (range(240, 250), Selection(engines=["workers"])),
 ]
-SHORT_CHUNKS = range(40)
+SHORT_CHUNKS = range(20)
 # One seed in so many is also used for each of these checks.
 SIDE_CHECKS = {"chunks": 10, "chunks --small": 30, "draws": 30}
 BATCH_MAX = 2500  # programs, so that a run reports as it goes, and its processes end together

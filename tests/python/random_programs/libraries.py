@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The library of lazy arrays in this process: Dask in the parent, and Tessera in its children.
 
-The parent never imports Tessera, which would patch xarray and flox.
+The parent never imports Tessera's arrays, which would patch xarray and flox.
 """
 
 import importlib
