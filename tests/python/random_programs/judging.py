@@ -1,0 +1,190 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decides whether a program shows a fault of Tessera.
+
+A fault is a facet in which Tessera differs from both NumPy and Dask, or any difference that a memory
+limit or workers make. Dask runs only if Tessera differs from NumPy.
+"""
+
+import re
+from typing import NamedTuple
+
+import dask.callbacks
+import numpy as np
+
+from random_programs import engines, excuses
+from random_programs.comparing import differences, first_of, in_words
+from random_programs.libraries import da
+from random_programs.running import RAISES, Outcome, execute, execute_tightly, failure
+
+DASK_TASKS_MAX = 20_000
+MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
+REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError"
+
+
+class Verdict(NamedTuple):
+    """`kind` is "fault", "agrees", or the reason for which a difference is not a fault."""
+
+    kind: str
+    facet: str = ""
+    place: str = ""
+    results: dict | None = None  # the facet as each library has it, in words
+
+    @property
+    def is_fault(self):
+        return self.kind == "fault"
+
+
+class TooManyTasks(Exception):
+    """Dask would take too long."""
+
+
+def engine_of(lines):
+    named = re.search(r"engine='(\w+)'", lines[0])
+    return named[1] if named else "usual"
+
+
+def on_tessera(lines, engine=None):
+    engine = engine or engine_of(lines)
+    try:
+        if engine == "tight":
+            return engines.call(engine, execute_tightly, lines)
+        return engines.call(engine, execute, lines, "lazy")
+    except engines.Crash as error:
+        return failure(error)
+
+
+def on_dask(lines, given=None):
+    def count(graph):
+        if len(graph) > DASK_TASKS_MAX:
+            raise TooManyTasks
+
+    with dask.callbacks.Callback(start=count):
+        return execute(lines, "lazy", given)
+
+
+def _on_dask_if_possible(lines):
+    """If Dask lacks an earlier step, it gets NumPy's input of the last one, in Tessera's chunks."""
+    theirs = on_dask(lines)
+    if not MISSING_IN_DASK.match(theirs.error) or len(lines) <= 3:
+        return theirs
+    operand, chunks = execute(lines[:-1], "numpy").result, on_tessera(lines[:-1]).chunks
+    if chunks is None or tuple(map(sum, chunks)) != np.shape(operand):
+        return theirs
+    return on_dask([*lines[:2], lines[-1]], da.from_array(operand, chunks))
+
+
+def _fault(key, outcomes, facet=None):
+    found = in_words([outcome.facets.get(key) for outcome in outcomes.values()])
+    results = {
+        name: outcome.error or ("no error" if key == RAISES else text)
+        for (name, outcome), text in zip(outcomes.items(), found, strict=True)
+    }
+    return Verdict("fault", facet or key[0], outcomes["tessera"].place, results)
+
+
+def _judge_bits(lines, ours):
+    engine = engines.SAME_BITS_AS.get(engine_of(lines))
+    if engine is None:
+        return Verdict("agrees")
+    other = on_tessera(lines, engine)
+    if wrong := differences(ours, other, lines, exactly=True):
+        return _fault(first_of(wrong), {engine: other, "tessera": ours}, "bits")
+    return Verdict("agrees")
+
+
+def _is_more_precise(key, lines, ours, eager):
+    if key[0] == "values":
+        return key not in differences(ours, execute(lines, "precise"), lines)
+    # Functions of small integers give float64 instead of float16, as the manual says.
+    dtypes = ours.facets[key], eager.facets.get(key)
+    if dtypes != ("float64", "float32"):
+        return dtypes == ("float64", "float16")
+    return "xp.special." in lines[-1] and execute(lines[:-1], "numpy").result.dtype.kind in "biu"
+
+
+def _is_quantile_at_infinity(key, lines, ours, eager):
+    """A quantile next to an infinity is that infinity, as the manual says. NumPy often gives NaN."""
+    if key[0] != "values" or not re.search("quantile|percentile", lines[-1]):
+        return False
+    p, q = ours.facets[key], eager.facets.get(key)
+    if q is None or p.shape != q.shape or q.dtype.kind != "f":
+        return False
+    operand = execute(lines[:-1], "numpy").result
+    operand = operand[key[1]] if key[1] else operand
+    is_lost = np.isnan(q) & np.isin(p, operand) & np.isinf(np.asarray(operand, float)).any()
+    return not differences(Outcome({key: np.where(is_lost, q, p)}), eager, lines)
+
+
+def _is_width_of_strings(key, ours, theirs):
+    """Lazy arrays cannot know the width, so only Dask is a reference for it."""
+    return key[0] == "declared" and bool(theirs.error) and ours.facets[key][:2] in ("<U", "|S")
+
+
+def _excuse(wrong, lines, ours):
+    operand = execute(lines[:-1], "numpy").result
+    for name, corrected in excuses.corrected_programs(lines, operand):
+        if not wrong & differences(ours, execute(corrected, "numpy"), lines):
+            return name
+    return None
+
+
+def judge(lines, eager=None):
+    """Return the verdict on a program. `eager` is its outcome in memory, if that is known."""
+    eager, ours, engine = eager or execute(lines, "numpy"), on_tessera(lines), engine_of(lines)
+    if ours.error.startswith("Crash"):
+        return _fault(RAISES, {"numpy": eager, "tessera": ours}, "crash")
+    if not (wrong := differences(ours, eager, lines)):
+        return _judge_bits(lines, ours)
+    theirs = _on_dask_if_possible(lines)
+    if theirs.error.startswith("TooManyTasks"):
+        return Verdict("too large for Dask")
+    # Where Dask has no such function, its error does not justify one of Tessera.
+    is_ours_alone = bool(MISSING_IN_DASK.match(theirs.error))
+    if ours.error.startswith(REFUSALS) and (is_ours_alone or engine == "direct"):
+        return Verdict("refused outside Dask's interface")
+    if theirs.error and differences(eager, execute(lines, "scrambled"), lines):
+        return Verdict("NumPy ignores the mask")
+    if not is_ours_alone:
+        wrong &= differences(ours, theirs, lines)
+    if not (wrong := {key for key in wrong if not _is_width_of_strings(key, ours, theirs)}):
+        return _judge_bits(lines, ours)
+    if eager.error and theirs.error:
+        return Verdict("accepted by Tessera alone")
+    wrong = {key for key in wrong if not _is_more_precise(key, lines, ours, eager)}
+    if not wrong:
+        return Verdict("more precise")
+    if all(_is_quantile_at_infinity(key, lines, ours, eager) for key in wrong):
+        return Verdict("quantile next to an infinity")
+    if name := _excuse(wrong, lines, ours):
+        return Verdict(f"known as {name}")
+    return _fault(first_of(wrong), {"numpy": eager, "dask": theirs, "tessera": ours})
+
+
+def is_inherited(lines):
+    """Whether the input of the last step explains its difference.
+
+    That is so if the libraries disagree about that input, or if the step amplifies its rounding.
+    """
+    before = on_tessera(lines[:-1])
+    others = [execute(lines[:-1], "numpy"), on_dask(lines[:-1])]
+    if any(
+        differences(before, one, lines) for one in others if not MISSING_IN_DASK.match(one.error)
+    ):
+        return True
+    return not differences(on_tessera(lines), execute(lines, "numpy", before.result), lines)
+
+
+def first_fault(lines, eager):
+    """Return the shortest beginning of a program that has a fault, or all of it, and the verdict."""
+    if not (verdict := judge(lines, eager)).is_fault:
+        return lines, verdict
+    for length in range(2, len(lines)):
+        earlier = judge(lines[:length])
+        if earlier.kind.startswith("known"):
+            return lines[:length], earlier
+        if earlier.is_fault:
+            lines, verdict = lines[:length], earlier
+            break
+    if verdict.facet not in ("bits", "crash") and len(lines) > 3 and is_inherited(lines):
+        return lines, Verdict("inherited from an earlier step")
+    return lines, verdict
