@@ -13,7 +13,7 @@ from typing import Any
 from tessera import _core
 from tessera._graph import plan
 from tessera._graph.cluster import Queue, queue_of
-from tessera._graph.collections import Masked, has_grid, is_expression, tasks_of
+from tessera._graph.collections import Masked, arrays_of, has_grid, is_expression, tasks_of
 from tessera._graph.delayed import has_retries
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.executors.threads import TURN_SECONDS, RunTask, ThreadExecutor
@@ -297,6 +297,19 @@ def lasting(arrays: Sequence[Any], how: Scheduling | None) -> list[Any]:
         return real
 
     return attempted(attempt, arrays, how, is_lasting=True)
+
+
+def counted_with_corrections(x: Any) -> Any:
+    """Return what a selection stands for, with its sizes, although a declaration is false."""
+
+    def attempt(own: Scheduling) -> Any:
+        (real,) = real_arrays([x], own)
+        for part in arrays_of(real):
+            if not part._is_counted:
+                evaluate_routine([part], partial(_core.routines.settle, part), own)
+        return real
+
+    return attempted(attempt, [x], scheduling_of({}), is_lasting=True)
 
 
 def resolve(*arrays: Any, how: Scheduling | None = None) -> None:

@@ -130,7 +130,13 @@ _add(
     masks=Masks.PASSED,
     masks_if=lambda call: call["weights"] is None,
 )
-_add("moment", STATISTIC, chunks="general.reduced", uses_declared_dtype=True)
+_add(
+    "moment",
+    STATISTIC,
+    chunks="general.reduced",
+    uses_declared_dtype=True,
+    leaves_to_dask=_for_dtypes("FD"),
+)
 _add("trace", STATISTIC, uses_declared_dtype=True, masks=Masks.PASSED)
 _add("groupby groupby_list groupby_quantile nanaverage", STATISTIC, uses_declared_dtype=True)
 _add("corrcoef cov", STATISTIC, chunks="joins.paired", grids=Grids.DELEGATED)

@@ -126,3 +126,10 @@ def test_a_missing_element_on_an_uneven_axis_has_no_derivative():
     values, places = np.array([0, 1, np.nan, 3, 4, 6]), np.array([0.0, 1, 2, 3, 4, 6])
     found = da.gradient(da.from_array(values, 4), places, axis=0)
     assert_allclose(found.compute(), np.gradient(values, places))
+
+
+def test_a_selection_can_be_counted_whatever_the_origin_of_its_mask(masked):
+    filled = da.ma.filled(masked, 9.0)
+    assert filled[filled > 1].compute_chunk_sizes().shape == (5,)
+    chosen = masked[masked.real < 3].compute_chunk_sizes()
+    assert_same(chosen.compute(), DATA[DATA.data < 3])

@@ -9,11 +9,14 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import arrays_of, is_expression
+from tessera._graph.evaluation import counted_with_corrections
 from tessera._graph.plan import run_routine
 from tessera._runtime.dry_run import check_may_compute
+from tessera._runtime.errors import UndeclaredError
+from tessera.array._base.adapt import become
 from tessera.array._base.calls import make, number_of
 from tessera.array._base.chunks import shape_of
-from tessera.array._functions.origins import forget_settled_origin
+from tessera.array._functions.origins import forget_settled_origin, is_recorded
 from tessera.array._functions.unsized import resolve
 from tessera.array._ops.convert import asarray, index_array
 from tessera.array._ops.creation.basic import tri
@@ -47,7 +50,13 @@ def _count(x: Array) -> None:
     if not x._is_counted:
         parts = filter(is_expression, arrays_of(x))
         selections = [(part, _core.selection_operands(part)) for part in parts]
-        run_routine([x], lambda: _core.routines.settle(x))
+        try:
+            run_routine([x], lambda: _core.routines.settle(x))
+        except UndeclaredError:
+            if not is_recorded(x):
+                raise
+            become(x, counted_with_corrections(x))
+            return
         for part, operands in selections:
             # A task checks the count of its chunk, but an empty chunk has no task.
             if operands is not None and 0 in part.chunks[operands[2]]:
