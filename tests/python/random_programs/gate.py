@@ -17,6 +17,7 @@ SHORT_VALUES = [
 SHORT_CHUNKS = range(20)
 # One seed in so many is also used for each of these checks.
 SIDE_CHECKS = {"chunks": 10, "chunks --small": 30, "draws": 30}
+SIDE_SEEDS_MIN = 40  # because the check of chunks judges a share
 BATCH_MAX = 2500  # programs, so that a run reports as it goes, and its processes end together
 
 
@@ -34,7 +35,7 @@ def commands(seeds, jobs):
     batches = [seeds[start : start + size] for start in range(0, len(seeds), size)]
     lines = [f"values {batch.start} {len(batch)}" for batch in batches]
     for check, share in SIDE_CHECKS.items():
-        lines.append(f"{check} {seeds.start} {-(-len(seeds) // share)}")
+        lines.append(f"{check} {seeds.start} {max(len(seeds) // share, SIDE_SEEDS_MIN)}")
     return [*lines, "coverage"]
 
 
