@@ -95,11 +95,14 @@ def _judge_bits(lines, ours):
 def _is_more_precise(key, lines, ours, eager):
     if key[0] == "values":
         return key not in differences(ours, execute(lines, "precise"), lines)
-    # Functions of small integers give float64 instead of float16, as the manual says.
+    # Functions of small integers give float64 instead of float16 or float32, as the manual says.
     dtypes = ours.facets[key], eager.facets.get(key)
     if dtypes != ("float64", "float32"):
         return dtypes == ("float64", "float16")
-    return "xp.special." in lines[-1] and execute(lines[:-1], "numpy").result.dtype.kind in "biu"
+    operand = execute(lines[:-1], "numpy").result
+    operand = operand[key[1]] if key[1] else operand
+    is_function = re.match(r"a = (xp|np)\.(special\.)?\w+\(", lines[-1])
+    return bool(is_function) and operand.dtype.kind in "biu" and "f4" not in lines[-1]
 
 
 def _is_quantile_at_infinity(key, lines, ours, eager):

@@ -85,6 +85,12 @@ def _protected(old: MaskedArray, new: MaskedArray) -> MaskedArray:
     return made
 
 
+def _leaves_mask(x: Any, indices: Any, value: Any) -> bool:
+    """NumPy assigns only to the elements if the index is a masked array, and the value is not."""
+    is_masked_index = len(indices) == 1 and has_mask(indices[0])
+    return isinstance(x, MaskedArray) and is_masked_index and not has_mask(value)
+
+
 def moved(name: str, args: Any) -> Any:
     """Apply an operation of the C library that only moves elements to the data and to the masks."""
     traits = traits_of(name)
@@ -110,6 +116,8 @@ def moved(name: str, args: Any) -> Any:
     parts = [call(data_of), call(lambda x: masked(x).mask)]
     if traits.kind is Kind.ASSIGNMENT:
         is_soft = getattr(args[0], "_hardness", None) is None
+        if name == "setitem" and _leaves_mask(args[0], args[2], args[-1]):
+            parts[1] = args[0].mask
         return joined(*parts) if is_soft else _protected(args[0], joined(*parts))
     if any(x._hardness is not None for x in found):
         parts.append(call(lambda x: masked(x)._hardness_array()))
@@ -122,11 +130,10 @@ def _assign(function: Function, x: Any, key: Any, value: Any) -> None:
         (mask := made.mask)[key] = True
         made.mask, made._was_clear = mask, 0
         become(x, made)
-    elif (
-        isinstance(x, MaskedArray) and has_mask(key) and not has_mask(value) and x._hardness is None
-    ):
-        function(data := x.data.copy(), key, value)  # with such an index, NumPy leaves the mask
-        become(x, x._view(data, x.mask))
+    elif isinstance(key, np.ndarray) and _leaves_mask(x, [key], value):
+        mask = x.mask.copy()
+        function(x, key, value)
+        x.mask = mask
     else:
         stays_plain = not has_mask(x) and has_mask(value) and clearness(value) == CLEAR
         function(x, key, data_of(value) if stays_plain else value)

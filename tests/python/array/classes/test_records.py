@@ -133,3 +133,9 @@ def test_a_selection_can_be_counted_whatever_the_origin_of_its_mask(masked):
     assert filled[filled > 1].compute_chunk_sizes().shape == (5,)
     chosen = masked[masked.real < 3].compute_chunk_sizes()
     assert_same(chosen.compute(), DATA[DATA.data < 3])
+
+
+def test_an_assignment_through_a_masked_condition_leaves_the_mask(masked):
+    expected = DATA.copy()
+    expected[expected < 3], masked[masked < 3] = 7, 7
+    assert_same(masked.compute(), expected)
