@@ -310,6 +310,16 @@ def check_contents(files):
             breach(contents, 0, f"{name} is not listed")
 
 
+def check_test_names(files):
+    """pytest refuses two files of one name, and which files share a run depends on the cores."""
+    seen = {}
+    for name in sorted(files):
+        base = name.rpartition("/")[2]
+        is_test = name.startswith("tests/python/") and re.fullmatch(r"(test|served)_.*\.py", base)
+        if is_test and seen.setdefault(base, name) != name:
+            breach(name, 0, f"{seen[base]} has the same name")
+
+
 def check_known_mistakes(files):
     for known in KNOWN:
         if files.get(known.path, "").count(known.old) != 1:
@@ -340,6 +350,7 @@ def main():
     check_contents(files)
     check_public_names(files)
     check_known_mistakes(files)
+    check_test_names(files)
     print("\n".join(breaches) if breaches else f"{len(files)} files, no breach")
     return 1 if breaches else 0
 
