@@ -22,6 +22,7 @@ UNSEEDED = "the runs have drawn other random numbers, in tasks or without a seed
 REREAD = "it may depend on the random numbers of an earlier result"
 OLD_FORMAT = "an earlier release has divided this file otherwise; record it again"
 AFTER_FLOAT32 = "an earlier float32 array may explain so small a difference"
+CANCELLED = "beside the larger elements, that may be rounding; --atol can allow it"
 AMPLIFIED = "a factorization can amplify rounding errors to this size"
 AMPLIFICATION_MAX = 100
 
@@ -67,6 +68,8 @@ def _compare_values(theirs: Summary, ours: Summary, dask: Result, tolerance: Tol
     except NoSummaryError as reason:
         return _Remark(Verdict.NOT_COMPARED, str(reason))
     if not text:
+        if small := differences.of_small_elements(theirs, ours, tolerance, dask.has_float32_input):
+            return _Remark(Verdict.NOT_COMPARED, f"{small}; {CANCELLED}")
         return _Remark(Verdict.EQUAL, tolerated=tolerated)
     if UNKNOWN_FORMAT in theirs.labels:
         return _Remark(Verdict.NOT_COMPARED, "the bytes differ, and the format is unknown")

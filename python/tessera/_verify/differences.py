@@ -23,6 +23,8 @@ FLOAT64_RTOL = 1e-9
 FLOAT32_RTOL = 1e-4
 FLOAT16_RTOL = 1e-2
 PACKED_ATOL = 2.0  # rounding can move a packed value to the next integer
+OWN_RTOL = 0.1  # beyond this, an element is not an approximation of the other one
+NOISE_SHARE = 1 / 16  # of the tolerance of a median element; rounding stays below that
 OTHER_ORDER = "the same values are in another order"
 
 
@@ -98,6 +100,28 @@ def _small_errors(
     relative = (errors / sizes).max(where=is_relative, initial=0)
     absolute = errors.max(where=~is_relative, initial=0)
     return ~(errors <= atol + rtol * sizes), Tolerated(float(relative), float(absolute))
+
+
+def of_small_elements(
+    dask: Summary, tessera: Summary, tolerance: Tolerance, is_from_float32: bool
+) -> str:
+    """Describe an error that is small only beside much larger elements, if there is one.
+
+    Cancellation explains such an error, but so does a wrong result. Only whole arrays show it.
+    """
+    if dask.values is None or not _is_inexact(dask):
+        return ""
+    relative, absolute = _bounds(dask, tolerance, is_from_float32)
+    theirs, ours = _elements(dask), _elements(tessera)
+    sizes = np.sort(abs(theirs[np.isfinite(theirs) & (theirs != 0)]))
+    noise = relative * NOISE_SHARE * (sizes[(sizes.size - 1) // 2] if sizes.size else 0)
+    with np.errstate(invalid="ignore"):
+        differs = abs(theirs - ours) > np.maximum(absolute + noise, OWN_RTOL * abs(theirs))
+    if not differs.any():
+        return ""
+    first = int(differs.argmax())
+    index = [int(i) for i in np.unravel_index(first, dask.shape)]
+    return f"the element at {index} is {_both(theirs[first], ours[first])}"
 
 
 def _chunks_of(summary: Summary, box: list[tuple[int, int]]) -> str:

@@ -8,7 +8,13 @@ import re
 import numpy as np
 import pytest
 from tessera._verify import summaries
-from tessera._verify.differences import OTHER_ORDER, Tolerance, of_types, of_values
+from tessera._verify.differences import (
+    OTHER_ORDER,
+    Tolerance,
+    of_small_elements,
+    of_types,
+    of_values,
+)
 from tessera._verify.recording import _summary_from
 from tessera._verify.summaries import Source, summarize
 
@@ -152,3 +158,14 @@ def test_a_large_array_is_read_in_parts_and_has_a_small_summary(monkeypatch):
     assert array.size <= sum(sizes) < 1.1 * array.size
     assert len(json.dumps(dataclasses.asdict(summary))) < 10000
     assert of_values(summary, summary_of(array, (64, 3)), Tolerance(), False).text == ""
+
+
+def test_an_error_beside_much_larger_elements_is_noticed_unless_it_is_rounding():
+    def doubt(first, second):
+        pair = (summary_of(np.array(x, "f4")) for x in (first, second))
+        return of_small_elements(*pair, Tolerance(), False)
+
+    falling = np.logspace(8, -4, 50)
+    assert "[2]" in doubt([101325, 90000, 2.236], [101325, 90000, 0])
+    assert doubt(falling + 0.2236, falling)
+    assert not doubt([280, 290, 1e-5], [280, 290, -2e-5])
