@@ -41,7 +41,12 @@ def _add_others(names: Any, family: Traits) -> None:
 
 def _for_dtypes(codes: str) -> Callable[[Any], bool]:
     """Return a test of whether the first argument of a call has one of these type codes."""
-    return lambda call: isinstance(call[0], _core.Array) and call[0].dtype.char in codes
+
+    def test(call: Any) -> bool:
+        first, is_lazy = call[0], isinstance(call[0], _core.Array)
+        return is_lazy and first.dtype.char in codes
+
+    return test
 
 
 def _computes_in_integers(call: Any) -> bool:
@@ -344,7 +349,7 @@ _add("ma.masked_where ma.where", MASKING, grids=Grids.CHUNKWISE)
 _add("ma.masked_greater ma.masked_greater_equal ma.masked_not_equal", MASKING)
 _add("ma.masked_less ma.masked_less_equal", MASKING)
 _add("ma.count ma.nonzero ma.ones_like ma.set_fill_value ma.zeros_like", MASKING)
-_add("ma.average", MASKING, uses_declared_dtype=True, replay=Replay.CALL)
+_add("ma.average", MASKING, uses_declared_dtype=True)
 
 # Files, and calls that build no array
 

@@ -254,8 +254,20 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
     return made
 
 
+def _with_wide_scalars(operands: tuple[Any, ...]) -> tuple[Any, ...]:
+    """The operators of numpy.ma give Python numbers 64 bits, so short types do not overflow.
+
+    float32 stays as it is, because Dask declares that dtype, and files are made with it.
+    """
+    if any(getattr(x, "dtype", None) in (np.float32, np.complex64) for x in operands):
+        return operands
+    return tuple(np.asarray(x)[()] if type(x) in (int, float) else x for x in operands)
+
+
 def operate(name: str, *operands: Any) -> Any:
     """The operator of the operation `name`, where an operand is masked."""
+    if name in OPERATORS and policy.overflows_like_numpy:
+        operands = _with_wide_scalars(operands)
     made = internal.call(name, *operands)
     if name not in OPERATORS:
         return made

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any
 
 from tessera import _core
-from tessera._graph.collections import is_expression
+from tessera._graph.collections import has_grid, is_expression
 from tessera._graph.layout.parts import build_parts
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
 from tessera._util.nested import leaves, mapped
@@ -41,10 +41,17 @@ def _results_in(made: Any, form: Any, namespace: Any) -> Iterator[Any]:
 
 
 def _repeated(
-    call: Call, form: Any, dtypes: Sequence[Any], chunks: Sequence[Any], *arrays: Any
+    call: Call,
+    function: Callable[..., Any],
+    form: Any,
+    dtypes: Sequence[Any],
+    chunks: Sequence[Any],
+    *arrays: Any,
 ) -> list[Any]:
     operands = list(map(widened, arrays, dtypes)) if dtypes else arrays
-    returned = build_parts(call.through, call.function, operands)
+    # The public entry might load an array of foreign chunks whole, so those get the plain refusal.
+    chosen = function if any(map(has_grid, arrays)) else call.function
+    returned = build_parts(call.through, chosen, operands)
     made = _results_in(returned, form, arrays[0].__array_namespace__())
     return [_with_chunks(x, one) for x, one in zip(made, chunks, strict=True)]
 
@@ -80,7 +87,7 @@ def replayable_call(
     dtypes = [x.dtype for x in arrays] if traits.uses_declared_dtype else []
     chunks = [x.chunks if x._is_counted else None for x in results]
     form = mapped(lambda x: isinstance(x, _core.Array), made)
-    replay: Callable[..., Any] = partial(_repeated, call, form, dtypes, chunks)
+    replay: Callable[..., Any] = partial(_repeated, call, function, form, dtypes, chunks)
     if traits.kind is not Kind.ELEMENTWISE:
         replay = for_same_shapes(name, replay, arrays)
     outputs = iter(replayable(results, replay, arrays, moves=traits.moves))

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 import tessera.array as da
 from numpy.testing import assert_allclose, assert_array_equal
+from tessera.array._base.adapt import MaskError
 from tessera.array._base.catalog import CATALOG
 from tessera.array._base.traits import Masks
 from tessera.array._chunking.table import named_rule
@@ -59,7 +60,7 @@ def test_every_record_names_a_rule_for_chunks_that_exists():
 @pytest.mark.direct
 def test_an_operation_without_a_rule_never_gets_a_masked_array():
     assert CATALOG["sort"].masks is Masks.NONE
-    with pytest.raises(TypeError, match="sort: this function does not support masked arrays"):
+    with pytest.raises(MaskError, match="sort: this function does not support masked arrays"):
         da.sort(da.from_array(DATA))
 
 
@@ -139,3 +140,23 @@ def test_an_assignment_through_a_masked_condition_leaves_the_mask(masked):
     expected = DATA.copy()
     expected[expected < 3], masked[masked < 3] = 7, 7
     assert_same(masked.compute(), expected)
+
+
+@pytest.mark.parametrize("dtype", ["u1", "i2", "f2"])
+def test_arithmetic_of_masked_arrays_with_numbers_does_not_overflow(dtype):
+    data = np.ma.masked_array(np.array([10, 200, 1, 90], dtype), [0, 0, 1, 0])
+    for call in (lambda x: x * 1000, lambda x: x - 50, lambda x: x**3, lambda x: 7 - x):
+        found = call(da.from_array(data, 3)).compute()
+        assert found.dtype == call(data).dtype
+        assert_same(found, call(data))
+
+
+@pytest.mark.filterwarnings("ignore::numpy.exceptions.ComplexWarning")
+def test_a_variance_in_a_real_dtype_keeps_the_imaginary_parts():
+    data = np.array([1j, -1j, 3j, -3j])
+    assert_allclose(da.from_array(data, 2).std(dtype="f8").compute(), data.std())
+
+
+def test_the_sum_of_weights_leaves_out_masked_elements(masked):
+    total = da.ma.average(masked[0], 0, np.array([1.0, 2, 3, 4]), returned=True)[1]
+    assert total.compute() == 7

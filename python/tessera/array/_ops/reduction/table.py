@@ -127,6 +127,8 @@ def _reduce(
     x = asarray(a)
     dtype = accumulating_dtype(x, dtype)
     if dtype is not None:
+        if name.endswith(("var", "std")) and x.dtype.kind == "c" and np.dtype(dtype).kind != "c":
+            raise TypeError(f"{name}: the dtype {np.dtype(dtype)} would lose the imaginary parts")
         if name in NONE and np.dtype(dtype).kind in "iu" and kind_of(x.dtype) in "fc":
             isnan = _core.map(_core.ELEMENTWISE["isnan"][0], x)  # integers have no NaN to skip
             x = _core.map(_core.ELEMENTWISE["where"][0], isnan, NONE[name], x)
