@@ -36,14 +36,20 @@ def _reduces_times(variables: Variables) -> bool:
     return bool(variables.get("is_npdatetime"))
 
 
-def _selects_booleans(variables: Variables) -> bool:
-    selects = str(variables.get("func")).endswith(("min", "max", "first", "last"))
-    return selects and bool(variables.get("is_bool_array"))
+def _kind(variables: Variables) -> str | None:
+    return getattr(getattr(variables.get("array"), "dtype", None), "kind", None)
 
 
-def _is_complex_variance(variables: Variables) -> bool:
-    kind = getattr(getattr(variables.get("array"), "dtype", None), "kind", None)
-    return kind == "c" and str(variables.get("func")).endswith(("var", "std"))
+def _selects_without_nan(variables: Variables) -> bool:
+    func = str(variables.get("func"))
+    if variables.get("is_bool_array"):
+        return func.endswith(("min", "max", "first", "last"))
+    return _kind(variables) in ("i", "u") and func.endswith(("first", "last"))
+
+
+def _may_lose_infinity(variables: Variables) -> bool:
+    names = ("nanvar", "nanstd", "nanmin", "nanmax", "median")
+    return _kind(variables) == "f" and str(variables.get("func")).endswith(names)
 
 
 DIFFERENCES = (
@@ -79,20 +85,21 @@ DIFFERENCES = (
         _reduces_times,
     ),
     KnownDifference(
-        "flox-empty-boolean-group",
+        "flox-empty-group",
         ("flox.groupby_reduce", "groupby", "resample"),
-        "flox gives `True` as the minimum, maximum, first or last element of an empty group of "
-        "booleans if the fill value is NaN. Tessera gives NaN.",
+        "flox casts the NaN of an empty group to `True` in the extremes and the first and last "
+        "elements of booleans, and to a number in the first and last elements of integers. "
+        "Tessera gives NaN.",
         ("flox", "groupby_reduce"),
-        _selects_booleans,
+        _selects_without_nan,
     ),
     KnownDifference(
-        "flox-complex-variance",
+        "flox-infinity",
         ("flox.groupby_reduce", "groupby", "resample"),
-        "flox squares complex deviations instead of their absolute values. "
-        "Tessera's variance is real, as NumPy's is.",
+        "If a group contains an infinity, flox can give 0 or infinity as its variance, and NaN as "
+        "its median or extreme. Tessera's results are those of xarray without flox.",
         ("flox", "groupby_reduce"),
-        _is_complex_variance,
+        _may_lose_infinity,
     ),
     KnownDifference(
         "masked-median",

@@ -137,7 +137,8 @@ def test_each_known_difference_is_named_as_a_likely_cause():
         gaps.rolling(dim_0=5).var(ddof=1).compute()  # Different: rolling-ddof
         (-gaps).rolling(dim_0=5, min_periods=1).std(skipna=False).compute()  # Different: rolling-skipna
         grouped(times, "nanmean").compute()  # Different: flox-nat
-        grouped(y[:4] > 9, "max", **empty).compute()  # Different: flox-empty-boolean-group
+        grouped(y[:4] > 9, "max", **empty).compute()  # Different: flox-empty-group
+        grouped(da.where(y[:4] > 4, np.inf, y[:4]), "nanvar").compute()  # Different: flox-infinity
         da.median(masked, axis=0).compute()  # Different: masked-median
         da.unique(masked).compute()  # Different: masked-unique
         (y + FAULT).compute()  # Different:

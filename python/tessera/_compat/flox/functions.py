@@ -22,7 +22,8 @@ from tessera._compat.flox.groups import (
     reduce_groups,
     scan_groups,
 )
-from tessera._compat.flox.outcomes import Grouping, Request, outcome_of
+from tessera._compat.flox.lines import reduce_lines
+from tessera._compat.flox.outcomes import Grouping, Request, fills_with_missing, outcome_of
 from tessera._runtime.fast_paths import declining
 from tessera.array._base.chunk_types import foreign_meta
 from tessera.array._base.chunks import axes_of
@@ -34,10 +35,16 @@ from tessera.array._ops.reduction.table import STATISTICS
 NAMES = (*STATISTICS, "quantile")
 SELECTING = ("min", "max", "first", "last")
 AVERAGING = ("mean", "var", "std", "median")
-COUNTING = ("all", "any", "argmax", "argmin", "count")
-OF_STRINGS = ("count", "first", "last")
-OF_DATES = (*OF_STRINGS, "min", "max", "argmin", "argmax", "mean", "median", "quantile")
-NAMES_OF_KINDS = {"S": OF_STRINGS, "U": OF_STRINGS, "M": OF_DATES, "m": (*OF_DATES, "sum")}
+ORDERED = ("first", "last", "argmin", "argmax")
+OF_ANY_KIND = ("count", "first", "last")
+OF_DATES = (*OF_ANY_KIND, "min", "max", "mean", "median", "quantile")
+NAMES_OF_KINDS = {
+    "S": OF_ANY_KIND,
+    "U": OF_ANY_KIND,
+    "c": (*OF_ANY_KIND, "sum", "prod", "mean"),
+    "M": OF_DATES,
+    "m": (*OF_DATES, "sum"),
+}
 
 
 def _index(expected: Any, is_binned: bool, sort: bool) -> Any:
@@ -103,34 +110,6 @@ def _codes(x: Any, by: Any, expected: Any, isbin: Any, sort: bool) -> tuple[Any,
     return codes, indexes
 
 
-def _by_lines(x: Any, codes: Any, size: int, axes: Any, **options: Any) -> Any:
-    """flox's own function on whole lines, for the reductions and dtypes that the engine lacks."""
-    by = da.broadcast_to(da.asarray(codes), x.shape[x.ndim - codes.ndim :])
-    x = x.rechunk({a: -1 if a in axes else "auto" for a in range(x.ndim)})
-    reduce = functools.partial(_in_memory, axes=axes, size=size, options=options)
-    dtype: Any = object
-    if has_fixed_size(x.dtype) or str(options["func"]).removeprefix("nan") in COUNTING:
-        dtype = reduce(np.ones((1,) * x.ndim, x.dtype), np.zeros((1,) * by.ndim, np.int64)).dtype
-    inner, kept = tuple(range(x.ndim)), tuple(a for a in range(x.ndim) if a not in axes)
-    return da.blockwise(
-        reduce,
-        (*kept, x.ndim),
-        x,
-        inner,
-        by.rechunk(x.chunks[-by.ndim :]),
-        inner[-by.ndim :],
-        new_axes={x.ndim: size},
-        concatenate=True,
-        dtype=dtype,
-    )
-
-
-def _in_memory(x: Any, by: Any, axes: Any, size: int, options: Any) -> Any:
-    import flox
-
-    return flox.groupby_reduce(x, by, axis=axes, expected_groups=pd.RangeIndex(size), **options)[0]
-
-
 def _has_enough(x: Any, codes: Any, size: int, axes: Any, least: int) -> bool:
     """Whether every group is known to have a member, and `least` of them, missing or not."""
     if not isinstance(codes, np.ndarray) or not x.size:
@@ -162,6 +141,8 @@ def _statistic(
     else:
         own = "nancount" if name == "count" else func
         made = reduce_groups(source, codes, size, own, axes, **more)
+    if func.startswith("arg") and x.dtype.kind == "f":  # flox finds no element equal to NaN
+        made = da.where(da.isnan(reduce_groups(x, codes, size, func[3:], axes)), 0, made)
     if name.startswith("arg"):  # flox has the index along the last axis, and 0 if there is none
         made = da.maximum(made, 0) % max(x.shape[axes[-1]], 1)
     made = made.astype(outcome.dtype, copy=False)
@@ -175,16 +156,26 @@ def _statistic(
     return da.where(is_kept, made, outcome.fill).rechunk(made.chunks)
 
 
-def _is_in_engine(func: Any, dtype: np.dtype[Any], wanted: Any) -> bool:
-    """Whether the engine has `func` for an array of `dtype`, and a result of the dtype `wanted`."""
+def _is_in_engine(func: Any, dtype: np.dtype[Any], axes: Any, given: Request) -> bool:
+    """Whether the engine is sure to have flox's meaning of a call on an array of `dtype`."""
     name = func.removeprefix("nan") if isinstance(func, str) else None
     if not has_fixed_size(dtype) or name not in NAMES_OF_KINDS.get(dtype.kind, NAMES):
         return False
-    if wanted is None:
-        return True
-    return dtype.kind not in NAMES_OF_KINDS and (
-        name not in SELECTING or np.can_cast(dtype, wanted)
-    )
+    if name in ORDERED and len(axes) > 1:  # flox's order of the elements depends on its engine
+        return False
+    is_converted = dtype.kind in "mM" or (dtype.kind == "b" and name in SELECTING)
+    if is_converted and name != "count" and not fills_with_missing(given):
+        return False
+    return given.dtype is None or _is_plain_cast(name, dtype, np.dtype(given.dtype))
+
+
+def _is_plain_cast(name: str | None, dtype: np.dtype[Any], wanted: np.dtype[Any]) -> bool:
+    """Whether it only affects the precision if a cast comes before or after the reduction."""
+    if name in SELECTING:
+        return dtype.kind in "iuf" and wanted.kind in "iuf" and np.can_cast(dtype, wanted)
+    if wanted.kind in "iu":
+        return dtype.kind in "biu" and name in ("sum", "count") and np.can_cast(dtype, wanted)
+    return dtype.kind in "biuf" and wanted.char in "fd"
 
 
 def _labels(index: Any, by: Any, are_found: bool) -> Any:
@@ -225,8 +216,10 @@ def groupby_reduce(
         min_count = int(has_gaps)
     size, more = math.prod(shape), finalize_kwargs or {}
     rule = functools.partial(grouped, method)
-    if _is_in_engine(func, x.dtype, dtype):
-        given = Request(dtype, fill_value, min_count, more)
+    given = Request(dtype, fill_value, min_count, more)
+    if _is_in_engine(func, x.dtype, axes, given):
+        if func == "max" and x.dtype.kind in "mM":
+            func = "nanmax"  # flox compares the integers, of which NaT is the smallest
         grouping = Grouping(
             functools.partial(_has_enough, x, codes, size, axes, min_count),
             functools.partial(is_map_reduce, method, x, codes, size, axes),
@@ -234,19 +227,7 @@ def groupby_reduce(
         with declining("the engine", TypeError):
             made = by_rule(rule, _statistic, x, codes, size, axes, func, given, grouping)
     else:
-        options = {"fill_value": fill_value, "dtype": dtype, "min_count": min_count}
-        made = by_rule(
-            rule,
-            _by_lines,
-            x,
-            codes,
-            size,
-            axes,
-            func=func,
-            engine=engine,
-            finalize_kwargs=more,
-            **options,
-        )
+        made = by_rule(rule, reduce_lines, x, codes, size, axes, func, given, engine)
     labels = map(_labels, indexes, by, [expected_groups is None] * len(by))
     return made.reshape(made.shape[:-1] + shape), *labels
 

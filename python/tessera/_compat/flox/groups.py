@@ -64,6 +64,15 @@ def _members(codes: Any, size: int, is_exact: bool) -> Iterator[tuple[Any, Any]]
         yield groups, order[starts[groups, None] + steps]
 
 
+def _median_of_times(x: Any, skips: bool) -> Any:
+    """Return the medians along the last axis. NumPy has none of dates."""
+    if x.dtype.kind == "m":
+        return (da.nanmedian if skips else da.median)(x, -1)
+    quantile = da.nanquantile if skips else da.quantile
+    low, high = (quantile(x, 0.5, -1, method=way).view(np.int64) for way in ("lower", "higher"))
+    return statistics.midpoint(low, high, x.dtype).view(x.dtype)
+
+
 def _quantile_of_runs(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:
     """Each group is a short run, so it is brought together without the rest of the axis."""
     is_time = x.dtype.kind in "mM"
@@ -75,7 +84,7 @@ def _quantile_of_runs(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any
     for groups, table in _members(codes, size, is_exact=True):
         indices[groups] = sum(part.shape[-1] for part in parts) + np.arange(len(groups))
         if q is None:
-            parts.append((da.nanmedian if skips else da.median)(x[..., table], -1)[None])
+            parts.append(_median_of_times(x[..., table], skips)[None])
         else:
             parts.append((da.nanquantile if skips else da.quantile)(x[..., table], q, axis=-1))
     return da.concatenate(parts, -1)[..., indices]
@@ -116,7 +125,7 @@ def _quantile(x: Any, codes: Any, size: int, name: str, q: Any, skips: bool) -> 
     shares: Any = np.ravel(q).astype(float)
     if not np.all((shares >= 0) & (shares <= 1)):
         raise ValueError(f"groupby: q must be in the range [0, 1], not {q}")
-    if name == "median" and x.dtype.kind == "m":  # which NumPy rounds otherwise than a quantile
+    if name == "median" and x.dtype.kind in "mM":  # which is rounded otherwise than a quantile
         shares = None
     if _has_runs(codes):
         made = _quantile_of_runs(x, codes, size, shares, skips)

@@ -57,6 +57,11 @@ def _asks_for_missing(fill_value: Any) -> bool:
     return fill_value is NA
 
 
+def fills_with_missing(given: Request) -> bool:
+    """Whether the fill value is absent, or stands for NaN or NaT."""
+    return _asks_for_missing(given.fill_value) or bool(pd.isna(given.fill_value))
+
+
 def _of_sample(func: str, dtype: np.dtype[Any], given: Request) -> Any:
     """Return flox's result for an empty group."""
     import flox
@@ -80,9 +85,7 @@ def _of_times(name: str, dtype: np.dtype[Any], given: Request) -> Outcome:
     """flox would round times, because it reduces them as floats wherever it may have to fill."""
     if given.fill_value is None and given.min_count == 0:
         return Outcome(dtype, None if name == "sum" else np.array("NaT", dtype), False)
-    is_missing = _asks_for_missing(given.fill_value) or pd.isna(given.fill_value)
-    fill = np.array("NaT" if is_missing else given.fill_value).astype(dtype)
-    return Outcome(dtype, fill, given.min_count > 0)
+    return Outcome(dtype, np.array("NaT", dtype), given.min_count > 0)
 
 
 def _promoted(dtype: np.dtype[Any], skips: bool) -> Outcome:

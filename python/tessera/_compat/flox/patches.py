@@ -20,9 +20,6 @@ def _group_in_engine(name: str, array: Any, by: Any, keywords: dict[str, Any]) -
 
     if (reason := functions.refusal(name, array, by, keywords)) is not None:
         raise DeclinedError(reason)
-    if keywords.get("func") == "max" and getattr(array, "dtype", np.dtype(float)).kind in "mM":
-        # flox compares the integers, of which NaT is the smallest.
-        keywords = keywords | {"func": "nanmax"}
     if name == "groupby_scan":
         return by_rule(resized, functions.groupby_scan, array, *by, **keywords)
     return functions.groupby_reduce(array, *by, **keywords)

@@ -42,6 +42,7 @@ WRAPPING = {"keep_attrs", "shortcut", "axis"}
 COMPUTING = {"numeric_only", "skipna", "ddof", "min_count"}
 # These tell flox how to build a graph. They are accepted without flox too, and have no effect.
 PLANNING = {"method", "engine", "reindex"}
+KEPT = "<a dimension of the sample>"
 
 Function = Callable[..., Any]
 Options = Mapping[str, Any]
@@ -135,7 +136,9 @@ def _dtypes(stand_in: Any, dims: list[Hashable], of_sample: Function) -> dict[Ha
             # Whether xarray keeps objects depends on their values, which the sample lacks.
             is_plain = isinstance(variable.dtype, np.dtype) and not variable.dtype.hasobject
             require(is_plain, f"a variable has dtype {variable.dtype}")
-            sample[key] = variable.dims, np.zeros((1,) * variable.ndim, variable.dtype)
+            # One dimension is kept, because bottleneck returns a single value as a Python float.
+            own = (KEPT, *variable.dims)
+            sample[key] = own, np.zeros((1,) * len(own), variable.dtype)
     require(sample, "no variable has the grouped dimension")
     ds = xarray.Dataset(sample)
     with declining("xarray", Exception), warnings.catch_warnings(action="ignore"):

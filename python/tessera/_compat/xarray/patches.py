@@ -188,6 +188,8 @@ def _pushed(array: Any, n: Any, axis: int) -> Any:
     from tessera.array import push
 
     require_unchanged("ffill")
+    if array.dtype.kind in "biu":  # which have no gaps, and which a limit would turn into floats
+        n = None
     with declining("the engine", TypeError):
         return with_units_of(array, push(without_units(array), n, axis))
 

@@ -133,13 +133,30 @@ def _in_engine(usual: Function, windows: Any, name: str, given: Options, options
 
 
 def _as_floats(windows: Any) -> Any:
-    """Return the windows on the float64 values that bottleneck makes of integers and times."""
-    made, x = copy.copy(windows), windows.obj.data
-    numbers = x.astype(np.float64)
-    if x.dtype.kind in "mM":
-        numbers = da.where(is_missing(x), np.nan, numbers)
-    made.obj = windows.obj.copy(deep=False, data=numbers)
+    """Return the windows on the float64 values that bottleneck makes of integers."""
+    made = copy.copy(windows)
+    made.obj = windows.obj.copy(deep=False, data=windows.obj.data.astype(np.float64))
     return made
+
+
+def _moved(block: Any, func: Function, dims: Any, **rolling: Any) -> Any:
+    windows: Any = xarray.DataArray(block, dims=dims).rolling(**rolling)
+    return windows._bottleneck_reduce(func, keep_attrs=False).data
+
+
+def _by_lines(windows: Any, func: Function, example: Any) -> Any:
+    """Run xarray's code for bottleneck in memory, on whole lines. It fails for lazy times."""
+    obj, (dim,) = windows.obj, windows.dim
+    moved = partial(
+        _moved,
+        func=func,
+        dims=obj.dims,
+        dim={dim: windows.window[0]},
+        center=windows.center[0],
+        min_periods=windows.min_periods,
+    )
+    lines = obj.data.rechunk(tuple(-1 if one == dim else "auto" for one in obj.dims))
+    return _like(example, obj, lines.map_blocks(moved, dtype=example.dtype).rechunk(obj.chunks))
 
 
 def reduce(usual: Function, windows: Any, arguments: Options, options: Options) -> Any:
@@ -155,12 +172,14 @@ def reduce(usual: Function, windows: Any, arguments: Options, options: Options) 
         return made
     if not _takes_bottleneck(usual, windows, given):
         return usual(windows, **{**given, "bottleneck_move_func": None}, **options)
+    example = usual(_sample(windows), **given)  # which raises if bottleneck refuses the dtype
+    if windows.obj.dtype.kind in "mM":
+        return _by_lines(windows, given["bottleneck_move_func"], example)
     if windows.obj.dtype.kind in "iufc" and _changes_statistic(name, options):
         # xarray would drop these options. Its other code obeys them, but fails for booleans.
         floats = _as_floats(windows) if windows.obj.dtype.kind in "iu" else windows
         made = usual(floats, **{**given, "bottleneck_move_func": None}, **options)
     else:
-        floats = _as_floats(windows) if windows.obj.dtype.kind in "mM" else windows
-        made = floats._bottleneck_reduce(given["bottleneck_move_func"], given["keep_attrs"])
-    dtype = usual(_sample(windows), **given).dtype  # which raises if bottleneck refuses the dtype
+        made = windows._bottleneck_reduce(given["bottleneck_move_func"], given["keep_attrs"])
+    dtype = example.dtype
     return made if made.dtype == dtype else made.copy(deep=False, data=made.data.astype(dtype))

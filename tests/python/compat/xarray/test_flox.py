@@ -114,3 +114,33 @@ def test_bins_have_the_members_that_pandas_finds(closed):
 
 def test_labels_that_are_strings_keep_their_dtype():
     assert groupby_reduce(da.ones(3), np.array(["b", "a", "b"]), func="sum")[1].dtype == "U1"
+
+
+WHOLE = np.nan_to_num(DATA)
+DATES = (WHOLE * 1001).astype("M8[s]")
+ALL_AXES = {"axis": (0, 1, 2)}
+UNUSUAL = {
+    "complex median": (WHOLE + 1j * WHOLE[::-1], LINE, {"func": "median"}),
+    "complex variance": (WHOLE + 1j * WHOLE[::-1], LINE, {"func": "var"}),
+    "complex quantiles": (WHOLE + 0j, LINE, {"func": "quantile", "finalize_kwargs": {"q": [0, 1]}}),
+    "first of a broadcast map": (RNG.random(DATA.shape), MAP[None], {"func": "first", **ALL_AXES}),
+    "index of NaN": (DATA, LINE, {"func": "argmax"}),
+    "index of dates": (DATES, LINE, {"func": "argmin"}),
+    "sum as integers": (DATA / 2, LINE, {"func": "nansum", "dtype": "i8"}),
+    "sum that may need NaN": (DATA, MAP, {"func": "nansum", "dtype": "u1", "min_count": 1}),
+    "minimum as booleans": (WHOLE, np.sort(LINE), {"func": "nanmin", "dtype": "?"}),
+    "sum of objects": (WHOLE.astype(object), np.sort(LINE), {"func": "sum", "dtype": "f8"}),
+    "booleans with a fill": (WHOLE > 1, LINE, {"func": "nanfirst", "fill_value": 0}),
+    "median of dates": (DATES, LINE, {"func": "nanmedian"}),
+    "median of runs of dates": (DATES, np.arange(10) // 2, {"func": "median"}),
+}
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+@pytest.mark.parametrize("name", UNUSUAL)
+def test_unusual_calls_have_the_meaning_of_flox(name):
+    data, by, options = UNUSUAL[name]
+    found = groupby_reduce(da.from_array(data, (2, 3, 4)), by, **options)[0]
+    expected = groupby_reduce(data, by, **options)[0]
+    assert (found.shape, found.dtype) == (expected.shape, expected.dtype)
+    np.testing.assert_array_equal(found.compute(), expected, strict=True)

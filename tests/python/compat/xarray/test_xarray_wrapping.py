@@ -191,6 +191,28 @@ def test_complex_numbers_are_filled(method, limit):
         assert_same(found, expected)
 
 
+@needs_bottleneck
+def test_a_fill_with_a_limit_keeps_integers():
+    with xr.set_options(use_bottleneck=True):
+        assert_same(chunked(DS.small).bfill("time", 1), DS.small.bfill("time", 1))
+
+
+@needs_bottleneck
+@pytest.mark.parametrize("method", ["argmax", "argmin", "max"])
+def test_windows_of_times_with_bottleneck(method):
+    times = DS.small.astype("M8[s]")
+    with xr.set_options(use_bottleneck=True):
+        windows = (x.rolling(time=3, center=True, min_periods=1) for x in (chunked(times), times))
+        assert_same(*(getattr(one, method)() for one in windows))
+
+
+@needs_bottleneck
+def test_bottleneck_does_not_widen_groups_of_all_dimensions():
+    with xr.set_options(use_bottleneck=True, use_flox=False):
+        found = chunked(DS.heat.astype("f4")).groupby("kind").std(["x", "time"])
+    assert found.dtype == np.float32
+
+
 @pytest.mark.parametrize(
     "change",
     [
