@@ -97,7 +97,8 @@ DIFFERENCES = (
         "flox-infinity",
         ("flox.groupby_reduce", "groupby", "resample"),
         "If a group contains an infinity, flox can give 0 or infinity as its variance, and NaN as "
-        "its median or extreme. Tessera's results are those of xarray without flox.",
+        "its median or extreme. Its `cumsum` also spoils later groups. "
+        "Tessera's results are those of xarray without flox.",
         ("flox", "groupby_reduce"),
         _may_lose_infinity,
     ),

@@ -53,8 +53,9 @@ def same(p, q, tolerance):
     if kinds <= set("biufc") and kinds & set("fc"):
         return _are_close(p, q, tolerance) if tolerance else np.array_equal(p, q, equal_nan=True)
     if kinds in ({"m"}, {"M"}):  # NumPy's means of times are rounded floats
-        margin = np.timedelta64(1 if tolerance else 0, "us")
-        return bool(((abs(p - q) <= margin) | (np.isnat(p) & np.isnat(q))).all())
+        distance = abs(p - q)
+        margin = np.timedelta64(1 if tolerance else 0, "us").astype(distance.dtype)
+        return bool(((distance <= margin) | (np.isnat(p) & np.isnat(q))).all())
     pairs = zip(p.tolist(), q.tolist(), strict=True)
     return all(u == v or (pd.isna(u) and pd.isna(v)) for u, v in pairs)
 

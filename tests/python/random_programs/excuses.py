@@ -8,36 +8,44 @@ rewrites the program so that the libraries avoid their mistake, and Tessera must
 import re
 from typing import NamedTuple
 
+import numpy as np
+
 
 class Excuse(NamedTuple):
     step: str  # a pattern of the last step
     kinds: str  # of the dtypes, of which the input of that step must have one
-    old: str  # a pattern in the program
-    new: str
+    rewrites: list  # each has a pattern in the program and its replacement, and any may apply
 
 
 ANY_KIND = "biufcmMUO"
-GROUPS = r"\.(groupby|groupby_bins|resample)\("
+GROUPS = r"\.(groupby|groupby_bins|resample|xarray_reduce|groupby_reduce|groupby_scan)\("
 WINDOWS = r"\.(rolling|cumulative)\("
-WITHOUT_BOTTLENECK = "bottleneck=True", "bottleneck=False"
-WITHOUT_FLOX = r"^setup\((?!.*flox)", "setup(flox=False, "
+WITHOUT_BOTTLENECK = [("bottleneck=True", "bottleneck=False")]
+AROUND_FLOX = [(r"^setup\((?!.*flox)", "setup(flox=False, "), (r"^setup\(", "setup(mended=True, ")]
 
 EXCUSES = {
-    "rolling-ddof": Excuse(WINDOWS + r".*\.(std|var)\(ddof=", ANY_KIND, *WITHOUT_BOTTLENECK),
+    "rolling-ddof": Excuse(WINDOWS + r".*\.(std|var)\(ddof=", ANY_KIND, WITHOUT_BOTTLENECK),
     "rolling-skipna": Excuse(
-        WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, *WITHOUT_BOTTLENECK
+        WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, WITHOUT_BOTTLENECK
     ),
-    "flox-nat": Excuse(GROUPS, "mM", *WITHOUT_FLOX),
-    "flox-empty-boolean-group": Excuse(GROUPS + r".*\.(min|max|first|last)\(", "b", *WITHOUT_FLOX),
-    "flox-complex-variance": Excuse(GROUPS + r".*\.(std|var)\(", "c", *WITHOUT_FLOX),
-    "masked-median": Excuse(r"xp\.median\(", ANY_KIND, r"xp\.median\(", "xp.ma.median("),
+    "flox-nat": Excuse(GROUPS, "mM", AROUND_FLOX),
+    "flox-empty-group": Excuse(GROUPS + r".*(min|max|first|last)['(]", "biu", AROUND_FLOX),
+    "flox-infinity": Excuse(GROUPS + r".*(std|var|median|min|max|cumsum)['(]", "f", AROUND_FLOX),
+    "masked-median": Excuse(r"xp\.median\(", ANY_KIND, [(r"xp\.median\(", "xp.ma.median(")]),
 }
+
+
+def _has_infinity(a):
+    return hasattr(a, "dtype") and a.dtype.kind == "f" and bool(np.isinf(a).any())
 
 
 def corrected_programs(lines, operand):
     """Yield the name and the rewritten program of each excuse for the last step and its input."""
     arrays = getattr(operand, "data_vars", {"": operand}).values()
     kinds = {a.dtype.kind for a in arrays if hasattr(a, "dtype")}
+    has_infinity = any(map(_has_infinity, arrays))
     for name, excuse in EXCUSES.items():
-        if re.search(excuse.step, lines[-1]) and kinds & set(excuse.kinds):
-            yield name, [re.sub(excuse.old, excuse.new, line) for line in lines]
+        is_possible = kinds & set(excuse.kinds) and (has_infinity or name != "flox-infinity")
+        if is_possible and re.search(excuse.step, lines[-1]):
+            for old, new in excuse.rewrites:
+                yield name, [re.sub(old, new, line) for line in lines]

@@ -135,8 +135,14 @@ def _begin(run, family, rng):
     raise RuntimeError(f"no source can be written, such as {line}")
 
 
+def _has_wrong_labels(a):
+    """xarray can return an array whose coordinates have other sizes than itself."""
+    coords = a.coords.variables.values() if hasattr(a, "coords") else ()
+    return any(a.sizes[dim] != size for one in coords for dim, size in one.sizes.items())
+
+
 def _is_manageable(a):
-    if has_broken_mask(a):
+    if has_broken_mask(a) or _has_wrong_labels(a):
         return False
     arrays = getattr(a, "data_vars", {"": a}).values()
     return all(np.size(x) < ELEMENTS_MAX and 5 > np.ndim(x) == len(sizes_of(x)) for x in arrays)

@@ -23,6 +23,7 @@ import xarray as xr
 
 from random_programs import files, helpers, inputs, references, sources
 from random_programs.libraries import IS_TESSERA, config, da, is_lazy
+from random_programs.mended import mended_flox
 
 NAMES = {name: value for name, value in vars(helpers).items() if not name.startswith("_")} | {
     "along": inputs.along,
@@ -81,7 +82,10 @@ class Run(contextlib.ExitStack):
         chunk_size=None,
         translate=True,
         engine=None,  # which has chosen this process
+        mended=False,
     ):
+        if mended:
+            self.enter_context(mended_flox())
         options = {"use_flox": flox, "use_bottleneck": bottleneck, "keep_attrs": keep_attrs}
         self.enter_context(xr.set_options(**options))
         settings = {"optimization.translate": translate} if IS_TESSERA else {"scheduler": "sync"}

@@ -81,6 +81,9 @@ def _statistic(
     made = reduce_groups(x, codes, size, f"nan{name}" if skips else name, axes, **more)
     if made.dtype.kind not in "SU":  # of which the sample has no width
         made = made.astype(dtype, copy=False)
+    if skips and more.get("ddof", 0) > 1 and x.dtype.kind in "fc":  # NumPy never divides by 0
+        has_freedom = count_members(x, codes, size, axes, skips) > more["ddof"]
+        made = duck_array_ops.where_method(made, has_freedom).rechunk(made.chunks)
     if skips and options.get("min_count"):
         is_enough = count_members(x, codes, size, axes, skips) >= options["min_count"]
         made = duck_array_ops.where_method(made, is_enough).rechunk(made.chunks)

@@ -16,7 +16,6 @@ import xarray
 
 import tessera.array as da
 from tessera._compat.releases import internal
-from tessera._graph.layout.parts import follows_dask
 from tessera._runtime.fast_paths import require
 
 DATA = "<the array>"  # the name of the variable of a DataArray
@@ -102,7 +101,7 @@ class _OfReduction(_StandIn):
     def _filled(self, joined: Any) -> Any:
         made = {k: self._for_all_groups(k, v) for k, v in data_variables(joined).items()}
         lazy = [one for one in made.values() if isinstance(one._data, da.Array)]
-        if follows_dask() and len(lazy) > 1:  # there all variables have the same chunks of groups
+        if len(lazy) > 1:  # xarray needs the same chunks of groups in all variables
             sizes = max((one.chunksizes[self._result_dim] for one in lazy), key=len)
             for one in lazy:
                 one._data = one._data.rechunk({one.get_axis_num(self._result_dim): sizes})

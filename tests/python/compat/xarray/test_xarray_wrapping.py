@@ -42,6 +42,7 @@ GROUPED = {
     "min_count of integers": lambda ds: ds.large.groupby("kind").sum(min_count=1),
     "min_count without skipping": lambda ds: ds.groupby("kind").sum(min_count=9, skipna=False),
     "min_count of floats": lambda ds: ds.heat.groupby("kind").prod(min_count=2),
+    "no degree of freedom": lambda ds: ds.heat.groupby("kind").var(ddof=2),
     "unique labels": lambda ds: ds.heat.groupby("x").mean(),
     "quantiles": lambda ds: ds.groupby("kind").quantile([0.25, 1]),
     "one quantile": lambda ds: ds.heat.groupby("time.month").quantile(0.5, ...),
@@ -189,6 +190,14 @@ def test_complex_numbers_are_filled(method, limit):
     with xr.set_options(use_bottleneck=True):
         found, expected = (getattr(x, method)("time", limit) for x in (chunked(waves), waves))
         assert_same(found, expected)
+
+
+def test_a_static_variable_gets_the_chunks_of_the_other_groups():
+    time = pd.date_range("2001", periods=9)
+    ds = xr.Dataset({"v": ("time", np.ones(9)), "static": ("x", [1, 2])}, {"time": time})
+    with xr.set_options(use_flox=False):
+        found = ds.chunk(time=2, chunked_array_type="tessera").resample(time="2D").mean()
+    assert found.chunksizes["time"] == (1,) * 5
 
 
 @needs_bottleneck
