@@ -42,6 +42,7 @@ GROUPED = {
     "min_count of integers": lambda ds: ds.large.groupby("kind").sum(min_count=1),
     "min_count without skipping": lambda ds: ds.groupby("kind").sum(min_count=9, skipna=False),
     "min_count of floats": lambda ds: ds.heat.groupby("kind").prod(min_count=2),
+    "no degree of freedom": lambda ds: ds.heat.groupby("kind").var(ddof=2),
     "unique labels": lambda ds: ds.heat.groupby("x").mean(),
     "quantiles": lambda ds: ds.groupby("kind").quantile([0.25, 1]),
     "one quantile": lambda ds: ds.heat.groupby("time.month").quantile(0.5, ...),
@@ -189,6 +190,36 @@ def test_complex_numbers_are_filled(method, limit):
     with xr.set_options(use_bottleneck=True):
         found, expected = (getattr(x, method)("time", limit) for x in (chunked(waves), waves))
         assert_same(found, expected)
+
+
+def test_a_static_variable_gets_the_chunks_of_the_other_groups():
+    time = pd.date_range("2001", periods=9)
+    ds = xr.Dataset({"v": ("time", np.ones(9)), "static": ("x", [1, 2])}, {"time": time})
+    with xr.set_options(use_flox=False):
+        found = ds.chunk(time=2, chunked_array_type="tessera").resample(time="2D").mean()
+    assert found.chunksizes["time"] == (1,) * 5
+
+
+@needs_bottleneck
+def test_a_fill_with_a_limit_keeps_integers():
+    with xr.set_options(use_bottleneck=True):
+        assert_same(chunked(DS.small).bfill("time", 1), DS.small.bfill("time", 1))
+
+
+@needs_bottleneck
+@pytest.mark.parametrize("method", ["argmax", "argmin", "max"])
+def test_windows_of_times_with_bottleneck(method):
+    times = DS.small.astype("M8[s]")
+    with xr.set_options(use_bottleneck=True):
+        windows = (x.rolling(time=3, center=True, min_periods=1) for x in (chunked(times), times))
+        assert_same(*(getattr(one, method)() for one in windows))
+
+
+@needs_bottleneck
+def test_bottleneck_does_not_widen_groups_of_all_dimensions():
+    with xr.set_options(use_bottleneck=True, use_flox=False):
+        found = chunked(DS.heat.astype("f4")).groupby("kind").std(["x", "time"])
+    assert found.dtype == np.float32
 
 
 @pytest.mark.parametrize(
