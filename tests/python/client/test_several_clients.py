@@ -26,7 +26,7 @@ cloudpickle.register_pickle_by_value(sys.modules[__name__])
 
 START = """
 import pathlib, sys, calling
-from test_sharing import Tracked, held, slow, until
+from test_several_clients import Tracked, held, slow, until
 api = calling.library(sys.argv[1])
 client = api.Client(scheduler_file=sys.argv[2], timeout=120)
 log = calling.Log(pathlib.Path(sys.argv[3]))
