@@ -122,14 +122,17 @@ class Causes:
             names = (f"{x.f_globals['__name__']}.{x.f_code.co_name}" for x in in_dask)
             return list(itertools.compress(in_dask, (x.startswith(prefix) for x in names)))
 
+        sources = callers_in("dask.array.core.from_")
         traits = {
             "is_random": callers_in("dask.array.random."),
-            "may_be_random": any(map(self._note_source, callers_in("dask.array.core.from_")[:1])),
+            "may_be_random": any(map(self._note_source, sources[:1])),
             "has_float32_input": getattr(array.dtype, "name", "") in SINGLE_PRECISION,
             "has_factorized_input": callers_in("dask.array.linalg.")
             and not callers_in("dask.array.linalg.norm"),
         }
-        return {trait for trait, has_it in traits.items() if has_it}.union(_known_in(frames))
+        # A source that a call wraps, such as the labels of groups, has the same name in other calls.
+        differences = () if sources else _known_in(frames)
+        return {trait for trait, has_it in traits.items() if has_it}.union(differences)
 
     def _watch_arrays(self) -> None:
         array_class = sys.modules["dask.array.core"].Array

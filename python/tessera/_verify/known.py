@@ -52,6 +52,17 @@ def _may_lose_infinity(variables: Variables) -> bool:
     return _kind(variables) == "f" and str(variables.get("func")).endswith(names)
 
 
+def _may_lose_index(variables: Variables) -> bool:
+    func = str(variables.get("func"))
+    if _reduces_times(variables):
+        return "arg" in func
+    return _kind(variables) == "f" and func.startswith("arg")
+
+
+def _is_complex_variance(variables: Variables) -> bool:
+    return _kind(variables) == "c" and str(variables.get("func")).endswith(("var", "std"))
+
+
 DIFFERENCES = (
     KnownDifference(
         "exact-percentile",
@@ -86,7 +97,7 @@ DIFFERENCES = (
     ),
     KnownDifference(
         "flox-empty-group",
-        ("flox.groupby_reduce", "groupby", "resample"),
+        ("groupby", "resample"),
         "flox casts the NaN of an empty group to `True` in the extremes and the first and last "
         "elements of booleans, and to a number in the first and last elements of integers. "
         "Tessera gives NaN.",
@@ -101,6 +112,22 @@ DIFFERENCES = (
         "Tessera's results are those of xarray without flox.",
         ("flox", "groupby_reduce"),
         _may_lose_infinity,
+    ),
+    KnownDifference(
+        "flox-index",
+        ("flox.groupby_reduce",),
+        "flox's `argmin` and `argmax` give an arbitrary index for a group that contains NaN, and a "
+        "time in place of an index for times. Tessera gives the index that NumPy gives.",
+        ("flox", "groupby_reduce"),
+        _may_lose_index,
+    ),
+    KnownDifference(
+        "flox-complex-variance",
+        ("flox.groupby_reduce", "groupby", "resample"),
+        "flox squares complex deviations instead of their absolute values. "
+        "Tessera's variance is real, as NumPy's is.",
+        ("flox", "groupby_reduce"),
+        _is_complex_variance,
     ),
     KnownDifference(
         "masked-median",

@@ -31,6 +31,8 @@ EXCUSES = {
     "flox-nat": Excuse(GROUPS, "mM", AROUND_FLOX),
     "flox-empty-group": Excuse(GROUPS + r".*(min|max|first|last)['(]", "biu", AROUND_FLOX),
     "flox-infinity": Excuse(GROUPS + r".*(std|var|median|min|max|cumsum)['(]", "f", AROUND_FLOX),
+    "flox-index": Excuse(GROUPS + r".*arg(min|max)'", "fmM", AROUND_FLOX),
+    "flox-complex-variance": Excuse(GROUPS + r".*(std|var)['(]", "c", AROUND_FLOX),
     "masked-median": Excuse(r"xp\.median\(", ANY_KIND, [(r"xp\.median\(", "xp.ma.median(")]),
 }
 

@@ -40,8 +40,28 @@ def _with_infinities(x, by, func, options):
     return np.where(abs(found) > HUGE / 4, found * np.inf, found).astype(made.dtype), *labels
 
 
+def _index(x, by, func, options):
+    if x.dtype.kind in "mM":
+        x = np.where(np.isnat(x), np.nan, x.view("i8") - x.view("i8").max())
+    if func.startswith("arg"):  # NaN is beyond all numbers
+        beyond = 2 * HUGE if func == "argmax" else -2 * HUGE
+        x = np.where(np.isnan(x), beyond, np.clip(x.astype("f8"), -HUGE, HUGE))
+    return groupby_reduce(x, *by, func=func, **options)
+
+
+def _complex_spread(x, by, func, options):
+    x = np.where(np.isnan(x), complex(np.nan, np.nan), x)
+    real, *labels = groupby_reduce(x.real, *by, func=func, **options)
+    imaginary = groupby_reduce(x.imag, *by, func=func, **options)[0]
+    return real + imaginary if func.endswith("var") else np.hypot(real, imaginary), *labels
+
+
 def _reduce(x, *by, func, **options):
     kind, name = x.dtype.kind, func.removeprefix("nan")
+    if kind in "fmM" and name.startswith("arg"):
+        return _index(x, by, func, options)
+    if kind == "c" and name in ("var", "std"):
+        return _complex_spread(x, by, func, options)
     if kind in "mM" and name in ("count", "sum", "mean", "median", "quantile", "min", "max"):
         return _of_times(x, by, func, options)
     if kind == "f" and name in ("var", "std", "median", "min", "max") and np.isinf(x).any():

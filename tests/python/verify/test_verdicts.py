@@ -121,35 +121,43 @@ def test_a_draw_excuses_only_what_may_depend_on_it():
     assert np.load("seeded.npy").tolist() == [generator.random() for generator in generators]
 
 
+KNOWN = {
+    "exact-percentile": "da.percentile(y, [33])",
+    "rolling-ddof": "gaps.rolling(dim_0=5).var(ddof=1)",
+    "rolling-skipna": "(-gaps).rolling(dim_0=5, min_periods=1).std(skipna=False)",
+    "flox-nat": 'grouped(times, "nanmean")',
+    "flox-empty-group": 'grouped(y[:4] > 9, "max", **empty)',
+    "flox-infinity": 'grouped(da.where(y[:4] > 4, np.inf, y[:4]), "nanvar")',
+    "flox-index": 'grouped(gaps.data[:4], "argmax", "numpy")',
+    "flox-complex-variance": 'grouped(y[:4] * 1j, "var", "numpy")',
+    "masked-median": "da.median(masked, axis=0)",
+    "masked-unique": "da.unique(masked)",
+}
+
+
 @pytest.mark.thorough
-def test_each_known_difference_is_named_as_a_likely_cause():
-    report = checked_report("""
+@pytest.mark.parametrize("half", [0, 1])  # because a report shows only ten lines
+def test_each_known_difference_is_named_as_a_likely_cause(half):
+    names = list(known.BY_NAME)[half::2]
+    calls = "".join(f"        {KNOWN[name]}.compute()  # Different: {name}\n" for name in names)
+    start = """
         import flox, xarray as xr
         xr.set_options(use_bottleneck=True, use_numbagg=False)
         y = da.arange(40.0, chunks=10) ** 2
         masked, gaps = da.ma.masked_greater(y, 900), xr.DataArray(da.where(y == 9, np.nan, y))
         times = da.from_array(np.array(["2000", "NaT", "2001", "2002"], "M8[ns]"), 2)
-        def grouped(array, func, **options):
-            return flox.groupby_reduce(array, [0, 0, 2, 2], func=func, engine="flox", **options)[0]
-        empty = {"expected_groups": np.arange(3), "fill_value": np.nan}
-
-        da.percentile(y, [33]).compute()  # Different: exact-percentile
-        gaps.rolling(dim_0=5).var(ddof=1).compute()  # Different: rolling-ddof
-        (-gaps).rolling(dim_0=5, min_periods=1).std(skipna=False).compute()  # Different: rolling-skipna
-        grouped(times, "nanmean").compute()  # Different: flox-nat
-        grouped(y[:4] > 9, "max", **empty).compute()  # Different: flox-empty-group
-        grouped(da.where(y[:4] > 4, np.inf, y[:4]), "nanvar").compute()  # Different: flox-infinity
-        da.median(masked, axis=0).compute()  # Different: masked-median
-        da.unique(masked).compute()  # Different: masked-unique
-        (y + FAULT).compute()  # Different:
-    """)
+        def grouped(x, func, engine="flox", **options):
+            return flox.groupby_reduce(x, [0, 0, 2, 2], func=func, engine=engine, **options)[0]
+        empty = {"expected_groups": np.arange(3), "fill_value": flox.xrdtypes.NA}
+"""
+    report = checked_report(f"{start}{calls}        (y + FAULT).compute()  # Different:\n")
     lines = Path("program.py").read_text().splitlines()
     named = []
     for number, remarks in lines_under("Different", report).items():
         causes = re.findall(r"Likely cause \((.+?)\)", remarks)
         assert causes == lines[number - 1].partition("# Different:")[2].split(), report
         named += causes
-    assert named == list(known.BY_NAME)
+    assert named == names
 
 
 def test_the_manual_lists_the_known_differences():

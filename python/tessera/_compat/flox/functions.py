@@ -35,13 +35,12 @@ from tessera.array._ops.reduction.table import STATISTICS
 NAMES = (*STATISTICS, "quantile")
 SELECTING = ("min", "max", "first", "last")
 AVERAGING = ("mean", "var", "std", "median")
-ORDERED = ("first", "last", "argmin", "argmax")
 OF_ANY_KIND = ("count", "first", "last")
-OF_DATES = (*OF_ANY_KIND, "min", "max", "mean", "median", "quantile")
+OF_DATES = (*OF_ANY_KIND, "min", "max", "argmin", "argmax", "mean", "median", "quantile")
 NAMES_OF_KINDS = {
     "S": OF_ANY_KIND,
     "U": OF_ANY_KIND,
-    "c": (*OF_ANY_KIND, "sum", "prod", "mean"),
+    "c": (*OF_ANY_KIND, "sum", "prod", "mean", "var", "std", "argmin", "argmax"),
     "M": OF_DATES,
     "m": (*OF_DATES, "sum"),
 }
@@ -141,8 +140,6 @@ def _statistic(
     else:
         own = "nancount" if name == "count" else func
         made = reduce_groups(source, codes, size, own, axes, **more)
-    if func.startswith("arg") and x.dtype.kind == "f":  # flox finds no element equal to NaN
-        made = da.where(da.isnan(reduce_groups(x, codes, size, func[3:], axes)), 0, made)
     if name.startswith("arg"):  # flox has the index along the last axis, and 0 if there is none
         made = da.maximum(made, 0) % max(x.shape[axes[-1]], 1)
     made = made.astype(outcome.dtype, copy=False)
@@ -156,12 +153,10 @@ def _statistic(
     return da.where(is_kept, made, outcome.fill).rechunk(made.chunks)
 
 
-def _is_in_engine(func: Any, dtype: np.dtype[Any], axes: Any, given: Request) -> bool:
+def _is_in_engine(func: Any, dtype: np.dtype[Any], given: Request) -> bool:
     """Whether the engine is sure to have flox's meaning of a call on an array of `dtype`."""
     name = func.removeprefix("nan") if isinstance(func, str) else None
     if not has_fixed_size(dtype) or name not in NAMES_OF_KINDS.get(dtype.kind, NAMES):
-        return False
-    if name in ORDERED and len(axes) > 1:  # flox's order of the elements depends on its engine
         return False
     is_converted = dtype.kind in "mM" or (dtype.kind == "b" and name in SELECTING)
     if is_converted and name != "count" and not fills_with_missing(given):
@@ -217,7 +212,7 @@ def groupby_reduce(
     size, more = math.prod(shape), finalize_kwargs or {}
     rule = functools.partial(grouped, method)
     given = Request(dtype, fill_value, min_count, more)
-    if _is_in_engine(func, x.dtype, axes, given):
+    if _is_in_engine(func, x.dtype, given):
         if func == "max" and x.dtype.kind in "mM":
             func = "nanmax"  # flox compares the integers, of which NaT is the smallest
         grouping = Grouping(

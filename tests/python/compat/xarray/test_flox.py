@@ -118,14 +118,9 @@ def test_labels_that_are_strings_keep_their_dtype():
 
 WHOLE = np.nan_to_num(DATA)
 DATES = (WHOLE * 1001).astype("M8[s]")
-ALL_AXES = {"axis": (0, 1, 2)}
 UNUSUAL = {
     "complex median": (WHOLE + 1j * WHOLE[::-1], LINE, {"func": "median"}),
-    "complex variance": (WHOLE + 1j * WHOLE[::-1], LINE, {"func": "var"}),
     "complex quantiles": (WHOLE + 0j, LINE, {"func": "quantile", "finalize_kwargs": {"q": [0, 1]}}),
-    "first of a broadcast map": (RNG.random(DATA.shape), MAP[None], {"func": "first", **ALL_AXES}),
-    "index of NaN": (DATA, LINE, {"func": "argmax"}),
-    "index of dates": (DATES, LINE, {"func": "argmin"}),
     "sum as integers": (DATA / 2, LINE, {"func": "nansum", "dtype": "i8"}),
     "sum that may need NaN": (DATA, MAP, {"func": "nansum", "dtype": "u1", "min_count": 1}),
     "minimum as booleans": (WHOLE, np.sort(LINE), {"func": "nanmin", "dtype": "?"}),
