@@ -53,6 +53,11 @@ def _computes_in_integers(call: Any) -> bool:
     return call["dtype"] is not None and np.dtype(call["dtype"]).kind in "biu"
 
 
+def _adds_in_short_integers(call: Any) -> bool:
+    """NumPy's sum then wraps around before it is divided."""
+    return _computes_in_integers(call) and np.dtype(call["dtype"]).itemsize < 8
+
+
 # Element-wise functions
 
 ROW = Traits(
@@ -108,7 +113,8 @@ REDUCTION = Traits(
     masks=Masks.REDUCED,
     replay=Replay.STEPS,
 )
-_add("sum prod mean nansum nanprod nanmean", REDUCTION, uses_declared_dtype=True)
+_add("sum prod nansum nanprod", REDUCTION, uses_declared_dtype=True)
+_add("mean nanmean", REDUCTION, uses_declared_dtype=True, leaves_to_dask=_adds_in_short_integers)
 _add(
     "var std nanvar nanstd",
     REDUCTION,

@@ -160,3 +160,10 @@ def test_a_variance_in_a_real_dtype_keeps_the_imaginary_parts():
 def test_the_sum_of_weights_leaves_out_masked_elements(masked):
     total = da.ma.average(masked[0], 0, np.array([1.0, 2, 3, 4]), returned=True)[1]
     assert total.compute() == 7
+
+
+@pytest.mark.parametrize("name", ["mean", "nanmean"])
+def test_a_mean_in_short_integers_divides_the_wrapped_sum(name):
+    data = np.array([[3, -5], [-2, 1]], "i4")
+    found = getattr(da, name)(da.from_array(data, 1), dtype="u1")
+    assert_array_equal(found.compute(), getattr(np, name)(data, dtype="u1"), strict=True)
