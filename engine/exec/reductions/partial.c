@@ -49,10 +49,10 @@ tsi_partial_begin(struct tsi_run *run, struct tsi_tile_fold *fold, void *memory)
     if ((fold->axes >> fold->tiling->axis[sections->axis] & 1) == 0) {
         return TESS_OK;
     }
-    // More results than a tile has can be divided among threads instead.
-    const size_t room = fold->accumulators > TSI_TILE_ELEMENTS || reduces_whole_rows(run->op)
-                            ? 0
-                            : PARTIAL_BYTES_MAX;
+    // More results than a tile has can be divided among threads instead. This threshold must stay
+    // below that of bands, which have no partial results and must give the bits of a sweep.
+    const bool has_many = fold->accumulators > tsi_threshold(TSI_TILE_ELEMENTS);
+    const size_t room = has_many || reduces_whole_rows(run->op) ? 0 : PARTIAL_BYTES_MAX;
     fold->section_bytes = section_bytes(fold);
     while ((size_t)(sections->count - 1) * fold->section_bytes > room) {
         sections->length *= 2;
