@@ -140,6 +140,7 @@ def test_a_late_worker_with_another_server_fails_the_write(
     monkeypatch.setattr(Router, "choose", choose_and_add_worker)
     with (
         cluster_of(tmp_path, ALLOWED) as daemons,
-        pytest.raises(OSError, match="not the client's server"),
+        # The first error is that of a task. If the late worker gets none, the final check fails.
+        pytest.raises(OSError, match=r"not the client's server|not in the client's bucket"),
     ):
         lazy(SMALL).to_zarr(url, storage_options=unnamed)
