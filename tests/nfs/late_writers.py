@@ -2,6 +2,7 @@
 """Writers on several hosts: suspended workers, independent programs, deletions and overwrites."""
 
 import os
+import shutil
 import tempfile
 import threading
 
@@ -101,6 +102,19 @@ def late_writers(client, host, top):
     suspended(client, host, folder, "NPY", lambda x: x.to_npy(path), lambda: np.load(path))
 
 
+def new_directories(client, top):
+    """A worker on the client's host is suspended with a file in directories that it has made."""
+    folder = tempfile.mkdtemp(dir=top)
+    path = f"{folder}/a.zarr"
+    target = zarr.create_array(path, shape=SHAPE, chunks=ROW, dtype="f8")
+
+    def write(x):
+        shutil.rmtree(f"{path}/c", ignore_errors=True)
+        x.to_zarr(path, region=np.s_[:, :])
+
+    suspended(client, "host1", folder, "new directories", write, lambda: target[:])
+
+
 def deletions_and_overwrites(folder):
     path, x = f"{folder}/a.zarr", da.ones((8, 20), chunks=(1, 10))
     target = zarr.create_array(path, shape=x.shape, chunks=(1, 10), dtype="f8")
@@ -135,6 +149,7 @@ with Client(scheduler_file=file, timeout=120) as client:
     for top in folders():
         deletions_and_overwrites(tempfile.mkdtemp(dir=top))
         independent_programs(tempfile.mkdtemp(dir=top))
+        new_directories(client, top)
         for host in "host1", "host2":  # the first is also that of the client
             late_writers(client, host, top)
 finish()

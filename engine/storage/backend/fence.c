@@ -59,6 +59,18 @@ tsi_fence_enter(int parent, const char *name, struct tsi_error *error)
     return fence;
 }
 
+struct branch {
+    int directory;
+    int parent; // of the fence
+};
+
+static void
+evict_from_branch(void *context, const char *name)
+{
+    const struct branch *branch = context;
+    (void)tsi_fence_evict(branch->directory, name, branch->parent);
+}
+
 bool
 tsi_fence_evict(int fence, const char *name, int parent)
 {
@@ -66,6 +78,15 @@ tsi_fence_evict(int fence, const char *name, int parent)
     if (tsi_disk_temporary(aside, "", NULL) != TESS_OK ||
         renameat(fence, name, parent, aside) != 0) {
         return false;
+    }
+    if (unlinkat(parent, aside, 0) == 0) {
+        return true;
+    }
+    // An open file would keep its directories alive too, so it leaves them before it is deleted.
+    struct branch branch = {openat(parent, aside, ENTERING), parent};
+    if (branch.directory >= 0) {
+        tsi_fence_list(branch.directory, evict_from_branch, &branch);
+        close(branch.directory);
     }
     tsi_tree_remove_at(parent, aside);
     return true;
