@@ -46,7 +46,7 @@ def test_a_process_is_killed(tmp_path, options, place, kind, victim):  # noqa: F
     location, given = {
         "directory": (f"{tmp_path}/a.zarr", None),
         "bucket": (f"s3://data/{tmp_path.name}", options),
-        "fsspec": (f"file://{tmp_path}/a.zarr", {"auto_mkdir": True}),
+        "fsspec": (f"local://{tmp_path}/a.zarr", {"auto_mkdir": True}),
     }[place]
     before = prepare(kind, location, given)
     flags = ["--journal", tmp_path / "journal"] if victim == "journaled scheduler" else []
