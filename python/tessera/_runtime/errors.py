@@ -9,12 +9,16 @@ import os
 import re
 import sys
 from concurrent.futures import CancelledError
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from tessera._runtime import exceptions
 from tessera._runtime.tickets import WorkerLostError
 from tessera._util.warnings import PACKAGE
+
+if TYPE_CHECKING:
+    from traceback import FrameSummary
 
 
 class SizeError(ValueError, OverflowError):
@@ -144,19 +148,30 @@ def summary(error: BaseException, with_module: bool = False) -> str:
     return f"raised {module}{kind.__name__}: {error}{next(places, '')}"
 
 
+def _brief(frame: FrameSummary) -> str:
+    """A line of a traceback, with the end of the file's path and without the source text."""
+    parts = frame.filename.split("/")
+    path = "/".join(["...", *parts[-2:]]) if len(parts) > 3 else frame.filename
+    return f'  File "{path}", line {frame.lineno}, in {frame.name}\n'
+
+
 def _trace(error: BaseException, capacity: int) -> str:
-    """A traceback with as many of the innermost frames as fit in `capacity` bytes."""
+    """A traceback with as many of the innermost frames as fit in `capacity` bytes.
+
+    A frame says more than its source text does, so the text and the directories are left out first.
+    """
     import traceback
 
     frames = traceback.extract_tb(error.__traceback__)
     own = list(itertools.dropwhile(lambda frame: frame.filename.startswith(PACKAGE), frames))
-    lines = traceback.format_list(own[-FRAMES_MAX:])
+    own = own[-FRAMES_MAX:]
     last = traceback.format_exception_only(type(error), error)[0][:120].rstrip("\n")
-    while lines:
-        text = _clean(f"{TRACE_MARK}Traceback (most recent call last):\n{''.join(lines)}{last}\n")
+    forms = [(traceback.format_list(own), last)] if own else []
+    forms += [(list(map(_brief, own[i:])), type(error).__name__) for i in range(len(own))]
+    for lines, end in forms:
+        text = _clean(f"{TRACE_MARK}Traceback (most recent call last):\n{''.join(lines)}{end}\n")
         if len(text.encode()) <= capacity:
             return text
-        del lines[0]
     return ""
 
 

@@ -229,7 +229,10 @@ def test_the_programs_of_a_task_end_with_it(shared, path, how):
     until(lambda: all(map(is_gone, noted(path))))
 
 
-def test_an_exception_keeps_its_class_attributes_and_traceback(shared, path):
+@pytest.mark.parametrize("length", [12, 150])
+def test_an_exception_keeps_its_class_attributes_and_traceback(shared, length):
+    """A long name takes the room of the traceback, which then has no source text."""
+    path = "/dev/fd/".ljust(length, "x")
     error = shared.compute(mapped(unruly.refuse)).exception(PATIENCE)
     assert (type(error), str(error)) == (unruly.BandError, "no band 7")
     assert (error.band, error.code) == (7, ("a", 2.5))
@@ -237,9 +240,9 @@ def test_an_exception_keeps_its_class_attributes_and_traceback(shared, path):
     assert (type(error), error.errno, error.filename) == (
         FileNotFoundError,
         errno.ENOENT,
-        str(path),
+        path,
     )
-    assert "Traceback" in error.__notes__[-1] and "pathlib" in error.__notes__[-1]
+    assert all(word in error.__notes__[-1] for word in ["Traceback", "unruly_functions", "pathlib"])
 
 
 def test_a_client_tells_why_its_worker_did_not_start(tmp_path):
