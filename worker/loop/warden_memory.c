@@ -267,7 +267,9 @@ tsi_warden_memory_look(struct tsi_worker_loop *loop, uint64_t now_ns)
         tsi_pages_trim();
         (void)malloc_trim(0);
     }
-    const bool is_over = account.total_bytes > limit && outside > ALLOWANCE_BYTES;
+    // While the chunks may keep all their room, nobody is blamed for what they take.
+    const uint64_t excused = yields ? tsi_pages_bytes() : 0;
+    const bool is_over = less(account.total_bytes, excused) > limit && outside > ALLOWANCE_BYTES;
     memory->looks_over = is_over ? memory->looks_over + (memory->looks_over < LOOKS_OVER_MAX) : 0;
     memory->has_told = memory->has_told && is_over;
     if (is_over && (outside > limit || memory->looks_over == LOOKS_OVER_MAX)) {

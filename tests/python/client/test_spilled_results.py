@@ -10,6 +10,7 @@ import weakref
 
 import numpy as np
 import pytest
+import tessera.array as da
 from calling import LOCAL, log  # noqa: F401
 from daemons import PATIENCE, until
 from tessera import delayed
@@ -171,3 +172,25 @@ def test_stored_results_can_be_replicated(client):
     client.replicate(future := client.submit(np.ones, MIB))
     assert sorted(client.who_has([future])[future.key]) == sorted(client.nthreads())
     assert client.submit(np.sum, future).result() == MIB
+
+
+def test_a_call_is_not_blamed_for_the_room_that_a_large_task_has_borrowed():
+    """The call fits in the limit, and the chunk does too, but not both at once."""
+
+    def hold(started, released):
+        held = np.ones(70 * MIB)
+        started.set()
+        released.wait(PATIENCE)
+        return held.sum()
+
+    options = {"threads_per_worker": 2, "memory_limit": "200MiB", "allow_pickle": True}
+    with Client(n_workers=1, **options, **LOCAL) as client:
+        started, released = Event(), Event()
+        call = client.submit(hold, started, released)
+        assert started.wait(PATIENCE)
+        time.sleep(0.3)  # so that the worker has taken the call's memory from its chunks
+        large = client.persist(da.random.default_rng(0).random(110 * MIB, chunks=-1))
+        wait(large)
+        until(lambda: call.done() or client.scheduler_info()["workers"][0]["disk_bytes"] > 0)
+        released.set()
+        assert call.result(PATIENCE) == 70 * MIB
