@@ -24,6 +24,7 @@ enum {
     WINDOW_TASKS = 2,
     WINDOW_THREAD_BYTES_MIN = 8 << 20,
     WINDOW_MEMORY_PART = 4,
+    WINDOW_GROUPS_PART = 2,
 };
 
 struct flow {
@@ -319,8 +320,12 @@ tsi_streams_window_bytes(const struct tsi_streams_window *window, uint64_t worke
     const uint64_t bytes = tsi_saturate_add(tsi_saturate_multiply(thread_bytes, threads),
                                             tsi_saturate_multiply(window->worker_bytes, workers));
     const uint64_t stripes = workers > 1 ? tsi_saturate_multiply(window->stripe_bytes, workers) : 0;
-    return tsi_number_smaller_u64(tsi_number_larger_u64(bytes, stripes),
-                                  memory_bytes / WINDOW_MEMORY_PART);
+    // If no worker could read all chunks that one task joins, most of them would have to move.
+    const uint64_t groups = stripes / TSI_STREAMS_BORDERS_IN_STRIPE / 3 * 4;
+    const uint64_t most = groups <= memory_bytes / WINDOW_GROUPS_PART
+                              ? tsi_number_larger_u64(groups, memory_bytes / WINDOW_MEMORY_PART)
+                              : memory_bytes / WINDOW_MEMORY_PART;
+    return tsi_number_smaller_u64(tsi_number_larger_u64(bytes, stripes), most);
 }
 
 bool

@@ -21,6 +21,7 @@ enum {
     STRIPE_TASKS_OF_THREAD_MAX = 256,
     // A source with less than this part of a stripe's border, such as a label, does not begin one.
     SLIGHT_PART = 1024,
+    SINGLE_SLACK_PART = 16,
 };
 
 static uint64_t
@@ -142,6 +143,7 @@ tsi_sched_grain_fit(const struct tsi_sched *sched, struct tsi_sched_job *job)
         const uint64_t stripes = (share - 1) / find_longest_stripe(sched, job) + 1;
         const uint64_t task_bytes = grain->source_bytes / grain->source_count + 1;
         grain->stripe_bytes = share / stripes;
+        grain->is_single = stripes == 1 && !grain->keeps;
         grain->reserve = add_quarter((grain->stripe_bytes / task_bytes + 1) * grain->workers);
     }
     if (grain->reads_kept) {
@@ -163,7 +165,9 @@ tsi_sched_grain_visit(struct tsi_sched_job *job, uint32_t op)
     }
     grain->groups[0] = tsi_number_larger_u64(grain->groups[0], group);
     if (add_quarter(group) >= tsi_number_larger_u64(grain->groups[0], grain->groups[1])) {
-        grain->is_complete |= grain->open_bytes + group / 2 >= grain->stripe_bytes;
+        // If each worker gets one stripe, some need the further group anyway, and set the time.
+        const uint64_t slack = grain->is_single ? group / SINGLE_SLACK_PART : group / 2;
+        grain->is_complete |= grain->open_bytes + slack >= grain->stripe_bytes;
     }
 }
 

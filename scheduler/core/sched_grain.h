@@ -30,6 +30,7 @@ struct tsi_sched_grain {
     uint32_t workers;
     uint64_t stripe_bytes; // 0: the job has no grain
     uint64_t reserve;      // tasks that must be ready for each worker to have some of its own
+    bool is_single;        // no worker needs a second stripe
 
     // Of the open stripe.
     uint64_t open_bytes;

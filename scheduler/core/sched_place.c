@@ -12,6 +12,7 @@
 
 enum {
     HOLDERS_MAX = 8,
+    SHARING_TASKS_MIN = 16,
     // Among as many workers a task that finds no room goes around.
     ROOMIEST = 8,
     // How far a root looks ahead: through operations, and among readers or their inputs.
@@ -30,13 +31,18 @@ count_needed(const struct tsi_sched_walk *walk, uint32_t dep, const struct tsi_s
 }
 
 // A chain of merges follows the chunks that it takes in. Its partial result then moves once for
-// each stripe, instead of all chunks moving to the start of the chain.
+// each stripe, instead of all chunks moving to the start of the chain. Likewise, a chunk that many
+// tasks combine with their own inputs moves once to each worker, instead of all inputs to it.
 static uint64_t
 weigh(const struct tsi_sched_walk *walk, uint32_t dep, const struct tsi_sched_chunk *chunk)
 {
     const struct tsi_sched_job *job = walk->job;
     const bool is_carried = (job->ops[walk->from].carried >> (walk->at - 1) & 1) != 0;
-    return is_carried && job->grain.stripe_bytes > 0 ? 1 : count_needed(walk, dep, chunk);
+    const bool is_shared = job->ops[walk->from].streams != 0 && !tsi_sched_walk_is_stream(walk) &&
+                           job->tasks[dep].users_left > SHARING_TASKS_MIN;
+    return (is_carried || is_shared) && job->grain.stripe_bytes > 0
+               ? 1
+               : count_needed(walk, dep, chunk);
 }
 
 // Whether worker `a` with `score` bytes is better than `b` with `best`.
@@ -118,16 +124,34 @@ tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     return take_best(sched, job);
 }
 
-// Scores the workers that have or are making the streams of a task, except for those of `own`.
+// Whether a task joins `own` with most of a chunk of the same array, which lies so far back that
+// every worker has had a stripe since. Following nearer chunks would leave workers without any.
+static bool
+is_lagged(const struct tsi_sched_walk *walk, uint32_t dep, uint32_t own)
+{
+    const struct tsi_sched_job *job = walk->job;
+    const uint64_t bytes = job->ops[walk->op].bytes_max;
+    if (dep >= own || job->grain.stripe_bytes == 0 || job->program->ops[walk->from].is_near ||
+        tsi_saturate_multiply(own - dep, bytes) / job->grain.workers <
+            job->grain.stripe_bytes / 2) {
+        return false;
+    }
+    const struct tsi_chunk_use use = tsi_sched_walk_use(walk, dep);
+    return tsi_excerpt_estimate(&use) > bytes / 2;
+}
+
+// Scores the workers that have or are making the chunks that a task joins with the chunk `own`.
 static void
 score_partners(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
                uint32_t own)
 {
+    const uint32_t own_op = tsi_sched_job_op(job, own);
     struct tsi_sched_walk walk;
     uint32_t dep = 0;
     tsi_sched_walk_deps(&walk, job, op, task);
     for (int i = 0; i < LOOKS_MAX && tsi_sched_walk_next_dep(&walk, &dep); i++) {
-        if (walk.op == own || !tsi_sched_walk_is_stream(&walk)) {
+        if (!tsi_sched_walk_is_stream(&walk) ||
+            (walk.op == own_op && !is_lagged(&walk, dep, own))) {
             continue;
         }
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
@@ -167,11 +191,12 @@ tsi_sched_place_ahead(struct tsi_sched *sched, struct tsi_sched_job *job, uint32
         }
     }
     const uint32_t last = skip_transforms(job, op);
-    tsi_sched_walk_users(&walk, job, last, task - job->ops[op].base + job->ops[last].base);
+    const uint32_t own = task - job->ops[op].base + job->ops[last].base;
+    tsi_sched_walk_users(&walk, job, last, own);
     for (int i = 0; i < LOOKS_MAX && tsi_sched_walk_next_user(&walk, &user); i++) {
         const uint64_t streams = job->ops[walk.op].streams;
         if ((streams & (streams - 1)) != 0) {
-            score_partners(sched, job, walk.op, user, last);
+            score_partners(sched, job, walk.op, user, own);
         }
     }
     return take_best(sched, job);

@@ -117,7 +117,7 @@ tsi_sched_steal_pays(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     const struct tsi_sched_lack here = tsi_sched_place_lack(sched, job, op, task, thief->slot);
     const struct tsi_sched_lack there = tsi_sched_place_lack(sched, job, op, task, victim->slot);
     const double work_us = estimate_work_us(job, op) * tsi_sched_pace_factor(&victim->pace) +
-                           GAIN_MIN * (double)there.stream_bytes * us_per_byte(sched);
+                           (double)there.stream_bytes * us_per_byte(sched);
     const double queue_us =
         ((double)victim->queued_us + (double)victim->heap.places.count * work_us) / victim->threads;
     // The output of a source would have to go back to its neighbours.
@@ -139,8 +139,12 @@ tsi_sched_steal_splits(const struct tsi_sched *sched, struct tsi_sched_job *job,
                        size_t count, const struct tsi_sched_worker *victim)
 {
     const uint32_t op = tsi_sched_job_op(job, task);
-    if (job->grain.stripe_bytes == 0 || !job->ops[op].is_measured ||
-        !tsi_sched_worker_is_open(sched, victim)) {
+    // The cost model knows nothing of users' functions and servers, and on one host a mistake
+    // moves nothing.
+    const bool is_guess =
+        !job->ops[op].is_measured &&
+        (job->ops[op].calls_user || job->ops[op].waits > 0 || job->program->ops[op].is_near);
+    if (job->grain.stripe_bytes == 0 || is_guess || !tsi_sched_worker_is_open(sched, victim)) {
         return true;
     }
     const double own_bytes = (double)count * (double)job->ops[op].bytes_max;
