@@ -41,6 +41,10 @@ enum { FEW_PEERS = 16 }; // connections to so many are kept ready
 // are needed.
 #define IDLE_NS (60 * TSI_SECOND)
 
+// After an exchange with many peers, the streams beyond this number are closed much sooner.
+#define SURPLUS_IDLE_NS (500 * TSI_MILLISECOND)
+enum { IDLE_STREAMS_MAX = 16 };
+
 struct tsi_fetcher *
 tsi_fetcher_new(struct tsi_net *net, tsi_fetcher_done *done, void *context)
 {
@@ -343,12 +347,14 @@ report_failures(struct tsi_fetcher *fetcher)
 static void
 close_idle(struct tsi_fetcher *fetcher, struct tsi_source *source, uint64_t now_ns)
 {
+    const bool is_surplus = fetcher->routes.streams > IDLE_STREAMS_MAX;
     if (source->first != NULL || source->wanted_first != NULL || source->is_kept ||
-        now_ns < source->used_ns + IDLE_NS) {
+        now_ns < source->used_ns + (is_surplus ? SURPLUS_IDLE_NS : IDLE_NS)) {
         return;
     }
     tsi_fetcher_disconnect(source);
-    if (source->borrower != NULL && tsi_borrower_is_idle(source->borrower)) {
+    if (now_ns >= source->used_ns + IDLE_NS && source->borrower != NULL &&
+        tsi_borrower_is_idle(source->borrower)) {
         tsi_fetcher_let_borrower_go(fetcher, source);
     }
 }

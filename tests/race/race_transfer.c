@@ -315,7 +315,8 @@ leave_idle(const char *endpoint)
     require(tsi_fetcher_streams(fetcher) == (borrows ? 2 : KEPT + 1),
             "a connection to whom something was fetched from");
     tsi_fetcher_turn(fetcher, tsi_clock_ns() + 20 * TSI_SECOND);
-    require(tsi_fetcher_streams(fetcher) == (borrows ? 2 : KEPT + 1), "it stays for a minute");
+    require(tsi_fetcher_streams(fetcher) == (borrows ? 2 : KEPT),
+            "it stays for a minute, unless there are many");
     tsi_fetcher_turn(fetcher, tsi_clock_ns() + 70 * TSI_SECOND);
     require(tsi_fetcher_streams(fetcher) == kept, "it is closed then");
     stop_fetcher();
