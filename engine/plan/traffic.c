@@ -2,7 +2,7 @@
 //
 // An input is of one of three kinds. If many tasks read the same whole chunks, it is copied to the
 // workers that run them. If it consists of the parts of a shuffle, it comes from all workers.
-// Otherwise each worker is taken to have a run of consecutive chunks, and a task runs where its
+// Otherwise workers are taken to have stripes of consecutive chunks, and a task runs where its
 // largest input is. The further another chunk is from that one, the more probably it is elsewhere.
 
 #include "engine/plan/traffic.h"
@@ -13,7 +13,15 @@
 #include "engine/program/move.h"
 #include "engine/program/streams.h"
 
-enum { SAMPLED_TASKS = 8, SAMPLED_CHUNKS = 32 };
+enum {
+    SAMPLED_TASKS = 8,
+    SAMPLED_CHUNKS = 32,
+    // An input with less than this part of the bytes of an array does not decide where that is.
+    ORIGIN_INPUT_PART = 16,
+    // What a stripe typically has at most.
+    STRIPE_CHUNKS = 256,
+    STRIPE_BYTES = 1 << 30,
+};
 
 enum kind { UNCOUNTED, SHARED, SCATTERED, LOCAL };
 
@@ -61,7 +69,7 @@ reads_excerpt(const struct tsi_program *program, int op, int input)
 }
 
 static enum kind
-classify(const struct tsi_program *program, int op, int input, int workers)
+classify(const struct tsi_program *program, int op, int input)
 {
     const struct tsi_chunk_op *reader = &program->ops[op];
     const struct tsi_chunk_op *source = &program->ops[reader->inputs[input].op];
@@ -69,7 +77,8 @@ classify(const struct tsi_program *program, int op, int input, int workers)
         source->task_count == 0) {
         return UNCOUNTED;
     }
-    const bool joins = count_deps(program, op, input, reader->task_count / 2) > 1;
+    const int64_t deps = count_deps(program, op, input, reader->task_count / 2);
+    const bool joins = deps > 1;
     if (reads_excerpt(program, op, input)) {
         return LOCAL;
     }
@@ -77,43 +86,86 @@ classify(const struct tsi_program *program, int op, int input, int workers)
         return joins || reader->input_count > 1 ? SHARED : UNCOUNTED;
     }
     // The blocks of a product are where their factors were.
-    const bool is_spread = tsi_chunk_op_is_cut(program, reader->inputs[input].op) ||
-                           (source->work == TSI_WORK_MATMUL && source->is_planes) ||
-                           reader->task_count < (uint32_t)workers;
+    const bool is_spread =
+        (tsi_chunk_op_is_cut(program, reader->inputs[input].op) && deps > SAMPLED_CHUNKS) ||
+        (source->work == TSI_WORK_MATMUL && source->is_planes);
     return joins && is_spread ? SCATTERED : LOCAL;
 }
 
-// Whether the chunks of `op` are persisted, or are made from persisted chunks alone.
-static bool
-follows_persisted(const struct tsi_program *program, const struct tsi_chunk_op *op)
+// The operation that begins the main line of inputs of `op`: a source, or a persisted array.
+// `*has_joined` tells whether a task on that line reads several chunks of it.
+static const struct tsi_chunk_op *
+find_origin(const struct tsi_program *program, int op, bool *has_joined)
 {
-    while (op->input_count == 1) {
-        op = &program->ops[op->inputs[0].op];
+    for (;;) {
+        const struct tsi_chunk_op *reader = &program->ops[op];
+        int main = -1;
+        uint64_t most = tsi_chunk_op_array_bytes(reader) / ORIGIN_INPUT_PART;
+        for (int k = 0; k < reader->input_count; k++) {
+            const struct tsi_chunk_op *source = &program->ops[reader->inputs[k].op];
+            const bool is_on_workers =
+                source->work != TSI_WORK_FILE && source->work != TSI_WORK_FOREIGN;
+            if (is_on_workers && tsi_chunk_op_array_bytes(source) > most) {
+                main = reader->inputs[k].op;
+                most = tsi_chunk_op_array_bytes(source);
+            }
+        }
+        if (main < 0) {
+            return reader;
+        }
+        *has_joined = *has_joined || program->ops[main].task_count > reader->task_count;
+        op = main;
     }
-    return op->work == TSI_WORK_KEPT;
+}
+
+// Whether another input of `op` reads the same array.
+static bool
+is_read_twice(const struct tsi_chunk_op *op, int input)
+{
+    for (int k = 0; k < op->input_count; k++) {
+        if (k != input && op->inputs[k].op == op->inputs[input].op) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// The runs of consecutive chunks that workers make of a source.
+static double
+count_stripes(const struct tsi_chunk_op *origin, int workers)
+{
+    const double stripes = fmax((double)origin->task_count / STRIPE_CHUNKS,
+                                (double)tsi_chunk_op_array_bytes(origin) / STRIPE_BYTES);
+    return origin->work == TSI_WORK_KEPT ? workers : fmax(stripes, workers);
 }
 
 // A chunk that a task reads.
 struct sample {
     double place; // in its array, from 0 to 1
     double bytes;
-    bool is_fixed; // it is not made where the task needs it
+    double stripes; // of its array; 0 if the chunk is made where the task needs it
 };
 
 static int
-take_samples(const struct tsi_program *program, int op, int input, int64_t chunk,
+take_samples(const struct tsi_program *program, int op, int input, int64_t chunk, int workers,
              struct sample *samples)
 {
     const struct tsi_chunk_op *source = &program->ops[program->ops[op].inputs[input].op];
     struct tsi_chunk_use use = {program, (uint32_t)op, input, chunk, 0};
     struct tsi_chunk_set set = tsi_program_deps(program, use.op, input, chunk);
     const double weight = fmax((double)tsi_chunk_set_count(&set) / SAMPLED_CHUNKS, 1);
-    const bool is_fixed =
-        follows_persisted(program, source) || count_readers(program, op, input) > 1;
+    bool has_joined = false;
+    const struct tsi_chunk_op *origin =
+        find_origin(program, program->ops[op].inputs[input].op, &has_joined);
+    const bool is_fixed = has_joined || origin->work == TSI_WORK_KEPT ||
+                          tsi_chunk_op_is_cut(program, program->ops[op].inputs[input].op) ||
+                          is_read_twice(&program->ops[op], input) ||
+                          count_readers(program, op, input) > 1;
+    const double stripes = is_fixed ? count_stripes(origin, workers) : 0;
     int count = 0;
     while (count < SAMPLED_CHUNKS && tsi_chunk_set_next(&set, &use.source)) {
         samples[count++] = (struct sample){((double)use.source + 0.5) / source->task_count,
-                                           weight * (double)tsi_excerpt_estimate(&use), is_fixed};
+                                           weight * (double)tsi_excerpt_estimate(&use), stripes};
     }
     return count;
 }
@@ -128,15 +180,15 @@ estimate_local(const struct tsi_program *program, int op, uint64_t inputs, int64
     int largest = 0;
     double bytes = 0;
     for (; inputs != 0; inputs &= inputs - 1) {
-        count += take_samples(program, op, __builtin_ctzll(inputs), chunk, samples + count);
+        count +=
+            take_samples(program, op, __builtin_ctzll(inputs), chunk, workers, samples + count);
     }
     for (int i = 0; i < count; i++) {
         largest = samples[i].bytes > samples[largest].bytes ? i : largest;
     }
     for (int i = 0; i < count; i++) {
         const double distance = fabs(samples[i].place - samples[largest].place);
-        const double chance = fmin(distance * (workers - 1), 1 - 1.0 / workers);
-        bytes += samples[i].is_fixed ? samples[i].bytes * chance : 0;
+        bytes += samples[i].bytes * fmin(distance * samples[i].stripes, 1) * (1 - 1.0 / workers);
     }
     return bytes;
 }
@@ -149,7 +201,7 @@ estimate_all(const struct tsi_program *program, int op, int workers)
     uint64_t local = 0;
     double moved = 0;
     for (int k = 0; k < reader->input_count; k++) {
-        const enum kind kind = classify(program, op, k, workers);
+        const enum kind kind = classify(program, op, k);
         const double bytes = kind != UNCOUNTED ? count_read_bytes(program, op, k) : 0;
         if (kind == SHARED) {
             const double has_none = pow(elsewhere, (double)count_readers(program, op, k));
