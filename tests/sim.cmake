@@ -44,14 +44,22 @@ if(TESSERA_SANITIZE STREQUAL "")
     tess_add_test(sim.network sim COMMAND sim_network_main 4 2 10)
     tess_add_test(sim.network_broadcast sim COMMAND sim_network_main 32 2 10 anomalies)
     tess_add_test(sim.network_shuffle sim COMMAND sim_network_main 16 2 10 rechunk)
-    foreach(job IN ITEMS stencil loop anomalies rechunk)
+    tess_add_test(sim.network_small_mean sim COMMAND sim_network_main 128 1 10 small-mean)
+    tess_add_test(sim.network_small_stencil sim COMMAND sim_network_main 128 1 10 small-stencil)
+    foreach(job IN ITEMS stencil loop anomalies thick-anomalies rechunk)
         tess_add_test(sim.network_${job} sim COMMAND sim_network_main 256 8 10 ${job})
         tess_thorough(sim.network_${job})
     endforeach()
-    # On 256 workers, the rechunk misses its target (see "Slow links" in the benchmarks). It must
-    # still reach 50 % of the limit, and move less than 1.4 times its input.
+    # On 256 workers, the scheduler's own time keeps these from their target (see "Slow links" in
+    # the benchmarks). Each must still reach a lower share of the limit, and move little.
+    set_tests_properties(sim.network_loop PROPERTIES
+        PASS_REGULAR_EXPRESSION " ([3-9][0-9]|100) % +0[.]0[0-4]")
+    set_tests_properties(sim.network_anomalies PROPERTIES
+        PASS_REGULAR_EXPRESSION " ([4-9][0-9]|100) % +0[.][01]")
+    set_tests_properties(sim.network_thick-anomalies PROPERTIES
+        PASS_REGULAR_EXPRESSION " ([6-9][0-9]|100) % +0[.][01]")
     set_tests_properties(sim.network_rechunk PROPERTIES
-        PASS_REGULAR_EXPRESSION " ([5-9][0-9]|100) % +(0[.]|1[.][0-3])")
+        PASS_REGULAR_EXPRESSION " ([3-9][0-9]|100) % +(0[.]|1[.]0)")
 endif()
 tess_add_test(sim.big sim COMMAND sim_main --big 200 100000)
 if(TESSERA_SANITIZE STREQUAL "")

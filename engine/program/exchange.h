@@ -162,12 +162,19 @@ struct tsi_attempt {
     const char *text; // may be NULL
 };
 
+// How long a worker may hold completions back, to report them together.
+struct tsi_gathering {
+    uint32_t busy_us; // while all its threads have tasks
+    uint32_t idle_us; // while only some have
+};
+
 // Rows of these, as they go from a core through messages to another one.
 struct tsi_assignments {
     const struct tsi_assignment *items;
     size_t count;
     const struct tsi_location *locations; // in order of the items
     size_t location_count;
+    struct tsi_gathering gathering; // from now on
 };
 struct tsi_completions {
     const struct tsi_completion *items;

@@ -49,13 +49,20 @@ fail_future(struct tess_future *future, const struct tsi_error *error)
     tsi_future_unref(future);
 }
 
+// Whether chunks are sent between workers, instead of being shared. The caller has the lock.
+static bool
+sends_chunks(const struct tsi_remote *remote)
+{
+    return remote->has_far_worker || remote->has_private_worker || !tsi_pages_may_share();
+}
+
 // Workers that may still join could be anywhere.
 static void
 mark_near(struct tsi_remote *remote, struct tsi_program *program)
 {
     pthread_mutex_lock(&remote->lock);
-    const bool is_near = remote->workers > 0 && !remote->has_far_worker &&
-                         remote->expected_bytes == 0 && tsi_pages_may_share();
+    const bool is_near =
+        remote->workers > 0 && remote->expected_bytes == 0 && !sends_chunks(remote);
     pthread_mutex_unlock(&remote->lock);
     for (int i = 0; i < program->op_count; i++) {
         program->ops[i].is_near = is_near;
@@ -149,7 +156,7 @@ remote_crew(struct tsi_backend *backend)
         .workers = are_there ? (int)remote->workers : 1,
         .threads = are_there ? (int)remote->worker_threads : 1,
         .memory_bytes = remote->worker_bytes > 0 ? remote->worker_bytes : remote->expected_bytes,
-        .is_apart = (remote->has_far_worker || !tsi_pages_may_share()) && remote->workers > 1,
+        .is_apart = sends_chunks(remote) && remote->workers > 1,
         .reserves_for_blas = true};
     pthread_mutex_unlock(&remote->lock);
     return crew;

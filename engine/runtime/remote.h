@@ -129,6 +129,7 @@ struct tsi_remote {
     uint32_t workers;        // that are there now
     uint32_t worker_threads; // of all of them
     bool has_far_worker;     // one of another host than this has been there
+    bool has_private_worker; // one has joined that does not share its memory
     uint64_t expected_bytes; // in place of the next while it is 0
     uint64_t worker_bytes;   // the least that chunks may take at one that was there; 0: none was
     bool knows_workers;      // that were there when this process joined

@@ -264,6 +264,7 @@ count_peer(struct tsi_remote *remote, const struct tsi_peer_news *news)
     if (news->is_there && news->threads > 0) {
         note_memory(remote, news->memory_bytes);
         remote->has_far_worker = remote->has_far_worker || strcmp(news->host, remote->host) != 0;
+        remote->has_private_worker = remote->has_private_worker || !news->shares_memory;
         remote->workers++;
     } else if (news->threads > 0) {
         remote->workers--;

@@ -236,6 +236,18 @@ visit_saved(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uin
     tsi_sched_activate_users(sched, job, op, task);
 }
 
+// Whether a task has failed, and is demanded again after a pause.
+static bool
+is_pausing(const struct tsi_sched *sched, const struct tsi_sched_job *job, uint32_t task)
+{
+    for (size_t i = 0; i < sched->retries.count; i++) {
+        if (sched->retries.items[i].job == job->id && sched->retries.items[i].task == task) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // Counts the inputs of a task that are not there, and pushes those that nobody demanded yet, the
 // first one on top.
 static uint64_t
@@ -258,7 +270,9 @@ visit_inputs(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op,
             continue;
         }
         missing++;
-        if (tsi_sched_task_state(record) == TSI_TASK_RELEASED && !tsi_vec_push(&job->stack, next)) {
+        const bool is_undemanded = tsi_sched_task_state(record) == TSI_TASK_RELEASED &&
+                                   !(item->is_ranked && is_pausing(sched, job, dep));
+        if (is_undemanded && !tsi_vec_push(&job->stack, next)) {
             tsi_sched_job_doom_memory(sched, job);
             break;
         }

@@ -9,37 +9,33 @@
 // given only if what it needs fits beside all that the worker holds and was promised; a worker with
 // nothing to do is given one that does not fit as well, so that something always goes on.
 //
+// The readers of a task may be assigned with it (sched_follow.h). They count for the time and the
+// memory of the worker, but not for its threads or its share.
+//
 // Tasks that wait for a server take no thread and count for no time, so a worker gets many of them
 // as part of what it has ready. Their number and their memory are limited instead.
 
 #include "engine/base/number.h"
 #include "engine/base/planted.h"
 #include "engine/base/saturate.h"
+#include "scheduler/core/sched_attempt.h"
 #include "scheduler/core/sched_broadcast.h"
 #include "scheduler/core/sched_fair.h"
+#include "scheduler/core/sched_follow.h"
 #include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_link.h"
 #include "scheduler/core/sched_pickle.h"
 #include "scheduler/core/sched_place.h"
+#include "scheduler/core/sched_rhythm.h"
 #include "scheduler/core/sched_share.h"
 #include "scheduler/core/sched_silent.h"
-#include "scheduler/core/sched_steal.h"
-#include "scheduler/core/sched_trouble.h"
 
 enum {
-    // How long the tasks that a worker has ready may take, for each thread, besides those for the
-    // time that it takes to hear from it.
-    PREFETCH_US = 20000,
-    // Tasks that it gets room for, or half of that time, before it is given more: so assignments of
-    // tasks that take long travel several at a time, too.
+    // Tasks that a worker gets room for, or half of its time, before it is given more: so
+    // assignments of tasks that take long travel several at a time, too.
     REFILL_TASKS = 4,
     // Shorter tasks end several at a time anyway.
     REFILL_US_MIN = 500,
-    // What a task of an operation that was never run takes at least, for all that is known.
-    UNKNOWN_US = 2000,
-    // The same for one that goes far away: so many times what the cost model says.
-    UNKNOWN_TIMES = 4,
-    FILLED_BYTES_PER_US = 500,
 };
 
 enum outcome { GIVEN, NOTHING, NO_ROOM };
@@ -94,81 +90,6 @@ is_early(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
            worker->outstanding >= (uint32_t)worker->threads;
 }
 
-// How long a task is taken to run. Before one of its operation was measured it may be anything, so
-// few are given at once; where it takes longer to hear of them than to take some back, more are.
-// It takes at least the time to fill its `bytes`, and so does one that gathers parts: given far
-// ahead, that would only have them twice in memory.
-static uint32_t
-estimate(const struct tsi_sched_op *op, const struct tsi_sched_worker *worker, uint64_t bytes)
-{
-    const uint64_t filling_us = bytes / FILLED_BYTES_PER_US;
-    if ((op->gathers || !op->is_measured) && filling_us > op->duration_us &&
-        filling_us > UNKNOWN_US) {
-        return (uint32_t)tsi_number_smaller_u64(filling_us, UINT32_MAX);
-    }
-    if (tsi_sched_pace_is_slow(&worker->pace)) {
-        const double slow_us = op->duration_us * tsi_sched_pace_factor(&worker->pace);
-        return (uint32_t)tsi_number_smaller_u64((uint64_t)slow_us + UNKNOWN_US, UINT32_MAX);
-    }
-    if (op->is_measured || op->duration_us > UNKNOWN_US) {
-        return op->duration_us;
-    }
-    const uint32_t guess = op->duration_us * UNKNOWN_TIMES;
-    return tsi_sched_link_is_long(worker->delay_us) && guess < UNKNOWN_US ? guess : UNKNOWN_US;
-}
-
-// Writes the assignment down; false when memory is out, and nothing changed but spare memory.
-static bool
-record_assignment(struct tsi_sched *sched, struct tsi_sched_worker *worker,
-                  struct tsi_sched_job *job, uint32_t task, size_t location_first, uint64_t bytes)
-{
-    if (!tsi_vec_reserve(&worker->assigns, 1) ||
-        !tsi_sched_worker_give_program(sched, worker, job)) {
-        return false;
-    }
-    const uint32_t op = tsi_sched_job_op(job, task);
-    const struct tsi_sched_attempt attempt = {
-        .sequence = worker->next_sequence,
-        .job_slot = job->slot,
-        .task = task,
-        .rank = job->tasks[task].where,
-        .estimate_us = job->ops[op].waits > 0 ? 0 : estimate(&job->ops[op], worker, bytes),
-        .is_apart = job->attempts.count > 0 && tsi_sched_trouble_get(job, task).is_apart,
-        .waits = job->ops[op].waits > 0,
-        .gathers = job->ops[op].gathers,
-        .is_long = tsi_sched_fair_is_long(worker, &job->ops[op]),
-        .bytes = bytes,
-        .since_ns = sched->now_ns,
-    };
-    if (worker->outstanding == 0 && worker->delay_us > 0) {
-        worker->delay_sequence = attempt.sequence;
-        worker->delay_from_ns = sched->now_ns;
-    }
-    const uint32_t at = tsi_sched_worker_add_attempt(worker, &attempt);
-    if (at == TSI_ATTEMPT_NONE) {
-        return false;
-    }
-    worker->known.items[job->slot].assigned += tsi_sched_grain_is_large(&job->ops[op]) ? 1 : 0;
-    worker->next_sequence += TSI_PLANTED(reused_sequence) ? 0 : 1;
-    if (tsi_sched_rank_before(sched->rank_now, attempt.rank)) {
-        sched->rank_now = attempt.rank;
-    }
-    worker->assigns.items[worker->assigns.count++] = (struct tsi_assignment){
-        .job = job->id,
-        .task = task,
-        .sequence = attempt.sequence,
-        .rank = attempt.rank,
-        .location_count = (uint32_t)(worker->locations.count - location_first),
-    };
-    tsi_sched_job_move(job, op, task, TSI_TASK_ASSIGNED);
-    job->tasks[task].where = worker->slot;
-    job->tasks[task].link = at;
-    sched->queued--;
-    sched->tasks_assigned++;
-    tsi_sched_bits_set(sched->outbox.items, worker->slot);
-    return true;
-}
-
 // The slot of the worker to which a task should go instead, or TSI_SLOT_NONE: one that has an input
 // and is silent, one that can have the inputs, or one on which the task has not failed.
 static uint32_t
@@ -207,19 +128,6 @@ leave_to_others(struct tsi_sched *sched, struct tsi_sched_worker *worker,
         tsi_sched_job_doom_memory(sched, pick->job);
     }
     return GIVEN;
-}
-
-// The worker's newest attempt must fetch some inputs.
-static void
-note_fetches(struct tsi_sched *sched, struct tsi_sched_worker *worker,
-             const struct tsi_sched_missing *missing)
-{
-    const uint32_t sequence = worker->attempts.items[worker->attempt_last].sequence;
-    worker->attempts.items[worker->attempt_last].fetches = true;
-    tsi_sched_steal_begin_fetch(sched, worker, sequence, missing->bytes);
-    if (missing->broadcast.key != 0) {
-        tsi_sched_broadcast_begin(sched, worker, missing->broadcast, sequence);
-    }
 }
 
 // Whether a worker that is short of memory should leave the task to others. It keeps those whose
@@ -296,8 +204,7 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
     struct tsi_sched_missing missing = {0};
     const bool listed = !tsi_sched_walk_has_deps(job, op) ||
                         tsi_sched_inputs_locate(sched, worker, job, op, pick.task, &missing);
-    const uint64_t bytes =
-        missing.bytes + tsi_sched_job_bytes(job, op, pick.task) + job->ops[op].workspace;
+    const uint64_t bytes = tsi_sched_attempt_bytes(job, op, pick.task, &missing);
     if (listed &&
         (missing.must_wait || is_early(sched, worker, &job->ops[op], bytes, missing.bytes))) {
         worker->locations.count = location_first;
@@ -311,12 +218,14 @@ give_next(struct tsi_sched *sched, struct tsi_sched_worker *worker)
         }
     }
     tsi_sched_ready_take(sched, worker, &pick);
-    worker->inlined_bytes += missing.inlined;
-    if (!listed || !record_assignment(sched, worker, job, pick.task, location_first, bytes)) {
+    if (!listed ||
+        !tsi_sched_attempt_begin(sched, worker, job, pick.task, location_first, &missing)) {
         worker->locations.count = location_first;
         tsi_sched_job_doom_memory(sched, job);
-    } else if (missing.bytes > 0) {
-        note_fetches(sched, worker, &missing);
+        return GIVEN;
+    }
+    if (tsi_sched_walk_has_users(job, op)) {
+        tsi_sched_follow_add(sched, worker, job);
     }
     return GIVEN;
 }
@@ -338,23 +247,24 @@ prefetch_of(const struct tsi_sched *sched, const struct tsi_sched_worker *worker
 
 // How long all that a worker has may take.
 static uint64_t
-enough_us(const struct tsi_sched_worker *worker)
+enough_us(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
 {
-    return ((uint64_t)PREFETCH_US + worker->delay_us) * (uint64_t)worker->threads;
+    return (tsi_sched_rhythm_prefetch_us(sched, worker) + worker->delay_us) *
+           (uint64_t)worker->threads;
 }
 
 static bool
-is_busy_for_long(const struct tsi_sched_worker *worker)
+is_busy_for_long(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
 {
     return tsi_sched_worker_busy(worker) > (uint32_t)worker->threads &&
-           worker->queued_us > enough_us(worker);
+           worker->queued_us > enough_us(sched, worker);
 }
 
 // Whether so little is missing that it is not worth a message yet.
 static bool
-is_nearly_full(const struct tsi_sched_worker *worker)
+is_nearly_full(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
 {
-    const uint64_t most = enough_us(worker);
+    const uint64_t most = enough_us(sched, worker);
     const uint32_t busy = tsi_sched_worker_busy(worker);
     if (busy <= (uint32_t)worker->threads || worker->queued_us < most / 2) {
         return false;
@@ -370,8 +280,11 @@ fill(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t most, bo
 {
     const uint32_t waiting_max = worker->waiting + (uint32_t)worker->threads;
     bool any = false;
-    while (worker->outstanding < most && worker->waiting < waiting_max &&
-           !is_busy_for_long(worker) && !(sched->is_shared && tsi_sched_fair_is_occupied(worker))) {
+    const uint64_t slots =
+        TSI_PLANTED(overfull_worker) ? UINT32_MAX : tsi_sched_attempt_slots(sched, worker);
+    while (worker->outstanding - worker->following < most && worker->outstanding < slots &&
+           worker->waiting < waiting_max && !is_busy_for_long(sched, worker) &&
+           !(sched->is_shared && tsi_sched_fair_is_occupied(worker))) {
         const enum outcome outcome = give_next(sched, worker);
         if (outcome == GIVEN) {
             any = true;
@@ -385,6 +298,14 @@ fill(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t most, bo
         break;
     }
     return any;
+}
+
+// The end of a stripe is not kept back for others, since nobody else would take it.
+static bool
+fill_remnant(struct tsi_sched *sched, struct tsi_sched_worker *worker, bool *looked)
+{
+    const uint32_t left = tsi_sched_ready_count_remnant(sched, worker);
+    return left > 0 && fill(sched, worker, worker->outstanding - worker->following + left, looked);
 }
 
 enum level { ONE_TASK, THREADS, PREFETCH, LEVELS };
@@ -434,9 +355,10 @@ tsi_sched_assign_run(struct tsi_sched *sched)
                 tsi_sched_bits_clear(sched->hungry.items, slot);
                 continue;
             }
-            if (level < PREFETCH || !is_nearly_full(worker)) {
+            if (level < PREFETCH || !is_nearly_full(sched, worker)) {
                 const uint32_t most = most_at(sched, worker, level, queued);
                 any = fill(sched, worker, most, &looked) || any;
+                any = (level == PREFETCH && !looked && fill_remnant(sched, worker, &looked)) || any;
             }
             const bool has_free_thread =
                 worker->waiting > 0 && tsi_sched_worker_busy(worker) < (uint32_t)worker->threads;

@@ -12,12 +12,13 @@ enum { BALANCE_US_MIN = 2000 };
 static const uint64_t balance_pause_min_ns = 5000000;
 static const uint64_t balance_pause_of_worker_ns = 25000;
 
-// The newest attempt of a worker that was not asked for.
+// The newest attempt of a worker that was not asked for. Its followers would come back with it.
 static uint32_t
 find_newest(const struct tsi_sched_worker *worker)
 {
     uint32_t at = worker->attempt_last;
-    while (at != TSI_ATTEMPT_NONE && worker->attempts.items[at].retracting) {
+    while (at != TSI_ATTEMPT_NONE &&
+           (worker->attempts.items[at].retracting || worker->attempts.items[at].follows)) {
         at = worker->attempts.items[at].previous;
     }
     return at;
@@ -47,39 +48,24 @@ retract_one(struct tsi_sched *sched, struct tsi_sched_worker *worker)
            tsi_sched_assign_retract(sched, worker, at);
 }
 
-// How long the newest task of a worker takes, by what is known now.
-static uint64_t
-newest_us(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
-{
-    const struct tsi_sched_attempt *newest = &worker->attempts.items[worker->attempt_last];
-    struct tsi_sched_job *job = sched->jobs.items[newest->job_slot];
-    const uint32_t usual_us = job->ops[tsi_sched_job_op(job, newest->task)].duration_us;
-    return (uint64_t)(usual_us * tsi_sched_pace_factor(&worker->pace));
-}
-
-// Whether the newest task of a worker cuts a chunk, which is done where the chunk is, or gathers
-// parts, which are on their way there and would be moved twice.
-static bool
-newest_stays(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
-{
-    const struct tsi_sched_attempt *newest = &worker->attempts.items[worker->attempt_last];
-    struct tsi_sched_job *job = sched->jobs.items[newest->job_slot];
-    const struct tsi_sched_op *op = &job->ops[tsi_sched_job_op(job, newest->task)];
-    return op->cuts || op->gathers;
-}
-
 // How long the tasks of a worker take for each thread; 0 if none of them is worth taking back.
 static uint64_t
 measure_load(const struct tsi_sched *sched, uint32_t slot)
 {
     const struct tsi_sched_worker *worker = sched->workers.items[slot];
     if (worker->peer == TSI_PEER_NONE ||
-        tsi_sched_worker_busy(worker) <= worker->retracting + (uint32_t)worker->threads ||
-        newest_stays(sched, worker)) {
+        tsi_sched_worker_busy(worker) <= worker->retracting + (uint32_t)worker->threads) {
+        return 0;
+    }
+    const struct tsi_sched_attempt *newest = &worker->attempts.items[find_newest(worker)];
+    struct tsi_sched_job *job = sched->jobs.items[newest->job_slot];
+    const struct tsi_sched_op *op = &job->ops[tsi_sched_job_op(job, newest->task)];
+    // A chunk is cut where it is, and parts that are being gathered would be moved twice.
+    if (op->cuts || op->gathers) {
         return 0;
     }
     const uint64_t waiting = tsi_sched_worker_busy(worker) - worker->retracting;
-    const uint64_t each_us = newest_us(sched, worker);
+    const uint64_t each_us = (uint64_t)(op->duration_us * tsi_sched_pace_factor(&worker->pace));
     return each_us >= BALANCE_US_MIN ? waiting * each_us / (uint64_t)worker->threads : 0;
 }
 

@@ -15,6 +15,7 @@
 
 #include "engine/base/check.h"
 #include "scheduler/core/sched_active.h"
+#include "scheduler/core/sched_rhythm.h"
 
 // A shorter pause is not worth a timer.
 static const uint64_t free_pause_min_ns = 1000000;
@@ -62,12 +63,14 @@ emit_program(struct tsi_sched *sched, struct tsi_sched_worker *worker,
 }
 
 static void
-emit_assign(struct tsi_sched_worker *worker, struct tsi_sched_action *action)
+emit_assign(const struct tsi_sched *sched, struct tsi_sched_worker *worker,
+            struct tsi_sched_action *action)
 {
     const size_t count = batch(worker->assigns.count - worker->assigns_sent);
     action->kind = TSI_SCHED_ASSIGN;
     action->assign.items = worker->assigns.items + worker->assigns_sent;
     action->assign.count = count;
+    action->assign.gathering = tsi_sched_rhythm_gathering(sched, worker);
     action->assign.locations =
         worker->locations.items != NULL ? worker->locations.items + worker->locations_sent : NULL;
     action->assign.location_count = 0;
@@ -91,7 +94,7 @@ emit_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     } else if (worker->programs_sent < worker->programs.count) {
         emit_program(sched, worker, action);
     } else if (worker->assigns_sent < worker->assigns.count) {
-        emit_assign(worker, action);
+        emit_assign(sched, worker, action);
     } else if (worker->retracts_sent < worker->retracts.count) {
         action->kind = TSI_SCHED_RETRACT;
         action->retract.sequences = worker->retracts.items + worker->retracts_sent;
@@ -318,6 +321,18 @@ emit_dropped(struct tsi_sched *sched, struct tsi_sched_job *job, struct tsi_sche
     tsi_sched_job_free(job);
 }
 
+// Tiny targets take no memory, so those of a cluster's running job wait for its next report of
+// progress. Each message would otherwise cause one more from the client.
+static bool
+may_hold_targets(const struct tsi_sched *sched, const struct tsi_sched_job *job)
+{
+    return sched->delay_us > 0 && job->counts[TSI_TASK_ASSIGNED] > 0 && job->targets_active > 0 &&
+           job->ready.count < TSI_SCHED_BATCH && job->ready.count <= job->deliver_count &&
+           job->deliver_bytes <= job->deliver_count * TSI_INLINE_BYTES_MAX &&
+           tsi_sched_timer_has_progress(sched, job) &&
+           sched->now_ns < tsi_sched_timer_progress_ns(job);
+}
+
 static bool
 emit_to_client(struct tsi_sched *sched, struct tsi_sched_job *job, struct tsi_sched_action *action)
 {
@@ -327,7 +342,8 @@ emit_to_client(struct tsi_sched *sched, struct tsi_sched_job *job, struct tsi_sc
         action->accepted.token = job->token;
         return true;
     }
-    if (!job->doomed && job->ready.count > 0 && emit_targets(sched, job, action)) {
+    if (!job->doomed && job->ready.count > 0 && !may_hold_targets(sched, job) &&
+        emit_targets(sched, job, action)) {
         return true;
     }
     if (tsi_sched_timer_has_progress(sched, job) &&

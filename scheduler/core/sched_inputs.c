@@ -91,7 +91,11 @@ tsi_sched_inputs_locate(struct tsi_sched *sched, struct tsi_sched_worker *worker
     tsi_sched_walk_deps(&walk, job, op, task);
     while (tsi_sched_walk_next_dep(&walk, &dep)) {
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
-        TSI_CHECK(tsi_sched_task_is_there(chunk.record));
+        if (!tsi_sched_task_is_there(chunk.record)) { // the task follows the one that makes it
+            TSI_CHECK(tsi_sched_task_state(chunk.record) == TSI_TASK_ASSIGNED &&
+                      chunk.record->where == worker->slot);
+            continue;
+        }
         const tsi_key key = tsi_key_of(chunk.job->id, chunk.task);
         if (tsi_sched_chunk_is_at(sched, chunk.record, worker->slot)) {
             continue;

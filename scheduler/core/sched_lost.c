@@ -244,6 +244,7 @@ tsi_sched_lost_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker, 
     }
     if (text != NULL) {
         const uint64_t at = sched->workers_lost % TSI_SCHED_LOSSES_MAX;
+        sched->loss_ns = sched->now_ns;
         sched->losses[at].peer = worker->peer;
         sched->losses[at].chunks = sched->chunks_lost - chunks_before;
         sched->losses[at].attempts = sched->attempts_lost - attempts_before;

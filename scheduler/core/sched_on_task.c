@@ -7,6 +7,7 @@
 // The completion of a superseded attempt is accepted too, if it comes before that of the repeat.
 // Any other report is about the past. What a late completion left behind on its worker is freed.
 
+#include "engine/base/number.h"
 #include "engine/base/planted.h"
 #include "scheduler/core/sched_inputs.h"
 #include "scheduler/core/sched_lineage.h"
@@ -77,14 +78,14 @@ note_duration(struct tsi_sched *sched, struct tsi_sched_op *op, uint32_t duratio
     sched->duration_us = (all * 63 + sixteenths) / 64;
 }
 
-// A worker that had nothing was given one task, and has done it: what that took longer than the
-// task is the way there and back, and what else kept it up. It is known to be near by the shortest
-// such time.
+// A worker that had nothing was given tasks, and reports the first. The time that their work does
+// not explain is the way there and back, and whatever else delayed it. The worker is known to be
+// near by the shortest such time.
 static void
-note_delay(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t duration_us)
+note_delay(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint64_t work_us)
 {
     const uint64_t whole_us = (sched->now_ns - worker->delay_from_ns) / 1000;
-    const uint64_t delay_us = whole_us > duration_us ? whole_us - duration_us : 0;
+    const uint64_t delay_us = whole_us > work_us ? whole_us - work_us : 1;
     worker->delay_sequence = 0;
     if (delay_us < worker->delay_us) {
         worker->delay_us = (uint32_t)delay_us;
@@ -123,10 +124,9 @@ note_times(struct tsi_sched *sched, struct tsi_sched_worker *worker, struct tsi_
     if (!is_slow) {
         note_duration(sched, &job->ops[op], completion->duration_us);
     }
-    if (completion->sequence == worker->delay_sequence) {
-        note_delay(sched, worker, completion->duration_us);
-    }
-    if (completion->sequence == worker->timed.sequence) {
+    // A worker that has more to do may have held the report back.
+    if (completion->sequence == worker->timed.sequence &&
+        worker->next_sequence - completion->sequence <= (uint32_t)worker->threads) {
         tsi_sched_steal_end_fetch(sched, worker, completion->duration_us);
     }
 }
@@ -217,8 +217,16 @@ note_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     for (size_t i = 0; i < done->count; i++) {
         work_us += done->items[i].duration_us;
     }
-    if (attempt != TSI_ATTEMPT_NONE) {
-        tsi_sched_pace_note_reply(sched, worker, attempt, work_us);
+    for (size_t i = 0; i < done->count && worker->delay_sequence != 0; i++) {
+        if (done->items[i].sequence == worker->delay_sequence) {
+            note_delay(sched, worker,
+                       tsi_number_larger_u64(done->items[i].duration_us,
+                                             work_us / (uint64_t)worker->threads));
+        }
+    }
+    if (attempt != TSI_ATTEMPT_NONE && sched->worker_count > 1) {
+        tsi_sched_pace_note_reply(sched, worker, attempt, work_us,
+                                  done->count < worker->outstanding);
     }
 }
 
@@ -230,7 +238,7 @@ tsi_sched_on_tasks_done(struct tsi_sched *sched, const struct tsi_sched_event *e
         sched->stale_reports += event->done.count;
         return;
     }
-    if (sched->worker_count > 1 && event->done.count > 0) {
+    if (event->done.count > 0 && (sched->worker_count > 1 || worker->delay_sequence != 0)) {
         note_reply(sched, worker, &event->done);
     }
     worker->done_ns = sched->now_ns;

@@ -9,7 +9,7 @@
 #include <math.h>
 
 #include "engine/base/number.h"
-#include "scheduler/core/sched_state.h"
+#include "scheduler/core/sched_rhythm.h"
 
 enum {
     // Shorter durations say little about small differences.
@@ -86,17 +86,34 @@ tsi_sched_pace_note(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     }
 }
 
+// Notes the time of a reply that its work does not explain, and returns that of the last reply of
+// another worker. If both are late, the scheduler or the network is overloaded.
+static uint64_t
+update_lateness(struct tsi_sched_lateness *lateness, uint32_t peer, uint64_t late_us)
+{
+    if (lateness->reporter != peer) {
+        lateness->reporter = peer;
+        lateness->other_us = lateness->last_us;
+    }
+    lateness->last_us = late_us;
+    return lateness->other_us;
+}
+
 // A reply that is late only by its own work is judged with the tasks instead. Counting it here too
 // would hide a worker that is throttled during some of its tasks, and before others.
 static void
 judge_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint64_t since_ns,
-            uint64_t work_us)
+            uint64_t work_us, uint64_t held_us)
 {
     struct tsi_sched_rounds *replies = &worker->pace.replies;
     const uint64_t spent_us = (sched->now_ns - since_ns) / 1000;
-    const uint64_t expected_us =
-        tsi_number_smaller_u64(spent_us, work_us + worker->delay_us + REPLY_SLACK_US);
-    if (work_us < ROUND_US / 2 && add_to_round(replies, spent_us, expected_us) &&
+    const uint64_t own_us = work_us + held_us + worker->delay_us + REPLY_SLACK_US;
+    if (work_us >= ROUND_US / 2) {
+        return;
+    }
+    const uint64_t other_us =
+        update_lateness(&sched->lateness, worker->peer, spent_us > own_us ? spent_us - own_us : 0);
+    if (add_to_round(replies, spent_us, tsi_number_smaller_u64(spent_us, own_us + other_us)) &&
         replies->slow_count >= ASIDE_ROUNDS) {
         tsi_sched_health_note_slow(sched, worker);
     }
@@ -106,14 +123,14 @@ void
 tsi_sched_pace_note_retraction(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 {
     if (worker->pace.asked_ns > 0) {
-        judge_reply(sched, worker, worker->pace.asked_ns, 0);
+        judge_reply(sched, worker, worker->pace.asked_ns, 0, 0);
         worker->pace.asked_ns = 0;
     }
 }
 
 void
 tsi_sched_pace_note_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t at,
-                          uint64_t work_us)
+                          uint64_t work_us, bool is_partial)
 {
     const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
     struct tsi_sched_job *job = sched->jobs.items[attempt->job_slot];
@@ -122,7 +139,10 @@ tsi_sched_pace_note_reply(struct tsi_sched *sched, struct tsi_sched_worker *work
         job->ops[tsi_sched_job_op(job, attempt->task)].calls_user) {
         return;
     }
-    judge_reply(sched, worker, tsi_number_larger_u64(attempt->since_ns, worker->done_ns), work_us);
+    // The worker may have held the report back while it began a longer task.
+    const uint64_t held_us = is_partial ? tsi_sched_rhythm_gathering(sched, worker).busy_us : 0;
+    judge_reply(sched, worker, tsi_number_larger_u64(attempt->since_ns, worker->done_ns), work_us,
+                held_us);
 }
 
 double

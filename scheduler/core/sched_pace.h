@@ -31,6 +31,13 @@ struct tsi_sched_norm {
     uint32_t others_us; // the mean before that peer's latest run of reports
 };
 
+// How late the last replies were.
+struct tsi_sched_lateness {
+    uint32_t reporter; // the peer that replied last
+    uint64_t last_us;
+    uint64_t other_us; // the last one of another peer
+};
+
 struct tsi_sched;
 struct tsi_sched_op;
 struct tsi_sched_worker;
@@ -40,9 +47,10 @@ void tsi_sched_pace_note(struct tsi_sched *sched, struct tsi_sched_worker *worke
                          struct tsi_sched_op *op, uint32_t duration_us);
 
 // Notes how long a report took, which names `attempt` first and has tasks of `work_us` in all. A
-// throttled process may run short tasks at full speed, but only after a long wait.
+// throttled process may run short tasks at full speed, but only after a long wait. The report
+// `is_partial` if the worker has further tasks.
 void tsi_sched_pace_note_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker,
-                               uint32_t attempt, uint64_t work_us);
+                               uint32_t attempt, uint64_t work_us, bool is_partial);
 
 // The same for a task that the worker has given back. If all its tasks are taken from it in that
 // way, a throttled worker reports nothing else.

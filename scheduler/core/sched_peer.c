@@ -245,6 +245,7 @@ tsi_sched_worker_add_attempt(struct tsi_sched_worker *worker,
     worker->attempt_last = at;
     worker->outstanding++;
     worker->waiting += attempt->waits ? 1 : 0;
+    worker->following += attempt->follows ? 1 : 0;
     worker->apart += attempt->is_apart ? 1 : 0;
     worker->gathering += attempt->gathers ? 1 : 0;
     worker->long_count += attempt->is_long ? 1 : 0;
@@ -271,6 +272,7 @@ tsi_sched_worker_remove_attempt(struct tsi_sched_worker *worker, uint32_t attemp
     }
     worker->outstanding--;
     worker->waiting -= gone->waits ? 1 : 0;
+    worker->following -= gone->follows ? 1 : 0;
     worker->apart -= gone->is_apart ? 1 : 0;
     worker->gathering -= gone->gathers ? 1 : 0;
     worker->retracting -= gone->retracting ? 1 : 0;
@@ -294,7 +296,7 @@ tsi_sched_worker_may_run(const struct tsi_sched_worker *worker, uint32_t attempt
         if (at == attempt) {
             return true;
         }
-        i += worker->attempts.items[at].waits ? 0 : 1;
+        i += worker->attempts.items[at].waits || worker->attempts.items[at].follows ? 0 : 1;
         at = worker->attempts.items[at].next;
     }
     return worker->attempts.items[attempt].waits;

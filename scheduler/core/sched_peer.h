@@ -33,6 +33,7 @@ struct tsi_sched_attempt {
     bool is_apart;      // no function of another job may run beside it
     bool waits;         // for a server, without a thread
     bool gathers;       // its operation does
+    bool follows;       // of sched_follow.h
     bool has_copy;      // the worker has what is to be made, from elsewhere
     bool fetches;       // the worker lacked some of its inputs
     bool is_long;       // of sched_fair.h
@@ -120,6 +121,7 @@ struct tsi_sched_worker {
     uint32_t waiting;   // of those, the attempts that wait for a server
     uint32_t apart;     // likewise, those that run apart
     uint32_t gathering; // and those that gather parts
+    uint32_t following; // and those that follow others
     uint32_t long_count;
     uint32_t superseded;
     uint32_t retracting;
@@ -190,11 +192,12 @@ uint32_t tsi_sched_worker_add_attempt(struct tsi_sched_worker *worker,
                                       const struct tsi_sched_attempt *attempt);
 void tsi_sched_worker_remove_attempt(struct tsi_sched_worker *worker, uint32_t attempt);
 
-// The outstanding attempts that need one of the worker's threads.
+// The outstanding attempts that need one of the worker's threads. A follower uses the thread of the
+// task before it.
 static inline uint32_t
 tsi_sched_worker_busy(const struct tsi_sched_worker *worker)
 {
-    return worker->outstanding - worker->waiting;
+    return worker->outstanding - worker->waiting - worker->following;
 }
 
 // Whether some of its chunks have to be on disk.

@@ -116,4 +116,9 @@ bool tsi_sched_ready_disown(struct tsi_sched *sched, struct tsi_sched_worker *wo
 
 void tsi_sched_ready_fini(struct tsi_sched *sched);
 
+// The tasks that are left of the worker's newest stripe, if they are few and dividing them would
+// move data (sched_grain.h). Otherwise 0.
+uint32_t tsi_sched_ready_count_remnant(const struct tsi_sched *sched,
+                                       const struct tsi_sched_worker *worker);
+
 #endif

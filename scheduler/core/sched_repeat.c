@@ -9,6 +9,7 @@
 #include "engine/base/planted.h"
 #include "engine/program/user.h"
 #include "scheduler/core/sched_pickle.h"
+#include "scheduler/core/sched_rhythm.h"
 #include "scheduler/core/sched_silent.h"
 #include "scheduler/core/sched_trouble.h"
 
@@ -110,7 +111,6 @@ tsi_sched_repeat_reinstate(struct tsi_sched *sched, struct tsi_sched_worker *wor
         sched->queued--;
     } else {
         tsi_sched_task_set_count(record, 0);
-        tsi_sched_job_move(job, op, attempt->task, TSI_TASK_QUEUED);
         tsi_sched_job_move(job, op, attempt->task, TSI_TASK_ASSIGNED);
     }
     attempt->is_superseded = false;
@@ -137,8 +137,12 @@ tsi_sched_repeat_is_overdue(const struct tsi_sched *sched, const struct tsi_sche
     struct tsi_sched_job *job = sched->jobs.items[attempt->job_slot];
     const struct tsi_sched_op *op = &job->ops[tsi_sched_job_op(job, attempt->task)];
     const uint64_t usual_ns = ((uint64_t)op->duration_us + worker->delay_us) * 1000;
-    const uint64_t waited_ns =
-        sched->now_ns - tsi_number_larger_u64(attempt->since_ns, worker->done_ns);
+    // A worker with several tasks may be holding the report of this one back.
+    const uint64_t held_ns =
+        worker->outstanding > 1 ? UINT64_C(1000) * tsi_sched_rhythm_gathering(sched, worker).busy_us
+                                : 0;
+    const uint64_t since_ns = tsi_number_larger_u64(attempt->since_ns, worker->done_ns) + held_ns;
+    const uint64_t waited_ns = sched->now_ns > since_ns ? sched->now_ns - since_ns : 0;
     const uint64_t overdue_ns = sched->config.overdue_ns;
     if (!op->is_measured) {
         return !may_wait_for_data(worker, attempt) &&

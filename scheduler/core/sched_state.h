@@ -98,6 +98,8 @@ struct tsi_sched {
     uint64_t memory_bytes; // of all workers, saturated
     uint64_t memory_max;   // of the largest
     uint32_t delay_us;     // of the one that is farthest away
+    struct tsi_sched_lateness lateness;
+    uint64_t loss_ns; // when the last worker was lost, if one was
 
     struct tsi_sched_stripes stripes;
     struct tsi_sched_heap loose;

@@ -9,7 +9,7 @@
 
 #include "scheduler/core/sched_steal.h"
 
-enum { STRIPE_TASKS_MAX = 1024 };
+enum { STRIPE_TASKS_MAX = 1024, REMNANT_TASKS_MAX = 4 * TSI_FOLD_FANIN };
 
 static size_t
 reckon_length(const struct tsi_sched_job *job, uint32_t op, uint64_t workers)
@@ -310,6 +310,19 @@ tsi_sched_stripes_split(struct tsi_sched *sched, struct tsi_sched_worker *worker
     }
     own_stripe(sched, worker, made);
     return true;
+}
+
+uint32_t
+tsi_sched_ready_count_remnant(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
+{
+    if (worker->stripe == TSI_STRIPE_NONE) {
+        return 0;
+    }
+    const struct tsi_sched_stripe *stripe = &sched->stripes.items.items[worker->stripe];
+    const size_t left = stripe->tasks.count - stripe->first;
+    const bool is_short = left > 0 && left <= REMNANT_TASKS_MAX;
+    return is_short && sched->jobs.items[stripe->job_slot]->grain.stripe_bytes > 0 ? (uint32_t)left
+                                                                                   : 0;
 }
 
 // Whether an empty stripe stays with its owner, because the neighbours of its tasks are to come.

@@ -96,7 +96,7 @@ tsi_sched_task_may_move(enum tsi_task_state from, enum tsi_task_state to)
     };
     static const uint8_t allowed[TSI_TASK_STATES] = {
         [TSI_TASK_RELEASED] = WAITING | QUEUED | MEMORY | DURABLE,
-        [TSI_TASK_WAITING] = QUEUED | MEMORY | RELEASED,
+        [TSI_TASK_WAITING] = QUEUED | ASSIGNED | MEMORY | RELEASED,
         [TSI_TASK_QUEUED] = WAITING | ASSIGNED | RELEASED,
         [TSI_TASK_ASSIGNED] = MEMORY | DURABLE | RELEASED | ERRED,
         [TSI_TASK_MEMORY] = RELEASED,

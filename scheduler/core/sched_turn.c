@@ -2,12 +2,13 @@
 //
 // Whose turn it is to have tasks activated, and when enough is open.
 //
-// Enough tasks are ready when the workers' threads have work for RESERVE_US, by the average
-// duration of tasks, within bounds for each thread; before anything is known of durations, a few
-// for each. Where workers are far away it is work for as much longer as it takes to hear from them,
-// and of a job of which nothing has run as much as they may get if its tasks turn out to be short.
-// A client gets its share of that by the number of clients that have something to activate. A job
-// with large chunks needs enough for each worker to have tasks of its own (sched_grain.h).
+// Enough tasks are ready when the workers' threads have work for two periods (sched_rhythm.h) and
+// RESERVE_US, by the average duration of tasks, within bounds for each thread; before anything is
+// known of durations, a few for each. Where workers are far away it is work for as much longer as
+// it takes to hear from them, and of a job of which nothing has run as much as they may get if its
+// tasks turn out to be short. A client gets its share of that by the number of clients that have
+// something to activate. A job with large chunks needs enough for each worker to have tasks of its
+// own (sched_grain.h).
 //
 // A further target is opened if not too many tasks wait and if the workers have memory left; but as
 // many as there are threads may always be open, since somebody has to go on. So may those whose
@@ -18,9 +19,10 @@
 #include "scheduler/core/sched_active.h"
 #include "scheduler/core/sched_link.h"
 #include "scheduler/core/sched_order.h"
+#include "scheduler/core/sched_rhythm.h"
 
 enum {
-    RESERVE_US = 50000,
+    RESERVE_US = 10000,
     RESERVE_OF_THREAD_MIN = 4,
     RESERVE_OF_THREAD_MAX = 1024,
     RESERVE_OF_THREAD_AT_FIRST = 16,
@@ -38,7 +40,8 @@ reserve(const struct tsi_sched *sched)
 {
     const uint64_t delay_us = sched->delay_us;
     const uint64_t most = reserve_max(sched);
-    uint64_t of_thread = (RESERVE_US + delay_us) / (sched->duration_us / 16 + 1);
+    uint64_t of_thread = (RESERVE_US + 2 * (uint64_t)tsi_sched_rhythm_period_us(sched) + delay_us) /
+                         (sched->duration_us / 16 + 1);
     of_thread = of_thread < RESERVE_OF_THREAD_MIN ? RESERVE_OF_THREAD_MIN : of_thread;
     of_thread = of_thread > most ? most : of_thread;
     if (sched->tasks_done == 0) {

@@ -21,7 +21,7 @@
 //       targets add up: done, active, to be delivered
 //       done tasks add up
 //       cells are in use once, sets are in use once
-//   I7  ready has its inputs: QUEUED and ASSIGNED were; QUEUED still is
+//   I7  ready has its inputs: those of a QUEUED task are there
 //       waiting counts its inputs: WAITING counts exactly those that are not there
 //   I8  waiting is worked for: an input that is not there is pending, demanded, or will be retried
 //       open targets are worked for
@@ -81,6 +81,7 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
     uint32_t retracting = 0;
     uint32_t waiting = 0;
     uint32_t gathering = 0;
+    uint32_t following = 0;
     uint32_t long_count = 0;
     uint32_t superseded = 0;
     uint32_t at = worker->attempt_first;
@@ -91,6 +92,7 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
         retracting += worker->attempts.items[at].retracting ? 1 : 0;
         waiting += worker->attempts.items[at].waits ? 1 : 0;
         gathering += worker->attempts.items[at].gathers ? 1 : 0;
+        following += worker->attempts.items[at].follows ? 1 : 0;
         long_count += worker->attempts.items[at].is_long ? 1 : 0;
         superseded += worker->attempts.items[at].is_superseded ? 1 : 0;
         count++;
@@ -101,7 +103,8 @@ check_worker(struct tsi_verify *verify, const struct tsi_sched_worker *worker)
                     count == worker->outstanding && estimates == worker->queued_us &&
                         retracting == worker->retracting && waiting == worker->waiting &&
                         waiting <= TSI_WAITS_MAX && gathering == worker->gathering &&
-                        long_count == worker->long_count && superseded == worker->superseded,
+                        following == worker->following && long_count == worker->long_count &&
+                        superseded == worker->superseded,
                     "I5: outstanding counts add up");
     return count - superseded;
 }

@@ -315,6 +315,7 @@ finish(struct tsi_loop *loop)
     tsi_jobs_fini(loop);
     tsi_past_forget(loop);
     tsi_journal_close(loop);
+    tsi_vec_fini(&loop->news);
     tsi_arena_fini(&loop->scratch);
     tsi_wire_buf_fini(&loop->out);
     tsi_outbox_free(loop->strangers);

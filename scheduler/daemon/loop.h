@@ -39,6 +39,7 @@ struct tsi_member {
     struct tsi_volume volume;
     struct tsi_outbox *outbox;
     struct tsi_later later;
+    bool has_news; // it is in the loop's `news`
     uint64_t joined_ns;
     uint32_t bad_frames; // that cannot be read
     uint32_t unreached;  // the peer that it said last that it cannot reach
@@ -46,6 +47,7 @@ struct tsi_member {
     uint32_t pid;
     bool is_watched; // somebody will tell how it died
     bool allows_pickle;
+    bool shares_memory;
     char resources[TSI_AMOUNTS_TEXT_MAX];
     uint64_t leaves_ns;    // since when `leaves_by` is known
     const char *leaves_by; // why it leaves in the next probe; NULL: it does not
@@ -148,6 +150,7 @@ struct tsi_loop {
 
     struct tsi_arena scratch;
     struct tsi_wire_buf out;
+    TSI_VEC(uint32_t) news;       // peers whose kept back messages leave at the end of this turn
     uint64_t later_due_ns;        // when some member's kept back messages have to leave; 0: never
     struct tsi_outbox *strangers; // answers to those who are no members
     bool has_pid_file;

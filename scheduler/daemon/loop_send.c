@@ -113,6 +113,39 @@ tsi_loop_send_later(struct tsi_loop *loop, struct tsi_member *member, struct tsi
     }
 }
 
+// Sends the message when the core has no more actions, together with the member's others.
+static void
+send_in_turn(struct tsi_loop *loop, struct tsi_member *member, struct tsi_message *message)
+{
+    if (!member->has_news && !tsi_vec_push(&loop->news, member->peer)) {
+        tsi_loop_send(loop, member, message);
+        return;
+    }
+    member->has_news = true;
+    message->peer = member->peer;
+    if (member->leaves_by != NULL) {
+        return;
+    }
+    if (!encode(loop, message)) {
+        give_up(loop, member);
+    } else if (!tsi_later_put(&member->later, loop->out.bytes, loop->out.count, tsi_clock_ns())) {
+        tsi_loop_send(loop, member, message);
+    }
+}
+
+static void
+send_news(struct tsi_loop *loop)
+{
+    for (size_t i = 0; i < loop->news.count; i++) {
+        struct tsi_member *member = tsi_members_by_peer(loop, loop->news.items[i]);
+        if (member != NULL) {
+            member->has_news = false;
+            send_all(loop, member, NULL, 0);
+        }
+    }
+    tsi_vec_clear(&loop->news);
+}
+
 static void
 send_program(struct tsi_loop *loop, struct tsi_member *member,
              const struct tsi_sched_action *action)
@@ -306,9 +339,10 @@ act_for_worker(struct tsi_loop *loop, struct tsi_member *member,
         message.keys = action->free;
         if (are_of_small_job(loop, &action->free)) {
             tsi_loop_send_later(loop, member, &message);
-            return;
+        } else {
+            send_in_turn(loop, member, &message); // an assignment usually follows
         }
-        break;
+        return;
     case TSI_SCHED_COPY:
         message.type = TSI_MESSAGE_COPY;
         message.copy = action->copy;
@@ -449,6 +483,7 @@ tsi_loop_act(struct tsi_loop *loop)
         tsi_listen_explain(loop, &action, text);
         act(loop, &action);
     }
+    send_news(loop);
     tsi_job_log_flush(&loop->job_log);
     tsi_recorder_flush(loop->recorder);
 }

@@ -71,6 +71,7 @@ send_news(struct tsi_loop *loop, struct tsi_member *to, const struct tsi_member 
                                            .host = is_there ? about->host : "",
                                            .name = is_there ? about->name : "",
                                            .is_silent = about->is_silent,
+                                           .shares_memory = about->shares_memory,
                                            .spill_bytes = about->spill_bytes,
                                            .volume = about->volume}};
     tsi_loop_send(loop, to, &message);
@@ -130,6 +131,7 @@ new_member(struct tsi_loop *loop, const struct tsi_route *route, const struct ts
     member->pid = hello->pid;
     member->is_watched = hello->is_watched;
     member->allows_pickle = hello->allows_pickle;
+    member->shares_memory = hello->shares_memory;
     snprintf(member->name, sizeof member->name, "%s", hello->name);
     snprintf(member->endpoint, sizeof member->endpoint, "%s", hello->endpoint);
     snprintf(member->host, sizeof member->host, "%s", hello->host);

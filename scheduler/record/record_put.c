@@ -299,6 +299,8 @@ mix_assign(uint64_t hash, const struct tsi_sched_action *action)
         hash = tsi_hash_add(hash, (uint64_t)item->sequence << 32 | item->rank);
         hash = tsi_hash_add(hash, item->location_count);
     }
+    hash = tsi_hash_add(hash, (uint64_t)action->assign.gathering.busy_us << 32 |
+                                  action->assign.gathering.idle_us);
     return mix_locations(hash, action->assign.locations, action->assign.location_count);
 }
 

@@ -44,6 +44,8 @@ put_assigned(struct tsi_put *put, const struct tsi_worker_event *event)
         tsi_put_u32(put, item->location_count);
     }
     put_locations(put, event->assigned.locations, event->assigned.location_count);
+    tsi_put_u32(put, event->assigned.gathering.busy_us);
+    tsi_put_u32(put, event->assigned.gathering.idle_us);
 }
 
 static void
@@ -149,7 +151,6 @@ tsi_record_worker_put(struct tsi_put *put, const struct tsi_record *record)
         tsi_put_u32(put, (uint32_t)record->worker.fetches_max);
         tsi_put_u32(put, (uint32_t)record->worker.spills_max);
         tsi_put_u64(put, record->worker.spill_bytes);
-        tsi_put_u32(put, record->worker.gather_us);
         return;
     case TSI_RECORD_TOLD:
         put_event(put, &record->told);

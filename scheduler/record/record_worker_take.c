@@ -46,6 +46,8 @@ take_assigned(struct tsi_take *take, struct tsi_worker_event *event)
     event->assigned.items = items;
     event->assigned.count = items != NULL ? count : 0;
     event->assigned.locations = take_locations(take, &event->assigned.location_count);
+    event->assigned.gathering.busy_us = tsi_take_u32(take);
+    event->assigned.gathering.idle_us = tsi_take_u32(take);
 }
 
 static void
@@ -155,7 +157,6 @@ tsi_record_worker_take(struct tsi_take *take, struct tsi_record *record)
         record->worker.fetches_max = (int)tsi_take_u32(take);
         record->worker.spills_max = (int)tsi_take_u32(take);
         record->worker.spill_bytes = tsi_take_u64(take);
-        record->worker.gather_us = tsi_take_u32(take);
         return;
     case TSI_RECORD_TOLD:
         take_event(take, &record->told);

@@ -171,6 +171,7 @@ struct tsi_hello {
     uint32_t pid;
     bool is_watched; // somebody will tell how it died
     bool allows_pickle;
+    bool shares_memory;    // with the processes of its host
     const char *resources; // of a worker, as amounts.h reads them
 };
 
@@ -202,6 +203,7 @@ struct tsi_peer_news {
     const char *host;
     const char *name;
     bool is_silent;       // a client that the scheduler does not hear, as after Ctrl-Z
+    bool shares_memory;   // as in its HELLO
     uint64_t spill_bytes; // as in its HELLO, like the next
     struct tsi_volume volume;
 };

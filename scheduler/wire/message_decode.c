@@ -57,6 +57,7 @@ take_hello(struct tsi_take *take, struct tsi_hello *hello)
     hello->pid = tsi_take_u32(take);
     hello->is_watched = take_bool(take);
     hello->allows_pickle = take_bool(take);
+    hello->shares_memory = take_bool(take);
     hello->resources = tsi_take_text(take, TSI_AMOUNTS_TEXT_MAX - 1);
     tsi_take_check(take, hello->role >= TSI_ROLE_WORKER && hello->role <= TSI_ROLE_GUEST);
     tsi_take_check(take, hello->role != TSI_ROLE_WORKER ||
@@ -74,6 +75,7 @@ take_news(struct tsi_take *take, struct tsi_peer_news *news)
     news->host = tsi_take_text(take, TSI_WIRE_NAME_MAX);
     news->name = tsi_take_text(take, TSI_WIRE_NAME_MAX);
     news->is_silent = take_bool(take);
+    news->shares_memory = take_bool(take);
     news->spill_bytes = tsi_take_u64(take);
     take_volume(take, &news->volume);
 }
@@ -138,6 +140,8 @@ take_assign(struct tsi_take *take, struct tsi_message *message)
 {
     const size_t count = tsi_take_u32(take);
     const size_t location_count = tsi_take_u32(take);
+    message->assign.gathering.busy_us = tsi_take_u32(take);
+    message->assign.gathering.idle_us = tsi_take_u32(take);
     tsi_take_check(take, count <= tsi_take_left(take) / TSI_FORMAT_ASSIGNMENT);
     struct tsi_assignment *items = tsi_take_array(take, take->failed ? 0 : count, sizeof *items);
     if (items == NULL) {

@@ -37,6 +37,7 @@ put_hello(struct tsi_put *put, const struct tsi_hello *hello)
     tsi_put_u32(put, hello->pid);
     tsi_put_u8(put, hello->is_watched ? 1 : 0);
     tsi_put_u8(put, hello->allows_pickle ? 1 : 0);
+    tsi_put_u8(put, hello->shares_memory ? 1 : 0);
     tsi_put_text(put, hello->resources, TSI_AMOUNTS_TEXT_MAX - 1);
 }
 
@@ -51,6 +52,7 @@ put_news(struct tsi_put *put, const struct tsi_peer_news *news)
     tsi_put_text(put, news->host, TSI_WIRE_NAME_MAX);
     tsi_put_text(put, news->name, TSI_WIRE_NAME_MAX);
     tsi_put_u8(put, news->is_silent ? 1 : 0);
+    tsi_put_u8(put, news->shares_memory ? 1 : 0);
     tsi_put_u64(put, news->spill_bytes);
     put_volume(put, &news->volume);
 }
@@ -106,6 +108,8 @@ put_assign(struct tsi_put *put, const struct tsi_message *message)
     const size_t count = message->assign.count;
     tsi_put_u32(put, (uint32_t)count);
     tsi_put_u32(put, (uint32_t)message->assign.location_count);
+    tsi_put_u32(put, message->assign.gathering.busy_us);
+    tsi_put_u32(put, message->assign.gathering.idle_us);
     unsigned char *at = tsi_put_room(put, count * TSI_FORMAT_ASSIGNMENT);
     for (size_t i = 0; i < count && at != NULL; i++, at += TSI_FORMAT_ASSIGNMENT) {
         const struct tsi_assignment *item = &message->assign.items[i];

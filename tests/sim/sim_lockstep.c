@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Messages arrive at once. Runs, fetches and requests to the disk are answered in the first round
-// after they are done. A fetch always succeeds, and does not wait for its holder's disk.
+// after they are done. The scheduler decides nothing until the time that it was charged has passed.
+// A fetch always succeeds, and does not wait for its holder's disk.
 
 #include "tests/sim/sim_lockstep.h"
 
@@ -18,10 +19,44 @@ enum { CLIENT = 1, FIRST_WORKER = 2, TASK_US = 1000, IDLE_ROUNDS_MAX = 100000 };
 static char handle;
 
 static void
-tell_sched(struct sim_lockstep *cluster, struct tsi_sched_event event)
+charge_message(struct sim_lockstep *cluster, size_t tasks)
+{
+    const struct sim_lockstep_model *model = cluster->model;
+    const uint64_t ns = model != NULL ? model->message_ns + tasks * model->task_ns : 0;
+    cluster->messages++;
+    cluster->sched_busy_ns += ns;
+    cluster->sched_free_ns = tsi_number_larger_u64(cluster->sched_free_ns, cluster->now_ns) + ns;
+}
+
+static void
+step_sched(struct sim_lockstep *cluster, struct tsi_sched_event event)
 {
     event.now_ns = cluster->now_ns;
+    charge_message(cluster, event.kind == TSI_SCHED_TASKS_DONE ? event.done.count : 0);
     tsi_sched_step(cluster->sched, &event);
+}
+
+static void
+read_reports(struct sim_lockstep *cluster)
+{
+    const struct tsi_completion *items = cluster->done.items;
+    for (size_t i = 0; i < cluster->reports.count; i++) {
+        const struct sim_lockstep_report *report = &cluster->reports.items[i];
+        step_sched(cluster, (struct tsi_sched_event){.kind = TSI_SCHED_TASKS_DONE,
+                                                     .peer = report->peer,
+                                                     .done = {items, report->count}});
+        items += report->count;
+    }
+    tsi_vec_clear(&cluster->reports);
+    tsi_vec_clear(&cluster->done);
+}
+
+// Other events are rare, and do not wait for the scheduler's turn.
+static void
+tell_sched(struct sim_lockstep *cluster, struct tsi_sched_event event)
+{
+    read_reports(cluster);
+    step_sched(cluster, event);
 }
 
 static void
@@ -38,22 +73,26 @@ sim_lockstep_add_worker(struct sim_lockstep *cluster)
     const struct tsi_worker_config *own = &cluster->config;
     const struct sim_lockstep_worker worker = {.core = tsi_worker_new(own), .slowness = 1};
     const uint32_t peer = FIRST_WORKER + (uint32_t)cluster->workers.count;
+    const uint64_t delay_ns = cluster->model != NULL ? 2 * cluster->model->round_ns : 0;
     TSI_CHECK(worker.core != NULL && tsi_vec_push(&cluster->workers, worker));
-    tell_sched(cluster,
-               (struct tsi_sched_event){.kind = TSI_SCHED_WORKER_JOINED,
-                                        .peer = peer,
-                                        .worker_joined = {.threads = own->threads,
-                                                          .memory_bytes = own->memory_bytes,
-                                                          .name = "w",
-                                                          .spill_bytes = own->spill_bytes}});
+    tell_sched(cluster, (struct tsi_sched_event){
+                            .kind = TSI_SCHED_WORKER_JOINED,
+                            .peer = peer,
+                            .worker_joined = {.threads = own->threads,
+                                              .memory_bytes = own->memory_bytes,
+                                              .name = "w",
+                                              .spill_bytes = own->spill_bytes,
+                                              .delay_us = (uint32_t)(delay_ns / 1000)}});
 }
 
 void
-sim_lockstep_init(struct sim_lockstep *cluster, int workers, int threads, uint64_t memory_bytes)
+sim_lockstep_init(struct sim_lockstep *cluster, int workers, int threads, uint64_t memory_bytes,
+                  const struct sim_lockstep_model *model)
 {
     struct tsi_sched_config config = tsi_sched_config_default();
     config.suspect_ns = config.lost_ns = 0;
     *cluster = (struct sim_lockstep){.sched = tsi_sched_new(&config),
+                                     .model = model,
                                      .config = {.threads = threads,
                                                 .memory_bytes = memory_bytes,
                                                 .spills_max = 4,
@@ -63,6 +102,7 @@ sim_lockstep_init(struct sim_lockstep *cluster, int workers, int threads, uint64
     for (int i = 0; i < workers; i++) {
         sim_lockstep_add_worker(cluster);
     }
+    cluster->messages = cluster->sched_busy_ns = cluster->sched_free_ns = 0;
 }
 
 static void
@@ -84,12 +124,14 @@ sim_lockstep_fini(struct sim_lockstep *cluster)
     tsi_vec_fini(&cluster->workers);
     tsi_sched_free(cluster->sched);
     tsi_vec_fini(&cluster->taken);
+    tsi_vec_fini(&cluster->reports);
     tsi_vec_fini(&cluster->done);
 }
 
 static void
 take_targets(struct sim_lockstep *cluster, const struct tsi_sched_action *action)
 {
+    charge_message(cluster, 0);
     tsi_vec_clear(&cluster->taken);
     for (size_t i = 0; i < action->ready.count; i++) {
         TSI_CHECK(tsi_vec_push(&cluster->taken, action->ready.items[i].task));
@@ -142,22 +184,25 @@ act_for_sched(struct sim_lockstep *cluster, const struct tsi_sched_action *actio
     default:
         return;
     }
+    // The daemon combines the messages of one turn.
+    struct sim_lockstep_worker *worker = &cluster->workers.items[action->peer - FIRST_WORKER];
+    if (worker->told_ns != cluster->now_ns) {
+        worker->told_ns = cluster->now_ns;
+        charge_message(cluster, 0);
+    }
     tell_worker(cluster, action->peer, event);
 }
 
 static void
 report_done(struct sim_lockstep *cluster, uint32_t peer, const struct tsi_worker_action *action)
 {
-    tsi_vec_clear(&cluster->done);
     for (size_t i = 0; i < action->done.count; i++) {
         TSI_CHECK(tsi_vec_push(&cluster->done, action->done.items[i].completion));
         cluster->peak_bytes =
             tsi_number_larger_u64(cluster->peak_bytes, tsi_vec_last(&cluster->done).peak_bytes);
     }
-    tell_sched(cluster,
-               (struct tsi_sched_event){.kind = TSI_SCHED_TASKS_DONE,
-                                        .peer = peer,
-                                        .done = {cluster->done.items, cluster->done.count}});
+    TSI_CHECK(
+        tsi_vec_push(&cluster->reports, ((struct sim_lockstep_report){peer, action->done.count})));
 }
 
 static void
@@ -292,6 +337,9 @@ play_worker(struct sim_lockstep *cluster, uint32_t peer)
     while (worker->core != NULL && tsi_worker_poll(worker->core, cluster->now_ns, &action)) {
         act_for_worker(cluster, peer, &action);
     }
+    if (worker->core != NULL) {
+        worker->due_ns = tsi_number_smaller_u64(worker->due_ns, tsi_worker_deadline(worker->core));
+    }
 }
 
 static void
@@ -299,8 +347,11 @@ play_round(struct sim_lockstep *cluster)
 {
     struct tsi_sched_action action;
     cluster->now_ns += cluster->model != NULL ? cluster->model->round_ns : (uint64_t)TASK_US * 1000;
-    while (tsi_sched_poll(cluster->sched, cluster->now_ns, &action)) {
-        act_for_sched(cluster, &action);
+    if (cluster->sched_free_ns <= cluster->now_ns) {
+        read_reports(cluster);
+        while (tsi_sched_poll(cluster->sched, cluster->now_ns, &action)) {
+            act_for_sched(cluster, &action);
+        }
     }
     for (size_t i = 0; i < cluster->workers.count; i++) {
         if (cluster->workers.items[i].due_ns <= cluster->now_ns) {

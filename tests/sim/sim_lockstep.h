@@ -19,6 +19,9 @@ struct sim_lockstep_model {
     double link_bytes_per_ns; // in each direction
     double disk_bytes_per_ns;
     double jitter; // a task takes up to this part more or less
+    // The scheduler's time for each message that it receives or sends, and for each task.
+    uint64_t message_ns;
+    uint64_t task_ns;
 };
 
 struct sim_lockstep_answer {
@@ -26,11 +29,17 @@ struct sim_lockstep_answer {
     struct tsi_worker_event event;
 };
 
+struct sim_lockstep_report {
+    uint32_t peer;
+    size_t count; // of completions
+};
+
 struct sim_lockstep_worker {
     struct tsi_worker *core; // NULL once it is lost
     TSI_VEC(struct sim_lockstep_answer) answers;
-    uint64_t due_ns; // when it has something to do
-    double slowness; // a factor of the time of its tasks
+    uint64_t due_ns;  // when it has something to do
+    uint64_t told_ns; // when the scheduler last sent it a message
+    double slowness;  // a factor of the time of its tasks
     // When its link in each direction and its disk have done what they were given.
     uint64_t sent_ns, received_ns, disk_ns;
 };
@@ -41,6 +50,9 @@ struct sim_lockstep {
     TSI_VEC(struct sim_lockstep_worker) workers;
     struct tsi_worker_config config; // of each worker
     uint64_t busy_ns;                // of all threads
+    uint64_t sched_busy_ns;
+    uint64_t sched_free_ns; // when the scheduler has done all that it was charged for
+    uint64_t messages;      // to and from the scheduler
     uint64_t fetched_bytes;
     uint64_t now_ns;
     uint32_t last_job;
@@ -51,12 +63,13 @@ struct sim_lockstep {
     uint64_t spilled_bytes;
     uint64_t peak_bytes; // of the worker that held most
     TSI_VEC(uint32_t) taken;
-    TSI_VEC(struct tsi_completion) done;
+    TSI_VEC(struct sim_lockstep_report) reports; // that wait for the scheduler's next turn
+    TSI_VEC(struct tsi_completion) done;         // of those
 };
 
-// Workers spill what exceeds `memory_bytes`.
+// Workers spill what exceeds `memory_bytes`. Without a model, everything takes one round.
 void sim_lockstep_init(struct sim_lockstep *cluster, int workers, int threads,
-                       uint64_t memory_bytes);
+                       uint64_t memory_bytes, const struct sim_lockstep_model *model);
 void sim_lockstep_add_worker(struct sim_lockstep *cluster);
 void sim_lockstep_fini(struct sim_lockstep *cluster);
 

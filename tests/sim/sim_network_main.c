@@ -7,9 +7,13 @@
 //
 // The plans, the scheduler and the workers are the real ones. The data grows with the threads, to
 // 1.5 TB of maps or a grid of 2 TiB for 2,048 of them. A thread reads 1 GB/s from files and writes
-// 0.5 GB/s, and other tasks take the time of the cost model, give or take 20 %. The scheduler takes
-// no time, but each message takes a round of 100 µs. The limit is the time of all tasks divided by
-// the threads, or that of the bytes which must move divided by the links, whichever is longer.
+// 0.5 GB/s, and other tasks take the time of the cost model, give or take 20 %. Each message takes
+// a round of 100 µs. The scheduler is charged what the daemon was measured to take for a message
+// and for a task. The limit is the time of all tasks divided by the threads, or that of the bytes
+// which must move divided by the links, whichever is longer.
+//
+// The last columns are the scheduler's messages for each task, and the busy threads that it could
+// feed. The small jobs are too short to come near their limit, so only their traffic is judged.
 
 #include <math.h>
 #include <stdio.h>
@@ -19,14 +23,14 @@
 
 #include "engine/base/check.h"
 #include "engine/base/memory.h"
+#include "engine/plan/traffic.h"
 #include "engine/runtime/backend.h"
 #include "engine/runtime/planning.h"
 #include "tessera.h"
 #include "tests/sim/sim_lockstep.h"
 
-enum { LATITUDES = 721, LONGITUDES = 1440, HOURS_OF_MONTH = 730, SIDE = 2048 };
+enum { LATITUDES = 721, LONGITUDES = 1440, HOURS_OF_MONTH = 730, SIDE = 2048, SMALL_STEPS = 2920 };
 
-static const double efficiency_min = 0.7;
 static struct tsi_estimate_crew crew = {.is_apart = true};
 
 struct trial {
@@ -36,8 +40,10 @@ struct trial {
     bool shows_plan;
     TSI_VEC(struct tsi_planning *) plans; // which the cores may still read
     double input_bytes;
-    double needed_bytes; // between workers, with a perfect placement
-    double allowed;      // what may move besides, as a part of the input
+    double needed_bytes;    // between workers, with a perfect placement
+    double predicted_bytes; // by explain
+    double efficiency_min;
+    double allowed; // what may move besides, as a part of the input
 };
 
 static struct tsi_estimate_crew
@@ -58,6 +64,7 @@ set_costs(struct tsi_program *program)
             op->call.cost_ns = tsi_chunk_op_bytes_max(op) / 4; // the model counts the whole table
         } else if (tsi_chunk_op_calls(op, "write")) {
             op->call.cost_ns = 2 * tsi_chunk_op_bytes_max(&program->ops[op->inputs[0].op]);
+            op->call.function = TSI_FUNCTION_WRITE; // it stands for our own writers
         }
     }
 }
@@ -78,6 +85,10 @@ run(struct trial *trial, tess_array *x, enum tsi_target_mode mode)
         puts(tess_explain(x));
     }
     struct tsi_program *program = planning->plan.program;
+    for (int i = 0; i < program->op_count; i++) {
+        trial->predicted_bytes +=
+            (double)tsi_traffic_estimate(program, i, program->ops[i].task_count, crew.workers);
+    }
     set_costs(program);
     x->kept_job = sim_lockstep_run(&trial->cluster, program, UINT64_MAX);
     x->kept_base = program->ops[planning->plan.target_ops[0]].task_base;
@@ -107,10 +118,10 @@ open_input(struct trial *trial, tess_shape shape, tess_chunks chunks)
 }
 
 static tess_array *
-open_maps(struct trial *trial)
+open_maps(struct trial *trial, int64_t maps_of_chunk)
 {
     return open_input(trial, TESS_SHAPE(INT64_C(171) * crew.threads, LATITUDES, LONGITUDES),
-                      TESS_CHUNKS(1, LATITUDES, LONGITUDES));
+                      TESS_CHUNKS(maps_of_chunk, LATITUDES, LONGITUDES));
 }
 
 // A square grid with `chunks` for each thread. At best, each worker has a square of it.
@@ -212,9 +223,8 @@ deviation(struct trial *trial)
 }
 
 static void
-anomalies(struct trial *trial)
+subtract_means(struct trial *trial, tess_array *x)
 {
-    tess_array *x = open_maps(trial);
     const int64_t steps = tess_array_shape(x).size[0];
     int64_t *months = malloc((size_t)steps * sizeof *months);
     TSI_CHECK(months != NULL);
@@ -231,13 +241,61 @@ anomalies(struct trial *trial)
 }
 
 static void
+anomalies(struct trial *trial)
+{
+    subtract_means(trial, open_maps(trial, 1));
+}
+
+// Chunks of 25 MB instead of 4 MB.
+static void
+thick_anomalies(struct trial *trial)
+{
+    subtract_means(trial, open_maps(trial, 6));
+}
+
+static void
 rechunk(struct trial *trial)
 {
-    tess_array *x = open_maps(trial);
+    tess_array *x = open_maps(trial, 1);
     const int64_t side = (int64_t)sqrt(0x1p22 / (double)tess_array_shape(x).size[0]) + 1;
     write_to_files(trial, tess_rechunk(x, TESS_CHUNKS(TESS_WHOLE_AXIS, side, side)));
     trial->needed_bytes = trial->input_bytes * (crew.workers - 1) / crew.workers;
     trial->allowed = 0.5;
+}
+
+// Two years of six-hourly maps of half a megabyte, for any number of workers.
+static tess_array *
+open_small_maps(struct trial *trial)
+{
+    trial->efficiency_min = 0;
+    return open_input(trial, TESS_SHAPE(SMALL_STEPS, 241, 480), TESS_CHUNKS(1, 241, 480));
+}
+
+static void
+small_mean(struct trial *trial)
+{
+    run(trial, tess_nanmean(open_small_maps(trial), TESS_AXIS(0)), TSI_TARGET_DELIVER);
+    trial->allowed = 0.2;
+}
+
+static void
+small_stencil(struct trial *trial)
+{
+    tess_array *x =
+        tess_laplace(open_small_maps(trial), TESS_AXIS(0), TESS_PAD_EDGE, NULL, TESS_NONE);
+    run(trial, tess_max(x, TESS_AXIS(1) | TESS_AXIS(2)), TSI_TARGET_DELIVER);
+    trial->allowed = 0.2;
+}
+
+// Each map is compared with that of a year before.
+static void
+small_lag(struct trial *trial)
+{
+    tess_array *x = open_small_maps(trial);
+    tess_array *later = tess_slice(x, TESS_INDEX(TESS_RANGE(365, SMALL_STEPS, 1)));
+    tess_array *earlier = tess_slice(x, TESS_INDEX(TESS_RANGE(0, SMALL_STEPS - 365, 1)));
+    write_to_files(trial, tess_subtract(later, earlier));
+    trial->allowed = 0.25;
 }
 
 static const struct job {
@@ -246,11 +304,20 @@ static const struct job {
     bool has_slow_workers; // every fourth takes three times as long
     bool has_late_workers; // half of them
 } jobs[] = {
-    {"stencil", stencil, false, false},      {"loop", loop, false, false},
-    {"outer", outer, false, false},          {"anomalies", anomalies, false, false},
-    {"rechunk", rechunk, false, false},      {"slow", stencil, true, false},
-    {"slow-loop", uneven_loop, true, false}, {"late-loop", uneven_loop, false, true},
-    {"weighted", weighted, false, false},    {"deviation", deviation, false, false},
+    {"stencil", stencil, false, false},
+    {"loop", loop, false, false},
+    {"outer", outer, false, false},
+    {"anomalies", anomalies, false, false},
+    {"rechunk", rechunk, false, false},
+    {"slow", stencil, true, false},
+    {"slow-loop", uneven_loop, true, false},
+    {"late-loop", uneven_loop, false, true},
+    {"weighted", weighted, false, false},
+    {"deviation", deviation, false, false},
+    {"thick-anomalies", thick_anomalies, false, false},
+    {"small-lag", small_lag, false, false},
+    {"small-mean", small_mean, false, false},
+    {"small-stencil", small_stencil, false, false},
 };
 
 static bool
@@ -261,24 +328,27 @@ measure(const struct job *job, const struct sim_lockstep_model *model, struct tr
     trial.session->backend->crew = get_crew;
     trial.session->is_local = false;
     const int workers = job->has_late_workers ? (crew.workers + 1) / 2 : crew.workers;
-    sim_lockstep_init(&trial.cluster, workers, crew.threads / crew.workers, crew.memory_bytes);
+    sim_lockstep_init(&trial.cluster, workers, crew.threads / crew.workers, crew.memory_bytes,
+                      model);
     for (int i = 0; i < workers && job->has_slow_workers; i += 4) {
         trial.cluster.workers.items[i].slowness = 3;
     }
-    trial.cluster.model = model;
     job->run(&trial);
     const struct sim_lockstep *cluster = &trial.cluster;
     const double threads_ns = (double)cluster->busy_ns / crew.threads;
     const double links_ns = trial.needed_bytes / crew.workers / model->link_bytes_per_ns;
     const double efficiency = fmax(threads_ns, links_ns) / (double)cluster->now_ns;
     const double moved = (double)cluster->fetched_bytes;
-    const bool is_good = efficiency >= efficiency_min &&
+    const bool is_good = efficiency >= trial.efficiency_min &&
                          moved <= trial.needed_bytes + trial.allowed * trial.input_bytes;
-    printf("%-10s %8.1f %9llu %8.2f %8.2f %8.2f %7.0f %% %8.4f %8.4f %8.2f%s\n", job->name,
-           trial.input_bytes / 1e9, (unsigned long long)cluster->runs,
+    printf("%-15s %8.1f %9llu %8.2f %8.2f %8.2f %7.0f %% %8.4f %9.4f %8.4f %8.2f %8.2f %8.0f%s\n",
+           job->name, trial.input_bytes / 1e9, (unsigned long long)cluster->runs,
            (double)cluster->now_ns / 1e9, threads_ns / 1e9, links_ns / 1e9, 100 * efficiency,
-           moved / trial.input_bytes, trial.needed_bytes / trial.input_bytes,
-           (double)cluster->spilled_bytes / trial.input_bytes, is_good ? "" : "  MISSED");
+           moved / trial.input_bytes, trial.predicted_bytes / trial.input_bytes,
+           trial.needed_bytes / trial.input_bytes,
+           (double)cluster->spilled_bytes / trial.input_bytes,
+           (double)cluster->messages / (double)cluster->runs,
+           (double)cluster->busy_ns / (double)cluster->sched_busy_ns, is_good ? "" : "  MISSED");
     fflush(stdout);
     sim_lockstep_fini(&trial.cluster);
     while (trial.plans.count > 0) {
@@ -303,17 +373,25 @@ main(int count, char **words)
     }
     crew.threads = crew.workers * threads;
     crew.memory_bytes = (uint64_t)threads << 31;
-    const struct sim_lockstep_model model = {100000, strtod(words[3], NULL) / 8, 0.5, 0.2};
+    const struct sim_lockstep_model model = {.round_ns = 100000,
+                                             .link_bytes_per_ns = strtod(words[3], NULL) / 8,
+                                             .disk_bytes_per_ns = 0.5,
+                                             .jitter = 0.2,
+                                             .message_ns = 20000,
+                                             .task_ns = 1700};
     char path[] = "/tmp/tessera-network-XXXXXX"; // one hole, which nothing reads
     const int file = mkstemp(path);
-    TSI_CHECK(file >= 0 && ftruncate(file, (off_t)crew.threads << 30) == 0 && close(file) == 0);
-    printf("%-10s %8s %9s %8s %8s %8s %9s %8s %8s %8s\n", "job", "GB", "tasks", "seconds",
-           "threads", "links", "of limit", "moved", "needed", "spilled");
+    TSI_CHECK(file >= 0 && ftruncate(file, (off_t)(crew.threads + 1) << 30) == 0 &&
+              close(file) == 0);
+    printf("%-15s %8s %9s %8s %8s %8s %9s %8s %9s %8s %8s %8s %8s\n", "job", "GB", "tasks",
+           "seconds", "threads", "links", "of limit", "moved", "predicted", "needed", "spilled",
+           "messages", "feeds");
     int passed = 0;
     int failed = 0;
     for (size_t i = 0; i < sizeof jobs / sizeof *jobs; i++) {
         if (count <= 4 || strcmp(words[4], jobs[i].name) == 0) {
-            const struct trial trial = {.path = path, .shows_plan = count > 5};
+            const struct trial trial = {
+                .path = path, .shows_plan = count > 5, .efficiency_min = 0.7};
             *(measure(&jobs[i], &model, trial) ? &passed : &failed) += 1;
         }
     }

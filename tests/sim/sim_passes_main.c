@@ -81,7 +81,7 @@ static struct sim_lockstep
 simulate(const struct tsi_program *program, int threads, uint64_t memory_bytes)
 {
     struct sim_lockstep cluster;
-    sim_lockstep_init(&cluster, 1, threads, memory_bytes);
+    sim_lockstep_init(&cluster, 1, threads, memory_bytes, NULL);
     sim_lockstep_run(&cluster, program, UINT64_MAX);
     sim_lockstep_fini(&cluster);
     return cluster;

@@ -89,11 +89,11 @@ join(const struct sim_event *event)
 }
 
 static void
-beat(const struct sim_event *event)
+ring(const struct sim_event *event, void (*call)(struct sim_worker *worker))
 {
     struct sim_worker *worker = event->worker;
     if (worker->alive && worker->peer != TSI_PEER_NONE && worker->epoch == event->epoch) {
-        sim_worker_heartbeat(worker);
+        call(worker);
     }
 }
 
@@ -144,7 +144,10 @@ sim_handle(struct sim_world *world, struct sim_event *event)
         sim_fetch_answer(world, event);
         break;
     case SIM_HEARTBEAT:
-        beat(event);
+        ring(event, sim_worker_heartbeat);
+        break;
+    case SIM_REPORT_DUE:
+        ring(event, sim_worker_poll);
         break;
     case SIM_TICK:
         sim_sched_tick(world);

@@ -145,7 +145,7 @@ measure(const struct trial *trial, int64_t n, uint64_t *size)
         session.whole_bytes = tess_array_bytes(x) / 16;
         session.part_bytes = 1;
     }
-    sim_lockstep_init(&cluster, setting->workers, 2, memory_bytes);
+    sim_lockstep_init(&cluster, setting->workers, 2, memory_bytes, NULL);
     if (trial->input == PERSISTED) {
         persist(&cluster, x, &kept);
     }

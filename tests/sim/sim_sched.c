@@ -103,12 +103,11 @@ to_worker(struct sim_world *world, const struct tsi_sched_action *action)
     case TSI_SCHED_ASSIGN:
         trace_assign(world, action);
         event->kind = TSI_WORKER_ASSIGNED;
-        event->assigned.count = action->assign.count;
+        event->assigned = action->assign;
         event->assigned.items = sim_mail_copy(mail, action->assign.items,
                                               action->assign.count * sizeof *action->assign.items);
         event->assigned.locations =
             copy_locations(mail, action->assign.locations, action->assign.location_count);
-        event->assigned.location_count = action->assign.location_count;
         break;
     case TSI_SCHED_RETRACT:
         sim_trace(world, "  retract from %u: %zu", action->peer, action->retract.count);

@@ -96,7 +96,6 @@ sim_worker_join(struct sim_worker *worker)
         const struct tsi_worker_config config = {
             .threads = worker->threads,
             .runs_ahead = worker->runs_ahead,
-            .gather_us = worker->id % 3 == 0 ? 0 : 80000,
             .memory_bytes = worker->memory_bytes,
             .spills_max = worker->spills_max,
             .spill_bytes = worker->spill_bytes,
@@ -125,7 +124,8 @@ sim_worker_join(struct sim_worker *worker)
     mail->to_sched.worker_joined.spill_bytes = worker->spills_max > 0 ? worker->spill_bytes : 0;
     mail->to_sched.worker_joined.allows_pickle = worker->allows_pickle;
     mail->to_sched.worker_joined.name = "worker";
-    mail->to_sched.worker_joined.delay_us = (uint32_t)(worker->delay_ns / 1000);
+    mail->to_sched.worker_joined.delay_us =
+        (uint32_t)(worker->delay_ns / 1000) + (worker->id % 4 == 3 ? 0 : 1); // 0: no followers
     if (world->faults.rebirth) {
         sim_restart_offer(worker, mail);
     }
@@ -511,6 +511,13 @@ sim_worker_poll(struct sim_worker *worker)
         act(worker, &action);
     }
     check(worker);
+    const uint64_t due_ns = tsi_worker_deadline(worker->core);
+    if (due_ns != UINT64_MAX && due_ns != worker->report_due_ns) {
+        struct sim_event *due = sim_at(world, due_ns - (uint64_t)worker->skew_ns, SIM_REPORT_DUE);
+        due->worker = worker;
+        due->epoch = worker->epoch;
+        worker->report_due_ns = due_ns;
+    }
     const struct tsi_worker_stats stats = tsi_worker_stats(worker->core);
     const uint64_t taken = stats.bytes_held + stats.bytes_reserved + stats.bytes_fetching;
     // What was there when the limit was lowered may only become less.

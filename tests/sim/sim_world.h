@@ -163,6 +163,7 @@ enum sim_event_kind {
     SIM_FETCH_SERVE,
     SIM_FETCH_ANSWER,
     SIM_HEARTBEAT,
+    SIM_REPORT_DUE,
     SIM_TICK,
     SIM_FAULT,
     SIM_HEAL,
@@ -254,10 +255,11 @@ struct sim_worker {
     bool allows_pickle;
     uint64_t frozen_from;
     uint64_t frozen_until;
-    uint64_t delay_ns;  // that it takes to hear from it, as the scheduler is told
-    int64_t skew_ns;    // what its clock is ahead
-    uint64_t cut_until; // nobody can fetch from it
-    uint32_t epoch;     // of its fetches: rises when they are forgotten
+    uint64_t delay_ns;      // that it takes to hear from it, as the scheduler is told
+    int64_t skew_ns;        // what its clock is ahead
+    uint64_t report_due_ns; // the last deadline of its core for which an event was made
+    uint64_t cut_until;     // nobody can fetch from it
+    uint32_t epoch;         // of its fetches: rises when they are forgotten
     int threads;
     int runs_ahead;
     uint32_t run_count;

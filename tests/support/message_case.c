@@ -107,6 +107,7 @@ fill_hello(struct test_random *random, struct tsi_arena *arena, struct tsi_hello
     hello->pid = any32(random);
     hello->is_watched = test_random_one_in(random, 2);
     hello->allows_pickle = hello->pid % 2 == 0;
+    hello->shares_memory = hello->pid % 3 == 0;
     hello->resources = hello->pid % 3 == 0 ? "GPU=2" : "";
 }
 
@@ -121,6 +122,7 @@ fill_news(struct test_random *random, struct tsi_arena *arena, struct tsi_peer_n
     news->host = any_text(random, arena, TSI_WIRE_NAME_MAX);
     news->name = any_text(random, arena, TSI_WIRE_NAME_MAX);
     news->is_silent = test_random_one_in(random, 2);
+    news->shares_memory = test_random_one_in(random, 2);
     news->spill_bytes = any(random);
     news->volume.device = any(random);
     news->volume.size_bytes = any(random);
@@ -156,6 +158,7 @@ fill_assign(struct test_random *random, struct tsi_arena *arena, struct tsi_mess
     message->assign.items = items;
     message->assign.count = count;
     message->assign.location_count = locations;
+    message->assign.gathering = (struct tsi_gathering){(uint32_t)count + 9, (uint32_t)locations};
     message->assign.locations = any_locations(random, arena, locations);
 }
 

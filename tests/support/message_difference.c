@@ -31,7 +31,7 @@ hello_difference(const struct tsi_hello *a, const struct tsi_hello *b)
 {
     if (a->role != b->role || a->threads != b->threads || a->memory_bytes != b->memory_bytes ||
         a->spill_bytes != b->spill_bytes || a->pid != b->pid || a->is_watched != b->is_watched ||
-        a->allows_pickle != b->allows_pickle) {
+        a->allows_pickle != b->allows_pickle || a->shares_memory != b->shares_memory) {
         return "a number of hello";
     }
     return strcmp(a->name, b->name) != 0 || strcmp(a->library, b->library) != 0 ||
@@ -45,6 +45,8 @@ static const char *
 assign_difference(const struct tsi_message *a, const struct tsi_message *b)
 {
     if (a->assign.count != b->assign.count ||
+        a->assign.gathering.busy_us != b->assign.gathering.busy_us ||
+        a->assign.gathering.idle_us != b->assign.gathering.idle_us ||
         a->assign.location_count != b->assign.location_count) {
         return "a count of assign";
     }
@@ -250,8 +252,9 @@ same_news(const struct tsi_peer_news *a, const struct tsi_peer_news *b)
     return a->peer == b->peer && a->is_there == b->is_there && a->threads == b->threads &&
            a->memory_bytes == b->memory_bytes && strcmp(a->endpoint, b->endpoint) == 0 &&
            strcmp(a->host, b->host) == 0 && strcmp(a->name, b->name) == 0 &&
-           a->is_silent == b->is_silent && a->spill_bytes == b->spill_bytes &&
-           a->volume.device == b->volume.device && a->volume.size_bytes == b->volume.size_bytes &&
+           a->is_silent == b->is_silent && a->shares_memory == b->shares_memory &&
+           a->spill_bytes == b->spill_bytes && a->volume.device == b->volume.device &&
+           a->volume.size_bytes == b->volume.size_bytes &&
            a->volume.free_bytes == b->volume.free_bytes &&
            a->volume.is_memory == b->volume.is_memory;
 }

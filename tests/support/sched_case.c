@@ -225,6 +225,7 @@ sched_case_worker(struct sched_case *c, int threads, uint64_t memory_bytes)
                                                                   .memory_bytes = memory_bytes,
                                                                   .name = name,
                                                                   .host = c->host,
+                                                                  .delay_us = c->delay_us,
                                                                   .spill_bytes = c->spill_bytes}});
     return peer;
 }

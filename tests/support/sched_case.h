@@ -62,6 +62,7 @@ struct sched_case {
     bool inline_data;     // the crew sends small outputs with its reports
     uint64_t spill_bytes; // of workers that join from now on
     const char *host;     // likewise
+    uint32_t delay_us;    // likewise
     uint32_t duration_us; // of every task
     uint64_t checksum;    // likewise
     struct tsi_map runs;  // how often each key was run

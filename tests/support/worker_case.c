@@ -192,7 +192,7 @@ worker_case_assign_from(struct worker_case *c, uint32_t task, uint32_t rank,
     };
     worker_case_feed(c, (struct tsi_worker_event){
                             .kind = TSI_WORKER_ASSIGNED,
-                            .assigned = {&item, 1, places, count},
+                            .assigned = {&item, 1, places, count, c->gathering},
                         });
     return c->sequence;
 }
@@ -322,7 +322,7 @@ worker_case_poll(struct worker_case *c)
 {
     c->action_count = 0;
     const char *broken = NULL;
-    while (tsi_worker_poll(c->worker, 0, &c->actions[c->action_count].action)) {
+    while (tsi_worker_poll(c->worker, c->now_ns, &c->actions[c->action_count].action)) {
         TSI_CHECK(c->action_count < CASE_ACTIONS_MAX - 1);
         note(c, &c->actions[c->action_count++]);
         if (!tsi_worker_verify(c->worker, &broken)) {

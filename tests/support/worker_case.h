@@ -52,8 +52,10 @@ struct worker_case_action {
 struct worker_case {
     struct tsi_worker *worker;
     struct tsi_program *program;
-    uint32_t sequence;  // of the last assignment
-    bool out_of_memory; // a step was refused
+    uint32_t sequence;              // of the last assignment
+    struct tsi_gathering gathering; // that assignments allow
+    uint64_t now_ns;                // of polls
+    bool out_of_memory;             // a step was refused
     int programs_released;
     int action_count;
     struct worker_case_action *actions;

@@ -197,10 +197,11 @@ Test(message, bytes_of_a_greeting_are_those_of_the_specification)
                                           .host = "h",
                                           .pid = 0x4d2,
                                           .is_watched = true,
+                                          .shares_memory = true,
                                           .resources = "GPU=2"}};
     check_bytes(&hello, "54530a01"
                         "0000000000000000"
-                        "4f000000"
+                        "50000000"
                         "01"
                         "0300312e32"
                         "010077"
@@ -216,6 +217,7 @@ Test(message, bytes_of_a_greeting_are_those_of_the_specification)
                         "d2040000"
                         "01"
                         "00"
+                        "01"
                         "05004750553d32");
 
     struct tsi_message refuse = {
@@ -232,12 +234,15 @@ Test(message, bytes_of_work_are_those_of_the_specification)
     const struct tsi_assignment item = {1, 2, 3, 4, 2};
     const struct tsi_location places[] = {{.key = tsi_key_of(1, 7), .peer = 5},
                                           {.key = 6, .peer = 0, .bytes = 2, .data = "hi"}};
-    struct tsi_message assign = {
-        .type = TSI_MESSAGE_ASSIGN, .epoch = 1, .peer = 2, .assign = {&item, 1, places, 2}};
+    struct tsi_message assign = {.type = TSI_MESSAGE_ASSIGN,
+                                 .epoch = 1,
+                                 .peer = 2,
+                                 .assign = {&item, 1, places, 2, {0x20, 3}}};
     check_bytes(&assign, "54530a08"
                          "0100000002000000"
-                         "46000000"
+                         "4e000000"
                          "0100000002000000"
+                         "2000000003000000"
                          "0100000002000000030000000400000002000000"
                          "0700000001000000"
                          "0500000000000000"
@@ -376,8 +381,9 @@ Test(message, a_chunk_that_was_damaged_counts_as_one_that_did_not_come_along)
     check_damage(&(struct tsi_message){.type = TSI_MESSAGE_READY,
                                        .ready = {.job = 1, .items = &ready, .count = 1}},
                  5, data_of_ready);
-    check_damage(&(struct tsi_message){.type = TSI_MESSAGE_ASSIGN, .assign = {&item, 1, &place, 1}},
-                 5, data_of_assign);
+    check_damage(
+        &(struct tsi_message){.type = TSI_MESSAGE_ASSIGN, .assign = {&item, 1, &place, 1, {0, 0}}},
+        5, data_of_assign);
     check_damage(&(struct tsi_message){.type = TSI_MESSAGE_COPY, .copy = {&place, 1}}, 5,
                  data_of_copy);
 }

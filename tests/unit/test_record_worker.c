@@ -185,13 +185,12 @@ Test(record_worker, the_configuration_and_calls_come_back)
                                                  .memory_bytes = 3,
                                                  .fetches_max = 4,
                                                  .spills_max = 5,
-                                                 .spill_bytes = 6,
-                                                 .gather_us = 7}};
+                                                 .spill_bytes = 6}};
     const struct tsi_record back = expect_back(&worker);
     cr_assert(back.type == TSI_RECORD_WORKER && back.worker.threads == 1 &&
               back.worker.runs_ahead == 2 && back.worker.memory_bytes == 3 &&
               back.worker.fetches_max == 4 && back.worker.spills_max == 5 &&
-              back.worker.spill_bytes == 6 && back.worker.gather_us == 7);
+              back.worker.spill_bytes == 6);
     const struct tsi_record call = {.type = TSI_RECORD_DEMAND, .key = 7, .hash = 1};
     const struct tsi_record asked = expect_back(&call);
     cr_assert(asked.type == TSI_RECORD_DEMAND && asked.key == 7 && asked.hash == 1);

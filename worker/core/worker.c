@@ -136,7 +136,6 @@ tsi_worker_new(const struct tsi_worker_config *config)
     worker->runs = (struct tsi_worker_task **)tsi_calloc(runs, sizeof *worker->runs);
     worker->free_runs = tsi_calloc(runs, sizeof *worker->free_runs);
     worker->cancels = tsi_calloc(runs, sizeof *worker->cancels);
-    worker->gather_us = config->gather_us;
     worker->spills_max = config->spills_max > 0 ? (size_t)config->spills_max : 0;
     worker->spill_limit = config->spill_bytes;
     worker->section_bytes =
@@ -391,8 +390,7 @@ take_event(struct tsi_worker *worker, const struct tsi_worker_event *event)
         return take_program(worker, event->program.job, event->program.token,
                             event->program.program);
     case TSI_WORKER_ASSIGNED:
-        return tsi_worker_assign_batch(worker, event->assigned.items, event->assigned.count,
-                                       event->assigned.locations, event->assigned.location_count);
+        return tsi_worker_assign_batch(worker, &event->assigned);
     case TSI_WORKER_RETRACT:
         for (size_t i = 0; i < event->retract.count; i++) {
             tsi_worker_task_retract(worker, event->retract.sequences[i]);

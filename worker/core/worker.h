@@ -41,12 +41,10 @@ struct tsi_worker_config {
     // its own; none while a long task runs, behind which they would wait. Up to TSI_WAITS_MAX of
     // these runs may instead be tasks that wait for a server.
     int runs_ahead;
-    uint64_t memory_bytes; // that chunks and workspaces may take
-    int fetches_max;       // under way at once; 0: 64
-    int spills_max;        // chunks written or read at once; 0: none is ever written
-    uint64_t spill_bytes;  // that chunks may take on disk
-    // Completions of this much work may be held back to share one report; 0: none is.
-    uint32_t gather_us;
+    uint64_t memory_bytes;  // that chunks and workspaces may take
+    int fetches_max;        // under way at once; 0: 64
+    int spills_max;         // chunks written or read at once; 0: none is ever written
+    uint64_t spill_bytes;   // that chunks may take on disk
     uint64_t section_bytes; // the least that the disk reads; 0: TSI_SPILL_SECTION_BYTES
 };
 
@@ -298,6 +296,9 @@ struct tsi_worker_stats {
 };
 struct tsi_worker_stats tsi_worker_stats(const struct tsi_worker *worker);
 void tsi_worker_reset_peak(struct tsi_worker *worker);
+
+// When the driver must poll again at the latest, if nothing else happens; UINT64_MAX if never.
+uint64_t tsi_worker_deadline(const struct tsi_worker *worker);
 
 bool tsi_worker_verify(const struct tsi_worker *worker, const char **broken);
 uint64_t tsi_worker_digest(const struct tsi_worker *worker);

@@ -2,7 +2,8 @@
 //
 // How an assignment becomes a task. It names a task of a program; its inputs follow from the index
 // maps. Each of them is pinned at once, and what is not held is fetched from where the assignment
-// says.
+// says. An input without a location may be the output of an earlier assignment, and the task then
+// waits for that one.
 
 #include "worker/core/worker_state.h"
 
@@ -68,7 +69,9 @@ add_input(struct tsi_worker *worker, struct tsi_worker_task *task, struct tsi_wo
     input.chunk = chunk;
     (void)tsi_vec_push(&task->inputs, input);
     const uint64_t priority = tsi_worker_task_priority(task);
-    return tsi_worker_chunk_want(worker, chunk, priority, place) ? ADDED : NO_PLACE;
+    const bool will_come = tsi_worker_chunk_want(worker, chunk, priority, place) ||
+                           (place == NULL && tsi_worker_task_is_making(task->job, key));
+    return will_come ? ADDED : NO_PLACE;
 }
 
 // Adds all inputs of the task, in order. The last one that was added is the one that failed.
@@ -194,13 +197,18 @@ assign(struct tsi_worker *worker, const struct tsi_assignment *item, struct plac
 }
 
 bool
-tsi_worker_assign_batch(struct tsi_worker *worker, const struct tsi_assignment *items, size_t count,
-                        const struct tsi_location *locations, size_t location_count)
+tsi_worker_assign_batch(struct tsi_worker *worker, const struct tsi_assignments *batch)
 {
+    const struct tsi_assignment *items = batch->items;
+    const struct tsi_location *locations = batch->locations;
+    const size_t count = batch->count;
+    const size_t location_count = batch->location_count;
     if (!tsi_worker_pool_reserve(&worker->task_pool, count) ||
         !tsi_worker_queue_reserve(&worker->ready, worker->task_pool.used_count + count)) {
         return false;
     }
+    worker->gathering = batch->gathering;
+    worker->has_told_low = false;
     size_t at = 0;
     for (size_t i = 0; i < count; i++) {
         const size_t left = locations != NULL ? location_count - at : 0;

@@ -9,6 +9,8 @@
 
 #include "worker/core/worker_state.h"
 
+#include "engine/program/user.h"
+
 struct tsi_worker_job *
 tsi_worker_job_find(const struct tsi_worker *worker, uint32_t number)
 {
@@ -176,6 +178,7 @@ tsi_worker_job_needs(struct tsi_worker_job *job, int op)
         needs->even_bytes = even_bytes(chunk_op);
         needs->ahead = count_ahead(chunk_op, needs->cost_ns);
         needs->waits = chunk_op->call.waits;
+        needs->calls_user = tsi_user_is_called(chunk_op);
     }
     return needs;
 }

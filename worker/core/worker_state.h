@@ -34,16 +34,16 @@ struct tsi_worker_task;
 
 // What a task of an operation takes, found when the first one starts.
 struct tsi_worker_needs {
-    uint64_t workspace;   // UINT64_MAX: not asked for yet
-    uint64_t cost_ns;     // how long it is expected to take
-    uint64_t even_bytes;  // of each output; UINT64_MAX: not all have the same
-    int64_t frontier;     // no task of this chunk number or a higher one was assigned here
-    uint32_t reported_us; // duration of the last task that was reported; 0: none was
-    bool is_target;       // this and the next two are known from the start
+    uint64_t workspace;  // UINT64_MAX: not asked for yet
+    uint64_t cost_ns;    // how long it is expected to take
+    uint64_t even_bytes; // of each output; UINT64_MAX: not all have the same
+    int64_t frontier;    // no task of this chunk number or a higher one was assigned here
+    bool is_target;      // this and the next two are known from the start
     bool is_delivered;
     bool is_checked;
     size_t ahead; // the runs that may be queued for each thread with such a task; 0 if it is long
     bool waits;
+    bool calls_user;
 };
 
 // `detached`: dropped, and not known by its number any more; what is left of it are running tasks
@@ -67,7 +67,7 @@ struct tsi_worker_job {
 };
 
 enum tsi_worker_chunk_state {
-    TSI_WORKER_NOWHERE, // not held and not on its way
+    TSI_WORKER_NOWHERE, // not held and not on its way; a task here may be making it
     TSI_WORKER_QUEUED,  // for a fetch
     TSI_WORKER_FETCHING,
     TSI_WORKER_HELD,    // in memory
@@ -165,6 +165,7 @@ struct tsi_worker_task {
     uint64_t output_bytes;
     uint64_t reserved; // while it runs: output and workspace
     bool is_short;
+    bool calls_user;
     bool waits;                      // it runs without one of the threads
     struct tsi_worker_chunk *output; // once it is done
     struct tsi_completion completion;
@@ -177,6 +178,15 @@ struct tsi_worker_reports {
     struct tsi_worker_task *first;
     struct tsi_worker_task *last;
     size_t count;
+};
+
+// What the completions that have not been reported add up to (worker_gather.c).
+struct tsi_worker_gathered {
+    uint64_t bytes; // of their outputs
+    uint64_t work_us;
+    uint64_t since_ns; // the first poll that has found one of them
+    uint64_t due_ns;   // when they are reported at the latest; 0 before that poll
+    bool is_urgent;
 };
 
 // A chunk that could leave memory, and when it is needed next.
@@ -196,6 +206,7 @@ struct tsi_worker {
     size_t run_count;     // threads and runs ahead
     size_t long_count;    // tasks that run and are not short, on the threads
     size_t waiting_count; // tasks that run without one
+    size_t user_runs;     // tasks that run a user's function
     uint64_t memory_bytes;
     bool is_over; // the limit was changed, and more may be taken than that since
     size_t fetches_max;
@@ -223,7 +234,9 @@ struct tsi_worker {
 
     // What the driver is to be told.
     struct tsi_worker_reports done;
-    uint32_t gather_us;
+    struct tsi_worker_gathered gathered;
+    struct tsi_gathering gathering; // of the last assignments
+    bool has_told_low;              // a report has asked for more tasks, and none have come since
     struct tsi_worker_reports ended;
     TSI_VEC(void *) releases;
     TSI_VEC(const struct tsi_program *) programs;
@@ -393,9 +406,7 @@ void tsi_worker_excerpt_end_read(struct tsi_worker *worker, struct tsi_worker_ch
 // worker_assign.c
 
 // Takes a batch of assignments in; false when memory is out, and none was taken.
-bool tsi_worker_assign_batch(struct tsi_worker *worker, const struct tsi_assignment *items,
-                             size_t count, const struct tsi_location *locations,
-                             size_t location_count);
+bool tsi_worker_assign_batch(struct tsi_worker *worker, const struct tsi_assignments *batch);
 
 // worker_task.c
 
@@ -419,6 +430,8 @@ void tsi_worker_task_input_arrived(struct tsi_worker *worker, struct tsi_worker_
 // Input `key` cannot be had from `peer`: the task ends.
 void tsi_worker_task_input_lost(struct tsi_worker *worker, struct tsi_worker_task *task,
                                 tsi_key key, uint32_t peer, tess_status status, const char *text);
+// Whether an unfinished task of `job` will make the chunk. The newest tasks are found fastest.
+bool tsi_worker_task_is_making(const struct tsi_worker_job *job, tsi_key key);
 // Ends a task that does not run without a word, for its job is gone.
 void tsi_worker_task_drop(struct tsi_worker *worker, struct tsi_worker_task *task);
 // The next task to run, started and on a run; NULL if none may start now.
@@ -429,6 +442,13 @@ bool tsi_worker_task_executed(struct tsi_worker *worker, const struct tsi_worker
 struct tsi_worker_task *tsi_worker_task_report(struct tsi_worker_reports *reports);
 // The record is not needed any more.
 void tsi_worker_task_recycle(struct tsi_worker *worker, struct tsi_worker_task *task);
+
+// worker_gather.c
+
+// Counts a completion that has been added to the reports.
+void tsi_worker_gather_add(struct tsi_worker *worker, const struct tsi_worker_task *task);
+// Whether there are completions that should be reported now.
+bool tsi_worker_gather_is_due(struct tsi_worker *worker);
 
 // worker_part.c
 

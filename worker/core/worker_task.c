@@ -12,7 +12,6 @@
 #include "engine/base/check.h"
 #include "engine/base/limits.h"
 #include "engine/base/planted.h"
-#include "engine/program/user.h"
 
 static void
 push_report(struct tsi_worker_reports *reports, struct tsi_worker_task *task)
@@ -144,6 +143,22 @@ tsi_worker_task_withdraw(struct tsi_worker *worker, struct tsi_worker_task *task
     release_inputs(worker, task, TSI_PLANTED(worker_kept_input));
 }
 
+// Gives back the tasks that wait for a chunk which will not be made here after all.
+static void
+return_followers(struct tsi_worker *worker, tsi_key key)
+{
+    struct tsi_worker_chunk *chunk = tsi_worker_chunk_find(worker, key);
+    if (chunk == NULL || chunk->state != TSI_WORKER_NOWHERE ||
+        TSI_PLANTED(worker_stranded_follower)) {
+        return;
+    }
+    chunk->pins++; // keeps the record while those who wait let it go
+    while (chunk->users != NULL) {
+        tsi_worker_task_retract(worker, chunk->users->task->sequence);
+    }
+    tsi_worker_chunk_unpin(worker, chunk);
+}
+
 void
 tsi_worker_task_end(struct tsi_worker *worker, struct tsi_worker_task *task,
                     enum tsi_attempt_end end, tess_status status, const char *text)
@@ -162,6 +177,7 @@ tsi_worker_task_end(struct tsi_worker *worker, struct tsi_worker_task *task,
         push_report(&worker->ended, task);
     }
     tsi_worker_offer_again(worker, tsi_key_of(task->end.job, task->task));
+    return_followers(worker, tsi_key_of(task->end.job, task->task));
 }
 
 void
@@ -172,6 +188,18 @@ tsi_worker_task_input_lost(struct tsi_worker *worker, struct tsi_worker_task *ta
     tsi_worker_task_end(worker, task, TSI_ATTEMPT_FETCH_FAILED, status, text);
     task->end.input = key;
     task->end.peer = peer;
+}
+
+bool
+tsi_worker_task_is_making(const struct tsi_worker_job *job, tsi_key key)
+{
+    const struct tsi_worker_task *task = tsi_key_job(key) == job->number ? job->tasks : NULL;
+    for (; task != NULL; task = task->next) {
+        if (task->task == tsi_key_task(key) && task->state < TSI_WORKER_DONE && !task->orphan) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void
@@ -249,6 +277,8 @@ tsi_worker_task_start(struct tsi_worker *worker)
     worker->bytes_counted += reserved;
     task->is_short = needs->ahead > 0;
     task->waits = waits;
+    task->calls_user = needs->calls_user;
+    worker->user_runs += task->calls_user ? 1 : 0;
     worker->long_count += task->is_short || waits ? 0 : 1;
     worker->waiting_count += waits ? 1 : 0;
     job->running++;
@@ -268,6 +298,7 @@ leave_run(struct tsi_worker *worker, struct tsi_worker_task *task)
     worker->bytes_counted -= task->job->detached || task->orphan ? 0 : task->reserved;
     worker->long_count -= task->is_short || task->waits ? 0 : 1;
     worker->waiting_count -= task->waits ? 1 : 0;
+    worker->user_runs -= task->calls_user ? 1 : 0;
     task->job->running--;
 }
 
@@ -319,6 +350,7 @@ finish(struct tsi_worker *worker, struct tsi_worker_task *task, struct tsi_worke
         .checksum = event->executed.checksum,
     };
     push_report(&worker->done, task);
+    tsi_worker_gather_add(worker, task);
 }
 
 bool
@@ -360,8 +392,7 @@ tsi_worker_task_executed(struct tsi_worker *worker, const struct tsi_worker_even
         // What has no memory beside others may have it later, or elsewhere. A user's function that
         // was called runs again only as often as its retries allow.
         const bool has_others = worker->free_run_count < worker->run_count;
-        const bool may_repeat =
-            event->executed.is_unstarted || !tsi_user_is_called(&job->program->ops[task->op]);
+        const bool may_repeat = event->executed.is_unstarted || !task->calls_user;
         const bool is_refused = event->executed.status == TESS_ENOMEM && has_others && may_repeat;
         tsi_worker_task_end(worker, task, is_refused ? TSI_ATTEMPT_REFUSED : TSI_ATTEMPT_FAILED,
                             event->executed.status, event->executed.text);

@@ -218,8 +218,6 @@ tell_done(struct tsi_worker *worker, struct tsi_worker_action *action)
             continue;
         }
         worker->assignments--;
-        // The lowest bit is set because 0 means that no task was reported.
-        task->job->needs[task->op].reported_us = task->completion.duration_us | 1;
         struct tsi_worker_done *done = &worker->batch[worker->batch_count];
         *done = (struct tsi_worker_done){.completion = task->completion,
                                          .handle = task->output->handle};
@@ -230,6 +228,7 @@ tell_done(struct tsi_worker *worker, struct tsi_worker_action *action)
         worker->batch_count++;
         tsi_worker_task_recycle(worker, task);
     }
+    worker->gathered = (struct tsi_worker_gathered){.is_urgent = worker->done.count > 0};
     action->kind = TSI_WORKER_REPORT_DONE;
     action->done.items = worker->batch;
     action->done.count = worker->batch_count;
@@ -259,54 +258,6 @@ tell_copied(struct tsi_worker *worker, struct tsi_worker_action *action)
     return worker->copied_told;
 }
 
-// Whether `task` belongs to `job`, runs only our own arithmetic, and has a known duration.
-static bool
-is_predictable(const struct tsi_worker_task *task, const struct tsi_worker_job *job)
-{
-    if (task->job != job || job->detached || job->needs[task->op].reported_us == 0) {
-        return false;
-    }
-    const struct tsi_chunk_op *op = &job->program->ops[task->op];
-    return op->work == TSI_WORK_TILE ||
-           (op->work == TSI_WORK_CALL && op->call.builtin == TSI_BUILTIN_FOLD);
-}
-
-// Whether completions may wait for the next one. Each report wakes the scheduler and two I/O
-// threads, which is costly beside tasks of a millisecond. Waiting is safe while all threads run
-// tasks that will end soon, and enough tasks are ready to cover the scheduler's answer. The first
-// completion of an operation never waits, since the scheduler learns the duration of its tasks and
-// the delay of the connection from it.
-static bool
-may_gather(const struct tsi_worker *worker)
-{
-    // Larger outputs should be consumed soon.
-    enum { COUNT_MAX = 16, OUTPUT_BYTES_MAX = 64 << 10 };
-    const size_t threads = (size_t)worker->threads;
-    const size_t count = worker->done.count;
-    const size_t ready = tsi_worker_queue_count(&worker->ready);
-    if (worker->gather_us == 0 || count == 0 || count > COUNT_MAX || ready < 2 * threads ||
-        ready < count || worker->run_count - worker->free_run_count < threads) {
-        return false;
-    }
-    const struct tsi_worker_job *job = worker->done.first->job;
-    uint64_t work_us = 0;
-    for (const struct tsi_worker_task *task = worker->done.first; task != NULL;
-         task = task->next_report) {
-        if (!is_predictable(task, job) || task->completion.bytes > OUTPUT_BYTES_MAX) {
-            return false;
-        }
-        work_us += task->completion.duration_us;
-    }
-    for (size_t run = 0; run < worker->run_count; run++) {
-        const struct tsi_worker_task *task = worker->runs[run];
-        if (task != NULL && !is_predictable(task, job)) {
-            return false;
-        }
-        work_us += task != NULL ? job->needs[task->op].reported_us : 0;
-    }
-    return work_us <= worker->gather_us;
-}
-
 bool
 tsi_worker_poll(struct tsi_worker *worker, uint64_t now_ns, struct tsi_worker_action *action)
 {
@@ -325,8 +276,9 @@ tsi_worker_poll(struct tsi_worker *worker, uint64_t now_ns, struct tsi_worker_ac
             tell_spill(worker, action) || tell_fetch(worker, action) ||
             tell_release(worker, action) || tell_spill(worker, action) ||
             tell_dropped(worker, action) || tell_ended(worker, action) ||
-            (!may_gather(worker) && tell_done(worker, action)) || tell_copied(worker, action) ||
-            tsi_worker_tell_late(worker, action) || tell_release(worker, action)) {
+            (tsi_worker_gather_is_due(worker) && tell_done(worker, action)) ||
+            tell_copied(worker, action) || tsi_worker_tell_late(worker, action) ||
+            tell_release(worker, action)) {
             return true;
         }
     } while (tsi_worker_stuck_relieve(worker));

@@ -5,6 +5,7 @@
 //   W1  the ledger is the sum over what is held, reserved and on its way
 //   W2  each chunk has one pin for each use
 //   W3  a task waits exactly for its inputs that are not held, each of which is on its way
+//       or being made
 //   W4  a chunk is recorded only for a reason, and queued exactly in the state of that name
 //   W5  running tasks and runs name each other
 //   W6  the maps and lists have the same members
@@ -115,7 +116,8 @@ check_chunk(const struct tsi_worker *worker, const struct tsi_worker_chunk *chun
     if (!has_reason || (chunk->excerpt != NULL && chunk->known)) {
         return "W4: a chunk that nobody needs";
     }
-    if (chunk->state == TSI_WORKER_NOWHERE && chunk->pins > 0) {
+    if (chunk->state == TSI_WORKER_NOWHERE && chunk->pins > 0 &&
+        !tsi_worker_task_is_making(chunk->job, chunk->key)) {
         return "W3: a chunk that tasks wait for is not on its way";
     }
     return check_spill(worker, chunk, count);

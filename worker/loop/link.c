@@ -15,6 +15,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/number.h"
+#include "engine/base/pages.h"
 #include "engine/net/address.h"
 #include "engine/net/ipc.h"
 #include "engine/net/silence.h"
@@ -53,6 +54,7 @@ say_hello(struct tsi_worker_loop *loop)
                                           .pid = (uint32_t)getpid(),
                                           .is_watched = loop->options->is_watched,
                                           .allows_pickle = loop->options->allow_pickle,
+                                          .shares_memory = tsi_pages_may_share(),
                                           .resources = loop->options->resources}};
     loop->told_bytes = hello.hello.memory_bytes;
     if (tsi_message_encode(&hello, &loop->out)) {

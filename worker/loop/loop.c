@@ -88,7 +88,6 @@ start(struct tsi_worker_loop *loop, struct tsi_error *error)
     const struct tsi_worker_config config = {
         .threads = loop->threads,
         .runs_ahead = TSI_RUNS_AHEAD,
-        .gather_us = 8000,
         .memory_bytes = loop->room.chunk_bytes_now,
         .spills_max = options->spill_bytes > 0 ? TSI_SPILL_REQUESTS : 0,
         .spill_bytes = options->spill_bytes,
@@ -130,7 +129,8 @@ tsi_worker_loop_deadline(const struct tsi_worker_loop *loop)
     if (loop->socket == NULL) {
         return tsi_clock_ns() + RETRY_NS;
     }
-    const uint64_t until = loop->peer != 0 ? loop->next_heartbeat_ns : loop->next_look_ns;
+    uint64_t until = loop->peer != 0 ? loop->next_heartbeat_ns : loop->next_look_ns;
+    until = tsi_number_smaller_u64(until, tsi_worker_deadline(loop->core));
     return tsi_poll_deadline(loop->server, loop->fetcher,
                              tsi_number_smaller_u64(until, tsi_warden_deadline(loop)));
 }

@@ -124,10 +124,7 @@ take_assignments(struct tsi_worker_loop *loop, const struct tsi_message *message
             take_inline(loop, &message->assign.locations[i]);
         }
     }
-    event.assigned.items = message->assign.items;
-    event.assigned.count = message->assign.count;
-    event.assigned.locations = message->assign.locations;
-    event.assigned.location_count = message->assign.location_count;
+    event.assigned = message->assign;
     tsi_worker_loop_event(loop, &event);
 }
 
