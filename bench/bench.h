@@ -138,6 +138,7 @@ extern const struct bench_suite bench_suite_persist;
 extern const struct bench_suite bench_suite_memory;
 extern const struct bench_suite bench_suite_scaling;
 extern const struct bench_suite bench_suite_exchange;
+extern const struct bench_suite bench_suite_feeds;
 extern const struct bench_suite bench_suite_stores;
 extern const struct bench_suite bench_suite_workloads;
 extern const struct bench_suite bench_suite_culling;

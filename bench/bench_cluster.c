@@ -269,15 +269,31 @@ bench_cluster_threads(const struct bench_cluster *cluster)
     return cluster->worker_count * atoi(cluster->threads);
 }
 
-double
-bench_cluster_scheduler_seconds(const struct bench_cluster *cluster)
+static double
+measure_seconds(pid_t process)
 {
     clockid_t clock;
     struct timespec spent = {0};
-    if (clock_getcpuclockid(cluster->scheduler, &clock) == 0) {
+    if (clock_getcpuclockid(process, &clock) == 0) {
         clock_gettime(clock, &spent);
     }
     return (double)spent.tv_sec + (double)spent.tv_nsec / 1e9;
+}
+
+double
+bench_cluster_scheduler_seconds(const struct bench_cluster *cluster)
+{
+    return measure_seconds(cluster->scheduler);
+}
+
+double
+bench_cluster_worker_seconds(const struct bench_cluster *cluster)
+{
+    double seconds = 0;
+    for (int i = 0; i < cluster->worker_count; i++) {
+        seconds += cluster->workers[i] > 0 ? measure_seconds(cluster->workers[i]) : 0;
+    }
+    return seconds;
 }
 
 int64_t

@@ -47,6 +47,9 @@ int bench_cluster_threads(const struct bench_cluster *cluster);
 // Processor time of the scheduler so far; 0 if unknown.
 double bench_cluster_scheduler_seconds(const struct bench_cluster *cluster);
 
+// The same of all its workers together.
+double bench_cluster_worker_seconds(const struct bench_cluster *cluster);
+
 // Resident bytes of the scheduler; 0 if unknown.
 int64_t bench_cluster_scheduler_bytes(const struct bench_cluster *cluster);
 

@@ -27,6 +27,7 @@ const struct bench_suite *const bench_suites[] = {
     &bench_suite_memory,
     &bench_suite_scaling,
     &bench_suite_exchange,
+    &bench_suite_feeds,
     &bench_suite_stores,
 #endif
 #ifdef BENCH_HAS_PYTHON
