@@ -62,6 +62,13 @@ def _is_window(node: Node) -> bool:
     return _is_window(first) or (not others and node.size > 2 * first.size)
 
 
+def _is_padding(node: Node) -> bool:
+    """Whether a node joins a whole array with less than as much again."""
+    return node.kind is Kind.CONCATENATE and any(
+        x.kind is not Kind.VIEW and 2 * x.size > node.size for x in node.operands
+    )
+
+
 def numpy_ns(node: Node) -> float:
     """Return the time that NumPy takes for a node."""
     if node.kind is Kind.OPERATION and not _is_branch(node):
@@ -103,8 +110,12 @@ def _cheapest_path(
 
 
 def _stored(order: Sequence[Node]) -> set[Node]:
-    """Return the values that the engine does not compute on the fly."""
-    stored = set()
+    """Return the values that the engine does not compute on the fly.
+
+    A join hands on the chunks of its parts, so nested joins, as in a padding along several axes,
+    need the memory of only one.
+    """
+    stored, padded, read_by_others = set(), set[Node](), set[Node]()
     for node in order:
         if node.kind is Kind.VIEW:
             continue
@@ -112,7 +123,9 @@ def _stored(order: Sequence[Node]) -> set[Node]:
             stored.add(node)
         if not _is_fused(node):
             stored.update(map(_base, node.operands))
-    return {node for node in stored if node.operands}
+        (padded if _is_padding(node) else read_by_others).update(map(_base, node.operands))
+    inner = {x for x in padded - read_by_others if x.kind is Kind.CONCATENATE}
+    return {node for node in stored - inner if node.operands}
 
 
 def _peak_bytes(order: Sequence[Node], stored: Iterable[Node]) -> int:

@@ -11,7 +11,7 @@ import tessera
 import tessera.array as da
 from calling import LOCAL
 from daemons import PATIENCE, Daemons
-from numpy.testing import assert_allclose
+from numpy.testing import assert_allclose, assert_array_equal
 from scipy import ndimage, signal, stats
 from tessera.array._translate import budget, expansion
 from tessera.diagnostics import profile
@@ -136,6 +136,26 @@ def test_large_intermediate_arrays_are_computed_in_batches_or_declined():
         assert max(row.tasks for row in profile().rows) >= 501 * DRAWS.nbytes / 10e6
     y = da.ones((2000, 60), chunks=1000).map_blocks(relative, meta=META)
     assert "far exceed its chunk" in remarks(y)[0]
+
+
+@pytest.mark.parametrize("mode", ["reflect", "constant", "wrap"])
+@pytest.mark.parametrize(
+    ("shape", "chunks", "dtype"),
+    [((2048, 2048), -1, "f4"), ((3000, 5001), (3000, 2600), "u2"), ((130, 150, 140), -1, "f8")],
+)
+def test_a_filter_that_pads_a_large_chunk_along_all_axes_is_translated(shape, chunks, dtype, mode):
+    def median(block):
+        return ndimage.median_filter(block, 3, mode=mode)
+
+    values = (1000 * np.random.default_rng(0).random(shape, "f4")).astype(dtype)
+    x = da.from_array(values, chunks=chunks)
+    y = x.map_blocks(median, meta=np.empty((0,) * x.ndim, dtype))
+    assert is_translated(y), remarks(y)
+    result, block = y.compute(), values[..., : x.chunks[-1][0]]
+    ends = np.concatenate([block[:5], block[-5:]])  # the filter of a whole block would be slow
+    expected = median(ends)
+    assert_array_equal(result[:4, ..., : block.shape[-1]], expected[:4])
+    assert_array_equal(result[-4:, ..., : block.shape[-1]], expected[-4:])
 
 
 @pytest.mark.parametrize("count", [2, 7, 25])
