@@ -23,6 +23,7 @@ from typing import Any, cast
 
 import numpy as np
 
+from tessera._util.libraries import is_installed_file
 from tessera.array._base.dtypes import has_native_order
 from tessera.array._translate import nodes, source
 from tessera.array._translate.budget import Budget
@@ -114,6 +115,11 @@ def is_trusted(value: Any) -> bool:
     return type(name) is str and name.partition(".")[0] in TRUSTED
 
 
+def is_library(module: types.ModuleType) -> bool:
+    """Whether the `__getattr__` of a module may run. Libraries import their members with it."""
+    return is_trusted(module) or is_installed_file(str(vars(module).get("__file__")))
+
+
 def contents(cell: types.CellType) -> Any:
     """Return the value of a variable of a closure, or MISSING."""
     try:
@@ -184,7 +190,7 @@ def _attribute(owner: Any, name: str) -> Any:
     """Return an attribute without running any code of the user. Descriptors are not applied."""
     if type(owner) is types.ModuleType:
         found = vars(owner).get(name, MISSING)
-        return getattr(owner, name, MISSING) if found is MISSING and is_trusted(owner) else found
+        return getattr(owner, name, MISSING) if found is MISSING and is_library(owner) else found
     found = inspect.getattr_static(owner, name, MISSING)
     is_field = type(found) in FIELDS
     return getattr(owner, name, MISSING) if is_field and not isinstance(owner, type) else found
@@ -245,7 +251,7 @@ class Environment:
     def __init__(self, guards: Guards, is_remote: bool, budget: Budget) -> None:
         self.budget = budget
         self.returned: list[tuple[int, Any]] = []  # the numbers and dtypes of the traced results
-        self.guards, self._is_remote = guards, is_remote
+        self.guards, self.is_remote = guards, is_remote
         self._values: dict[int, tuple[object, Value]] = {}
         self.frozen: dict[int, Any] = {}  # containers and iterators, by their identity
 
@@ -303,7 +309,7 @@ class Environment:
 
     def _check_shared(self, namespace: dict[str, Any], name: str, value: Any) -> None:
         is_code = issubclass(type(value), CODE) or is_trusted(value)
-        if self._is_remote and not is_code and _is_importable(namespace):
+        if self.is_remote and not is_code and _is_importable(namespace):
             is_constant = (
                 source.is_literal_constant(namespace.get("__file__") or "", name, value)
                 if type(value) in (*SCALARS, tuple)
@@ -335,7 +341,7 @@ class Environment:
 
     def check_order(self, values: Iterable[Any]) -> None:
         """Decline if one of the values is a set that a worker may iterate over in another order."""
-        for value in values if self._is_remote else ():
+        for value in values if self.is_remote else ():
             if type(value) in (set, frozenset) and len(value) > 1:
                 are_numbers = all(isinstance(item, (int, float, np.number)) for item in value)
                 require(

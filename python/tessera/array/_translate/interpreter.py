@@ -26,6 +26,7 @@ from tessera.array._translate.environment import (
     FUNCTION_FIELDS,
     MISSING,
     Environment,
+    is_library,
     is_trusted,
 )
 from tessera.array._translate.nodes import Node, Operation
@@ -454,7 +455,7 @@ class Interpreter(Syntax):
         is_plain = (
             type(lookup) is types.WrapperDescriptorType and lookup.__objclass__ in PLAIN_LOOKUPS
         )
-        is_lazy = kind is types.ModuleType and not is_trusted(target)
+        is_lazy = kind is types.ModuleType and not is_library(target)
         has_hook = (
             found is MISSING and read(target if is_lazy else kind, "__getattr__") is not MISSING
         )

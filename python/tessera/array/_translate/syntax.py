@@ -11,16 +11,15 @@ import abc
 import ast
 import contextlib
 import enum
-import importlib
 import operator
-import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 from tessera.array._translate.budget import SYNTAX_NODE_NS
 from tessera.array._translate.callables import Closure, Raised, Scope, is_users, reachable
 from tessera.array._translate.declined import Declined, require
-from tessera.array._translate.environment import MISSING, TRUSTED, Environment
+from tessera.array._translate.environment import MISSING, Environment
+from tessera.array._translate.imports import imported
 from tessera.array._translate.operators import (
     BY_SYNTAX,
     IN_PLACE,
@@ -30,7 +29,6 @@ from tessera.array._translate.source import local_names
 from tessera.array._translate.values import Flags, Symbolic, Tracer, Value, concrete, is_concrete
 
 STEPS_MAX, DEPTH_MAX = 20_000, 24
-IMPORTABLE = {*TRUSTED, "collections", "copy", "itertools", "typing", "warnings"}  # without effects
 
 
 class Jump(enum.Enum):
@@ -69,8 +67,6 @@ def _collector(loop: ast.For, scope: Scope, args: Value) -> str:
 
 class Syntax(abc.ABC):
     """The part of the interpreter that depends on the syntax tree."""
-
-    importable = IMPORTABLE
 
     def __init__(self, environment: Environment) -> None:
         self.environment, self.contexts = environment, list[Context]()
@@ -217,18 +213,8 @@ class Syntax(abc.ABC):
         return level(0, self.items(iterable))
 
     def _module(self, name: str, scope: Scope) -> Any:
-        """Return a module if its import has no effect, whatever the process has loaded so far."""
-        if name.partition(".")[0] in self.importable:
-            return self.environment.value(importlib.import_module(name))
-        module, names = sys.modules.get(name), scope.function.__globals__
-        is_loaded = f"{names.get('__name__')}.".startswith(f"{name}.") or any(
-            value is module for value in list(names.values())
-        )
-        require(
-            module is not None and is_loaded,
-            f"imports {name} inside the function; import it at the top of the file",
-        )
-        return self.environment.value(module)
+        names, is_remote = scope.function.__globals__, self.environment.is_remote
+        return self.environment.value(imported(name, names, is_remote=is_remote))
 
     def _handled(self, node: ast.Try, scope: Scope) -> Jump | None:
         count = len(self.checks)

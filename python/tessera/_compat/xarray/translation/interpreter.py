@@ -109,8 +109,6 @@ def _form(obj: Any) -> Any:
 class Labelled(Interpreter):
     """Traces one call. `forms` gets the dimensions and dtypes of all that xarray has made."""
 
-    importable = Interpreter.importable | {"xarray"}
-
     def __init__(self, environment: Environment, blocks: Blocks) -> None:
         super().__init__(environment)
         self.forms: list[Any] = []

@@ -231,14 +231,15 @@ def nonzero(a: Value, /) -> tuple[Tracer, ...]:
     return tuple(Tracer(positions(mask.shape, axis), mask=mask) for axis in range(mask.ndim))
 
 
-def _chosen(condition: Value, *choices: Value) -> Tracer:
+def chosen(condition: Value, *choices: Value) -> Tracer:
+    """Return the first choice where a condition holds, and the second elsewhere."""
     x, y = (operand(choice, common_dtype(*choices)) for choice in choices)
     return Tracer(arithmetic.where(operand(condition, BOOL), x, y))
 
 
 @rule("numpy")
 def _where(condition: Value, /, *choices: Value) -> Value:
-    return each(_chosen, condition, *choices) if choices else nonzero(condition)
+    return each(chosen, condition, *choices) if choices else nonzero(condition)
 
 
 @rule(("numpy", "ndarray"))
