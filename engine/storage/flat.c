@@ -8,6 +8,7 @@
 #include "engine/storage/flat.h"
 
 #include "engine/base/dtype.h"
+#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/kernel/kernel.h"
 #include "engine/storage/parallel_io.h"
@@ -125,6 +126,18 @@ tsi_flat_strides(int ndim, const int64_t *size, const int *order, size_t item_by
         bytes = tsi_saturate_multiply_i64(bytes, size[order[i]]);
     }
     return bytes;
+}
+
+void
+tsi_flat_grain(const struct tsi_flat_file *file, const tess_shape *shape,
+               const struct tsi_location *server, int64_t *grain)
+{
+    const int64_t gap_bytes =
+        server != NULL ? (int64_t)tsi_backend_of(server)->gap_bytes : GAP_BYTES;
+    for (int a = 0; a < shape->ndim; a++) {
+        const int64_t count = file->stride[a] > 0 ? gap_bytes / file->stride[a] : 1;
+        grain[a] = tsi_number_larger(tsi_number_smaller(count, shape->size[a]), 1);
+    }
 }
 
 uint64_t

@@ -50,6 +50,11 @@ bool tsi_flat_is_order(int ndim, const int *order);
 int64_t tsi_flat_strides(int ndim, const int64_t *size, const int *order, size_t item_bytes,
                          int64_t *stride);
 
+// Sets the grain of an array of `shape` in `file` (engine/base/excerpt.h): gaps within so many
+// elements are read rather than skipped. `server` is NULL for a file on a disk.
+void tsi_flat_grain(const struct tsi_flat_file *file, const tess_shape *shape,
+                    const struct tsi_location *server, int64_t *grain);
+
 // Where the last element of an array of `size` ends in `file`; 0 if there is none.
 uint64_t tsi_flat_end(const struct tsi_flat_file *file, int ndim, const int64_t *size,
                       size_t item_bytes);

@@ -224,6 +224,38 @@ tsi_source_digest_section(uint64_t *digest, const struct tsi_section *section,
     return status;
 }
 
+// Whether a call reads elements that lie in their files as they are.
+static bool
+is_flat(const char *function, struct tsi_recipe recipe)
+{
+    if (strcmp(function, TSI_EXCERPT_PREFIX "joined") != 0) {
+        return strcmp(function, TSI_EXCERPT_PREFIX "flat") == 0;
+    }
+    struct tsi_joined joined = {0};
+    struct tsi_joined_piece piece;
+    struct tsi_entry form;
+    tsi_joined_pass(&recipe, &joined);
+    return !recipe.has_failed && tsi_joined_find(&joined, recipe, 0, &piece, &form) && form.is_flat;
+}
+
+// Fingerprints are stored. The grain of flat elements is only an estimate of cost, so it counts
+// as 1.
+static void
+add_excerpt(uint64_t *digest, const char *function, const struct tsi_recipe *recipe)
+{
+    struct {
+        int64_t ndim;
+        struct tsi_excerpt_axis axis[TESS_NDIM_MAX];
+    } excerpt = {0};
+    const size_t bytes = recipe->at * sizeof(int64_t);
+    memcpy(&excerpt, recipe->source->integers, bytes);
+    const bool has_estimate = is_flat(function, *recipe);
+    for (int a = 0; a < TESS_NDIM_MAX && has_estimate; a++) {
+        excerpt.axis[a].grain = 1;
+    }
+    add_bytes(digest, &excerpt, bytes);
+}
+
 static const struct {
     const char *function;
     tess_status (*add)(uint64_t *digest, struct tsi_recipe *recipe, struct tsi_error *error);
@@ -239,7 +271,7 @@ tsi_source_digest_read(uint64_t *digest, const char *function, const tess_argume
     recipe.at = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
     for (size_t i = 0; i < sizeof readers / sizeof *readers; i++) {
         if (strcmp(function, readers[i].function) == 0 && recipe.at <= arguments->integer_count) {
-            add_bytes(digest, arguments->integers, recipe.at * sizeof(int64_t));
+            add_excerpt(digest, function, &recipe);
             const tess_status status = readers[i].add(digest, &recipe, error);
             if (!recipe.has_failed) {
                 return status;

@@ -50,9 +50,14 @@ static void
 set_grain(struct tsi_join_files *join, const struct tsi_entry *entry)
 {
     const struct tsi_joined *joined = &join->joining.joined;
+    int64_t flat_grain[TESS_NDIM_MAX];
+    if (entry->is_flat) {
+        tsi_flat_grain(&entry->file, &entry->told.shape, NULL, flat_grain);
+    }
+    const int64_t *grain = entry->is_flat ? flat_grain : entry->layout.chunk;
     for (int a = 0, own = 0; a < joined->shape.ndim; a++) {
         const bool is_new = joined->has_new_axis && a == joined->axis;
-        const int64_t step = is_new || entry->is_flat ? 1 : entry->layout.chunk[own];
+        const int64_t step = is_new ? 1 : grain[own];
         const int64_t size = joined->shape.size[a];
         join->grain[a] = size > 0 && size < step ? size : step;
         own += !is_new;

@@ -156,7 +156,13 @@ tsi_store_read_flat(tess_session *session, struct tsi_flat *flat, struct tsi_fla
                               .shape = &flat->shape,
                               .way = is_fortran ? TSI_CHUNKS_FORTRAN_SPANS : TSI_CHUNKS_C_SPANS,
                               .is_flat = true};
-    tsi_store_put_excerpt(&reading.recipe, ndim, NULL, NULL);
+    tess_shape first = flat->shape;
+    if (flat->axis >= 0) {
+        first.size[flat->axis] = files[0].count;
+    }
+    int64_t grain[TESS_NDIM_MAX];
+    tsi_flat_grain(files, &first, flat->is_remote ? &flat->server : NULL, grain);
+    tsi_store_put_excerpt(&reading.recipe, ndim, NULL, grain);
     tsi_flat_pass(&reading.recipe, flat);
     for (int64_t i = 0; i < flat->file_count; i++) {
         tsi_flat_pass_file(&reading.recipe, ndim, &files[i]);
