@@ -160,9 +160,14 @@ def has(module: str, name: str) -> bool:
 
 
 def source_of(module: str, name: str) -> Place | None:
-    """Return where a module of `distributed` imports a name from, so that it need not be loaded."""
-    places = _bindings(module).get(name, ()) if module.startswith("distributed") else ()
-    inner = (one for one in places if one[0].startswith("distributed.") and one[0] != module)
+    """Return where a module imports a name from, so that it need not be loaded.
+
+    This serves `distributed`, and `dask.base`, whose `tokenize` xarray needs for every array.
+    """
+    is_costly = module.startswith("distributed") or module == "dask.base"
+    places = _bindings(module).get(name, ()) if is_costly else ()
+    prefix = f"{module.partition('.')[0]}."
+    inner = (one for one in places if one[0].startswith(prefix) and one[0] != module)
     return next(inner, None)
 
 

@@ -153,6 +153,15 @@ def test_helpers_come_from_the_installed_distributed():
     assert served(code) == output("-c", code)
 
 
+def test_the_first_array_of_xarray_does_not_load_dasks_schedulers():
+    found = served("""
+        import sys, numpy as np, xarray as xr
+        print(float(xr.DataArray(np.ones(4)).chunk(2).sum()))
+        print([name for name in ("dask.system", "psutil") if name in sys.modules])
+    """)
+    assert found.split() == ["4.0", "[]"]
+
+
 def test_no_name_leads_to_dasks_own_cluster():
     found = served("""
         import sys, distributed
