@@ -63,6 +63,14 @@ static const struct bench benches[] = {
     JOB("loop-regions", 1.5, BENCH_NATIVE_READER),
     JOB("loop-windows", 1.5, BENCH_NATIVE_READER),
     JOB("loop-bands", 1.5, BENCH_NATIVE_READER),
+    JOB("field-stitched-slices", 1, 0),
+    JOB("field-diffraction-maps", 1, 0),
+    JOB("field-seismic-cube", 1, BENCH_NATIVE_READER),
+    JOB("field-radio-covariance", 1, 0),
+    JOB("field-ancestry-traits", 1, BENCH_NATIVE_READER | BENCH_TRANSLATED),
+    JOB("field-sea-breeze", 1, BENCH_NATIVE_READER | BENCH_TRANSLATED),
+    JOB("field-pore-features", 1, 0),
+    JOB("field-vegetation-change", 1, BENCH_NATIVE_READER),
     {0},
 };
 

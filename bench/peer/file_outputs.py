@@ -11,6 +11,7 @@ from typing import Any
 
 import netCDF4
 import numpy as np
+import rasterio
 import zarr
 from two_sides import TOLERANCE
 
@@ -30,6 +31,15 @@ def arrays_in(path: Path) -> Iterator[tuple[str, Stored]]:
             file.set_auto_maskandscale(False)
             for name, x in file.variables.items():
                 yield name, (x[...], {"dimensions": x.dimensions, **x.__dict__})
+    elif path.suffix == ".tif":
+        with rasterio.open(path) as image:
+            yield (
+                "",
+                (
+                    image.read(),
+                    {"crs": image.crs, "transform": image.transform, "nodata": image.nodata},
+                ),
+            )
     else:
         yield "", (np.load(path), {})
 

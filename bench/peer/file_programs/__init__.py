@@ -15,7 +15,7 @@ name, as in `loop-days`. A module has two functions:
 import importlib
 from types import ModuleType
 
-SUBPACKAGES = ("bucket", "loop", "script")
+SUBPACKAGES = ("bucket", "field", "loop", "script")
 
 
 def load(name: str) -> ModuleType:
