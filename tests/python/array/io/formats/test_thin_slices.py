@@ -67,8 +67,8 @@ def tiff(values, chunks):
 
 
 def netcdf_files(values, chunks, **options):
-    paths = [f"part{i}.nc" for i in range(3)]
-    for path, part in zip(paths, np.array_split(values, 3), strict=True):
+    paths = [f"part{i}.nc" for i in range(6)]
+    for path, part in zip(paths, np.array_split(values, 6), strict=True):
         xr.Dataset({"x": (("t", "y", "z"), part)}).to_netcdf(path, engine="netcdf4", **options)
     return xr.open_mfdataset(paths, combine="nested", concat_dim="t").x.data
 
