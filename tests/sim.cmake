@@ -30,6 +30,8 @@ tess_thorough(sim.seeds_1 sim.seeds_2 sim.seeds_3)
 tess_add_test(sim.gone_client sim COMMAND sim_main --seed 21855)
 # The same, while the lease of that client has not yet expired.
 tess_add_test(sim.absent_client sim COMMAND sim_main --seed 1702)
+# A task fails on the home of its job, and must be retried elsewhere.
+tess_add_test(sim.failed_at_home sim COMMAND sim_main --seed 2297)
 tess_add_test(sim.loops sim COMMAND sim_main --loops --seeds 1 20)
 tess_add_test(sim.loops_thorough sim COMMAND sim_main --loops --seeds 21 80)
 tess_add_test(sim.mixed sim COMMAND sim_main --mixed --seeds 1 50)

@@ -94,9 +94,11 @@ find_place(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint
     sched->queued++;
     const uint32_t squeezes = tsi_sched_trouble_squeezes(job, task);
     const bool is_steered = squeezes > 0 || tsi_sched_link_hampers(sched, job, op, task);
+    const bool has_failed =
+        job->failures.count > 0 && tsi_sched_health_count_failures(job, task) > 0;
     const uint32_t chosen = is_steered ? tsi_sched_place_roomiest(sched, job, op, task, squeezes)
-                            : is_loose ? TSI_SLOT_NONE
-                                       : find_home(sched, job);
+                            : is_loose || has_failed ? TSI_SLOT_NONE
+                                                     : find_home(sched, job);
     if (chosen != TSI_SLOT_NONE) {
         if (!tsi_sched_ready_steer(sched, job, task, chosen)) {
             tsi_sched_job_doom_memory(sched, job);
