@@ -63,6 +63,11 @@ def _is_complex_variance(variables: Variables) -> bool:
     return _kind(variables) == "c" and str(variables.get("func")).endswith(("var", "std"))
 
 
+def _has_short_weights(variables: Variables) -> bool:
+    dtype = getattr(variables.get("weights"), "dtype", None)
+    return dtype is not None and dtype.kind in "biu" and dtype.itemsize < 8
+
+
 DIFFERENCES = (
     KnownDifference(
         "exact-percentile",
@@ -90,7 +95,7 @@ DIFFERENCES = (
     KnownDifference(
         "flox-nat",
         ("flox.groupby_reduce", "groupby", "resample"),
-        "flox reduces NaT as if it were the smallest integer. "
+        "If a group contains NaT, flox reduces it as if it were the smallest integer. "
         "Tessera skips or propagates it, as with NaN.",
         ("flox", "groupby_reduce"),
         _reduces_times,
@@ -143,6 +148,21 @@ DIFFERENCES = (
         "Tessera returns one masked element for all of them, as NumPy does.",
         ("dask", "unique"),
         lambda variables: _is_masked(variables.get("ar")),
+    ),
+    KnownDifference(
+        "histogram-weights",
+        ("dask.array.histogram",),
+        "NumPy adds the weights of a chunk in their own dtype, so booleans saturate and short "
+        "integers wrap around. Tessera's sums have 64 bits.",
+        ("dask", "histogram"),
+        _has_short_weights,
+    ),
+    KnownDifference(
+        "interpolated-strings",
+        ("interpolate_na",),
+        "xarray's `interpolate_na` cuts each string to its first character. Tessera keeps them whole.",
+        ("xarray", "interp_na"),
+        lambda variables: variables["self"].dtype.kind in "SU",
     ),
 )
 BY_NAME = {difference.name: difference for difference in DIFFERENCES}

@@ -20,6 +20,8 @@ class Excuse(NamedTuple):
 ANY_KIND = "biufcmMUO"
 GROUPS = r"\.(groupby|groupby_bins|resample|xarray_reduce|groupby_reduce|groupby_scan)\("
 WINDOWS = r"\.(rolling|cumulative)\("
+UNIQUE = r"xp\.unique(_values)?\(a\)"
+INTERPOLATION = r"\.interpolate_na\(.*\)"
 WITHOUT_BOTTLENECK = [("bottleneck=True", "bottleneck=False")]
 AROUND_FLOX = [(r"^setup\((?!.*flox)", "setup(flox=False, "), (r"^setup\(", "setup(mended=True, ")]
 
@@ -34,6 +36,13 @@ EXCUSES = {
     "flox-index": Excuse(GROUPS + r".*arg(min|max)'", "fmM", AROUND_FLOX),
     "flox-complex-variance": Excuse(GROUPS + r".*(std|var)['(]", "c", AROUND_FLOX),
     "masked-median": Excuse(r"xp\.median\(", ANY_KIND, [(r"xp\.median\(", "xp.ma.median(")]),
+    "masked-unique": Excuse(UNIQUE, ANY_KIND, [(UNIQUE, "references.unique_of_masked(a)")]),
+    "histogram-weights": Excuse(
+        r"xp\.histogram\(", "biu", [(r"weights=like\(a\)", "weights=like(a).astype(a.sum().dtype)")]
+    ),
+    "interpolated-strings": Excuse(
+        INTERPOLATION, "U", [(INTERPOLATION, r".astype(object)\g<0>.astype(str)")]
+    ),
 }
 
 

@@ -21,10 +21,11 @@ import numpy as np
 import xarray as xr
 import zarr
 
-from random_programs.libraries import IS_TESSERA, da, is_lazy
+from random_programs.libraries import ENGINE, IS_TESSERA, da, is_lazy
 
 FOLDER_VARIABLE = "RANDOM_PROGRAMS_FOLDER"
 PARTS = 7  # files of a series
+FILL_VALUE = 99  # of a netCDF4 variable
 
 
 def _folder():
@@ -74,7 +75,7 @@ def _write_array(data, kind, folder):
     else:
         with netCDF4.Dataset(path, "w") as file:
             dims = [file.createDimension(f"d{i}", n) for i, n in enumerate(data.shape)]
-            file.createVariable("a", data.dtype, dims, fill_value=99)[...] = data
+            file.createVariable("a", data.dtype, dims, fill_value=FILL_VALUE)[...] = data
 
 
 def stored_array(data, kind, stack):
@@ -154,10 +155,12 @@ def unchanged(a, round_trip):
 def overwritten(a, path, involution):
     """Store a function of an HDF5 dataset into that dataset, and undo the function.
 
-    Dask may overwrite chunks before it has read them, so it computes them first.
+    Dask may overwrite chunks before it has read them, so it computes them first. A file that is open
+    for writing cannot be sent to workers.
     """
     with h5py.File(path, "w") as file:
         target = file.create_dataset("a", data=np.asarray(a))
         changed = involution(da.from_array(target, _tiles(a.shape)))
-        da.store(changed if IS_TESSERA else changed.persist(), target)
+        options = {"scheduler": "threads"} if ENGINE == "workers" else {}
+        da.store(changed if IS_TESSERA else changed.persist(), target, **options)
         return da.from_array(involution(target[...]), a.chunks)

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Makes the program of a seed. Each step is tried in memory, and most that fail are dropped."""
 
+import contextlib
 import functools
+import pathlib
 import random
 import re
+import resource
 from collections.abc import Collection
 from typing import NamedTuple
 
@@ -24,6 +27,7 @@ ENGINE_WEIGHTS = {"usual": 8, "divided": 3, "tiny": 4, "tight": 3, "workers": 1,
 ATTEMPTS = 16  # to add a step
 REFUSED_SHARE = 0.04  # of the steps that NumPy refuses, with which a program ends all the same
 ELEMENTS_MAX = 60_000
+STEP_BYTES_MAX = 2**30
 PIPELINE_SHAPE = 120, 18, 20  # larger than the lowest memory limits of the engine "tight"
 
 SETUP = (
@@ -148,6 +152,19 @@ def _is_manageable(a):
     return all(np.size(x) < ELEMENTS_MAX and 5 > np.ndim(x) == len(sizes_of(x)) for x in arrays)
 
 
+@contextlib.contextmanager
+def _limited_memory():
+    """Raise MemoryError for a huge product, which would exhaust the machine before it is dropped."""
+    limits, sizes = resource.getrlimit(resource.RLIMIT_DATA), pathlib.Path("/proc/self/statm")
+    if sizes.exists() and limits[0] == resource.RLIM_INFINITY:
+        used = int(sizes.read_text().split()[5]) * resource.getpagesize()
+        resource.setrlimit(resource.RLIMIT_DATA, (used + STEP_BYTES_MAX, limits[1]))
+    try:
+        yield
+    finally:
+        resource.setrlimit(resource.RLIMIT_DATA, limits)
+
+
 def _candidate(vocabulary, form, a, rng):
     """Return a step, or None if the chosen template does not apply to `a`."""
     template = templates.pick(vocabulary, rng)
@@ -179,9 +196,11 @@ def generate(seed, selection):
             if not (line := _candidate(vocabulary, form, before["a"], rng)):
                 continue
             try:
-                run.step(line)
+                with _limited_memory():
+                    run.step(line)
             except Exception as error:
-                if rng.random() < REFUSED_SHARE and not isinstance(error, SyntaxError):
+                is_refused = not isinstance(error, (MemoryError, SyntaxError))
+                if is_refused and rng.random() < REFUSED_SHARE:
                     return [*lines, line], failure(error)
                 run.scope.update(before)
                 continue

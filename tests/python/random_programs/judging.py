@@ -11,13 +11,14 @@ from typing import NamedTuple
 import dask.callbacks
 import numpy as np
 
-from random_programs import engines, excuses
+from random_programs import engines, excuses, files
 from random_programs.comparing import differences, first_of, in_words
 from random_programs.libraries import da
 from random_programs.running import RAISES, Outcome, execute, execute_tightly, failure
 
 DASK_TASKS_MAX = 20_000
 MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
+EMPTY_IN_DASK = re.compile("ValueError: zero-size array to reduction")
 REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError"
 
 
@@ -62,14 +63,20 @@ def on_dask(lines, given=None):
         return execute(lines, "lazy", given)
 
 
-def _on_dask_if_possible(lines):
-    """If Dask lacks an earlier step, it gets NumPy's input of the last one, in Tessera's chunks."""
+def _on_dask_if_possible(lines, ours):
+    """If Dask lacks an earlier step, it gets NumPy's input of the last one, in Tessera's chunks.
+
+    If it fails on an empty chunk that Tessera skips, it gets that input without the empty chunks.
+    """
     theirs = on_dask(lines)
-    if not MISSING_IN_DASK.match(theirs.error) or len(lines) <= 3:
+    fails_if_empty = EMPTY_IN_DASK.match(theirs.error) and not ours.error
+    if not fails_if_empty and (not MISSING_IN_DASK.match(theirs.error) or len(lines) <= 3):
         return theirs
     operand, chunks = execute(lines[:-1], "numpy").result, on_tessera(lines[:-1]).chunks
     if chunks is None or tuple(map(sum, chunks)) != np.shape(operand):
         return theirs
+    if fails_if_empty:
+        chunks = tuple(tuple(filter(None, sizes)) or (0,) for sizes in chunks)
     return on_dask([*lines[:2], lines[-1]], da.from_array(operand, chunks))
 
 
@@ -102,6 +109,8 @@ def _is_more_precise(key, lines, ours, eager):
     operand = execute(lines[:-1], "numpy").result
     operand = operand[key[1]] if key[1] else operand
     is_function = re.match(r"a = (xp|np)\.(special\.)?\w+\(", lines[-1])
+    if "xp.special." in lines[-1] and operand.dtype == np.float16:
+        return True
     return bool(is_function) and operand.dtype.kind in "biu" and "f4" not in lines[-1]
 
 
@@ -118,9 +127,38 @@ def _is_quantile_at_infinity(key, lines, ours, eager):
     return not differences(Outcome({key: np.where(is_lost, q, p)}), eager, lines)
 
 
+def _is_rank_among_nan(key, lines, ours, eager):
+    """A window with NaN has no order. It gives one of its elements, as the manual says."""
+    if key[0] != "values" or not re.search(r"xp\.ndimage\.(median|percentile|rank)_", lines[-1]):
+        return False
+    p, q = ours.facets[key], eager.facets.get(key)
+    if q is None or p.shape != q.shape or q.dtype.kind != "f":
+        return False
+    elements = np.append(on_tessera(lines[:-1]).result, [0] * ("'constant'" in lines[-1]))
+    is_free = np.isnan(q) & np.isin(p, elements)
+    return not differences(Outcome({key: np.where(is_free, q, p)}), eager, lines)
+
+
+def _is_fill_of_file(key, lines, ours, eager, theirs):
+    """netCDF4 sets a fill value only in chunks with gaps, and Dask resets those that differ."""
+    if key[0] != "fill" or "mask='netcdf'" not in lines[1] or key in eager.facets:
+        return False
+    own, other = ours.facets[key], theirs.facets.get(key)
+    return own == files.FILL_VALUE and other == np.ma.masked_all(1, own.dtype).filled()[0]
+
+
+def _has_room_for_nan(key, ours, eager, theirs):
+    """Lazy labels may leave a group empty, so its dtype must be known to hold NaN beforehand."""
+    if key[0] not in ("declared", "dtype") or "lazily grouping" not in theirs.error:
+        return False
+    own, other = np.dtype(ours.facets[key]), np.dtype(eager.facets.get(key, object))
+    return own.kind == "f" and other.kind in "biu" and np.can_cast(other, own)
+
+
 def _is_width_of_strings(key, ours, theirs):
     """Lazy arrays cannot know the width, so only Dask is a reference for it."""
-    return key[0] == "declared" and bool(theirs.error) and ours.facets[key][:2] in ("<U", "|S")
+    is_dtype = key[0] in ("declared", "dtype")
+    return is_dtype and bool(theirs.error) and ours.facets[key][:2] in ("<U", "|S")
 
 
 def _excuse(wrong, lines, ours):
@@ -138,7 +176,7 @@ def judge(lines, eager=None):
         return _fault(RAISES, {"numpy": eager, "tessera": ours}, "crash")
     if not (wrong := differences(ours, eager, lines)):
         return _judge_bits(lines, ours)
-    theirs = _on_dask_if_possible(lines)
+    theirs = _on_dask_if_possible(lines, ours)
     if theirs.error.startswith("TooManyTasks"):
         return Verdict("too large for Dask")
     # Where Dask has no such function, its error does not justify one of Tessera.
@@ -158,6 +196,12 @@ def judge(lines, eager=None):
         return Verdict("more precise")
     if all(_is_quantile_at_infinity(key, lines, ours, eager) for key in wrong):
         return Verdict("quantile next to an infinity")
+    if all(_is_rank_among_nan(key, lines, ours, eager) for key in wrong):
+        return Verdict("rank of a window with NaN")
+    if all(_is_fill_of_file(key, lines, ours, eager, theirs) for key in wrong):
+        return Verdict("fill value of the file")
+    if all(_has_room_for_nan(key, ours, eager, theirs) for key in wrong):
+        return Verdict("floats for lazy labels")
     if name := _excuse(wrong, lines, ours):
         return Verdict(f"known as {name}")
     return _fault(first_of(wrong), {"numpy": eager, "dask": theirs, "tessera": ours})

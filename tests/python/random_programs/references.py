@@ -62,6 +62,51 @@ def _spearmanrho(x, y, axis):
     return STATS.pearsonr(STATS.rankdata(x, axis=axis), STATS.rankdata(y, axis=axis), axis=axis)
 
 
+def unique_of_masked(a):
+    """NumPy sorts masked elements among NaN and the largest integers, and then repeats those."""
+    made = np.ma.concatenate([np.unique(np.ma.compressed(a)), a[np.ma.getmaskarray(a)][:1]])
+    made.fill_value = getattr(a, "fill_value", None)
+    return made
+
+
+def _correlation(name, a, weights, *args, **options):
+    """Tessera's filters choose a dtype that holds their result, as their manual says."""
+    output = np.result_type(a.dtype, np.asarray(weights).dtype)
+    return getattr(NDIMAGE, name)(a, weights, *args, output=output, **options)
+
+
+def _smoothing(function, a, *args, **options):
+    return function(a.astype(float) if a.dtype.kind in "biu" else a, *args, **options)
+
+
+def _uniform_filter1d(a, size, axis, **options):
+    """SciPy's running sum would pass NaN and infinities on to the rest of a line."""
+    if np.isfinite(a).all():
+        return NDIMAGE.uniform_filter1d(a, size, axis, **options)
+    return NDIMAGE.correlate1d(a, np.ones(size) / size, axis, **options)
+
+
+def _uniform_filter(a, size, **options):
+    for axis in range(a.ndim):
+        a = _uniform_filter1d(a, size, axis, **options)
+    return a
+
+
+def _ranking(name, a, *args, **options):
+    """SciPy's result is undefined if there is NaN. Here a window that contains it gives NaN."""
+    function, is_nan = getattr(NDIMAGE, name), np.isnan(a)
+    if not is_nan.any():
+        return function(a, *args, **options)
+    spread = NDIMAGE.maximum_filter1d if name.endswith("1d") else NDIMAGE.maximum_filter
+    window = args[1:] if name in ("percentile_filter", "rank_filter") else args
+    made = function(np.where(is_nan, 0, a), *args, **options)
+    return np.where(spread(is_nan, *window, **options), np.nan, made)
+
+
+CORRELATIONS = "convolve convolve1d correlate correlate1d"
+RANKINGS = """maximum_filter maximum_filter1d median_filter minimum_filter minimum_filter1d
+    percentile_filter rank_filter"""
+NDIMAGE = Namespace("scipy.ndimage")
 SCIPY_LINALG = Namespace("scipy.linalg")
 STATS = Namespace("scipy.stats", spearmanrho=_spearmanrho)
 NUMPY = Namespace(
@@ -88,7 +133,14 @@ NUMPY = Namespace(
         svd_compressed=_svd_compressed,
         tsqr=np.linalg.qr,
     ),
-    ndimage=Namespace("scipy.ndimage"),
+    ndimage=Namespace(
+        "scipy.ndimage",
+        gaussian_filter=lambda *args, **more: _smoothing(NDIMAGE.gaussian_filter, *args, **more),
+        uniform_filter=functools.partial(_smoothing, _uniform_filter),
+        uniform_filter1d=_uniform_filter1d,
+        **{name: functools.partial(_correlation, name) for name in CORRELATIONS.split()},
+        **{name: functools.partial(_ranking, name) for name in RANKINGS.split()},
+    ),
     signal=Namespace("scipy.signal"),
     special=Namespace("scipy.special"),
     stats=STATS,

@@ -33,6 +33,7 @@ NAMES = {name: value for name, value in vars(helpers).items() if not name.starts
     "overwritten": files.overwritten,
     "pickle": pickle,
     "raster": files.raster,
+    "references": references,
     "scipy": scipy,
     "unchanged": files.unchanged,
     "written": files.written,
@@ -99,6 +100,8 @@ class Run(contextlib.ExitStack):
         self.callback(linecache.cache.pop, name, None)
         before = self.scope.get("a")
         exec(compile(line, name, "exec"), self.scope)
+        if type(self.scope.get("a")).__name__.startswith("Delayed"):  # as `stats` returns
+            self.scope["a"] = da.from_array(np.asarray(self.scope["a"].compute()), -1)
         if not self.is_lazy and is_lazy(self.scope.get("a")):
             self.scope["a"] = self.scope["a"].compute()
         if self.way == "scrambled" and np.ma.isMaskedArray(self.scope.get("a")):
@@ -123,6 +126,11 @@ def has_broken_mask(a):
     return np.ma.isMaskedArray(a) and np.ma.getmaskarray(a).shape != a.shape
 
 
+def _fill_of(a):
+    """Return what `filled` inserts. The attribute may have a wider dtype than the array."""
+    return a[a.mask][:1].filled().reshape(())
+
+
 def observe(a):
     """Compute `a`, and return the outcome."""
     is_array = isinstance(a, da.Array | xr.DataArray | xr.Dataset | xr.Variable)
@@ -145,7 +153,7 @@ def observe(a):
         if has_broken_mask(elements):
             raise ValueError("the mask has another shape than the array")
         if np.ma.is_masked(elements) and elements.ndim > 0:
-            facets["fill", name] = np.asarray(elements.fill_value)
+            facets["fill", name] = _fill_of(elements)
         facets["shape", name], facets["values", name] = elements.shape, elements
         facets["dtype", name], facets["declared", name] = str(elements.dtype), str(declared.dtype)
     return Outcome(facets, made, chunks=a.chunks if isinstance(a, da.Array) else None)

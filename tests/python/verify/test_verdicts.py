@@ -132,6 +132,8 @@ KNOWN = {
     "flox-complex-variance": 'grouped(y[:4] * 1j, "var", "numpy")',
     "masked-median": "da.median(masked, axis=0)",
     "masked-unique": "da.unique(masked)",
+    "histogram-weights": "da.histogram(y, [0, 2000], weights=y > 0)[0]",
+    "interpolated-strings": 'xr.DataArray(da.from_array(np.array(["ab", "cd"]))).interpolate_na("dim_0")',
 }
 
 
