@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from tessera._verify import differences, known, leftovers
 from tessera._verify.differences import Tolerance, Tolerated
 from tessera._verify.files import UNKNOWN_FORMAT
-from tessera._verify.recording import TRAITS, Recording, Result, Summary
+from tessera._verify.recording import FILL_VALUE, TRAITS, Recording, Result, Summary
 from tessera._verify.summaries import NoSummaryError
 
 CANDIDATES = 64  # how many unordered results are tried as the partner of one
@@ -218,6 +218,9 @@ def _joined_by_file(pairs: list[Pair]) -> list[Pair]:
 
 def compare(dask: Recording, tessera: Recording, tolerance: Tolerance) -> list[Finding]:
     """Return a finding for each result of either run, in the order of the calls."""
+    for result in tessera.results if dask.version == 1 else ():
+        for summary in result.parts.values():
+            summary.labels.pop(FILL_VALUE, None)
     shared_files = {x.file for x in dask.results} & {x.file for x in tessera.results}
     all_theirs, all_ours = _by_site(dask, shared_files), _by_site(tessera, shared_files)
     findings: list[Finding] = []

@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 FORMAT = "tessera recording"
+FILL_VALUE = "the fill value"  # the label of a masked array, since version 2
 VERSION = 2  # version 1 lacks the fields that are marked below
 # The fields of a result that it inherits from the arrays from which it is computed.
 TRAITS = (

@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy as np
 
-from tessera._verify.recording import Result
+from tessera._verify.recording import FILL_VALUE, Result
 from tessera._verify.summaries import Box, NoSummaryError, Source, summarize
 
 SCALARS = (numbers.Number, str, bytes, np.generic, datetime.date, datetime.timedelta, type(None))
@@ -62,7 +62,10 @@ def _of_numpy(name: str, array: Any) -> Iterator[Part]:
     if np.ma.isMaskedArray(array) and array.dtype.names is None and np.ma.is_masked(array):
         mask, data, zero = np.ma.getmaskarray(array), np.asarray(array), np.zeros((), array.dtype)
         yield f"{name}.mask", Source(mask.shape, mask.dtype, mask.__getitem__)
-        yield name, Source(data.shape, data.dtype, lambda box: np.where(mask[box], zero, data[box]))
+        shown = Source(data.shape, data.dtype, lambda box: np.where(mask[box], zero, data[box]))
+        first = np.unravel_index(mask.argmax(), mask.shape)
+        fill = np.ma.filled(array[*(slice(i, i + 1) for i in first), ...]).ravel()[0]
+        yield from _labelled(iter([(name, shown)]), {FILL_VALUE: str(fill)})
     else:
         data = np.asarray(array)
         yield from array_parts(name, Source(data.shape, data.dtype, lambda box: data[box or ...]))

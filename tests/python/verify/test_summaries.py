@@ -169,3 +169,13 @@ def test_an_error_beside_much_larger_elements_is_noticed_unless_it_is_rounding()
     assert "[2]" in doubt([101325, 90000, 2.236], [101325, 90000, 0])
     assert doubt(falling + 0.2236, falling)
     assert not doubt([280, 290, 1e-5], [280, 290, -2e-5])
+
+
+def test_the_fill_value_of_a_masked_array_is_compared():
+    from tessera._verify.values import _of_numpy
+
+    def labels(fill_value):
+        array = np.ma.masked_array(np.array([1, 2], "u1"), [0, 1], fill_value=fill_value)
+        return dict(_of_numpy("a", array))["a"].labels
+
+    assert labels(None) == labels(999999 % 256) != labels(7)
