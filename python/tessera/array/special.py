@@ -6,8 +6,9 @@ names use them when they are called on a Tessera array. Dask does not have this 
 
 Notes
 -----
-As in SciPy 1.17, a result is float32 if all operands are, and otherwise float64. `erfinv`, `erfcinv`
-and `ndtri` also give float32 for the smaller dtypes. SciPy's own ufuncs keep the dtypes of their release.
+As in SciPy 1.17, a result is float32 if all operands except Python numbers are, and otherwise float64.
+`erfinv`, `erfcinv` and `ndtri` also give float32 for the smaller dtypes. SciPy's own ufuncs keep the dtypes
+of their release.
 """
 
 from __future__ import annotations

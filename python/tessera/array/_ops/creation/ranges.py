@@ -60,10 +60,10 @@ def _range_of_times(start: Any, stop: Any, step: Any, chunks: Chunks, dtype: Any
     return encoded(arange(*counts, chunks=chunks, dtype="int64"), unit)
 
 
-def _range_beyond_64_bits(
+def _range_of_integers(
     start: int, step: int, count: int, chunks: Chunks, dtype: np.dtype[Any]
 ) -> Array:
-    """Return a range whose bounds or step the engine's integers cannot represent."""
+    """Return `count` values. The step may be zero, and the engine's integers need not hold it."""
     index = arange(count, chunks=chunks, dtype="u8")
     if dtype.kind not in "iu":
         return (index * float(step) + float(start)).astype(dtype)
@@ -131,9 +131,13 @@ def arange(
     elif whole:
         count = max(0, -((int(first) - int(last)) // int(step)))
         if count < 2**63 and not all(-(2**63) <= int(n) < 2**64 for n in (first, last, step)):
-            return _range_beyond_64_bits(int(first), int(step), count, chunks, kind)
+            return _range_of_integers(int(first), int(step), count, chunks, kind)
     else:
         count = max(0, math.ceil((last - first) / step))
+        if kind.kind in "iu" and count > 1:  # NumPy continues the first two integers
+            return _range_of_integers(
+                int(first), int(first + step) - int(first), count, chunks, kind
+            )
         if count != max(0, math.ceil((float(last) - float(first)) / step)):  # ends beyond 2**53
             apart: float = (first + step) - float(first)
             return (arange(count, chunks=chunks) * apart + float(first)).astype(kind)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera.array._base.calls import routine
-from tessera.array._ops.convert import asarray
+from tessera.array._ops.convert import WEAK, asarray
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -47,7 +47,8 @@ def apply_special(name: str, *operands: Any, dtype: np.dtype[Any] | None = None)
         dtypes = " and ".join(str(x.dtype) for x in arrays)
         raise TypeError(f"special.{name}: not defined for {dtypes}")
     if dtype is None:
-        is_short = all(x.dtype == np.float32 for x in arrays) or (
+        typed = [x for x, given in zip(arrays, operands, strict=True) if type(given) not in WEAK]
+        is_short = all(x.dtype == np.float32 for x in typed or arrays) or (
             name in PREFER_FLOAT32 and np.can_cast(arrays[0].dtype, np.float32)
         )
         dtype = np.dtype(np.float32 if is_short else np.float64)

@@ -134,6 +134,8 @@ def take_along_axis(arr: Any, indices: Any, axis: int | None = -1) -> Array:
 
 
 def _become(x: Array, made: Array) -> None:
+    if not isinstance(x, _core.Array):
+        raise TypeError(f"only a Tessera array can be changed in place, not {type(x).__name__}")
     become(x, reshape(made, x.shape).rechunk(x.chunks))
 
 

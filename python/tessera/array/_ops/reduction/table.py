@@ -129,7 +129,7 @@ def _reduce(
     if dtype is not None:
         if name.endswith(("var", "std")) and x.dtype.kind == "c" and np.dtype(dtype).kind != "c":
             raise TypeError(f"{name}: the dtype {np.dtype(dtype)} would lose the imaginary parts")
-        if name in NONE and np.dtype(dtype).kind in "iu" and kind_of(x.dtype) in "fc":
+        if name in NONE and np.dtype(dtype).kind in "biu" and kind_of(x.dtype) in "fc":
             isnan = _core.map(_core.ELEMENTWISE["isnan"][0], x)  # integers have no NaN to skip
             x = _core.map(_core.ELEMENTWISE["where"][0], isnan, NONE[name], x)
         x = cast(x, dtype)

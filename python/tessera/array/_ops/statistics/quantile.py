@@ -183,7 +183,7 @@ def with_infinity_warning(name: str, made: Array) -> Array:
 def unchecked(name: str, x: Array, q: Any, axis: Axis, method: str, keepdims: bool) -> Array:
     """Return the quantiles of the engine, without weights."""
     is_at_ends = not isinstance(q, _core.Array) and np.asarray(q).dtype.kind in "iu"
-    if method == "linear" and is_at_ends and name.endswith("quantile") and x.dtype.kind in "iu":
+    if method == "linear" and is_at_ends and name.endswith("quantile") and x.dtype.kind in "iuf":
         method = "lower"  # NumPy returns elements then
     shares = _shares(name, q, 100 if name.endswith("percentile") else 1)
     dtype = _dtype_by_shares(x, q) if method in INTERPOLATING else None

@@ -6,6 +6,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+import numpy as np
+
 from tessera.array._base.calls import make
 from tessera.array._ops.convert import asarray, optional
 
@@ -175,4 +177,8 @@ def interp_along_axis(
            [2.]])
     """
     options = optional(where), optional(left), optional(right)
-    return make.interp_along_axis(asarray(x), asarray(xp), asarray(fp), axis, *options)
+    points = (
+        asarray(one).rechunk(-1) if type(one) is np.ndarray and one.ndim == 1 else asarray(one)
+        for one in (x, xp)
+    )
+    return make.interp_along_axis(*points, asarray(fp), axis, *options)

@@ -89,7 +89,8 @@ def test_scipys_ufuncs_run_in_the_engine_with_their_dtypes(name):
         a = np.array([0.25, 1, 2]).astype(dtype)
         # Since 1.18, SciPy computes small integers in float32, whereas `da.special` keeps its rule.
         operands = [np.asarray(x) for x in (a, *rest)]
-        is_short = all(x.dtype == "f4" for x in operands) or (name == "ndtri" and dtype in "?bHe")
+        typed = [np.asarray(x) for x in (a, *rest) if type(x) not in (bool, int, float)]
+        is_short = all(x.dtype == "f4" for x in typed) or (name == "ndtri" and dtype in "?bHe")
         own = ufunc(*(x.astype("f4" if is_short else "f8") for x in operands))
         for function, want in (ufunc, ufunc(a, *rest)), (getattr(da.special, name), own):
             made = function(da.from_array(a, 2), *rest)

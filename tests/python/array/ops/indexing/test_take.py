@@ -74,3 +74,8 @@ def test_shuffled_groups_lie_each_in_one_chunk():
 def test_take_reads_booleans_as_the_indices_0_and_1():
     a, truths = np.arange(10, 14), np.array([True, False, True, True])
     np.testing.assert_array_equal(da.take(da.from_array(a, 3), truths).compute(), a.take(truths))
+
+
+def test_put_refuses_an_array_in_memory():
+    with pytest.raises(TypeError, match="only a Tessera array"):
+        da.put(np.zeros(3), [0], 1)

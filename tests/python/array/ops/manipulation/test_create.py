@@ -47,3 +47,9 @@ def test_sizes_may_be_whole_floats():
     assert da.eye(3.0).shape == da.tri(3.0).shape == da.ones(9).reshape(3.0, 3.0).shape == (3, 3)
     with pytest.raises(ValueError, match=r"2\.5 is not a whole number"):
         da.ones(2.5)
+
+
+@pytest.mark.parametrize("ends", [(-3, 9, 0.5), (0, 3, 0.5), (0.5, 9, 1.75), (4, -2.5, -1.5)])
+def test_a_range_of_integers_continues_its_first_two_elements(ends):
+    got = da.arange(*ends, dtype="i4", chunks=3).compute()
+    np.testing.assert_array_equal(got, np.arange(*ends, dtype="i4"), strict=True)

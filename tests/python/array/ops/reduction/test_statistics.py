@@ -348,3 +348,14 @@ def test_every_reduction_takes_where(name):
         ]
         got = ours(cut(rng, data), axis=1, where=cut(rng, mask), keepdims=True)
         np.testing.assert_allclose(got.compute()[:, 0], want, rtol=1e-5)
+
+
+def test_quantiles_at_whole_shares_keep_the_dtype():
+    a = np.array([[3, 1, np.nan], [2, 5, 4]], "f4")
+    for name in "quantile", "nanquantile":
+        got = getattr(da, name)(da.from_array(a, 2), [1, 0], axis=1).compute()
+        np.testing.assert_array_equal(got, getattr(np, name)(a, [1, 0], axis=1), strict=True)
+
+
+def test_a_sum_in_booleans_skips_nan():
+    assert not da.nansum(da.asarray([np.nan, 0]), dtype=bool).compute()

@@ -120,3 +120,14 @@ def test_wrong_arguments_are_errors():
     ):
         with pytest.raises((ValueError, TypeError), match=message):
             call()
+
+
+@pytest.mark.parametrize("order", [1, 2])
+@pytest.mark.parametrize("places", [[0, 1, 4, 9, 16, 25], [0, 0, 1, 3, 3, 4], [2, 0, 2, 5, 1, 1]])
+def test_a_gradient_on_uneven_places_is_infinite_where_numpys_is(places, order):
+    a = np.array([[1, 5, -2, 3, 8, 4], [1, np.inf, -2, 3, -np.inf, 4]]).T
+    with np.errstate(all="ignore"):
+        want = np.gradient(a, places, axis=0, edge_order=order)
+    got = da.gradient(da.from_array(a, (4, 1)), places, axis=0, edge_order=order)
+    assert got.chunks == ((4, 2), (1, 1))
+    near(got, want)
