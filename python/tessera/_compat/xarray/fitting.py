@@ -44,6 +44,7 @@ def _of_incomplete(lhs: Any, rcond: float | None, block: Any, is_complete: Any) 
 def _by_products(lhs: Any, rhs: Any, cutoff: float) -> tuple[Any, Any]:
     inverse = np.linalg.pinv(lhs, cutoff)
     coefficients = da.tensordot(da.asarray(inverse).rechunk((-1, rhs.chunks[0])), rhs, 1)
+    coefficients = da.where(da.isfinite(coefficients), coefficients, np.nan)  # as LAPACK's are
     fitted = da.tensordot(da.asarray(lhs).rechunk((rhs.chunks[0], -1)), coefficients, 1)
     return coefficients, (abs(fitted - rhs) ** 2).sum(0)
 

@@ -159,7 +159,9 @@ def _reduce(
     dims = _dims(groups, stand_in, dim)
     blanked: Function = _blanking(groups, codes) if may_be_empty else lambda variable: variable
     variables, results = data_variables(groups._original_obj), {}
-    for key, dtype in _dtypes(stand_in, dims, of_sample).items():
+    dtypes = _dtypes(stand_in, dims, of_sample)
+    require(dtypes, "xarray drops every grouped variable")
+    for key, dtype in dtypes.items():
         given = variables[key].dtype
         require(not dtype.hasobject, f"the result for {given} consists of objects")
         made = _reduced(groups, codes, variables[key], dims, name, dtype, options)

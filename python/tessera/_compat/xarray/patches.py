@@ -188,6 +188,7 @@ def _pushed(array: Any, n: Any, axis: int) -> Any:
     from tessera.array import push
 
     require_unchanged("ffill")
+    require(array.dtype.kind != "c", "its elements are complex")  # Dask's `push` is not xarray's
     if array.dtype.kind in "biu":  # which have no gaps, and which a limit would turn into floats
         n = None
     with declining("the engine", TypeError):

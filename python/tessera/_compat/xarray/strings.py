@@ -31,6 +31,8 @@ def of_vectorized(dtype: np.dtype[Any], first: Any) -> np.dtype[Any]:
         return dtype
     if not policy.widens_dtypes:
         return np.dtype(dtype.kind)
+    if is_text(first) and first._is_counted and first.size == 0:  # no compute would correct it
+        return np.dtype((dtype.kind, 1))
     is_inherited = dtype.itemsize == 0 and is_text(first) and first.dtype.kind == dtype.kind
     return np.dtype(first.dtype) if is_inherited else dtype
 

@@ -264,3 +264,22 @@ def test_rcond_applies_to_a_series_with_gaps():
 def test_a_fit_of_an_empty_selection():
     found, expected = (x.isel(x=[]).polyfit("time", 1) for x in (chunked(DS.heat), DS.heat))
     xr.testing.assert_equal(found.compute(), expected)
+
+
+def test_a_grouped_reduction_may_drop_every_variable():
+    ds = xr.Dataset({"u": ("x", ["a", "b"])}, {"x": [0, 1]})
+    with xr.set_options(use_flox=False):
+        made, want = (one.groupby(ds.x.rename("g")).prod() for one in (ds.chunk(), ds))
+    xr.testing.assert_identical(made, want)
+
+
+def test_a_fit_of_an_infinity_is_nan():
+    a = xr.DataArray([1, np.inf, 2], {"x": [0, 1, 3]})
+    assert a.chunk().polyfit("x", 1, skipna=False).polyfit_coefficients.isnull().all()
+
+
+def test_a_limit_of_zero_fills_no_complex_number():
+    pytest.importorskip("bottleneck")
+    a = xr.DataArray([1j, np.nan, 2], dims="x")
+    with xr.set_options(use_bottleneck=True):
+        assert a.chunk().ffill("x", limit=0).isnull().values.tolist() == [False, True, False]
