@@ -146,9 +146,17 @@ def _widened(x: Any, halos: Sequence[Halo]) -> Any:
         return x.like(_widened(x.data, halos), mask)
     if x._encoded is None and all(_is_float(halo[3]) for halo in halos):
         return _passed(x, [_with_constant(halo, float(halo[3])) for halo in halos])
+    if is_recorded(x) and x._is_counted:
+        return _widened_again(x, halos)
     for axis, halo in enumerate(halos):
         x = _widened_axis(x, axis, halo)
     return x
+
+
+def _widened_again(x: Any, halos: Sequence[Halo]) -> Any:
+    """Widen the result of a function, so that a compute can repeat that for a mask or a dtype."""
+    widen = partial(_widened_as_declared, halos=halos, declared=x.dtype)
+    return derived_by_shape("overlap", widen, (x,), moves=True)
 
 
 def _widened_as_declared(x: Any, halos: Sequence[Halo], declared: np.dtype[Any]) -> Any:
@@ -163,8 +171,7 @@ def _passed(x: Any, halos: Sequence[Halo]) -> Any:
     if not any(before or after for before, after, *_ in halos):
         return x
     if is_recorded(x) and x._is_counted:
-        widen = partial(_widened_as_declared, halos=halos, declared=x.dtype)
-        return derived_by_shape("overlap", widen, (x,), moves=True)
+        return _widened_again(x, halos)
     for before, after, boundary, value in halos:
         if boundary == CONSTANT and before + after > 0:
             constant(value, x.dtype)  # which refuses NaN for integers

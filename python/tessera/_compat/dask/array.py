@@ -153,6 +153,25 @@ def _on_chunks(name: str, /, *args: Any, dtype: Any = None) -> Any:
     return made if dtype is None else made.astype(dtype, casting="same_kind")
 
 
+def _top(function: Any, a: Any, k: int, axis: int = -1, split_every: Any = None) -> Any:
+    """Call Dask's `topk` or `argtopk`, which declare `k` elements even if the axis has fewer."""
+    size = a.shape[axis]
+    return function(a, max(-size, min(k, size)) if size > 0 else k, axis, split_every)
+
+
+def _quantile(function: Any, a: Any, *args: Any, **options: Any) -> Any:
+    """Call one of Dask's quantiles. Those of strings are elements, and so have their width."""
+    made = function(a, *args, **options)
+    return made.astype(a.dtype) if made.dtype.kind in "SU" else made
+
+
+# These call Dask's functions whose declarations would be false or incomplete.
+CALLERS: dict[str, Any] = {
+    **dict.fromkeys(("argtopk", "topk"), _top),
+    **dict.fromkeys(("nanpercentile", "nanquantile", "percentile", "quantile"), _quantile),
+}
+
+
 def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
     """Return the function `name` of the installed Dask if it takes these arguments, or else None.
 
@@ -169,7 +188,7 @@ def own_function(name: str, args: Any, options: dict[str, Any]) -> Any:
             if _home_of(found).startswith("dask."):
                 with contextlib.suppress(TypeError):
                     inspect.signature(found).bind(*args, **options)
-                    return found
+                    return partial(CALLERS[name], found) if name in CALLERS else found
     return None
 
 

@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.collections import Masked
 from tessera.array._base.traits import Grids, Kind, Loss, Masks, Replay, Traits
 
 CATALOG: dict[str, Traits] = {}
@@ -26,12 +27,24 @@ def traits_of(name: str) -> Traits:
     return CATALOG.get(name) or CATALOG.get(name.removeprefix("Array."), UNKNOWN)
 
 
+def _has_short_floats(ufunc: Any) -> bool:
+    """Whether a ufunc converts int8 to float16."""
+    if not isinstance(ufunc, np.ufunc) or not any(loop[0] == "e" for loop in ufunc.types):
+        return False
+    given = (*[np.dtype("i1")] * ufunc.nin, *[None] * ufunc.nout)
+    return bool(ufunc.resolve_dtypes(given)[0] == np.float16)
+
+
 def _add(names: str, family: Traits, **changes: Any) -> None:
     for name in names.split():
         assert name not in CATALOG, f"{name} has two records"
         ufunc = vars(np).get(name)
         is_ufunc = isinstance(ufunc, np.ufunc) and ufunc.nout == 1 and ufunc.signature is None
-        CATALOG[name] = family._replace(**{"takes_frames": is_ufunc} | changes)
+        own = {
+            "takes_frames": is_ufunc,
+            "short_floats": ufunc if _has_short_floats(ufunc) else None,
+        }
+        CATALOG[name] = family._replace(**own | changes)
 
 
 def _add_others(names: Any, family: Traits) -> None:
@@ -47,6 +60,21 @@ def _for_dtypes(codes: str) -> Callable[[Any], bool]:
         return is_lazy and first.dtype.char in codes
 
     return test
+
+
+def _for_masked(codes: str) -> Callable[[Any], bool]:
+    """Return a test of whether an argument of a call is masked and has one of these type codes."""
+    return lambda call: any(isinstance(x, Masked) and x.dtype.char in codes for x in call.args)
+
+
+def _pads_masked_edges(call: Any) -> bool:
+    """Dask broadcasts the edges, which drops their masks."""
+    return isinstance(call[0], Masked) and call["mode"] == "edge"
+
+
+def _pushes_to_floats(call: Any) -> bool:
+    """bottleneck converts most integers to floats, and Dask's limit converts the others."""
+    return _for_dtypes(SMALL_INTEGERS + "IL" + "il" * (call["n"] is not None))(call)
 
 
 def _computes_in_integers(call: Any) -> bool:
@@ -71,15 +99,13 @@ _add("where", ROW, masks=Masks.CHOSEN, loses_masks=Loss.ALWAYS)
 _add("clip i0 imag real", ROW, takes_frames=True)
 _add("sinc", ROW, takes_frames=True, loses_masks=Loss.ALWAYS)
 _add("angle", ROW, takes_frames=True, dask_names=("x",))
-_add("nextafter", ROW, leaves_to_dask=_for_dtypes(SMALL_INTEGERS))
 _add("round", ROW, leaves_to_dask=_for_dtypes("?"))
 _add_others(_core.ELEMENTWISE, ROW)
 _add("astype", ROW, masks=Masks.PASSED, grids=Grids.CONVERTED)
 
 COMPOSED = Traits(Kind.ELEMENTWISE, "general.elementwise", masks=Masks.UNITED)
 _add("bitwise_count deg2rad fabs float_power isnat isneginf isposinf ldexp", COMPOSED)
-_add("rad2deg rint", COMPOSED)
-_add("spacing", COMPOSED, leaves_to_dask=_for_dtypes(SMALL_INTEGERS))
+_add("rad2deg rint spacing", COMPOSED)
 _add("Array.conjugate ufunc", COMPOSED, replay=Replay.STEPS)
 _add("around", COMPOSED, keeps_chunk_count=True, dask_names=("x",), leaves_to_dask=_for_dtypes("?"))
 _add("frexp modf", COMPOSED, dask_names=("x",))
@@ -89,8 +115,10 @@ _add("iscomplex", COMPOSED, takes_frames=True, loses_masks=Loss.ALWAYS)
 _add("isclose", COMPOSED, grids=Grids.CHUNKWISE, dask_names=("arr1", "arr2"))
 _add("nan_to_num", COMPOSED, grids=Grids.CHUNKWISE, takes_frames=True)
 _add("allclose", COMPOSED, masks=Masks.PASSED, dask_names=("arr1", "arr2"))
-_add("isnull", COMPOSED, masks=Masks.PASSED, loses_masks=Loss.ALWAYS, grids=Grids.CHUNKWISE)
-_add("notnull select", COMPOSED, masks=Masks.PASSED, loses_masks=Loss.ALWAYS)
+UNMASKING = COMPOSED._replace(masks=Masks.PASSED, loses_masks=Loss.ALWAYS)
+_add("isnull", UNMASKING, grids=Grids.CHUNKWISE, leaves_to_dask=_for_masked("mM"))
+_add("notnull", UNMASKING, leaves_to_dask=_for_masked("mM"))
+_add("select", UNMASKING)
 _add(
     "tril triu",
     COMPOSED,
@@ -174,7 +202,7 @@ _add(
     SCAN,
     chunks="general.resized",
     uses_declared_dtype=False,
-    leaves_to_dask=_for_dtypes(SMALL_INTEGERS + "IL"),
+    leaves_to_dask=_pushes_to_floats,
 )
 
 ALONG = Traits(Kind.OTHER, "general.resized")
@@ -198,7 +226,13 @@ PRODUCT = Traits(
     Kind.PRODUCT, uses_declared_dtype=True, masks=Masks.MULTIPLIED, replay=Replay.STEPS
 )
 _add("dot", PRODUCT, chunks="general.tensordot")
-_add("tensordot", PRODUCT, chunks="general.tensordot", dask_names=("lhs", "rhs"))
+_add(
+    "tensordot",
+    PRODUCT,
+    chunks="general.tensordot",
+    dask_names=("lhs", "rhs"),
+    leaves_to_dask=_for_masked(SMALL_INTEGERS),
+)
 _add("matmul", PRODUCT, chunks="general.matmul", dask_names=("a", "b"))
 _add("outer", PRODUCT, chunks="reshapes.outer", uses_declared_dtype=False, loses_masks=Loss.ALWAYS)
 _add("einsum einsum_ordered", PRODUCT, chunks="general.einsum", masks=Masks.PASSED)
@@ -291,7 +325,13 @@ _add("put_along_axis", ASSIGNMENT, parameters="xiva")
 # These add elements that the operand does not have.
 PADDING = Traits(Kind.OTHER, "joins.padded", uses_declared_dtype=True)
 COPYING_MODES = ("constant", "edge", "empty", "reflect", "symmetric", "wrap")
-_add("pad", PADDING, masks=Masks.PASSED, masks_if=lambda call: call["mode"] in COPYING_MODES)
+_add(
+    "pad",
+    PADDING,
+    masks=Masks.PASSED,
+    masks_if=lambda call: call["mode"] in COPYING_MODES,
+    leaves_to_dask=_pads_masked_edges,
+)
 _add("pad_statistic pad_values", PADDING)
 _add("diag", LINALG, grids=Grids.DELEGATED)
 _add("diagflat", LINALG)

@@ -87,6 +87,9 @@ class Traits(NamedTuple):
     # even if the function returns a narrower one.
     uses_declared_dtype: bool = False
 
+    # NumPy's ufunc, if it computes short integers in float16 or float32. Dask mode then does too.
+    short_floats: Any = None
+
     masks: Masks = Masks.NONE
     # Whether the rule applies to a call, whose arguments this function finds by their names.
     masks_if: Callable[[Any], bool] | None = None

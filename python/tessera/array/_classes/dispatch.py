@@ -34,6 +34,7 @@ from tessera.array._chunking.calls import Call, apply_rule
 from tessera.array._chunking.table import rule_of
 from tessera.array._classes.frames import apply_to_frames
 from tessera.array._classes.mask_loss import with_loss_of_masks
+from tessera.array._classes.short_floats import has_short_integers, with_short_floats
 from tessera.array._functions import recorded
 from tessera.array._functions.whole_calls import replayable_call
 from tessera.array._ops.sort.producers import RULES
@@ -148,6 +149,8 @@ def enter(name: str, function: Callable[..., Any], args: Any, options: dict[str,
     may_take_frames = traits.takes_frames and policy.keeps_frames
     if may_take_frames and (made := apply_to_frames(name, args, options)) is not NotImplemented:
         return made
+    if traits.short_floats and options.get("dtype") is None and has_short_integers(args):
+        args = with_short_floats(traits.short_floats, args)
     is_special = (
         traits.leaves_to_dask and args and traits.leaves_to_dask(Call(function, args, options))
     )
@@ -176,6 +179,7 @@ def dispatching(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
     def call(*args: Any, **options: Any) -> Any:
         if (
             name in shortcuts.BY_NAME
+            and not (traits.short_floats and has_short_integers(args))
             and (made := shortcuts.BY_NAME[name](*args, **options)) is not None
         ):
             return made

@@ -330,10 +330,16 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         __getitem__ = _operate
 
 
+def _cast_fill(fill: Any, dtype: np.dtype[Any]) -> Any:
+    """Return a fill value for another dtype, or None if that cannot hold it."""
+    kinds = fill.dtype.kind + dtype.kind
+    is_truth = kinds[0] in "iuf" and kinds[1] == "b"
+    return fill.astype(dtype) if is_truth or kinds in ("mf", "Mf") else cast_exactly(fill, dtype)
+
+
 def _like(data: Any, mask: Any, fill: Any, was_clear: int) -> MaskedArray:
-    made = MaskedArray(
-        data, mask, None if fill is None else cast_exactly(np.asarray(fill), data.dtype)
-    )
+    own = None if fill is None else _cast_fill(np.asarray(fill), data.dtype)
+    made = MaskedArray(data, mask, own)
     made._was_clear = was_clear
     return made
 

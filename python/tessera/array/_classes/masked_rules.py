@@ -25,6 +25,7 @@ from tessera.array._chunking.calls import Call
 from tessera.array._classes import internal
 from tessera.array._classes.dispatch import dispatch
 from tessera.array._classes.masked import MaskedArray, data_of, masked, may_have_mask
+from tessera.array._functions.origins import redeclared
 from tessera.array._ops.convert import WEAK, asarray, without_mask
 from tessera.array._ops.elementwise.table import assigned_to_out
 from tessera.array._ops.indexing.keys import warn_of_masked_condition
@@ -181,8 +182,9 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
     made = function(x.data, **options)
     if plain in ("argmin", "argmax", "count_nonzero"):
         return internal.maximum(made, 0)
-    if may_lack_numbers and made.dtype.kind in "fc":
-        made = internal.where(internal.any(there & ~internal.isnan(x.data), **along), made, np.nan)
+    if may_lack_numbers and made.dtype.kind in "fcmM":
+        missing = np.array("NaT", made.dtype) if made.dtype.kind in "mM" else np.nan
+        made = internal.where(internal.any(there & ~internal.isnan(x.data), **along), made, missing)
     degrees = max(options.get("correction") or options.get("ddof", 0), 0)
     mask = internal.sum(there, **along) <= degrees
     if plain in ("mean", "var", "std"):
@@ -203,10 +205,12 @@ def _scanned(name: str, function: Function, args: Any, options: dict[str, Any]) 
 
 
 def _multiplied(name: str, function: Function, args: Any, options: dict[str, Any]) -> MaskedArray:
-    """Sum the products whose factors are both there. A sum is missing where there is none."""
+    """Sum the products whose factors are both there. A sum is missing if all of them are."""
     x, y = masked(args[0]), masked(args[1])
     pairs = function(*((~one.mask).astype("float32") for one in (x, y)), *args[2:], **options)
-    return MaskedArray(function(x.filled(0), y.filled(0), *args[2:], **options), pairs == 0)
+    is_empty = x._is_counted and x.size == 0
+    made = function(x.filled(0), y.filled(0), *args[2:], **options)
+    return MaskedArray(made, False if is_empty else pairs == 0)
 
 
 RULES: dict[Masks, Callable[[str, Function, Any, dict[str, Any]], Any]] = {
@@ -255,21 +259,27 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
 
 
 def _with_wide_scalars(operands: tuple[Any, ...]) -> tuple[Any, ...]:
-    """The operators of numpy.ma give Python numbers 64 bits, so short types do not overflow.
-
-    float32 stays as it is, because Dask declares that dtype, and files are made with it.
-    """
-    if any(getattr(x, "dtype", None) in (np.float32, np.complex64) for x in operands):
-        return operands
+    """The operators of numpy.ma give Python numbers 64 bits, so short types do not overflow."""
     return tuple(np.asarray(x)[()] if type(x) in (int, float) else x for x in operands)
 
 
 def operate(name: str, *operands: Any) -> Any:
     """The operator of the operation `name`, where an operand is masked."""
-    if name in OPERATORS and policy.overflows_like_numpy:
-        operands = _with_wide_scalars(operands)
+    if name not in OPERATORS or not policy.overflows_like_numpy:
+        return _operated(name, operands)
+    if any(type(x) is int and np.asarray(x).dtype.hasobject for x in operands):
+        return _operated(name, tuple(x if type(x) is int else x.astype(object) for x in operands))
+    made = _operated(name, _with_wide_scalars(operands))
+    dtypes = [x.dtype for x in operands if type(x) not in (int, float) and hasattr(x, "dtype")]
+    if dtypes in ([np.float32], [np.complex64]) and made.dtype != dtypes[0] and made._is_counted:
+        # Dask declares single precision, and files are made with it.
+        return made._view(redeclared(made.data, _operated(name, operands).dtype), made.mask)
+    return made
+
+
+def _operated(name: str, operands: tuple[Any, ...]) -> Any:
     made = internal.call(name, *operands)
-    if name not in OPERATORS:
+    if name not in OPERATORS or not isinstance(made, MaskedArray):
         return made
     mask = made.mask
     if OPERATORS[name] and made.dtype.kind in "fc":

@@ -20,6 +20,7 @@ from tessera.array._base.chunk_types import is_operand_type
 from tessera.array._base.encoded import has_fixed_size
 from tessera.array._base.missing import NEAREST
 from tessera.array._classes.dispatch import dispatch
+from tessera.array._classes.short_floats import FLOATS, WITH_SHORT_FLOATS, has_short_integers
 from tessera.array._ops.apply.foreign_ufuncs import apply_foreign, is_foreign
 from tessera.array._ops.convert import is_operand, without_mask
 from tessera.array._ops.elementwise.table import ALIASES
@@ -82,7 +83,10 @@ def has_own_way(value: Any, others: Any) -> bool:
 
 def _by_shortcut(function: Any, args: Any, options: dict[str, Any]) -> Any:
     name = SHORTCUT_NAMES.get(function)
-    return None if name is None else shortcuts.BY_NAME[name](*args, **options)
+    may_cast = name in WITH_SHORT_FLOATS and getattr(args[0], "dtype_name", None) not in FLOATS
+    if name is None or (may_cast and has_short_integers(args)):
+        return None
+    return shortcuts.BY_NAME[name](*args, **options)
 
 
 def apply_ufunc(ufunc: np.ufunc, method: str, inputs: Any, options: dict[str, Any]) -> Any:

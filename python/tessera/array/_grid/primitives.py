@@ -160,7 +160,13 @@ def _assigning(rule: Callable[..., Any], x: Any, *args: Any) -> Any:
 
 
 def _unique_of(equal_nan: bool, counts: Any, *parts: Any) -> Any:
-    return np.unique(concatenated(parts, 0), equal_nan=equal_nan)
+    joined = concatenated(parts, 0)
+    if not np.ma.is_masked(joined):
+        return np.unique(joined, equal_nan=equal_nan)
+    # NumPy would sort masked elements among NaN and the largest integers, and repeat those.
+    values = np.unique(joined.compressed(), equal_nan=equal_nan)
+    hidden = joined[np.ma.getmaskarray(joined)][:1]
+    return concatenated([values, hidden], 0)
 
 
 def _unique(x: Grid, equal_nan: bool) -> Any:

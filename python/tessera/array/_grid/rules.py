@@ -123,7 +123,8 @@ def _for_presumed_masks(name: str, function: Function, args: Any, options: dict[
     given = (args, *options.values())
     if not masked.has_only_masks(given) or clearness(*given) != PRESUMED:
         return NotImplemented
-    if masked_rules.has_rule(name, function, args, options):
+    are_empty = all(x._is_counted and x.size == 0 for x in leaves(given, _core.Array))
+    if are_empty or masked_rules.has_rule(name, function, args, options):
         return NotImplemented
     if _core.is_called_back() or (theirs := _of_dask(name, args, options)) is None:
         return NotImplemented

@@ -82,6 +82,8 @@ def without_mask(x: Any, name: str) -> Any:
     """Return `x` for the operation `name`, which knows no masks, or raise if it may have one."""
     if not isinstance(x, Masked):
         return x
+    if x._is_counted and x.size == 0:
+        return x.data
     if not x._was_clear:
         raise MaskError(
             f"{name}: this function does not support masked arrays; pass x.filled(nan) or "

@@ -100,3 +100,22 @@ def test_no_mask_is_lost_in_silence():
     da.add(x, x.data, out=(out := da.zeros(4, int)))
     for total in (out, da.apply_gufunc(np.add, "(),()->()", x.data, x)):
         assert total.compute().tolist() == [None, 2, 4, 6]
+
+
+def test_unique_has_one_nan_and_one_masked_element():
+    a = np.ma.masked_array([np.nan, 1, 7, np.nan, 8, 1], [0, 0, 1, 0, 1, 0])
+    assert str(da.unique(da.from_array(a, 2)).compute().tolist()) == "[1.0, nan, None]"
+    truths = np.ma.masked_array([True, True, True, False] * 9, [0, 1, 0, 0] * 9)
+    assert da.unique(da.from_array(truths, 7)).compute().tolist() == [False, True, None]
+
+
+def test_the_extreme_of_only_nat_and_masked_times_is_nat():
+    a = np.ma.masked_array(np.array([["NaT", 4], [2, 1]], "m8[s]"), [[0, 1], [0, 1]])
+    got = da.nanmin(da.from_array(a, 1), axis=1).compute()
+    np.testing.assert_array_equal(got.data, np.array(["NaT", 2], "m8[s]"))
+
+
+def test_an_empty_mask_hides_nothing():
+    empty = da.ma.masked_less(da.ones((2, 3)), 2)[:, :0]
+    assert da.linalg.norm(empty, axis=1).compute().tolist() == [0, 0]
+    assert da.vdot(empty, da.ones((2, 0))).compute() == 0

@@ -144,3 +144,31 @@ def test_selected_and_reindexed_variables_can_be_saved(tmp_path, dtype):
     for change in changes:
         change(data.chunk(t=3)).to_zarr(tmp_path, mode="w", zarr_format=2)
         xr.testing.assert_equal(xr.open_zarr(tmp_path).load(), change(data))
+
+
+@pytest.mark.parametrize("dtype", ["?", "u1", "i2"])
+@pytest.mark.parametrize("module", [da, np])
+def test_functions_of_short_integers_have_short_floats(module, dtype):
+    a = VALUES.astype(dtype)
+    for name, more in ("sqrt", ()), ("rint", ()), ("hypot", (2,)), ("hypot", (0.5,)):
+        made, want = (
+            getattr(module, name)(da.from_array(a, 2), *more),
+            getattr(np, name)(a, *more),
+        )
+        assert made.dtype == want.dtype
+        np.testing.assert_allclose(made.compute(), want, 1e-3, strict=True)
+
+
+def test_quantiles_of_strings_declare_their_width():
+    made = da.quantile(da.from_array(np.array([["abc", "d"]])), [0, 1], axis=1, method="lower")
+    assert (made.dtype, made.compute().tolist()) == ("U3", [["abc"], ["d"]])
+
+
+def test_push_with_a_limit_turns_integers_into_floats():
+    pytest.importorskip("bottleneck")
+    assert_array_equal(da.push(da.arange(6, chunks=3), 2, 0).compute(), np.arange(6.0), strict=True)
+
+
+def test_a_method_of_no_strings_has_the_least_width():
+    empty = xr.DataArray(np.array(["abc"])).chunk()[:0]
+    assert empty.str.get(1).compute().dtype == "U1"

@@ -15,6 +15,7 @@ from tessera._graph.task_graph import ArrayReference, Call, run_all
 from tessera._runtime.sessions import current
 from tessera._serialize.registry import registered
 from tessera._util.thresholds import threshold
+from tessera.array._base.chunk_types import is_masked
 from tessera.array._base.chunks import Chunking, auto_bytes, shape_of, sizes_of
 from tessera.array._base.dtypes import has_native_order
 from tessera.array._chunking.windows import with_whole_axes
@@ -55,7 +56,8 @@ def _input(x: Array, like: Array, order: bytes, core_ndim: int) -> Labelled:
 def _vectorized(function: Any, signature: str, dtypes: Any, /, *args: Any, **keywords: Any) -> Any:
     call = partial(function, **keywords)
     if not any(np.dtype(one).kind in "SU" for one in dtypes or ()):
-        return np.vectorize(call, dtypes, signature=signature)(*args)
+        keeps_masks = any(map(is_masked, args)) and not any(map(str.isalnum, signature))
+        return np.vectorize(call, dtypes, signature=None if keeps_masks else signature)(*args)
     # NumPy would keep one character of each string.
     made = np.vectorize(call, [object] * len(dtypes), signature=signature)(*args)
     parts = zip(made if len(dtypes) > 1 else [made], dtypes, strict=True)

@@ -18,12 +18,12 @@ NAMES = sorted({*composed.UFUNCS, *OF_TWO, "degrees", "nan_to_num", "sinc"} - {"
 
 def compare(name, dtype, operands):
     """Compares all results of a function with NumPy's; where that computes small integers in small
-    floats, in float64."""
+    floats and Dask mode is off, in float64."""
     function = getattr(np, name)
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         want = function(*operands)
-        is_exact = name == "spacing" and policy.falls_back_to_dask
+        is_exact = policy.overflows_like_numpy and isinstance(function, np.ufunc)
         if np.asarray(want).dtype.kind == "f" and np.dtype(dtype).kind != "f" and not is_exact:
             want = function(*map(wide, operands))
     got = getattr(da, name)(*(da.from_array(x, chunks=3) for x in operands))

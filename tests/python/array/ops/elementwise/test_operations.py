@@ -28,7 +28,8 @@ def expected(name, operands):
         warnings.simplefilter("ignore")
         try:
             want = function(*operands)
-            if want.dtype.kind == "f":
+            is_exact = policy.overflows_like_numpy and isinstance(function, np.ufunc)
+            if want.dtype.kind == "f" and not is_exact:
                 want = function(*(wide(x) if x.dtype.kind != "f" else x for x in operands))
         except (TypeError, ValueError):
             return None
@@ -50,8 +51,6 @@ def test_operation_is_numpys(name):
                 np.testing.assert_array_equal(da.round(*arrays).compute(), np.round(*operands))
                 continue
             want = operands[0]
-        if name == "nextafter" and policy.falls_back_to_dask:  # its step depends on the dtype
-            want = np.nextafter(*operands)
         if name in ("gcd", "lcm") and dtype == "bool":
             want = expected(name, [x.astype("int8") for x in operands])
         if want is None:
