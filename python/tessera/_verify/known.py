@@ -63,6 +63,11 @@ def _is_complex_variance(variables: Variables) -> bool:
     return _kind(variables) == "c" and str(variables.get("func")).endswith(("var", "std"))
 
 
+def _has_running_sum(variables: Variables) -> bool:
+    is_sum = getattr(variables.get("func"), "__name__", "") in ("move_mean", "move_sum")
+    return is_sum and variables["self"].obj.dtype.kind == "f"
+
+
 def _has_short_weights(variables: Variables) -> bool:
     dtype = getattr(variables.get("weights"), "dtype", None)
     return dtype is not None and dtype.kind in "biu" and dtype.itemsize < 8
@@ -91,6 +96,14 @@ DIFFERENCES = (
         "Tessera gives NaN for a window that contains NaN.",
         ("xarray", "_bottleneck_reduce"),
         lambda variables: variables.get("kwargs", {}).get("skipna") is False,
+    ),
+    KnownDifference(
+        "rolling-infinity",
+        ("rolling().sum", "rolling().mean"),
+        "bottleneck's running sum turns NaN for the rest of a line that contains an infinity. "
+        "In Tessera, that affects only the windows that contain it.",
+        ("xarray", "_bottleneck_reduce"),
+        _has_running_sum,
     ),
     KnownDifference(
         "flox-nat",

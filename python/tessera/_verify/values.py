@@ -64,7 +64,8 @@ def _of_numpy(name: str, array: Any) -> Iterator[Part]:
         yield f"{name}.mask", Source(mask.shape, mask.dtype, mask.__getitem__)
         shown = Source(data.shape, data.dtype, lambda box: np.where(mask[box], zero, data[box]))
         first = np.unravel_index(mask.argmax(), mask.shape)
-        fill = np.ma.filled(array[*(slice(i, i + 1) for i in first), ...]).ravel()[0]
+        key: Any = (*(slice(i, i + 1) for i in first), ...)
+        fill = np.ma.filled(array[key]).ravel()[0]
         yield from _labelled(iter([(name, shown)]), {FILL_VALUE: str(fill)})
     else:
         data = np.asarray(array)

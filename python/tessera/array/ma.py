@@ -547,7 +547,7 @@ def where(condition: Any, x: Any = None, y: Any = None) -> Any:
         The chosen elements, which are masked where they or the condition are. Without `x` and `y`,
         the result of `nonzero(condition)`.
     """
-    return _internal.where(_masked(condition), x, y)
+    return _internal.where(_masked(condition), *_rules.with_wide_scalars((x, y)))
 
 
 def ones_like(a: Any, **options: Any) -> MaskedArray:

@@ -30,6 +30,7 @@ EXCUSES = {
     "rolling-skipna": Excuse(
         WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, WITHOUT_BOTTLENECK
     ),
+    "rolling-infinity": Excuse(WINDOWS + r".*\.(sum|mean)\(", "f", WITHOUT_BOTTLENECK),
     "flox-nat": Excuse(GROUPS, "mM", AROUND_FLOX),
     "flox-empty-group": Excuse(GROUPS + r".*(min|max|first|last)['(]", "biu", AROUND_FLOX),
     "flox-infinity": Excuse(GROUPS + r".*(std|var|median|min|max|cumsum)['(]", "f", AROUND_FLOX),
@@ -56,7 +57,7 @@ def corrected_programs(lines, operand):
     kinds = {a.dtype.kind for a in arrays if hasattr(a, "dtype")}
     has_infinity = any(map(_has_infinity, arrays))
     for name, excuse in EXCUSES.items():
-        is_possible = kinds & set(excuse.kinds) and (has_infinity or name != "flox-infinity")
+        is_possible = kinds & set(excuse.kinds) and (has_infinity or not name.endswith("-infinity"))
         if is_possible and re.search(excuse.step, lines[-1]):
             for old, new in excuse.rewrites:
                 yield name, [re.sub(old, new, line) for line in lines]

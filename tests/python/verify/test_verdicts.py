@@ -125,6 +125,7 @@ KNOWN = {
     "exact-percentile": "da.percentile(y, [33])",
     "rolling-ddof": "gaps.rolling(dim_0=5).var(ddof=1)",
     "rolling-skipna": "(-gaps).rolling(dim_0=5, min_periods=1).std(skipna=False)",
+    "rolling-infinity": "gaps.fillna(np.inf).rolling(dim_0=2).sum()",
     "flox-nat": 'grouped(times, "nanmean")',
     "flox-empty-group": 'grouped(y[:4] > 9, "max", **empty)',
     "flox-infinity": 'grouped(da.where(y[:4] > 4, np.inf, y[:4]), "nanvar")',
@@ -132,7 +133,7 @@ KNOWN = {
     "flox-complex-variance": 'grouped(y[:4] * 1j, "var", "numpy")',
     "masked-median": "da.median(masked, axis=0)",
     "masked-unique": "da.unique(masked)",
-    "histogram-weights": "da.histogram(y, [0, 2000], weights=y > 0)[0]",
+    "histogram-weights": 'da.histogram(y, 1, (0, 2000), weights=(y * 0 + 99).astype("i1"))[0]',
     "interpolated-strings": 'xr.DataArray(da.from_array(np.array(["ab", "cd"]))).interpolate_na("dim_0")',
 }
 

@@ -212,7 +212,9 @@ def groupby_reduce(
     size, more = math.prod(shape), finalize_kwargs or {}
     rule = functools.partial(grouped, method)
     given = Request(dtype, fill_value, min_count, more)
-    if _is_in_engine(func, x.dtype, given):
+    # flox takes the first element of several axes in an order of its own.
+    needs_order = len(axes) > 1 and str(func).endswith(("first", "last"))
+    if _is_in_engine(func, x.dtype, given) and not needs_order:
         if func == "max" and x.dtype.kind in "mM":
             func = "nanmax"  # flox compares the integers, of which NaT is the smallest
         grouping = Grouping(

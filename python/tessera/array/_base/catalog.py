@@ -40,7 +40,7 @@ def _add(names: str, family: Traits, **changes: Any) -> None:
         assert name not in CATALOG, f"{name} has two records"
         ufunc = vars(np).get(name)
         is_ufunc = isinstance(ufunc, np.ufunc) and ufunc.nout == 1 and ufunc.signature is None
-        own = {
+        own: dict[str, Any] = {
             "takes_frames": is_ufunc,
             "short_floats": ufunc if _has_short_floats(ufunc) else None,
         }

@@ -258,8 +258,10 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
     return made
 
 
-def _with_wide_scalars(operands: tuple[Any, ...]) -> tuple[Any, ...]:
-    """The operators of numpy.ma give Python numbers 64 bits, so short types do not overflow."""
+def with_wide_scalars(operands: tuple[Any, ...]) -> tuple[Any, ...]:
+    """numpy.ma gives Python numbers 64 bits, so short types do not overflow. Dask mode does too."""
+    if not policy.overflows_like_numpy:
+        return operands
     return tuple(np.asarray(x)[()] if type(x) in (int, float) else x for x in operands)
 
 
@@ -269,7 +271,7 @@ def operate(name: str, *operands: Any) -> Any:
         return _operated(name, operands)
     if any(type(x) is int and np.asarray(x).dtype.hasobject for x in operands):
         return _operated(name, tuple(x if type(x) is int else x.astype(object) for x in operands))
-    made = _operated(name, _with_wide_scalars(operands))
+    made = _operated(name, with_wide_scalars(operands))
     dtypes = [x.dtype for x in operands if type(x) not in (int, float) and hasattr(x, "dtype")]
     if dtypes in ([np.float32], [np.complex64]) and made.dtype != dtypes[0] and made._is_counted:
         # Dask declares single precision, and files are made with it.

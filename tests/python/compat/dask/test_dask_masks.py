@@ -63,3 +63,10 @@ def test_a_large_integer_boundary_keeps_an_undeclared_mask():
 def test_a_small_top_can_be_rechunked():
     made = da.topk(da.from_array(GAPS[:1, ::2], -1), 3, axis=1).rechunk(-1)
     assert made.compute().tolist() == [[3, 1.5]]
+
+
+@pytest.mark.parametrize(("dtype", "number"), [("u8", -1), ("i1", 300), ("f4", 0.1)])
+def test_where_gives_a_python_number_64_bits(dtype, number):
+    a = abs(GAPS).astype(dtype)
+    x = da.from_array(a, 2)
+    assert_same(da.ma.where(x > 3, x, number), np.ma.where(a > 3, a, number))

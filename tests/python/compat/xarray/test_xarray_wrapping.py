@@ -283,3 +283,19 @@ def test_a_limit_of_zero_fills_no_complex_number():
     a = xr.DataArray([1j, np.nan, 2], dims="x")
     with xr.set_options(use_bottleneck=True):
         assert a.chunk().ffill("x", limit=0).isnull().values.tolist() == [False, True, False]
+
+
+@pytest.mark.parametrize("func", ["first", "last", "nanlast"])
+def test_the_ends_of_groups_over_all_dimensions_are_those_of_flox(func):
+    reduce = pytest.importorskip("flox.xarray").xarray_reduce
+    a = xr.DataArray(np.arange(36.0).reshape(2, 2, 9), dims=("t", "x", "y"))
+    by = xr.DataArray(np.random.default_rng(2).integers(0, 4, (2, 9)), dims=("x", "y"), name="g")
+    made, want = (reduce(one, by, func=func, dim=...) for one in (a.chunk(y=4), a))
+    xr.testing.assert_identical(made.compute(), want)
+
+
+def test_a_grouped_mean_in_integers_is_that_of_flox():
+    reduce = pytest.importorskip("flox.xarray").xarray_reduce
+    a, by = xr.DataArray([1.0, 4, 2, 7], dims="x"), xr.DataArray([1, 0, 1, 0], dims="x", name="g")
+    made, want = (reduce(one, by, func="nanmean", dtype="u1") for one in (a.chunk(2), a))
+    xr.testing.assert_identical(made.compute(), want)
