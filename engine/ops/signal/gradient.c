@@ -9,6 +9,8 @@
 struct intervals {
     tess_array *slopes;
     tess_array *widths;
+    tess_array *starts; // the elements at both ends of each interval
+    tess_array *ends;
     int axis; // from the last
 };
 
@@ -16,7 +18,28 @@ static struct intervals
 some_of(struct intervals all, int64_t start, int64_t stop)
 {
     return (struct intervals){tsi_array_range(all.slopes, all.axis, start, stop),
-                              tsi_array_range(all.widths, all.axis, start, stop), all.axis};
+                              tsi_array_range(all.widths, all.axis, start, stop),
+                              tsi_array_range(all.starts, all.axis, start, stop),
+                              tsi_array_range(all.ends, all.axis, start, stop), all.axis};
+}
+
+// Slopes are more accurate than NumPy's weighted sum of three elements, but differ from it next to
+// an infinite element or a repeated coordinate. The sum replaces a `derivative` that is not finite.
+// `offset` is twice the distance from the middle of `before` to the place of the derivative.
+static tess_array *
+keep_infinities(tess_array *derivative, struct intervals before, struct intervals after,
+                tess_array *offset)
+{
+    tess_array *p = before.widths;
+    tess_array *q = after.widths;
+    tess_array *span = tess_add(p, q);
+    tess_array *first = tess_divide(tess_subtract(offset, span), tess_multiply(p, span));
+    tess_array *second = tess_divide(tess_subtract(q, offset), tess_multiply(p, q));
+    tess_array *third = tess_divide(offset, tess_multiply(q, span));
+    tess_array *sum =
+        tess_add(tess_multiply(before.starts, first), tess_multiply(before.ends, second));
+    sum = tess_add(sum, tess_multiply(after.ends, third));
+    return tess_where(tess_isfinite(derivative), derivative, sum);
 }
 
 // By how much the derivative at the end of `own` that `next` touches is more than its slope.
@@ -31,8 +54,16 @@ static tess_array *
 at_end(struct intervals all, int64_t own, int64_t next, int order)
 {
     const struct intervals last = some_of(all, own, own + 1);
-    return order == 1 ? last.slopes
-                      : tess_subtract(last.slopes, bend(last, some_of(all, next, next + 1)));
+    if (order == 1) {
+        return last.slopes;
+    }
+    const struct intervals inner = some_of(all, next, next + 1);
+    tess_array *derivative = tess_subtract(last.slopes, bend(last, inner));
+    if (own < next) {
+        return keep_infinities(derivative, last, inner, tess_negative(last.widths));
+    }
+    tess_array *offset = tess_add(inner.widths, tess_add(last.widths, last.widths));
+    return keep_infinities(derivative, inner, last, offset);
 }
 
 // If the whole axis has even spacing, an element has no part in its own derivative. Otherwise it
@@ -49,7 +80,8 @@ inside(tess_array *x, struct intervals all)
         return even;
     }
     tess_array *is_even = tess_all(tess_equal(before.widths, after.widths), TESS_AXES_ALL);
-    return tess_where(is_even, even, tess_add(before.slopes, bend(before, after)));
+    tess_array *uneven = tess_add(before.slopes, bend(before, after));
+    return tess_where(is_even, even, keep_infinities(uneven, before, after, before.widths));
 }
 
 static tess_array *
@@ -87,6 +119,8 @@ TSI_BUILD(gradient, tess_array *x, tess_array *spacing, int axis, int order)
     tess_array *f = tess_cast(x, dtype);
     struct intervals all = {.axis = axis - x->grid.ndim};
     all.widths = tess_cast(widths_of(x, spacing, all.axis), tsi_dtype_part(dtype));
+    all.starts = tsi_array_range(f, all.axis, 0, -1);
+    all.ends = tsi_array_range(f, all.axis, 1, TESS_OPEN);
     all.slopes = tess_divide(tess_diff(f, 1, axis), all.widths);
     tess_array *const parts[] = {at_end(all, 0, 1, order), inside(f, all),
                                  at_end(all, n - 2, n - 3, order)};

@@ -14,7 +14,6 @@ from tessera.array._base.chunks import axes_in
 from tessera.array._ops.convert import asarray, optional
 from tessera.array._ops.creation.basic import full
 from tessera.array._ops.elementwise.table import FUNCTIONS
-from tessera.array._ops.manipulation.join import concatenate
 from tessera.array._ops.manipulation.shape import atleast_1d
 
 if TYPE_CHECKING:
@@ -95,50 +94,6 @@ def correlate(a: Any, v: Any, mode: str = "valid") -> Array:
     return _slid("correlate", a, v, mode)
 
 
-def _uneven_widths(x: Array, coordinates: Any, axis: int, edge_order: int) -> Any:
-    """Return the differences of valid coordinates in memory, or None unless they vary."""
-    if not isinstance(coordinates, (np.ndarray, list, tuple)) or x._backing is not None:
-        return None
-    given = np.asarray(coordinates)
-    is_valid = given.shape == (x.shape[axis],) and given.size > 2 and edge_order in (1, 2)
-    if not is_valid or given.dtype.kind not in "iuf" or x.dtype.kind not in "iufc":
-        return None
-    widths = np.diff(given if given.dtype.kind == "f" else given.astype(np.int64)).astype(float)
-    return None if (widths == widths[0]).all() else widths
-
-
-@np.errstate(all="ignore")
-def _weighted_gradient(x: Array, widths: Any, axis: int, edge_order: int) -> Array:
-    """Weight the elements as NumPy does. The engine's slopes give NaN where that is infinite."""
-    f, n = x if x.dtype.kind in "fc" else x.astype(float), x.shape[axis]
-
-    def run(start: int, count: int) -> Array:
-        return f[(slice(None),) * axis + (slice(start, start + count),)]
-
-    def weighted(start: int, *weights: Any) -> Array:
-        columns = [np.reshape(w, (-1,) + (1,) * (x.ndim - 1 - axis)) for w in weights]
-        first, second, third = (run(start + i, len(w)) * w for i, w in enumerate(columns))
-        return first + second + third
-
-    p, q = widths[:-1], widths[1:]
-    before, at, after = p * (p + q), p * q, q * (p + q)
-    inside = weighted(0, -q / before, (q - p) / at, p / after)
-    if edge_order == 1:
-        head = (run(1, 1) - run(0, 1)) / widths[0]
-        tail = (run(n - 1, 1) - run(n - 2, 1)) / widths[-1]
-    else:
-        head = weighted(0, *(w[0] for w in (-(2 * p + q) / before, (p + q) / at, -p / after)))
-        tail = weighted(n - 3, *(w[-1] for w in (q / before, -(p + q) / at, (2 * q + p) / after)))
-    return concatenate([head, inside, tail], axis).astype(f.dtype).rechunk(x.chunks)
-
-
-def _gradient(x: Array, spacing: Any, axis: int, edge_order: int) -> Array:
-    if (widths := _uneven_widths(x, spacing, axis, edge_order)) is not None:
-        return _weighted_gradient(x, widths, axis, edge_order)
-    step = full((), spacing) if type(spacing) in (int, float) else asarray(spacing)
-    return make.gradient(x, step, axis, edge_order)
-
-
 @overload
 def gradient(f: Any, *varargs: Any, axis: int, edge_order: int = ...) -> Array: ...
 @overload
@@ -179,12 +134,12 @@ def gradient(
     """
     x = asarray(f)
     axes = range(x.ndim) if axis is None else axes_in(axis, x.ndim, "gradient")
-    spacings = list(varargs or (1,))
-    if len(spacings) == 1 and asarray(spacings[0]).ndim == 0:
+    spacings = [full((), h) if type(h) in (int, float) else asarray(h) for h in varargs or (1,)]
+    if len(spacings) == 1 and spacings[0].ndim == 0:
         spacings *= len(axes)
     if len(spacings) != len(axes):
         raise TypeError(f"gradient: got {len(spacings)} spacings for {len(axes)} axes")
-    made = tuple(_gradient(x, h, a, edge_order) for h, a in zip(spacings, axes, strict=True))
+    made = tuple(make.gradient(x, h, a, edge_order) for h, a in zip(spacings, axes, strict=True))
     return made[0] if len(made) == 1 else made
 
 
