@@ -16,6 +16,7 @@
 enum {
     SAMPLED_TASKS = 8,
     SAMPLED_CHUNKS = 32,
+    NEIGHBORS_MAX = 3, // along one axis, in a stencil
     // An input with less than this part of the bytes of an array does not decide where that is.
     ORIGIN_INPUT_PART = 16,
     // What a stripe typically has at most.
@@ -68,6 +69,39 @@ reads_excerpt(const struct tsi_program *program, int op, int input)
     return tsi_chunk_set_next(&set, &use.source) && tsi_excerpt_find(&use, &excerpt);
 }
 
+// Where a chunk lies among the stripes, from 0 to 1. A part lies with the chunk that it is cut
+// from.
+static double
+find_place(const struct tsi_program *program, int op, int64_t chunk)
+{
+    if (tsi_chunk_op_is_cut(program, op)) {
+        struct tsi_chunk_set set = tsi_program_deps(program, (uint32_t)op, 0, chunk);
+        op = tsi_chunk_set_next(&set, &chunk) ? program->ops[op].inputs[0].op : op;
+    }
+    return ((double)chunk + 0.5) / program->ops[op].task_count;
+}
+
+// Whether a task in the middle of the grid reads many chunks, or several from all over their array.
+static bool
+reads_widely(const struct tsi_program *program, int op, int input)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    struct tsi_chunk_set set =
+        tsi_program_deps(program, (uint32_t)op, input, reader->task_count / 2);
+    const int64_t count = tsi_chunk_set_count(&set);
+    if (count <= NEIGHBORS_MAX || count > SAMPLED_CHUNKS) {
+        return count > SAMPLED_CHUNKS;
+    }
+    double first = 1;
+    double last = 0;
+    for (int64_t chunk = 0; tsi_chunk_set_next(&set, &chunk);) {
+        const double place = find_place(program, reader->inputs[input].op, chunk);
+        first = fmin(first, place);
+        last = fmax(last, place);
+    }
+    return last - first > 0.5;
+}
+
 static enum kind
 classify(const struct tsi_program *program, int op, int input)
 {
@@ -86,9 +120,9 @@ classify(const struct tsi_program *program, int op, int input)
         return joins || reader->input_count > 1 ? SHARED : UNCOUNTED;
     }
     // The blocks of a product are where their factors were.
-    const bool is_spread =
-        (tsi_chunk_op_is_cut(program, reader->inputs[input].op) && deps > SAMPLED_CHUNKS) ||
-        (source->work == TSI_WORK_MATMUL && source->is_planes);
+    const bool is_spread = (tsi_chunk_op_is_cut(program, reader->inputs[input].op) &&
+                            reads_widely(program, op, input)) ||
+                           (source->work == TSI_WORK_MATMUL && source->is_planes);
     return joins && is_spread ? SCATTERED : LOCAL;
 }
 
@@ -150,21 +184,19 @@ static int
 take_samples(const struct tsi_program *program, int op, int input, int64_t chunk, int workers,
              struct sample *samples)
 {
-    const struct tsi_chunk_op *source = &program->ops[program->ops[op].inputs[input].op];
+    const int source = program->ops[op].inputs[input].op;
     struct tsi_chunk_use use = {program, (uint32_t)op, input, chunk, 0};
     struct tsi_chunk_set set = tsi_program_deps(program, use.op, input, chunk);
     const double weight = fmax((double)tsi_chunk_set_count(&set) / SAMPLED_CHUNKS, 1);
     bool has_joined = false;
-    const struct tsi_chunk_op *origin =
-        find_origin(program, program->ops[op].inputs[input].op, &has_joined);
-    const bool is_fixed = has_joined || origin->work == TSI_WORK_KEPT ||
-                          tsi_chunk_op_is_cut(program, program->ops[op].inputs[input].op) ||
-                          is_read_twice(&program->ops[op], input) ||
-                          count_readers(program, op, input) > 1;
+    const struct tsi_chunk_op *origin = find_origin(program, source, &has_joined);
+    const bool is_fixed =
+        has_joined || origin->work == TSI_WORK_KEPT || tsi_chunk_op_is_cut(program, source) ||
+        is_read_twice(&program->ops[op], input) || count_readers(program, op, input) > 1;
     const double stripes = is_fixed ? count_stripes(origin, workers) : 0;
     int count = 0;
     while (count < SAMPLED_CHUNKS && tsi_chunk_set_next(&set, &use.source)) {
-        samples[count++] = (struct sample){((double)use.source + 0.5) / source->task_count,
+        samples[count++] = (struct sample){find_place(program, source, use.source),
                                            weight * (double)tsi_excerpt_estimate(&use), stripes};
     }
     return count;
