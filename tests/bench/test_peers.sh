@@ -81,7 +81,7 @@ says "requirements-jobs.txt is not installed: "
 
 # Each job has its program.
 for job in $("$bin/tessera-bench" list | sed -n 's/^  job-[^ ]* *\([^ ]*\) on .*/\1/p' | tr - _ |
-    sed -E 's,^(bucket|loop|script)_,\1/,'); do
+    sed -E 's,^(bucket|field|loop|script)_,\1/,'); do
     [ -f "$TESSERA_SOURCE/bench/peer/file_programs/$job.py" ] || fail "$job has no program"
 done
 

@@ -123,13 +123,9 @@ is_stalled(struct sim_world *world, struct sim_event *event)
     return true;
 }
 
-bool
-sim_handle(struct sim_world *world, struct sim_event *event)
+static void
+dispatch(struct sim_world *world, struct sim_event *event)
 {
-    if (is_frozen(world, event) || is_stalled(world, event)) {
-        return false;
-    }
-    const uint64_t time = event->time;
     switch (event->kind) {
     case SIM_MAIL:
         sim_mail_arrive(world, event);
@@ -186,6 +182,16 @@ sim_handle(struct sim_world *world, struct sim_event *event)
         sim_restart_parted(event);
         break;
     }
+}
+
+bool
+sim_handle(struct sim_world *world, struct sim_event *event)
+{
+    if (is_frozen(world, event) || is_stalled(world, event)) {
+        return false;
+    }
+    const uint64_t time = event->time;
+    dispatch(world, event);
     return event->time == time;
 }
 

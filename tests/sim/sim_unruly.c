@@ -179,6 +179,19 @@ is_orderly(const struct sim_world *world)
              faults->rebirth || faults->pause || world->config.is_mixed);
 }
 
+// A worker that rests because it is slow or fails gets no tasks, however many wait.
+static bool
+is_set_aside(const struct sim_worker *worker)
+{
+    const struct tsi_sched *sched = worker->world->sched;
+    for (size_t i = 0; i < sched->workers.count; i++) {
+        if (sched->workers.items[i]->peer == worker->peer) {
+            return sched->workers.items[i]->health.aside_until_ns > 0;
+        }
+    }
+    return false;
+}
+
 static bool
 has_idle_worker(const struct sim_world *world)
 {
@@ -186,7 +199,7 @@ has_idle_worker(const struct sim_world *world)
         const struct sim_worker *worker = world->workers.items[i];
         if (worker->alive && worker->peer != TSI_PEER_NONE && !worker->draining) {
             const struct tsi_worker_stats stats = tsi_worker_stats(worker->core);
-            if (stats.assignments + stats.running == 0) {
+            if (stats.assignments + stats.running == 0 && !is_set_aside(worker)) {
                 return true;
             }
         }

@@ -300,7 +300,10 @@ sim_worker_run_end(struct sim_worker *worker, const struct sim_event *event)
     ended.executed.text = "as drawn";
     if (ended.executed.status == TESS_OK) {
         sim_book_executed(worker->world, run->job, run->task);
-        sim_restart_executed(worker->world, run->job, run->task, run->started);
+        // A worker that was dropped goes on with its queue until it hears of that.
+        if (worker->peer != TSI_PEER_NONE && !worker->world->links.items[worker->peer].closed) {
+            sim_restart_executed(worker->world, run->job, run->task, run->started);
+        }
         ended.executed.bytes = run->bytes;
         if (run->bytes > 0 || sim_chance(&worker->world->random, 500)) {
             ended.executed.handle =

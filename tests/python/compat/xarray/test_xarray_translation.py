@@ -211,7 +211,9 @@ def written(x):
         (lambda x: x.rename(lon="y").cumsum("y").rename(y="lon"), "works along 'lon'"),
         (lambda x: x.where(x.time.dt.day > 9, drop=True), "with drop"),
         (lambda x: x if x.values.max() > 19.9 else -x, "branches on the elements"),
-        (lambda x: np.sqrt((x > 1).astype("i2")), "other dtypes"),
+        pytest.param(
+            lambda x: np.sqrt((x > 1).astype("i2")), "other dtypes", marks=pytest.mark.direct
+        ),
         (lambda x: x.fillna(0).astype("i2"), "converts floats"),
         (lambda x: x.fillna(0).argmax("time"), "uses argmax"),
     ],

@@ -242,13 +242,12 @@ def test_explain_predicts_the_traffic_of_a_shuffle(hosts):
     assert 0 < moved < 1.3 * x.nbytes
 
 
-def test_parts_move_alone_if_only_the_workers_do_not_share_memory(tmp_path, monkeypatch):
+def test_parts_move_alone_if_only_the_workers_do_not_share_memory(tmp_path):
     with Daemons(tmp_path) as daemons:
         daemons.scheduler()
-        with monkeypatch.context() as patch:
-            patch.setenv("TESSERA_SHARE_MEMORY", "0")
-            for _ in range(WORKERS):
-                daemons.worker("--no-nanny")
+        daemons.environment["TESSERA_SHARE_MEMORY"] = "0"
+        for _ in range(WORKERS):
+            daemons.worker("--no-nanny")
         until(lambda: len(daemons.status()["workers"]) == WORKERS)
         with Client(daemons.file, timeout=PATIENCE) as client:
             x = random_grid((512, -1))
