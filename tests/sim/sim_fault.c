@@ -253,16 +253,34 @@ jump(struct sim_world *world)
               (long long)(time / (int64_t)TSI_MILLISECOND));
 }
 
+// Returns the worker that has the most tasks, or any if none has tasks.
+static struct sim_worker *
+pick_busy_worker(struct sim_world *world)
+{
+    struct sim_worker *busiest = pick_worker(world);
+    size_t most = 0;
+    for (size_t i = 0; i < world->workers.count; i++) {
+        struct sim_worker *worker = world->workers.items[i];
+        const bool is_there = worker->alive && worker->peer != TSI_PEER_NONE;
+        const size_t tasks = is_there ? tsi_worker_stats(worker->core).assignments : 0;
+        busiest = tasks > most ? worker : busiest;
+        most = tasks > most ? tasks : most;
+    }
+    return busiest;
+}
+
 // Somebody lowers the limit of a worker's control group while it works.
 static void
 squeeze(struct sim_world *world)
 {
-    struct sim_worker *worker = pick_worker(world);
+    struct sim_worker *worker = pick_busy_worker(world);
     if (worker == NULL || worker->frozen_until > world->now) {
         return;
     }
     const uint64_t most = worker->memory_bytes < 200 << 10 ? worker->memory_bytes : 200 << 10;
-    sim_worker_limit(worker, sim_below(&world->random, most));
+    // Most jobs need a few kilobytes, so a limit that is drawn evenly would rarely bind.
+    const uint64_t drawn = sim_below(&world->random, most);
+    sim_worker_limit(worker, drawn >> (drawn % 8));
     struct sim_event *end = sim_at(world, world->now + standstill(world), SIM_SQUEEZE_END);
     end->worker = worker;
     end->life = worker->life;
