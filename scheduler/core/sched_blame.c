@@ -113,15 +113,17 @@ tsi_sched_blame(struct tsi_sched *sched, const struct tsi_sched_worker *worker, 
                 struct tsi_suspects suspects)
 {
     const enum verdict verdict = verdict_on(suspects);
+    bool may_run = false;
     for (uint32_t at = worker->attempt_first; at != TSI_ATTEMPT_NONE;
          at = worker->attempts.items[at].next) {
         const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
         struct tsi_sched_job *job = sched->jobs.items[attempt->job_slot];
+        // A follower starts when its inputs are made, and their report may have been held back.
+        may_run = (may_run && attempt->follows) || tsi_sched_worker_may_run(worker, at);
         if (!tsi_sched_task_is_pending(tsi_sched_task_state(&job->tasks[attempt->task]))) {
             continue; // its repeat has succeeded
         }
-        if (suspects.count > 0 ? is_among(suspects, tsi_key_of(job->id, attempt->task))
-                               : tsi_sched_worker_may_run(worker, at)) {
+        if (suspects.count > 0 ? is_among(suspects, tsi_key_of(job->id, attempt->task)) : may_run) {
             blame(sched, job, attempt->task, worker, text, verdict);
         }
     }

@@ -111,3 +111,21 @@ Test(sched_follow, after_a_loss_workers_report_each_task_at_once)
     cr_assert_eq(get_gathering(&c).busy_us, 0);
     sched_case_fini(&c, 1);
 }
+
+Test(sched_follow, a_loss_counts_for_a_follower_whose_input_was_not_reported)
+{
+    struct sched_case c;
+    uint32_t worker = start(&c, 1, DELAY_US, sched_program_chain(1, 2, TSI_TARGET_RUN));
+    for (int lost = 1; lost < tsi_sched_config_default().kills_max; lost++) {
+        sched_case_leave(&c, worker, false, "it was killed");
+        worker = sched_case_worker(&c, 1, 0);
+        sched_case_poll(&c);
+        const struct tsi_assignment source = *sched_case_assignment(&c, worker, 0);
+        sched_case_done(&c, worker, &source);
+        sched_case_poll(&c);
+    }
+    sched_case_leave(&c, worker, false, "it was killed");
+    sched_case_poll(&c);
+    cr_assert_eq(sched_case_count(&c, TSI_SCHED_JOB_ENDED), 1);
+    sched_case_fini(&c, 0);
+}
