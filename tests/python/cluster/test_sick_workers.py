@@ -184,9 +184,11 @@ def test_a_small_compute_waits_for_one_task_of_another_client(cluster, tmp_path)
         (tmp_path / "permit").unlink(missing_ok=True)
         return block
 
-    slow = da.zeros(200, chunks=1).map_blocks(wait_for_permit, meta=np.zeros(0))
     with Client(cluster.file) as patient, Client(cluster.file, set_as_default=False) as hasty:
-        long_job = patient.compute(slow)
+        # Persisted first, so that every task that is counted below is a call.
+        zeros = patient.persist(da.zeros(200, chunks=1))
+        zeros.sum().compute()
+        long_job = patient.compute(zeros.map_blocks(wait_for_permit, meta=np.zeros(0)))
         until((tmp_path / "began").exists)
         short_job = hasty.compute(da.arange(4000, chunks=100).sum())
         until(lambda: cluster.status()["jobs_running"] == 2)
