@@ -18,6 +18,7 @@ from tessera._runtime.tickets import WorkerLostError
 from tessera._util.warnings import PACKAGE
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from traceback import FrameSummary
 
 
@@ -137,15 +138,20 @@ _numbers = itertools.count(1)
 _kept: dict[int, BaseException] = {}
 
 
-def summary(error: BaseException, with_module: bool = False) -> str:
-    """An exception of a function on chunks in a line, with its last place outside Tessera."""
+def _summary(error: BaseException, with_module: bool = False) -> str:
+    """An exception of a function on chunks in a line."""
+    kind = type(error)
+    module = f"{kind.__module__}." if with_module and kind.__module__ != "builtins" else ""
+    return f"raised {module}{kind.__name__}: {error}"
+
+
+def _place(error: BaseException) -> str:
+    """The last place of an exception outside Tessera, as it follows the summary."""
     import traceback
 
     frames = reversed(traceback.extract_tb(error.__traceback__))
     places = (f" ({x.filename}:{x.lineno})" for x in frames if not x.filename.startswith(PACKAGE))
-    kind = type(error)
-    module = f"{kind.__module__}." if with_module and kind.__module__ != "builtins" else ""
-    return f"raised {module}{kind.__name__}: {error}{next(places, '')}"
+    return next(places, "")
 
 
 def _brief(frame: FrameSummary) -> str:
@@ -155,24 +161,30 @@ def _brief(frame: FrameSummary) -> str:
     return f'  File "{path}", line {frame.lineno}, in {frame.name}\n'
 
 
-def _trace(error: BaseException, capacity: int) -> str:
-    """A traceback with as many of the innermost frames as fit in `capacity` bytes.
+def _traceback(lines: list[str], end: str) -> str:
+    return f"{TRACE_MARK}Traceback (most recent call last):\n{''.join(lines)}{end}\n"
 
-    A frame says more than its source text does, so the text and the directories are left out first.
+
+def _traces(error: BaseException) -> Iterator[str]:
+    """The texts that can say where an exception came from, each shorter than the one before.
+
+    The source text and the directories are left out first, and then the place that repeats a frame.
+    The outermost frame is the user's function, so the frames below it are left out before it is.
     """
     import traceback
 
     frames = traceback.extract_tb(error.__traceback__)
     own = list(itertools.dropwhile(lambda frame: frame.filename.startswith(PACKAGE), frames))
-    own = own[-FRAMES_MAX:]
+    if not own:
+        return
     last = traceback.format_exception_only(type(error), error)[0][:120].rstrip("\n")
-    forms = [(traceback.format_list(own), last)] if own else []
-    forms += [(list(map(_brief, own[i:])), type(error).__name__) for i in range(len(own))]
-    for lines, end in forms:
-        text = _clean(f"{TRACE_MARK}Traceback (most recent call last):\n{''.join(lines)}{end}\n")
-        if len(text.encode()) <= capacity:
-            return text
-    return ""
+    yield _place(error) + _traceback(traceback.format_list(own), last)
+    outermost, *inner = map(_brief, own)
+    name = type(error).__name__
+    yield _place(error) + _traceback([outermost, *inner], name)
+    for skipped in range(max(0, len(own) - FRAMES_MAX), len(own)):
+        gap = ["  ...\n"] if skipped else []
+        yield _traceback([outermost, *gap, *inner[skipped:]], name)
 
 
 def _clean(text: str) -> str:
@@ -181,12 +193,14 @@ def _clean(text: str) -> str:
 
 def report(error: BaseException, with_module: bool = False) -> str:
     """The text that a worker sends: the summary, a traceback, and what rebuilds the exception."""
-    head = _clean(summary(error, with_module))
+    head = _clean(_summary(error, with_module))
     capacity = REPORT_BYTES_MAX - len(head.encode())
     details = exceptions.describe(error, min(capacity, DETAILS_BYTES_MAX)).decode()
     if len(error.args) == 1 and not vars(error) and '..."' in details:
         details = ""  # they have only a shortened message
-    return head + _trace(error, capacity - len(details)) + details
+    traces = map(_clean, _traces(error))
+    fitting = (trace for trace in traces if len(trace.encode()) <= capacity - len(details))
+    return head + next(fitting, _clean(_place(error))) + details
 
 
 def keep(error: BaseException) -> str:
@@ -197,7 +211,7 @@ def keep(error: BaseException) -> str:
     number = next(_numbers)
     _kept[number] = error
     _kept.pop(number - KEPT_MAX, None)
-    return f"exception #{number} {summary(error)}"
+    return f"exception #{number} {_summary(error)}{_place(error)}"
 
 
 def _origin(message: str) -> str:

@@ -189,13 +189,15 @@ def test_a_small_compute_waits_for_one_task_of_another_client(cluster, tmp_path)
         zeros = patient.persist(da.zeros(200, chunks=1))
         zeros.sum().compute()
         long_job = patient.compute(zeros.map_blocks(wait_for_permit, meta=np.zeros(0)))
-        until((tmp_path / "began").exists)
-        short_job = hasty.compute(da.arange(4000, chunks=100).sum())
-        until(lambda: cluster.status()["jobs_running"] == 2)
-        until(lambda: workers_of(cluster)["only"]["tasks_assigned"] == 1)
-        (tmp_path / "permit").touch()
-        assert short_job.result(PATIENCE) == np.arange(4000).sum()
-        (tmp_path / "all").touch()
+        try:
+            until((tmp_path / "began").exists)
+            short_job = hasty.compute(da.arange(4000, chunks=100).sum())
+            until(lambda: cluster.status()["jobs_running"] == 2)
+            until(lambda: workers_of(cluster)["only"]["tasks_assigned"] == 1)
+            (tmp_path / "permit").touch()
+            assert short_job.result(PATIENCE) == np.arange(4000).sum()
+        finally:
+            (tmp_path / "all").touch()
         np.testing.assert_array_equal(long_job.result(PATIENCE), np.zeros(200))
 
 
