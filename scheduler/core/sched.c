@@ -48,6 +48,7 @@ tsi_sched_new(const struct tsi_sched_config *config)
     sched->config = *config;
     sched->config.prefetch = config->prefetch < 0 ? 0 : config->prefetch;
     sched->next_job = 1;
+    sched->patience = 1;
     sched->retry_due_ns = UINT64_MAX;
     sched->frees_due_ns = UINT64_MAX;
     sched->free_pause_ns = free_pause_ns;
@@ -119,6 +120,7 @@ hear(struct tsi_sched *sched, uint32_t peer)
         if (worker->suspect) {
             tsi_sched_silent_end(sched, worker);
         }
+        tsi_sched_overload_note_heard(sched, worker);
         worker->heard_ns = sched->now_ns;
     }
 }

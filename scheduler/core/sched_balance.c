@@ -135,7 +135,7 @@ tsi_sched_assign_balance(struct tsi_sched *sched)
     uint32_t idle = 0;
     uint32_t asked = 0;
     const struct tsi_sched_worker *thief = count_idle(sched, &idle, &asked);
-    if (idle > 0 && tsi_sched_blocked_relieve(sched)) {
+    if (idle > 0 && tsi_sched_blocked_relieve(sched, &sched->balance_due_ns)) {
         sched->balance_due_ns = sched->now_ns + balance_pause_ns;
         return;
     }

@@ -8,8 +8,13 @@
 // blocked one is *sidelined*: it gives back what it has not started, and gets nothing new, even if
 // it holds the inputs, until one of its tasks ends.
 
+#include "engine/base/number.h"
 #include "engine/base/planted.h"
 #include "scheduler/core/sched_state.h"
+
+// A built-in task may take this multiple of its usual time before it counts as one that does not
+// end.
+enum { USUAL_TIMES = 4 };
 
 // Tasks that were asked for and are still there had started, and will not come back.
 static void
@@ -41,23 +46,49 @@ tsi_sched_on_worker_blocked(struct tsi_sched *sched, const struct tsi_sched_even
         return;
     }
     worker->is_blocked = event->is_blocked;
+    worker->blocked_ns = sched->now_ns;
     sched->policy_due = true;
     if (!worker->is_blocked && worker->is_sidelined) {
         bring_back(sched, worker);
     }
 }
 
+// How long a worker may be blocked by built-in tasks that take their usual time. What waits behind
+// those is moved only if that pays (sched_balance.c).
+static uint64_t
+explain_block_ns(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
+{
+    uint64_t longest_us = 0;
+    for (uint32_t at = worker->attempt_first; at != TSI_ATTEMPT_NONE;
+         at = worker->attempts.items[at].next) {
+        const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
+        struct tsi_sched_job *job = sched->jobs.items[attempt->job_slot];
+        const struct tsi_sched_op *op = &job->ops[tsi_sched_job_op(job, attempt->task)];
+        if (op->calls_user) {
+            return 0;
+        }
+        longest_us = tsi_number_larger_u64(longest_us, op->duration_us);
+    }
+    return USUAL_TIMES * longest_us * 1000 + (sched->patience - 1) * sched->config.overdue_ns;
+}
+
 bool
-tsi_sched_blocked_relieve(struct tsi_sched *sched)
+tsi_sched_blocked_relieve(struct tsi_sched *sched, uint64_t *due_ns)
 {
     bool any = false;
     for (size_t i = 0; i < sched->workers.count && !TSI_PLANTED(held_up); i++) {
         struct tsi_sched_worker *worker = sched->workers.items[i];
-        if (worker->peer != TSI_PEER_NONE && worker->is_blocked && !worker->is_sidelined) {
-            worker->is_sidelined = true;
-            tsi_sched_assign_withdraw(sched, worker);
-            any = true;
+        if (worker->peer == TSI_PEER_NONE || !worker->is_blocked || worker->is_sidelined) {
+            continue;
         }
+        const uint64_t until_ns = worker->blocked_ns + explain_block_ns(sched, worker);
+        if (sched->now_ns < until_ns) {
+            *due_ns = *due_ns == 0 ? until_ns : tsi_number_smaller_u64(*due_ns, until_ns);
+            continue;
+        }
+        worker->is_sidelined = true;
+        tsi_sched_assign_withdraw(sched, worker);
+        any = true;
     }
     return any;
 }

@@ -26,7 +26,10 @@ mix_worker(uint64_t hash, const struct tsi_sched_worker *worker)
         return hash;
     }
     hash = tsi_hash_add(hash, worker->heard_ns);
-    hash = tsi_hash_add(hash, worker->returned_ns);
+    hash = tsi_hash_add(hash, worker->pauses.returned_ns);
+    for (int i = 0; i < TSI_OVERLOAD_DOUBLINGS; i++) {
+        hash = tsi_hash_add(hash, worker->pauses.ended_ns[i]);
+    }
     hash = tsi_hash_add(hash, worker->refused_until_ns);
     hash = tsi_hash_add(hash, worker->health.aside_until_ns);
     hash = tsi_hash_add(hash, (uint64_t)worker->health.failures << 32 | worker->declined_job);

@@ -211,8 +211,8 @@ note_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker,
            const struct tsi_completions *done)
 {
     const struct tsi_completion *first = &done->items[0];
-    const uint32_t attempt =
-        find_attempt(worker, tsi_sched_job_find(sched, first->job), first->task, first->sequence);
+    const struct tsi_sched_job *job = tsi_sched_job_find(sched, first->job);
+    const uint32_t attempt = find_attempt(worker, job, first->task, first->sequence);
     uint64_t work_us = 0;
     for (size_t i = 0; i < done->count; i++) {
         work_us += done->items[i].duration_us;
@@ -227,6 +227,12 @@ note_reply(struct tsi_sched *sched, struct tsi_sched_worker *worker,
     if (attempt != TSI_ATTEMPT_NONE && sched->worker_count > 1) {
         tsi_sched_pace_note_reply(sched, worker, attempt, work_us,
                                   done->count < worker->outstanding);
+    }
+    const uint32_t any = attempt != TSI_ATTEMPT_NONE
+                             ? attempt
+                             : tsi_sched_repeat_find(worker, job, first->task, first->sequence);
+    if (any != TSI_ATTEMPT_NONE && sched->worker_count > 1) {
+        tsi_sched_repeat_note_report(sched, worker, any);
     }
 }
 

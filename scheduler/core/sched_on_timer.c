@@ -16,11 +16,6 @@
 // How many times within suspect_ns silence is looked for.
 enum { LOOKS = 5 };
 
-// The cluster counts as overloaded if so many workers have lately answered after a long silence.
-// Silent workers then get a multiple of the usual time, because repeating their work would add to
-// the load.
-enum { OVERLOAD_WORKERS = 4, OVERLOAD_PATIENCE = 8 };
-
 static const uint64_t progress_pause_ns = 100000000;
 
 // The clock is looked at no more often than this.
@@ -71,20 +66,6 @@ lose_worker(struct tsi_sched *sched, struct tsi_sched_worker *worker)
     tsi_sched_lost_worker(sched, worker, text, (struct tsi_suspects){0});
 }
 
-// The silence after which a worker is lost now.
-static uint64_t
-fatal_silence_ns(const struct tsi_sched *sched)
-{
-    const uint64_t patient_ns = tsi_saturate_multiply(sched->config.lost_ns, OVERLOAD_PATIENCE);
-    int returned = 0;
-    for (size_t i = 0; i < sched->workers.count; i++) {
-        const struct tsi_sched_worker *worker = sched->workers.items[i];
-        returned += worker->peer != TSI_PEER_NONE && worker->returned_ns > 0 &&
-                    sched->now_ns - worker->returned_ns < patient_ns;
-    }
-    return returned >= OVERLOAD_WORKERS ? patient_ns : sched->config.lost_ns;
-}
-
 static void
 look_for_silence(struct tsi_sched *sched)
 {
@@ -92,7 +73,9 @@ look_for_silence(struct tsi_sched *sched)
         return;
     }
     sched->liveness_due_ns = sched->now_ns + interval_ns(sched);
-    const uint64_t fatal_ns = fatal_silence_ns(sched);
+    tsi_sched_overload_review(sched);
+    const uint64_t fatal_ns = tsi_sched_overload_fatal_ns(sched);
+    const uint64_t suspect_ns = tsi_saturate_multiply(sched->config.suspect_ns, sched->patience);
     for (size_t i = 0; i < sched->workers.count; i++) {
         struct tsi_sched_worker *worker = sched->workers.items[i];
         if (worker->peer == TSI_PEER_NONE || worker->heard_ns > sched->now_ns) {
@@ -101,8 +84,7 @@ look_for_silence(struct tsi_sched *sched)
         const uint64_t silence = sched->now_ns - worker->heard_ns;
         if (fatal_ns > 0 && silence >= fatal_ns) {
             lose_worker(sched, worker);
-        } else if (sched->config.suspect_ns > 0 && silence >= sched->config.suspect_ns &&
-                   !worker->suspect) {
+        } else if (suspect_ns > 0 && silence >= suspect_ns && !worker->suspect) {
             tsi_sched_silent_begin(sched, worker);
         }
     }

@@ -12,6 +12,7 @@
 #include "engine/base/vec.h"
 #include "scheduler/core/sched.h"
 #include "scheduler/core/sched_health.h"
+#include "scheduler/core/sched_overload.h"
 #include "scheduler/core/sched_pace.h"
 #include "scheduler/core/sched_ready.h"
 
@@ -83,14 +84,15 @@ struct tsi_sched_worker {
     uint64_t disk_full_until_ns; // until when that counts as its limit
     uint32_t declined_job;       // of sched_share.h, or TSI_JOB_NONE
     uint64_t heard_ns;
-    uint64_t done_ns;     // when it last finished a task
-    uint64_t woke_ns;     // when it last answered while it was suspect; 0: never
-    uint64_t returned_ns; // the same, after a third of the silence that means its loss
+    uint64_t done_ns; // when it last finished a task
+    uint64_t woke_ns; // when it last answered while it was suspect; 0: never
+    struct tsi_sched_pauses pauses;
     // Attempts before this one may have pinned inputs that the worker has since been told to free.
     uint32_t doubted_sequence;
     bool suspect;
     bool is_told_silent;    // what the other members were told last
     uint64_t told_aside_ns; // the end of the last rest of which the driver was told
+    uint64_t blocked_ns;    // when `is_blocked` was last reported
     bool is_blocked;        // tasks that do not end have all its threads
     bool is_sidelined;      // it is blocked, and has been relieved of all other tasks
     bool allows_pickle;

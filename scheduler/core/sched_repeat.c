@@ -130,20 +130,52 @@ may_wait_for_data(const struct tsi_sched_worker *worker, const struct tsi_sched_
            (!worker->is_blocked && (attempt->fetches || tsi_sched_worker_spills(worker)));
 }
 
-bool
-tsi_sched_repeat_is_overdue(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
-                            const struct tsi_sched_attempt *attempt)
+static const struct tsi_sched_op *
+find_op(const struct tsi_sched *sched, const struct tsi_sched_attempt *attempt)
 {
     struct tsi_sched_job *job = sched->jobs.items[attempt->job_slot];
-    const struct tsi_sched_op *op = &job->ops[tsi_sched_job_op(job, attempt->task)];
-    const uint64_t usual_ns = ((uint64_t)op->duration_us + worker->delay_us) * 1000;
+    return &job->ops[tsi_sched_job_op(job, attempt->task)];
+}
+
+static uint64_t
+estimate_usual_ns(const struct tsi_sched_op *op, const struct tsi_sched_worker *worker)
+{
+    return ((uint64_t)op->duration_us + worker->delay_us) * 1000;
+}
+
+static uint64_t
+measure_wait_ns(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+                const struct tsi_sched_attempt *attempt)
+{
     // A worker with several tasks may be holding the report of this one back.
     const uint64_t held_ns =
         worker->outstanding > 1 ? UINT64_C(1000) * tsi_sched_rhythm_gathering(sched, worker).busy_us
                                 : 0;
     const uint64_t since_ns = tsi_number_larger_u64(attempt->since_ns, worker->done_ns) + held_ns;
-    const uint64_t waited_ns = sched->now_ns > since_ns ? sched->now_ns - since_ns : 0;
-    const uint64_t overdue_ns = sched->config.overdue_ns;
+    return sched->now_ns > since_ns ? sched->now_ns - since_ns : 0;
+}
+
+void
+tsi_sched_repeat_note_report(struct tsi_sched *sched, struct tsi_sched_worker *worker, uint32_t at)
+{
+    const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
+    const struct tsi_sched_op *op = find_op(sched, attempt);
+    const uint64_t waited_ns = measure_wait_ns(sched, worker, attempt);
+    const uint64_t allowed_ns = OVERDUE_TIMES * estimate_usual_ns(op, worker);
+    if (op->is_measured && !op->calls_user && !may_wait_for_data(worker, attempt) &&
+        waited_ns > allowed_ns) {
+        tsi_sched_overload_note_late(sched, worker, waited_ns - allowed_ns);
+    }
+}
+
+bool
+tsi_sched_repeat_is_overdue(const struct tsi_sched *sched, const struct tsi_sched_worker *worker,
+                            const struct tsi_sched_attempt *attempt)
+{
+    const struct tsi_sched_op *op = find_op(sched, attempt);
+    const uint64_t usual_ns = estimate_usual_ns(op, worker);
+    const uint64_t waited_ns = measure_wait_ns(sched, worker, attempt);
+    const uint64_t overdue_ns = sched->config.overdue_ns * sched->patience;
     if (!op->is_measured) {
         return !may_wait_for_data(worker, attempt) &&
                waited_ns > UNMEASURED_TIMES * (overdue_ns / 2 + usual_ns);

@@ -33,6 +33,10 @@ uint32_t tsi_sched_repeat_find(const struct tsi_sched_worker *worker,
 bool tsi_sched_repeat_reinstate(struct tsi_sched *sched, struct tsi_sched_worker *worker,
                                 uint32_t attempt);
 
+// Notes how late the report of an attempt was, which may be a sign of overload (sched_overload.h).
+void tsi_sched_repeat_note_report(struct tsi_sched *sched, struct tsi_sched_worker *worker,
+                                  uint32_t attempt);
+
 // Whether an attempt has taken so much longer than expected that it should be repeated.
 bool tsi_sched_repeat_is_overdue(const struct tsi_sched *sched,
                                  const struct tsi_sched_worker *worker,

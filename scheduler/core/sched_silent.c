@@ -30,9 +30,6 @@ tsi_sched_silent_end(struct tsi_sched *sched, struct tsi_sched_worker *worker)
 {
     worker->suspect = false;
     worker->woke_ns = sched->now_ns;
-    if (sched->now_ns >= worker->heard_ns + sched->config.lost_ns / 3) {
-        worker->returned_ns = sched->now_ns;
-    }
     for (size_t i = 0; i < worker->known.count; i++) {
         worker->known.items[i].given_up = TSI_GIVEN_UP_NOTHING;
     }

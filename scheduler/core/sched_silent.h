@@ -14,7 +14,7 @@
 
 void tsi_sched_silent_begin(struct tsi_sched *sched, struct tsi_sched_worker *worker);
 
-// The worker is heard again. Call this before `heard_ns` is updated.
+// The worker is heard again.
 void tsi_sched_silent_end(struct tsi_sched *sched, struct tsi_sched_worker *worker);
 
 // Whether the silence of `peer` explains that a fetch from it was given up.

@@ -99,7 +99,8 @@ struct tsi_sched {
     uint64_t memory_max;   // of the largest
     uint32_t delay_us;     // of the one that is farthest away
     struct tsi_sched_lateness lateness;
-    uint64_t loss_ns; // when the last worker was lost, if one was
+    uint32_t patience; // of sched_overload.h
+    uint64_t loss_ns;  // when the last worker was lost, if one was
 
     struct tsi_sched_stripes stripes;
     struct tsi_sched_heap loose;
@@ -334,7 +335,9 @@ void tsi_sched_failure_end(struct tsi_sched *sched, struct tsi_sched_worker *wor
 void tsi_sched_on_worker_blocked(struct tsi_sched *sched, const struct tsi_sched_event *event);
 
 // Some worker is idle: blocked ones give up the tasks that wait for them. False if none did.
-bool tsi_sched_blocked_relieve(struct tsi_sched *sched);
+// If one is left alone for now, `*due_ns` is lowered to the time of the next look. Its value 0
+// means never.
+bool tsi_sched_blocked_relieve(struct tsi_sched *sched, uint64_t *due_ns);
 
 // sched_on_restore.c
 

@@ -97,18 +97,30 @@ tsi_loop_send(struct tsi_loop *loop, struct tsi_member *member, struct tsi_messa
     }
 }
 
-void
-tsi_loop_send_later(struct tsi_loop *loop, struct tsi_member *member, struct tsi_message *message)
+// Returns whether the message was kept back. Otherwise it was sent, or the member is leaving.
+static bool
+keep_back(struct tsi_loop *loop, struct tsi_member *member, struct tsi_message *message)
 {
     message->peer = member->peer;
     if (member->leaves_by != NULL) {
-        return;
+        return false;
     }
     if (!encode(loop, message)) {
         give_up(loop, member);
-    } else if (!tsi_later_put(&member->later, loop->out.bytes, loop->out.count, tsi_clock_ns())) {
-        tsi_loop_send(loop, member, message);
-    } else if (loop->later_due_ns == 0 || member->later.due_ns < loop->later_due_ns) {
+        return false;
+    }
+    if (!tsi_later_put(&member->later, loop->out.bytes, loop->out.count, tsi_clock_ns())) {
+        send_all(loop, member, loop->out.bytes, loop->out.count);
+        return false;
+    }
+    return true;
+}
+
+void
+tsi_loop_send_later(struct tsi_loop *loop, struct tsi_member *member, struct tsi_message *message)
+{
+    if (keep_back(loop, member, message) &&
+        (loop->later_due_ns == 0 || member->later.due_ns < loop->later_due_ns)) {
         loop->later_due_ns = member->later.due_ns;
     }
 }
@@ -122,15 +134,7 @@ send_in_turn(struct tsi_loop *loop, struct tsi_member *member, struct tsi_messag
         return;
     }
     member->has_news = true;
-    message->peer = member->peer;
-    if (member->leaves_by != NULL) {
-        return;
-    }
-    if (!encode(loop, message)) {
-        give_up(loop, member);
-    } else if (!tsi_later_put(&member->later, loop->out.bytes, loop->out.count, tsi_clock_ns())) {
-        tsi_loop_send(loop, member, message);
-    }
+    (void)keep_back(loop, member, message);
 }
 
 static void

@@ -24,6 +24,10 @@
 
 #define HEARTBEAT_DEFAULT_NS (1 * TSI_SECOND)
 
+// A worker sends so many signs of life in an interval, since the scheduler repeats the tasks of one
+// that is silent for a whole interval.
+#define BEATS 4
+
 // A scheduler with a long heartbeat interval is unresponsive only after this many intervals.
 #define HEARTBEATS_MISSED_MAX 15
 
@@ -268,6 +272,7 @@ tsi_link_welcome(struct tsi_worker_loop *loop, const struct tsi_message *message
 void
 tsi_link_send(struct tsi_worker_loop *loop, struct tsi_message *message)
 {
+    loop->next_heartbeat_ns = tsi_clock_ns() + loop->heartbeat_ns / BEATS;
     if (loop->socket == NULL || loop->peer == 0) {
         return;
     }

@@ -178,17 +178,16 @@ tsi_worker_loop_hear(struct tsi_worker_loop *loop, const zmq_pollitem_t *ready)
     }
 }
 
-// The scheduler repeats the tasks of a worker that is silent for one of its intervals.
-enum { BEATS = 4 };
-
+// Every message is a sign of life, and postpones the next heartbeat.
 static void
 beat(struct tsi_worker_loop *loop, uint64_t now)
 {
+    if (now >= loop->next_heartbeat_ns || now >= loop->meter.told_ns + loop->heartbeat_ns) {
+        tsi_meter_tell_traffic(loop);
+    }
     if (now >= loop->next_heartbeat_ns) {
         struct tsi_message message = {.type = TSI_MESSAGE_HEARTBEAT};
-        loop->next_heartbeat_ns = now + loop->heartbeat_ns / BEATS;
         tsi_link_send(loop, &message);
-        tsi_meter_tell_traffic(loop);
     }
 }
 

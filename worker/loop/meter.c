@@ -108,6 +108,7 @@ tsi_meter_tell(struct tsi_worker_loop *loop)
         tsi_link_send(loop, &message);
         meter->waits.count = 0;
         meter->told_bytes = meter->fetched_bytes;
+        meter->told_ns = tsi_clock_ns();
     }
     tsi_free(put.bytes);
 }

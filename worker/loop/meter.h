@@ -20,6 +20,7 @@ struct tsi_meter {
     struct tsi_map flows;   // bytes by the peer that they came from, while it is there
     uint64_t fetched_bytes; // since the worker joined its scheduler
     uint64_t told_bytes;    // `fetched_bytes` in the last report
+    uint64_t told_ns;       // of that report
 };
 
 // Looks at the core, which has just been polled to the end.
