@@ -8,6 +8,7 @@
 #include "engine/plan/traffic.h"
 
 #include <math.h>
+#include <stdlib.h>
 
 #include "engine/program/excerpt.h"
 #include "engine/program/move.h"
@@ -178,6 +179,8 @@ struct sample {
     double place; // in its array, from 0 to 1
     double bytes;
     double stripes; // of its array; 0 if the chunk is made where the task needs it
+    int64_t chunk;
+    int source; // its operation if the scheduler can deal that over a lag, and otherwise −1
 };
 
 static int
@@ -190,16 +193,28 @@ take_samples(const struct tsi_program *program, int op, int input, int64_t chunk
     const double weight = fmax((double)tsi_chunk_set_count(&set) / SAMPLED_CHUNKS, 1);
     bool has_joined = false;
     const struct tsi_chunk_op *origin = find_origin(program, source, &has_joined);
-    const bool is_fixed =
-        has_joined || origin->work == TSI_WORK_KEPT || tsi_chunk_op_is_cut(program, source) ||
-        is_read_twice(&program->ops[op], input) || count_readers(program, op, input) > 1;
+    const bool is_placed =
+        has_joined || origin->work == TSI_WORK_KEPT || tsi_chunk_op_is_cut(program, source);
+    const bool is_fixed = is_placed || is_read_twice(&program->ops[op], input) ||
+                          count_readers(program, op, input) > 1;
     const double stripes = is_fixed ? count_stripes(origin, workers) : 0;
     int count = 0;
     while (count < SAMPLED_CHUNKS && tsi_chunk_set_next(&set, &use.source)) {
-        samples[count++] = (struct sample){find_place(program, source, use.source),
-                                           weight * (double)tsi_excerpt_estimate(&use), stripes};
+        const uint64_t bytes = tsi_excerpt_estimate(&use);
+        const bool is_dealt =
+            !is_placed && bytes > tsi_chunk_op_bytes_max(&program->ops[source]) / 2;
+        samples[count++] =
+            (struct sample){find_place(program, source, use.source), weight * (double)bytes,
+                            stripes, use.source, is_dealt ? source : -1};
     }
     return count;
+}
+
+static bool
+is_lagged(const struct sample *a, const struct sample *b, int workers)
+{
+    return a->source >= 0 && a->source == b->source &&
+           tsi_streams_is_lag((uint64_t)llabs(a->chunk - b->chunk), (uint64_t)workers);
 }
 
 // What one task fetches through the inputs whose bits are set in `inputs`.
@@ -219,10 +234,27 @@ estimate_local(const struct tsi_program *program, int op, uint64_t inputs, int64
         largest = samples[i].bytes > samples[largest].bytes ? i : largest;
     }
     for (int i = 0; i < count; i++) {
+        if (is_lagged(&samples[i], &samples[largest], workers)) {
+            continue;
+        }
         const double distance = fabs(samples[i].place - samples[largest].place);
         bytes += samples[i].bytes * fmin(distance * samples[i].stripes, 1) * (1 - 1.0 / workers);
     }
     return bytes;
+}
+
+// The share of an input that moves because it is a source that has fewer readers than there are
+// workers. Several workers then make the chunks that one task joins.
+static double
+estimate_split(const struct tsi_program *program, int op, int input, int workers)
+{
+    const struct tsi_chunk_op *reader = &program->ops[op];
+    const struct tsi_chunk_op *source = &program->ops[reader->inputs[input].op];
+    const bool is_split = source->input_count == 0 && source->work != TSI_WORK_KEPT &&
+                          reader->task_count < (uint32_t)workers &&
+                          count_deps(program, op, input, reader->task_count / 2) > SAMPLED_CHUNKS &&
+                          count_readers(program, op, input) == 1;
+    return is_split ? 1 - (double)reader->task_count / workers : 0;
 }
 
 static double
@@ -240,6 +272,7 @@ estimate_all(const struct tsi_program *program, int op, int workers)
             moved += bytes * (workers - 1) * (1 - has_none);
         }
         moved += kind == SCATTERED ? bytes * elsewhere : 0;
+        moved += kind == LOCAL ? bytes * estimate_split(program, op, k, workers) : 0;
         local |= (uint64_t)(kind == LOCAL) << k;
     }
     // Steps of the golden ratio do not keep to one row, column or diagonal of a grid.

@@ -25,6 +25,9 @@ enum {
     WINDOW_THREAD_BYTES_MIN = 8 << 20,
     WINDOW_MEMORY_PART = 4,
     WINDOW_GROUPS_PART = 2,
+    // With a shorter lag, the two chunks mostly lie in one stripe anyway.
+    LAG_CHUNKS_MIN = 16,
+    LAG_CHUNKS_OF_WORKER_MIN = 2,
 };
 
 struct flow {
@@ -326,6 +329,40 @@ tsi_streams_window_bytes(const struct tsi_streams_window *window, uint64_t worke
                               ? tsi_number_larger_u64(groups, memory_bytes / WINDOW_MEMORY_PART)
                               : memory_bytes / WINDOW_MEMORY_PART;
     return tsi_number_smaller_u64(tsi_number_larger_u64(bytes, stripes), most);
+}
+
+bool
+tsi_streams_is_lag(uint64_t distance, uint64_t workers)
+{
+    return distance >= tsi_number_larger_u64(LAG_CHUNKS_MIN, LAG_CHUNKS_OF_WORKER_MIN * workers);
+}
+
+static bool
+is_shift_of(const struct tsi_index_map *a, const struct tsi_index_map *b)
+{
+    for (int i = 0; i < a->ndim; i++) {
+        if (a->axis[i].axis != b->axis[i].axis || a->axis[i].stride != b->axis[i].stride ||
+            a->axis[i].list != NULL || b->axis[i].list != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool
+tsi_streams_are_shifts(const struct tsi_chunk_op *reader, int source)
+{
+    const struct tsi_index_map *first = NULL;
+    for (int k = 0; k < reader->input_count; k++) {
+        if (reader->inputs[k].op != source) {
+            continue;
+        }
+        first = first != NULL ? first : &reader->inputs[k].map;
+        if (!is_shift_of(first, &reader->inputs[k].map)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool

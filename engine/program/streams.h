@@ -38,6 +38,14 @@ enum { TSI_STREAMS_BORDERS_IN_STRIPE = 16 };
 // Returns an entry for each operation, or NULL when memory is out. Free it with tsi_free().
 struct tsi_streams_op *tsi_streams_new(const struct tsi_wanted *wanted);
 
+// Whether a task that joins two chunks of one array, which are `distance` chunks apart, has a long
+// lag. All workers then have a share of each such distance, so that the two are made on one worker.
+bool tsi_streams_is_lag(uint64_t distance, uint64_t workers);
+
+// Whether all inputs of `reader` that read operation `source` are shifts of each other, so that all
+// its tasks have the same lags.
+bool tsi_streams_are_shifts(const struct tsi_chunk_op *reader, int source);
+
 // Whether several tasks read the same elements, because the map does not name an axis of the loop.
 bool tsi_streams_repeats(const struct tsi_index_map *map, const struct tsi_grid *loop);
 

@@ -124,35 +124,41 @@ tsi_sched_place_best(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_
     return take_best(sched, job);
 }
 
-// Whether a task joins `own` with most of a chunk of the same array, which lies so far back that
-// every worker has had a stripe since. Following nearer chunks would leave workers without any.
-static bool
-is_lagged(const struct tsi_sched_walk *walk, uint32_t dep, uint32_t own)
+// The distance to `dep` if a task joins `own` with most of that chunk of the same array, over a
+// long lag. Otherwise 0: following nearer chunks would leave workers without any.
+static uint32_t
+measure_lag(const struct tsi_sched_walk *walk, uint32_t dep, uint32_t own)
 {
     const struct tsi_sched_job *job = walk->job;
-    const uint64_t bytes = job->ops[walk->op].bytes_max;
-    if (dep >= own || job->grain.stripe_bytes == 0 || job->program->ops[walk->from].is_near ||
-        tsi_saturate_multiply(own - dep, bytes) / job->grain.workers <
-            job->grain.stripe_bytes / 2) {
-        return false;
+    const uint32_t distance = dep > own ? dep - own : own - dep;
+    if (job->grain.stripe_bytes == 0 || !tsi_streams_is_lag(distance, job->grain.workers)) {
+        return 0;
     }
     const struct tsi_chunk_use use = tsi_sched_walk_use(walk, dep);
-    return tsi_excerpt_estimate(&use) > bytes / 2;
+    return tsi_excerpt_estimate(&use) > job->ops[walk->op].bytes_max / 2 ? distance : 0;
 }
 
 // Scores the workers that have or are making the chunks that a task joins with the chunk `own`.
-static void
+// Returns the task's lag if all tasks of its operation have it, or 0.
+static uint32_t
 score_partners(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, uint32_t task,
                uint32_t own)
 {
     const uint32_t own_op = tsi_sched_job_op(job, own);
     struct tsi_sched_walk walk;
     uint32_t dep = 0;
+    uint32_t lag = 0;
     tsi_sched_walk_deps(&walk, job, op, task);
     for (int i = 0; i < LOOKS_MAX && tsi_sched_walk_next_dep(&walk, &dep); i++) {
-        if (!tsi_sched_walk_is_stream(&walk) ||
-            (walk.op == own_op && !is_lagged(&walk, dep, own))) {
+        if (!tsi_sched_walk_is_stream(&walk)) {
             continue;
+        }
+        if (walk.op == own_op) {
+            const uint32_t distance = measure_lag(&walk, dep, own);
+            if (distance == 0) {
+                continue;
+            }
+            lag = lag > 0 ? lag : distance;
         }
         const struct tsi_sched_chunk chunk = tsi_sched_chunk_of(sched, job, walk.op, dep);
         if (tsi_sched_task_is_there(chunk.record)) {
@@ -161,6 +167,30 @@ score_partners(struct tsi_sched *sched, struct tsi_sched_job *job, uint32_t op, 
             add_score(sched, chunk.record->where, count_needed(&walk, dep, &chunk));
         }
     }
+    return lag > 0 && tsi_streams_are_shifts(&job->program->ops[op], (int)own_op) ? lag : 0;
+}
+
+// The worker for a chunk whose partners over a lag have no worker yet. Each stretch of `lag` chunks
+// is dealt in the same way: in stripes, to all workers in turn, by their threads.
+static uint32_t
+deal_over_lag(const struct tsi_sched *sched, const struct tsi_sched_job *job, uint32_t op,
+              uint32_t chunk, uint32_t lag)
+{
+    const double stripes =
+        (double)lag * (double)job->ops[op].bytes_max / (double)job->grain.stripe_bytes;
+    const uint64_t rounds = (uint64_t)(stripes / job->grain.workers) + 1;
+    uint64_t thread = chunk % lag * rounds % lag * sched->threads / lag;
+    for (uint32_t slot = 0; slot < sched->workers.count; slot++) {
+        const struct tsi_sched_worker *worker = sched->workers.items[slot];
+        const uint64_t threads = worker->peer != TSI_PEER_NONE ? (uint64_t)worker->threads : 0;
+        if (thread < threads) {
+            const bool takes =
+                tsi_sched_worker_is_open(sched, worker) && tsi_sched_pickle_admits(worker, job);
+            return takes ? slot : TSI_SLOT_NONE;
+        }
+        thread -= threads;
+    }
+    return TSI_SLOT_NONE;
 }
 
 // Follows the operations that only transform the chunk, and returns the last one.
@@ -192,14 +222,19 @@ tsi_sched_place_ahead(struct tsi_sched *sched, struct tsi_sched_job *job, uint32
     }
     const uint32_t last = skip_transforms(job, op);
     const uint32_t own = task - job->ops[op].base + job->ops[last].base;
+    uint32_t lag = 0;
     tsi_sched_walk_users(&walk, job, last, own);
     for (int i = 0; i < LOOKS_MAX && tsi_sched_walk_next_user(&walk, &user); i++) {
         const uint64_t streams = job->ops[walk.op].streams;
         if ((streams & (streams - 1)) != 0) {
-            score_partners(sched, job, walk.op, user, own);
+            const uint32_t found = score_partners(sched, job, walk.op, user, own);
+            lag = lag > 0 ? lag : found;
         }
     }
-    return take_best(sched, job);
+    const uint32_t best = take_best(sched, job);
+    return best == TSI_SLOT_NONE && lag > 0
+               ? deal_over_lag(sched, job, op, task - job->ops[op].base, lag)
+               : best;
 }
 
 struct tsi_sched_lack

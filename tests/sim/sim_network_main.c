@@ -295,7 +295,7 @@ small_lag(struct trial *trial)
     tess_array *later = tess_slice(x, TESS_INDEX(TESS_RANGE(365, SMALL_STEPS, 1)));
     tess_array *earlier = tess_slice(x, TESS_INDEX(TESS_RANGE(0, SMALL_STEPS - 365, 1)));
     write_to_files(trial, tess_subtract(later, earlier));
-    trial->allowed = 0.25;
+    trial->allowed = 0.02;
 }
 
 static const struct job {

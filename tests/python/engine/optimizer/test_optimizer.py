@@ -441,3 +441,14 @@ def test_rows_of_a_table_are_looked_up_in_the_chunks_of_their_reader(dtype, axis
     difference = x - da.take(da.from_array(table, chunks=-1) + 1, rows, axis).rechunk(x.chunks)
     same(difference, values - np.take(table + 1, rows, axis))
     assert "lookups" in passes(difference)
+
+
+@pytest.mark.parametrize("dtype", ["uint8", "int64", "float16", "float32", "float64"])
+def test_a_wide_margin_of_a_given_constant_is_not_stored(dtype):
+    def change(xp, x):
+        return xp.maximum(x, xp.pad(x, ((100, 0), (0, 0)), constant_values=1)[:300])
+
+    a = (numbers(300, 600) % 2).astype(dtype)
+    x = change(da, da.from_array(a, chunks=(1, -1)))
+    same(x, change(np, a))
+    assert bytes_written(x) < 1.1 * bytes_written(da.maximum(da.from_array(a, (1, -1)), a[0, 0]))

@@ -12,6 +12,7 @@ from tessera import _core
 from tessera.array._base.calls import make
 from tessera.array._base.dtypes import constant
 from tessera.array._ops.convert import asarray
+from tessera.array._ops.creation.filled import full
 from tessera.array._ops.manipulation.shape import INDEX_MAX, axis_of, broadcast_to
 
 if TYPE_CHECKING:
@@ -58,6 +59,12 @@ def _fill(
     filled = line.copy()
     function(filled, tuple(width), axis, options)
     return filled
+
+
+def _end_value(value: Any) -> Array:
+    """A number becomes a constant of the expression, so that no task has to store a margin of it."""
+    is_number = isinstance(value, np.generic) and value.dtype.kind in "biuf"
+    return full((), value) if is_number else asarray(value)
 
 
 def pad(
@@ -139,5 +146,5 @@ def pad(
             if not isinstance(ends, _core.Array):
                 checked = constant(ends, x.dtype)
                 ends = checked if option == "constant_values" else ends
-            x = make.pad_values(x, axis, *width, number, *map(asarray, ends))
+            x = make.pad_values(x, axis, *width, number, *map(_end_value, ends))
     return x
