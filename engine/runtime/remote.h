@@ -102,10 +102,12 @@ enum tsi_remote_loss {
     TSI_REMOTE_SUSPENDED, // the connection did not outlast a pause of this process
 };
 
-// Where a worker spills.
+// A worker, and where it spills.
 struct tsi_remote_disk {
     uint32_t peer;
-    uint64_t id; // equal for workers of one host that share a file system
+    uint32_t threads;
+    uint64_t memory_bytes; // that its chunks may take at present
+    uint64_t id;           // equal for workers of one host that share a file system
     uint64_t limit_bytes;
     struct tsi_volume volume;
 };
@@ -131,7 +133,7 @@ struct tsi_remote {
     bool has_far_worker;     // one of another host than this has been there
     bool has_private_worker; // one has joined that does not share its memory
     uint64_t expected_bytes; // in place of the next while it is 0
-    uint64_t worker_bytes;   // the least that chunks may take at one that was there; 0: none was
+    uint64_t worker_bytes;   // the least that chunks may take at a worker; 0: none was there
     bool knows_workers;      // that were there when this process joined
     TSI_VEC(struct tsi_remote_disk) disks; // sorted by id
 

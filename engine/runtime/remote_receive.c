@@ -246,39 +246,35 @@ job_ended(struct tsi_remote *remote, const struct tsi_message *message)
     tsi_remote_end_job(remote, job, status, text);
 }
 
-// The least memory of all workers that came since this process joined the scheduler.
+// The news of a worker comes again when it falls silent, wakes, or gets another limit. When the
+// last worker has left, its successors are expected to have the same memory.
 static void
-note_memory(struct tsi_remote *remote, uint64_t bytes)
+count_workers(struct tsi_remote *remote)
 {
-    if (remote->worker_bytes == 0 || bytes < remote->worker_bytes) {
-        remote->worker_bytes = bytes;
+    remote->workers = (uint32_t)remote->disks.count;
+    remote->worker_threads = 0;
+    for (size_t i = 0; i < remote->disks.count; i++) {
+        const struct tsi_remote_disk *worker = &remote->disks.items[i];
+        const uint64_t least = i > 0 ? remote->worker_bytes : 0;
+        remote->worker_threads += worker->threads;
+        remote->worker_bytes =
+            least == 0 || (worker->memory_bytes > 0 && worker->memory_bytes < least)
+                ? worker->memory_bytes
+                : least;
     }
-}
-
-static void
-count_peer(struct tsi_remote *remote, const struct tsi_peer_news *news)
-{
-    pthread_mutex_lock(&remote->lock);
-    remote->worker_threads += news->is_there ? news->threads : 0u - news->threads;
-    tsi_remote_note_disk(remote, news);
-    if (news->is_there && news->threads > 0) {
-        note_memory(remote, news->memory_bytes);
-        remote->has_far_worker = remote->has_far_worker || strcmp(news->host, remote->host) != 0;
-        remote->has_private_worker = remote->has_private_worker || !news->shares_memory;
-        remote->workers++;
-    } else if (news->threads > 0) {
-        remote->workers--;
-    }
-    pthread_mutex_unlock(&remote->lock);
 }
 
 static void
 take_news(struct tsi_remote *remote, const struct tsi_peer_news *news)
 {
-    // The news of a worker comes again when it falls silent or wakes.
-    if (!news->is_there || news->is_silent == tsi_fetcher_is_silent(remote->fetcher, news->peer)) {
-        count_peer(remote, news);
+    pthread_mutex_lock(&remote->lock);
+    tsi_remote_note_disk(remote, news);
+    count_workers(remote);
+    if (news->is_there && news->threads > 0) {
+        remote->has_far_worker = remote->has_far_worker || strcmp(news->host, remote->host) != 0;
+        remote->has_private_worker = remote->has_private_worker || !news->shares_memory;
     }
+    pthread_mutex_unlock(&remote->lock);
     if (news->is_there) {
         tsi_fetcher_meet(remote->fetcher, news, strcmp(news->host, remote->host) == 0, true);
     } else {

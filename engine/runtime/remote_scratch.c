@@ -25,7 +25,8 @@ tsi_remote_note_disk(struct tsi_remote *remote, const struct tsi_peer_news *news
     remote->disks.count = at;
     const uint64_t id =
         tsi_hash_add(tsi_checksum(news->host, strlen(news->host)), news->volume.device);
-    const struct tsi_remote_disk disk = {news->peer, id, news->spill_bytes, news->volume};
+    const struct tsi_remote_disk disk = {news->peer, news->threads,     news->memory_bytes,
+                                         id,         news->spill_bytes, news->volume};
     if (!news->is_there || news->threads == 0 || !tsi_vec_push(&remote->disks, disk)) {
         return;
     }
@@ -62,7 +63,7 @@ tsi_remote_scratch(struct tsi_backend *backend)
     struct tsi_remote *remote = (struct tsi_remote *)backend;
     struct tsi_scratch_space scratch = {.free_bytes = UINT64_MAX, .capacity_bytes = UINT64_MAX};
     pthread_mutex_lock(&remote->lock);
-    if (remote->workers > 0 && remote->disks.count == remote->workers) {
+    if (remote->workers > 0) {
         scratch = add_disks(remote);
     }
     const bool is_confined = !remote->has_far_worker && remote->expected_bytes == 0;

@@ -250,6 +250,8 @@ void tsi_members_bury(struct tsi_loop *loop, const struct tsi_obituary *obituary
 
 // Counts a frame that cannot be read; after too many the member leaves.
 void tsi_members_count_bad(struct tsi_loop *loop, struct tsi_member *member);
+// Tells the clients, whose plans depend on it, what chunks may take at a worker from now on.
+void tsi_members_set_limit(struct tsi_loop *loop, struct tsi_member *worker, uint64_t memory_bytes);
 // Tells those who fetch from a member that it has fallen silent, or is heard again.
 void tsi_members_tell_silence(struct tsi_loop *loop, struct tsi_member *member, bool is_silent);
 // Sends everyone a sign of life; who cannot be reached any more, does not read, or has not

@@ -316,9 +316,7 @@ from_worker(struct tsi_loop *loop, struct tsi_member *member, const struct tsi_m
     case TSI_MESSAGE_LIMITED:
         event.kind = TSI_SCHED_WORKER_LIMITED;
         event.worker_limited.memory_bytes = message->limited.memory_bytes;
-        member->memory_bytes = message->limited.memory_bytes; // for those who come later
-        tsi_log(TSI_LOG_INFO, "worker limited", "peer=%u name=%s memory=%llu", member->peer,
-                member->name, (unsigned long long)message->limited.memory_bytes);
+        tsi_members_set_limit(loop, member, message->limited.memory_bytes);
         break;
     case TSI_MESSAGE_HOLDS:
         holds(loop, member, message);

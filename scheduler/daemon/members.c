@@ -240,6 +240,20 @@ tsi_members_join(struct tsi_loop *loop, const struct tsi_route *route,
 
 // Other members then stop waiting for its chunks, which frees them for other work.
 void
+tsi_members_set_limit(struct tsi_loop *loop, struct tsi_member *worker, uint64_t memory_bytes)
+{
+    worker->memory_bytes = memory_bytes;
+    tsi_log(TSI_LOG_INFO, "worker limited", "peer=%u name=%s memory=%llu", worker->peer,
+            worker->name, (unsigned long long)memory_bytes);
+    for (size_t i = 0; i < loop->members.count; i++) {
+        struct tsi_member *other = loop->members.items[i];
+        if (other->confirmed && other->role == TSI_ROLE_CLIENT) {
+            send_news(loop, other, worker, true);
+        }
+    }
+}
+
+void
 tsi_members_tell_silence(struct tsi_loop *loop, struct tsi_member *member, bool is_silent)
 {
     const bool is_worker = member->role == TSI_ROLE_WORKER;

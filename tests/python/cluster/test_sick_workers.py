@@ -265,3 +265,34 @@ def test_the_other_workers_write_a_target_that_one_cannot_see(cluster, store):
         operations = [job["operation"] for job in cluster.status()["finished"]]
     np.testing.assert_array_equal(target[:], VALUES + 1)
     assert len(operations) == 1, operations
+
+
+def test_a_client_plans_for_the_memory_that_a_library_has_left(cluster, tmp_path):
+    values = np.arange(1531 * 20 * 61.0).reshape(1531, 20, 61) % 7
+    zarr.create_array(tmp_path / "b.zarr", data=values, chunks=(5, 20, 61), compressors=None)
+    add_worker(cluster, "only", "--memory-limit", "52MB")
+    with Client(cluster.file):
+        x = da.from_zarr(tmp_path / "b.zarr")
+        da.tensordot(x[:, :3, 0], x, (0, 0)).compute()  # OpenBLAS keeps its buffers
+        plan = x.cumsum(0).explain
+
+        def plans_as_a_new_client():
+            old = plan()
+            with Client(cluster.file):
+                new = da.from_zarr(tmp_path / "b.zarr").cumsum(0).explain()
+            return old.splitlines()[-1].split(";")[:3] == new.splitlines()[-1].split(";")[:3]
+
+        until(plans_as_a_new_client)
+
+
+def test_a_client_counts_a_worker_that_was_silent_when_it_connected(cluster):
+    add_worker(cluster, "awake")
+    sleeper = add_worker(cluster, "asleep")
+    sleeper.send_signal(signal.SIGSTOP)
+    try:
+        until(lambda: workers_of(cluster)["asleep"]["state"] == "silent")
+        with Client(cluster.file):
+            sleeper.send_signal(signal.SIGCONT)
+            until(lambda: "each of 2 workers" in da.ones(100, chunks=10).sum().explain())
+    finally:
+        sleeper.send_signal(signal.SIGCONT)
