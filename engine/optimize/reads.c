@@ -35,7 +35,7 @@
 #define SHARED_BYTES tsi_threshold(4 << 20)
 // A group that needs at most this of the elements in its grains is thin.
 #define THIN_SHARE 0.25
-#define FILE_BYTES_MIN tsi_threshold(64 << 20)
+#define FILE_BYTES_MIN tsi_threshold(4 << 20)
 #define PAGE_BYTES 4096
 
 struct reading {

@@ -50,7 +50,8 @@ def imported(name: str, names: Mapping[str, object], *, is_remote: bool) -> Modu
         return importlib.import_module(name)
     reason = f"imports {name} inside the function; import it at the top of the file"
     if (module := sys.modules.get(name)) is None:
-        raise Declined(reason)
+        is_found = package in sys.modules or importlib.util.find_spec(package) is not None
+        raise Declined(reason if is_found else f"imports {name}, which is not installed here")
     is_own = f"{names.get('__name__')}.".startswith(f"{name}.")
     require(is_own or any(value is module for value in list(names.values())), reason)
     return module

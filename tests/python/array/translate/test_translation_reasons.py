@@ -15,7 +15,7 @@ from test_translation import VALUES, loaded, remarks
     [
         ("import json", "imports json inside the function"),
         ("from daemons import PATIENCE", "imports daemons inside the function"),
-        ("import absent_library", "imports absent_library inside the function"),
+        ("import absent_library", "imports absent_library, which is not installed here"),
         ("x = x + np.cov(x[:1, :1])", "calls numpy.cov, which has a side effect"),
         ("global y", "has the construct `global y`"),
         ("yield", "runs a generator function"),

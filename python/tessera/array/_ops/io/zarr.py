@@ -96,6 +96,9 @@ def _as_libraries_resolve(
     from tessera.array._ops.io.file_systems import place_of_store
 
     settings = zarr_config.with_defaults(settings, how.append_axis is None and not how.is_in_place)
+    replaces_store = how.overwrite and not how.component and not how.is_in_place
+    if replaces_store and settings.get("zarr_format") is None and not zarr2.is_installed():
+        settings["zarr_format"] = 3  # zarr-python does not keep the format of what it replaces
     if is_url(location) and is_opened_by_library(location, how.storage_options):
         place = place_of_store(zarr_python.store_of(location, how.storage_options, False))
         options = zarr_config.with_limits(place.options, zarr_config.configured_workers())
@@ -415,7 +418,8 @@ def to_zarr(
         ValueError if the array or a source has changed since the write began. The default is the
         setting "array.resume", which is off.
     **settings
-        For a new array: `zarr_format` (3, or 2 beside zarr-python 2),
+        For a new array: `zarr_format` (3, or 2 beside zarr-python 2; an array in a store that
+        exists keeps the store's format, also with `overwrite`, so that its group still lists it),
         `chunks` (those of the array by default),
         `shards`, `codecs` ("zstd" by default) or else `filters` and `compressors`, `level`,
         `fill_value`, `chunk_key_encoding` and `dimension_names`. As in zarr-python, a list of sizes

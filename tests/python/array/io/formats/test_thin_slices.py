@@ -104,9 +104,9 @@ def check_planes(x, values):
         assert io_of(action)["rchar"] < 1.2 * stored_bytes()
 
 
-@pytest.mark.parametrize(("opened", "dtype"), [x for x in CASES if x[0] not in (npy, fortran)])
+@pytest.mark.parametrize(("opened", "dtype"), CASES)
 def test_planes_across_the_fastest_axis_read_a_file_once(opened, dtype):
-    values = cube((60, 200, 151), dtype)
+    values = cube((150, 200, 151), dtype)
     check_planes(opened(values, (25, 70, -1)), values)
 
 
