@@ -7,6 +7,7 @@ because the scheduler's time to live is longer than any test.
 
 import concurrent.futures
 import os
+import re
 import signal
 import subprocess
 import time
@@ -268,20 +269,23 @@ def test_the_other_workers_write_a_target_that_one_cannot_see(cluster, store):
 
 
 def test_a_client_plans_for_the_memory_that_a_library_has_left(cluster, tmp_path):
-    values = np.arange(1531 * 20 * 61.0).reshape(1531, 20, 61) % 7
+    values = np.arange(1531 * 47 * 61.0).reshape(1531, 47, 61) % 7
     zarr.create_array(tmp_path / "b.zarr", data=values, chunks=(5, 20, 61), compressors=None)
-    add_worker(cluster, "only", "--memory-limit", "52MB")
+    add_worker(cluster, "only", "--memory-limit", "52MB", "--allow-pickle")
+
+    def describe_plan():
+        return re.findall(
+            r"\d+ chunks of \(.*?\)", da.from_zarr(tmp_path / "b.zarr").cumsum(0).explain()
+        )
+
+    def plans_as_a_new_client():
+        old = describe_plan()
+        with Client(cluster.file):
+            return old == describe_plan()
+
     with Client(cluster.file):
         x = da.from_zarr(tmp_path / "b.zarr")
         da.tensordot(x[:, :3, 0], x, (0, 0)).compute()  # OpenBLAS keeps its buffers
-        plan = x.cumsum(0).explain
-
-        def plans_as_a_new_client():
-            old = plan()
-            with Client(cluster.file):
-                new = da.from_zarr(tmp_path / "b.zarr").cumsum(0).explain()
-            return old.splitlines()[-1].split(";")[:3] == new.splitlines()[-1].split(";")[:3]
-
         until(plans_as_a_new_client)
 
 
