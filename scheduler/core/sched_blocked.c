@@ -46,19 +46,19 @@ tsi_sched_on_worker_blocked(struct tsi_sched *sched, const struct tsi_sched_even
         return;
     }
     worker->is_blocked = event->is_blocked;
-    worker->blocked_ns = sched->now_ns;
     sched->policy_due = true;
     if (!worker->is_blocked && worker->is_sidelined) {
         bring_back(sched, worker);
     }
 }
 
-// How long a worker may be blocked by built-in tasks that take their usual time. What waits behind
-// those is moved only if that pays (sched_balance.c).
+// Until when a worker may be blocked by built-in tasks that take their usual time. What waits
+// behind those is moved only if that pays (sched_balance.c).
 static uint64_t
 explain_block_ns(const struct tsi_sched *sched, const struct tsi_sched_worker *worker)
 {
     uint64_t longest_us = 0;
+    uint64_t since_ns = UINT64_MAX;
     for (uint32_t at = worker->attempt_first; at != TSI_ATTEMPT_NONE;
          at = worker->attempts.items[at].next) {
         const struct tsi_sched_attempt *attempt = &worker->attempts.items[at];
@@ -68,8 +68,14 @@ explain_block_ns(const struct tsi_sched *sched, const struct tsi_sched_worker *w
             return 0;
         }
         longest_us = tsi_number_larger_u64(longest_us, op->duration_us);
+        since_ns = tsi_number_smaller_u64(
+            since_ns, tsi_number_larger_u64(attempt->since_ns, worker->done_ns));
     }
-    return USUAL_TIMES * longest_us * 1000 + (sched->patience - 1) * sched->config.overdue_ns;
+    if (since_ns == UINT64_MAX) {
+        return 0;
+    }
+    return since_ns + USUAL_TIMES * longest_us * 1000 +
+           (sched->patience - 1) * sched->config.overdue_ns;
 }
 
 bool
@@ -81,7 +87,7 @@ tsi_sched_blocked_relieve(struct tsi_sched *sched, uint64_t *due_ns)
         if (worker->peer == TSI_PEER_NONE || !worker->is_blocked || worker->is_sidelined) {
             continue;
         }
-        const uint64_t until_ns = worker->blocked_ns + explain_block_ns(sched, worker);
+        const uint64_t until_ns = explain_block_ns(sched, worker);
         if (sched->now_ns < until_ns) {
             *due_ns = *due_ns == 0 ? until_ns : tsi_number_smaller_u64(*due_ns, until_ns);
             continue;

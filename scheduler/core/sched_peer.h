@@ -92,7 +92,6 @@ struct tsi_sched_worker {
     bool suspect;
     bool is_told_silent;    // what the other members were told last
     uint64_t told_aside_ns; // the end of the last rest of which the driver was told
-    uint64_t blocked_ns;    // when `is_blocked` was last reported
     bool is_blocked;        // tasks that do not end have all its threads
     bool is_sidelined;      // it is blocked, and has been relieved of all other tasks
     bool allows_pickle;

@@ -80,6 +80,28 @@ Test(sched_blame, a_job_is_not_blamed_for_the_function_of_another)
     sched_case_fini(&c, 0);
 }
 
+Test(sched_blame, a_worker_is_not_sidelined_by_a_task_that_takes_its_usual_time)
+{
+    struct sched_case c;
+    sched_case_init(&c, NULL);
+    const uint32_t client = sched_case_client(&c);
+    const uint32_t blocked = sched_case_worker(&c, 1, 0);
+    sched_case_submit(&c, client, sched_program_leaves(2, TSI_TARGET_RUN));
+    sched_case_hear(&c);
+    c.duration_us = 2000000;
+    sched_case_finish(&c, sched_case_crew(&c, blocked), 0);
+    sched_case_wait(&c, TSI_SECOND);
+    feed(&c, (struct tsi_sched_event){
+                 .kind = TSI_SCHED_WORKER_BLOCKED, .peer = blocked, .is_blocked = true});
+    sched_case_worker(&c, 1, 0);
+    sched_case_poll(&c);
+    cr_assert(sched_case_count(&c, TSI_SCHED_RETRACT) == 0);
+    sched_case_wait(&c, 7200 * TSI_MILLISECOND);
+    sched_case_poll(&c);
+    cr_assert(sched_case_count(&c, TSI_SCHED_RETRACT) == 1);
+    sched_case_fini(&c, 1);
+}
+
 Test(sched_blame, a_blocked_worker_keeps_its_tasks_until_another_is_idle)
 {
     struct sched_case c;
