@@ -21,6 +21,7 @@ enum {
     // Each sample has three quarters of the steps of the one before.
     SAMPLE_STEPS_FIRST = 1 << 18,
     SAMPLE_STEPS_MIN = 1 << 13,
+    LEFT_OUT_STEPS_MAX = 1 << 22,
     PILE_CHUNKS_MIN = 4,
     // An input is late if it waits for at least this part of the time in which its pile is made.
     LATE_PART = 4,
@@ -45,6 +46,8 @@ struct op_state {
     struct wait *waits; // for each input
     double held_bytes;
     double workspace_bytes;
+    double unmade_bytes; // that a sample left out, and that are not counted as held
+    double owed_bytes;   // that would be held if it were really finished, here or further on
     uint32_t made;
     uint32_t first_chunk; // that was made
     uint32_t opened;      // chunks of a target
@@ -67,7 +70,8 @@ struct stage {
     double peak_bytes_max;
     double now;
     float overflowed_at;
-    int first_target; // all before it are open
+    int first_target;  // all before it are open
+    uint32_t left_out; // where the search for operations that a sample has left out goes on
     uint64_t sample_steps;
     uint64_t sample_began;
     uint64_t sample_ends;
@@ -282,25 +286,47 @@ has_pending_reader(const struct stage *stage, uint32_t op)
     return false;
 }
 
-// Takes the operations that are under way as finished. What they hold stays until the end of the
-// sample in which their last reader begins.
+// Frees what a finished operation holds, unless its readers have not really finished. If their
+// results are read only later, either those results or these inputs must wait, whichever are
+// smaller.
+static void
+settle(struct stage *stage, uint32_t op)
+{
+    struct op_state *state = &stage->ops[op];
+    double owed_bytes = 0;
+    for (uint32_t i = 0; i < stage->readers.ranges[op].count; i++) {
+        const int reader = stage->readers.edges[stage->readers.ranges[op].first + i].op;
+        owed_bytes = fmax(owed_bytes, stage->ops[reader].owed_bytes);
+    }
+    const bool is_awaited = has_pending_reader(stage, op);
+    state->owed_bytes =
+        state->unmade_bytes > 0 ? fmax(owed_bytes, is_awaited ? state->unmade_bytes : 0) : 0;
+    if (!state->is_kept && !is_awaited) {
+        hold(stage, op, fmin(owed_bytes - state->held_bytes, 0));
+    }
+}
+
+// Takes the operations that are under way as finished. What they hold stays at least until the end
+// of the sample in which their last reader begins.
 static void
 end_sample(struct stage *stage)
 {
     const uint32_t count = (uint32_t)stage->program->op_count;
     for (uint32_t op = 0; op < count; op++) {
-        const struct op_state *state = &stage->ops[op];
+        struct op_state *state = &stage->ops[op];
         if (state->made > 0 && !state->is_skipped && state->made < stage->hulls[op].count) {
             const struct tsi_chunk_op *maker = &stage->program->ops[op];
             const double all_bytes = (double)tsi_chunk_op_array_bytes(maker) *
                                      (double)stage->hulls[op].count / maker->task_count;
             hold(stage, op, extrapolate_pile(stage, op, all_bytes) - state->held_bytes);
+            state->unmade_bytes =
+                fmax(all_bytes - stage->result->ops[op].made_bytes - state->held_bytes, 0);
             stage->result->ops[op].made_bytes = all_bytes;
             note_peak(stage, op);
         }
     }
     const bool overflows = stage->held_bytes > stage->room_bytes;
-    for (uint32_t op = 0; op < count; op++) {
+    for (uint32_t op = count; op-- > 0;) {
         struct op_state *state = &stage->ops[op];
         if (state->made == 0) {
             continue;
@@ -308,11 +334,10 @@ end_sample(struct stage *stage)
         state->is_skipped = true;
         tsi_traversal_skip(stage->traversal, op);
         stage->result->ops[op].overflows |= overflows && state->held_bytes > 0;
-        if (!state->is_kept && !has_pending_reader(stage, op)) {
-            hold(stage, op, -state->held_bytes);
-        }
+        settle(stage, op);
     }
     tsi_map_clear(&stage->held);
+    stage->left_out = 0;
     stage->sample_steps =
         tsi_number_larger_u64(stage->sample_steps / 4 * 3, SAMPLE_STEPS_MIN + count);
     stage->sample_began = stage->result->steps;
@@ -356,6 +381,45 @@ open_target(struct stage *stage)
     return least < 1;
 }
 
+// Whether an operation has tasks that a reader would have asked for, had its sample gone on.
+static bool
+is_left_out(const struct stage *stage, uint32_t op)
+{
+    const struct tsi_chunk_op *maker = &stage->program->ops[op];
+    if (stage->ops[op].is_skipped || maker->input_count == 0 || stage->hulls[op].count == 0) {
+        return false;
+    }
+    for (uint32_t i = 0; i < stage->readers.ranges[op].count; i++) {
+        if (stage->ops[stage->readers.edges[stage->readers.ranges[op].first + i].op].is_skipped) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// A join is taken as finished when it has read only its first inputs, so the others are opened like
+// targets. Returns false if none is left.
+static bool
+open_left_out(struct stage *stage)
+{
+    const uint32_t count = (uint32_t)stage->program->op_count;
+    for (; stage->left_out < count && stage->result->steps < LEFT_OUT_STEPS_MAX;
+         stage->left_out++) {
+        const uint32_t op = stage->left_out;
+        const struct tsi_needed *hull = &stage->hulls[op];
+        while (is_left_out(stage, op) && hull->first + stage->ops[op].opened <= hull->last) {
+            const uint32_t task =
+                stage->program->ops[op].task_base + (uint32_t)hull->first + stage->ops[op].opened++;
+            stage->result->steps++;
+            if (tsi_wanted_has(&stage->wanted, op, task)) {
+                tsi_traversal_open(stage->traversal, op, task);
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static bool
 play(struct stage *stage)
 {
@@ -364,7 +428,7 @@ play(struct stage *stage)
         uint32_t task = 0;
         const enum tsi_traversal_step step = tsi_traversal_peek(stage->traversal, &op, &task);
         if (step != TSI_TRAVERSAL_TASK) {
-            if (step == TSI_TRAVERSAL_NO_MEMORY || !open_target(stage)) {
+            if (step == TSI_TRAVERSAL_NO_MEMORY || !(open_target(stage) || open_left_out(stage))) {
                 return step == TSI_TRAVERSAL_END;
             }
         } else if (is_sample_over(stage, op)) {
