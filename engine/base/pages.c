@@ -6,7 +6,8 @@
 // blocks come from pages_fresh.c.
 //
 // Many threads free and take more at once than the fixed cap allows, so the cap grows with them. A
-// background thread returns that extra memory to the system when it has been unused for a second.
+// background thread returns that extra memory to the system when it has been unused for a second,
+// and nearly all the rest after a few more.
 //
 // Cached chunks (cache.h) are the first to be given up. Next come the pages of other processes'
 // files that stay mapped, since one page fault brings sixteen of them back.
@@ -37,6 +38,9 @@
 #define SHARED_KEPT_BYTES_MAX ((uint64_t)1 << 30)
 #define HELD_BYTES_MAX ((uint64_t)1 << 30)
 #define KEPT_BYTES_PER_THREAD ((uint64_t)64 << 20)
+// What stays of blocks that have not been used for so long.
+#define RESTING_BYTES_MAX ((uint64_t)16 << 20)
+#define RESTING_NS (5 * TSI_SECOND)
 // The threads raise the cap to at most this fraction of what is expected.
 #define KEPT_PART 8
 // Of what is expected, the part that may be mapped pages of others.
@@ -184,6 +188,14 @@ keeps_extra(void)
     return holders == 0 && kept.bytes > kept_bytes_fixed();
 }
 
+// Whether more is kept than a process needs between two small computes. The mutex is held.
+static bool
+keeps_much(void)
+{
+    return holders == 0 &&
+           kept.bytes > tsi_number_smaller_u64(kept_bytes_fixed(), RESTING_BYTES_MAX);
+}
+
 static void *
 sweep(void *unused)
 {
@@ -192,7 +204,9 @@ sweep(void *unused)
         pthread_mutex_lock(&mutex);
         while (keeps_extra() && tsi_kept_has_older(&kept, TSI_SECOND) && drop_oldest()) {
         }
-        goes_on = is_sweeping = keeps_extra();
+        while (keeps_much() && tsi_kept_has_older(&kept, RESTING_NS) && drop_oldest()) {
+        }
+        goes_on = is_sweeping = keeps_much();
         pthread_mutex_unlock(&mutex);
     }
     return unused;
@@ -225,7 +239,7 @@ drop_surplus(void)
     while (kept.bytes > kept_bytes_allowed() && drop_oldest()) {
     }
     pthread_t thread;
-    if (keeps_extra() && !is_sweeping && tsi_thread_start(&thread, sweep, NULL) == 0) {
+    if (keeps_much() && !is_sweeping && tsi_thread_start(&thread, sweep, NULL) == 0) {
         (void)pthread_detach(thread);
         is_sweeping = true;
     }

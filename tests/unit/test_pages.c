@@ -148,15 +148,15 @@ Test(pages, more_threads_keep_more_within_a_part_of_the_limit)
     cr_assert_eq(tsi_pages_kept_bytes(), 256 * MIB);
 }
 
-Test(pages, an_idle_process_returns_what_it_kept_for_many_threads)
+Test(pages, an_idle_process_returns_nearly_all_that_it_kept)
 {
     tsi_pages_expect((int64_t)(8192 * MIB));
     tsi_pages_add_threads(64);
     free_many();
-    for (int i = 0; i < 6 * PATIENCE_MS && tsi_pages_kept_bytes() > 256 * MIB; i++) {
+    for (int i = 0; i < 6 * PATIENCE_MS && tsi_pages_kept_bytes() > 16 * MIB; i++) {
         (void)poll(NULL, 0, 1);
     }
-    cr_assert_eq(tsi_pages_kept_bytes(), 256 * MIB);
+    cr_assert_leq(tsi_pages_kept_bytes(), 16 * MIB);
 }
 
 Test(pages, blocks_make_way_in_a_compute_until_their_size_recurs)
