@@ -6,6 +6,9 @@
 // A leader asks for its inputs, but reaches its readers only as far as they become due. The nearest
 // possible leader of the last pile in a stream is therefore tried first. The earliest one is needed
 // for scans, whose segments are operations of their own.
+//
+// An array with a single chunked axis has only one order. It still gains from leading if a reader
+// takes only some of its chunks, since the other readers would wait for the rest.
 
 #include "engine/plan/leaders.h"
 
@@ -15,7 +18,9 @@
 #include "engine/base/threshold.h"
 
 enum {
-    // A pile matters if it has this many bytes, or this part of the memory.
+    // A pile matters if it has this many bytes, or this part of the memory. A quarter of those
+    // bytes
+    // is enough if the pile is also that part of the peak.
     PILE_BYTES_MIN = 256 << 20,
     PILE_ROOM_PART = 8,
     // It must also have this part of the bytes of the largest one.
@@ -93,6 +98,7 @@ mark_leaders(struct search *search, int pile)
 {
     int nearest = -1;
     int earliest = -1;
+    int line = -1; // a source with a single chunked axis
     for (int at = pile; at >= 0; at = find_main_stream(search, at)) {
         const struct tsi_chunk_op *op = &search->program->ops[at];
         if (op->leads) {
@@ -100,11 +106,17 @@ mark_leaders(struct search *search, int pile)
         }
         int axes[TESS_NDIM_MAX];
         const int count = list_chunked_axes(&op->loop, axes);
-        if (search->best->ops[at].inputs.drives && tsi_chunk_op_is_computed(op) && count > 1) {
+        const bool may_lead = search->best->ops[at].inputs.drives && tsi_chunk_op_is_computed(op);
+        line = may_lead && count == 1 && op->input_count == 0 ? at : line;
+        if (may_lead && count > 1) {
             nearest = nearest < 0 ? at : nearest;
             earliest = at;
             search->order_count = count > search->order_count ? count : search->order_count;
         }
+    }
+    if (nearest < 0 && line >= 0) {
+        search->roles[line] |= NEAREST | EARLIEST;
+        search->order_count = search->order_count > 0 ? search->order_count : 1;
     }
     if (nearest >= 0) {
         search->roles[nearest] |= (search->roles[pile] & FEEDER) == 0 ? NEAREST : 0;
@@ -118,8 +130,10 @@ mark_candidates(struct search *search)
 {
     const struct tsi_program *program = search->program;
     const struct tsi_rehearsal_op *seen = search->best->ops;
+    const double large_bytes = (double)tsi_threshold(PILE_BYTES_MIN);
+    const double notable_bytes = fmax(large_bytes / 4, search->best->peak_bytes / PILE_ROOM_PART);
     double least_bytes =
-        fmin((double)tsi_threshold(PILE_BYTES_MIN), search->room_bytes / PILE_ROOM_PART);
+        fmin(fmin(large_bytes, notable_bytes), search->room_bytes / PILE_ROOM_PART);
     for (int i = 0; i < program->op_count; i++) {
         if (seen[i].held_bytes / MINOR_PART > least_bytes && !is_persisted(program, i)) {
             least_bytes = seen[i].held_bytes / MINOR_PART;

@@ -7,6 +7,7 @@
 #include "engine/plan/passes.h"
 
 #include <math.h>
+#include <string.h>
 
 #include "engine/base/memory.h"
 #include "engine/base/threshold.h"
@@ -35,6 +36,8 @@ struct op_choice {
     double kept_bytes; // of the other inputs, which are held instead
     bool has_late_reader;
     bool has_timely_reader; // or it is a target
+    bool has_early_reader;  // whose results pile up, and which counts as late
+    int reader;             // the operation that reads it: 0 for none, −1 for several
     bool is_repeatable;
     bool is_relieved; // its late readers get the copy
     bool is_used[2];  // the original and the copy
@@ -78,6 +81,7 @@ classify_readers(const struct round *round)
             struct op_choice *source = &round->choices[program->ops[i].inputs[k].op];
             source->has_late_reader |= is_late(round, i, k);
             source->has_timely_reader |= !is_late(round, i, k);
+            source->reader = source->reader == 0 || source->reader == i ? i : -1;
         }
     }
 }
@@ -177,7 +181,8 @@ weigh_repeat(const struct round *round, int i)
     }
     choice->is_repeatable = choice->repeat_ns <= REPEAT_NS_PER_BYTE_MAX * seen->made_bytes &&
                             2 * choice->kept_bytes <= seen->made_bytes;
-    choice->is_relieved = choice->is_repeatable && is_burden(round, i);
+    choice->is_relieved =
+        choice->is_repeatable && (is_burden(round, i) || choice->has_early_reader);
 }
 
 static void
@@ -194,6 +199,55 @@ postpone_minor_copies(const struct round *round)
     for (int i = 0; i < round->program->op_count; i++) {
         round->choices[i].is_relieved &=
             seen[i].held_bytes >= fmin(most_bytes / MINOR_PART, round->room_bytes);
+    }
+}
+
+// The inputs of `op` that read `source`, one bit each.
+static uint64_t
+find_inputs(const struct tsi_chunk_op *op, int source)
+{
+    uint64_t inputs = 0;
+    for (int k = 0; k < op->input_count; k++) {
+        inputs |= (uint64_t)(op->inputs[k].op == source) << k;
+    }
+    return inputs;
+}
+
+// Follows the drivers of a pile to an array that other operations read too. The reader on that way
+// counts as late, unless the array would then have no timely reader left.
+static void
+separate_pile(const struct round *round, int pile)
+{
+    const struct tsi_program *program = round->program;
+    struct tsi_rehearsal_op *seen = round->rehearsal.ops;
+    int at = pile;
+    int from = -1;
+    do {
+        at = from < 0 ? at : from;
+        if (seen[at].inputs.drivers == 0) {
+            return;
+        }
+        from = program->ops[at].inputs[__builtin_ctzll(seen[at].inputs.drivers)].op;
+    } while (round->choices[from].reader > 0);
+    for (int i = from + 1; i < program->op_count; i++) {
+        if (i != at && (find_inputs(&program->ops[i], from) & ~seen[i].late_inputs) != 0) {
+            seen[at].late_inputs |= find_inputs(&program->ops[at], from);
+            round->choices[from].has_early_reader = true;
+            return;
+        }
+    }
+}
+
+// Chunks also pile up if they are made in the order that another reader of their source needs.
+static void
+separate_piles(const struct round *round)
+{
+    memset(round->choices, 0, (size_t)round->program->op_count * sizeof *round->choices);
+    classify_readers(round);
+    for (int i = round->program->op_count - 1; i >= 0; i--) {
+        if (is_burden(round, i) && !round->choices[i].has_late_reader) {
+            separate_pile(round, i);
+        }
     }
 }
 
@@ -268,7 +322,11 @@ static bool
 add_copies(struct round *round, struct tsi_program *next)
 {
     const struct tsi_program *program = round->program;
-    const int count = choose_copies(round);
+    int count = choose_copies(round);
+    if (count == program->op_count) {
+        separate_piles(round);
+        count = choose_copies(round);
+    }
     if (count == program->op_count || count > TSI_PROGRAM_OPS_MAX) {
         return true;
     }

@@ -74,8 +74,9 @@ choose_width(const struct level *level, int64_t chunks, const struct tsi_axis *s
     const int64_t steps = cut->bounds != NULL
                               ? tsi_number_smaller(LISTED_MAX / cut->count + 1, TSI_STEP_CHAIN)
                               : TSI_STEP_CHAIN;
-    const int64_t width = states->size * chunks / cut->size;
-    return tsi_number_smaller(tsi_number_larger(width, (chunks - 1) / steps + 1), chunks);
+    const int64_t taken = tsi_number_smaller(chunks, cut->count);
+    const int64_t width = states->size * taken / cut->size;
+    return tsi_number_smaller(tsi_number_larger(width, (taken - 1) / steps + 1), chunks);
 }
 
 // Row i goes into state slots[i]. A batch of `chunks` chunks of rows makes one of `states`.

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Several results of one source stream together, and predictions of memory grow with the input."""
+
+import contextlib
+import itertools
+import re
+
+import numpy as np
+import pytest
+import tessera
+import tessera.array as da
+import xarray as xr
+import zarr
+from numpy.testing import assert_allclose, assert_array_equal
+from tessera import _core
+from tessera._runtime import sessions
+
+STEPS = 730
+LIMIT_BYTES = 12 << 20  # about a quarter of the input
+
+
+def lagged_composites(x):
+    events = np.flatnonzero(np.random.default_rng(0).random(STEPS - 6) < 0.6)
+    return [x[events + lag].mean(axis=0) for lag in (0, 3, 6)]
+
+
+def selection_beside_the_whole(x):
+    return [x[np.random.default_rng(0).random(STEPS) < 0.7].max(axis=0), x.mean(axis=0)]
+
+
+def subsamples_in_any_order(x):
+    random = np.random.default_rng(0)
+    return [x[random.permutation(STEPS)[:600]].mean(axis=0) for _ in range(3)]
+
+
+@pytest.fixture(scope="module", params=[("f4", (100, 170)), ("i4", (100, 170)), ("f8", (50, 170))])
+def stored(request, tmp_path_factory):
+    dtype, shape = request.param
+    values = np.random.default_rng(1).integers(1000, size=(STEPS, *shape)).astype(dtype)
+    path = tmp_path_factory.mktemp("analyses") / "x.zarr"
+    zarr.create_array(path, data=values, chunks=(1, *shape), compressors=None)
+    return path, values
+
+
+@pytest.mark.parametrize(
+    ("analysis", "passes"),
+    [(lagged_composites, 1), (selection_beside_the_whole, 1), (subsamples_in_any_order, 3)],
+)
+def test_selections_need_no_scratch_space(stored, analysis, passes):
+    path, values = stored
+    unlimited = tessera.compute(*analysis(da.from_zarr(path)))
+    session = _core.Session("embedded", 2, LIMIT_BYTES, spill_limit=LIMIT_BYTES // 2)
+    with contextlib.closing(session), sessions.using(session):
+        lazy = analysis(da.from_zarr(path))
+        plan = da.stack(lazy).explain()
+        found = tessera.compute(*lazy)
+    assert "on disk" not in plan
+    assert len(re.findall(r"^pass \d+ of \d+ reads", plan, re.MULTILINE)) == passes
+    for one, same, expected in zip(found, unlimited, analysis(values), strict=True):
+        assert_array_equal(one, same)
+        assert_allclose(one, expected, rtol=1e-5)
+
+
+def predicted_bytes(x):
+    """The predicted memory and scratch space together."""
+    summary = x.explain().splitlines()[-1]
+    sizes = re.findall(r"predicted peak (\S+) (\w)", summary)
+    sizes += re.findall(r"([\d.]+) (\w)i?B on disk", summary)
+    return sum(float(number) * 1024 ** "BKMGTP".index(unit) for number, unit in sizes)
+
+
+def monthly_means(steps):
+    x = da.zeros((steps, 241, 480), dtype="f4", chunks=(1, -1, -1))
+    time = {"time": xr.date_range("2001", periods=steps)}
+    labelled = xr.DataArray(x.map_blocks(memoryview, meta=x._meta), time, ("time", "y", "x"))
+    return labelled.groupby("time.month").mean().data
+
+
+@pytest.mark.parametrize("years", [2, 4, 6, 11])
+def test_the_states_of_a_few_years_are_merged_as_they_come(years):
+    states_bytes = 12 * 2 * 241 * 480 * 8
+    assert predicted_bytes(monthly_means(365 * years)) < 7 * states_bytes
+
+
+def square(side):
+    return da.random.default_rng(0).standard_normal((side, side))
+
+
+# Each must hold at least this share of its input at one time, in any order of its tasks.
+HOLDING = {
+    "qr": (lambda side: da.linalg.qr(square(side), mode="r").sum(), 0.25),
+    "cholesky": (lambda side: da.linalg.cholesky(square(side)).sum(), 0.25),
+    "lu": (lambda side: da.linalg.lu(square(side))[2].sum(), 0.25),
+    "fft2": (lambda side: abs(da.fft.fft2(square(side))).max(), 0.5),
+    "sort": (lambda side: da.sort(square(side).ravel())[::1000].sum(), 0.5),
+}
+
+
+def after_a_cheap_result(build):
+    """A sample of the rehearsal then ends before the expensive part has begun."""
+    cheap = da.random.default_rng(1).random(10**9, chunks=10**3)
+    return lambda side: da.concatenate([cheap, build(side).reshape(1)]).max()
+
+
+@pytest.mark.parametrize("is_late", [False, pytest.param(True, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("name", HOLDING)
+def test_predictions_grow_with_the_input(name, is_late):
+    build, share = HOLDING[name]
+    build = after_a_cheap_result(build) if is_late else build
+    sides = [10_000, 30_000, 70_000]
+    predictions = [predicted_bytes(build(side)) for side in sides]
+    for side, predicted in zip(sides, predictions, strict=True):
+        assert predicted >= share * side * side * 8
+    assert all(smaller < larger for smaller, larger in itertools.pairwise(predictions))
