@@ -1,357 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each round rehearses the program, and gives all late readers (rehearsal.h) one new copy of the
-// operations that they wait for. If those readers belong to several passes, later rounds separate
-// them. The program that leaves the fewest bytes to the disk is kept.
+// Each round (round.h) rehearses the program, and adds copies of operations. The program that
+// leaves the fewest bytes to the disk is kept.
+//
+// A job that fits but holds much goes through the rounds again with little memory. It keeps only
+// those passes that take hardly longer than holding their arrays.
 
 #include "engine/plan/passes.h"
 
 #include <math.h>
-#include <string.h>
 
 #include "engine/base/memory.h"
 #include "engine/base/threshold.h"
 #include "engine/plan/leaders.h"
+#include "engine/plan/round.h"
 
 enum {
-    // Writing a byte and reading it back takes a few nanoseconds, and needs a disk.
-    REPEAT_NS_PER_BYTE_MAX = 16,
-    // A pass costs time, so it must save this part of the memory.
-    GAIN_PART = 4,
-    // An array that holds less than this part of the largest one may fit once that is read again.
-    MINOR_PART = 8,
     ROUNDS_MAX = 256,
     STEPS_MAX = 1 << 25,              // of all rehearsals: a few seconds
     LEADER_STEPS_MAX = STEPS_MAX / 4, // after which no other orders are tried
     // A job that surely fits is rehearsed only if that takes no noticeable part of its time.
     JOB_BYTES_MIN = 256 << 20,
     TASK_BYTES_MIN = 256 << 10,
+    // A job that fits is planned again for this much memory, if it would hold twice as much.
+    MODEST_BYTES = 128 << 20,
 };
 
 // The rest of the memory is for the threads, which run ahead of the rehearsed order.
 static const double held_share = 0.8;
 
-struct op_choice {
-    double repeat_ns;  // to make its array again, with the inputs that are copied for that
-    double kept_bytes; // of the other inputs, which are held instead
-    bool has_late_reader;
-    bool has_timely_reader; // or it is a target
-    bool has_early_reader;  // whose results pile up, and which counts as late
-    int reader;             // the operation that reads it: 0 for none, −1 for several
-    bool is_repeatable;
-    bool is_relieved; // its late readers get the copy
-    bool is_used[2];  // the original and the copy
-    uint16_t place[2];
-};
+// Memory that is used for the first time has to be mapped and cleared.
+static const double fresh_ns_per_byte = 0.4;
 
-struct round {
-    const struct tsi_passes_options *options;
-    struct tsi_arena *arena;
-    struct tsi_program *program;
-    struct tsi_rehearsal rehearsal;
-    struct op_choice *choices;
-    double room_bytes;
-    uint16_t source_count;
-};
-
-static bool
-is_late(const struct round *round, int op, int input)
-{
-    return (round->rehearsal.ops[op].late_inputs >> input & 1) != 0;
-}
-
-static bool
-is_burden(const struct round *round, int op)
-{
-    const struct tsi_rehearsal_op *seen = &round->rehearsal.ops[op];
-    return seen->overflows &&
-           fmax(seen->held_bytes, seen->wait_bytes) * GAIN_PART >= round->room_bytes;
-}
+// The share of its time that a job may spend on saving memory that it could have.
+static const double modest_delay = 0.1;
 
 static void
-classify_readers(const struct round *round)
-{
-    const struct tsi_program *program = round->program;
-    for (int i = 0; i < program->target_count; i++) {
-        round->choices[program->targets[i].op].has_timely_reader = true;
-        round->choices[program->targets[i].op].is_used[0] = true;
-    }
-    for (int i = 0; i < program->op_count; i++) {
-        for (int k = 0; k < program->ops[i].input_count; k++) {
-            struct op_choice *source = &round->choices[program->ops[i].inputs[k].op];
-            source->has_late_reader |= is_late(round, i, k);
-            source->has_timely_reader |= !is_late(round, i, k);
-            source->reader = source->reader == 0 || source->reader == i ? i : -1;
-        }
-    }
-}
-
-// The part of the chunks of an input that lies within the reach of its reader. It is 0 if an
-// earlier input has the same source.
-static double
-find_share(const struct tsi_program *program, const struct tsi_chunk_op *op, int input)
-{
-    const struct tsi_input *from = &op->inputs[input];
-    const struct tsi_grid *source = &program->ops[from->op].array;
-    double share = tsi_chunk_op_is_computed(&program->ops[from->op]) ? 1 : 0;
-    for (int k = 0; k < input; k++) {
-        share = op->inputs[k].op == from->op ? 0 : share;
-    }
-    for (int a = 0; a < source->ndim && share > 0; a++) {
-        int64_t low = 0;
-        int64_t high = -1;
-        (void)tsi_map_axis_reach(&from->map.axis[a], &op->loop, &source->axis[a], &low, &high);
-        share *= (double)(high - low + 1) / (double)source->axis[a].count;
-    }
-    return share;
-}
-
-// An array that only has late readers is not made early if that takes more memory than it frees.
-static bool
-defer_growth(const struct round *round)
-{
-    bool has_changed = false;
-    for (int i = 0; i < round->program->op_count; i++) {
-        struct tsi_chunk_op *op = &round->program->ops[i];
-        const struct tsi_rehearsal_op *seen = &round->rehearsal.ops[i];
-        if (round->choices[i].has_timely_reader || seen->inputs.drivers == 0) {
-            continue;
-        }
-        double freed_bytes = 0;
-        for (int k = 0; k < op->input_count; k++) {
-            const int source = op->inputs[k].op;
-            if ((seen->inputs.drivers >> k & 1) != 0 && !round->choices[source].has_late_reader) {
-                freed_bytes +=
-                    find_share(round->program, op, k) * round->rehearsal.ops[source].made_bytes;
-            }
-        }
-        const bool frees_nothing =
-            freed_bytes == 0 && round->choices[op->inputs[0].op].has_late_reader;
-        op->is_deferred = (freed_bytes > 0 || frees_nothing) &&
-                          seen->made_bytes > 1.5 * freed_bytes &&
-                          2 * seen->held_bytes > seen->made_bytes;
-        has_changed = has_changed || op->is_deferred;
-    }
-    return has_changed;
-}
-
-// Whether a copy of operation `op` reads a copy of this input.
-static bool
-repeats_input(const struct round *round, int op, int input)
-{
-    return (round->rehearsal.ops[op].inputs.streams >> input & 1) != 0 &&
-           round->choices[round->program->ops[op].inputs[input].op].is_repeatable;
-}
-
-static bool
-may_run_again(const struct round *round, const struct tsi_chunk_op *op)
-{
-    if (tsi_chunk_op_reads_store(op)) {
-        const double spilled_bytes = fmin(round->rehearsal.peak_bytes - round->room_bytes, 0x1p63);
-        return round->options->may_read_again(round->options->context, op, (uint64_t)spilled_bytes);
-    }
-    return tsi_chunk_op_is_computed(op) && tsi_chunk_op_has_output(op) &&
-           !tsi_chunk_op_calls_user(op) && !tsi_chunk_op_calls(op, TSI_FUNCTION_WRITE);
-}
-
-static void
-weigh_repeat(const struct round *round, int i)
-{
-    const struct tsi_program *program = round->program;
-    const struct tsi_chunk_op *op = &program->ops[i];
-    const struct tsi_rehearsal_op *seen = &round->rehearsal.ops[i];
-    struct op_choice *choice = &round->choices[i];
-    const bool is_shuffled = !choice->has_late_reader && seen->held_bytes > round->room_bytes;
-    if (seen->made_bytes == 0 || is_shuffled || !may_run_again(round, op)) {
-        return;
-    }
-    const double tasks = seen->made_bytes / (double)tsi_chunk_op_bytes_max(op);
-    choice->repeat_ns = tsi_chunk_op_reads_store(op)
-                            ? seen->made_bytes
-                            : tasks * (double)tsi_chunk_op_cost_ns(program, op);
-    for (int k = 0; k < op->input_count; k++) {
-        const int source = op->inputs[k].op;
-        const double share = find_share(program, op, k);
-        if (repeats_input(round, i, k)) {
-            choice->repeat_ns += share * round->choices[source].repeat_ns;
-            choice->kept_bytes += share * round->choices[source].kept_bytes;
-        } else {
-            choice->kept_bytes += share * round->rehearsal.ops[source].made_bytes;
-        }
-    }
-    choice->is_repeatable = choice->repeat_ns <= REPEAT_NS_PER_BYTE_MAX * seen->made_bytes &&
-                            2 * choice->kept_bytes <= seen->made_bytes;
-    choice->is_relieved =
-        choice->is_repeatable && (is_burden(round, i) || choice->has_early_reader);
-}
-
-static void
-postpone_minor_copies(const struct round *round)
-{
-    const struct tsi_rehearsal_op *seen = round->rehearsal.ops;
-    double most_bytes = 0;
-    for (int i = 0; i < round->program->op_count; i++) {
-        const struct op_choice *choice = &round->choices[i];
-        if (choice->is_relieved && choice->has_late_reader && choice->has_timely_reader) {
-            most_bytes = fmax(most_bytes, seen[i].held_bytes);
-        }
-    }
-    for (int i = 0; i < round->program->op_count; i++) {
-        round->choices[i].is_relieved &=
-            seen[i].held_bytes >= fmin(most_bytes / MINOR_PART, round->room_bytes);
-    }
-}
-
-// The inputs of `op` that read `source`, one bit each.
-static uint64_t
-find_inputs(const struct tsi_chunk_op *op, int source)
-{
-    uint64_t inputs = 0;
-    for (int k = 0; k < op->input_count; k++) {
-        inputs |= (uint64_t)(op->inputs[k].op == source) << k;
-    }
-    return inputs;
-}
-
-// Follows the drivers of a pile to an array that other operations read too. The reader on that way
-// counts as late, unless the array would then have no timely reader left.
-static void
-separate_pile(const struct round *round, int pile)
-{
-    const struct tsi_program *program = round->program;
-    struct tsi_rehearsal_op *seen = round->rehearsal.ops;
-    int at = pile;
-    int from = -1;
-    do {
-        at = from < 0 ? at : from;
-        if (seen[at].inputs.drivers == 0) {
-            return;
-        }
-        from = program->ops[at].inputs[__builtin_ctzll(seen[at].inputs.drivers)].op;
-    } while (round->choices[from].reader > 0);
-    for (int i = from + 1; i < program->op_count; i++) {
-        if (i != at && (find_inputs(&program->ops[i], from) & ~seen[i].late_inputs) != 0) {
-            seen[at].late_inputs |= find_inputs(&program->ops[at], from);
-            round->choices[from].has_early_reader = true;
-            return;
-        }
-    }
-}
-
-// Chunks also pile up if they are made in the order that another reader of their source needs.
-static void
-separate_piles(const struct round *round)
-{
-    memset(round->choices, 0, (size_t)round->program->op_count * sizeof *round->choices);
-    classify_readers(round);
-    for (int i = round->program->op_count - 1; i >= 0; i--) {
-        if (is_burden(round, i) && !round->choices[i].has_late_reader) {
-            separate_pile(round, i);
-        }
-    }
-}
-
-// Which version of an input a version of operation `op` reads: 0 is the original, 1 the copy.
-static int
-find_version(const struct round *round, int op, int version, int input)
-{
-    const struct op_choice *source = &round->choices[round->program->ops[op].inputs[input].op];
-    return version == 1 ? repeats_input(round, op, input)
-                        : is_late(round, op, input) && source->is_relieved;
-}
-
-// Returns the number of operations of the next program.
-static int
-choose_copies(const struct round *round)
-{
-    const struct tsi_program *program = round->program;
-    int count = 0;
-    for (int i = 0; i < program->op_count; i++) {
-        weigh_repeat(round, i);
-    }
-    postpone_minor_copies(round);
-    for (int i = program->op_count - 1; i >= 0; i--) {
-        struct op_choice *choice = &round->choices[i];
-        choice->is_used[0] = choice->is_used[0] || !choice->is_used[1];
-        for (int version = 0; version < 2; version++) {
-            count += choice->is_used[version];
-            for (int k = 0; k < program->ops[i].input_count && choice->is_used[version]; k++) {
-                round->choices[program->ops[i].inputs[k].op]
-                    .is_used[find_version(round, i, version, k)] = true;
-            }
-        }
-    }
-    return count;
-}
-
-static bool
-append_versions(struct round *round, int i, struct tsi_program *next)
-{
-    struct tsi_chunk_op op = round->program->ops[i];
-    struct op_choice *choice = &round->choices[i];
-    if (choice->is_used[0] && choice->is_used[1] && op.source_id == 0) {
-        op.source_id = ++round->source_count;
-    }
-    // If both versions led, each would run ahead of the other. The next round chooses again.
-    if (choice->is_used[0] && choice->is_used[1]) {
-        op.leads = false;
-        op.slowest_axis = 0;
-    }
-    const struct tsi_input *inputs = op.inputs;
-    for (int version = 0; version < 2; version++) {
-        if (!choice->is_used[version]) {
-            continue;
-        }
-        op.inputs = tsi_arena_copy(round->arena, inputs, (size_t)op.input_count * sizeof *inputs);
-        if (op.inputs == NULL && op.input_count > 0) {
-            return false;
-        }
-        for (int k = 0; k < op.input_count; k++) {
-            op.inputs[k].op =
-                round->choices[inputs[k].op].place[find_version(round, i, version, k)];
-        }
-        op.is_deferred = false;
-        choice->place[version] = (uint16_t)next->op_count;
-        next->ops[next->op_count++] = op;
-    }
-    return true;
-}
-
-// Builds the program with the copies. It has no operations if there are no copies, or too many.
-static bool
-add_copies(struct round *round, struct tsi_program *next)
-{
-    const struct tsi_program *program = round->program;
-    int count = choose_copies(round);
-    if (count == program->op_count) {
-        separate_piles(round);
-        count = choose_copies(round);
-    }
-    if (count == program->op_count || count > TSI_PROGRAM_OPS_MAX) {
-        return true;
-    }
-    next->ops = tsi_calloc((size_t)count, sizeof *next->ops);
-    next->target_count = program->target_count;
-    next->targets = tsi_arena_copy(round->arena, program->targets,
-                                   (size_t)program->target_count * sizeof *program->targets);
-    bool has_memory = next->ops != NULL && next->targets != NULL;
-    for (int i = 0; i < program->op_count && has_memory; i++) {
-        has_memory = append_versions(round, i, next);
-    }
-    for (int i = 0; i < program->target_count && has_memory; i++) {
-        next->targets[i].op = round->choices[program->targets[i].op].place[0];
-    }
-    struct tsi_error error = {.status = TESS_OK};
-    if (!has_memory || tsi_program_number(next, &error) != TESS_OK ||
-        tsi_program_validate(next, &error) != TESS_OK) {
-        tsi_free(next->ops);
-        next->ops = NULL;
-    }
-    return has_memory && error.status != TESS_ENOMEM;
-}
-
-static void
-end_round(struct round *round)
+end_round(struct tsi_round *round)
 {
     tsi_free(round->rehearsal.ops);
     tsi_free(round->choices);
@@ -361,7 +46,7 @@ end_round(struct round *round)
 
 // Rehearses the program until there is nothing more to defer.
 static bool
-begin_round(struct round *round, uint64_t *steps)
+begin_round(struct tsi_round *round, uint64_t *steps)
 {
     do {
         end_round(round);
@@ -373,19 +58,21 @@ begin_round(struct round *round, uint64_t *steps)
             return false;
         }
         *steps += round->rehearsal.steps;
-        classify_readers(round);
-    } while (*steps < STEPS_MAX && defer_growth(round));
+        tsi_round_classify_readers(round);
+    } while (*steps < STEPS_MAX && tsi_round_defer_growth(round));
     return true;
 }
 
+// The bytes that are left to the disk: the large piles, or else the excess of many small ones.
+// That counts twice, since partial results are spilled again after each step.
 static double
-sum_burdens(const struct round *round)
+sum_burdens(const struct tsi_round *round)
 {
     double bytes = 0;
     for (int i = 0; i < round->program->op_count; i++) {
-        bytes += is_burden(round, i) ? round->rehearsal.ops[i].held_bytes : 0;
+        bytes += tsi_round_is_burden(round, i) ? round->rehearsal.ops[i].held_bytes : 0;
     }
-    return bytes;
+    return fmax(bytes, 2 * (round->rehearsal.peak_bytes - (double)round->options->memory_bytes));
 }
 
 static bool
@@ -415,22 +102,43 @@ adopt(struct tsi_program *program, struct tsi_program *draft)
     draft->ops = NULL;
 }
 
-bool
-tsi_passes_divide(struct tsi_program *program, const struct tsi_passes_options *options,
-                  uint64_t *held_bytes)
+static double
+estimate_ns(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal)
 {
-    struct round round = {options, &program->arena, program,
-                          .room_bytes = held_share * (double)options->memory_bytes};
+    double ns = 0;
+    for (int i = 0; i < program->op_count; i++) {
+        const struct tsi_chunk_op *op = &program->ops[i];
+        const double bytes = (double)tsi_chunk_op_bytes_max(op);
+        const double tasks = bytes > 0 ? rehearsal->ops[i].made_bytes / bytes : op->task_count;
+        ns += tsi_chunk_op_is_computed(op) ? tasks * (double)tsi_chunk_op_cost_ns(program, op) : 0;
+    }
+    return ns + fresh_ns_per_byte * rehearsal->peak_bytes;
+}
+
+// Keeps the best program of all rounds. Its time may exceed that of the first by the share
+// `delay_max` if it holds nothing, and otherwise in proportion to what it saves.
+static bool
+run_rounds(struct tsi_program *program, struct tsi_round round, double delay_max,
+           uint64_t *held_bytes)
+{
     struct tsi_program draft = {0};
     double least_bytes = INFINITY;
+    double first_ns = 0;
+    double first_bytes = 0;
     uint64_t steps = 0;
     bool has_memory = true;
-    bool goes_on = !is_small(program, round.room_bytes);
-    *held_bytes = 0;
+    bool goes_on = true;
     for (int i = 0; goes_on && (has_memory = begin_round(&round, &steps)); i++) {
         const double burden_bytes = sum_burdens(&round);
-        if (burden_bytes + round.room_bytes / GAIN_PART < least_bytes) {
+        const double ns = estimate_ns(round.program, &round.rehearsal);
+        first_ns = i == 0 ? ns : first_ns;
+        first_bytes = i == 0 ? round.rehearsal.peak_bytes : first_bytes;
+        const double delay = ns / (first_ns + 1) - 1;
+        const double saved = 1 - round.rehearsal.peak_bytes / (first_bytes + 1);
+        if ((isinf(delay_max) || delay <= delay_max * saved) &&
+            burden_bytes + round.room_bytes / TSI_ROUND_GAIN_PART < least_bytes) {
             least_bytes = burden_bytes;
+            round.separations = 0;
             *held_bytes = (uint64_t)fmin(round.rehearsal.peak_bytes, 0x1p63);
             if (round.program == &draft) {
                 adopt(program, &draft);
@@ -438,9 +146,10 @@ tsi_passes_divide(struct tsi_program *program, const struct tsi_passes_options *
             }
         }
         struct tsi_program next = {0};
-        if (burden_bytes > 0 && least_bytes > round.room_bytes / GAIN_PART && i < ROUNDS_MAX &&
+        if (delay <= delay_max && burden_bytes > 0 &&
+            least_bytes > round.room_bytes / TSI_ROUND_GAIN_PART && i < ROUNDS_MAX &&
             steps < STEPS_MAX) {
-            has_memory = add_copies(&round, &next);
+            has_memory = tsi_round_add_copies(&round, &next);
         }
         tsi_free(draft.ops);
         draft = next;
@@ -450,4 +159,55 @@ tsi_passes_divide(struct tsi_program *program, const struct tsi_passes_options *
     tsi_free(draft.ops);
     end_round(&round);
     return has_memory;
+}
+
+static bool
+reads_local_store(const struct tsi_program *program)
+{
+    for (int i = 0; i < program->op_count; i++) {
+        if (tsi_chunk_op_reads_store(&program->ops[i]) && !program->ops[i].call.waits) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool
+is_local(void *context, const struct tsi_chunk_op *read, uint64_t spilled_bytes)
+{
+    (void)context;
+    (void)spilled_bytes;
+    return !read->call.waits;
+}
+
+static struct tsi_round
+first_round(struct tsi_program *program, const struct tsi_passes_options *options)
+{
+    struct tsi_round round = {options, &program->arena, program,
+                              .room_bytes = held_share * (double)options->memory_bytes};
+    for (int i = 0; i < program->op_count; i++) {
+        const uint16_t id = program->ops[i].source_id;
+        round.source_count = id > round.source_count ? id : round.source_count;
+    }
+    return round;
+}
+
+bool
+tsi_passes_divide(struct tsi_program *program, const struct tsi_passes_options *options,
+                  uint64_t *held_bytes)
+{
+    const struct tsi_passes_options modest = {(uint64_t)tsi_threshold(MODEST_BYTES),
+                                              .may_read_again = is_local};
+    *held_bytes = 0;
+    if (is_small(program, first_round(program, options).room_bytes)) {
+        return true;
+    }
+    if (!run_rounds(program, first_round(program, options), INFINITY, held_bytes)) {
+        return false;
+    }
+    const bool may_save = *held_bytes > 2 * modest.memory_bytes &&
+                          *held_bytes <= options->memory_bytes && !options->is_apart &&
+                          reads_local_store(program);
+    return !may_save ||
+           run_rounds(program, first_round(program, &modest), modest_delay, held_bytes);
 }

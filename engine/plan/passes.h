@@ -13,6 +13,7 @@ struct tsi_passes_options {
     // Whether a call that reads a store may be repeated, to avoid spilling `spilled_bytes`.
     bool (*may_read_again)(void *context, const struct tsi_chunk_op *read, uint64_t spilled_bytes);
     void *context;
+    bool is_apart; // workers are on several hosts, so another read may cross the network
 };
 
 // Operations may get other numbers, but the targets keep their order. Sets `*held_bytes` to the

@@ -300,26 +300,38 @@ part_input(struct parting *parting, const struct tsi_chunk_op *reader, struct ts
     return reader->work != TSI_WORK_MATMUL ? add_shuffle(parting, reader, &parts, input) : TESS_OK;
 }
 
+static bool
+has_layers(const struct tsi_index_map *map, const struct tsi_grid *grid, int axis)
+{
+    return has_halo(&map->axis[axis]) && grid->axis[axis].count > 2;
+}
+
 // Tasks go in C order, so a chunk waits for its neighbours along the first axis that has a halo.
-// With its halos cut off, it waits only for the next layer of chunks, and not for two.
+// With its halos cut off, it waits only for the next layer of chunks, and not for two. If another
+// such axis has many more layers, the planner will let that one be the slowest (leaders.h).
 static tess_status
 part_halos(struct parting *parting, const struct tsi_chunk_op *reader, struct tsi_input *input)
 {
     const struct tsi_chunk_op *source = &parting->moves.ops.items[input->op];
     struct tsi_grid parts = source->array;
-    int axis = 0;
-    while (axis < parts.ndim && !(has_halo(&input->map.axis[axis]) && parts.axis[axis].count > 2)) {
-        axis++;
+    int first = 0;
+    while (first < parts.ndim && !has_layers(&input->map, &parts, first)) {
+        first++;
     }
-    if (axis == parts.ndim || reader->work != TSI_WORK_CALL || !tsi_chunk_op_is_computed(source) ||
-        input->map.axis[axis].extent > tsi_axis_chunk_size_max(&parts.axis[axis]) / 2) {
+    if (first == parts.ndim || reader->work != TSI_WORK_CALL || !tsi_chunk_op_is_computed(source)) {
         return TESS_OK;
     }
+    int axis = first;
     uint64_t layer_bytes = tsi_chunk_op_bytes_max(source);
-    for (int a = axis + 1; a < parts.ndim; a++) {
+    for (int a = first + 1; a < parts.ndim; a++) {
         layer_bytes = tsi_saturate_multiply(layer_bytes, (uint64_t)parts.axis[a].count);
+        if (first == 0 && has_layers(&input->map, &parts, a) &&
+            parts.axis[a].count >= 2 * parts.axis[axis].count) {
+            axis = a;
+        }
     }
-    if (layer_bytes / 2 <= parting->given->room_bytes) {
+    if (layer_bytes / 2 <= parting->given->room_bytes ||
+        input->map.axis[axis].extent > tsi_axis_chunk_size_max(&parts.axis[axis]) / 2) {
         return TESS_OK;
     }
     const tess_status status = cut_axis(parting->moves.builder, &source->array.axis[axis],

@@ -60,6 +60,18 @@ mean_chunk_bytes(const struct tsi_chunk_op *op)
     return (double)tsi_chunk_op_array_bytes(op) / op->task_count;
 }
 
+// Whether a list selects whole chunks. One that it repeats takes less memory than its copies.
+static bool
+lists_whole_chunks(const struct tsi_chunk_op *reader, const struct tsi_index_map *map, double bytes)
+{
+    for (int a = 0; a < map->ndim; a++) {
+        if (map->axis[a].list != NULL) {
+            return reader->task_count > 0 && mean_chunk_bytes(reader) >= bytes;
+        }
+    }
+    return false;
+}
+
 static struct flow
 measure(const struct tsi_program *program, uint32_t op, int input, bool is_identity)
 {
@@ -90,7 +102,9 @@ measure(const struct tsi_program *program, uint32_t op, int input, bool is_ident
     }
     const struct tsi_chunk_set deps = tsi_program_deps(program, op, input, user);
     const double read_bytes = bytes * (double)tsi_chunk_set_count(&deps);
-    return (struct flow){read_bytes, read_bytes / (double)user_count, user_count > 1};
+    const bool is_shared =
+        user_count > 1 && !lists_whole_chunks(reader, &reader->inputs[input].map, bytes);
+    return (struct flow){read_bytes, read_bytes / (double)user_count, is_shared};
 }
 
 // A small array beside a larger input cannot pile up. The row that a scan carries is one.

@@ -4,6 +4,7 @@
 // A write that reads its own target has already been staged (engine/ops/io/store_write.c).
 
 #include "engine/plan/passes.h"
+#include "engine/runtime/backend.h"
 #include "engine/runtime/planning.h"
 
 static bool
@@ -33,8 +34,10 @@ tess_status
 tsi_planning_divide(struct tsi_planning *planning)
 {
     struct tsi_program *program = planning->plan.program;
+    struct tsi_backend *backend = planning->session->backend;
     const struct tsi_target *before = program->targets;
-    const struct tsi_passes_options options = {planning->room_bytes, may_read_again, planning};
+    const struct tsi_passes_options options = {planning->room_bytes, may_read_again, planning,
+                                               backend->crew(backend).is_apart};
     if (planning->room_bytes > 0 && !tsi_passes_divide(program, &options, &planning->held_bytes)) {
         return tsi_planning_nomem(planning);
     }

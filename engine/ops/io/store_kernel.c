@@ -122,8 +122,9 @@ resources_of(const tess_task *task, const struct tsi_layout *layout, bool writes
     const uint64_t coded = layout->codecs.bytes[0];
     const uint64_t bytes = writes ? (uint64_t)layout->inner_count * coded : bytes_of(task->results);
     const bool waits = tsi_backend_of(&layout->location)->is_remote;
-    const uint64_t cost_ns =
-        (bytes > coded ? bytes : coded) + (waits ? SERVER_WAIT_NS : DISK_WAIT_NS);
+    const bool is_copy = !writes && !waits && layout->codecs.count == 0; // as from a flat file
+    const uint64_t cost_ns = (bytes > coded ? bytes : coded) / (is_copy ? 4 : 1) +
+                             (waits ? SERVER_WAIT_NS : DISK_WAIT_NS);
     return (struct tsi_resources){.workspace_bytes = memory.own_bytes + memory.library_bytes +
                                                      (waits ? WAITING_THREAD_BYTES : 0),
                                   .cost_ns = (writes ? 3 : 1) * cost_ns,

@@ -79,15 +79,18 @@ def _quantile_of_runs(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any
     missing = (
         np.array("NaT", x.dtype) if is_time else np.array(np.nan, np.result_type(x.dtype, 1.0))
     )
-    parts = [da.full((1 if q is None else len(q), *x.shape[:-1], 1), missing)]
+    # With the groups first, a task takes the few steps of one group, and not a line of many groups.
+    steps = da.moveaxis(x, -1, 0)
+    parts = [da.full((1 if q is None else len(q), 1, *x.shape[:-1]), missing)]
     indices = np.zeros(size, np.int64)
     for groups, table in _members(codes, size, is_exact=True):
-        indices[groups] = sum(part.shape[-1] for part in parts) + np.arange(len(groups))
+        indices[groups] = sum(part.shape[1] for part in parts) + np.arange(len(groups))
+        members = steps[table]
         if q is None:
-            parts.append(_median_of_times(x[..., table], skips)[None])
+            parts.append(_median_of_times(da.moveaxis(members, 1, -1), skips)[None])
         else:
-            parts.append((da.nanquantile if skips else da.quantile)(x[..., table], q, axis=-1))
-    return da.concatenate(parts, -1)[..., indices]
+            parts.append((da.nanquantile if skips else da.quantile)(members, q, axis=1))
+    return da.moveaxis(da.concatenate(parts, 1)[:, indices], 1, -1)
 
 
 def _quantile_of_times(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:

@@ -112,3 +112,53 @@ def test_predictions_grow_with_the_input(name, is_late):
     for side, predicted in zip(sides, predictions, strict=True):
         assert predicted >= share * side * side * 8
     assert all(smaller < larger for smaller, larger in itertools.pairwise(predictions))
+
+
+def unwritten(path, shape, chunks, **settings):
+    """A store without chunks on disk, whose elements are all 2."""
+    zarr.create_array(path, shape=shape, chunks=chunks, dtype="f4", fill_value=2, **settings)
+    return da.from_zarr(path)
+
+
+def daily_maps(path, **settings):
+    x = unwritten(path, (2191, 241, 480), (1, 241, 480), **settings)
+    return xr.DataArray(x, {"time": xr.date_range("2001", periods=len(x))}, ("time", "y", "x"))
+
+
+def monthly_statistics(path):
+    months = daily_maps(path).groupby("time.month")
+    parts = [months.mean(), months.std(), months.max(), months.min(), months.count()]
+    return da.stack([part.data for part in parts])
+
+
+def bootstrap(path):
+    x, random = daily_maps(path).data, np.random.default_rng(0)
+    return da.stack([x[random.integers(len(x), size=len(x))].mean(axis=0) for _ in range(3)])
+
+
+def median_of_each_day(path):
+    return daily_maps(path).groupby("time.dayofyear").median().data
+
+
+def stencil_on_a_flat_volume(path):
+    x = unwritten(path, (512, 1024, 1024), (64, 64, 64))
+    return x.map_overlap(memoryview, depth=1, boundary="none", meta=x._meta)
+
+
+@pytest.mark.parametrize(
+    "build", [monthly_statistics, bootstrap, median_of_each_day, stencil_on_a_flat_volume]
+)
+def test_an_analysis_of_five_times_the_memory_is_planned_without_scratch_space(build, tmp_path):
+    session = _core.Session("embedded", 2, 220 << 20)
+    with contextlib.closing(session), sessions.using(session):
+        assert "on disk" not in build(tmp_path / "x.zarr").explain()
+
+
+@pytest.mark.parametrize(("compressors", "reads"), [(None, 2), ("auto", 1)])
+def test_a_source_that_fits_is_read_again_only_if_that_is_cheap(tmp_path, compressors, reads):
+    session = _core.Session("embedded", 2, 2 << 30)
+    with contextlib.closing(session), sessions.using(session):
+        x = daily_maps(tmp_path / "x.zarr", compressors=compressors).data
+        spread = abs(x - x.mean(axis=0)).max(axis=0)
+        assert len(re.findall(r"^pass \d+ of \d+ reads", spread.explain(), re.MULTILINE)) == reads
+        assert (predicted_bytes(spread) < x.nbytes / 8) == (reads == 2)
