@@ -25,6 +25,7 @@ from tessera.array._ops.statistics.quantile import with_infinity_warning
 LENGTHS_MAX = 16  # different sizes of groups that get an operation each
 CHUNK_ELEMENTS = 2**24  # of a result, unless the chunks of the operand have more
 PART_ELEMENTS = 2**20  # the same, if the program does not see them
+GROUPS_BYTES_MAX = 2**22  # of a chunk with the members of whole groups
 SCAN_LABELS_MAX = 2**20  # that are copied into a plan
 BLOCK_ROWS_MIN = 8  # of the chunks that a scan adds up separately
 FOLDED_FIRST = ("sum", "prod", "min", "max", "any", "all", "count", "mean")
@@ -73,24 +74,34 @@ def _median_of_times(x: Any, skips: bool) -> Any:
     return statistics.midpoint(low, high, x.dtype).view(x.dtype)
 
 
+def _in_groups(steps: Any, table: Any) -> Any:
+    """Return `steps[table]`. A chunk has whole groups, so large ones are cut along the other axes."""
+    rows, length = steps[table.ravel()], table.shape[1]
+    if length * math.prod(rows.chunksize[1:]) * rows.itemsize > GROUPS_BYTES_MAX:
+        others = dict.fromkeys(range(1, rows.ndim), "auto")
+        rows = rows.rechunk({0: length, **others}, block_size_limit=GROUPS_BYTES_MAX)
+    return rows.reshape(*table.shape, *steps.shape[1:])
+
+
 def _quantile_of_runs(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:
     """Each group is a short run, so it is brought together without the rest of the axis."""
     is_time = x.dtype.kind in "mM"
     missing = (
         np.array("NaT", x.dtype) if is_time else np.array(np.nan, np.result_type(x.dtype, 1.0))
     )
-    # With the groups first, a task takes the few steps of one group, and not a line of many groups.
-    steps = da.moveaxis(x, -1, 0)
-    parts = [da.full((1 if q is None else len(q), 1, *x.shape[:-1]), missing)]
+    # Of thin chunks, such as maps, a task takes the steps of one group rather than a line of many.
+    axis = 0 if x.chunksize[-1] < BLOCK_ROWS_MIN else x.ndim - 1
+    steps, shape = da.moveaxis(x, -1, axis), list(x.shape[:-1])
+    parts = [da.full((1 if q is None else len(q), *shape[:axis], 1, *shape[axis:]), missing)]
     indices = np.zeros(size, np.int64)
     for groups, table in _members(codes, size, is_exact=True):
-        indices[groups] = sum(part.shape[1] for part in parts) + np.arange(len(groups))
-        members = steps[table]
+        indices[groups] = sum(part.shape[axis + 1] for part in parts) + np.arange(len(groups))
+        members = steps[..., table] if axis > 0 else _in_groups(steps, table)
         if q is None:
-            parts.append(_median_of_times(da.moveaxis(members, 1, -1), skips)[None])
+            parts.append(_median_of_times(da.moveaxis(members, axis + 1, -1), skips)[None])
         else:
-            parts.append((da.nanquantile if skips else da.quantile)(members, q, axis=1))
-    return da.moveaxis(da.concatenate(parts, 1)[:, indices], 1, -1)
+            parts.append((da.nanquantile if skips else da.quantile)(members, q, axis=axis + 1))
+    return da.moveaxis(da.take(da.concatenate(parts, axis + 1), indices, axis + 1), axis + 1, -1)
 
 
 def _quantile_of_times(x: Any, codes: Any, size: int, q: Any, skips: bool) -> Any:

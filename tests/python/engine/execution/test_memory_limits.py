@@ -178,6 +178,7 @@ for y in [
     x.polyfit("time", 3).polyfit_coefficients,
     x.resample(time="MS").median(),
     x - x.shift(time=150),
+    x - x.shift(time=150, fill_value=x[0, 0, 0].data),
 ]:
     print(hashlib.sha1(y.values.tobytes()).hexdigest())
 assert "fused" in y.data.explain()
@@ -192,7 +193,7 @@ def test_parts_shrink_with_the_limit_and_keep_their_bits(tmp_path):
     data.to_zarr(tmp_path, encoding=encoding, consolidated=False)
     code = MAPS.format(path=str(tmp_path))
     tight, ample = (outputs(code, TESSERA_MEMORY_LIMIT=size)[0] for size in ("20MB", "2GB"))
-    assert tight == ample and len(set(tight)) == 9
+    assert tight == ample and len(set(tight)) == 10
 
 
 CUBE = """
