@@ -181,13 +181,6 @@ kept_bytes_allowed(void)
                        : kept_bytes_usual();
 }
 
-// Whether blocks are kept only because there are many threads. The mutex is held.
-static bool
-keeps_extra(void)
-{
-    return holders == 0 && kept.bytes > kept_bytes_fixed();
-}
-
 // Whether more is kept than a process needs between two small computes. The mutex is held.
 static bool
 keeps_much(void)
@@ -202,9 +195,10 @@ sweep(void *unused)
     for (bool goes_on = true; goes_on;) {
         sleep(1);
         pthread_mutex_lock(&mutex);
-        while (keeps_extra() && tsi_kept_has_older(&kept, TSI_SECOND) && drop_oldest()) {
-        }
-        while (keeps_much() && tsi_kept_has_older(&kept, RESTING_NS) && drop_oldest()) {
+        while (
+            keeps_much() &&
+            tsi_kept_has_older(&kept, kept.bytes > kept_bytes_fixed() ? TSI_SECOND : RESTING_NS) &&
+            drop_oldest()) {
         }
         goes_on = is_sweeping = keeps_much();
         pthread_mutex_unlock(&mutex);
