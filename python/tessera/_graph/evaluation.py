@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from typing import Any
@@ -26,6 +26,7 @@ from tessera._graph.retries import Retries, retried
 from tessera._graph.reuse.attempts import attempted, may_recover, warn_of_second_runs
 from tessera._graph.reuse.memo import holding
 from tessera._graph.reuse.sharing import shared
+from tessera._graph.reuse.stamps import local_sources
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, scheduling_of
 from tessera._graph.staging import Staged, staged
 from tessera._graph.task_graph import Awaited, filled
@@ -90,6 +91,31 @@ class Run:
         self._start = self._shown = time.monotonic()
         self._programs_done = self._remote_done = 0
         self._total = len(work.tasks) + len(self._programs)
+        self._sources: dict[Program, set[str]] = {}  # of the programs that compare stamps
+        self._read_twice: set[str] = set()
+
+    def _find_sources(self) -> None:
+        """Find the sources that several programs read, or that Python tasks read as well.
+
+        A batch has chunks of its own, and a copy has been told to wait for what may change them.
+        """
+        expressions = self._work.graph.expressions.values()
+        in_tasks = [one.array for one in expressions if one.inlined_numbers]
+        has_batches = any(program.is_batch for program in self._programs)
+        in_tasks += [one.array for one in expressions if has_batches and not one.inlined_numbers]
+        graph, arrays = self._work.graph, dict[Program, list[Any]]()
+        for program in self._programs:
+            own = (x for x in program.requests if not x.is_copy)
+            own = (x for x in own if not program.is_batch or x not in graph.chunk_requests)
+            arrays[program] = [x for request in own for x in request.arrays]
+        later = int(self._memo.is_in_step)  # the rest of the compute may read anything
+        if len(arrays) + bool(in_tasks) + later < 2 and not self._memo.stamps:
+            return
+        self._sources = {one: local_sources(some, self._how) for one, some in arrays.items()}
+        of_tasks = local_sources(in_tasks, self._how)
+        counts = Counter(one for some in (of_tasks, *self._sources.values()) for one in some)
+        self._read_twice = {source for source, count in counts.items() if count + later > 1}
+        self._memo.stamps.note(of_tasks & self._read_twice)
 
     def _note_unobserved_tasks(self) -> None:
         """Say in the logs of resumable writes if Python tasks run where they cannot add to them."""
@@ -154,7 +180,12 @@ class Run:
         run = partial(program.run, self._work.graph, self._executor, self._results)
         if self._memo.log is not None:
             self._boxes += [(feed, number, node.value) for feed, number, node in program.boxes]
-        values = self._queue.run_program(program, run, self._tick) if self._queue else run(None)
+        stamps, sources = self._memo.stamps, self._sources.get(program, set())
+        if self._queue and sources:  # its inputs may still change the sources
+            self._queue.wait((node.value for node in program.inputs), self._tick)
+        with stamps.reading(sources, writes=bool(program.writes)):
+            stamps.note(sources & self._read_twice)
+            values = self._queue.run_program(program, run, self._tick) if self._queue else run(None)
         self._boxes = [box for box in self._boxes if box[0].is_small]
         self._memo.has_written = self._memo.has_written or bool(program.writes)
         self._programs_done += 1
@@ -166,6 +197,7 @@ class Run:
         if background.is_running():  # unlike other threads, this one can be interrupted
             own = (function_of(node) for node in self._work.tasks if not node.is_remote)
             background.wait_for(one.future for one in own if type(one) is Awaited)
+        self._find_sources()
         for tasks, program in self._work.stages:
             self._run_tasks([node for node in tasks if node.state == NEW])
             if program is not None:
@@ -259,6 +291,8 @@ def _take_step(how: Scheduling) -> None:
     memo, step = how.memo, how.memo.resolver.next_step(how)
     calls, holds = shared([*step.tasks, *step.arrays], [*memo.wanted, *step.arrays], how)
     memo.resolver.forget_waiting()
+    read = [part for x in step.arrays for part in arrays_of(x) if is_expression(part)]
+    memo.stamps.note(local_sources(read, how))
     with scoped.attribute(memo, "is_in_step", True):
         arrays = [x for hold in holds for x in hold.arrays]
         results, held = evaluate([*calls, *step.tasks], arrays, how, keeps_results=True)
@@ -389,7 +423,9 @@ def _computed(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     real = real_arrays(arrays, how)
     if not all(is_expression(x) and not tasks_of(x) for x in real):
         return list(evaluate(arrays, (), how)[0])
-    return plan.elements(how.memo.bound(real, how), how)
+    bound, stamps = how.memo.bound(real, how), how.memo.stamps
+    with stamps.reading(local_sources(bound, how) if stamps else set()):
+        return plan.elements(bound, how)
 
 
 def computed(arrays: Sequence[Any], how: Scheduling) -> list[Any]:

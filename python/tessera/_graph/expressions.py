@@ -42,6 +42,15 @@ class Handle(bytearray):
         """Yield keys in Dask's form for its tasks, for a function that chooses their retries."""
         return iter(())
 
+    @property
+    def files(self) -> Sequence[str]:
+        """The local files that it reads again in each plan, in whichever version it finds."""
+        return ()
+
+    def has_changed_files(self) -> bool:
+        """Whether a file that the engine reads in its place has changed since the last plan."""
+        return False
+
     def switch_reader(self, error: FormatError) -> bool:
         """Let another library read what the engine reads in its place. Returns whether that is new."""
         return False
@@ -75,6 +84,10 @@ class Source(abc.ABC):
 
 live_handles = weakref.WeakValueDictionary[int, Any]()  # by their tokens
 with_delayed_calls = weakref.WeakValueDictionary[int, Handle]()  # by their tokens
+
+# Readers that depend on which chunks a plan needs, by the tokens of the functions that they replace.
+# Each has a method `reading(numbers)`, which returns a context for the plan.
+choosing_readers = weakref.WeakValueDictionary[int, Any]()
 
 # The checks of functions whose dtypes not all readers can adopt, by the keys of those functions.
 uncorrectable = weakref.WeakValueDictionary[str | None, Sequence[Any]]()

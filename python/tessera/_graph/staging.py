@@ -123,6 +123,7 @@ def _repeated_functions(graph: Discovery, programs: Sequence[Program]) -> dict[i
     """Return the functions that would run twice on a chunk, each with arrays that call it.
 
     Tasks never run twice, but large results would have to stay in memory between two programs.
+    A reader of large files may run twice, if the compute can tell that they have not changed.
     """
     programs = [program for program in programs if not program.requests[0].is_copy]
     inlined = [one for one in graph.expressions.values() if one.inlined_numbers]
@@ -147,6 +148,8 @@ def _repeated_functions(graph: Discovery, programs: Sequence[Program]) -> dict[i
             found |= {handle.token: (handle, arrays) for handle in shared}
 
     def is_repeated(handle: Any) -> bool:
+        if handle.is_read_again and handle.files:
+            return False
         count = sum(times > 1 for times in runs[handle.token].values())
         return bool(
             count * handle.source.chunk_bytes > feeds.SMALL_BYTES if handle.source else count

@@ -28,7 +28,7 @@ from tessera._runtime.fast_paths import FastPath, engine_may_refuse, require
 from tessera._serialize.identity import Remembered
 from tessera._util.file_version import version_of
 from tessera._util.locations import plain_directory
-from tessera.array._functions.rereading import Rereading
+from tessera.array._functions.rereading import FileCondition, Rereading
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.entry import Entry, NativeDataset
 from tessera.array._ops.io.file_systems import Place
@@ -94,7 +94,8 @@ def _read_local(data: Any, variable: engines.FileVariable, opened: Any, chunks: 
         return Reading(x)
     # Unlike Tessera, xarray's engine can read a file that this process has open for writing.
     path = os.fsencode(opened.path)
-    return Reading(x, Rereading(lambda _: _core.file_has_writer(path), partial(_by_xarray, data)))
+    has_writer = FileCondition([opened.path], lambda _: _core.file_has_writer(path))
+    return Reading(x, Rereading(has_writer, partial(_by_xarray, data)))
 
 
 def _place_of(variable: engines.FileVariable) -> Place:

@@ -3,7 +3,8 @@
 
 This is the only place that starts a compute again. The resolver corrects the declaration, and the
 next attempt takes the results of the earlier ones from the memo. A compute also starts again if the
-engine refuses a chunk that it reads in place of another library.
+engine refuses a chunk that it reads in place of another library. It never does so after a file has
+changed, because the results that it keeps come from the old version.
 """
 
 from __future__ import annotations
@@ -32,7 +33,10 @@ def may_recover(memo: Memo, error: BaseException) -> bool:
 
 def _switch_readers(error: FormatError, arrays: Sequence[Any], how: Scheduling) -> None:
     """Leave the sources of a failed plan to their libraries, and note that in the error."""
-    switched = [handle.switch_reader(error) for handle in handles_of(arrays, how)]
+    handles = handles_of(arrays, how)
+    if any(handle.has_changed_files() for handle in handles):
+        return
+    switched = [handle.switch_reader(error) for handle in handles]
     if any(switched):
         error.has_other_reader = True
         warn(
@@ -53,6 +57,10 @@ def run_with_any_reader(
         _switch_readers(error, arrays, Scheduling(session))
         if memo is not None or not error.has_other_reader:
             raise
+    except UndeclaredError as error:
+        if any(one.has_changed_files() for one in handles_of(arrays, Scheduling(session))):
+            raise FormatError("compute: a file changed between two passes over it") from error
+        raise
     return run()
 
 

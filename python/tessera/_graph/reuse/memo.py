@@ -20,6 +20,7 @@ from tessera._graph.expressions import (
     uncorrectable,
 )
 from tessera._graph.reuse.result_log import ResultLog
+from tessera._graph.reuse.stamps import Stamps
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
 from tessera._runtime.tickets import Promise
@@ -45,6 +46,7 @@ class Memo:
         self.wanted: list[Any] = []  # the lazy values of the compute, and of its running steps
         self.known: dict[Hashable, Delayed] = {}  # what holds the results of calls, by their keys
         self.held: dict[tuple[int, int], Any] = {}  # persisted results, by token and number
+        self.stamps = Stamps()  # of the sources that it reads more than once
 
         # The functions whose declarations can be corrected are known by the keys of their kernels.
         self.checks: dict[str, Sequence[Any]] = {}  # of the dtypes of their results

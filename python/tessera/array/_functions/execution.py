@@ -37,7 +37,7 @@ from tessera.array._base.dtypes import fitted
 from tessera.array._functions import boxes, describe
 from tessera.array._functions.apply import Kernel, Task, apply, bound_arguments, results_of
 from tessera.array._functions.boxes import Box, Relay, numbers
-from tessera.array._functions.rereading import switch_to_library
+from tessera.array._functions.rereading import file_condition_of, switch_to_library
 from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
 from tessera.array._functions.watched import innermost, kernel_in, watch_of, without_watch
 
@@ -100,6 +100,17 @@ class FunctionHandle(Handle):
             self.retries = count_for(retries, self.task_keys())
             _core.annotate_retries(self.token, self.retries)
             weakref.finalize(self, _core.annotate_retries, self.token, -1)
+
+    @property
+    def files(self) -> Sequence[str]:
+        if (condition := file_condition_of(self.kernel)) is not None:
+            return condition.paths
+        found: Sequence[str] = getattr(innermost(self.kernel), "files", ())
+        return found
+
+    def has_changed_files(self) -> bool:
+        condition = file_condition_of(self.kernel)
+        return condition is not None and condition.has_changed_since_plan()
 
     def switch_reader(self, error: errors.FormatError) -> bool:
         return switch_to_library(self.kernel, error)

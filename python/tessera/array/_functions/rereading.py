@@ -21,7 +21,7 @@ from tessera._runtime.errors import FormatError
 from tessera._runtime.fast_paths import DeclinedError
 from tessera._runtime.limits import CHUNK_OBJECTS_MAX
 from tessera._serialize.registry import registered
-from tessera._util.file_version import version_of
+from tessera._util.file_version import FileVersion, version_of
 from tessera._util.locations import location_of
 from tessera.array._base.encoded import encoded, stored
 from tessera.array._functions.apply import Task, apply
@@ -41,24 +41,44 @@ class Planning(NamedTuple):
 Condition = Callable[[Planning], bool]
 
 
+class FileCondition:
+    """A condition on local files: that `holds`, or else that they change after this call."""
+
+    def __init__(self, paths: Iterable[str], holds: Condition | None = None) -> None:
+        self.paths, self._holds = list(paths), holds
+        self._opened = self._planned = self._versions()
+
+    def _versions(self) -> list[FileVersion | None]:
+        return list(map(version_of, self.paths))
+
+    def __call__(self, planning: Planning) -> bool:
+        self._planned = now = self._versions()
+        return now != self._opened if self._holds is None else self._holds(planning)
+
+    def follow(self, paths: Iterable[str]) -> list[FileVersion | None]:
+        """Take other files for the running plan, and return their versions."""
+        self.paths = list(paths)
+        self._planned = self._versions()
+        return self._planned
+
+    def has_changed_since_plan(self) -> bool:
+        return self._versions() != self._planned
+
+
 def files_change(locations: Iterable[str]) -> Condition | None:
     """Return the condition that a local file among `locations` changes, or None if there is none.
 
     Call it before the engine opens the files.
     """
-    paths = filter(os.path.isabs, map(location_of, locations))
-    versions = {path: version_of(path) for path in paths}
-
-    def has_changed(planning: Planning) -> bool:
-        return any(version_of(path) != version for path, version in versions.items())
-
-    return has_changed if versions else None
+    paths = dict.fromkeys(filter(os.path.isabs, map(location_of, locations)))
+    return FileCondition(paths) if paths else None
 
 
 class Rereading(NamedTuple):
     """When a plan needs another reader, and how that reads given chunks.
 
-    `renew` returns the engine's array anew if the library's settings have changed, and may decline.
+    `renew` returns the engine's array anew if that depends on the plan or on the library's settings.
+    It may decline.
     `recovers` is the class of the engine's errors after which the library reads.
     """
 
@@ -70,7 +90,8 @@ class Rereading(NamedTuple):
 
     def replacement(self, planning: Planning, chunks: Any) -> Array | None:
         """Return the array that a plan reads in place of the one that was opened, if any."""
-        if not self.is_refused and not (self.condition is not None and self.condition(planning)):
+        holds = self.condition is not None and self.condition(planning)
+        if not self.is_refused and not holds:
             with contextlib.suppress(DeclinedError):
                 return None if self.renew is None else self.renew(planning, chunks)
         return self.read(chunks)
@@ -98,6 +119,11 @@ def with_rereading(x: Array, rereading: Rereading) -> Array:
 
 def rereading_of(kernel: Any) -> Rereading | None:
     return _rereadings.get(kernel) if type(kernel) is partial else None
+
+
+def file_condition_of(kernel: Any) -> FileCondition | None:
+    condition = rereading.condition if (rereading := rereading_of(kernel)) else None
+    return condition if isinstance(condition, FileCondition) else None
 
 
 def switch_to_library(kernel: Any, error: FormatError) -> bool:

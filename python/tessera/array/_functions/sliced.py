@@ -8,15 +8,17 @@ from __future__ import annotations
 
 import contextlib
 import math
+import os
 import sys
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tessera import _core
 from tessera._graph.sources import unwrapped
 from tessera._util import hooks, policy
-from tessera._util.locations import is_zarr_array
+from tessera._util.locations import file_locations, is_zarr_array
 from tessera.array._base.chunk_types import ChunkType, declares_foreign, is_foreign, is_scipy
 from tessera.array._base.chunks import normalize_chunks
 from tessera.array._base.encoded import can_be_stored
@@ -156,6 +158,13 @@ def _is_exact(source: Any, getitem: Any) -> bool:
     return is_plain and type(unwrapped(source)).__module__.partition(".")[0] in EXACT_LIBRARIES
 
 
+def _files_at_rest(source: Any) -> list[str]:
+    """Return the local files of a source, or none if writes to their other variables are likely."""
+    paths = file_locations(unwrapped(source))
+    are_at_rest = all(os.path.isabs(x) and not _core.file_has_writer(os.fsencode(x)) for x in paths)
+    return paths if are_at_rest else []
+
+
 def chunks_for(source: Any, chunks: Chunks) -> tuple[tuple[int, ...], ...]:
     """Return the chunk sizes of an array of `source`. Automatic ones are multiples of its own."""
     own = units_of(source)
@@ -177,7 +186,7 @@ def read_lazily(
     kernel = partial(_read, *reader, spans)
     is_file = getitem is None and type(source).__module__.partition(".")[0] in FILE_LIBRARIES
     if is_file and math.prod(source.shape) * np.dtype(source.dtype).itemsize > HELD_BYTES_MAX:
-        vars(kernel)["is_read_again"] = True
+        vars(kernel).update(is_read_again=True, files=_files_at_rest(source))
     build = partial(apply, is_sliceable=True)
     if not policy.widens_dtypes or _is_exact(source, getitem):
         return build(kernel, [], [result])[0]
