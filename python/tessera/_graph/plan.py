@@ -13,8 +13,14 @@ from typing import Any
 
 from tessera import _core
 from tessera._graph.annotations import with_retries
-from tessera._graph.collections import tasks_of
-from tessera._graph.expressions import handles_of, uncorrectable, with_delayed_calls
+from tessera._graph.collections import is_expression, tasks_of
+from tessera._graph.expressions import (
+    choosing_readers,
+    handles_of,
+    needed_chunks,
+    uncorrectable,
+    with_delayed_calls,
+)
 from tessera._graph.layout.parts import in_parts, with_chunks_of
 from tessera._graph.results import Results
 from tessera._graph.retries import count_for
@@ -149,6 +155,17 @@ def _with_retries(
     return lambda progress: _core.call_with_retries(how.session, count, start, (progress,))
 
 
+@contextlib.contextmanager
+def _with_chosen_readers(arrays: Sequence[Any], how: Scheduling) -> Iterator[None]:
+    """Tell the readers of many files which of those the plan of the arrays needs."""
+    handles = handles_of(arrays, how) if choosing_readers else []
+    handles = [one for one in handles if one.token in choosing_readers]
+    with contextlib.ExitStack() as stack:
+        for token, numbers in needed_chunks(arrays, handles, how).items() if handles else ():
+            stack.enter_context(choosing_readers[token].reading(numbers))
+        yield
+
+
 def _run(
     start: Callable[[_progress.Progress | None], Any],
     arrays: Sequence[Any],
@@ -168,7 +185,7 @@ def _run(
         start = functools.partial(without_passes, how.disabled, how.session, start)
     if how.retries:
         start = _with_retries(start, arrays, how)
-    with checking_versions(arrays, how):
+    with checking_versions(arrays, how), _with_chosen_readers(arrays, how):
         if handles := function_handles(arrays, how):
             run = functools.partial(_run_with_functions, start, handles, how, results)
         else:
@@ -179,7 +196,8 @@ def _run(
 def explained(x: Any, optimize_graph: bool) -> str:
     """Return the plan of an array as text."""
     disabled = disabled_passes(optimize_graph)
-    text = str(without_passes(disabled, sessions.current(), _core.routines.explain, x))
+    with _with_chosen_readers([x] if is_expression(x) else [], Scheduling(x.session)):
+        text = str(without_passes(disabled, sessions.current(), _core.routines.explain, x))
     *operations, summary = text.splitlines(keepends=True)
     handles = [] if disabled == ("*",) else handles_of([x], Scheduling(x.session))
     remarks = dict.fromkeys(f"function {one.remark}\n" for one in handles if one.remark)
@@ -274,10 +292,11 @@ def _direct_session(x: Any) -> _core.Session | None:
     accesses.note_compute()
     session = default_session()
     # Functions on chunks need help only in loops, with delayed calls, with context variables, and
-    # if they could wait for a persist or have to be checked.
+    # if they could wait for a persist, have to be checked or read many files.
     if session is None or involves_versions(x, session):
         return None
-    if with_delayed_calls or uncorrectable or contextvars.copy_context() or background.is_running():
+    are_special = with_delayed_calls or uncorrectable or choosing_readers
+    if are_special or contextvars.copy_context() or background.is_running():
         return None if handles_of((x,), Scheduling(session)) else session
     return session
 

@@ -3,21 +3,32 @@
 
 from __future__ import annotations
 
+import contextlib
 import glob
 import importlib
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tessera._graph.delayed import Delayed
+from tessera._graph.expressions import choosing_readers, handles_of
+from tessera._graph.scheduling import Scheduling
 from tessera._runtime.fast_paths import FastPath, require
+from tessera._runtime.sessions import current
 from tessera._util import shared_files
 from tessera._util.thresholds import threshold
-from tessera.array import from_delayed, moveaxis, stack
-from tessera.array._functions.rereading import Rereading, files_change, with_rereading
+from tessera.array import concatenate, from_delayed, moveaxis, stack
+from tessera.array._functions.rereading import (
+    FileCondition,
+    Planning,
+    Rereading,
+    files_change,
+    with_rereading,
+)
+from tessera.array._functions.watched import innermost
 from tessera.array._ops.convert import from_array
 from tessera.array._ops.io.readers.tiff import stack_of_files
 
@@ -27,6 +38,8 @@ if TYPE_CHECKING:
 __all__ = ["imread"]
 
 SHORT_FILES_MAX = threshold(64)  # their metadata is read in a few hundredths of a second
+PART_BYTES_MIN = threshold(2**23)  # fewer can stay in memory between two passes
+METADATA_BYTES = 2**18  # as many pixels are read in the time of a file's metadata
 
 
 def _is_imread_of(module: str, read: Callable[[str], Any]) -> bool:
@@ -76,19 +89,65 @@ def _short_stack(read: Callable[[str], Any], paths: list[str]) -> Array:
     )
 
 
+class _LongStack:
+    """Lets the engine read the part of a long stack that a plan needs, if that part is large.
+
+    Tasks of Python open only their own files, but cannot read them again for a second pass. The
+    engine can, but it first reads the metadata of all files in the part.
+    """
+
+    def __init__(self, read: Callable[[str], Any], paths: list[str]) -> None:
+        self._read, self._paths = read, paths
+        first = _read_by_engine(read, paths[:1])
+        self._dtype, self._shape, self._image_bytes = first.dtype, first.shape[1:], first.nbytes
+        self.opened = FileCondition((), lambda _: False)  # the files of the part
+        self._span = range(0)  # of the part in the running plan
+        self._last: tuple[Any, Array | None] = None, None  # a part, after what it was made from
+
+    @contextlib.contextmanager
+    def reading(self, numbers: Sequence[int]) -> Iterator[None]:
+        """Surround a plan that needs these files. The stack is right for other plans too."""
+        span = range(min(numbers, default=0), max(numbers, default=-1) + 1)
+        cost = len(span) * min(METADATA_BYTES, self._image_bytes // 2)
+        is_large = len(numbers) * self._image_bytes >= max(cost, PART_BYTES_MIN)
+        self._span = span if is_large else range(0)
+        try:
+            yield
+        finally:
+            self._span = range(0)
+            self.opened.follow(())
+
+    def by_library(self, paths: list[str]) -> Array:
+        """Return a new array, since a plan cannot use those of the session that it has locked."""
+        chunks = (1,) * len(paths), *zip(self._shape)
+        return _read_by_library(self._read, paths, self._dtype, chunks)
+
+    def by_engine(self, planning: Planning, chunks: Any) -> Array | None:
+        """Return the stack with the part that the engine reads, or None if there is none."""
+        span = self._span if planning.can_run_python() else range(len(self._paths))
+        if not span:
+            return None
+        paths = self._paths[span.start : span.stop]
+        made_from, part = self._last
+        if made_from != (now := (span, self.opened.follow(paths), current())):
+            part = FastPath.READ_TIFF.attempt(_read_by_engine, self._read, paths)
+            self._last = now, part
+        if part is None or (part.dtype, part.shape[1:]) != (self._dtype, self._shape):
+            return None
+        ends = self._paths[: span.start], self._paths[span.stop :]
+        before, after = ([self.by_library(some)] if some else [] for some in ends)
+        return concatenate([*before, part, *after])
+
+
 def _long_stack(read: Callable[[str], Any], paths: list[str]) -> Array:
-    """Return a stack whose tasks open their own files, unless the workers cannot run Python."""
-    first = _read_by_engine(read, paths[:1])
-    by_library = partial(_read_by_library, read, paths, first.dtype)
-
-    def by_engine(chunks: Any) -> Array:
-        images = FastPath.READ_TIFF.attempt(_read_by_engine, read, paths)
-        return by_library(chunks) if images is None else images
-
-    images = by_library(((1,) * len(paths), *first.chunks[1:]))
-    return with_rereading(
-        images, Rereading(lambda planning: not planning.can_run_python(), by_engine)
-    )
+    """Return a stack of which a compute opens only the files that it needs."""
+    files = _LongStack(read, paths)
+    images = files.by_library(paths)
+    (handle,) = handles_of([images], Scheduling(current()))
+    vars(innermost(handle.kernel)).update(is_read_again=True, files=paths)
+    choosing_readers[handle.token] = files
+    rereading = Rereading(files.opened, lambda _: files.by_library(paths), files.by_engine)
+    return with_rereading(images, rereading)
 
 
 def imread(
@@ -122,8 +181,8 @@ def imread(
     The first file is read immediately to find the shape and dtype, which all images must share.
 
     With the `imread` of tifffile or scikit-image and without `preprocess`, Tessera reads most TIFF
-    files itself if there are at most 64, or if the workers cannot run Python. To do so, it reads
-    the metadata of all files. In a longer stack, a compute opens only the files that it needs.
+    files itself, and can read them again for a second pass. The metadata of up to 64 files is read
+    immediately. In a longer stack, a compute opens only the range of files that it needs.
     """
     paths = sorted(glob.glob(shared_files.fresh(filename)))
     if not paths:

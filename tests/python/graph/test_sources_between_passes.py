@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A compute that reads a source twice sees one version of it, or fails."""
+
+import os
+import subprocess
+import sys
+from functools import partial
+
+import h5py
+import numpy as np
+import pytest
+import tessera
+import tessera.array as da
+import tifffile
+import zarr
+from daemons import PATIENCE
+from numpy.testing import assert_array_equal
+from tessera.array import image
+
+SHAPE = 80, 64, 64
+VALUES = np.random.default_rng(0).integers(100, size=SHAPE).astype("f4")
+
+
+def overwrite(path, offset):
+    """Change one element in place, and move the time by more than the clock's resolution."""
+    before = os.stat(path)
+    with open(path, "r+b") as file:
+        file.seek(offset)
+        file.write(np.float32(500).tobytes())
+    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns + 10**9))
+
+
+def of_h5py(folder):
+    with h5py.File(folder / "x.h5", "w") as file:
+        file["x"] = VALUES
+        offset = file["x"].id.get_offset()
+    x = da.from_array(h5py.File(folder / "x.h5")["x"], chunks=(4, -1, -1))
+    return x, partial(overwrite, folder / "x.h5", offset)
+
+
+def of_zarr(folder):
+    zarr.create_array(folder / "x", data=VALUES, chunks=(4, *SHAPE[1:]), compressors=None)
+    return da.from_zarr(str(folder / "x")), partial(overwrite, folder / "x/c/3/0/0", 0)
+
+
+def of_npy(folder):
+    np.save(folder / "x.npy", VALUES)
+    x = da.from_npy_stack([folder / "x.npy"], chunks=(4, -1, -1))
+    return x, partial(overwrite, folder / "x.npy", 1024)
+
+
+def of_tiff(count, folder):
+    for number, frame in enumerate(VALUES[:count]):
+        tifffile.imwrite(folder / f"{number:02}.tif", frame)
+    x = image.imread(str(folder / "*.tif"), tifffile.imread)
+    return x, partial(overwrite, folder / "07.tif", 1024)
+
+
+READERS = {
+    "h5py": of_h5py,
+    "zarr": of_zarr,
+    "npy": of_npy,
+    "few images": partial(of_tiff, 20),
+    "many images": partial(of_tiff, 80),
+}
+
+
+def excess(x, between, reads_blocks):
+    """The call is a result too, so it runs between two programs."""
+
+    def maximum(*parts):
+        between()
+        return np.concatenate(parts).max(axis=0)
+
+    parts = x.to_delayed().ravel() if reads_blocks else [x.max(axis=0, keepdims=True)]
+    call = tessera.delayed(maximum)(*parts)
+    return tessera.compute((x - da.from_delayed(call, SHAPE[1:], "f4")).max(), call)[0]
+
+
+@pytest.mark.parametrize("reads_blocks", [False, True])
+@pytest.mark.parametrize("reader", READERS)
+def test_a_change_by_a_call_between_two_passes_is_an_error(
+    anywhere, tmp_path, reader, reads_blocks
+):
+    x, change = READERS[reader](tmp_path)
+    assert excess(x, lambda: None, reads_blocks) == 0
+    with pytest.raises(ValueError, match="changed"):
+        excess(x, change, reads_blocks)
+
+
+@pytest.mark.parametrize("reader", ["h5py", "zarr", "few images"])
+def test_a_change_while_a_size_is_found_is_an_error(anywhere, tmp_path, reader):
+    x, change = READERS[reader](tmp_path)
+
+    def levels(maxima):
+        change()
+        return np.unique(maxima)
+
+    found = da.from_delayed(tessera.delayed(levels)(x.max(axis=0)), (np.nan,), "f4")
+    with pytest.raises(ValueError, match="changed"):
+        (x - found.max()).max().compute()
+
+
+@pytest.mark.parametrize("reader", ["zarr", "few images", "many images"])
+def test_a_change_between_two_computes_is_seen(anywhere, tmp_path, reader):
+    x, change = READERS[reader](tmp_path)
+    assert (excess(x, lambda: None, False), x.max().compute()) == (0, 99)
+    change()
+    assert (excess(x, lambda: None, False), x.max().compute()) == (0, 500)
+
+
+def test_a_call_may_set_attributes_and_append_chunks_between_passes(anywhere, tmp_path):
+    x, _ = of_zarr(tmp_path)
+
+    def extend():
+        stored = zarr.open_array(tmp_path / "x")
+        stored.attrs["note"] = "extended"
+        stored.append(VALUES[:4] + 1000)
+
+    assert excess(x, extend, False) == 0
+
+
+def run_with_little_memory(folder, program):
+    limits = {
+        "TESSERA_MEMORY_LIMIT": "12MB",
+        "TESSERA_SPILL_LIMIT": "0",
+        "TESSERA_NUM_THREADS": "2",
+    }
+    return subprocess.run(
+        [sys.executable, "-c", f"import numpy as np, tessera, tessera.array as da\n{program}"],
+        env=os.environ | limits,
+        cwd=folder,
+        capture_output=True,
+        text=True,
+        timeout=PATIENCE,
+        check=False,
+    )
+
+
+CHANGE_WITHIN_A_PLAN = """
+import h5py, os
+with h5py.File("x.h5", "w") as file:
+    file["x"] = np.ones((400, 128, 160), "f4")
+def touch(maximum):
+    os.utime("x.h5", (1, 1))
+    return maximum
+x = da.from_array(h5py.File("x.h5")["x"], chunks=(4, -1, -1))
+(x - da.from_delayed(tessera.delayed(touch)(x.max(0)), x.shape[1:], "f4")).max().compute()
+"""
+
+TWO_PASSES_OVER_IMAGES = """
+import tessera.array.image, tifffile
+for number in range(200):
+    tifffile.imwrite(f"{number:03}.tif", np.full((256, 256), number, "f4"))
+x = tessera.array.image.imread("*.tif", tifffile.imread)
+assert (x - x.mean(0)).max().compute() == 99.5
+call = tessera.delayed(np.median)(x.mean(0))
+assert tessera.compute((x - da.from_delayed(call, (), "f4")).max(), call) == (99.5, 99.5)
+"""
+
+
+def test_no_library_takes_over_a_file_that_has_changed_within_a_plan(tmp_path):
+    done = run_with_little_memory(tmp_path, CHANGE_WITHIN_A_PLAN)
+    assert done.returncode != 0
+    assert "has changed" in done.stderr
+
+
+def test_many_images_are_read_again_instead_of_spilling(tmp_path):
+    done = run_with_little_memory(tmp_path, TWO_PASSES_OVER_IMAGES)
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.parametrize("key", [np.s_[:], np.s_[3:71], np.s_[70:2:-2]], ids=str)
+def test_the_engine_reads_a_large_part_of_many_images(anywhere, tmp_path, monkeypatch, key):
+    monkeypatch.setattr(image, "PART_BYTES_MIN", VALUES.nbytes // 4, raising=False)
+    x = of_tiff(80, tmp_path)[0][key]
+    result = (x - x.min(axis=0)).max(axis=0)
+    assert "open_stack" in result.explain()
+    assert_array_equal(result.compute(), np.ptp(VALUES[key], axis=0))
+
+
+def test_a_part_of_many_images_does_not_open_the_others(tmp_path, monkeypatch):
+    monkeypatch.setattr(image, "PART_BYTES_MIN", VALUES.nbytes // 4, raising=False)
+    x, _ = of_tiff(80, tmp_path)
+    for number in (*range(10), *range(70, 80)):
+        os.remove(tmp_path / f"{number:02}.tif")
+    assert "open_stack" in x[10:70].sum().explain()
+    assert_array_equal(x[10:70].compute(), VALUES[10:70])
+
+
+def test_the_library_reads_many_images_if_one_is_unusual(anywhere, tmp_path, monkeypatch):
+    monkeypatch.setattr(image, "PART_BYTES_MIN", 1, raising=False)
+    x, _ = of_tiff(80, tmp_path)
+    tifffile.imwrite(tmp_path / "33.tif", VALUES[33].astype("u1"))
+    assert_array_equal(x.compute(), VALUES)
