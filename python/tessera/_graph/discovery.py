@@ -27,6 +27,7 @@ from tessera._graph.reuse.result_log import SMALL_BYTES
 from tessera._graph.reuse.unread import Unread, shared_readers, unread_inputs
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
+from tessera._graph.taps import Tap
 from tessera._graph.task_graph import Awaited, Calls, Deferred, ResultReference
 from tessera._graph.tasks import ChunkTask, Task, _as_array, postponed
 from tessera._graph.writes import Write, perform
@@ -48,6 +49,8 @@ class Choices:
         self.absorbed: dict[int, Any] = {}  # substitutes for the arrays of sources, by their tokens
         self.may_absorb = True
         self.fetched: set[Hashable] = set()  # the keys of chunks that cannot be inlined
+        self.tapped: set[Hashable] = set()  # the keys of chunks that a tap gives to their readers
+        self.may_tap = True
         self.in_tasks: set[Hashable] = set()  # the keys of chunks whose `otherwise` is used
         self.given: set[Hashable] = set()  # the keys of delayed arguments that are tasks
 
@@ -152,6 +155,8 @@ class Discovery:
         self._real_arrays: dict[int, tuple[Any, Any]] = {}  # by the ids of the first of each pair
         self._fetches: dict[Hashable, Node] = {}
         self._holds: dict[int, Hold] = {}
+        self.taps: dict[tuple[int, ...], Tap] = {}  # by the numbers of chunks of their inputs
+        self._tap_maker: Any = None  # the handle of a function
         self._stand_in_arrays: dict[tuple[int, int], Any] = {}
         self._waiting: list[Node] = []
 
@@ -227,6 +232,7 @@ class Discovery:
                 else:
                     self._expand_task(node)
             self._waiting += [x for x in self.requests if isinstance(x, Hold) and x.is_stale]
+            self._waiting += [x for x in self.taps.values() if not x.arrays]
             if not self._waiting:
                 self._find_shared_arguments()
         for request in self.requests:
@@ -325,6 +331,8 @@ class Discovery:
     def _expand_request(self, request: Request) -> None:
         if isinstance(request, Hold):
             request.refresh()
+        elif isinstance(request, Tap):
+            request.refresh(self._tap_maker)
         arrays = self.visible_arrays(request)
         request.handles, inputs = handles_of(arrays, self.how), list(request.args)
         sources = [x for x in request.handles if x.source or x.token in self.stand_ins]
@@ -387,6 +395,8 @@ class Discovery:
             self.chunks[node] = number
         if (same := own.nodes.setdefault((number, after), node)) is not node:
             return _itself, [same]
+        if chunk._identity in self._choices.tapped and own.handles and not after:
+            return _itself, [self._tap(node, chunk, number, own)]
         if own.function is not None and chunk._identity not in self._choices.fetched:
             own.inlined_numbers += [] if after else [number]
             reads = own.reads(number)
@@ -406,6 +416,14 @@ class Discovery:
             self.chunk_requests.add(hold)
         self.chunk_requests.add(request)
         return _as_array, [self.add(request)]
+
+    def _tap(self, node: Node, chunk: ChunkTask, number: int, own: ChunkedExpression) -> Tap:
+        """Return the tap that finishes a node. The node waits for it, which orders its readers."""
+        if (tap := self.taps.get(own.layout.counts)) is None:
+            self.requests.append(tap := self.taps.setdefault(own.layout.counts, Tap()))
+        self._tap_maker = own.handles[0]
+        tap.add(expressions.without_origin(chunk._array), number, node)
+        return tap
 
     def _find_shared_arguments(self) -> None:
         """Make tasks of the delayed arguments of functions on chunks that must not run in those.

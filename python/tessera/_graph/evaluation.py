@@ -17,7 +17,7 @@ from tessera._graph.collections import Masked, arrays_of, has_grid, is_expressio
 from tessera._graph.delayed import has_retries
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.executors.threads import TURN_SECONDS, RunTask, ThreadExecutor
-from tessera._graph.expressions import handles_of
+from tessera._graph.expressions import handles_of, in_form_of
 from tessera._graph.nodes import DONE, DROPPED, NEW, Kind, Node, Request, function_of
 from tessera._graph.placement import key_of_task, only_assembles, retries_of_task
 from tessera._graph.program import Program
@@ -25,7 +25,7 @@ from tessera._graph.results import Results
 from tessera._graph.retries import Retries, retried
 from tessera._graph.reuse.attempts import attempted, may_recover, warn_of_second_runs
 from tessera._graph.reuse.memo import holding
-from tessera._graph.reuse.sharing import shared
+from tessera._graph.reuse.sharing import Shared, shared
 from tessera._graph.reuse.stamps import local_sources
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, scheduling_of
 from tessera._graph.staging import Staged, staged
@@ -286,23 +286,31 @@ def _values(
         return Run(work, queue, keeps_results, submitted).values()
 
 
-def _take_step(how: Scheduling) -> None:
-    """Do the work that the waiting arrays need, and keep what the rest of the compute shares."""
-    memo, step = how.memo, how.memo.resolver.next_step(how)
-    calls, holds = shared([*step.tasks, *step.arrays], [*memo.wanted, *step.arrays], how)
-    memo.resolver.forget_waiting()
-    read = [part for x in step.arrays for part in arrays_of(x) if is_expression(part)]
-    memo.stamps.note(local_sources(read, how))
+def _keep(common: Shared, tasks: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Put what the rest of the compute shares into the memo, and return the results of `tasks`."""
+    memo, (calls, holds, kept) = how.memo, common
+    memo.chosen.update(x._node for x in kept)
     with scoped.attribute(memo, "is_in_step", True):
-        arrays = [x for hold in holds for x in hold.arrays]
-        results, held = evaluate([*calls, *step.tasks], arrays, how, keeps_results=True)
+        arrays = [*(x for hold in holds for x in hold.arrays), *kept]
+        results, held = evaluate([*calls, *tasks], arrays, how, keeps_results=True)
     for call, result in zip(calls, results, strict=False):
         memo.known[call._identity] = holding(result)
     rest = iter(held)
     for hold in holds:
         others = {n: memo.held.get((hold.token, n), whole) for n, whole in hold.wholes.items()}
         memo.held |= {(hold.token, n): x for n, x in hold.joined(rest, others).items()}
-    memo.resolver.finish_step(step, results[len(calls) :], how)
+    memo.kept |= {x._node: (x, in_form_of(x, made)) for x, made in zip(kept, rest, strict=True)}
+    return list(results[len(calls) :])
+
+
+def _take_step(how: Scheduling) -> None:
+    """Do the work that the waiting arrays need, and keep what the rest of the compute shares."""
+    memo, step = how.memo, how.memo.resolver.next_step(how)
+    common = shared([*step.tasks, *step.arrays], [*memo.wanted, *step.arrays], how)
+    memo.resolver.forget_waiting()
+    read = [part for x in step.arrays for part in arrays_of(x) if is_expression(part)]
+    memo.stamps.note(local_sources(read, how))
+    memo.resolver.finish_step(step, _keep(common, step.tasks, how), how)
 
 
 def _in_session(how: Scheduling) -> Any:
@@ -378,6 +386,9 @@ def _run(
             work = staged(roots_in, how._replace(through=None), choices, queue, keeps_results)
             if work is None:
                 _take_step(how)
+                choices = Choices()
+            elif isinstance(work, Shared):
+                _keep(work, (), how)
                 choices = Choices()
             elif not work.roots:
                 return []

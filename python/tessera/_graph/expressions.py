@@ -59,6 +59,10 @@ class Handle(bytearray):
         """Return a function without inputs that is declared like a result, and is only planned."""
         raise NotImplementedError
 
+    def tap(self, receive: Callable[[int, list[Any]], None], inputs: Sequence[Any]) -> Any:
+        """Return a byte for each chunk of the inputs, whose task calls `receive(number, blocks)`."""
+        raise NotImplementedError
+
     def applied_to(self, inputs: Sequence[Any]) -> list[Any]:
         """Return the results of the function for other inputs with the same numbers of chunks."""
         raise NotImplementedError
@@ -164,6 +168,16 @@ def substituted(
     if not pairs:
         return list(arrays)
     return list(_core.substituted(how.session, (*own, *pairs), len(own)))
+
+
+def with_pairs(
+    arrays: Sequence[Any], pairs: Iterable[tuple[Any, Any]], how: Scheduling
+) -> Sequence[Any]:
+    """Return the arrays with the second array of each pair in place of the first."""
+    flat = [x for pair in pairs for x in pair]
+    if not flat or not arrays:
+        return arrays
+    return list(_core.substituted(how.session, (*map(_core.alias, arrays), *flat), len(arrays)))
 
 
 def substituted_throughout(

@@ -20,6 +20,7 @@ from tessera._graph.holds import Hold
 from tessera._graph.nodes import Kind, Node, Request
 from tessera._graph.results import Results
 from tessera._graph.scheduling import Scheduling
+from tessera._graph.taps import Tap
 
 Bind = Callable[[Sequence[Any]], list[Any]]
 
@@ -151,6 +152,9 @@ class Program(Node):
             undo.callback(results.given.clear)
             for feed in self.feeds.values():
                 undo.callback(feed.close)
+            for tap in (x for x in self.requests if isinstance(x, Tap)):
+                tap.open(executor)
+                undo.callback(tap.close)
             for token, handle in self.handles.items():
                 calls, nodes = handle.calls, graph.arguments.get(token, {})
                 if remote is None:

@@ -4,29 +4,30 @@
 The level of a request is the number of programs that must run one after another before it. The
 requests of a level are one program, except that chunks for Python tasks are fetched in batches. If
 several programs would run a Python function on the same chunk, the function is held: its chunks are
-persisted first. Before that, absorption.py tries to make one program of them. After either choice,
-the compute is divided again.
+persisted first. Before that, absorption.py and taps.py try to make one program of them, and
+reuse/sharing.py looks for smaller arrays to keep. After each choice, the compute is divided again.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Hashable, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from tessera import _core
-from tessera._graph import feeds
+from tessera._graph import feeds, taps
 from tessera._graph.absorption import absorbed
 from tessera._graph.cluster import Queue
-from tessera._graph.discovery import Choices, Discovery
+from tessera._graph.discovery import Choices, ChunkedExpression, Discovery
 from tessera._graph.executors.threads import READERS_MAX
 from tessera._graph.expressions import CHUNK, TARGET, handles_of, needed_chunks
 from tessera._graph.inlined import InlinedExpression
 from tessera._graph.nodes import Kind, Node, Request, postorder
 from tessera._graph.placement import only_assembles, place
 from tessera._graph.program import Program
+from tessera._graph.reuse.sharing import KEPT_BYTES_MAX, Shared, shared_behind
 from tessera._graph.scheduling import Scheduling
 from tessera._util.thresholds import threshold
 
@@ -101,7 +102,7 @@ def _programs(order: Sequence[Node], roots: Sequence[Node]) -> list[Program]:
     def assembled(node: Node) -> Sequence[Node]:
         return () if isinstance(node, Request) or not only_assembles(node) else node.inputs
 
-    results = set(postorder(roots, assembled))
+    results = {*postorder(roots, assembled), *(x for x in requests if isinstance(x, taps.Tap))}
     upstream = set(postorder(one for request in requests for one in request.inputs))
     levels = _late_levels(order, results - upstream)
     by_level: dict[tuple[int, bool], list[Request]] = defaultdict(list)
@@ -175,6 +176,23 @@ def _would_hold_much(graph: Discovery, has_repeats: bool) -> bool:
     return size > feeds.SMALL_BYTES
 
 
+def _chunks_to_tap(graph: Discovery, repeated: Container[int]) -> set[Hashable]:
+    """Return the keys of the chunks of repeated functions, if they are large and one tap has them."""
+    groups: dict[Hashable, list[ChunkedExpression]] = defaultdict(list)
+    for one in graph.expressions.values():
+        is_plain = one.array._encoded is None and one.array.npartitions > 1 and one.array.size > 0
+        if is_plain and any(handle.token in repeated for handle in one.handles):
+            groups[one.layout.counts].append(one)
+    found: set[Hashable] = set()
+    for some in groups.values():
+        size = sum(len(one.nodes) * one.layout.size_max * one.array.itemsize for one in some)
+        is_alike = len({frozenset(one.nodes) for one in some}) == 1  # a tap makes all its inputs
+        if is_alike and len(some) <= taps.INPUTS_MAX and size > KEPT_BYTES_MAX:
+            nodes = (x for one in some for x in one.nodes.values() if x in graph.chunks)
+            found.update(node.origin._identity for node in nodes)
+    return found
+
+
 def _stages(roots: Sequence[Node]) -> list[Stage]:
     """Divide the depth-first order at the programs.
 
@@ -232,10 +250,11 @@ def staged(
     choices: Choices,
     queue: Queue | None,
     keeps_results: bool,
-) -> Staged | None:
+) -> Staged | Shared | None:
     """Divide the compute of the nodes that `roots_in` adds to a graph. `queue` is a cluster's.
 
-    Returns None if an array has to wait for a step that finds its size.
+    Returns None if an array has to wait for a step that finds its size, and what to keep if a step
+    should make that first.
     """
     while True:
         graph = Discovery(how, choices, queue.started_calls() if queue else None)
@@ -253,6 +272,10 @@ def staged(
             if local:
                 choices.fetched.update(node.origin._identity for node in local)
                 continue
+        if not all(tap.connect(order, roots) for tap in graph.taps.values()):
+            choices.tapped, choices.may_tap = set(), False
+            choices.held.clear()
+            continue
         programs = _programs(order, roots)
         repeated = _repeated_functions(graph, programs)
         repeated = {token: x for token, x in repeated.items() if token not in choices.held}
@@ -260,7 +283,13 @@ def staged(
         if may_absorb and (functions := absorbed(graph, roots, order)):
             choices.absorbed |= functions
             choices.held.clear()
-        elif repeated:
-            choices.held |= _last_functions(repeated, how)
-        else:
+            continue
+        if not repeated:
             return connected(graph, roots, order, programs)
+        may_tap = queue is None and how.processes is None and choices.may_tap
+        if may_tap and (keys := _chunks_to_tap(graph, repeated) - choices.tapped):
+            choices.tapped |= keys
+        elif not choices.held and (smaller := shared_behind(repeated.keys(), how)):
+            return smaller
+        else:
+            choices.held |= _last_functions(repeated, how)

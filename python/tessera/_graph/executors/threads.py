@@ -86,7 +86,7 @@ class ThreadExecutor(Executor):
 
     def _next(self, target: Node | None) -> Node | None:
         """Wait for a task. Returns None when `target`, or without one every task, has ended."""
-        while self._failure is None and self._active and (not target or target.state != DONE):
+        while self._failure is None and self._active and (not target or target.state < DONE):
             if self._ready:
                 if self._idle and len(self._ready) > 1:
                     self._changed.notify_all()
@@ -150,8 +150,14 @@ class ThreadExecutor(Executor):
         if self._failure is not None:
             raise self._failure
 
-    def take(self, node: Node) -> Any:
-        """Return the value of a task to one of its readers, on a thread of the engine.
+    def give(self, node: Node, value: Any) -> None:
+        """Finish a task that has not started with a value that the engine has made."""
+        with self._lock:
+            node.finish(value)
+            self._finished += 1
+
+    def run(self, node: Node) -> None:
+        """Finish a task on a thread of the engine.
 
         The thread runs what is missing. Rather than wait, it runs tasks that other threads need.
         """
@@ -159,9 +165,13 @@ class ThreadExecutor(Executor):
             if node.state in (NEW, DROPPED):
                 self._activate(postorder([node], _unstarted_inputs))
         self._work(node)
+        if self._failure is not None:
+            raise self._failure
+
+    def take(self, node: Node) -> Any:
+        """Run a task like `run`, and return its value to one of its readers."""
+        self.run(node)
         with self._lock:
-            if self._failure is not None:
-                raise self._failure
             value = node.value
             node.release()
             return value

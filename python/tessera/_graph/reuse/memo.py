@@ -11,13 +11,13 @@ import weakref
 from collections.abc import Hashable, Sequence
 from typing import Any
 
-from tessera import _core
 from tessera._graph.delayed import Delayed, delayed
 from tessera._graph.expressions import (
     in_form_of,
     substituted,
     substituted_throughout,
     uncorrectable,
+    with_pairs,
 )
 from tessera._graph.reuse.result_log import ResultLog
 from tessera._graph.reuse.stamps import Stamps
@@ -46,6 +46,10 @@ class Memo:
         self.wanted: list[Any] = []  # the lazy values of the compute, and of its running steps
         self.known: dict[Hashable, Delayed] = {}  # what holds the results of calls, by their keys
         self.held: dict[tuple[int, int], Any] = {}  # persisted results, by token and number
+        self.kept: dict[
+            int, tuple[Any, Any]
+        ] = {}  # other arrays and their persisted forms, by node
+        self.chosen: set[int] = set()  # the nodes of those, and of the ones that a step is making
         self.stamps = Stamps()  # of the sources that it reads more than once
 
         # The functions whose declarations can be corrected are known by the keys of their kernels.
@@ -77,7 +81,7 @@ class Memo:
         return self.checks.get(key) or uncorrectable.get(key, ())
 
     def bound(self, arrays: Sequence[Any], how: Scheduling) -> list[Any]:
-        """Return expressions that read the corrected and the held results of functions."""
+        """Return expressions that read the corrected and the held results of functions, and kept arrays."""
 
         def corrected(handle: Any, number: int, result: Any) -> Any:
             return in_form_of(result, self.corrected.get((handle.key, number)))
@@ -85,11 +89,8 @@ class Memo:
         def held(handle: Any, number: int, result: Any) -> Any:
             return in_form_of(result, self.held.get((handle.token, number)))
 
-        if self.written and arrays:
-            pairs = [x for pair in self.written.values() for x in pair]
-            arrays = _core.substituted(
-                how.session, (*map(_core.alias, arrays), *pairs), len(arrays)
-            )
+        for pairs in (self.written, self.kept):
+            arrays = with_pairs(arrays, pairs.values(), how)
         made = substituted_throughout(arrays, corrected, how) if self.corrected else arrays
         return substituted(made, held, how) if self.held else list(made)
 

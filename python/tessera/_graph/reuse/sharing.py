@@ -2,20 +2,30 @@
 """Finds the Python work that a step of a compute has in common with the rest of it.
 
 The step keeps the last results of that work: it persists those of functions on chunks, and holds
-those of delayed calls.
+those of delayed calls. If the rest reads large results only through much smaller arrays, the step
+makes and keeps those instead.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Container, Hashable, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from tessera import _core
 from tessera._graph.collections import as_deferred, is_expression
 from tessera._graph.delayed import Delayed, _itself
-from tessera._graph.expressions import Layout, handles_of, needed_chunks, substituted
+from tessera._graph.expressions import (
+    Layout,
+    handles_of,
+    in_form_of,
+    needed_chunks,
+    substituted,
+    with_pairs,
+    zeros,
+)
 from tessera._graph.holds import Hold
+from tessera._graph.reuse.separators import separators
 from tessera._graph.reuse.unread import Unread
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
@@ -23,8 +33,10 @@ from tessera._graph.task_graph import Deferred
 from tessera._graph.tasks import ChunkTask, Task
 from tessera._graph.writes import Write
 from tessera._util.nested import leaves
+from tessera._util.thresholds import threshold
 
 LAZY = (_core.Array, Deferred)
+KEPT_BYTES_MAX = threshold(2**23)  # of results that are kept without looking for another way
 
 
 def _inputs_of(call: Deferred) -> list[Any]:
@@ -44,14 +56,25 @@ def _does_work(call: Deferred) -> bool:
 class _Work:
     """The calls and the chunks of functions that some lazy values need.
 
-    The search stops at the calls with `keys` and at the functions with `tokens`.
+    The search stops at the calls with `keys`, at the functions with `tokens`, and at the arrays
+    in `kept`.
     """
 
-    def __init__(self, how: Scheduling, keys: Container[Hashable], tokens: Container[int]) -> None:
+    def __init__(
+        self,
+        how: Scheduling,
+        keys: Container[Hashable],
+        tokens: Container[int],
+        kept: Sequence[Any] = (),
+    ) -> None:
         self._how = how._replace(disabled=(*how.disabled, "reads"))  # whole chunks are held
         self._keys, self._tokens = keys, tokens
         self.calls: dict[Hashable, Deferred] = {}
         self._seen: set[Hashable] = set()
+        self._kept = [(x, in_form_of(x, zeros(x.chunks, x.dtype))) for x in kept]
+        self.readers: list[Any] = []  # the expressions that it has started from
+        self.slices: set[int] = set()  # the nodes of those that only stand for chunks
+        self.has_copies = False  # of chunks, which must not be made before other calls have ended
         self.functions: set[int] = set()
         self.holds: dict[int, Hold] = {}  # for the functions that the search has stopped at
         self._stand_ins: dict[tuple[int, int], Any] = {}
@@ -80,7 +103,8 @@ class _Work:
     def _add_arrays(self, arrays: list[Any]) -> list[Deferred]:
         """Return the tasks of the sources that the arrays read."""
         how, tasks = self._how, list[Deferred]()
-        arrays = substituted(how.memo.bound(arrays, how), self._stand_in, how)
+        arrays = how.memo.bound(with_pairs(arrays, self._kept, how), how)
+        arrays = substituted(arrays, self._stand_in, how)
         arrays = self._unread.removed(arrays, how)
         handles = handles_of(arrays, how)
         needed = needed_chunks(arrays, handles, how) if handles else {}
@@ -111,16 +135,19 @@ class _Work:
                 if type(one := waiting.pop()) is ChunkTask:
                     chunks[one._array._node].append(one)
                     waiting += one._args
+                    self.has_copies = self.has_copies or bool(one._args)
                 elif isinstance(one, Deferred):
                     waiting += self._add_call(one)
                 elif not is_expression(one):
                     waiting.append(as_deferred(one))
                 else:
-                    for x in self._how.memo.resolver.inputs_of(one, self._how):
-                        waiting += [] if is_expression(x) else [x]
+                    resolver = self._how.memo.resolver
+                    for x in resolver.inputs_of(one, self._how) if resolver else [one]:
+                        (self.readers if is_expression(x) else waiting).append(x)
                         arrays |= {x._node: _core.alias(x)} if is_expression(x) else {}
             for some in chunks.values():
-                waiting += _parts_for(some, self._how)
+                waiting += (parts := _parts_for(some, self._how))
+                self.slices |= {x._node for x in parts} - {some[0]._array._node}
             waiting += self._add_arrays(list(arrays.values())) if arrays else ()
         return self
 
@@ -136,13 +163,60 @@ def _parts_for(chunks: Sequence[ChunkTask], how: Scheduling) -> list[Any]:
     return hold.arrays
 
 
-def shared(
-    first: Sequence[Any], later: Sequence[Any], how: Scheduling
-) -> tuple[list[Deferred], list[Hold]]:
-    """Return the calls and the results of functions that `first` makes and `later` reads."""
-    own = _Work(how, (), ()).add(first)
-    rest = _Work(how, own.calls, own.functions).add(later)
+class Shared(NamedTuple):
+    """What a step keeps: the results of calls and of functions, and arrays that are made of those."""
+
+    calls: list[Deferred]
+    holds: list[Hold]
+    arrays: list[Any]
+
+
+def _held_bytes(holds: Sequence[Hold]) -> dict[int, int]:
+    return {hold.token: sum(x.nbytes for x in hold.arrays) for hold in holds}
+
+
+def _in_common(own: _Work, rest: _Work, arrays: list[Any]) -> Shared:
     holds = [hold for hold in rest.holds.values() if hold.numbers]
     for hold in holds:
         hold.refresh()
-    return [call for key, call in rest.calls.items() if key in own.calls], holds
+    return Shared([call for key, call in rest.calls.items() if key in own.calls], holds, arrays)
+
+
+def _adds_calls(arrays: Sequence[Any], readers: Sequence[Any], how: Scheduling) -> bool:
+    """Whether computing all of `arrays` runs a function on a chunk that `readers` do not need."""
+    how = how._replace(disabled=(*how.disabled, "reads"))
+    arrays, readers = how.memo.bound(arrays, how), how.memo.bound(readers, how)
+    handles = handles_of(arrays, how)
+    ours, theirs = (needed_chunks(some, handles, how) for some in (arrays, readers))
+    return any(not set(numbers) <= set(theirs[token]) for token, numbers in ours.items())
+
+
+def _smaller(
+    first: Sequence[Any], later: Sequence[Any], rest: _Work, found: Shared, how: Scheduling
+) -> Shared | None:
+    """Return what to keep instead of `found`, if that is at most half as large."""
+    held = _held_bytes(found.holds)
+    if sum(held.values()) <= KEPT_BYTES_MAX or rest.has_copies:
+        return None
+    arrays = separators(rest.readers, held, rest.slices | how.memo.chosen, how)
+    if not arrays or _adds_calls(arrays, rest.readers, how):
+        return None
+    own = _Work(how, (), ()).add([*first, *arrays])
+    made = _in_common(own, _Work(how, own.calls, own.functions, arrays).add(later), arrays)
+    size = sum(x.nbytes for x in arrays) + sum(_held_bytes(made.holds).values())
+    return made if 2 * size <= sum(held.values()) else None
+
+
+def shared(first: Sequence[Any], later: Sequence[Any], how: Scheduling) -> Shared:
+    """Return what has to be kept, so that `later` repeats none of the Python work of `first`."""
+    own = _Work(how, (), ()).add(first)
+    rest = _Work(how, own.calls, own.functions).add(later)
+    found = _in_common(own, rest, [])
+    return _smaller(first, later, rest, found, how) or found
+
+
+def shared_behind(tokens: Container[int], how: Scheduling) -> Shared | None:
+    """Return what the running compute can keep instead of the results of some functions, if any."""
+    later = how.memo.wanted[-1:]
+    rest = _Work(how, (), tokens).add(later)
+    return _smaller((), later, rest, _in_common(_Work(how, (), ()), rest, []), how)

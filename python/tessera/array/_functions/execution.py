@@ -39,7 +39,13 @@ from tessera.array._functions.apply import Kernel, Task, apply, bound_arguments,
 from tessera.array._functions.boxes import Box, Relay, numbers
 from tessera.array._functions.rereading import file_condition_of, switch_to_library
 from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
-from tessera.array._functions.watched import innermost, kernel_in, watch_of, without_watch
+from tessera.array._functions.watched import (
+    innermost,
+    kernel_in,
+    unwatched,
+    watch_of,
+    without_watch,
+)
 
 Selection = Sequence[tuple[int, int]]  # the start and step of each axis of a sliced source
 
@@ -48,6 +54,13 @@ atexit.register(_core.await_functions)  # those of a failed compute may hold a l
 
 class _Misfit(str):
     """The report of a task whose result does not fit its declaration. A retry would not help."""
+
+
+@unwatched
+def delayed_calls(receive: Callable[[int, list[Any]], None], task: Task) -> list[Any]:
+    """The kernel of a tap, whose name plans show."""
+    receive(task.number, task.blocks)
+    return [np.zeros((1,) * len(task.region), np.uint8)]
 
 
 class FunctionHandle(Handle):
@@ -117,6 +130,10 @@ class FunctionHandle(Handle):
 
     def stand_in(self, result: Any) -> Any:
         return apply(lambda _: (), [], [(result.dtype, result.chunks)])[0]
+
+    def tap(self, receive: Callable[[int, list[Any]], None], inputs: Sequence[Any]) -> Any:
+        chunks = tuple((1,) * count for count in inputs[0].numblocks)
+        return apply(functools.partial(delayed_calls, receive), inputs, [(np.uint8, chunks)])[0]
 
     def applied_to(self, inputs: Sequence[Any]) -> list[Any]:
         return results_of(self, inputs)
