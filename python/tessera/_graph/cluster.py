@@ -111,6 +111,10 @@ class Queue(Executor):
     def keep_results(self, nodes: Sequence[Node], boxes: Sequence[Any], tick: Tick) -> None:
         """Let the submitted tasks end, and put the results that still exist into the memo."""
 
+    def on_each_worker(self, seconds: float, function: Callable[..., Any], *args: Any) -> list[Any]:
+        """Return the result of a call on each worker that allows pickle, or None if it is late."""
+        return []
+
     def result_logs(self, name: str) -> list[tuple[Any, bool]]:
         """Return what `ResultLog.taken` returns for the log of this name on each worker."""
         return [({}, False)]

@@ -24,10 +24,10 @@ from tessera._graph.layout.parts import in_parts
 from tessera._graph.nodes import Kind, Node, Request, Template
 from tessera._graph.reuse.memo import Memo
 from tessera._graph.reuse.result_log import SMALL_BYTES
+from tessera._graph.reuse.taps import Tap
 from tessera._graph.reuse.unread import Unread, shared_readers, unread_inputs
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.snapshots import Captured
-from tessera._graph.taps import Tap
 from tessera._graph.task_graph import Awaited, Calls, Deferred, ResultReference
 from tessera._graph.tasks import ChunkTask, Task, _as_array, postponed
 from tessera._graph.writes import Write, perform

@@ -28,7 +28,7 @@ from tessera._graph.reuse.memo import holding
 from tessera._graph.reuse.sharing import Shared, shared
 from tessera._graph.reuse.stamps import local_sources
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, scheduling_of
-from tessera._graph.staging import Staged, staged
+from tessera._graph.staging import Ahead, Staged, staged
 from tessera._graph.task_graph import Awaited, filled
 from tessera._runtime import accesses, background, progress, read_logs, sessions
 from tessera._runtime.errors import UndeclaredError
@@ -303,6 +303,19 @@ def _keep(common: Shared, tasks: Sequence[Any], how: Scheduling) -> list[Any]:
     return list(results[len(calls) :])
 
 
+def _run_ahead(work: Ahead, queue: Queue | None, how: Scheduling) -> None:
+    if work.parcels is None or queue is None:
+        _keep(work.common, (), how)
+        return
+    try:
+        _keep(work.common, (), how)
+    except Exception:
+        work.parcels.clear(queue)
+        raise
+    (elements,) = plan.elements([how.memo.kept.pop(work.parcels.array._node)[1]], how)
+    how.memo.known |= {key: holding(x) for key, x in work.parcels.results(elements, queue).items()}
+
+
 def _take_step(how: Scheduling) -> None:
     """Do the work that the waiting arrays need, and keep what the rest of the compute shares."""
     memo, step = how.memo, how.memo.resolver.next_step(how)
@@ -387,8 +400,8 @@ def _run(
             if work is None:
                 _take_step(how)
                 choices = Choices()
-            elif isinstance(work, Shared):
-                _keep(work, (), how)
+            elif isinstance(work, Ahead):
+                _run_ahead(work, queue, how)
                 choices = Choices()
             elif not work.roots:
                 return []

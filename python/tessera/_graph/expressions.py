@@ -59,8 +59,11 @@ class Handle(bytearray):
         """Return a function without inputs that is declared like a result, and is only planned."""
         raise NotImplementedError
 
-    def tap(self, receive: Callable[[int, list[Any]], None], inputs: Sequence[Any]) -> Any:
-        """Return a byte for each chunk of the inputs, whose task calls `receive(number, blocks)`."""
+    def tap(self, receive: Callable[..., bytes | None], inputs: Sequence[Any], size: int) -> Any:
+        """Return `size` bytes for each chunk of the inputs: `receive(number, blocks)`, then zeros.
+
+        They lie along the last axis.
+        """
         raise NotImplementedError
 
     def applied_to(self, inputs: Sequence[Any]) -> list[Any]:

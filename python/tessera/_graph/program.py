@@ -19,8 +19,8 @@ from tessera._graph.feeds import Collected, Streamed, feed_for, leave_results, n
 from tessera._graph.holds import Hold
 from tessera._graph.nodes import Kind, Node, Request
 from tessera._graph.results import Results
+from tessera._graph.reuse.taps import Tap
 from tessera._graph.scheduling import Scheduling
-from tessera._graph.taps import Tap
 
 Bind = Callable[[Sequence[Any]], list[Any]]
 

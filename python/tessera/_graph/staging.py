@@ -4,20 +4,21 @@
 The level of a request is the number of programs that must run one after another before it. The
 requests of a level are one program, except that chunks for Python tasks are fetched in batches. If
 several programs would run a Python function on the same chunk, the function is held: its chunks are
-persisted first. Before that, absorption.py and taps.py try to make one program of them, and
-reuse/sharing.py looks for smaller arrays to keep. After each choice, the compute is divided again.
+persisted first. Before that, absorption.py, reuse/taps.py and reuse/parcels.py try to make one
+program of them, and reuse/sharing.py looks for smaller arrays to keep. After each choice, the
+compute is divided again.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Container, Hashable, Sequence
+from collections.abc import Callable, Container, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from tessera import _core
-from tessera._graph import feeds, taps
+from tessera._graph import feeds
 from tessera._graph.absorption import absorbed
 from tessera._graph.cluster import Queue
 from tessera._graph.discovery import Choices, ChunkedExpression, Discovery
@@ -27,7 +28,9 @@ from tessera._graph.inlined import InlinedExpression
 from tessera._graph.nodes import Kind, Node, Request, postorder
 from tessera._graph.placement import only_assembles, place
 from tessera._graph.program import Program
-from tessera._graph.reuse.sharing import KEPT_BYTES_MAX, Shared, shared_behind
+from tessera._graph.reuse import taps
+from tessera._graph.reuse.parcels import Parcels, parcels_for
+from tessera._graph.reuse.sharing import KEPT_BYTES_MAX, Shared, shared_behind, shared_with_calls
 from tessera._graph.scheduling import Scheduling
 from tessera._util.thresholds import threshold
 
@@ -49,6 +52,13 @@ class Staged(NamedTuple):
     roots: list[Node]
     stages: list[Stage]
     tasks: list[Node]  # all of them, also those that run inside programs
+
+
+class Ahead(NamedTuple):
+    """A step that has to run before the compute is divided again."""
+
+    common: Shared
+    parcels: Parcels | None = None  # whose array is the first one that the step keeps
 
 
 def _levels(order: Sequence[Node], floors: dict[Node, int]) -> dict[Node, int]:
@@ -176,21 +186,40 @@ def _would_hold_much(graph: Discovery, has_repeats: bool) -> bool:
     return size > feeds.SMALL_BYTES
 
 
-def _chunks_to_tap(graph: Discovery, repeated: Container[int]) -> set[Hashable]:
-    """Return the keys of the chunks of repeated functions, if they are large and one tap has them."""
+def _tappable(graph: Discovery, repeated: Container[int]) -> Iterator[list[ChunkedExpression]]:
+    """Yield groups of large expressions with repeated functions, whose chunks one task can take."""
     groups: dict[Hashable, list[ChunkedExpression]] = defaultdict(list)
     for one in graph.expressions.values():
         is_plain = one.array._encoded is None and one.array.npartitions > 1 and one.array.size > 0
-        if is_plain and any(handle.token in repeated for handle in one.handles):
+        waits = not all(node in graph.chunks for node in one.nodes.values())
+        if is_plain and not waits and any(handle.token in repeated for handle in one.handles):
             groups[one.layout.counts].append(one)
-    found: set[Hashable] = set()
     for some in groups.values():
         size = sum(len(one.nodes) * one.layout.size_max * one.array.itemsize for one in some)
-        is_alike = len({frozenset(one.nodes) for one in some}) == 1  # a tap makes all its inputs
+        is_alike = len({frozenset(one.nodes) for one in some}) == 1  # a task gets all its inputs
         if is_alike and len(some) <= taps.INPUTS_MAX and size > KEPT_BYTES_MAX:
-            nodes = (x for one in some for x in one.nodes.values() if x in graph.chunks)
-            found.update(node.origin._identity for node in nodes)
-    return found
+            yield some
+
+
+def _chunks_to_tap(graph: Discovery, repeated: Container[int]) -> set[Hashable]:
+    found = (one for some in _tappable(graph, repeated) for one in some)
+    return {node.origin._identity for one in found for node in one.nodes.values()}
+
+
+def _with_parcels(
+    graph: Discovery, roots: Sequence[Node], order: Sequence[Node], repeated: Container[int]
+) -> Ahead | None:
+    """Return a step that makes the calls on chunks, and all else that needs the same functions."""
+    for some in _tappable(graph, repeated):
+        inputs = [list(one.nodes.values()) for one in some]
+        if (node := inputs[0][0].origin._array._node) in graph.how.memo.parcelled:
+            continue  # some results were lost, and might be again
+        if made := parcels_for(inputs, graph.chunks, order, roots, some[0].handles[0]):
+            keys = {key for own in made.keys.values() for key in own}
+            if common := shared_with_calls(made.array, keys, graph.how):
+                graph.how.memo.parcelled.add(node)
+                return Ahead(common, made)
+    return None
 
 
 def _stages(roots: Sequence[Node]) -> list[Stage]:
@@ -250,11 +279,10 @@ def staged(
     choices: Choices,
     queue: Queue | None,
     keeps_results: bool,
-) -> Staged | Shared | None:
+) -> Staged | Ahead | None:
     """Divide the compute of the nodes that `roots_in` adds to a graph. `queue` is a cluster's.
 
-    Returns None if an array has to wait for a step that finds its size, and what to keep if a step
-    should make that first.
+    Returns None if an array has to wait for a step that finds its size.
     """
     while True:
         graph = Discovery(how, choices, queue.started_calls() if queue else None)
@@ -287,9 +315,13 @@ def staged(
         if not repeated:
             return connected(graph, roots, order, programs)
         may_tap = queue is None and how.processes is None and choices.may_tap
+        has_options = keeps_results or how.retries or how.queued or how.observer or choices.held
+        may_send = queue is not None and not has_options and queue.takes_code()
         if may_tap and (keys := _chunks_to_tap(graph, repeated) - choices.tapped):
             choices.tapped |= keys
+        elif may_send and (ahead := _with_parcels(graph, roots, order, repeated)):
+            return ahead
         elif not choices.held and (smaller := shared_behind(repeated.keys(), how)):
-            return smaller
+            return Ahead(smaller)
         else:
             choices.held |= _last_functions(repeated, how)

@@ -14,15 +14,19 @@ import pytest
 import tessera
 import tessera.array as da
 import zarr
+from daemons import PATIENCE
 from numpy.testing import assert_allclose, assert_array_equal
 from tessera._graph import plan
 from tessera._graph.reuse import separators, sharing
+from tessera.distributed import Client
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])
 
-ROWS, WIDTH, COUNT = 500, 256, 24
+ROWS, WIDTH, COUNT = 500, 256, 36
 VALUES = np.random.default_rng(0).random((ROWS * COUNT, 4))
-WIDE = np.tile(VALUES, WIDTH // 4) + np.arange(WIDTH)  # 24 MB
+WIDE = np.tile(VALUES, WIDTH // 4) + np.arange(
+    WIDTH
+)  # 37 MB, which is more than a compute simply holds
 BLOCKS = np.split(WIDE, COUNT)
 
 
@@ -47,6 +51,16 @@ class Job:
 
     def counts(self):
         return list(collections.Counter(self.path.read_text().splitlines()).values())
+
+
+@pytest.fixture(params=["embedded", "cluster", "calls in the client"])
+def anywhere(request):
+    if request.param == "embedded":
+        yield request.param
+        return
+    cluster, sends_calls = request.getfixturevalue("cluster"), request.param == "cluster"
+    with Client(cluster, allow_pickle=sends_calls or None, timeout=PATIENCE):
+        yield request.param
 
 
 @pytest.fixture
@@ -177,6 +191,10 @@ def some(call, blocks):
     return [call(np.max)(x) for x in blocks[1:-2]]
 
 
+def long_results(call, blocks):
+    return [call(lambda x, n: x.ravel()[:n].tolist())(x, 100 * i) for i, x in enumerate(blocks)]
+
+
 def neighbours(call, blocks):
     return [call(np.max)(call(np.subtract)(*pair)) for pair in itertools.pairwise(blocks)]
 
@@ -195,14 +213,18 @@ def check_calls(job, program, dtype="f8"):
     assert job.counts() == [1] * COUNT
 
 
-@pytest.mark.parametrize("program", [each, nested, gathered, some, neighbours, folded])
+@pytest.mark.parametrize(
+    "program", [each, nested, gathered, some, long_results, neighbours, folded]
+)
 def test_calls_on_chunks_advance_with_a_reduction(anywhere, job, kept, program):
     check_calls(job, program)
-    assert anywhere == "cluster" or not kept
+    is_sent = anywhere == "cluster" and program in (each, nested, some, long_results)
+    if anywhere == "embedded" or is_sent:
+        assert sum(kept) < WIDE.nbytes / 10
 
 
 @pytest.mark.parametrize("dtype", ["c16", "i8", "f4"])
-def test_calls_get_chunks_of_their_dtype(job, dtype):
+def test_calls_get_chunks_of_their_dtype(anywhere, job, dtype):
     check_calls(
         job, lambda call, blocks: [call(lambda x: (x.dtype, x[1, 1]))(x) for x in blocks], dtype
     )

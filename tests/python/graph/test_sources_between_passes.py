@@ -120,6 +120,11 @@ def test_a_call_may_set_attributes_and_append_chunks_between_passes(anywhere, tm
     assert excess(x, extend, False) == 0
 
 
+def test_a_call_may_remove_a_file_that_its_library_has_open(tmp_path):
+    x, _ = of_h5py(tmp_path)
+    assert excess(x, (tmp_path / "x.h5").unlink, False) == 0
+
+
 def run_with_little_memory(folder, program):
     limits = {
         "TESSERA_MEMORY_LIMIT": "12MB",

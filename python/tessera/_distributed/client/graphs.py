@@ -286,19 +286,26 @@ class ClientQueue(Queue):
             if type(run) is not TaskState or run.status() == "finished":
                 memo.known |= dict(feed.results_in(number, self._held(value)))
 
+    def _open_workers(self) -> list[str]:
+        return [row["name"] for row in self._dispatcher.status()["workers"] if row["allows_pickle"]]
+
+    def on_each_worker(self, seconds: float, function: Callable[..., Any], *args: Any) -> list[Any]:
+        send = functools.partial(self._dispatcher.pickled, function, args, {})
+        runs = {name: send(name=pickled.name_at(name, 0)) for name in self._open_workers()}
+        end = time.monotonic() + seconds
+        for name, run in runs.items():
+            while run.wait(min(max(0.0, end - time.monotonic()), 1.0)) == "pending":
+                if time.monotonic() >= end or name not in self._open_workers():
+                    break
+        return [run.value() if run.status() == "finished" else None for run in runs.values()]
+
     def result_logs(self, name: str) -> list[tuple[Groups, bool]]:
         if not self.takes_code():
             return [({}, False)]
-        rows = [row for row in self._dispatcher.status()["workers"] if row["allows_pickle"]]
-        args = name, FETCHED_BYTES_MAX // max(1, len(rows))
-        send = functools.partial(self._dispatcher.pickled, worker_logs.fetch, args, {})
-        runs = [send(name=pickled.name_at(row["name"], 0)) for row in rows]
-        end = time.monotonic() + 2 * worker_logs.ANSWER_SECONDS
-        have_ended = [run.wait(max(0.0, end - time.monotonic())) == "finished" for run in runs]
-        return [
-            run.value() if ended else ({}, False)
-            for run, ended in zip(runs, have_ended, strict=True)
-        ]
+        capacity = FETCHED_BYTES_MAX // max(1, len(self._open_workers()))
+        seconds = 2 * worker_logs.ANSWER_SECONDS
+        found = self.on_each_worker(seconds, worker_logs.fetch, name, capacity)
+        return [one or ({}, False) for one in found]
 
     def finished(self) -> int:
         runs = ((reference(), size) for reference, size in self._submitted)

@@ -50,6 +50,7 @@ class Memo:
             int, tuple[Any, Any]
         ] = {}  # other arrays and their persisted forms, by node
         self.chosen: set[int] = set()  # the nodes of those, and of the ones that a step is making
+        self.parcelled: set[int] = set()  # the nodes whose chunks have been read for parcels
         self.stamps = Stamps()  # of the sources that it reads more than once
 
         # The functions whose declarations can be corrected are known by the keys of their kernels.

@@ -191,20 +191,28 @@ def _adds_calls(arrays: Sequence[Any], readers: Sequence[Any], how: Scheduling) 
     return any(not set(numbers) <= set(theirs[token]) for token, numbers in ours.items())
 
 
+def _separators(rest: _Work, holds: Sequence[Hold], how: Scheduling) -> list[Any]:
+    """Return the arrays through which `rest` reads large results of functions, if they are less."""
+    held = _held_bytes(holds)
+    if sum(held.values()) <= KEPT_BYTES_MAX or rest.has_copies:
+        return []
+    arrays = separators(rest.readers, held, rest.slices | how.memo.chosen, how)
+    return [] if not arrays or _adds_calls(arrays, rest.readers, how) else arrays
+
+
+def _kept_bytes(common: Shared) -> int:
+    return int(sum(x.nbytes for x in common.arrays) + sum(_held_bytes(common.holds).values()))
+
+
 def _smaller(
     first: Sequence[Any], later: Sequence[Any], rest: _Work, found: Shared, how: Scheduling
 ) -> Shared | None:
     """Return what to keep instead of `found`, if that is at most half as large."""
-    held = _held_bytes(found.holds)
-    if sum(held.values()) <= KEPT_BYTES_MAX or rest.has_copies:
-        return None
-    arrays = separators(rest.readers, held, rest.slices | how.memo.chosen, how)
-    if not arrays or _adds_calls(arrays, rest.readers, how):
+    if not (arrays := _separators(rest, found.holds, how)):
         return None
     own = _Work(how, (), ()).add([*first, *arrays])
     made = _in_common(own, _Work(how, own.calls, own.functions, arrays).add(later), arrays)
-    size = sum(x.nbytes for x in arrays) + sum(_held_bytes(made.holds).values())
-    return made if 2 * size <= sum(held.values()) else None
+    return made if 2 * _kept_bytes(made) <= _kept_bytes(found) else None
 
 
 def shared(first: Sequence[Any], later: Sequence[Any], how: Scheduling) -> Shared:
@@ -220,3 +228,19 @@ def shared_behind(tokens: Container[int], how: Scheduling) -> Shared | None:
     later = how.memo.wanted[-1:]
     rest = _Work(how, (), tokens).add(later)
     return _smaller((), later, rest, _in_common(_Work(how, (), ()), rest, []), how)
+
+
+def shared_with_calls(results: Any, keys: set[Hashable], how: Scheduling) -> Shared | None:
+    """Return what to keep beside an array with the results of the calls with `keys`, and that first.
+
+    Returns None if the rest of the running compute needs much of what those calls read.
+    """
+    later, own = how.memo.wanted[-1:], _Work(how, (), ()).add([results])
+    rest = _Work(how, keys | own.calls.keys(), own.functions).add(later)
+    found = _in_common(own, rest, [results])
+    arrays = _separators(rest, found.holds, how)
+    own = _Work(how, (), ()).add([results, *arrays])
+    rest = _Work(how, keys | own.calls.keys(), own.functions, arrays).add(later)
+    made = _in_common(own, rest, [results, *arrays])
+    is_small = 2 * _kept_bytes(made) <= _kept_bytes(found) or not found.holds
+    return made if is_small and not rest.has_copies else None

@@ -36,9 +36,12 @@ def local_sources(arrays: Sequence[Any], how: Scheduling) -> set[str]:
 
 
 def _stamp_of(source: str) -> Stamp | None:
-    """Return None for a directory with too many files."""
+    """Return None for a directory with too many files, and if there is nothing at the path.
+
+    A file that was removed has no other version, and a library that has it open may read on.
+    """
     if not os.path.isdir(source):
-        return {source: version_of(source)}
+        return None if (version := version_of(source)) is None else {source: version}
     paths, folders = list[str](), [source]
     while folders:
         with contextlib.suppress(OSError), os.scandir(folders.pop()) as entries:

@@ -57,10 +57,12 @@ class _Misfit(str):
 
 
 @unwatched
-def delayed_calls(receive: Callable[[int, list[Any]], None], task: Task) -> list[Any]:
+def delayed_calls(receive: Callable[..., bytes | None], task: Task) -> list[Any]:
     """The kernel of a tap, whose name plans show."""
-    receive(task.number, task.blocks)
-    return [np.zeros((1,) * len(task.region), np.uint8)]
+    data = receive(task.number, task.blocks) or b""
+    made = np.zeros([part.stop - part.start for part in task.region], np.uint8)
+    made[..., : len(data)] = np.frombuffer(data, np.uint8)
+    return [made]
 
 
 class FunctionHandle(Handle):
@@ -131,8 +133,9 @@ class FunctionHandle(Handle):
     def stand_in(self, result: Any) -> Any:
         return apply(lambda _: (), [], [(result.dtype, result.chunks)])[0]
 
-    def tap(self, receive: Callable[[int, list[Any]], None], inputs: Sequence[Any]) -> Any:
-        chunks = tuple((1,) * count for count in inputs[0].numblocks)
+    def tap(self, receive: Callable[..., bytes | None], inputs: Sequence[Any], size: int) -> Any:
+        *outer, last = inputs[0].numblocks
+        chunks = *((1,) * count for count in outer), (size,) * last
         return apply(functools.partial(delayed_calls, receive), inputs, [(np.uint8, chunks)])[0]
 
     def applied_to(self, inputs: Sequence[Any]) -> list[Any]:

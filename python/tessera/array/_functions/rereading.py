@@ -62,7 +62,9 @@ class FileCondition:
         return self._planned
 
     def has_changed_since_plan(self) -> bool:
-        return self._versions() != self._planned
+        """A file that was removed has not changed, since a library may still have it open."""
+        pairs = zip(self._versions(), self._planned, strict=False)
+        return any(now is not None and now != planned for now, planned in pairs)
 
 
 def files_change(locations: Iterable[str]) -> Condition | None:

@@ -4,7 +4,7 @@
 A *tap* is a function on chunks that gives its inputs to the executor, and then runs the tasks that
 have become ready. The tasks therefore advance with the reductions and writes of the same chunks,
 which need not be held for them. The results stay in the executor, so this works only in an embedded
-session.
+session. parcels.py is the counterpart for a cluster.
 """
 
 from __future__ import annotations
@@ -148,7 +148,7 @@ class Tap(Request):
 
     def refresh(self, handle: Any) -> None:
         """Build the array, with the help of any function's handle."""
-        flags = handle.tap(self._receiver, list(self._inputs.values()))
+        flags = handle.tap(self._receiver, list(self._inputs.values()), 1)
         cover = Cover(layout := Layout(flags.chunks), self._chunks, flags.npartitions)
         pieces = [flags[layout.region_of_box(box)] for box in cover.boxes]
         self.arrays = [cover.joined(pieces, flags.dtype)]
