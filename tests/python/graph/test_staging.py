@@ -24,7 +24,7 @@ from numpy.testing import assert_array_equal as same
 from tessera._distributed.client import graphs
 from tessera._graph import evaluation, feeds, holds, inlined, staging
 from tessera._graph.explicit import Lazy, get
-from tessera._graph.reuse import result_log
+from tessera._graph.reuse import result_log, sharing
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.tasks import chunk_task, task
 from tessera._runtime.errors import UndeclaredTypeError
@@ -62,6 +62,8 @@ def any_size(request, monkeypatch):
         monkeypatch.setattr(feeds, "BOX_CHUNKS", 2)
         monkeypatch.setattr(inlined, "COPIED_BYTES_MAX", 40)
         monkeypatch.setattr(staging, "BATCH_BLOCKS", 3)
+        monkeypatch.setattr(staging, "KEPT_BYTES_MAX", 40)
+        monkeypatch.setattr(sharing, "KEPT_BYTES_MAX", 40)
         monkeypatch.setattr(graphs, "GROUPS_PER_THREAD", 1)
 
 

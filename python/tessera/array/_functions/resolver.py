@@ -285,6 +285,15 @@ class Resolver:
             how.memo.written[x._node] = old, new
         return x if wider is None else wider
 
+    def _still_made(self, step: Step, how: Scheduling) -> list[Any]:
+        """Return what this compute has made for a step, unless a correction has outdated that."""
+        if step not in self._made:
+            return []
+        inputs = [self._visit(x, how) for x in step.arrays]
+        nodes = [None if x is None else x._node for x in inputs]
+        (identity, _), made = self._made[step]
+        return made if identity == (nodes, self._corrections.version_of(step)) else []
+
     def inputs_of(self, x: Any, how: Scheduling) -> list[Any]:
         """Return the real array for `x`, or the lazy values from which later steps will make it."""
         found, seen, stack = [], set[Step](), [x]
@@ -298,7 +307,7 @@ class Resolver:
             for step in (step for step in _steps_of([one]) if step not in seen):
                 seen.add(step)
                 if type(step) is not Function or step.key not in self._unmeasured:
-                    stack += [*step.arrays, *(step.made or self._made.get(step, ((), ()))[1])]
+                    stack += [*step.arrays, *(step.made or self._still_made(step, how))]
                     found += step.calls
         return found
 
