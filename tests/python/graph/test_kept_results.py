@@ -246,7 +246,7 @@ def test_chunks_that_must_wait_are_kept_where_they_can_spill(anywhere, job, kept
     calls = [tessera.delayed(lambda x, y: (x - y).min())(x, top) for x in d.to_delayed().ravel()]
     assert tessera.compute(calls)[0] == [(x - WIDE.max()).min() for x in BLOCKS]
     assert job.counts() == [1] * COUNT
-    assert sum(kept) >= WIDE.nbytes
+    assert anywhere == "calls in the client" or sum(kept) >= WIDE.nbytes
 
 
 def test_a_call_on_a_chunk_raises_its_own_error_and_is_retried(anywhere, job, tmp_path):

@@ -72,7 +72,8 @@ def excess(x, between, reads_blocks):
         between()
         return np.concatenate(parts).max(axis=0)
 
-    parts = x.to_delayed().ravel() if reads_blocks else [x.max(axis=0, keepdims=True)]
+    blocks = x.rechunk({0: 4}).to_delayed().ravel()
+    parts = blocks if reads_blocks else [x.max(axis=0, keepdims=True)]
     call = tessera.delayed(maximum)(*parts)
     return tessera.compute((x - da.from_delayed(call, SHAPE[1:], "f4")).max(), call)[0]
 
