@@ -169,6 +169,7 @@ def test_no_library_takes_over_a_file_that_has_changed_within_a_plan(tmp_path):
     done = run_with_little_memory(tmp_path, CHANGE_WITHIN_A_PLAN)
     assert done.returncode != 0
     assert "has changed" in done.stderr
+    assert "starting again" not in done.stderr
 
 
 def test_many_images_are_read_again_instead_of_spilling(tmp_path):
