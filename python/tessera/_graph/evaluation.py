@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from typing import Any
@@ -17,7 +17,7 @@ from tessera._graph.collections import Masked, arrays_of, has_grid, is_expressio
 from tessera._graph.delayed import has_retries
 from tessera._graph.discovery import Choices, Discovery
 from tessera._graph.executors.threads import TURN_SECONDS, RunTask, ThreadExecutor
-from tessera._graph.expressions import handles_of
+from tessera._graph.expressions import handles_of, in_form_of
 from tessera._graph.nodes import DONE, DROPPED, NEW, Kind, Node, Request, function_of
 from tessera._graph.placement import key_of_task, only_assembles, retries_of_task
 from tessera._graph.program import Program
@@ -25,9 +25,10 @@ from tessera._graph.results import Results
 from tessera._graph.retries import Retries, retried
 from tessera._graph.reuse.attempts import attempted, may_recover, warn_of_second_runs
 from tessera._graph.reuse.memo import holding
-from tessera._graph.reuse.sharing import shared
+from tessera._graph.reuse.sharing import Shared, shared
+from tessera._graph.reuse.stamps import local_sources
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, scheduling_of
-from tessera._graph.staging import Staged, staged
+from tessera._graph.staging import Ahead, Staged, staged
 from tessera._graph.task_graph import Awaited, filled
 from tessera._runtime import accesses, background, progress, read_logs, sessions
 from tessera._runtime.errors import UndeclaredError
@@ -90,6 +91,31 @@ class Run:
         self._start = self._shown = time.monotonic()
         self._programs_done = self._remote_done = 0
         self._total = len(work.tasks) + len(self._programs)
+        self._sources: dict[Program, set[str]] = {}  # of the programs that compare stamps
+        self._read_twice: set[str] = set()
+
+    def _find_sources(self) -> None:
+        """Find the sources that several programs read, or that Python tasks read as well.
+
+        A batch has chunks of its own, and a copy has been told to wait for what may change them.
+        """
+        expressions = self._work.graph.expressions.values()
+        in_tasks = [one.array for one in expressions if one.inlined_numbers]
+        has_batches = any(program.is_batch for program in self._programs)
+        in_tasks += [one.array for one in expressions if has_batches and not one.inlined_numbers]
+        graph, arrays = self._work.graph, dict[Program, list[Any]]()
+        for program in self._programs:
+            own = (x for x in program.requests if not x.is_copy)
+            own = (x for x in own if not program.is_batch or x not in graph.chunk_requests)
+            arrays[program] = [x for request in own for x in request.arrays]
+        later = int(self._memo.is_in_step)  # the rest of the compute may read anything
+        if len(arrays) + bool(in_tasks) + later < 2 and not self._memo.stamps:
+            return
+        self._sources = {one: local_sources(some, self._how) for one, some in arrays.items()}
+        of_tasks = local_sources(in_tasks, self._how)
+        counts = Counter(one for some in (of_tasks, *self._sources.values()) for one in some)
+        self._read_twice = {source for source, count in counts.items() if count + later > 1}
+        self._memo.stamps.note(of_tasks & self._read_twice)
 
     def _note_unobserved_tasks(self) -> None:
         """Say in the logs of resumable writes if Python tasks run where they cannot add to them."""
@@ -154,7 +180,12 @@ class Run:
         run = partial(program.run, self._work.graph, self._executor, self._results)
         if self._memo.log is not None:
             self._boxes += [(feed, number, node.value) for feed, number, node in program.boxes]
-        values = self._queue.run_program(program, run, self._tick) if self._queue else run(None)
+        stamps, sources = self._memo.stamps, self._sources.get(program, set())
+        if self._queue and sources:  # its inputs may still change the sources
+            self._queue.wait((node.value for node in program.inputs), self._tick)
+        with stamps.reading(sources, writes=bool(program.writes)):
+            stamps.note(sources & self._read_twice)
+            values = self._queue.run_program(program, run, self._tick) if self._queue else run(None)
         self._boxes = [box for box in self._boxes if box[0].is_small]
         self._memo.has_written = self._memo.has_written or bool(program.writes)
         self._programs_done += 1
@@ -166,6 +197,7 @@ class Run:
         if background.is_running():  # unlike other threads, this one can be interrupted
             own = (function_of(node) for node in self._work.tasks if not node.is_remote)
             background.wait_for(one.future for one in own if type(one) is Awaited)
+        self._find_sources()
         for tasks, program in self._work.stages:
             self._run_tasks([node for node in tasks if node.state == NEW])
             if program is not None:
@@ -254,21 +286,44 @@ def _values(
         return Run(work, queue, keeps_results, submitted).values()
 
 
-def _take_step(how: Scheduling) -> None:
-    """Do the work that the waiting arrays need, and keep what the rest of the compute shares."""
-    memo, step = how.memo, how.memo.resolver.next_step(how)
-    calls, holds = shared([*step.tasks, *step.arrays], [*memo.wanted, *step.arrays], how)
-    memo.resolver.forget_waiting()
+def _keep(common: Shared, tasks: Sequence[Any], how: Scheduling) -> list[Any]:
+    """Put what the rest of the compute shares into the memo, and return the results of `tasks`."""
+    memo, (calls, holds, kept) = how.memo, common
+    memo.chosen.update(x._node for x in kept)
     with scoped.attribute(memo, "is_in_step", True):
-        arrays = [x for hold in holds for x in hold.arrays]
-        results, held = evaluate([*calls, *step.tasks], arrays, how, keeps_results=True)
+        arrays = [*(x for hold in holds for x in hold.arrays), *kept]
+        results, held = evaluate([*calls, *tasks], arrays, how, keeps_results=True)
     for call, result in zip(calls, results, strict=False):
         memo.known[call._identity] = holding(result)
     rest = iter(held)
     for hold in holds:
         others = {n: memo.held.get((hold.token, n), whole) for n, whole in hold.wholes.items()}
         memo.held |= {(hold.token, n): x for n, x in hold.joined(rest, others).items()}
-    memo.resolver.finish_step(step, results[len(calls) :], how)
+    memo.kept |= {x._node: (x, in_form_of(x, made)) for x, made in zip(kept, rest, strict=True)}
+    return list(results[len(calls) :])
+
+
+def _run_ahead(work: Ahead, queue: Queue | None, how: Scheduling) -> None:
+    if work.parcels is None or queue is None:
+        _keep(work.common, (), how)
+        return
+    try:
+        _keep(work.common, (), how)
+    except Exception:
+        work.parcels.clear(queue)
+        raise
+    (elements,) = plan.elements([how.memo.kept.pop(work.parcels.array._node)[1]], how)
+    how.memo.known |= {key: holding(x) for key, x in work.parcels.results(elements, queue).items()}
+
+
+def _take_step(how: Scheduling) -> None:
+    """Do the work that the waiting arrays need, and keep what the rest of the compute shares."""
+    memo, step = how.memo, how.memo.resolver.next_step(how)
+    common = shared([*step.tasks, *step.arrays], [*memo.wanted, *step.arrays], how)
+    memo.resolver.forget_waiting()
+    read = [part for x in step.arrays for part in arrays_of(x) if is_expression(part)]
+    memo.stamps.note(local_sources(read, how))
+    memo.resolver.finish_step(step, _keep(common, step.tasks, how), how)
 
 
 def _in_session(how: Scheduling) -> Any:
@@ -345,6 +400,9 @@ def _run(
             if work is None:
                 _take_step(how)
                 choices = Choices()
+            elif isinstance(work, Ahead):
+                _run_ahead(work, queue, how)
+                choices = Choices()
             elif not work.roots:
                 return []
             # Nobody would see the failure of a task that is not waited for.
@@ -389,7 +447,9 @@ def _computed(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     real = real_arrays(arrays, how)
     if not all(is_expression(x) and not tasks_of(x) for x in real):
         return list(evaluate(arrays, (), how)[0])
-    return plan.elements(how.memo.bound(real, how), how)
+    bound, stamps = how.memo.bound(real, how), how.memo.stamps
+    with stamps.reading(local_sources(bound, how) if stamps else set()):
+        return plan.elements(bound, how)
 
 
 def computed(arrays: Sequence[Any], how: Scheduling) -> list[Any]:

@@ -42,12 +42,28 @@ class Handle(bytearray):
         """Yield keys in Dask's form for its tasks, for a function that chooses their retries."""
         return iter(())
 
+    @property
+    def files(self) -> Sequence[str]:
+        """The local files that it reads again in each plan, in whichever version it finds."""
+        return ()
+
+    def has_changed_files(self) -> bool:
+        """Whether a file that the engine reads in its place has changed since the last plan."""
+        return False
+
     def switch_reader(self, error: FormatError) -> bool:
         """Let another library read what the engine reads in its place. Returns whether that is new."""
         return False
 
     def stand_in(self, result: Any) -> Any:
         """Return a function without inputs that is declared like a result, and is only planned."""
+        raise NotImplementedError
+
+    def tap(self, receive: Callable[..., bytes | None], inputs: Sequence[Any], size: int) -> Any:
+        """Return `size` bytes for each chunk of the inputs: `receive(number, blocks)`, then zeros.
+
+        They lie along the last axis.
+        """
         raise NotImplementedError
 
     def applied_to(self, inputs: Sequence[Any]) -> list[Any]:
@@ -75,6 +91,10 @@ class Source(abc.ABC):
 
 live_handles = weakref.WeakValueDictionary[int, Any]()  # by their tokens
 with_delayed_calls = weakref.WeakValueDictionary[int, Handle]()  # by their tokens
+
+# Readers that depend on which chunks a plan needs, by the tokens of the functions that they replace.
+# Each has a method `reading(numbers)`, which returns a context for the plan.
+choosing_readers = weakref.WeakValueDictionary[int, Any]()
 
 # The checks of functions whose dtypes not all readers can adopt, by the keys of those functions.
 uncorrectable = weakref.WeakValueDictionary[str | None, Sequence[Any]]()
@@ -151,6 +171,16 @@ def substituted(
     if not pairs:
         return list(arrays)
     return list(_core.substituted(how.session, (*own, *pairs), len(own)))
+
+
+def with_pairs(
+    arrays: Sequence[Any], pairs: Iterable[tuple[Any, Any]], how: Scheduling
+) -> Sequence[Any]:
+    """Return the arrays with the second array of each pair in place of the first."""
+    flat = [x for pair in pairs for x in pair]
+    if not flat or not arrays:
+        return arrays
+    return list(_core.substituted(how.session, (*map(_core.alias, arrays), *flat), len(arrays)))
 
 
 def substituted_throughout(

@@ -4,14 +4,15 @@
 The level of a request is the number of programs that must run one after another before it. The
 requests of a level are one program, except that chunks for Python tasks are fetched in batches. If
 several programs would run a Python function on the same chunk, the function is held: its chunks are
-persisted first. Before that, absorption.py tries to make one program of them. After either choice,
-the compute is divided again.
+persisted first. Before that, absorption.py, reuse/taps.py and reuse/parcels.py try to make one
+program of them, and reuse/sharing.py looks for smaller arrays to keep. After each choice, the
+compute is divided again.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -20,13 +21,16 @@ from tessera import _core
 from tessera._graph import feeds
 from tessera._graph.absorption import absorbed
 from tessera._graph.cluster import Queue
-from tessera._graph.discovery import Choices, Discovery
+from tessera._graph.discovery import Choices, ChunkedExpression, Discovery
 from tessera._graph.executors.threads import READERS_MAX
 from tessera._graph.expressions import CHUNK, TARGET, handles_of, needed_chunks
 from tessera._graph.inlined import InlinedExpression
 from tessera._graph.nodes import Kind, Node, Request, postorder
 from tessera._graph.placement import only_assembles, place
 from tessera._graph.program import Program
+from tessera._graph.reuse import taps
+from tessera._graph.reuse.parcels import Parcels, parcels_for
+from tessera._graph.reuse.sharing import KEPT_BYTES_MAX, Shared, shared_behind, shared_with_calls
 from tessera._graph.scheduling import Scheduling
 from tessera._util.thresholds import threshold
 
@@ -48,6 +52,13 @@ class Staged(NamedTuple):
     roots: list[Node]
     stages: list[Stage]
     tasks: list[Node]  # all of them, also those that run inside programs
+
+
+class Ahead(NamedTuple):
+    """A step that has to run before the compute is divided again."""
+
+    common: Shared
+    parcels: Parcels | None = None  # whose array is the first one that the step keeps
 
 
 def _levels(order: Sequence[Node], floors: dict[Node, int]) -> dict[Node, int]:
@@ -101,7 +112,7 @@ def _programs(order: Sequence[Node], roots: Sequence[Node]) -> list[Program]:
     def assembled(node: Node) -> Sequence[Node]:
         return () if isinstance(node, Request) or not only_assembles(node) else node.inputs
 
-    results = set(postorder(roots, assembled))
+    results = {*postorder(roots, assembled), *(x for x in requests if isinstance(x, taps.Tap))}
     upstream = set(postorder(one for request in requests for one in request.inputs))
     levels = _late_levels(order, results - upstream)
     by_level: dict[tuple[int, bool], list[Request]] = defaultdict(list)
@@ -123,6 +134,7 @@ def _repeated_functions(graph: Discovery, programs: Sequence[Program]) -> dict[i
     """Return the functions that would run twice on a chunk, each with arrays that call it.
 
     Tasks never run twice, but large results would have to stay in memory between two programs.
+    A reader of large files may run twice, if the compute can tell that they have not changed.
     """
     programs = [program for program in programs if not program.requests[0].is_copy]
     inlined = [one for one in graph.expressions.values() if one.inlined_numbers]
@@ -147,6 +159,8 @@ def _repeated_functions(graph: Discovery, programs: Sequence[Program]) -> dict[i
             found |= {handle.token: (handle, arrays) for handle in shared}
 
     def is_repeated(handle: Any) -> bool:
+        if handle.is_read_again and handle.files:
+            return False
         count = sum(times > 1 for times in runs[handle.token].values())
         return bool(
             count * handle.source.chunk_bytes > feeds.SMALL_BYTES if handle.source else count
@@ -170,6 +184,42 @@ def _would_hold_much(graph: Discovery, has_repeats: bool) -> bool:
     found = (x for x in graph.expressions.values() if has_repeats or not x.inlined_numbers)
     size: int = sum(len(x.nodes) * x.layout.size_max * x.array.itemsize for x in found)
     return size > feeds.SMALL_BYTES
+
+
+def _tappable(graph: Discovery, repeated: Container[int]) -> Iterator[list[ChunkedExpression]]:
+    """Yield groups of large expressions with repeated functions, whose chunks one task can take."""
+    groups: dict[Hashable, list[ChunkedExpression]] = defaultdict(list)
+    for one in graph.expressions.values():
+        is_plain = one.array._encoded is None and one.array.npartitions > 1 and one.array.size > 0
+        waits = not all(node in graph.chunks for node in one.nodes.values())
+        if is_plain and not waits and any(handle.token in repeated for handle in one.handles):
+            groups[one.layout.counts].append(one)
+    for some in groups.values():
+        size = sum(len(one.nodes) * one.layout.size_max * one.array.itemsize for one in some)
+        is_alike = len({frozenset(one.nodes) for one in some}) == 1  # a task gets all its inputs
+        if is_alike and len(some) <= taps.INPUTS_MAX and size > KEPT_BYTES_MAX:
+            yield some
+
+
+def _chunks_to_tap(graph: Discovery, repeated: Container[int]) -> set[Hashable]:
+    found = (one for some in _tappable(graph, repeated) for one in some)
+    return {node.origin._identity for one in found for node in one.nodes.values()}
+
+
+def _with_parcels(
+    graph: Discovery, roots: Sequence[Node], order: Sequence[Node], repeated: Container[int]
+) -> Ahead | None:
+    """Return a step that makes the calls on chunks, and all else that needs the same functions."""
+    for some in _tappable(graph, repeated):
+        inputs = [list(one.nodes.values()) for one in some]
+        if (node := inputs[0][0].origin._array._node) in graph.how.memo.parcelled:
+            continue  # some results were lost, and might be again
+        if made := parcels_for(inputs, graph.chunks, order, roots, some[0].handles[0]):
+            keys = {key for own in made.keys.values() for key in own}
+            if common := shared_with_calls(made.array, keys, graph.how):
+                graph.how.memo.parcelled.add(node)
+                return Ahead(common, made)
+    return None
 
 
 def _stages(roots: Sequence[Node]) -> list[Stage]:
@@ -229,7 +279,7 @@ def staged(
     choices: Choices,
     queue: Queue | None,
     keeps_results: bool,
-) -> Staged | None:
+) -> Staged | Ahead | None:
     """Divide the compute of the nodes that `roots_in` adds to a graph. `queue` is a cluster's.
 
     Returns None if an array has to wait for a step that finds its size.
@@ -250,6 +300,10 @@ def staged(
             if local:
                 choices.fetched.update(node.origin._identity for node in local)
                 continue
+        if not all(tap.connect(order, roots) for tap in graph.taps.values()):
+            choices.tapped, choices.may_tap = set(), False
+            choices.held.clear()
+            continue
         programs = _programs(order, roots)
         repeated = _repeated_functions(graph, programs)
         repeated = {token: x for token, x in repeated.items() if token not in choices.held}
@@ -257,7 +311,17 @@ def staged(
         if may_absorb and (functions := absorbed(graph, roots, order)):
             choices.absorbed |= functions
             choices.held.clear()
-        elif repeated:
-            choices.held |= _last_functions(repeated, how)
-        else:
+            continue
+        if not repeated:
             return connected(graph, roots, order, programs)
+        may_tap = queue is None and how.processes is None and choices.may_tap
+        has_options = keeps_results or how.retries or how.queued or how.observer or choices.held
+        may_send = queue is not None and not has_options and queue.takes_code()
+        if may_tap and (keys := _chunks_to_tap(graph, repeated) - choices.tapped):
+            choices.tapped |= keys
+        elif may_send and (ahead := _with_parcels(graph, roots, order, repeated)):
+            return ahead
+        elif not choices.held and (smaller := shared_behind(repeated.keys(), how)):
+            return Ahead(smaller)
+        else:
+            choices.held |= _last_functions(repeated, how)

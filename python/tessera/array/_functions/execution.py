@@ -37,9 +37,15 @@ from tessera.array._base.dtypes import fitted
 from tessera.array._functions import boxes, describe
 from tessera.array._functions.apply import Kernel, Task, apply, bound_arguments, results_of
 from tessera.array._functions.boxes import Box, Relay, numbers
-from tessera.array._functions.rereading import switch_to_library
+from tessera.array._functions.rereading import file_condition_of, switch_to_library
 from tessera.array._functions.ufunc_calls import call_ufunc, is_ufunc_call, run_ufunc
-from tessera.array._functions.watched import innermost, kernel_in, watch_of, without_watch
+from tessera.array._functions.watched import (
+    innermost,
+    kernel_in,
+    unwatched,
+    watch_of,
+    without_watch,
+)
 
 Selection = Sequence[tuple[int, int]]  # the start and step of each axis of a sliced source
 
@@ -48,6 +54,15 @@ atexit.register(_core.await_functions)  # those of a failed compute may hold a l
 
 class _Misfit(str):
     """The report of a task whose result does not fit its declaration. A retry would not help."""
+
+
+@unwatched
+def delayed_calls(receive: Callable[..., bytes | None], task: Task) -> list[Any]:
+    """The kernel of a tap, whose name plans show."""
+    data = receive(task.number, task.blocks) or b""
+    made = np.zeros([part.stop - part.start for part in task.region], np.uint8)
+    made[..., : len(data)] = np.frombuffer(data, np.uint8)
+    return [made]
 
 
 class FunctionHandle(Handle):
@@ -101,11 +116,27 @@ class FunctionHandle(Handle):
             _core.annotate_retries(self.token, self.retries)
             weakref.finalize(self, _core.annotate_retries, self.token, -1)
 
+    @property
+    def files(self) -> Sequence[str]:
+        if (condition := file_condition_of(self.kernel)) is not None:
+            return condition.paths
+        found: Sequence[str] = getattr(innermost(self.kernel), "files", ())
+        return found
+
+    def has_changed_files(self) -> bool:
+        condition = file_condition_of(self.kernel)
+        return condition is not None and condition.has_changed_since_plan()
+
     def switch_reader(self, error: errors.FormatError) -> bool:
         return switch_to_library(self.kernel, error)
 
     def stand_in(self, result: Any) -> Any:
         return apply(lambda _: (), [], [(result.dtype, result.chunks)])[0]
+
+    def tap(self, receive: Callable[..., bytes | None], inputs: Sequence[Any], size: int) -> Any:
+        *outer, last = inputs[0].numblocks
+        chunks = *((1,) * count for count in outer), (size,) * last
+        return apply(functools.partial(delayed_calls, receive), inputs, [(np.uint8, chunks)])[0]
 
     def applied_to(self, inputs: Sequence[Any]) -> list[Any]:
         return results_of(self, inputs)
