@@ -360,6 +360,11 @@ TESS_API bool tess_store_is_source(tess_array *const *arrays, int count, const c
 TESS_NODISCARD TESS_API tess_status tess_store_visit_sources(
     tess_array *x, void (*visit)(void *context, const char *location), void *context);
 
+// Like tess_store_visit_sources(), but leaves out the arrays that `x` reads only through a slice or
+// a list of indices. It fails in the same ways.
+TESS_NODISCARD TESS_API tess_status tess_store_visit_whole_sources(
+    tess_array *x, void (*visit)(void *context, const char *location), void *context);
+
 // Creates a Zarr group if it does not exist, and sets the `attributes` given in the options, if
 // any.
 TESS_NODISCARD TESS_API tess_status tess_store_group(tess_session *session, const char *location,

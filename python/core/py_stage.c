@@ -307,17 +307,18 @@ add_location(void *context, const char *location)
 }
 
 static PyObject *
-zarr_sources(PyObject *module, PyObject *handle)
+list_zarr_sources(PyObject *handle, bool are_whole)
 {
     struct tsi_py_array *x = NULL;
     struct locations found = {0};
-    (void)module;
     struct tsi_py_session *home =
         tsi_py_bare_handle(handle, &x) ? tsi_py_join_unsettled(&x, 1) : NULL;
     if (home == NULL) {
         return NULL;
     }
-    const tess_status status = tess_store_visit_sources(tsi_py_joined(x), add_location, &found);
+    const tess_status status =
+        (are_whole ? tess_store_visit_whole_sources
+                   : tess_store_visit_sources)(tsi_py_joined(x), add_location, &found);
     tsi_py_leave(home);
     PyObject *text = status == TESS_OK && !found.has_failed
                          ? PyBytes_FromStringAndSize(found.text.items, (Py_ssize_t)found.text.count)
@@ -326,12 +327,28 @@ zarr_sources(PyObject *module, PyObject *handle)
     return text;
 }
 
+static PyObject *
+zarr_sources(PyObject *module, PyObject *handle)
+{
+    (void)module;
+    return list_zarr_sources(handle, false);
+}
+
+static PyObject *
+whole_zarr_sources(PyObject *module, PyObject *handle)
+{
+    (void)module;
+    return list_zarr_sources(handle, true);
+}
+
 PyMethodDef tsi_py_stage_methods[] = {
     {"input_handles", input_handles, METH_O,
      "input_handles(x, /)\n--\n\nThe living handles of the nearest arrays that `x` is made of."},
     {"zarr_sources", zarr_sources, METH_O,
      "zarr_sources(x, /)\n--\n\nThe locations of the Zarr arrays that `x` reads, each ended by a "
      "zero."},
+    {"whole_zarr_sources", whole_zarr_sources, METH_O,
+     "whole_zarr_sources(x, /)\n--\n\nThose of `zarr_sources` that `x` reads without a selection."},
     {"least_tasks", least_tasks, METH_VARARGS,
      "least_tasks(session, arrays, tag, /)\n--\n\n"
      "A lower bound of the number of tasks with a tag; None if the program exceeds a limit."},

@@ -112,6 +112,8 @@ class Run:
         if len(arrays) + bool(in_tasks) + later < 2 and not self._memo.stamps:
             return
         self._sources = {one: local_sources(some, self._how) for one, some in arrays.items()}
+        some_blocks = [x.array for x in expressions if len(x.nodes) < x.array.npartitions]
+        local_sources(some_blocks, self._how, in_part=True)
         of_tasks = local_sources(in_tasks, self._how)
         counts = Counter(one for some in (of_tasks, *self._sources.values()) for one in some)
         self._read_twice = {source for source, count in counts.items() if count + later > 1}

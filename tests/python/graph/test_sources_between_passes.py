@@ -110,6 +110,15 @@ def test_a_change_between_two_computes_is_seen(anywhere, tmp_path, reader):
     assert (excess(x, lambda: None, False), x.max().compute()) == (0, 500)
 
 
+@pytest.mark.parametrize("reads_blocks", [False, True])
+@pytest.mark.parametrize("key", [np.s_[40:], np.s_[:8, ::2], list(range(79, 19, -1))])
+def test_a_call_may_write_to_a_part_that_is_not_read(anywhere, tmp_path, key, reads_blocks):
+    x, change = of_zarr(tmp_path)
+    part = da.repeat(x[key], SHAPE[1] // x[key].shape[1], axis=1)
+    with pytest.warns(UserWarning, match="changed between two passes"):
+        assert excess(part, change, reads_blocks) == 0
+
+
 def test_a_call_may_set_attributes_and_append_chunks_between_passes(anywhere, tmp_path):
     x, _ = of_zarr(tmp_path)
 

@@ -19,6 +19,7 @@ from tessera._graph.scheduling import Scheduling
 from tessera._runtime.errors import FormatError
 from tessera._util.file_version import version_of
 from tessera._util.thresholds import threshold
+from tessera._util.warnings import warn
 
 FILES_MAX = threshold(2**15)  # of a Zarr array, since a compute may read only a few of its chunks
 ZARR_DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
@@ -26,13 +27,22 @@ ZARR_DOCUMENTS = ("zarr.json", ".zarray", ".zattrs")
 Stamp = dict[str, Hashable]  # the versions of files, by their paths
 
 
-def local_sources(arrays: Sequence[Any], how: Scheduling) -> set[str]:
-    """Return the paths of the files and Zarr arrays that a later plan would read in a new version."""
+def _paths(locations: Iterable[bytes]) -> set[str]:
+    return {os.fsdecode(one) for some in locations for one in some.split(b"\0")}
+
+
+def local_sources(arrays: Sequence[Any], how: Scheduling, *, in_part: bool = False) -> set[str]:
+    """Return the paths of the files and Zarr arrays that a later plan would read in a new version.
+
+    It tells the stamps of the compute which Zarr arrays are read only in part. With `in_part`, all are.
+    """
     own = [part for x in arrays for part in (_core.selection_operands(x) or [x])[:2]]
     own = list(map(_core.alias, own))
     found = {path for handle in handles_of(own, how) for path in handle.files}
-    found.update(os.fsdecode(one) for x in own for one in _core.zarr_sources(x).split(b"\0"))
-    return set(filter(os.path.isabs, found))
+    stores = _paths(map(_core.zarr_sources, own))
+    whole = () if in_part else _paths(map(_core.whole_zarr_sources, own))
+    how.memo.stamps.read_in_part |= stores.difference(whole)
+    return set(filter(os.path.isabs, found | stores))
 
 
 def _stamp_of(source: str) -> Stamp | None:
@@ -64,6 +74,7 @@ class Stamps:
 
     def __init__(self) -> None:
         self._noted: dict[str, Stamp | None] = {}
+        self.read_in_part: set[str] = set()  # others may write to the rest of these
 
     def __bool__(self) -> bool:
         return bool(self._noted)
@@ -74,8 +85,15 @@ class Stamps:
     def _check(self, sources: Iterable[str]) -> None:
         for source in sources:
             old = self._noted[source]
-            if old is not None and _differs(old, _stamp_of(source) or old):
-                raise FormatError(f"compute: {source} changed between two passes over it")
+            if old is None or not _differs(old, _stamp_of(source) or old):
+                continue
+            change = f"compute: {source} changed between two passes over it"
+            if source not in self.read_in_part:
+                raise FormatError(change)
+            self._noted[source] = None
+            warn(
+                f"{change}; the results mix both versions if it has read any of the changed chunks"
+            )
 
     @contextlib.contextmanager
     def reading(self, sources: set[str], *, writes: bool = False) -> Iterator[None]:
