@@ -149,3 +149,9 @@ def test_later_computes_and_persists_are_right():
         same(y[:2].compute(), SMALL[:2] + TABLE.sum())
         same(y.persist().compute(), SMALL + TABLE.sum())
         same(y[y > TABLE.sum()].compute_chunk_sizes().compute(), SMALL[1:] + TABLE.sum())
+
+
+def test_a_shared_call_may_take_a_large_array_of_strings():
+    words = TABLE.astype("U3")
+    count = tessera.delayed(np.count_nonzero)(da.from_array(words, 2**14))
+    same(shifted(count).compute(), SMALL + words.size)

@@ -32,6 +32,7 @@ from tessera._serialize.tokens import given_name, with_name
 from tessera._util import policy
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.chunks import Chunking, common_chunking, is_unknown
+from tessera.array._base.encoded import storage_of
 from tessera.array._functions.apply import Kernel, Result, Task
 from tessera.array._functions.infer import Trial, result_type
 from tessera.array._functions.marshal import apply, needs_grid
@@ -253,12 +254,19 @@ def apply_to_chunks(
     return made
 
 
+def _is_removable(x: Any) -> bool:
+    """A single number cannot stand in for strings or records, whose elements have several."""
+    return is_large(x) and not storage_of(x.dtype)[1]
+
+
 def with_references(call: Call, inputs: Sequence[Labelled]) -> tuple[Calls, list[Labelled]]:
     """The calls that a task makes, and all its inputs: further arrays in `call` come whole."""
     graph = TaskGraph([x for x, _ in inputs])
     graph.calls.add(graph.add(snapshot_of_call(call)))
     more = [(x, tuple(("whole", i) for i in range(x.ndim))) for x in graph.arrays[len(inputs) :]]
-    graph.calls.large = frozenset(i for i, (x, _) in enumerate(more, len(inputs)) if is_large(x))
+    graph.calls.large = frozenset(
+        i for i, (x, _) in enumerate(more, len(inputs)) if _is_removable(x)
+    )
     graph.calls.input_count = len(graph.arrays)
     return graph.calls, [*inputs, *more]
 
