@@ -132,7 +132,9 @@ def _reduce(
         if name in NONE and np.dtype(dtype).kind in "biu" and kind_of(x.dtype) in "fc":
             isnan = _core.map(_core.ELEMENTWISE["isnan"][0], x)  # integers have no NaN to skip
             x = _core.map(_core.ELEMENTWISE["where"][0], isnan, NONE[name], x)
-        x = cast(x, dtype)
+        # As in NumPy, deviations are taken from the elements before they are rounded.
+        is_spread = name.endswith(("var", "std")) and np.dtype(dtype).kind in "fc"
+        x = cast(x, np.promote_types(x.dtype, dtype) if is_spread else dtype)
     if name in ("nanvar", "nanstd") and x.dtype.kind in "biu":  # which differ for a large ddof
         name = name.removeprefix("nan")
         number = _core.REDUCTIONS[name][0]

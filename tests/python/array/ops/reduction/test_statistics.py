@@ -359,3 +359,11 @@ def test_quantiles_at_whole_shares_keep_the_dtype():
 
 def test_a_sum_in_booleans_skips_nan():
     assert not da.nansum(da.asarray([np.nan, 0]), dtype=bool).compute()
+
+
+@pytest.mark.parametrize("name", ["var", "nanvar", "std", "nanstd"])
+def test_a_narrow_dtype_rounds_the_spread_and_not_the_elements(name):
+    a = 1e8 + np.arange(6) / 4
+    made = getattr(da, name)(da.from_array(a, 4), dtype="f4").compute()
+    assert made.dtype == "f4"
+    assert made == pytest.approx(getattr(np, name)(a))
