@@ -9,6 +9,7 @@ import importlib
 import json
 import subprocess
 import sys
+import warnings
 
 import dask.array as da
 import numpy as np
@@ -172,3 +173,25 @@ def test_push_with_a_limit_turns_integers_into_floats():
 def test_a_method_of_no_strings_has_the_least_width():
     empty = xr.DataArray(np.array(["abc"])).chunk()[:0]
     assert empty.str.get(1).compute().dtype == "U1"
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+def test_a_fill_is_cast_as_in_numpy():
+    made = da.full_like(da.zeros(3, dtype="u1"), -2.5)
+    assert_array_equal(made.compute(), np.full(3, -2.5, "u1"), strict=True)
+
+
+def test_a_parallel_scan_takes_the_totals_of_chunks_from_preop():
+    def twice(block, axis, keepdims):
+        return 2 * block.sum(axis, keepdims=keepdims)
+
+    x = da.ones(6, chunks=2)
+    made = da.reductions.cumreduction(np.cumsum, np.add, 0, x, 0, float, None, "blelloch", twice)
+    assert made.compute().tolist() == [1, 2, 5, 6, 9, 10]
+
+
+def test_a_forward_fill_carries_complex_numbers_into_the_next_chunk():
+    pytest.importorskip("bottleneck")
+    x = xr.DataArray(da.from_array(np.array([1 + 2j, np.nan, np.nan, 3j]), ((2, 2),)), dims="t")
+    with xr.set_options(use_bottleneck=True), warnings.catch_warnings(action="ignore"):
+        assert x.ffill("t").values[2:].tolist() == [1 + 2j, 3j]

@@ -11,6 +11,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.layout.order import ordered
 from tessera._runtime.sessions import current
+from tessera._util import policy
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import normalize, sizes_of
@@ -75,6 +76,8 @@ def _full(shape: Size, fill_value: Any, dtype: DTypeLike | None, chunks: Chunks)
     chunking = normalize(chunks, sizes, kind.itemsize)
     if isinstance(value, complex):
         return full(sizes, asarray(np.array(value, kind)), chunks=chunks)
+    if isinstance(value, float) and kind.kind in "iu" and policy.overflows_like_numpy:
+        value = np.array(value).astype(kind).item()
     made: Array = _core.full(current(), sizes, chunking, dtype_name(kind), value)
     return made
 

@@ -82,9 +82,11 @@ def cumreduction(
     out : Array, optional
         An array to change in place so that it holds the lazy result. It keeps its dtype.
     method : str, default "sequential"
-        Accepted for compatibility with Dask, and ignored.
+        With "blelloch", `preop` gives the total of a chunk, if you pass it. Otherwise the total is
+        the last element that `func` gives.
     preop : callable, optional
-        Accepted for compatibility with Dask, and ignored.
+        Reduces one chunk. It is called as `preop(block, axis=axis, keepdims=True)`, like
+        `numpy.sum`.
 
     Returns
     -------
@@ -102,7 +104,8 @@ def cumreduction(
         return assigned_to_out("cumreduction", line.astype(dtype), out)
     dense = tuple(tuple(size for size in chunking if size > 0) for chunking in line.chunks)
     sizes = dense[axis]
-    scanned = map_blocks(func, line.astype(dtype).rechunk(dense), dtype=dtype, axis=axis)
+    line = line.astype(dtype).rechunk(dense)
+    scanned = map_blocks(func, line, dtype=dtype, axis=axis)
     before = (slice(None),) * axis
 
     def lifted(rows: Array, totals: Array, by: int) -> Array:
@@ -113,8 +116,12 @@ def cumreduction(
             (first, map_blocks(binop, earlier, rest, dtype=dtype, chunks=rest.chunks)), axis
         )
 
+    if method == "blelloch" and preop is not None:
+        chunks = (*dense[:axis], (1,) * len(sizes), *dense[axis + 1 :])
+        totals = map_blocks(preop, line, dtype=dtype, chunks=chunks, axis=axis, keepdims=True)
+    else:
+        totals = scanned[(*before, np.cumsum(sizes) - 1)].rechunk({axis: 1})
     # Each round doubles the number of chunks that a total is of.
-    totals = scanned[(*before, np.cumsum(sizes) - 1)].rechunk({axis: 1})
     for power in range((len(sizes) - 1).bit_length()):
         totals = lifted(totals, totals, 2**power)
     return assigned_to_out(
