@@ -163,6 +163,14 @@ DIFFERENCES = (
         lambda variables: _is_masked(variables.get("ar")),
     ),
     KnownDifference(
+        "masked-padding",
+        ("dask.array.pad",),
+        "If a statistic has only masked elements, Dask pads with the value under its mask. "
+        "Tessera's padding is masked there.",
+        ("dask", "pad_stats"),
+        lambda variables: _is_masked(variables.get("array")),
+    ),
+    KnownDifference(
         "histogram-weights",
         ("dask.array.histogram",),
         "NumPy adds the weights of a chunk in their own dtype, so booleans saturate and short "

@@ -133,6 +133,7 @@ KNOWN = {
     "flox-complex-variance": 'grouped(y[:4] * 1j, "var", "numpy")',
     "masked-median": "da.median(masked, axis=0)",
     "masked-unique": "da.unique(masked)",
+    "masked-padding": 'da.pad(masked, 2, "maximum", stat_length=2)',
     "histogram-weights": 'da.histogram(y, 1, (0, 2000), weights=(y * 0 + 99).astype("i1"))[0]',
     "interpolated-strings": 'xr.DataArray(da.from_array(np.array(["ab", "cd"]))).interpolate_na("dim_0")',
 }

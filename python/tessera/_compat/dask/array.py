@@ -165,8 +165,18 @@ def _quantile(function: Any, a: Any, *args: Any, **options: Any) -> Any:
     return made.astype(a.dtype) if made.dtype.kind in "SU" else made
 
 
+def _pad(function: Any, array: Any, pad_width: Any, mode: Any = "constant", **options: Any) -> Any:
+    """Call Dask's `pad`, which exposes what lies under a statistic of only masked elements."""
+    made = function(array, pad_width, mode, **options)
+    if not isinstance(array, da.ma.MaskedArray) or mode not in ("maximum", "mean", "minimum"):
+        return made
+    mask = da.pad(array.mask, pad_width, "minimum", **options)
+    return made.like(made.data, mask)
+
+
 # These call Dask's functions whose declarations would be false or incomplete.
 CALLERS: dict[str, Any] = {
+    "pad": _pad,
     **dict.fromkeys(("argtopk", "topk"), _top),
     **dict.fromkeys(("nanpercentile", "nanquantile", "percentile", "quantile"), _quantile),
 }
