@@ -355,6 +355,10 @@ answer_size(PyObject *self, void *closure)
             return found;
         }
         Py_DECREF(found);
+        // Counting may reveal undeclared masks, and the array then has a backing that answers.
+        if (!tsi_py_settle(self)) {
+            return NULL;
+        }
     }
     return answer(self, closure);
 }

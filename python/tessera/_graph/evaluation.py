@@ -312,10 +312,18 @@ def counted_with_corrections(x: Any) -> Any:
     return attempted(attempt, [x], scheduling_of({}), is_lasting=True)
 
 
-def resolve(*arrays: Any, how: Scheduling | None = None) -> None:
-    """Replace the placeholders among the arrays by what they stand for."""
+def resolve(
+    *arrays: Any, how: Scheduling | None = None, become: Callable[[Any, Any], None] | None = None
+) -> None:
+    """Replace the placeholders among the arrays by what they stand for.
+
+    That may be a masked array or a grid, which only a caller that passes `become` can take.
+    """
     pending = [x for x in arrays if x._is_pending]
     for x, made in zip(pending, lasting(pending, how) if pending else (), strict=True):
+        if become is not None and made._backing is not None:
+            become(x, made.copy())
+            continue
         if isinstance(made, Masked):
             raise TypeError(
                 "a function returned masked chunks; declare that with meta=numpy.ma.array([])"

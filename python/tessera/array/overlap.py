@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tessera._graph.collections import has_grid, tasks_of
+from tessera._graph.collections import arrays_of, has_grid, tasks_of
 from tessera._serialize.registry import registered
 from tessera._util import policy
 from tessera.array._base.adapt import has_mask
@@ -189,7 +189,9 @@ def _run_trim(margins: list[Margins], task: Task) -> list[Any]:
     return [block[tuple(slice(axis[i][0], size - axis[i][1]) for axis, i, size in axes)]]
 
 
-def _trimmed(x: Array, margins: list[Margins]) -> Array:
+def _trimmed(x: Any, margins: list[Margins]) -> Array:
+    if has_mask(x) and any(map(is_recorded, arrays_of(x))):  # each part keeps its origin
+        return x._with_parts(partial(_trimmed, margins=margins))  # type: ignore[no-any-return]
     if is_recorded(x) and x._is_counted and not tasks_of(x):
         trim = partial(_trimmed, margins=margins)
         return derived_by_shape("map_overlap", trim, (x,), moves=True)  # type: ignore[no-any-return]

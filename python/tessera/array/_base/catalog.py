@@ -96,7 +96,8 @@ ROW = Traits(
     replay=Replay.STEPS,
 )
 _add("where", ROW, masks=Masks.CHOSEN, loses_masks=Loss.ALWAYS)
-_add("clip i0 imag real", ROW, takes_frames=True)
+_add("clip i0", ROW, takes_frames=True)
+_add("imag real", ROW, takes_frames=True, resets_fill_value=True)
 _add("sinc", ROW, takes_frames=True, loses_masks=Loss.ALWAYS)
 _add("angle", ROW, takes_frames=True, dask_names=("x",))
 _add("round", ROW, leaves_to_dask=_for_dtypes("?"))

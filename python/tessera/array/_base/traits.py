@@ -94,6 +94,7 @@ class Traits(NamedTuple):
     # Whether the rule applies to a call, whose arguments this function finds by their names.
     masks_if: Callable[[Any], bool] | None = None
     loses_masks: Loss = Loss.NEVER
+    resets_fill_value: bool = False  # as NumPy does, and Dask mode therefore too
     neutral: int = 0  # the element that does not change a scan
     grids: Grids = Grids.PASSED
     replay: Replay = Replay.CALL

@@ -22,6 +22,7 @@ from tessera import _core
 from tessera._graph.collections import Masked, arrays_of
 from tessera._graph.layout.parts import follows_dask
 from tessera._runtime.dry_run import ComputeNeeded, dry_run
+from tessera._runtime.errors import UndeclaredError
 from tessera._util import hooks, moved, policy
 from tessera._util.nested import leaves, mapped
 from tessera.array._base import shortcuts
@@ -29,7 +30,8 @@ from tessera.array._base.adapt import CORRECTABLE, MASKS, UNSIZED, need_of
 from tessera.array._base.catalog import traits_of
 from tessera.array._base.declare import Function
 from tessera.array._base.delegation import REFUSALS, after_refusal, left_to_dask
-from tessera.array._base.traits import Kind, Loss, Replay
+from tessera.array._base.mask_flags import CLEAR, clearness
+from tessera.array._base.traits import Kind, Loss, Masks, Replay
 from tessera.array._chunking.calls import Call, apply_rule
 from tessera.array._chunking.table import rule_of
 from tessera.array._classes.frames import apply_to_frames
@@ -49,6 +51,12 @@ def _dispatched(name: str, function: Callable[..., Any], /, *args: Any, **option
     return dispatch(name, function, args, options)
 
 
+def _counting_finds_other_chunks(arrays: list[Any]) -> bool:
+    """Count the arrays that come from functions. They may turn out to be masked, or to be grids."""
+    unsized = [x for x in arrays if x._origin is not None and not x._is_counted]
+    return need_of([x.compute_chunk_sizes() for x in unsized]) >= MASKS
+
+
 def _apply_unsized(
     name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]
 ) -> Any:
@@ -64,7 +72,12 @@ def _apply_unsized(
     with contextlib.suppress(ComputeNeeded):
         replay = partial(_dispatched, name, function)
         return recorded.recorded(plain_name, RULES.get(name, function), replay, args, options)
-    return recorded._with_sizes_computed(call)
+    try:
+        return recorded._with_sizes_computed(call)
+    except (UndeclaredError, TypeError):
+        if not _counting_finds_other_chunks(leaves((args, options), _core.Array)):
+            raise
+    return dispatch(name, function, args, options)
 
 
 class _Slot:
@@ -136,11 +149,29 @@ def _by_need(name: str, function: Callable[..., Any], args: Any, options: dict[s
     return function(*args, **options)
 
 
+def _lacks_rule_for_masks(name: str, args: Any, options: dict[str, Any]) -> bool:
+    """Such a call goes to Dask's function, which has to see Dask's chunks and not the parts."""
+    is_masked = traits_of(name).masks is Masks.NONE and need_of((*args, *options.values())) == MASKS
+    return is_masked and clearness(args, options) != CLEAR
+
+
 def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
     """Call the operation `name`, whose implementation for expressions is `function`."""
-    if follows_dask() and (rule := rule_of(name, function, args, options)) is not None:
+    rule = rule_of(name, function, args, options) if follows_dask() else None
+    if rule is not None and not _lacks_rule_for_masks(name, args, options):
         return apply_rule(rule, Call(function, args, options), partial(_by_need, name, function))
     return _by_need(name, function, args, options)
+
+
+def _here_or_by_dask(
+    name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]
+) -> Any:
+    try:
+        return dispatch(name, function, args, options)
+    except REFUSALS as refusal:
+        if (made := after_refusal(refusal, name, args, options)) is NotImplemented:
+            raise
+    return made
 
 
 def enter(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
@@ -156,14 +187,9 @@ def enter(name: str, function: Callable[..., Any], args: Any, options: dict[str,
     )
     if is_special and (made := left_to_dask(name, args, options)) is not NotImplemented:
         return made
-    try:
-        if traits.loses_masks is Loss.NEVER:
-            return dispatch(name, function, args, options)
-        return with_loss_of_masks(name, partial(dispatch, name, function), args, options)
-    except REFUSALS as refusal:
-        if (made := after_refusal(refusal, name, args, options)) is NotImplemented:
-            raise
-    return made
+    if traits.loses_masks is Loss.NEVER:
+        return _here_or_by_dask(name, function, args, options)
+    return with_loss_of_masks(name, partial(_here_or_by_dask, name, function), args, options)
 
 
 def _entered(name: str, function: Callable[..., Any], /, *args: Any, **options: Any) -> Any:

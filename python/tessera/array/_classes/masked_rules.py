@@ -140,6 +140,11 @@ def _assign(function: Function, x: Any, key: Any, value: Any) -> None:
         function(x, key, data_of(value) if stays_plain else value)
 
 
+def _has_masked_axes(operands: Any) -> bool:
+    """A masked array without axes computes to a plain scalar, whose domain NumPy does not check."""
+    return any(has_mask(x) and x.ndim > 0 for x in operands)
+
+
 def _united(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     args = [masked(x) if type(x) in (list, tuple) else x for x in args]
     operands = tuple(map(data_of, args))
@@ -147,14 +152,17 @@ def _united(name: str, function: Function, args: Any, options: dict[str, Any]) -
     given = (*args, *options.values())
     first = masked(next(filter(has_mask, given)))
     mask = functools.reduce(operator.or_, (masked(x).mask for x in given if may_have_mask(x)))
-    if name in DOMAINS:
+    if name in DOMAINS and _has_masked_axes(args):
         is_outside, filler = DOMAINS[name]
         numbers = [asarray(x) for x in operands[: function.nin]]  # type: ignore[attr-defined]
         outside = is_outside(*(x.astype("int64") if x.dtype.kind == "m" else x for x in numbers))
         made, mask = internal.where(outside, asarray(filler, made.dtype), made), mask | outside
     if isinstance(made, tuple):
         return tuple(first._view(x, mask) for x in made)
-    return first._view(made, mask)
+    made = first._view(made, mask)
+    if traits_of(name).resets_fill_value and policy.resets_fill_values:
+        made.fill_value = None
+    return made
 
 
 def _chosen(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
@@ -284,7 +292,7 @@ def _operated(name: str, operands: tuple[Any, ...]) -> Any:
     if name not in OPERATORS or not isinstance(made, MaskedArray):
         return made
     mask = made.mask
-    if OPERATORS[name] and made.dtype.kind in "fc":
+    if OPERATORS[name] and made.dtype.kind in "fc" and _has_masked_axes(operands):
         mask = mask | ~internal.isfinite(made.data)
     if made._was_clear == CLEAR:
         return made._view(made.data, mask)

@@ -141,7 +141,9 @@ def refuse_swapped(x: Array) -> None:
 def masked_of_numpy(x: Any, convert: Callable[[Any], Array]) -> MaskedArray:
     """Convert a masked array of NumPy. `convert` does that for its elements."""
     made = convert(np.asarray(x))._with_mask(np.ma.getmask(x) if np.ma.is_masked(x) else False)
-    if x is not np.ma.masked and x.fill_value != made.fill_value:
+    # True is the default of booleans. If it was set, it also passes on to numbers.
+    is_set = x is not np.ma.masked and x._fill_value is not None
+    if is_set and (x.dtype == bool or x.fill_value != made.fill_value):
         made.fill_value = x.fill_value
     made._was_clear = clearness(x)
     return made._hardened(True) if x.hardmask else made

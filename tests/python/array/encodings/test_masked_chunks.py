@@ -186,3 +186,22 @@ def test_a_source_with_lazy_slices_keeps_a_mask_that_was_not_declared():
     source = LazyPart(DATA)
     x = da.from_array(source, 3, meta=source._meta)
     check(x.map_blocks(np.asanyarray, dtype=float), DATA)
+
+
+def undeclared():
+    operands = da.from_array(DATA.data, 3), da.from_array(DATA.mask, 3)
+    return da.map_blocks(np.ma.masked_array, *operands, meta=np.empty((0, 0)))
+
+
+def test_the_sizes_of_a_selection_with_an_undeclared_mask(untranslated):
+    x, want = undeclared()[0], DATA[0, 2:]
+    keep = da.arange(7, chunks=3) >= 2
+    assert x[keep].shape == want.shape
+    assert sum(x[keep].chunks[0]) == want.size
+    assert [one.compute() is np.ma.masked for one in da.unstack(x[keep])] == want.mask.tolist()
+
+
+def test_the_sizes_of_unique_elements_with_an_undeclared_mask(untranslated):
+    made = da.unique(undeclared())
+    assert made.shape == np.unique(DATA).shape
+    check(made, np.unique(DATA))

@@ -70,3 +70,50 @@ def test_where_gives_a_python_number_64_bits(dtype, number):
     a = abs(GAPS).astype(dtype)
     x = da.from_array(a, 2)
     assert_same(da.ma.where(x > 3, x, number), np.ma.where(a > 3, a, number))
+
+
+@pytest.mark.parametrize("select", [np.unique, lambda x: x[x > 0]])
+def test_counting_finds_an_undeclared_mask(select):
+    made = select(undeclared(GAPS))
+    made.compute_chunk_sizes()
+    assert made.shape == made.compute().shape
+
+
+def test_an_overlap_keeps_an_undeclared_mask_that_has_passed_through_where():
+    x = undeclared(GAPS)
+    made = da.ma.where(x > 1, x, 3).map_overlap(np.negative, 1, boundary="nearest")
+    assert_same(made, -np.ma.where(GAPS > 1, GAPS, 3))
+
+
+def test_a_function_without_a_rule_for_masks_sees_the_chunks_of_dask():
+    a = np.arange(20.0).reshape(2, 5, 2)
+    masks = da.from_array(a, (2, 1, 2)).map_blocks(np.ma.masked_less, 3, meta=np.ma.array(a[:0]))
+    x, y = masks.ravel(), da.from_array(a, (2, 1, 2)).ravel()
+    bins = {"bins": 3, "range": [(0, 20), (0, 20)]}
+    assert_same(da.histogram2d(x, y, **bins)[0], np.histogram2d(a.ravel(), a.ravel(), **bins)[0])
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+def test_the_result_of_a_whole_reduction_is_a_plain_number_in_arithmetic():
+    x = da.from_array(GAPS, 2)
+    assert (x.sum() / 0).compute() == GAPS.sum() / 0 == np.inf
+    assert np.isnan(da.sqrt(-x.sum()).compute())
+    assert np.isnan(da.average(x[0] * np.nan, weights=np.arange(3)).compute())
+
+
+@pytest.mark.parametrize("name", ["real", "imag"])
+def test_a_part_of_complex_numbers_has_the_default_fill_value(name):
+    a = GAPS.astype(complex)
+    assert_same(da.ma.filled(getattr(da.from_array(a, -1), name)), getattr(a, name).filled())
+
+
+def test_true_as_a_fill_value_passes_on_to_numbers():
+    a, ones = np.ma.masked_array(GAPS.data > 0, GAPS.mask, fill_value=True), np.ones(3, "u1")
+    assert_same(da.ma.filled(da.from_array(a, -1) + ones), (a + ones).filled())
+
+
+def test_a_union_of_strings_ignores_masks():
+    words = np.ma.masked_array(["b", "a", "c"], [0, 1, 0])
+    assert_same(
+        da.union1d(da.from_array(words, 2), da.from_array(words.data[:1])), np.sort(words.data)
+    )

@@ -46,7 +46,7 @@ __all__ = [
 
 def _count(x: Array) -> None:
     """Compute the sizes of `x`. `--report` lists these calls."""
-    resolve(x)
+    resolve(x, become=become)
     if not x._is_counted:
         parts = filter(is_expression, arrays_of(x))
         selections = [(part, _core.selection_operands(part)) for part in parts]
