@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The differences from both NumPy and Dask in which Tessera is right.
 
-Each has the name that `tessera._verify.known` gives it. An excuse does not skip the comparison: it
-rewrites the program so that the libraries avoid their mistake, and Tessera must agree with that.
+An excuse does not skip the comparison: it rewrites the program so that the libraries avoid their
+mistake, and Tessera must agree with that. Those in `EXCUSES` have the names that
+`tessera._verify.known` gives them. `REFERENCES` serves rare calls for which neither library has a
+usable result.
 """
 
 import re
@@ -23,6 +25,7 @@ WINDOWS = r"\.(rolling|cumulative)\("
 UNIQUE = r"xp\.unique(_values)?\(a\)"
 INTERPOLATION = r"\.interpolate_na\(.*\)"
 WITHOUT_BOTTLENECK = [("bottleneck=True", "bottleneck=False")]
+MASKED_PADDING = [(r"xp\.pad\(", "references.pad_of_masked(")]
 AROUND_FLOX = [(r"^setup\((?!.*flox)", "setup(flox=False, "), (r"^setup\(", "setup(mended=True, ")]
 
 EXCUSES = {
@@ -38,6 +41,7 @@ EXCUSES = {
     "flox-complex-variance": Excuse(GROUPS + r".*(std|var)['(]", "c", AROUND_FLOX),
     "masked-median": Excuse(r"xp\.median\(", ANY_KIND, [(r"xp\.median\(", "xp.ma.median(")]),
     "masked-unique": Excuse(UNIQUE, ANY_KIND, [(UNIQUE, "references.unique_of_masked(a)")]),
+    "masked-padding": Excuse(r"xp\.pad\(.*'(maximum|mean|minimum)'", ANY_KIND, MASKED_PADDING),
     "histogram-weights": Excuse(
         r"xp\.histogram\(", "biu", [(r"weights=like\(a\)", "weights=like(a).astype(a.sum().dtype)")]
     ),
@@ -47,17 +51,94 @@ EXCUSES = {
 }
 
 
+def _replacing(kinds, old, new):
+    return Excuse(old, kinds, [(old, new)])
+
+
+REFERENCES = {
+    # bottleneck returns a single result as a Python float.
+    "scalars without bottleneck": Excuse(r"\.median\(", "f", WITHOUT_BOTTLENECK),
+    # Dask's reflection is too short if the width exceeds the axis, and NumPy drops the mask.
+    "reflected masks": Excuse(r"xp\.pad\(.*'(reflect|symmetric|wrap)'", ANY_KIND, MASKED_PADDING),
+    "masked products": _replacing("fc", r"xp\.tensordot\(", "references.tensordot_of_masked("),
+    "masked NaT": _replacing(
+        "mM", r"xp\.(nanmin|nanmax)\(", r"references.extreme_of_masked_times('\1', "
+    ),
+    "norms of durations": _replacing("m", r"xp\.linalg\.norm\(", "references.norm_of_durations("),
+    # NumPy fills masked strings with "0", which is true.
+    "masked strings": _replacing("U", r"(argwhere|nonzero)\(a\)", r"\1(a.astype(bool))"),
+    "NaN in a transform": _replacing(
+        "fc",
+        r"xp\.fft\.(i?[rh]?fft)\((?=whole.*, (None|\d+),)",
+        r"references.transform_with_nan('\1', ",
+    ),
+    # In LAPACK, an infinity in one series spoils all others.
+    "infinity in a fit": _replacing(
+        "f", r"a\.polyfit\((?=.*skipna=False)", "a.where(np.isfinite(a)).polyfit("
+    ),
+    "empty quantiles": _replacing(
+        ANY_KIND, r"xp\.(nanquantile|nanpercentile)\(", r"references.quantiles_of_nothing('\1', "
+    ),
+    # NumPy ignores the weights of an empty array.
+    "empty counts": _replacing("biu", r"xp\.bincount\(.*weights=.*", r"\g<0>.astype(float)"),
+    # NumPy rounds the mean to the narrow dtype, and Tessera only the result.
+    "narrow variances": _replacing(
+        "iuf", r"(xp\.(nan)?var\(.*), dtype='f4'\)", r"\1, dtype='f8').astype('f4')"
+    ),
+    # Dask returns an array of one element with its old shape. The template joins whole rows.
+    "reshaped blocks": _replacing(ANY_KIND, r"da\.reshape_blockwise\(", "da.reshape("),
+    # In memory, xarray may infer a dtype from the objects. A lazy array keeps the declared one.
+    "objects": _replacing("O", r"^a = (.*)", r"a = (\1).astype(object)"),
+    "new objects": _replacing(
+        ANY_KIND, r"^a = (a\.astype\(object\)\..*)", r"a = \1.astype(object)"
+    ),
+    # xarray ignores `min_count` for durations if the result has no dimension.
+    "too few durations": _replacing(
+        "m", r"^a = a\.(.*min_count.*)", r"a = a.expand_dims('extra').\1.isel(extra=0)"
+    ),
+}
+# With a direct import, a cast of floats to integers saturates, and a function's result is cast to
+# its declared dtype, as the manual says.
+DIRECT_REFERENCES = {
+    "declared dtypes": _replacing(
+        "biuf", r"map_blocks\(.*template=whole\(a, '\w+'\)\)$", r"\g<0>.astype(a.dtype)"
+    ),
+    "saturated files": _replacing(
+        "f",
+        r"written\(a(?=.*dtype=('\w+').*scale_factor=([\d.]+))",
+        r"written(references.saturated(a, \1, \2)",
+    ),
+    "saturated values": _replacing(
+        "iu",
+        r"(assigned\(a, .*|full_like\(a), (-?\d+\.\d+)\)$",
+        r"\1, references.saturated(\2, a.dtype))",
+    ),
+}
+
+
 def _has_infinity(a):
     return hasattr(a, "dtype") and a.dtype.kind == "f" and bool(np.isinf(a).any())
 
 
+def _rewritten(lines, old, new):
+    """A rewrite applies to the settings and to the last step, whose input the judge has checked."""
+    return [re.sub(old, new, lines[0]), *lines[1:-1], re.sub(old, new, lines[-1])]
+
+
 def corrected_programs(lines, operand):
-    """Yield the name and the rewritten program of each excuse for the last step and its input."""
+    """Yield the verdict and the rewritten program of each entry for the last step and its input."""
     arrays = getattr(operand, "data_vars", {"": operand}).values()
     kinds = {a.dtype.kind for a in arrays if hasattr(a, "dtype")}
     has_infinity = any(map(_has_infinity, arrays))
+
+    def applies(excuse):
+        return kinds & set(excuse.kinds) and re.search(excuse.step, lines[-1])
+
     for name, excuse in EXCUSES.items():
-        is_possible = kinds & set(excuse.kinds) and (has_infinity or not name.endswith("-infinity"))
-        if is_possible and re.search(excuse.step, lines[-1]):
+        if applies(excuse) and (has_infinity or not name.endswith("-infinity")):
             for old, new in excuse.rewrites:
-                yield name, [re.sub(old, new, line) for line in lines]
+                yield f"known as {name}", [re.sub(old, new, line) for line in lines]
+    more = DIRECT_REFERENCES if "engine='direct'" in lines[0] else {}
+    for name, excuse in (REFERENCES | more).items():
+        for old, new in excuse.rewrites if applies(excuse) else ():
+            yield f"like the reference for {name}", _rewritten(lines, old, new)

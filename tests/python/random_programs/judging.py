@@ -19,6 +19,8 @@ from random_programs.running import RAISES, Outcome, execute, execute_tightly, f
 DASK_TASKS_MAX = 20_000
 MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
 EMPTY_IN_DASK = re.compile("ValueError: zero-size array to reduction")
+CANCELLING = re.compile(r"\.(fft\.\w*fft\w?|(nan)?(std|var)|moment|cov)\(")
+PERTURBATIONS, NOISE_FACTOR = 8, 4
 REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError"
 
 
@@ -78,6 +80,20 @@ def _on_dask_if_possible(lines, ours):
     if fails_if_empty:
         chunks = tuple(tuple(filter(None, sizes)) or (0,) for sizes in chunks)
     return on_dask([*lines[:2], lines[-1]], da.from_array(operand, chunks))
+
+
+def _fails_on_dask_too(lines):
+    """Whether xarray raises an error on Dask if the input of the last step has Tessera's chunks.
+
+    A direct import has chunks of its own, and flox on Dask may return an array in memory.
+    """
+    chunks, before = on_tessera(lines[:-1]).labelled_chunks, on_dask(lines[:-1])
+    if chunks is None or before.error:
+        return False
+    if before.labelled_chunks is not None and engine_of(lines) != "direct":
+        return False
+    given = before.result.copy(data=da.from_array(before.result.data, chunks))
+    return on_dask(lines, given).error == on_tessera(lines).error
 
 
 def _fault(key, outcomes, facet=None):
@@ -155,17 +171,39 @@ def _has_room_for_nan(key, ours, eager, theirs):
     return own.kind == "f" and other.kind in "biu" and np.can_cast(other, own)
 
 
-def _is_width_of_strings(key, ours, theirs):
-    """Lazy arrays cannot know the width, so only Dask is a reference for it."""
+def _is_within_rounding(key, lines, ours, eager):
+    """Whether NumPy's own result changes about as much if its input moves by one last place.
+
+    This applies only to sums with cancellation. Other steps may jump at any small change.
+    """
+    p, q = ours.facets[key], eager.facets.get(key)
+    if key != ("values", "") or not CANCELLING.search(lines[-1]) or np.shape(q) != p.shape:
+        return False
+    operand = execute(lines[:-1], "numpy").result
+    if type(operand) is not np.ndarray or operand.dtype.kind != "f" or q is None:
+        return False
+    steps = np.random.default_rng(0).integers(-1, 2, (PERTURBATIONS, *operand.shape))
+    moved = (operand + np.spacing(operand) * one.astype(operand.dtype) for one in steps)
+    noise = np.max([abs(execute(lines, "numpy", one).facets[key] - q) for one in moved], axis=0)
+    return bool((abs(p - q) <= NOISE_FACTOR * noise).all())
+
+
+def _is_width_of_strings(key, ours, theirs, engine):
+    """Lazy arrays cannot know the width, so only Dask is a reference for it.
+
+    A direct import declares an unknown width as 0. The computed one is still compared.
+    """
+    if key[0] == "declared" and engine == "direct" and ours.facets[key] in ("<U0", "|S0"):
+        return True
     is_dtype = key[0] in ("declared", "dtype")
     return is_dtype and bool(theirs.error) and ours.facets[key][:2] in ("<U", "|S")
 
 
 def _excuse(wrong, lines, ours):
     operand = execute(lines[:-1], "numpy").result
-    for name, corrected in excuses.corrected_programs(lines, operand):
+    for kind, corrected in excuses.corrected_programs(lines, operand):
         if not wrong & differences(ours, execute(corrected, "numpy"), lines):
-            return name
+            return kind
     return None
 
 
@@ -187,8 +225,11 @@ def judge(lines, eager=None):
         return Verdict("NumPy ignores the mask")
     if not is_ours_alone:
         wrong &= differences(ours, theirs, lines)
-    if not (wrong := {key for key in wrong if not _is_width_of_strings(key, ours, theirs)}):
+    wrong = {key for key in wrong if not _is_width_of_strings(key, ours, theirs, engine)}
+    if not wrong:
         return _judge_bits(lines, ours)
+    if ours.error and len(lines) > 2 and _fails_on_dask_too(lines):
+        return Verdict("refused by xarray for these chunks")
     if eager.error and theirs.error:
         return Verdict("accepted by Tessera alone")
     wrong = {key for key in wrong if not _is_more_precise(key, lines, ours, eager)}
@@ -202,8 +243,10 @@ def judge(lines, eager=None):
         return Verdict("fill value of the file")
     if all(_has_room_for_nan(key, ours, eager, theirs) for key in wrong):
         return Verdict("floats for lazy labels")
-    if name := _excuse(wrong, lines, ours):
-        return Verdict(f"known as {name}")
+    if kind := _excuse(wrong, lines, ours):
+        return Verdict(kind)
+    if all(_is_within_rounding(key, lines, ours, eager) for key in wrong):
+        return Verdict("within the rounding of the input")
     return _fault(first_of(wrong), {"numpy": eager, "dask": theirs, "tessera": ours})
 
 
@@ -227,7 +270,7 @@ def first_fault(lines, eager):
         return lines, verdict
     for length in range(2, len(lines)):
         earlier = judge(lines[:length])
-        if earlier.kind.startswith("known"):
+        if earlier.kind.startswith(("known", "like the reference")):
             return lines[:length], earlier
         if earlier.is_fault:
             lines, verdict = lines[:length], earlier

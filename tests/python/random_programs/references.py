@@ -6,6 +6,7 @@ It is NumPy, with SciPy's modules, and with naive versions of the functions that
 
 import functools
 import importlib
+import itertools
 
 import numpy as np
 import pandas as pd
@@ -69,10 +70,90 @@ def unique_of_masked(a):
     return made
 
 
+def _statistic_of_masked(block, mode, axes):
+    if mode != "mean":
+        return getattr(block, mode[:3])(axes, keepdims=True)
+    count = block.count(axes, keepdims=True)
+    mean = block.filled(0).sum(axes, keepdims=True, dtype=np.result_type(block, float)) / count
+    return np.rint(mean) if block.dtype.kind in "iu" else mean
+
+
+def pad_of_masked(a, width, mode="constant", **options):
+    """Masks are copied with their elements. A statistic leaves masked elements out."""
+    a, is_statistic = np.ma.asarray(a), mode in ("maximum", "mean", "minimum")
+    data, hidden = np.pad(a.data, width, mode, **options), np.ma.getmaskarray(a)
+    if not is_statistic:
+        mask = np.pad(hidden, width, "constant" if mode == "linear_ramp" else mode)
+        return np.ma.masked_array(data, mask, fill_value=a.fill_value)
+    (before, after), length = np.broadcast_to(width, 2), options.get("stat_length", max(a.shape))
+    sources = slice(length), slice(None), slice(-length, None)
+    for sides in itertools.product(range(3), repeat=a.ndim):
+        if axes := tuple(axis for axis, side in enumerate(sides) if side != 1):
+            ends = [(0, before, before + size, before + size + after) for size in a.shape]
+            target = tuple(slice(*own[i : i + 2]) for own, i in zip(ends, sides, strict=True))
+            data[target] = _statistic_of_masked(a[tuple(sources[i] for i in sides)], mode, axes)
+    return np.ma.masked_array(data, np.pad(hidden, width, "minimum", **options))
+
+
+def tensordot_of_masked(a, b, axes):
+    """This is `numpy.ma.dot` for any axes. A masked factor is 0, even beside an infinity."""
+    pairs = np.tensordot(~np.ma.getmaskarray(a), ~np.ma.getmaskarray(b), axes)
+    return np.ma.masked_array(np.tensordot(np.ma.filled(a, 0), np.ma.filled(b, 0), axes), ~pairs)
+
+
+def extreme_of_masked_times(name, a, **options):
+    """NumPy does not skip NaT in a masked array."""
+    made = getattr(np, name)(np.ma.filled(a, np.array("NaT", a.dtype)), **options)
+    return np.ma.masked_array(made, np.ma.getmaskarray(a).all(**options))
+
+
+def transform_with_nan(name, a, length, axis, **options):
+    """Each result depends on its whole line. An FFT may skip terms whose factor is 0."""
+    made = getattr(np.fft, name)(a, length, axis, **options)
+    return np.where(np.isnan(made).any(axis, keepdims=True), np.nan, made)
+
+
+def quantiles_of_nothing(name, a, q, **options):
+    """NumPy drops the axis of `q` if the array is empty."""
+    made = getattr(np, name)(a, q, **options)
+    return made if a.size else np.broadcast_to(made, np.shape(q) + np.shape(made))
+
+
+def norm_of_durations(a, order, axis):
+    """NumPy converts durations to floats, and NaT to a number."""
+    if order == 0:
+        return (a != np.zeros((), a.dtype)).astype(a.dtype).sum(axis)
+    return {1: np.sum, np.inf: np.max}[order](abs(a), axis)
+
+
+def saturated(values, dtype, scale=1):
+    """Move floats into the range of an integer dtype, as a cast does with a direct import."""
+    if np.dtype(dtype).kind not in "iu" or np.asarray(values).dtype.kind != "f":
+        return values
+    limits = np.iinfo(dtype)
+    return np.clip(values, float(limits.min) * scale, float(limits.max) * scale)
+
+
+def _cumulative(name, a, **options):
+    """NumPy's function ignores masks, unlike its `cumsum` and `cumprod`."""
+    function = getattr(np, f"cumulative_{name}")
+    if not np.ma.isMaskedArray(a):
+        return function(a, **options)
+    made = function(a.filled(int(name == "prod")), **options)
+    mask = np.zeros(made.shape, bool)
+    mask[tuple(slice(new - old, None) for new, old in zip(made.shape, a.shape, strict=True))] = (
+        a.mask
+    )
+    return np.ma.masked_array(made, mask)
+
+
 def _correlation(name, a, weights, *args, **options):
-    """Tessera's filters choose a dtype that holds their result, as their manual says."""
+    """Tessera's filters choose a dtype that holds their result, as their manual says.
+
+    SciPy gets a copy, because it misreads some arrays that have a stride of 0.
+    """
     output = np.result_type(a.dtype, np.asarray(weights).dtype)
-    return getattr(NDIMAGE, name)(a, weights, *args, output=output, **options)
+    return getattr(NDIMAGE, name)(a.copy(), weights, *args, output=output, **options)
 
 
 def _smoothing(function, a, *args, **options):
@@ -113,6 +194,8 @@ NUMPY = Namespace(
     "numpy",
     cummax=np.maximum.accumulate,
     cummin=np.minimum.accumulate,
+    cumulative_prod=functools.partial(_cumulative, "prod"),
+    cumulative_sum=functools.partial(_cumulative, "sum"),
     groupby=_groupby,
     interp_along_axis=_interp_along_axis,
     isnull=pd.isnull,

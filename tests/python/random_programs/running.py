@@ -51,6 +51,7 @@ class Outcome(NamedTuple):
     error: str = ""
     place: str = ""  # the innermost line of Tessera in the traceback
     chunks: tuple | None = None  # of a lazy array without labels
+    labelled_chunks: tuple | None = None  # of a lazy DataArray
 
 
 def _scrambled(a):
@@ -156,7 +157,12 @@ def observe(a):
             facets["fill", name] = _fill_of(elements)
         facets["shape", name], facets["values", name] = elements.shape, elements
         facets["dtype", name], facets["declared", name] = str(elements.dtype), str(declared.dtype)
-    return Outcome(facets, made, chunks=a.chunks if isinstance(a, da.Array) else None)
+    return Outcome(
+        facets,
+        made,
+        chunks=a.chunks if isinstance(a, da.Array) else None,
+        labelled_chunks=a.chunks if isinstance(a, xr.DataArray) else None,
+    )
 
 
 def failure(error):

@@ -38,9 +38,13 @@ def _has_floats(a):
 
 def _has_samples(a):
     """Whether statistics of `a` are well conditioned along every axis."""
-    return _has_floats(a) and all(
-        a.shape[axis] > 3 and (np.std(a, axis) > 0.01 * abs(a).max()).all()
-        for axis in range(a.ndim)
+    return (
+        _has_floats(a)
+        and a.size > 0
+        and all(
+            a.shape[axis] > 3 and (np.std(a, axis) > 0.01 * abs(a).max()).all()
+            for axis in range(a.ndim)
+        )
     )
 
 
