@@ -15,10 +15,12 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Masked
+from tessera._util.nested import leaves
 from tessera.array._base.traits import Grids, Kind, Loss, Masks, Replay, Traits
 
 CATALOG: dict[str, Traits] = {}
 UNKNOWN = Traits()
+DELETED_MAX = 256  # places, beyond which one selection is much faster than Dask's slices
 SMALL_INTEGERS = "?bBhH"  # the type codes that NumPy converts to float16 or float32
 
 
@@ -75,6 +77,20 @@ def _pads_masked_edges(call: Any) -> bool:
 def _pushes_to_floats(call: Any) -> bool:
     """bottleneck converts most integers to floats, and Dask's limit converts the others."""
     return _for_dtypes(SMALL_INTEGERS + "IL" + "il" * (call["n"] is not None))(call)
+
+
+def _deletes_few(call: Any) -> bool:
+    """Dask joins the slices between the places, so a chunk ends at each. It checks no index."""
+    x, places, axis = call[0], call["obj"], call["axis"]
+    if not isinstance(x, _core.Array) or not x._is_counted or axis not in range(-x.ndim, x.ndim):
+        return False
+    length = x.shape[axis]
+    if isinstance(places, slice):
+        return len(range(length)[places]) <= DELETED_MAX
+    if leaves(places, _core.Array) or np.size(places) > DELETED_MAX:
+        return False
+    places = np.asarray(places)
+    return places.dtype.kind == "i" and bool(((-length <= places) & (places < length)).all())
 
 
 def _computes_in_integers(call: Any) -> bool:
@@ -276,7 +292,8 @@ _add("getitem", MOVE, parameters="xk---")
 _add("slice", MOVE, parameters="x-")
 _add("take", MOVE, chunks="selections.taken", parameters="x-a")
 _add("take_along_axis", MOVE, chunks="general.inherited", parameters="xia")
-_add("compress delete repeat_each", MOVE, parameters="x-a")
+_add("compress repeat_each", MOVE, parameters="x-a")
+_add("delete", MOVE, parameters="x-a", leaves_to_dask=_deletes_few)
 _add("insert", MOVE, chunks="joins.inserted", parameters="x-va")
 _add("append", MOVE, chunks="joins.appended")
 _add("repeat", MOVE, chunks="joins.repeated", parameters="x-a")

@@ -195,3 +195,12 @@ def test_a_forward_fill_carries_complex_numbers_into_the_next_chunk():
     x = xr.DataArray(da.from_array(np.array([1 + 2j, np.nan, np.nan, 3j]), ((2, 2),)), dims="t")
     with xr.set_options(use_bottleneck=True), warnings.catch_warnings(action="ignore"):
         assert x.ffill("t").values[2:].tolist() == [1 + 2j, 3j]
+
+
+@pytest.mark.parametrize(
+    ("places", "sizes"), [(2, (2, 2, 5)), ([-1, 0, 7], (4, 2, 1)), (slice(4, 9, 2), (4, 1, 1, 1))]
+)
+def test_a_chunk_ends_at_each_deleted_element(places, sizes):
+    made = da.delete(da.arange(10, chunks=5), places, 0)
+    assert made.chunks == (sizes,)
+    assert_array_equal(made.compute(), np.delete(np.arange(10), places))
