@@ -63,15 +63,27 @@ def _sample(x: Any) -> Any:
     return np.zeros(x.shape, x.dtype) if (meta := _foreign_meta(x)) is None else meta
 
 
-def _on_empty(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
-    def empty(obj: Any) -> Any:
-        none = obj.isel(dict.fromkeys(obj.dims, slice(0)))
-        return with_arrays_changed(_sample, none)
+def _on_sample(
+    func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any], length: int
+) -> Any:
+    def sample(obj: Any) -> Any:
+        corner = obj.isel(dict.fromkeys(obj.dims, slice(length)))
+        return with_arrays_changed(_sample, corner)
 
-    return func(*(empty(x) if isinstance(x, LABELLED) else x for x in inputs), **kwargs)
+    return func(*(sample(x) if isinstance(x, LABELLED) else x for x in inputs), **kwargs)
 
 
-def _widened(template: Any, sample: Callable[[], Any]) -> Any:
+def _result_for_dtypes(frame: Any, sample: Callable[[int], Any]) -> Any:
+    """Call the function on empty inputs. Times have no mean then, so they get a second try."""
+    try:
+        return sample(0)
+    except Exception:
+        if not any(one.dtype.kind in "mM" for one in frame.values()):
+            raise
+    return sample(1)
+
+
+def _widened(template: Any, sample: Callable[[int], Any]) -> Any:
     """Dask does not hold a result to the dtypes of the template, so integers may become floats.
 
     Times and strings may become anything, which a compute could not correct.
@@ -79,7 +91,7 @@ def _widened(template: Any, sample: Callable[[], Any]) -> Any:
     frame = _dataset(template).copy(deep=False)
     exact = [name for name, one in frame.items() if one.dtype.kind in "biumMSU"]
     with contextlib.suppress(Exception):  # a function that needs a template may refuse the sample
-        made = _dataset(sample()) if exact else {}
+        made = _dataset(_result_for_dtypes(frame, sample)) if exact else {}
         for name in exact:
             variable, found = frame.variables[name], made[name].dtype
             if variable.dtype.kind in "biu" and found.kind in "biufc":
@@ -99,7 +111,7 @@ def _check_type(result: Any) -> None:
 def _inferred(func: Callable[..., Any], inputs: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
     """Return a template for the result, from a call on empty inputs."""
     # xarray raises the errors. It would need Dask to empty the inputs, so it is given none.
-    made = infer_template(lambda _: _on_empty(func, inputs, kwargs), None)
+    made = infer_template(lambda _: _on_sample(func, inputs, kwargs, 0), None)
     known = [x for x in inputs if isinstance(x, LABELLED)]
     sizes = dict(made.sizes) | {d: n for x in known for d, n in x.sizes.items() if d in made.dims}
     coords = {name: one.variable for x in reversed(known) for name, one in x.coords.items()}
@@ -339,7 +351,7 @@ def map_blocks(
     if template is None:
         frame = _dataset(template := _inferred(func, inputs, kwargs))
     else:
-        frame = _widened(template, lambda: _on_empty(func, inputs, kwargs))
+        frame = _widened(template, partial(_on_sample, func, inputs, kwargs))
     expected = _Expected(frame, out_chunks)
     call = func, inputs, kwargs, chunks, expected
     made = (_on_chunks(*call) or _by_calls(*call)) if expected.lazy else []

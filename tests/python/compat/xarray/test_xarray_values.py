@@ -289,3 +289,10 @@ def test_rolling_integers_have_the_dtype_that_xarray_gives(dtype, name):
         found = getattr(lazy, name)().compute()
         xr.testing.assert_allclose(found, wanted)
         assert found.dtype == wanted.dtype
+
+
+def test_a_function_on_blocks_may_turn_the_times_of_its_template_into_durations():
+    times = xr.DataArray(TIMES[::2], dims="t")
+    lazy = times.chunk()
+    made = lazy.map_blocks(lambda block: block - block.mean("t"), template=lazy)
+    xr.testing.assert_identical(made.compute(), times - times.mean("t"))
