@@ -203,7 +203,7 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
 
 def with_invalid_quotients(mask: Any, mean: Any) -> Any:
     """Add the means that are not finite to a mask. numpy.ma does so when it divides arrays."""
-    return mask | ~internal.isfinite(mean) if mean.ndim and mean.dtype.kind in "fc" else mask
+    return mask | ~internal.isfinite(mean) if mean.ndim and mean.dtype.kind in "fcm" else mask
 
 
 def _scanned(name: str, function: Function, args: Any, options: dict[str, Any]) -> MaskedArray:

@@ -142,6 +142,8 @@ def _undeclared_mask(value: Any, dtype: Any) -> Exception:
     has_fill = value is not np.ma.masked and value._fill_value is not None
     if has_fill and value.dtype == dtype and value.dtype.kind in "biuf":
         error.fill_value = value.fill_value.item()
+    elif has_fill and value.dtype.kind in "mM":
+        error.fill_value = value.fill_value.astype(value.dtype).astype(np.int64).item()
     return error
 
 

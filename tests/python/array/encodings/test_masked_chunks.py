@@ -205,3 +205,18 @@ def test_the_sizes_of_unique_elements_with_an_undeclared_mask(untranslated):
     made = da.unique(undeclared())
     assert made.shape == np.unique(DATA).shape
     check(made, np.unique(DATA))
+
+
+def test_undeclared_masked_times_keep_their_fill_value():
+    times = np.ma.masked_array(
+        DATA.data.astype("m8[s]"), DATA.mask, fill_value=np.timedelta64(7, "s")
+    )
+    made = da.from_delayed(tessera.delayed(times), times.shape, times.dtype).compute()
+    np.testing.assert_array_equal(made.filled(), times.filled())
+
+
+def test_a_mean_of_masked_durations_is_masked_where_it_is_nat():
+    times = np.ma.masked_array(
+        np.array([[1, "NaT"], [3, 4], [5, 6]], "m8[s]"), [[0, 0], [0, 0], [1, 0]]
+    )
+    assert da.from_array(times, 2).mean(0).compute().mask.tolist() == times.mean(0).mask.tolist()
