@@ -24,6 +24,7 @@ TEXT_MAX = 400
 HALF_TOLERANCE = 1e-2
 SINGLE_TOLERANCE = 2e-4
 DOUBLE_TOLERANCE = 1e-6
+TIME_BITS = 51  # in which two times must agree; a float has 53
 
 
 def _tolerance_of(lines):
@@ -55,6 +56,8 @@ def same(p, q, tolerance):
     if kinds in ({"m"}, {"M"}):  # NumPy's means of times are rounded floats
         distance = abs(p - q)
         margin = np.timedelta64(1 if tolerance else 0, "us").astype(distance.dtype)
+        if tolerance:
+            margin = np.maximum(margin, (abs(q.view("i8")) >> TIME_BITS).astype(distance.dtype))
         return bool(((distance <= margin) | (np.isnat(p) & np.isnat(q))).all())
     pairs = zip(p.tolist(), q.tolist(), strict=True)
     return all(u == v or (pd.isna(u) and pd.isna(v)) for u, v in pairs)

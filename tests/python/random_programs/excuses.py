@@ -65,6 +65,13 @@ REFERENCES = {
         "mM", r"xp\.(nanmin|nanmax)\(", r"references.extreme_of_masked_times('\1', "
     ),
     "norms of durations": _replacing("m", r"xp\.linalg\.norm\(", "references.norm_of_durations("),
+    # NumPy's `mT` forgets the fill value, unlike its other transpositions.
+    "transposed masks": _replacing(ANY_KIND, r"^a = a\.mT$", "a = a.swapaxes(-1, -2)"),
+    # NumPy's interpolation overflows between integers that are far apart.
+    "quantiles of large integers": _replacing(
+        "iu", r"^a = .*(quantile|percentile)\(", r"a = a.astype('f8'); \g<0>"
+    ),
+    "promoted insertions": _replacing("biuf", r"xp\.insert\(", "references.insert_into_nothing("),
     # NumPy fills masked strings with "0", which is true.
     "masked strings": _replacing("U", r"(argwhere|nonzero)\(a\)", r"\1(a.astype(bool))"),
     "NaN in a transform": _replacing(

@@ -61,6 +61,7 @@ def on_dask(lines, given=None):
         if len(graph) > DASK_TASKS_MAX:
             raise TooManyTasks
 
+    lines = [line.replace("xp.linalg.tensordot(", "xp.tensordot(") for line in lines]  # an alias
     with dask.callbacks.Callback(start=count):
         return execute(lines, "lazy", given)
 
@@ -115,6 +116,13 @@ def _judge_bits(lines, ours):
     return Verdict("agrees")
 
 
+def _operand(key, lines):
+    """Return the input of the last step, or that variable of it to which a facet belongs."""
+    found = execute(lines[:-1], "numpy").result
+    variables = getattr(found, "data_vars", None)
+    return found if variables is None else variables.get(key[1], np.empty(0))
+
+
 def _is_more_precise(key, lines, ours, eager):
     if key[0] == "values":
         return key not in differences(ours, execute(lines, "precise"), lines)
@@ -122,8 +130,7 @@ def _is_more_precise(key, lines, ours, eager):
     dtypes = ours.facets[key], eager.facets.get(key)
     if dtypes != ("float64", "float32"):
         return dtypes == ("float64", "float16")
-    operand = execute(lines[:-1], "numpy").result
-    operand = operand[key[1]] if key[1] else operand
+    operand = _operand(key, lines)
     is_function = re.match(r"a = (xp|np)\.(special\.)?\w+\(", lines[-1])
     if "xp.special." in lines[-1] and operand.dtype == np.float16:
         return True
@@ -137,8 +144,7 @@ def _is_quantile_at_infinity(key, lines, ours, eager):
     p, q = ours.facets[key], eager.facets.get(key)
     if q is None or p.shape != q.shape or q.dtype.kind != "f":
         return False
-    operand = execute(lines[:-1], "numpy").result
-    operand = operand[key[1]] if key[1] else operand
+    operand = _operand(key, lines)
     is_lost = np.isnan(q) & np.isin(p, operand) & np.isinf(np.asarray(operand, float)).any()
     return not differences(Outcome({key: np.where(is_lost, q, p)}), eager, lines)
 
@@ -202,7 +208,9 @@ def _is_width_of_strings(key, ours, theirs, engine):
 def _excuse(wrong, lines, ours):
     operand = execute(lines[:-1], "numpy").result
     for kind, corrected in excuses.corrected_programs(lines, operand):
-        if not wrong & differences(ours, execute(corrected, "numpy"), lines):
+        expected = execute(corrected, "numpy")
+        left = wrong & differences(ours, expected, lines)
+        if all(_is_within_rounding(key, corrected, ours, expected) for key in left):
             return kind
     return None
 

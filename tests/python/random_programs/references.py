@@ -119,6 +119,12 @@ def quantiles_of_nothing(name, a, q, **options):
     return made if a.size else np.broadcast_to(made, np.shape(q) + np.shape(made))
 
 
+def insert_into_nothing(a, at, values, axis):
+    """Dask gives the common dtype, as Dask mode does, but fails if the array is empty."""
+    dtype = a.dtype if a.size else np.result_type(a, np.asarray(values))
+    return np.insert(a.astype(dtype), at, values, axis)
+
+
 def norm_of_durations(a, order, axis):
     """NumPy converts durations to floats, and NaT to a number."""
     if order == 0:
