@@ -46,7 +46,10 @@ def _by_products(lhs: Any, rhs: Any, cutoff: float) -> tuple[Any, Any]:
     coefficients = da.tensordot(da.asarray(inverse).rechunk((-1, rhs.chunks[0])), rhs, 1)
     coefficients = da.where(da.isfinite(coefficients), coefficients, np.nan)  # as LAPACK's are
     fitted = da.tensordot(da.asarray(lhs).rechunk((rhs.chunks[0], -1)), coefficients, 1)
-    return coefficients, (abs(fitted - rhs) ** 2).sum(0)
+    residuals = (abs(fitted - rhs) ** 2).sum(0)
+    values = np.linalg.svd(lhs, compute_uv=False)
+    is_truncated = len(lhs) > lhs.shape[1] and values[-1] <= cutoff * values[0]
+    return coefficients, residuals * np.nan if is_truncated else residuals  # NumPy has none then
 
 
 def _is_overdetermined(lhs: Any, cutoff: float) -> bool:

@@ -261,6 +261,15 @@ def test_rcond_applies_to_a_series_with_gaps():
     np.testing.assert_allclose(found, expected)
 
 
+@pytest.mark.filterwarnings("ignore:Polyfit may be poorly conditioned")
+def test_a_fit_that_rcond_truncates_has_no_residuals():
+    a = xr.DataArray(np.arange(10.0).reshape(2, 5) ** 3, {"t": np.arange(5.0)}, ("x", "t"))
+    options = {"skipna": False, "rcond": 0.1, "full": True}
+    made, want = (x.polyfit("t", 2, **options) for x in (a.chunk(x=1), a))
+    assert want.polyfit_residuals.isnull().all()
+    xr.testing.assert_allclose(made.compute(), want)
+
+
 def test_a_fit_of_an_empty_selection():
     found, expected = (x.isel(x=[]).polyfit("time", 1) for x in (chunked(DS.heat), DS.heat))
     xr.testing.assert_equal(found.compute(), expected)
