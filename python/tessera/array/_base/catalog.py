@@ -93,6 +93,12 @@ def _deletes_few(call: Any) -> bool:
     return places.dtype.kind == "i" and bool(((-length <= places) & (places < length)).all())
 
 
+def _has_complex_or_no_moments(call: Any) -> bool:
+    """The moment of an empty masked array is masked."""
+    is_empty = isinstance(call[0], Masked) and call[0]._is_counted and call[0].size == 0
+    return is_empty or _for_dtypes("FD")(call)
+
+
 def _computes_in_integers(call: Any) -> bool:
     return call["dtype"] is not None and np.dtype(call["dtype"]).kind in "biu"
 
@@ -171,9 +177,9 @@ _add("reduce_where", REDUCTION, chunks=None, keeps_chunk_count=False, replay=Rep
 
 STATISTIC = Traits(Kind.REDUCTION, "general.inherited")
 _add("median", STATISTIC, chunks="general.ranked", masks=Masks.REDUCED)
-_add("nanmedian percentile", STATISTIC, chunks="general.ranked")
+_add("nanmedian", STATISTIC, chunks="general.ranked")
 _add(
-    "nanpercentile nanquantile quantile",
+    "nanpercentile nanquantile percentile quantile",
     STATISTIC,
     chunks="general.ranked",
     leaves_to_dask=_for_dtypes("?"),
@@ -191,7 +197,7 @@ _add(
     STATISTIC,
     chunks="general.reduced",
     uses_declared_dtype=True,
-    leaves_to_dask=_for_dtypes("FD"),
+    leaves_to_dask=_has_complex_or_no_moments,
 )
 _add("trace", STATISTIC, uses_declared_dtype=True, masks=Masks.PASSED)
 _add("groupby groupby_list groupby_quantile nanaverage", STATISTIC, uses_declared_dtype=True)

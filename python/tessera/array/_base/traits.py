@@ -117,6 +117,10 @@ class Traits(NamedTuple):
     # Like NumPy's ufuncs, it returns a data frame for a data frame in Dask mode.
     takes_frames: bool = False
 
+    def takes_masks(self, call: Any) -> bool:
+        """Whether the rule for masks applies to a call."""
+        return self.masks is not Masks.NONE and (self.masks_if is None or self.masks_if(call))
+
     @property
     def moves(self) -> bool:
         """Whether all elements of the result are elements of the operands."""

@@ -149,16 +149,20 @@ def _by_need(name: str, function: Callable[..., Any], args: Any, options: dict[s
     return function(*args, **options)
 
 
-def _lacks_rule_for_masks(name: str, args: Any, options: dict[str, Any]) -> bool:
-    """Such a call goes to Dask's function, which has to see Dask's chunks and not the parts."""
-    is_masked = traits_of(name).masks is Masks.NONE and need_of((*args, *options.values())) == MASKS
-    return is_masked and clearness(args, options) != CLEAR
+def _shows_masked_chunks(name: str, function: Callable[..., Any], args: Any, options: Any) -> bool:
+    """Whether masked chunks reach Dask's function or a user's, whose result may depend on them."""
+    traits = traits_of(name)
+    is_open = traits.masks is Masks.NONE or traits.kind is Kind.FUNCTION
+    if not (is_open or traits.masks_if) or need_of((*args, *options.values())) != MASKS:
+        return False
+    has_rule = not is_open and traits.takes_masks(Call(function, args, options))
+    return not has_rule and clearness(args, options) != CLEAR
 
 
 def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
     """Call the operation `name`, whose implementation for expressions is `function`."""
     rule = rule_of(name, function, args, options) if follows_dask() else None
-    if rule is not None and not _lacks_rule_for_masks(name, args, options):
+    if rule is not None and not _shows_masked_chunks(name, function, args, options):
         return apply_rule(rule, Call(function, args, options), partial(_by_need, name, function))
     return _by_need(name, function, args, options)
 

@@ -232,10 +232,7 @@ RULES: dict[Masks, Callable[[str, Function, Any, dict[str, Any]], Any]] = {
 
 def has_rule(name: str, function: Function, args: Any, options: dict[str, Any]) -> bool:
     """Whether a call of the operation `name` can take masked arrays."""
-    traits = traits_of(name)
-    if traits.masks is Masks.NONE:
-        return False
-    return traits.masks_if is None or traits.masks_if(Call(function, args, options))
+    return traits_of(name).takes_masks(Call(function, args, options))
 
 
 def _on_elements(function: Function, unmask: Function, args: Any, options: dict[str, Any]) -> Any:

@@ -152,8 +152,11 @@ def test_masked_times_are_reduced_without_their_masked_elements(anywhere, dtype,
     names = ["min", "max", "ptp", "any", *["sum", "mean", "median"] * (dtype[0] == "m")]
     for name in names:
         found = np.ma.ravel(getattr(da, name)(x, axis=axis).compute())
-        assert np.ma.getmaskarray(found).tolist() == [hidden.all() for _, hidden in lines]
-        want = [getattr(np, name)(line[~hidden]) for line, hidden in lines if not hidden.all()]
+        masks_nat = name == "mean" and axis is not None  # as numpy.ma does
+        gaps = [m.all() or (masks_nat and np.isnat(line[~m]).any()) for line, m in lines]
+        assert np.ma.getmaskarray(found).tolist() == gaps
+        kept = [line[~m] for (line, m), is_gap in zip(lines, gaps, strict=True) if not is_gap]
+        want = np.array([getattr(np, name)(line) for line in kept])
         assert_array_equal(found.compressed(), want, name, strict=True)
     for name in "argmin", "argmax":
         want = [

@@ -117,3 +117,23 @@ def test_a_union_of_strings_ignores_masks():
     assert_same(
         da.union1d(da.from_array(words, 2), da.from_array(words.data[:1])), np.sort(words.data)
     )
+
+
+def test_booleans_pass_their_default_fill_value_on():
+    x = da.from_array(np.ma.masked_array(GAPS.data > 0, GAPS.mask), -1)
+    assert da.asarray(x, dtype=float).compute().fill_value == 1
+
+
+def test_a_function_of_masked_lines_sees_the_chunks_of_dask():
+    # The first line of a chunk decides whether NumPy keeps the masks of the results.
+    a = np.ma.masked_array(np.ones((2, 4)), [[0, 1, 0, 1]] * 2)
+    x = da.from_array(a, (2, 1)).reshape(2, 2, 2).reshape(2, 4)
+    want = np.ma.concatenate(
+        [np.apply_along_axis(np.ma.sum, 0, one.compute()) for one in x.blocks.ravel()]
+    )
+    assert_same(da.apply_along_axis(np.ma.sum, 0, x, dtype=float, shape=()), want)
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+def test_the_moment_of_no_elements_is_masked():
+    assert da.moment(da.from_array(GAPS, -1)[:0], 3).compute() is np.ma.masked

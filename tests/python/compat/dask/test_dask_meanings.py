@@ -204,3 +204,8 @@ def test_a_chunk_ends_at_each_deleted_element(places, sizes):
     made = da.delete(da.arange(10, chunks=5), places, 0)
     assert made.chunks == (sizes,)
     assert_array_equal(made.compute(), np.delete(np.arange(10), places))
+
+
+def test_a_percentile_of_booleans_is_a_boolean():
+    made = da.percentile(da.from_array(KEEP), [0, 100]).compute()
+    assert_array_equal(made, np.array([False, True]), strict=True)
