@@ -72,6 +72,14 @@ REFERENCES = {
         "iu", r"^a = .*(quantile|percentile)\(", r"a = a.astype('f8'); \g<0>"
     ),
     "promoted insertions": _replacing("biuf", r"xp\.insert\(", "references.insert_into_nothing("),
+    # NumPy's exponential overflows before the Bessel function does.
+    "large Bessel functions": _replacing("f", r"xp\.i0\(", "references.large_i0("),
+    # NumPy's nanmean adds in float16, and overflows.
+    "means of half precision": _replacing(
+        "f", r"g\.mean\(\)", "g.astype('f8').mean().astype(g.dtype)"
+    ),
+    # NumPy numbers the NaN in an arbitrary order, unless it also has to find their indices.
+    "the order of NaN": _replacing("fcmM", r"unique_inverse\(a\)\[-?1\]", "unique_all(a)[2]"),
     # NumPy fills masked strings with "0", which is true.
     "masked strings": _replacing("U", r"(argwhere|nonzero)\(a\)", r"\1(a.astype(bool))"),
     "NaN in a transform": _replacing(

@@ -19,6 +19,7 @@ from random_programs.running import RAISES, Outcome, execute, execute_tightly, f
 DASK_TASKS_MAX = 20_000
 MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
 EMPTY_IN_DASK = re.compile("ValueError: zero-size array to reduction")
+UNSIZED_IN_DASK = re.compile("ValueError: Cannot call len.. on object with unknown chunk size")
 CANCELLING = re.compile(r"\.(fft\.\w*fft\w?|(nan)?(std|var)|moment|cov)\(")
 PERTURBATIONS, NOISE_FACTOR = 8, 4
 REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError"
@@ -69,11 +70,14 @@ def on_dask(lines, given=None):
 def _on_dask_if_possible(lines, ours):
     """If Dask lacks an earlier step, it gets NumPy's input of the last one, in Tessera's chunks.
 
-    If it fails on an empty chunk that Tessera skips, it gets that input without the empty chunks.
+    It gets the same if it needs sizes that it does not know. If it fails on an empty chunk that
+    Tessera skips, it gets that input without the empty chunks.
     """
     theirs = on_dask(lines)
     fails_if_empty = EMPTY_IN_DASK.match(theirs.error) and not ours.error
-    if not fails_if_empty and (not MISSING_IN_DASK.match(theirs.error) or len(lines) <= 3):
+    needs_sizes = UNSIZED_IN_DASK.match(theirs.error) and not ours.error
+    is_stuck = (needs_sizes or MISSING_IN_DASK.match(theirs.error)) and len(lines) > 3
+    if not fails_if_empty and not is_stuck:
         return theirs
     operand, chunks = execute(lines[:-1], "numpy").result, on_tessera(lines[:-1]).chunks
     if chunks is None or tuple(map(sum, chunks)) != np.shape(operand):
@@ -163,7 +167,9 @@ def _is_rank_among_nan(key, lines, ours, eager):
 
 def _is_fill_of_file(key, lines, ours, eager, theirs):
     """netCDF4 sets a fill value only in chunks with gaps, and Dask resets those that differ."""
-    if key[0] != "fill" or "mask='netcdf'" not in lines[1] or key in eager.facets:
+    if key[0] != "fill" or "mask='netcdf'" not in lines[1]:
+        return False
+    if key in eager.facets and np.ma.is_masked(execute(lines[:2], "numpy").result):
         return False
     own, other = ours.facets[key], theirs.facets.get(key)
     return own == files.FILL_VALUE and other == np.ma.masked_all(1, own.dtype).filled()[0]
@@ -278,7 +284,7 @@ def first_fault(lines, eager):
         return lines, verdict
     for length in range(2, len(lines)):
         earlier = judge(lines[:length])
-        if earlier.kind.startswith(("known", "like the reference")):
+        if earlier.kind.startswith(("known", "like the reference", "refused by xarray")):
             return lines[:length], earlier
         if earlier.is_fault:
             lines, verdict = lines[:length], earlier

@@ -125,6 +125,11 @@ def insert_into_nothing(a, at, values, axis):
     return np.insert(a.astype(dtype), at, values, axis)
 
 
+def large_i0(a):
+    half = np.exp(abs(a) / 2)
+    return NUMPY.special.i0e(a) * half * half
+
+
 def norm_of_durations(a, order, axis):
     """NumPy converts durations to floats, and NaT to a number."""
     if order == 0:
