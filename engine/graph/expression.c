@@ -28,6 +28,18 @@ can_be_described(const struct tess_array *node)
            (node->kind != TSI_NODE_MEMORY || tsi_walk_lender(node) != NULL);
 }
 
+// A description treats the pairs of a complex input as an axis, so it can be longer than the node.
+static size_t
+count_call_words(const struct tess_array *node)
+{
+    if (node->kind != TSI_NODE_CALL || !can_be_described(node)) {
+        return 0;
+    }
+    struct tsi_call_words read;
+    tsi_call_words_take(node, &read);
+    return tsi_call_words_put(&read.call, NULL, NULL);
+}
+
 // Returns how many words it has written. `words` is zero and has room for those of a call and one.
 static size_t
 describe(const struct tess_array *node, const char *opaque, uint64_t *words)
@@ -63,8 +75,7 @@ visit_step(void *context, const struct tess_array *node)
         node != visitor->last) {
         return false;
     }
-    const size_t room =
-        3 + TSI_NODE_OPERANDS_MAX + (node->kind == TSI_NODE_CALL ? node->call.word_count : 0);
+    const size_t room = 3 + TSI_NODE_OPERANDS_MAX + count_call_words(node);
     uint64_t *words = tsi_alloc(room * sizeof *words);
     if (words == NULL) {
         visitor->has_failed = true;

@@ -197,3 +197,12 @@ def test_a_token_changes_when_an_input_is_persisted():
     x = da.arange(64.0, chunks=32) + 0.125
     before = (x * 2).name
     assert (x.persist() * 2).name != before
+
+
+def test_a_function_of_many_complex_arrays_has_a_token(untranslated):
+    def total(offset):
+        operands = [da.from_array(np.full(4, offset + number * 1j), 2) for number in range(60)]
+        return da.map_blocks(lambda *blocks: sum(blocks), *operands, dtype=complex)
+
+    assert total(0).name == total(0).name != total(1).name
+    np.testing.assert_array_equal(total(0).compute(), np.full(4, 1770j))
