@@ -175,9 +175,9 @@ def reduce(usual: Function, windows: Any, arguments: Options, options: Options) 
     example = usual(_sample(windows), **given)  # which raises if bottleneck refuses the dtype
     if windows.obj.dtype.kind in "mM":
         return _by_lines(windows, given["bottleneck_move_func"], example)
-    if windows.obj.dtype.kind in "iufc" and _changes_statistic(name, options):
-        # xarray would drop these options. Its other code obeys them, but fails for booleans.
-        floats = _as_floats(windows) if windows.obj.dtype.kind in "iu" else windows
+    if windows.obj.dtype.kind in "biufc" and _changes_statistic(name, options):
+        # xarray would drop these options. Its other code obeys them.
+        floats = _as_floats(windows) if windows.obj.dtype.kind in "biu" else windows
         made = usual(floats, **{**given, "bottleneck_move_func": None}, **options)
     else:
         made = windows._bottleneck_reduce(given["bottleneck_move_func"], given["keep_attrs"])

@@ -8,6 +8,7 @@ import pandas as pd
 import pytest
 import tessera.array as da
 import xarray as xr
+from numpy.lib.stride_tricks import sliding_window_view
 from xarray.groupers import BinGrouper, SeasonGrouper, UniqueGrouper
 
 pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
@@ -265,7 +266,7 @@ def test_rcond_applies_to_a_series_with_gaps():
 def test_a_fit_that_rcond_truncates_has_no_residuals():
     a = xr.DataArray(np.arange(10.0).reshape(2, 5) ** 3, {"t": np.arange(5.0)}, ("x", "t"))
     options = {"skipna": False, "rcond": 0.1, "full": True}
-    made, want = (x.polyfit("t", 2, **options) for x in (a.chunk(x=1), a))
+    made, want = (x.polyfit("t", 2, **options) for x in (chunked(a), a))
     assert want.polyfit_residuals.isnull().all()
     xr.testing.assert_allclose(made.compute(), want)
 
@@ -308,3 +309,11 @@ def test_a_grouped_mean_in_integers_is_that_of_flox():
     a, by = xr.DataArray([1.0, 4, 2, 7], dims="x"), xr.DataArray([1, 0, 1, 0], dims="x", name="g")
     made, want = (reduce(one, by, func="nanmean", dtype="u1") for one in (a.chunk(2), a))
     xr.testing.assert_identical(made.compute(), want)
+
+
+def test_ddof_applies_to_the_windows_of_booleans():
+    pytest.importorskip("bottleneck")
+    a = xr.DataArray([True, False, False, True, True], dims="t")
+    with xr.set_options(use_bottleneck=True):
+        made = chunked(a).rolling(t=3).var(ddof=1).values
+    np.testing.assert_allclose(made[2:], sliding_window_view(a.values, 3).var(1, ddof=1))
