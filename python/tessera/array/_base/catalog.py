@@ -307,7 +307,9 @@ _add("roll", MOVE, chunks="joins.rolled", parameters="x-a")
 _add("tile", MOVE, chunks="joins.tiled", parameters="xn")
 _add("array_split split", MOVE, parameters="xa--")
 _add("diagonal", MOVE, parameters="x-aa", appends_axis=True)
-_add("dsplit extract hsplit reshape_blockwise resize shuffle unify_chunks unstack vsplit", MOVE)
+# Dask flattens both operands first, which decides the chunks of the result.
+_add("extract", MOVE, leaves_to_dask=lambda call: getattr(call["arr"], "ndim", 0) > 1)
+_add("dsplit hsplit reshape_blockwise resize shuffle unify_chunks unstack vsplit", MOVE)
 _add("overlap.overlap overlap.trim_internal overlap.trim_overlap", MOVE)
 _add(
     "sliding_window_view",

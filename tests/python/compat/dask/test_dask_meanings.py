@@ -209,3 +209,11 @@ def test_a_chunk_ends_at_each_deleted_element(places, sizes):
 def test_a_percentile_of_booleans_is_a_boolean():
     made = da.percentile(da.from_array(KEEP), [0, 100]).compute()
     assert_array_equal(made, np.array([False, True]), strict=True)
+
+
+def test_extract_has_the_chunks_of_the_flattened_array():
+    a = np.arange(28.0).reshape(7, 4, 1)
+    x = da.from_array(a, (3, 1, 1))
+    made, flat = da.extract(x > -1, x), x.ravel()
+    assert made.compute_chunk_sizes().chunks == flat.chunks
+    assert_array_equal(made.compute(), a.ravel())
