@@ -25,13 +25,21 @@ WINDOWS = r"\.(rolling|cumulative)\("
 UNIQUE = r"xp\.unique(_values)?\(a\)"
 INTERPOLATION = r"\.interpolate_na\(.*\)"
 WITHOUT_BOTTLENECK = [("bottleneck=True", "bottleneck=False")]
+# Without bottleneck, xarray fails for the windows of booleans.
+AROUND_BOTTLENECK = [
+    *WITHOUT_BOTTLENECK,
+    (
+        f"(bottleneck=True)|{WINDOWS}",
+        lambda found: "bottleneck=False" if found[1] else f".astype(float){found[0]}",
+    ),
+]
 MASKED_PADDING = [(r"xp\.pad\(", "references.pad_of_masked(")]
 AROUND_FLOX = [(r"^setup\((?!.*flox)", "setup(flox=False, "), (r"^setup\(", "setup(mended=True, ")]
 
 EXCUSES = {
-    "rolling-ddof": Excuse(WINDOWS + r".*\.(std|var)\(ddof=", ANY_KIND, WITHOUT_BOTTLENECK),
+    "rolling-ddof": Excuse(WINDOWS + r".*\.(std|var)\(ddof=", ANY_KIND, AROUND_BOTTLENECK),
     "rolling-skipna": Excuse(
-        WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, WITHOUT_BOTTLENECK
+        WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, AROUND_BOTTLENECK
     ),
     "rolling-infinity": Excuse(WINDOWS + r".*\.(sum|mean)\(", "f", WITHOUT_BOTTLENECK),
     "flox-nat": Excuse(GROUPS, "mM", AROUND_FLOX),
@@ -80,6 +88,10 @@ REFERENCES = {
     ),
     # NumPy numbers the NaN in an arbitrary order, unless it also has to find their indices.
     "the order of NaN": _replacing("fcmM", r"unique_inverse\(a\)\[-?1\]", "unique_all(a)[2]"),
+    # The array API asks for a Python float.
+    "limits": _replacing("fc", r"xp\.finfo\(a\.dtype\)\.max", r"float(\g<0>)"),
+    # NumPy casts an infinity to an integer, with a result that depends on the processor.
+    "reciprocals of zero": _replacing("iu", r"\.reciprocal\(a\)$", r"\g<0> * (a != 0)"),
     # NumPy fills masked strings with "0", which is true.
     "masked strings": _replacing("U", r"(argwhere|nonzero)\(a\)", r"\1(a.astype(bool))"),
     "NaN in a transform": _replacing(
@@ -104,6 +116,7 @@ REFERENCES = {
     "reshaped blocks": _replacing(ANY_KIND, r"da\.reshape_blockwise\(", "da.reshape("),
     # In memory, xarray may infer a dtype from the objects. A lazy array keeps the declared one.
     "objects": _replacing("O", r"^a = (.*)", r"a = (\1).astype(object)"),
+    "quantiles of objects": _replacing("O", r"\.quantile\(.*", r"\g<0>.astype(float)"),
     "new objects": _replacing(
         ANY_KIND, r"^a = (a\.astype\(object\)\..*)", r"a = \1.astype(object)"
     ),

@@ -12,7 +12,7 @@ import dask.callbacks
 import numpy as np
 
 from random_programs import engines, excuses, files
-from random_programs.comparing import differences, first_of, in_words
+from random_programs.comparing import differences, first_of, in_words, same
 from random_programs.libraries import da
 from random_programs.running import RAISES, Outcome, execute, execute_tightly, failure
 
@@ -20,6 +20,7 @@ DASK_TASKS_MAX = 20_000
 MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
 EMPTY_IN_DASK = re.compile("ValueError: zero-size array to reduction")
 UNSIZED_IN_DASK = re.compile("ValueError: Cannot call len.. on object with unknown chunk size")
+SETS_FILL_VALUE = re.compile("mask=.(filled|netcdf)|fill_value|masked_(equal|values)")
 CANCELLING = re.compile(r"\.(fft\.\w*fft\w?|(nan)?(std|var)|moment|cov)\(")
 PERTURBATIONS, NOISE_FACTOR = 8, 4
 REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError"
@@ -175,6 +176,17 @@ def _is_fill_of_file(key, lines, ours, eager, theirs):
     return own == files.FILL_VALUE and other == np.ma.masked_all(1, own.dtype).filled()[0]
 
 
+def _is_default_fill(key, lines, ours):
+    """If a program sets no fill value, NumPy's default for the dtype of the result is right.
+
+    The libraries pass on the default of an earlier dtype, if anything happens to have read it.
+    """
+    if key[0] != "fill" or SETS_FILL_VALUE.search("".join(lines)):
+        return False
+    own = ours.facets[key]
+    return same(own, np.ma.masked_all(1, own.dtype).filled().reshape(()), 0)
+
+
 def _has_room_for_nan(key, ours, eager, theirs):
     """Lazy labels may leave a group empty, so its dtype must be known to hold NaN beforehand."""
     if key[0] not in ("declared", "dtype") or "lazily grouping" not in theirs.error:
@@ -255,6 +267,8 @@ def judge(lines, eager=None):
         return Verdict("rank of a window with NaN")
     if all(_is_fill_of_file(key, lines, ours, eager, theirs) for key in wrong):
         return Verdict("fill value of the file")
+    if all(_is_default_fill(key, lines, ours) for key in wrong):
+        return Verdict("default fill value")
     if all(_has_room_for_nan(key, ours, eager, theirs) for key in wrong):
         return Verdict("floats for lazy labels")
     if kind := _excuse(wrong, lines, ours):
