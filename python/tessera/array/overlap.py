@@ -201,11 +201,10 @@ def _trimmed(x: Any, margins: list[Margins]) -> Array:
     )
     if any(min(sizes) < 0 for sizes in chunks):
         raise ValueError("overlap: a chunk is smaller than the depth to trim from it")
-    return (
-        x
-        if chunks == x.chunks
-        else apply(partial(_run_trim, margins), [x], [(type_of(x), chunks)])[0]
-    )
+    if chunks != x.chunks:
+        (x,) = apply(partial(_run_trim, margins), [x], [(type_of(x), chunks)])
+    made: Array = x
+    return made
 
 
 def overlap(x: Any, depth: Any, boundary: Any, *, allow_rechunk: bool = True) -> Array:

@@ -15,7 +15,6 @@ from tessera._graph.collections import Masked, has_grid, lazy_variables
 from tessera._graph.layout.parts import follows_dask
 from tessera._runtime.sessions import current
 from tessera._serialize.tokens import is_private, private, with_name
-from tessera._util import policy
 from tessera._util.warnings import warn_unknown
 from tessera.array._base.adapt import MaskError, has_mask, refusal
 from tessera.array._base.chunk_types import (
@@ -142,8 +141,8 @@ def refuse_swapped(x: Array) -> None:
 def masked_of_numpy(x: Any, convert: Callable[[Any], Array]) -> MaskedArray:
     """Convert a masked array of NumPy. `convert` does that for its elements."""
     made = convert(np.asarray(x))._with_mask(np.ma.getmask(x) if np.ma.is_masked(x) else False)
-    # True is the default of booleans. If it was set, as Dask does, it also passes on to numbers.
-    is_set = x is not np.ma.masked and (x._fill_value is not None or policy.resets_fill_values)
+    # True is the default of booleans. If it was set, it also passes on to numbers.
+    is_set = x is not np.ma.masked and x._fill_value is not None
     if is_set and (x.dtype == bool or x.fill_value != made.fill_value):
         made.fill_value = x.fill_value
     made._was_clear = clearness(x)

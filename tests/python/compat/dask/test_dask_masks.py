@@ -119,11 +119,6 @@ def test_a_union_of_strings_ignores_masks():
     )
 
 
-def test_booleans_pass_their_default_fill_value_on():
-    x = da.from_array(np.ma.masked_array(GAPS.data > 0, GAPS.mask), -1)
-    assert da.asarray(x, dtype=float).compute().fill_value == 1
-
-
 def test_a_function_of_masked_lines_sees_the_chunks_of_dask():
     # The first line of a chunk decides whether NumPy keeps the masks of the results.
     a = np.ma.masked_array(np.ones((2, 4)), [[0, 1, 0, 1]] * 2)
