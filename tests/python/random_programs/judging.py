@@ -75,6 +75,8 @@ def _on_dask_if_possible(lines, ours):
     Tessera skips, it gets that input without the empty chunks.
     """
     theirs = on_dask(lines)
+    if "any iteration dimensions are 0" in theirs.error and not ours.error:
+        return on_dask([line.replace("'empty'", "'uneven'") for line in lines])
     fails_if_empty = EMPTY_IN_DASK.match(theirs.error) and not ours.error
     needs_sizes = UNSIZED_IN_DASK.match(theirs.error) and not ours.error
     is_stuck = (needs_sizes or MISSING_IN_DASK.match(theirs.error)) and len(lines) > 3
