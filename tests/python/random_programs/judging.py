@@ -12,13 +12,17 @@ import dask.callbacks
 import numpy as np
 
 from random_programs import engines, excuses, files
-from random_programs.comparing import differences, first_of, in_words
+from random_programs.comparing import differences, first_of, in_words, same
 from random_programs.libraries import da
 from random_programs.running import RAISES, Outcome, execute, execute_tightly, failure
 
 DASK_TASKS_MAX = 20_000
 MISSING_IN_DASK = re.compile(r"AttributeError: (module 'dask|'Array' object)")
 EMPTY_IN_DASK = re.compile("ValueError: zero-size array to reduction")
+UNSIZED_IN_DASK = re.compile("ValueError: Cannot call len.. on object with unknown chunk size")
+SETS_FILL_VALUE = re.compile("mask=.(filled|netcdf)|fill_value|masked_(equal|values)")
+CANCELLING = re.compile(r"\.(fft\.\w*fft\w?|(nan)?(std|var)|moment|cov)\(")
+PERTURBATIONS, NOISE_FACTOR = 8, 4
 REFUSALS = "TypeError", "NotImplementedError", "ChunkTypeError", "MaskError"
 
 
@@ -59,6 +63,7 @@ def on_dask(lines, given=None):
         if len(graph) > DASK_TASKS_MAX:
             raise TooManyTasks
 
+    lines = [line.replace("xp.linalg.tensordot(", "xp.tensordot(") for line in lines]  # an alias
     with dask.callbacks.Callback(start=count):
         return execute(lines, "lazy", given)
 
@@ -66,11 +71,16 @@ def on_dask(lines, given=None):
 def _on_dask_if_possible(lines, ours):
     """If Dask lacks an earlier step, it gets NumPy's input of the last one, in Tessera's chunks.
 
-    If it fails on an empty chunk that Tessera skips, it gets that input without the empty chunks.
+    It gets the same if it needs sizes that it does not know. If it fails on an empty chunk that
+    Tessera skips, it gets that input without the empty chunks.
     """
     theirs = on_dask(lines)
+    if "any iteration dimensions are 0" in theirs.error and not ours.error:
+        return on_dask([line.replace("'empty'", "'uneven'") for line in lines])
     fails_if_empty = EMPTY_IN_DASK.match(theirs.error) and not ours.error
-    if not fails_if_empty and (not MISSING_IN_DASK.match(theirs.error) or len(lines) <= 3):
+    needs_sizes = UNSIZED_IN_DASK.match(theirs.error) and not ours.error
+    is_stuck = (needs_sizes or MISSING_IN_DASK.match(theirs.error)) and len(lines) > 3
+    if not fails_if_empty and not is_stuck:
         return theirs
     operand, chunks = execute(lines[:-1], "numpy").result, on_tessera(lines[:-1]).chunks
     if chunks is None or tuple(map(sum, chunks)) != np.shape(operand):
@@ -78,6 +88,20 @@ def _on_dask_if_possible(lines, ours):
     if fails_if_empty:
         chunks = tuple(tuple(filter(None, sizes)) or (0,) for sizes in chunks)
     return on_dask([*lines[:2], lines[-1]], da.from_array(operand, chunks))
+
+
+def _fails_on_dask_too(lines):
+    """Whether xarray raises an error on Dask if the input of the last step has Tessera's chunks.
+
+    A direct import has chunks of its own, and flox on Dask may return an array in memory.
+    """
+    chunks, before = on_tessera(lines[:-1]).labelled_chunks, on_dask(lines[:-1])
+    if chunks is None or before.error:
+        return False
+    if before.labelled_chunks is not None and engine_of(lines) != "direct":
+        return False
+    given = before.result.copy(data=da.from_array(before.result.data, chunks))
+    return on_dask(lines, given).error == on_tessera(lines).error
 
 
 def _fault(key, outcomes, facet=None):
@@ -99,6 +123,13 @@ def _judge_bits(lines, ours):
     return Verdict("agrees")
 
 
+def _operand(key, lines):
+    """Return the input of the last step, or that variable of it to which a facet belongs."""
+    found = execute(lines[:-1], "numpy").result
+    variables = getattr(found, "data_vars", None)
+    return found if variables is None else variables.get(key[1], np.empty(0))
+
+
 def _is_more_precise(key, lines, ours, eager):
     if key[0] == "values":
         return key not in differences(ours, execute(lines, "precise"), lines)
@@ -106,8 +137,7 @@ def _is_more_precise(key, lines, ours, eager):
     dtypes = ours.facets[key], eager.facets.get(key)
     if dtypes != ("float64", "float32"):
         return dtypes == ("float64", "float16")
-    operand = execute(lines[:-1], "numpy").result
-    operand = operand[key[1]] if key[1] else operand
+    operand = _operand(key, lines)
     is_function = re.match(r"a = (xp|np)\.(special\.)?\w+\(", lines[-1])
     if "xp.special." in lines[-1] and operand.dtype == np.float16:
         return True
@@ -121,8 +151,7 @@ def _is_quantile_at_infinity(key, lines, ours, eager):
     p, q = ours.facets[key], eager.facets.get(key)
     if q is None or p.shape != q.shape or q.dtype.kind != "f":
         return False
-    operand = execute(lines[:-1], "numpy").result
-    operand = operand[key[1]] if key[1] else operand
+    operand = _operand(key, lines)
     is_lost = np.isnan(q) & np.isin(p, operand) & np.isinf(np.asarray(operand, float)).any()
     return not differences(Outcome({key: np.where(is_lost, q, p)}), eager, lines)
 
@@ -141,10 +170,23 @@ def _is_rank_among_nan(key, lines, ours, eager):
 
 def _is_fill_of_file(key, lines, ours, eager, theirs):
     """netCDF4 sets a fill value only in chunks with gaps, and Dask resets those that differ."""
-    if key[0] != "fill" or "mask='netcdf'" not in lines[1] or key in eager.facets:
+    if key[0] != "fill" or "mask='netcdf'" not in lines[1]:
+        return False
+    if key in eager.facets and np.ma.is_masked(execute(lines[:2], "numpy").result):
         return False
     own, other = ours.facets[key], theirs.facets.get(key)
     return own == files.FILL_VALUE and other == np.ma.masked_all(1, own.dtype).filled()[0]
+
+
+def _is_default_fill(key, lines, ours):
+    """If a program sets no fill value, NumPy's default for the dtype of the result is right.
+
+    The libraries pass on the default of an earlier dtype, if anything happens to have read it.
+    """
+    if key[0] != "fill" or SETS_FILL_VALUE.search("".join(lines)):
+        return False
+    own = ours.facets[key]
+    return same(own, np.ma.masked_all(1, own.dtype).filled().reshape(()), 0)
 
 
 def _has_room_for_nan(key, ours, eager, theirs):
@@ -155,17 +197,41 @@ def _has_room_for_nan(key, ours, eager, theirs):
     return own.kind == "f" and other.kind in "biu" and np.can_cast(other, own)
 
 
-def _is_width_of_strings(key, ours, theirs):
-    """Lazy arrays cannot know the width, so only Dask is a reference for it."""
+def _is_within_rounding(key, lines, ours, eager):
+    """Whether NumPy's own result changes about as much if its input moves by one last place.
+
+    This applies only to sums with cancellation. Other steps may jump at any small change.
+    """
+    p, q = ours.facets[key], eager.facets.get(key)
+    if key != ("values", "") or not CANCELLING.search(lines[-1]) or np.shape(q) != p.shape:
+        return False
+    operand = execute(lines[:-1], "numpy").result
+    if type(operand) is not np.ndarray or operand.dtype.kind != "f" or q is None:
+        return False
+    steps = np.random.default_rng(0).integers(-1, 2, (PERTURBATIONS, *operand.shape))
+    moved = (operand + np.spacing(operand) * one.astype(operand.dtype) for one in steps)
+    noise = np.max([abs(execute(lines, "numpy", one).facets[key] - q) for one in moved], axis=0)
+    return bool((abs(p - q) <= NOISE_FACTOR * noise).all())
+
+
+def _is_width_of_strings(key, ours, theirs, engine):
+    """Lazy arrays cannot know the width, so only Dask is a reference for it.
+
+    A direct import declares an unknown width as 0. The computed one is still compared.
+    """
+    if key[0] == "declared" and engine == "direct" and ours.facets[key] in ("<U0", "|S0"):
+        return True
     is_dtype = key[0] in ("declared", "dtype")
     return is_dtype and bool(theirs.error) and ours.facets[key][:2] in ("<U", "|S")
 
 
 def _excuse(wrong, lines, ours):
     operand = execute(lines[:-1], "numpy").result
-    for name, corrected in excuses.corrected_programs(lines, operand):
-        if not wrong & differences(ours, execute(corrected, "numpy"), lines):
-            return name
+    for kind, corrected in excuses.corrected_programs(lines, operand):
+        expected = execute(corrected, "numpy")
+        left = wrong & differences(ours, expected, lines)
+        if all(_is_within_rounding(key, corrected, ours, expected) for key in left):
+            return kind
     return None
 
 
@@ -187,8 +253,11 @@ def judge(lines, eager=None):
         return Verdict("NumPy ignores the mask")
     if not is_ours_alone:
         wrong &= differences(ours, theirs, lines)
-    if not (wrong := {key for key in wrong if not _is_width_of_strings(key, ours, theirs)}):
+    wrong = {key for key in wrong if not _is_width_of_strings(key, ours, theirs, engine)}
+    if not wrong:
         return _judge_bits(lines, ours)
+    if ours.error and len(lines) > 2 and _fails_on_dask_too(lines):
+        return Verdict("refused by xarray for these chunks")
     if eager.error and theirs.error:
         return Verdict("accepted by Tessera alone")
     wrong = {key for key in wrong if not _is_more_precise(key, lines, ours, eager)}
@@ -200,10 +269,14 @@ def judge(lines, eager=None):
         return Verdict("rank of a window with NaN")
     if all(_is_fill_of_file(key, lines, ours, eager, theirs) for key in wrong):
         return Verdict("fill value of the file")
+    if all(_is_default_fill(key, lines, ours) for key in wrong):
+        return Verdict("default fill value")
     if all(_has_room_for_nan(key, ours, eager, theirs) for key in wrong):
         return Verdict("floats for lazy labels")
-    if name := _excuse(wrong, lines, ours):
-        return Verdict(f"known as {name}")
+    if kind := _excuse(wrong, lines, ours):
+        return Verdict(kind)
+    if all(_is_within_rounding(key, lines, ours, eager) for key in wrong):
+        return Verdict("within the rounding of the input")
     return _fault(first_of(wrong), {"numpy": eager, "dask": theirs, "tessera": ours})
 
 
@@ -227,7 +300,7 @@ def first_fault(lines, eager):
         return lines, verdict
     for length in range(2, len(lines)):
         earlier = judge(lines[:length])
-        if earlier.kind.startswith("known"):
+        if earlier.kind.startswith(("known", "like the reference", "refused by xarray")):
             return lines[:length], earlier
         if earlier.is_fault:
             lines, verdict = lines[:length], earlier

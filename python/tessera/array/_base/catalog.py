@@ -15,10 +15,12 @@ import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import Masked
+from tessera._util.nested import leaves
 from tessera.array._base.traits import Grids, Kind, Loss, Masks, Replay, Traits
 
 CATALOG: dict[str, Traits] = {}
 UNKNOWN = Traits()
+DELETED_MAX = 256  # places, beyond which one selection is much faster than Dask's slices
 SMALL_INTEGERS = "?bBhH"  # the type codes that NumPy converts to float16 or float32
 
 
@@ -77,6 +79,26 @@ def _pushes_to_floats(call: Any) -> bool:
     return _for_dtypes(SMALL_INTEGERS + "IL" + "il" * (call["n"] is not None))(call)
 
 
+def _deletes_few(call: Any) -> bool:
+    """Dask joins the slices between the places, so a chunk ends at each. It checks no index."""
+    x, places, axis = call[0], call["obj"], call["axis"]
+    if not isinstance(x, _core.Array) or not x._is_counted or axis not in range(-x.ndim, x.ndim):
+        return False
+    length = x.shape[axis]
+    if isinstance(places, slice):
+        return len(range(length)[places]) <= DELETED_MAX
+    if leaves(places, _core.Array) or np.size(places) > DELETED_MAX:
+        return False
+    places = np.asarray(places)
+    return places.dtype.kind == "i" and bool(((-length <= places) & (places < length)).all())
+
+
+def _has_complex_or_no_moments(call: Any) -> bool:
+    """The moment of an empty masked array is masked."""
+    is_empty = isinstance(call[0], Masked) and call[0]._is_counted and call[0].size == 0
+    return is_empty or _for_dtypes("FD")(call)
+
+
 def _computes_in_integers(call: Any) -> bool:
     return call["dtype"] is not None and np.dtype(call["dtype"]).kind in "biu"
 
@@ -96,7 +118,8 @@ ROW = Traits(
     replay=Replay.STEPS,
 )
 _add("where", ROW, masks=Masks.CHOSEN, loses_masks=Loss.ALWAYS)
-_add("clip i0 imag real", ROW, takes_frames=True)
+_add("clip i0", ROW, takes_frames=True)
+_add("imag real", ROW, takes_frames=True, resets_fill_value=True)
 _add("sinc", ROW, takes_frames=True, loses_masks=Loss.ALWAYS)
 _add("angle", ROW, takes_frames=True, dask_names=("x",))
 _add("round", ROW, leaves_to_dask=_for_dtypes("?"))
@@ -154,9 +177,9 @@ _add("reduce_where", REDUCTION, chunks=None, keeps_chunk_count=False, replay=Rep
 
 STATISTIC = Traits(Kind.REDUCTION, "general.inherited")
 _add("median", STATISTIC, chunks="general.ranked", masks=Masks.REDUCED)
-_add("nanmedian percentile", STATISTIC, chunks="general.ranked")
+_add("nanmedian", STATISTIC, chunks="general.ranked")
 _add(
-    "nanpercentile nanquantile quantile",
+    "nanpercentile nanquantile percentile quantile",
     STATISTIC,
     chunks="general.ranked",
     leaves_to_dask=_for_dtypes("?"),
@@ -174,7 +197,7 @@ _add(
     STATISTIC,
     chunks="general.reduced",
     uses_declared_dtype=True,
-    leaves_to_dask=_for_dtypes("FD"),
+    leaves_to_dask=_has_complex_or_no_moments,
 )
 _add("trace", STATISTIC, uses_declared_dtype=True, masks=Masks.PASSED)
 _add("groupby groupby_list groupby_quantile nanaverage", STATISTIC, uses_declared_dtype=True)
@@ -275,7 +298,8 @@ _add("getitem", MOVE, parameters="xk---")
 _add("slice", MOVE, parameters="x-")
 _add("take", MOVE, chunks="selections.taken", parameters="x-a")
 _add("take_along_axis", MOVE, chunks="general.inherited", parameters="xia")
-_add("compress delete repeat_each", MOVE, parameters="x-a")
+_add("compress repeat_each", MOVE, parameters="x-a")
+_add("delete", MOVE, parameters="x-a", leaves_to_dask=_deletes_few)
 _add("insert", MOVE, chunks="joins.inserted", parameters="x-va")
 _add("append", MOVE, chunks="joins.appended")
 _add("repeat", MOVE, chunks="joins.repeated", parameters="x-a")
@@ -283,7 +307,9 @@ _add("roll", MOVE, chunks="joins.rolled", parameters="x-a")
 _add("tile", MOVE, chunks="joins.tiled", parameters="xn")
 _add("array_split split", MOVE, parameters="xa--")
 _add("diagonal", MOVE, parameters="x-aa", appends_axis=True)
-_add("dsplit extract hsplit reshape_blockwise resize shuffle unify_chunks unstack vsplit", MOVE)
+# Dask flattens both operands first, which decides the chunks of the result.
+_add("extract", MOVE, leaves_to_dask=lambda call: getattr(call["arr"], "ndim", 0) > 1)
+_add("dsplit hsplit reshape_blockwise resize shuffle unify_chunks unstack vsplit", MOVE)
 _add("overlap.overlap overlap.trim_internal overlap.trim_overlap", MOVE)
 _add(
     "sliding_window_view",

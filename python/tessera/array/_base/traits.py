@@ -94,6 +94,7 @@ class Traits(NamedTuple):
     # Whether the rule applies to a call, whose arguments this function finds by their names.
     masks_if: Callable[[Any], bool] | None = None
     loses_masks: Loss = Loss.NEVER
+    resets_fill_value: bool = False  # as NumPy does, and Dask mode therefore too
     neutral: int = 0  # the element that does not change a scan
     grids: Grids = Grids.PASSED
     replay: Replay = Replay.CALL
@@ -115,6 +116,10 @@ class Traits(NamedTuple):
     leaves_to_dask: Callable[[Any], bool] | None = None
     # Like NumPy's ufuncs, it returns a data frame for a data frame in Dask mode.
     takes_frames: bool = False
+
+    def takes_masks(self, call: Any) -> bool:
+        """Whether the rule for masks applies to a call."""
+        return self.masks is not Masks.NONE and (self.masks_if is None or self.masks_if(call))
 
     @property
     def moves(self) -> bool:

@@ -9,6 +9,7 @@ import importlib
 import json
 import subprocess
 import sys
+import warnings
 
 import dask.array as da
 import numpy as np
@@ -172,3 +173,47 @@ def test_push_with_a_limit_turns_integers_into_floats():
 def test_a_method_of_no_strings_has_the_least_width():
     empty = xr.DataArray(np.array(["abc"])).chunk()[:0]
     assert empty.str.get(1).compute().dtype == "U1"
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+def test_a_fill_is_cast_as_in_numpy():
+    made = da.full_like(da.zeros(3, dtype="u1"), -2.5)
+    assert_array_equal(made.compute(), np.full(3, -2.5, "u1"), strict=True)
+
+
+def test_a_parallel_scan_takes_the_totals_of_chunks_from_preop():
+    def twice(block, axis, keepdims):
+        return 2 * block.sum(axis, keepdims=keepdims)
+
+    x = da.ones(6, chunks=2)
+    made = da.reductions.cumreduction(np.cumsum, np.add, 0, x, 0, float, None, "blelloch", twice)
+    assert made.compute().tolist() == [1, 2, 5, 6, 9, 10]
+
+
+def test_a_forward_fill_carries_complex_numbers_into_the_next_chunk():
+    pytest.importorskip("bottleneck")
+    x = xr.DataArray(da.from_array(np.array([1 + 2j, np.nan, np.nan, 3j]), ((2, 2),)), dims="t")
+    with xr.set_options(use_bottleneck=True), warnings.catch_warnings(action="ignore"):
+        assert x.ffill("t").values[2:].tolist() == [1 + 2j, 3j]
+
+
+@pytest.mark.parametrize(
+    ("places", "sizes"), [(2, (2, 2, 5)), ([-1, 0, 7], (4, 2, 1)), (slice(4, 9, 2), (4, 1, 1, 1))]
+)
+def test_a_chunk_ends_at_each_deleted_element(places, sizes):
+    made = da.delete(da.arange(10, chunks=5), places, 0)
+    assert made.chunks == (sizes,)
+    assert_array_equal(made.compute(), np.delete(np.arange(10), places))
+
+
+def test_a_percentile_of_booleans_is_a_boolean():
+    made = da.percentile(da.from_array(KEEP), [0, 100]).compute()
+    assert_array_equal(made, np.array([False, True]), strict=True)
+
+
+def test_extract_has_the_chunks_of_the_flattened_array():
+    a = np.arange(28.0).reshape(7, 4, 1)
+    x = da.from_array(a, (3, 1, 1))
+    made, flat = da.extract(x > -1, x), x.ravel()
+    assert made.compute_chunk_sizes().chunks == flat.chunks
+    assert_array_equal(made.compute(), a.ravel())
