@@ -4,7 +4,6 @@
 import errno
 
 import pytest
-
 from tessera._runtime import errors
 
 LIBRARY = """
