@@ -96,9 +96,6 @@ def _as_libraries_resolve(
     from tessera.array._ops.io.file_systems import place_of_store
 
     settings = zarr_config.with_defaults(settings, how.append_axis is None and not how.is_in_place)
-    replaces_store = how.overwrite and not how.component and not how.is_in_place
-    if replaces_store and settings.get("zarr_format") is None and not zarr2.is_installed():
-        settings["zarr_format"] = 3  # zarr-python does not keep the format of what it replaces
     if is_url(location) and is_opened_by_library(location, how.storage_options):
         place = place_of_store(zarr_python.store_of(location, how.storage_options, False))
         options = zarr_config.with_limits(place.options, zarr_config.configured_workers())
