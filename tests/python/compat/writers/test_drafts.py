@@ -60,7 +60,7 @@ def test_owner_attributes_and_links_are_kept(mode, is_linked):
 
 
 WITH_MOUNTS = """
-import os, pathlib, tempfile, numpy as np, pytest, tessera, tessera.array as da, xarray as xr
+import gc, os, pathlib, tempfile, numpy as np, pytest, tessera, tessera.array as da, xarray as xr
 
 def ones(name, count):
     return xr.Dataset({name: (f"{name}_x", da.ones(count, chunks=30_000))})
@@ -88,6 +88,16 @@ for tempfile.tempdir in os.getcwd(), os.path.abspath("small"):
         da.ones(300_000, chunks=30_000).to_hdf5(path, "new", chunks=None)
     assert path.read_bytes() == before
 
+tempfile.tempdir = os.getcwd()
+ones("old", 80_000).to_netcdf(path)
+waiting = ones("late", 80_000).to_netcdf(path, compute=False)  # its draft is on the other disk
+path.unlink()
+ones("new", 100).to_netcdf(path)
+assert xr.load_dataset(path).new.sum() == 100 and os.listdir("small") == ["a.nc"]
+
+del waiting
+gc.collect()  # a draft keeps its directory for as long as a traceback refers to it
+tempfile.tempdir = os.path.abspath("small")
 for how in {}, {"format": "NETCDF3_64BIT"}:
     path.unlink()
     ones("old", 80_000).to_netcdf(path, **how)

@@ -86,7 +86,19 @@ class Draft:
             return
         if self._copy is not None:
             self._copy.check_original()
-        _core.publish_file(os.fsencode(self.name), os.fsencode(self.path), False)
+        own = os.path.dirname(self.path)
+        if os.path.dirname(self.name) == own or os.path.exists(self.path):
+            _core.publish_file(os.fsencode(self.name), os.fsencode(self.path), False)
+            return
+        # The file was removed after its draft was placed in the temporary directory. A new file
+        # appears by a rename, which cannot cross file systems.
+        beside = draft_names.new_path(own, self.path)
+        try:
+            shutil.copyfile(self.name, beside)
+            _core.publish_file(os.fsencode(beside), os.fsencode(self.path), False)
+        finally:
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink(beside)
 
     def _end(self) -> None:
         with contextlib.suppress(OSError):  # the next write of the file removes it
