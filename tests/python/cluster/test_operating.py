@@ -293,7 +293,9 @@ def test_512_threads_give_the_same_bits():
     ("options", "reason"),
     [({"threads_per_worker": 513}, "--nthreads"), ({"memory_limit": "2MB"}, "too small")],
 )
-def test_a_worker_that_cannot_start_fails_the_client_with_its_reason(options, reason):
+def test_a_worker_that_cannot_start_fails_the_client_with_its_reason(monkeypatch, options, reason):
+    # On a busy machine, the client would stop waiting before the worker has loaded its modules.
+    monkeypatch.setattr("tessera._distributed.cluster.local.SETTLE_SECONDS", PATIENCE)
     with pytest.raises(RuntimeError, match=reason):
         Client(n_workers=1, **options)
 
