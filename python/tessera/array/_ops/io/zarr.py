@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import os
 import re
@@ -261,6 +262,19 @@ def _as_writer(opener: Callable[[], Any]) -> Any:
         return opener()
 
 
+def _may_keep_format(how: _Request, settings: Mapping[str, Any]) -> bool:
+    """Whether Dask would write format 3 for an overwrite that takes the format of its store."""
+    is_open = how.overwrite and not how.is_in_place and settings.get("zarr_format") is None
+    return is_open and policy.opens_with_libraries and not zarr2.is_installed()
+
+
+def _warn_of_kept_format() -> None:
+    warn(
+        "to_zarr: the store keeps Zarr format 2, whereas Dask would write format 3; pass "
+        "zarr_format=2 or zarr_format=3 to select the format"
+    )
+
+
 def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, Any]) -> Any:
     if hasattr(how.url, "shape"):
         settings = _as_in_array(how.url, location, settings)
@@ -295,10 +309,15 @@ def _write_natively(x: Array, location: str, how: _Request, settings: dict[str, 
         with_settings(x, options, **with_codecs(**settings)),
         lambda: stored()[how.region or ()] if how.return_stored else None,
     )
-    if how.compute:
-        return perform(write)
-    write.prepare()
-    return deferred(write)
+    if not how.compute:
+        write.prepare()
+    made = perform(write) if how.compute else deferred(write)
+    # Until now the engine could refuse the write, and zarr-python might choose another format.
+    if _may_keep_format(how, settings):
+        with contextlib.suppress(OSError, ValueError):  # a deferred write may have made no store
+            if _as_writer(root).format == "zarr2":
+                _warn_of_kept_format()
+    return made
 
 
 def _replace(target: zarr_python.Target, return_stored: bool, x: Any) -> Any:
@@ -337,6 +356,8 @@ def _write_through_zarr(x: Any, how: _Request, settings: dict[str, Any]) -> Any:
         made = store(x, array := target.opened(), regions=how.region, **ends)
         target.label(array)
         return made
+    if _may_keep_format(how, settings) and target.format_of_root().get("zarr_format") == 2:
+        _warn_of_kept_format()
     if how.overwrite and target.is_replaced(x):
         return _after_computing(x, partial(_replace, target, how.return_stored), how.compute)
     array = target.created(x)
@@ -416,8 +437,8 @@ def to_zarr(
         setting "array.resume", which is off.
     **settings
         For a new array: `zarr_format` (3, or 2 beside zarr-python 2; an array in a store that
-        exists keeps the store's format, also with `overwrite`, so that its group still lists it),
-        `chunks` (those of the array by default),
+        exists keeps the store's format, also with `overwrite`, so that its group still lists it;
+        in Dask mode, an overwrite warns if that is format 2), `chunks` (those of the array by default),
         `shards`, `codecs` ("zstd" by default) or else `filters` and `compressors`, `level`,
         `fill_value`, `chunk_key_encoding` and `dimension_names`. As in zarr-python, a list of sizes
         for an axis of `chunks` or `shards`, such as `chunks=arr.chunks`, makes the grid rectilinear.

@@ -249,10 +249,10 @@ class Target:
 
     def is_replaced(self, x: Any) -> bool:
         """Validate the settings of a new array, and return whether there is an old one."""
-        _zarr().create_array({}, **_arguments(x, self._format_of_root() | self.settings))
+        _zarr().create_array({}, **_arguments(x, self.format_of_root() | self.settings))
         return _exists(self.where, self.name)
 
-    def _format_of_root(self) -> dict[str, Any]:
+    def format_of_root(self) -> dict[str, Any]:
         """A new array takes the format of the group that it goes into."""
         if zarr2.is_installed():
             return {"zarr_format": 2}
@@ -265,7 +265,7 @@ class Target:
     def created(self, x: Any, overwrite: bool = False) -> Any:
         if isinstance(self.where, str) and self.where.endswith(".zip"):
             raise TypeError(f"to_zarr: {x.dtype} with these codecs cannot be written to a zip file")
-        given = _arguments(x, self._format_of_root() | self.settings)
+        given = _arguments(x, self.format_of_root() | self.settings)
         try:
             made = _zarr().create_array(self.where, name=self.name, overwrite=overwrite, **given)
         except library("zarr", "this Zarr store").errors.ContainsArrayError as error:
