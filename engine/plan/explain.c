@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/base/saturate.h"
 #include "engine/plan/traffic.h"
 #include "engine/program/fused.h"
 #include "engine/program/needed.h"
@@ -63,7 +64,8 @@ add_inputs(const struct tsi_program *program, const struct tsi_chunk_op *op, str
 }
 
 static void
-add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, struct tsi_text *text)
+add_op(const struct tsi_program *program, int i, uint64_t tasks, uint64_t moved,
+       struct tsi_text *text)
 {
     const struct tsi_chunk_op *op = &program->ops[i];
     char bytes[TSI_BYTES_TEXT_MAX];
@@ -95,7 +97,6 @@ add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, st
         tsi_text_add(text, "; leads its readers, slowest along axis %d", op->slowest_axis);
     }
     add_inputs(program, op, text);
-    const uint64_t moved = tsi_traffic_estimate(program, i, tasks, workers);
     if (moved > 0) {
         tsi_text_add(text, "; fetches %s", tsi_text_bytes(bytes, moved));
     }
@@ -132,16 +133,21 @@ tsi_explain(const struct tsi_program *program, const struct tsi_estimate_crew *c
     char a[TSI_BYTES_TEXT_MAX];
     char b[TSI_BYTES_TEXT_MAX];
     struct tsi_needed *hulls = tsi_needed_hulls_new(program);
+    uint64_t *fetched = tsi_traffic_new(program, crew);
+    uint64_t moved = fetched != NULL ? 0 : estimate.bytes_moved;
     for (int i = 0; i < program->op_count; i++) {
+        const uint64_t own = fetched != NULL ? fetched[i] : 0;
+        moved = tsi_saturate_add(moved, own);
         add_op(program, i, hulls != NULL ? (uint64_t)hulls[i].count : program->ops[i].task_count,
-               crew->workers, text);
+               own, text);
     }
+    tsi_free(fetched);
     tsi_free(hulls);
     add_passes(&estimate, text);
     tsi_text_add(text, "%llu tasks; ", (unsigned long long)estimate.tasks);
     tsi_text_add(text, "%s read and %s written by tasks; ", tsi_text_bytes(a, estimate.bytes_read),
                  tsi_text_bytes(b, estimate.bytes_written));
-    tsi_text_add(text, "exchanges move %s; ", tsi_text_bytes(a, estimate.bytes_moved));
+    tsi_text_add(text, "exchanges move %s; ", tsi_text_bytes(a, moved));
     tsi_text_add(text, "predicted peak %s", tsi_text_bytes(a, estimate.peak_bytes));
     if (crew->workers > 1) {
         tsi_text_add(text, " at each of %d workers", crew->workers);

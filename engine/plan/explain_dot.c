@@ -30,7 +30,8 @@ add_escaped(const char *plain, bool wraps, struct tsi_text *text)
 }
 
 static void
-add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, struct tsi_text *text)
+add_op(const struct tsi_program *program, int i, uint64_t tasks, uint64_t moved,
+       struct tsi_text *text)
 {
     const struct tsi_chunk_op *op = &program->ops[i];
     const bool is_source =
@@ -46,7 +47,6 @@ add_op(const struct tsi_program *program, int i, uint64_t tasks, int workers, st
                  tess_dtype_name((tess_dtype)op->dtype), chunks, is_source ? "chunk" : "task",
                  chunks == 1 ? "" : "s", tsi_text_bytes(bytes, tsi_chunk_op_bytes_max(op)));
     add_escaped(slash != NULL ? slash + 1 : op->site, false, text);
-    const uint64_t moved = tsi_traffic_estimate(program, i, tasks, workers);
     if (moved > 0) {
         tsi_text_add(text, "\\nfetches %s", tsi_text_bytes(bytes, moved));
     }
@@ -72,10 +72,12 @@ tsi_explain_dot(const struct tsi_program *program, const struct tsi_estimate_cre
     }
     tsi_text_add(text, "\";\n");
     struct tsi_needed *hulls = tsi_needed_hulls_new(program);
+    uint64_t *fetched = tsi_traffic_new(program, crew);
     for (int i = 0; i < program->op_count; i++) {
         add_op(program, i, hulls != NULL ? (uint64_t)hulls[i].count : program->ops[i].task_count,
-               crew->workers, text);
+               fetched != NULL ? fetched[i] : 0, text);
     }
+    tsi_free(fetched);
     tsi_free(hulls);
     for (int i = 0; i < count; i++) {
         tsi_text_add(text, "  result%d [shape=ellipse, label=\"array %d\"];\n  op%d -> result%d;\n",

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
+// A program that is too long for placement.h is judged by a few tasks of each operation.
+//
 // An input is of one of three kinds. If many tasks read the same whole chunks, it is copied to the
 // workers that run them. If it consists of the parts of a shuffle, it comes from all workers.
 // Otherwise workers are taken to have stripes of consecutive chunks, and a task runs where its
@@ -10,8 +12,11 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "engine/base/memory.h"
+#include "engine/plan/placement.h"
 #include "engine/program/excerpt.h"
 #include "engine/program/move.h"
+#include "engine/program/needed.h"
 #include "engine/program/streams.h"
 
 enum {
@@ -292,4 +297,21 @@ tsi_traffic_estimate(const struct tsi_program *program, int op, uint64_t tasks, 
     }
     const double share = fmin((double)tasks / program->ops[op].task_count, 1);
     return (uint64_t)fmin(share * estimate_all(program, op, workers), 0x1p63);
+}
+
+uint64_t *
+tsi_traffic_new(const struct tsi_program *program, const struct tsi_estimate_crew *crew)
+{
+    uint64_t *bytes = tsi_calloc((size_t)program->op_count, sizeof *bytes);
+    if (bytes == NULL || crew->workers < 2 || tsi_placement_rehearse(program, crew, bytes)) {
+        return bytes;
+    }
+    struct tsi_needed *hulls = tsi_needed_hulls_new(program);
+    for (int i = 0; i < program->op_count; i++) {
+        const uint64_t tasks =
+            hulls != NULL ? (uint64_t)hulls[i].count : program->ops[i].task_count;
+        bytes[i] = tsi_traffic_estimate(program, i, tasks, crew->workers);
+    }
+    tsi_free(hulls);
+    return bytes;
 }

@@ -27,6 +27,7 @@
 #include "engine/runtime/backend.h"
 #include "engine/runtime/planning.h"
 #include "tessera.h"
+#include "tests/sim/sim_files.h"
 #include "tests/sim/sim_lockstep.h"
 
 enum { LATITUDES = 721, LONGITUDES = 1440, HOURS_OF_MONTH = 730, SIDE = 2048, SMALL_STEPS = 2920 };
@@ -54,22 +55,6 @@ get_crew(struct tsi_backend *backend)
 }
 
 static void
-set_costs(struct tsi_program *program)
-{
-    for (int i = 0; i < program->op_count; i++) {
-        struct tsi_chunk_op *op = &program->ops[i];
-        if (tsi_chunk_op_reads_store(op)) {
-            op->call.cost_ns = tsi_chunk_op_bytes_max(op);
-        } else if (tsi_chunk_op_calls(op, "tessera.gather")) {
-            op->call.cost_ns = tsi_chunk_op_bytes_max(op) / 4; // the model counts the whole table
-        } else if (tsi_chunk_op_calls(op, "write")) {
-            op->call.cost_ns = 2 * tsi_chunk_op_bytes_max(&program->ops[op->inputs[0].op]);
-            op->call.function = TSI_FUNCTION_WRITE; // it stands for our own writers
-        }
-    }
-}
-
-static void
 run(struct trial *trial, tess_array *x, enum tsi_target_mode mode)
 {
     static struct tsi_error error;
@@ -85,11 +70,13 @@ run(struct trial *trial, tess_array *x, enum tsi_target_mode mode)
         puts(tess_explain(x));
     }
     struct tsi_program *program = planning->plan.program;
+    uint64_t *fetched = tsi_traffic_new(program, &crew);
+    TSI_CHECK(fetched != NULL);
     for (int i = 0; i < program->op_count; i++) {
-        trial->predicted_bytes +=
-            (double)tsi_traffic_estimate(program, i, program->ops[i].task_count, crew.workers);
+        trial->predicted_bytes += (double)fetched[i];
     }
-    set_costs(program);
+    tsi_free(fetched);
+    sim_files_set_costs(program);
     x->kept_job = sim_lockstep_run(&trial->cluster, program, UINT64_MAX);
     x->kept_base = program->ops[planning->plan.target_ops[0]].task_base;
     x->kept = mode == TSI_TARGET_KEEP;
@@ -98,14 +85,7 @@ run(struct trial *trial, tess_array *x, enum tsi_target_mode mode)
 static void
 write_to_files(struct trial *trial, tess_array *x)
 {
-    tess_result done = {.dtype = TESS_U8, .shape = tess_array_shape(x)};
-    done.chunks.ndim = done.shape.ndim;
-    for (int a = 0; a < done.shape.ndim; a++) {
-        done.shape.size[a] = tess_array_chunk_count(x, a);
-        done.chunks.step[a] = 1;
-    }
-    const tess_apply apply = {.function = "write", .results = &done, .result_count = 1};
-    run(trial, tess_map_blocks(&apply, &x, 1), TSI_TARGET_DELIVER);
+    run(trial, sim_files_write(x), TSI_TARGET_DELIVER);
 }
 
 static tess_array *
