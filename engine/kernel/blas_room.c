@@ -10,13 +10,17 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/limits.h"
 #include "engine/base/machine.h"
 #include "engine/base/pages.h"
+#include "engine/base/thread.h"
 #include "engine/base/vec.h"
 
 // What others may map between the trial and the buffer.
 #define SPARE_BYTES ((size_t)8 << 20)
+
+#define EXIT_PATIENCE_NS (10 * TSI_SECOND)
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; // of all that follows
 static pthread_cond_t returned = PTHREAD_COND_INITIALIZER;
@@ -24,6 +28,8 @@ static void *(*take_buffer)(int);
 static void (*give_buffer)(void *);
 static TSI_VEC(void *) known;
 static size_t used;
+static pthread_cond_t emptied; // once the process exits
+static bool is_exiting;
 static size_t used_max = TSI_BLAS_CALLS_MAX;
 static size_t ration = TSI_THREADS_MAX;
 static pthread_cond_t own_returned = PTHREAD_COND_INITIALIZER;
@@ -149,9 +155,9 @@ bool
 tsi_blas_room_enter(void)
 {
     pthread_mutex_lock(&mutex);
-    while (used >= used_max || used >= ration ||
+    while (is_exiting || used >= used_max || used >= ration ||
            (take_buffer != NULL && used >= known.count && !add_buffer())) {
-        if (used == 0) {
+        if (is_exiting || used == 0) {
             pthread_mutex_unlock(&mutex);
             return false;
         }
@@ -168,6 +174,24 @@ tsi_blas_room_leave(void)
     pthread_mutex_lock(&mutex);
     used--;
     pthread_cond_signal(&returned);
+    if (is_exiting) {
+        pthread_cond_signal(&emptied);
+    }
+    pthread_mutex_unlock(&mutex);
+}
+
+// OpenBLAS unmaps its buffers when the process exits, and the tasks of a cancelled compute may
+// still be using them. The wait is limited, since a signal handler may call exit() during a
+// product.
+__attribute__((destructor)) static void
+await_products(void)
+{
+    const uint64_t until_ns = tsi_clock_ns() + EXIT_PATIENCE_NS;
+    pthread_mutex_lock(&mutex);
+    tsi_thread_condition_init(&emptied);
+    is_exiting = true;
+    while (used > 0 && tsi_thread_wait_until(&emptied, &mutex, until_ns)) {
+    }
     pthread_mutex_unlock(&mutex);
 }
 

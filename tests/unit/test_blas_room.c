@@ -6,8 +6,10 @@
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "engine/base/machine.h"
@@ -175,6 +177,7 @@ Test(blas_room, without_room_for_one_there_is_none)
     cr_assert_eq(missed, 0);
     leave(2 * TSI_BLAS_BUFFER_BYTES);
     cr_assert(tsi_blas_room_enter());
+    tsi_blas_room_leave();
 }
 
 Test(blas_room, a_buffer_from_loading_serves_when_there_is_no_room_for_another)
@@ -190,4 +193,47 @@ Test(blas_room, a_buffer_from_loading_serves_when_there_is_no_room_for_another)
     cr_assert(tsi_blas_room_enter());
     tsi_blas_room_leave();
     cr_assert(mapped == 1 && missed == 0, "%d buffers", mapped);
+}
+
+static atomic_bool has_entered;
+
+// Stands for a product that lasts until the process has begun to exit, and then reports its end.
+static void *
+multiply_until_exit(void *argument)
+{
+    const int *report = argument;
+    has_entered = tsi_blas_room_enter();
+    while (tsi_blas_room_enter()) {
+        tsi_blas_room_leave();
+        usleep(1000);
+    }
+    const bool has_reported = write(*report, "!", 1) == 1;
+    tsi_blas_room_leave();
+    return has_reported ? argument : NULL;
+}
+
+Test(blas_room, a_process_exits_only_after_its_products)
+{
+    if (TEST_WITH_ASAN || TEST_WITH_TSAN) {
+        cr_skip_test("a sanitizer does not allow threads after a fork");
+    }
+    int ends[2];
+    cr_assert_eq(pipe(ends), 0);
+
+    const pid_t child = fork();
+    if (child == 0) {
+        pthread_t thread;
+        if (pthread_create(&thread, NULL, multiply_until_exit, &ends[1]) != 0) {
+            _exit(1);
+        }
+        while (!has_entered) {
+            usleep(1000);
+        }
+        exit(0);
+    }
+    close(ends[1]);
+
+    char report = 0;
+    cr_assert_eq(read(ends[0], &report, 1), 1);
+    cr_assert_eq(waitpid(child, NULL, 0), child);
 }
