@@ -83,6 +83,7 @@ tsi_function_is_python(const char *name)
 
 // The function that the engine is itself: its one result has the bytes of its inputs' boxes, one
 // after the other. A chunk that is all of it is handed on without a copy. It joins and reshapes.
+// It also hands on whole chunks of accumulators.
 #define TSI_FUNCTION_PASS "tessera.pass"
 
 // The function that writes chunks to a store.

@@ -115,11 +115,25 @@ estimate_ns(const struct tsi_program *program, const struct tsi_rehearsal *rehea
     return ns + fresh_ns_per_byte * rehearsal->peak_bytes;
 }
 
+static struct tsi_passes_memory
+measure_memory(const struct tsi_round *round)
+{
+    double bytes = round->rehearsal.peak_bytes;
+    for (int i = 0; i < round->program->op_count; i++) {
+        const struct tsi_chunk_op *op = &round->program->ops[i];
+        if (op->work == TSI_WORK_KEPT || (op->work == TSI_WORK_TILE && op->input_count == 0)) {
+            bytes -= round->rehearsal.ops[i].held_bytes;
+        }
+    }
+    return (struct tsi_passes_memory){(uint64_t)fmin(round->rehearsal.peak_bytes, 0x1p63),
+                                      (uint64_t)fmin(fmax(bytes, 0), 0x1p63)};
+}
+
 // Keeps the best program of all rounds. Its time may exceed that of the first by the share
 // `delay_max` if it holds nothing, and otherwise in proportion to what it saves.
 static bool
 run_rounds(struct tsi_program *program, struct tsi_round round, double delay_max,
-           uint64_t *held_bytes)
+           struct tsi_passes_memory *memory)
 {
     struct tsi_program draft = {0};
     double least_bytes = INFINITY;
@@ -139,11 +153,18 @@ run_rounds(struct tsi_program *program, struct tsi_round round, double delay_max
             burden_bytes + round.room_bytes / TSI_ROUND_GAIN_PART < least_bytes) {
             least_bytes = burden_bytes;
             round.separations = 0;
-            *held_bytes = (uint64_t)fmin(round.rehearsal.peak_bytes, 0x1p63);
+            round.has_new_columns = false;
+            *memory = measure_memory(&round);
             if (round.program == &draft) {
                 adopt(program, &draft);
                 round.program = program;
             }
+        }
+        if (round.has_new_columns) {
+            round.has_new_columns = false;
+            round.declines_columns = true;
+            round.program = program;
+            continue;
         }
         struct tsi_program next = {0};
         if (delay <= delay_max && burden_bytes > 0 &&
@@ -194,20 +215,19 @@ first_round(struct tsi_program *program, const struct tsi_passes_options *option
 
 bool
 tsi_passes_divide(struct tsi_program *program, const struct tsi_passes_options *options,
-                  uint64_t *held_bytes)
+                  struct tsi_passes_memory *memory)
 {
     const struct tsi_passes_options modest = {(uint64_t)tsi_threshold(MODEST_BYTES),
                                               .may_read_again = is_local};
-    *held_bytes = 0;
+    *memory = (struct tsi_passes_memory){0};
     if (is_small(program, first_round(program, options).room_bytes)) {
         return true;
     }
-    if (!run_rounds(program, first_round(program, options), INFINITY, held_bytes)) {
+    if (!run_rounds(program, first_round(program, options), INFINITY, memory)) {
         return false;
     }
-    const bool may_save = *held_bytes > 2 * modest.memory_bytes &&
-                          *held_bytes <= options->memory_bytes && !options->is_apart &&
+    const bool may_save = memory->held_bytes > 2 * modest.memory_bytes &&
+                          memory->held_bytes <= options->memory_bytes && !options->is_apart &&
                           reads_local_store(program);
-    return !may_save ||
-           run_rounds(program, first_round(program, &modest), modest_delay, held_bytes);
+    return !may_save || run_rounds(program, first_round(program, &modest), modest_delay, memory);
 }

@@ -16,10 +16,17 @@ struct tsi_passes_options {
     bool is_apart; // workers are on several hosts, so another read may cross the network
 };
 
-// Operations may get other numbers, but the targets keep their order. Sets `*held_bytes` to the
-// most that one thread would hold, or to 0 if the program is too small for that to matter.
+// Both numbers are 0 if the program is too small for them to matter.
+struct tsi_passes_memory {
+    uint64_t held_bytes; // the most that one thread would hold
+    // The same without persisted inputs, which have their space already, and without generated
+    // arrays, which workers may drop and generate again.
+    uint64_t unavoidable_bytes;
+};
+
+// Operations may get other numbers, but the targets keep their order.
 // Returns false when memory is out, and then leaves a valid program.
 bool tsi_passes_divide(struct tsi_program *program, const struct tsi_passes_options *options,
-                       uint64_t *held_bytes);
+                       struct tsi_passes_memory *memory);
 
 #endif

@@ -274,12 +274,26 @@ extrapolate_pile(struct stage *stage, uint32_t op, double all_bytes)
     return fmin(bytes, all_bytes);
 }
 
+// Whether each task of a reader runs as soon as one chunk exists. If such a reader has not begun,
+// it reads another part of the array, and no chunk waits for it.
+static bool
+is_prompt(const struct stage *stage, int op)
+{
+    const struct tsi_chunk_op *reader = &stage->program->ops[op];
+    if (reader->input_count != 1 || stage->result->ops[op].inputs.drivers == 0) {
+        return false;
+    }
+    const struct tsi_chunk_set deps =
+        tsi_program_deps(stage->program, (uint32_t)op, 0, reader->task_count / 2);
+    return tsi_chunk_set_count(&deps) == 1;
+}
+
 static bool
 has_pending_reader(const struct stage *stage, uint32_t op)
 {
     for (uint32_t i = 0; i < stage->readers.ranges[op].count; i++) {
         const int reader = stage->readers.edges[stage->readers.ranges[op].first + i].op;
-        if (stage->ops[reader].made == 0) {
+        if (stage->ops[reader].made == 0 && !is_prompt(stage, reader)) {
             return true;
         }
     }

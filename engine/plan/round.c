@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "engine/base/memory.h"
+#include "engine/plan/columns.h"
+#include "engine/program/move.h"
 
 enum {
     // Writing a byte and reading it back takes a few nanoseconds, and needs a disk.
@@ -39,7 +41,7 @@ tsi_round_classify_readers(const struct tsi_round *round)
     const struct tsi_program *program = round->program;
     for (int i = 0; i < program->target_count; i++) {
         round->choices[program->targets[i].op].has_timely_reader = true;
-        round->choices[program->targets[i].op].is_used[0] = true;
+        round->choices[program->targets[i].op].is_target = true;
     }
     for (int i = 0; i < program->op_count; i++) {
         for (int k = 0; k < program->ops[i].input_count; k++) {
@@ -47,6 +49,7 @@ tsi_round_classify_readers(const struct tsi_round *round)
             source->has_late_reader |= is_late(round, i, k);
             source->has_timely_reader |= !is_late(round, i, k);
             source->reader = source->reader == 0 || source->reader == i ? i : -1;
+            source->last_reader = i;
         }
     }
 }
@@ -99,9 +102,23 @@ tsi_round_defer_growth(const struct tsi_round *round)
     return has_changed;
 }
 
-// Whether a copy of operation `op` reads a copy of this input.
+bool
+tsi_round_is_held_whole(const struct tsi_round *round, int op)
+{
+    const struct tsi_rehearsal_op *seen = &round->rehearsal.ops[op];
+    return 2 * seen->held_bytes > seen->made_bytes;
+}
+
+// The parts of a shuffle are held although their readers come in time.
 static bool
-repeats_input(const struct tsi_round *round, int op, int input)
+is_shuffled(const struct tsi_round *round, int op)
+{
+    return !round->choices[op].has_late_reader && tsi_round_is_held_whole(round, op) &&
+           round->rehearsal.ops[op].held_bytes > round->room_bytes;
+}
+
+bool
+tsi_round_repeats_input(const struct tsi_round *round, int op, int input)
 {
     return (round->rehearsal.ops[op].inputs.streams >> input & 1) != 0 &&
            round->choices[round->program->ops[op].inputs[input].op].is_repeatable;
@@ -125,8 +142,8 @@ weigh_repeat(const struct tsi_round *round, int i)
     const struct tsi_chunk_op *op = &program->ops[i];
     const struct tsi_rehearsal_op *seen = &round->rehearsal.ops[i];
     struct tsi_round_op *choice = &round->choices[i];
-    const bool is_shuffled = !choice->has_late_reader && seen->held_bytes > round->room_bytes;
-    if (seen->made_bytes == 0 || is_shuffled || !may_run_again(round, op)) {
+    choice->may_repeat = !is_shuffled(round, i) && may_run_again(round, op);
+    if (seen->made_bytes == 0 || !choice->may_repeat) {
         return;
     }
     const double tasks = seen->made_bytes / (double)tsi_chunk_op_bytes_max(op);
@@ -136,7 +153,7 @@ weigh_repeat(const struct tsi_round *round, int i)
     for (int k = 0; k < op->input_count; k++) {
         const int source = op->inputs[k].op;
         const double share = find_share(program, op, k);
-        if (repeats_input(round, i, k)) {
+        if (tsi_round_repeats_input(round, i, k)) {
             choice->repeat_ns += share * round->choices[source].repeat_ns;
             choice->kept_bytes += share * round->choices[source].kept_bytes;
         } else {
@@ -242,20 +259,20 @@ static int
 find_version(const struct tsi_round *round, int op, int version, int input)
 {
     const struct tsi_round_op *source = &round->choices[round->program->ops[op].inputs[input].op];
-    return version == 1 ? repeats_input(round, op, input)
+    return version == 1 ? tsi_round_repeats_input(round, op, input)
                         : is_late(round, op, input) && source->is_relieved;
 }
 
-// Returns the number of operations of the next program.
+// Decides which versions of each operation are needed, and returns their number.
 static int
-choose_copies(const struct tsi_round *round)
+mark_versions(const struct tsi_round *round)
 {
     const struct tsi_program *program = round->program;
     int count = 0;
     for (int i = 0; i < program->op_count; i++) {
-        weigh_repeat(round, i);
+        round->choices[i].is_used[0] = round->choices[i].is_target;
+        round->choices[i].is_used[1] = false;
     }
-    postpone_minor_copies(round);
     for (int i = program->op_count - 1; i >= 0; i--) {
         struct tsi_round_op *choice = &round->choices[i];
         choice->is_used[0] = choice->is_used[0] || !choice->is_used[1];
@@ -268,6 +285,31 @@ choose_copies(const struct tsi_round *round)
         }
     }
     return count;
+}
+
+// A thin slice is costly to repeat by itself, but costs little if its input is repeated anyway.
+static bool
+is_by_product(const struct tsi_round *round, int i)
+{
+    const struct tsi_chunk_op *op = &round->program->ops[i];
+    return tsi_chunk_op_is_move(op) && round->choices[i].may_repeat &&
+           round->choices[op->inputs[0].op].is_used[1];
+}
+
+// Returns the number of operations of the next program.
+static int
+choose_copies(const struct tsi_round *round)
+{
+    const int count = round->program->op_count;
+    for (int i = 0; i < count; i++) {
+        weigh_repeat(round, i);
+    }
+    postpone_minor_copies(round);
+    (void)mark_versions(round);
+    for (int i = 0; i < count; i++) {
+        round->choices[i].is_repeatable |= is_by_product(round, i);
+    }
+    return mark_versions(round);
 }
 
 static bool
@@ -303,11 +345,33 @@ append_versions(struct tsi_round *round, int i, struct tsi_program *next)
     return true;
 }
 
-bool
-tsi_round_add_copies(struct tsi_round *round, struct tsi_program *next)
+// Whether a large array waits for a later pass.
+static bool
+needs_pass(const struct tsi_round *round)
+{
+    for (int i = 0; i < round->program->op_count; i++) {
+        const struct tsi_round_op *choice = &round->choices[i];
+        if (choice->is_relieved && choice->is_used[1] && tsi_round_is_held_whole(round, i)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Fills `next->ops`, unless there is nothing to copy.
+static bool
+append_ops(struct tsi_round *round, struct tsi_program *next)
 {
     const struct tsi_program *program = round->program;
     int count = choose_copies(round);
+    // The inputs of a stencil can be late too, but columns read less than a pass for each would.
+    if ((count == program->op_count || !needs_pass(round)) && !round->declines_columns) {
+        const bool has_memory = tsi_columns_divide(round, next);
+        if (!has_memory || next->ops != NULL) {
+            round->has_new_columns = true;
+            return has_memory;
+        }
+    }
     if (count == program->op_count && round->separations++ < VAIN_SEPARATIONS_MAX) {
         separate_piles(round);
         count = choose_copies(round);
@@ -316,13 +380,25 @@ tsi_round_add_copies(struct tsi_round *round, struct tsi_program *next)
         return true;
     }
     next->ops = tsi_calloc((size_t)count, sizeof *next->ops);
-    next->target_count = program->target_count;
-    next->targets = tsi_arena_copy(round->arena, program->targets,
-                                   (size_t)program->target_count * sizeof *program->targets);
-    bool has_memory = next->ops != NULL && next->targets != NULL;
+    bool has_memory = next->ops != NULL;
     for (int i = 0; i < program->op_count && has_memory; i++) {
         has_memory = append_versions(round, i, next);
     }
+    return has_memory;
+}
+
+bool
+tsi_round_add_copies(struct tsi_round *round, struct tsi_program *next)
+{
+    const struct tsi_program *program = round->program;
+    bool has_memory = append_ops(round, next);
+    if (next->ops == NULL) {
+        return has_memory;
+    }
+    next->target_count = program->target_count;
+    next->targets = tsi_arena_copy(round->arena, program->targets,
+                                   (size_t)program->target_count * sizeof *program->targets);
+    has_memory = has_memory && next->targets != NULL;
     for (int i = 0; i < program->target_count && has_memory; i++) {
         next->targets[i].op = round->choices[program->targets[i].op].place[0];
     }

@@ -19,9 +19,12 @@ struct tsi_round_op {
     bool has_timely_reader; // or it is a target
     bool has_early_reader;  // whose results pile up, and which counts as late
     int reader;             // the operation that reads it: 0 for none, −1 for several
-    bool is_repeatable;
-    bool is_relieved; // its late readers get the copy
-    bool is_used[2];  // the original and the copy
+    int last_reader;
+    bool is_target;
+    bool may_repeat;    // at any cost
+    bool is_repeatable; // at a cost below that of spilling it
+    bool is_relieved;   // its late readers get the copy
+    bool is_used[2];    // the original and the copy
     uint16_t place[2];
 };
 
@@ -33,11 +36,19 @@ struct tsi_round {
     struct tsi_round_op *choices;
     double room_bytes;
     uint16_t source_count;
-    int separations; // since the last gain
+    int separations;       // since the last gain
+    bool has_new_columns;  // that no rehearsal has judged yet
+    bool declines_columns; // since some have gained nothing
 };
 
 // Whether an operation piles up enough chunks to be worth a pass, while the memory is exceeded.
 bool tsi_round_is_burden(const struct tsi_round *round, int op);
+
+// Whether most of an array is held at one time.
+bool tsi_round_is_held_whole(const struct tsi_round *round, int op);
+
+// Whether a copy of operation `op` reads a copy of this input.
+bool tsi_round_repeats_input(const struct tsi_round *round, int op, int input);
 
 // Fills the zeroed `choices` with the kinds of readers that each operation has.
 void tsi_round_classify_readers(const struct tsi_round *round);

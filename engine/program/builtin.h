@@ -25,6 +25,13 @@ tsi_builtin_takes_boxes(enum tsi_builtin builtin)
     return tsi_builtin_row(builtin)->is_valid == NULL;
 }
 
+// Whether `op` hands on chunks of accumulators. Each of its tasks then reads exactly one.
+static inline bool
+tsi_builtin_passes_planes(const struct tsi_chunk_op *op)
+{
+    return op->call.builtin == TSI_BUILTIN_PASS && op->is_planes;
+}
+
 // Makes `op` a call of `builtin` with `arguments`, which stay where they are.
 void tsi_builtin_set(struct tsi_chunk_op *op, enum tsi_builtin builtin, tess_arguments arguments);
 

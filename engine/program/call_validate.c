@@ -47,7 +47,14 @@ are_results_valid(const struct tsi_chunk_op *op)
             return false;
         }
     }
-    return !op->is_planes;
+    return !op->is_planes || tsi_builtin_passes_planes(op);
+}
+
+static bool
+has_same_planes(const struct tsi_chunk_op *op, const struct tsi_chunk_op *from)
+{
+    return from->is_planes && from->plane_reduction == op->plane_reduction &&
+           from->dtype == op->dtype;
 }
 
 tess_status
@@ -66,7 +73,9 @@ tsi_call_validate(const struct tsi_program *program, const struct tsi_chunk_op *
     }
     for (int i = 0; i < op->input_count; i++) {
         const struct tsi_input *input = &op->inputs[i];
-        if (!is_source_valid(&op->call.sources[i], &input->map, &program->ops[input->op])) {
+        const struct tsi_chunk_op *from = &program->ops[input->op];
+        if (!is_source_valid(&op->call.sources[i], &input->map, from) ||
+            (op->is_planes && !has_same_planes(op, from))) {
             return tsi_error_set(error, TESS_EPROTOCOL, "input %d makes no boxes", i);
         }
     }

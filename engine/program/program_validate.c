@@ -181,7 +181,8 @@ validate_input(const struct tsi_program *program, const struct tsi_chunk_op *op,
     const struct tsi_chunk_op *source = &program->ops[input->op];
     const bool is_fused = op->work == TSI_WORK_FUSED;
     if (is_fused ? source->work == TSI_WORK_FILE
-                 : !has_elements(source) && tsi_builtin_takes_boxes(op->call.builtin)) {
+                 : !has_elements(source) && tsi_builtin_takes_boxes(op->call.builtin) &&
+                       !tsi_builtin_passes_planes(op)) {
         return tsi_error_set(error, TESS_EPROTOCOL, "input %d is no array of elements", index);
     }
     const bool is_joined =

@@ -259,6 +259,17 @@ describe_group(const struct tsi_program *program, struct tsi_streams_op *ops, ui
     }
 }
 
+// The pieces of a join lie side by side, so a thin one is used up like a thick one. A reader of the
+// join needs both.
+static bool
+is_piece(const struct tsi_chunk_op *reader, int input, const struct flow *flow)
+{
+    const bool is_joined =
+        reader->call.builtin == TSI_BUILTIN_PASS ||
+        (reader->work == TSI_WORK_TILE && (tsi_tile_joined(&reader->tile) >> input & 1) != 0);
+    return is_joined && !flow->has_several_readers && flow->freed_bytes > 0;
+}
+
 static void
 describe(const struct tsi_wanted *wanted, struct tsi_streams_op *ops, uint32_t op)
 {
@@ -282,9 +293,11 @@ describe(const struct tsi_wanted *wanted, struct tsi_streams_op *ops, uint32_t o
     for (int k = 0; k < count; k++) {
         const bool is_joined = reader->call.builtin == TSI_BUILTIN_PASS; // a task reads one input
         const struct tsi_chunk_op *source = &program->ops[reader->inputs[k].op];
-        if ((ops[op].carried >> k & 1) != 0 ||
-            (!is_joined && is_side_input(source, &flows[k], main_bytes)) ||
-            !is_stream(reader, k, &flows[k], fmax(main_bytes, mean_chunk_bytes(reader)))) {
+        const bool is_used_up =
+            is_piece(reader, k, &flows[k]) ||
+            ((is_joined || !is_side_input(source, &flows[k], main_bytes)) &&
+             is_stream(reader, k, &flows[k], fmax(main_bytes, mean_chunk_bytes(reader))));
+        if ((ops[op].carried >> k & 1) != 0 || !is_used_up) {
             continue;
         }
         ops[op].streams |= UINT64_C(1) << k;

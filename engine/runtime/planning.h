@@ -8,6 +8,7 @@
 #define TSI_RUNTIME_PLANNING_H
 
 #include "engine/base/text.h"
+#include "engine/plan/passes.h"
 #include "engine/runtime/cut_choose.h"
 #include "engine/runtime/cut_job.h"
 #include "engine/runtime/expanded.h"
@@ -38,7 +39,7 @@ struct tsi_planning {
     // chunks, and the bytes of those that are.
     uint64_t room_bytes;
     uint64_t cut_bytes_max;
-    uint64_t held_bytes; // that the plan holds with one thread; 0 if it is small
+    struct tsi_passes_memory memory;
     uint64_t kept_bytes;
     uint64_t read_bytes;
 
@@ -85,7 +86,7 @@ void tsi_planning_free_replays(struct tsi_planning *planning);
 // planning_link.c: joins those plans and the mirrors of memory to the plan.
 tess_status tsi_planning_link(struct tsi_planning *planning);
 
-// planning_passes.c: divides the linked program into passes, and sets `held_bytes`.
+// planning_passes.c: divides the linked program into passes, and sets `memory`.
 tess_status tsi_planning_divide(struct tsi_planning *planning);
 
 // planning_scratch.c: whether the workers can easily spill that much, and not to a tmpfs.

@@ -3,7 +3,6 @@
 // Decides which stores a job may read more than once, and has its program divided into passes.
 // A write that reads its own target has already been staged (engine/ops/io/store_write.c).
 
-#include "engine/plan/passes.h"
 #include "engine/runtime/backend.h"
 #include "engine/runtime/planning.h"
 
@@ -38,7 +37,7 @@ tsi_planning_divide(struct tsi_planning *planning)
     const struct tsi_target *before = program->targets;
     const struct tsi_passes_options options = {planning->room_bytes, may_read_again, planning,
                                                backend->crew(backend).is_apart};
-    if (planning->room_bytes > 0 && !tsi_passes_divide(program, &options, &planning->held_bytes)) {
+    if (planning->room_bytes > 0 && !tsi_passes_divide(program, &options, &planning->memory)) {
         return tsi_planning_nomem(planning);
     }
     if (program->targets == before) {

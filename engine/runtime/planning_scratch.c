@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "engine/base/log.h"
-#include "engine/base/number.h"
 #include "engine/base/saturate.h"
 #include "engine/runtime/backend.h"
 #include "engine/runtime/planning.h"
@@ -23,22 +22,6 @@ tsi_planning_has_disk_for(const struct tsi_planning *planning, uint64_t bytes)
     struct tsi_backend *backend = planning->session->backend;
     const struct tsi_scratch_space scratch = backend->scratch(backend);
     return !scratch.is_memory && bytes < scratch.free_bytes - scratch.free_bytes / SPARE_PART;
-}
-
-// Leaves out persisted inputs, which have their space already, and generated arrays, which workers
-// may drop and generate again.
-static uint64_t
-count_unavoidable_bytes(const struct tsi_planning *planning)
-{
-    const struct tsi_program *program = planning->plan.program;
-    uint64_t bytes = planning->held_bytes;
-    for (int i = 0; i < program->op_count; i++) {
-        const struct tsi_chunk_op *op = &program->ops[i];
-        if (op->work == TSI_WORK_KEPT || (op->work == TSI_WORK_TILE && op->input_count == 0)) {
-            bytes -= tsi_number_smaller_u64(bytes, tsi_chunk_op_array_bytes(op));
-        }
-    }
-    return bytes;
 }
 
 // The scheduler refuses such a plan, and suggests smaller chunks.
@@ -59,7 +42,7 @@ tess_status
 tsi_planning_check_scratch(const struct tsi_planning *planning)
 {
     const uint64_t held_bytes =
-        tsi_saturate_add(planning->held_bytes, planning->room_bytes / AHEAD_PART);
+        tsi_saturate_add(planning->memory.held_bytes, planning->room_bytes / AHEAD_PART);
     if (held_bytes <= planning->room_bytes || has_oversized_chunk(planning)) {
         return TESS_OK;
     }
@@ -70,7 +53,7 @@ tsi_planning_check_scratch(const struct tsi_planning *planning)
         return TESS_OK;
     }
     const bool is_refused =
-        count_unavoidable_bytes(planning) / REFUSAL_FACTOR > scratch.capacity_bytes;
+        planning->memory.unavoidable_bytes / REFUSAL_FACTOR > scratch.capacity_bytes;
     char needed[TSI_BYTES_TEXT_MAX];
     char memory[TSI_BYTES_TEXT_MAX];
     char available[TSI_BYTES_TEXT_MAX];

@@ -14,6 +14,7 @@
 #include "engine/exec/fused/bundle.h"
 #include "engine/exec/inputs/files.h"
 #include "engine/function/function.h"
+#include "engine/program/builtin.h"
 #include "engine/program/call.h"
 
 struct calling {
@@ -203,6 +204,36 @@ pick(struct tsi_run *run)
     return TESS_OK;
 }
 
+// The bytes of the first chunk that a task reads.
+static uint64_t
+measure_first_input(const struct tsi_run *run)
+{
+    const struct tsi_program *const program = run->task->program;
+    for (int k = 0; k < run->op->input_count; k++) {
+        struct tsi_chunk_set deps =
+            tsi_program_deps(program, (uint32_t)run->task->op, k, run->task->chunk);
+        int64_t chunk = 0;
+        if (tsi_chunk_set_next(&deps, &chunk)) {
+            return tsi_chunk_op_bytes(&program->ops[run->op->inputs[k].op], chunk);
+        }
+    }
+    return 0;
+}
+
+static tess_status
+pass(struct tsi_run *run)
+{
+    if (!tsi_builtin_passes_planes(run->op)) {
+        return tsi_call_box_pass(run);
+    }
+    const size_t bytes = tsi_chunk_op_bytes(run->op, run->task->chunk);
+    if (run->task->chunk_count != 1 || measure_first_input(run) != bytes) {
+        return tsi_error_set(run->error, TESS_EPROTOCOL, "its input and its result differ in size");
+    }
+    memcpy(run->task->out, run->task->chunks[0].data, bytes);
+    return TESS_OK;
+}
+
 // Strides count whole elements, which complex numbers in the caller's memory need not do.
 static bool
 takes_strides(const struct tsi_chunk_op *op)
@@ -264,7 +295,7 @@ tess_status
 tsi_run_call(struct tsi_run *run)
 {
     static tess_status (*const runs[TSI_BUILTIN_COUNT])(struct tsi_run *) = {
-        [TSI_BUILTIN_NONE] = call_on_boxes, [TSI_BUILTIN_PASS] = tsi_call_box_pass,
+        [TSI_BUILTIN_NONE] = call_on_boxes, [TSI_BUILTIN_PASS] = pass,
         [TSI_BUILTIN_PICK] = pick,          [TSI_BUILTIN_FOLD] = tsi_run_fold,
         [TSI_BUILTIN_JOIN] = tsi_run_join,  [TSI_BUILTIN_PART] = tsi_run_part,
     };

@@ -114,6 +114,14 @@ def test_predictions_grow_with_the_input(name, is_late):
     assert all(smaller < larger for smaller, larger in itertools.pairwise(predictions))
 
 
+def test_a_job_that_cannot_fit_is_refused_even_if_its_input_is_generated():
+    session = _core.Session("embedded", 2, 256 << 20, spill_limit=256 << 20)
+    with contextlib.closing(session), sessions.using(session):
+        total = HOLDING["qr"][0](40_000)
+        with pytest.raises(MemoryError, match="needs about .* of scratch space"):
+            total.compute()
+
+
 def unwritten(path, shape, chunks, **settings):
     """A store without chunks on disk, whose elements are all 2."""
     zarr.create_array(path, shape=shape, chunks=chunks, dtype="f4", fill_value=2, **settings)
