@@ -58,8 +58,10 @@ class UndeclaredValueError(UndeclaredError, ValueError):
 
 
 class UndeclaredMaskError(UndeclaredError, TypeError):
-    """The chunk has masked elements."""
+    """The chunk is a masked array."""
 
+    is_clear = False  # nothing in it is masked
+    is_absent = False  # it is plain after all, where the compute has assumed a masked array
     fill_value: complex | None = None  # the chunk's, unless that is the default
 
 

@@ -105,9 +105,14 @@ def evaluated(value: Any) -> Any:
     return value.compute() if isinstance(value, _core.Array) else value  # type: ignore[attr-defined]
 
 
+def is_masked_array(value: Any) -> bool:
+    """Whether `value` is a masked array of NumPy. This does not import numpy.ma."""
+    return hasattr(type(value), "mask") and isinstance(value, np.ndarray)
+
+
 def is_masked(value: Any) -> bool:
     """Whether `value` has masked elements. NumPy would take any attribute `_mask` for a mask."""
-    return hasattr(type(value), "mask") and isinstance(value, np.ndarray) and np.ma.is_masked(value)
+    return is_masked_array(value) and np.ma.is_masked(value)
 
 
 def boxed(value: Any) -> Any:

@@ -13,13 +13,15 @@ from typing import Any
 import numpy as np
 
 from tessera._graph.collections import Masked
+from tessera._runtime.errors import UndeclaredMaskError
 from tessera._util.nested import leaves
 
 MISSING, HARD = 1, 2
 
 # Values of `_was_clear`, with which functions that know no masks take a masked array. It is CLEAR
-# if it is made only of NumPy's masked arrays in which nothing was masked. It is PRESUMED clear if
-# its mask comes from a file or a function: netCDF4 returns masked arrays for every variable.
+# if it is made only of masked arrays in which nothing was masked, as NumPy or a compute has found.
+# It is PRESUMED clear if its mask comes from a file or a function: netCDF4 returns masked arrays for
+# every variable.
 PRESUMED, CLEAR = 1, 2
 
 
@@ -47,6 +49,23 @@ def chunk_of(data: Any, flags: Any, fill_value: Any) -> Any:
         is_hard = flags.size > 0 and bool(flags.min() >= HARD)
         flags = (flags & MISSING).astype(bool)
     return np.ma.masked_array(data, flags, fill_value=fill_value, hard_mask=is_hard)
+
+
+def undeclared_mask(value: Any, dtype: Any) -> UndeclaredMaskError:
+    """Return the error for a masked chunk where a plain one of `dtype` was declared."""
+    error = UndeclaredMaskError(
+        "a function on chunks or a source of from_array returned masked elements that were not "
+        "declared; pass meta=numpy.ma.array([]), or fill them with numpy.ma.filled"
+        if np.ma.is_masked(value)
+        else "a function on chunks or a source of from_array returned a masked array that was not "
+        "declared; pass meta=numpy.ma.array([])"
+    )
+    has_fill = value is not np.ma.masked and value._fill_value is not None
+    if has_fill and value.dtype == dtype and value.dtype.kind in "biuf":
+        error.fill_value = value.fill_value.item()
+    elif has_fill and value.dtype.kind in "mM":
+        error.fill_value = value.fill_value.astype(value.dtype).astype(np.int64).item()
+    return error
 
 
 def clearness(*values: Any) -> int:

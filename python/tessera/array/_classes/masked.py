@@ -5,6 +5,7 @@ known to be soft."""
 
 from __future__ import annotations
 
+import contextlib
 import operator
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -65,6 +66,7 @@ class _Parts(Backing):
     """The backing of a masked array."""
 
     hardness: Array | None = None
+    clear_mask: Array | None = None  # a copy of `mask` from when that was known to be all false
 
     def __init__(self, data: Array, mask: Array, fill: Any = None, was_clear: int = 0) -> None:
         self.data, self.mask, self.fill, self.was_clear = data, mask, fill, was_clear
@@ -80,9 +82,18 @@ class _Parts(Backing):
     _node = property(lambda self: (*(x._node for x in self.arrays), repr(self.fill)))
     meta = property(lambda self: np.ma.masked_array(self.data._meta, False, fill_value=self.fill))
 
+    @property
+    def hides_nothing(self) -> bool:
+        return self.clear_mask is not None and self.clear_mask._node == self.mask._node
+
+    @hides_nothing.setter
+    def hides_nothing(self, value: bool) -> None:
+        self.clear_mask = self.mask.copy() if value else None
+
     def copy(self) -> _Parts:
         made = _Parts(self.data.copy(), self.mask.copy(), self.fill, self.was_clear)
         made.hardness = self.hardness  # which is never changed in place
+        made.clear_mask = self.clear_mask
         return made
 
     def cast(self, dtype: Any) -> Array:
@@ -93,13 +104,14 @@ class _Parts(Backing):
 
     def whole(self, *, as_array: bool = False) -> Deferred:
         # This builds no array: each step of a compute calls it, and would find a new size to count.
-        return Deferred(_computed, self.data, self.mask, self.fill, self.hardness)
+        mask = np.ma.nomask if self.hides_nothing else self.mask
+        return Deferred(_computed, self.data, mask, self.fill, self.hardness)
 
 
 def _part(name: str, doc: str) -> Any:
     def assign(x: Array, value: Any) -> None:
         setattr(x._backing, name, value)
-        x._alternative = x._alternative if name == "was_clear" else None
+        x._alternative = x._alternative if name in ("was_clear", "hides_nothing") else None
 
     return property(operator.attrgetter(f"_backing.{name}"), assign, doc=doc)
 
@@ -150,6 +162,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
     _fill: Any = _part("fill", "The fill value, or None for NumPy's default.")
     _hardness: Any = _part("hardness", "An array that is true where the mask is hard, or None.")
     _was_clear: int = _part("was_clear", "0, PRESUMED or CLEAR.")
+    _hides_nothing: bool = _part("hides_nothing", "Whether no element can be missing.")
 
     def __new__(cls, data: Any, mask: Any = False, fill_value: Any = None) -> Self:
         data = expression_of(asarray(data), "masked_array").copy()
@@ -171,7 +184,18 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
 
     def _with_parts(self, change: Callable[[Any], Any]) -> MaskedArray:
         """Apply `change` to each of the arrays that this one consists of."""
-        return of_parts(list(map(change, self._backing.arrays)), self._fill, self._was_clear)
+        parts = list(map(change, self._backing.arrays))
+        made = of_parts(parts, self._fill, self._was_clear)
+        made._hides_nothing = self._hides_nothing and not has_mask(parts[0])
+        return made
+
+    def _confirmed_clear(self, fill_value: Any) -> MaskedArray:
+        """The same elements, for a compute that starts again if a function masks one of them."""
+        made = MaskedArray(self.data, nowhere(self.data))
+        with contextlib.suppress(TypeError):  # the fill value may be that of another function
+            made.fill_value = fill_value
+        made._was_clear, made._hides_nothing = CLEAR, True
+        return made
 
     def _unmasked(self) -> Any:
         """The elements for a function that knows no masks. Its compute fails if one is masked."""
@@ -275,7 +299,9 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         """
         if has_grid(data := self.data.astype(dtype, **options)):
             return self._as_tasks().cast(data.dtype)  # type: ignore[no-any-return]
-        return self._view(data, self.mask)
+        made = self._view(data, self.mask)
+        made._hides_nothing = self._hides_nothing
+        return made
 
     def store(self, target: Any, **options: Any) -> Any:
         """Compute the array and write it into a target that can hold a mask.
@@ -373,10 +399,23 @@ def _mask_of(x: Any) -> Array:
     return masked(x).mask
 
 
+def nowhere(x: Any) -> Any:
+    """Return a mask that is false, but reads `x`. Only a function that runs can show its mask."""
+    return (x != x) & False
+
+
+def hide_nothing(values: Any) -> bool:
+    """Whether no element of the arrays among these values can be missing."""
+    return all(
+        isinstance(x, MaskedArray) and x._hides_nothing
+        for x in leaves(values, (_core.Array, np.ndarray))
+        if may_have_mask(x)
+    )
+
+
 def _with_possible_mask(x: Array) -> MaskedArray:
     """Split the result of a function, which may turn out to have a mask that it has not declared."""
-    nowhere = (x != x) & False  # the function has to run for this, or nobody would find the mask
-    made = MaskedArray(with_fallback(x, data_of, (x,)), with_fallback(nowhere, _mask_of, (x,)))
+    made = MaskedArray(with_fallback(x, data_of, (x,)), with_fallback(nowhere(x), _mask_of, (x,)))
     made._was_clear = PRESUMED
     return made
 

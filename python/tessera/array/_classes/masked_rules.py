@@ -24,7 +24,14 @@ from tessera.array._base.traits import Kind, Masks
 from tessera.array._chunking.calls import Call
 from tessera.array._classes import internal
 from tessera.array._classes.dispatch import dispatch
-from tessera.array._classes.masked import MaskedArray, data_of, masked, may_have_mask
+from tessera.array._classes.masked import (
+    MaskedArray,
+    data_of,
+    hide_nothing,
+    masked,
+    may_have_mask,
+    nowhere,
+)
 from tessera.array._functions.origins import redeclared
 from tessera.array._ops.convert import WEAK, asarray, without_mask
 from tessera.array._ops.elementwise.table import assigned_to_out
@@ -108,7 +115,7 @@ def moved(name: str, args: Any) -> Any:
 
     def joined(data: Any, mask: Any, hardness: Any = None) -> Any:
         made = found[0].like(data, mask)._hardened(hardness)
-        made._was_clear = clearness(*found)
+        made._was_clear, made._hides_nothing = clearness(*found), hide_nothing(args)
         may_reset = traits.parameters[0] == "X" and policy.resets_fill_values
         if may_reset and len({repr(x.fill_value) for x in found}) > 1:
             made.fill_value = None
@@ -160,6 +167,7 @@ def _united(name: str, function: Function, args: Any, options: dict[str, Any]) -
     if isinstance(made, tuple):
         return tuple(first._view(x, mask) for x in made)
     made = first._view(made, mask)
+    made._hides_nothing = name not in DOMAINS and hide_nothing(given)
     if traits_of(name).resets_fill_value and policy.resets_fill_values:
         made.fill_value = None
     return made
@@ -177,9 +185,32 @@ def _chosen(name: str, function: Function, args: Any, options: dict[str, Any]) -
     )
 
 
+def _reduced_without_gaps(
+    name: str, function: Function, x: MaskedArray, options: dict[str, Any]
+) -> MaskedArray:
+    """Reduce all elements, which is faster than testing a mask for each of them."""
+    made = function(x.data, **options)
+    if name.removeprefix("nan") in ("argmin", "argmax", "count_nonzero"):
+        return made  # type: ignore[no-any-return]
+    mask = nowhere(made)
+    if divides := name.removeprefix("nan") in ("mean", "var", "std"):
+        mask = with_invalid_quotients(mask, made)
+    result = x.like(made, mask) if _keeps_fill_value(name) else MaskedArray(made, mask)
+    result._hides_nothing = not divides
+    return result
+
+
+def _keeps_fill_value(name: str) -> bool:
+    return name in ("var", "std") and not policy.resets_fill_values  # as only these do
+
+
 def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     x, plain = masked(args[0]), name.removeprefix("nan")
     options = dict(zip(function.__code__.co_varnames[1:], args[1:], strict=False)) | options
+    degrees = max(options.get("correction") or options.get("ddof", 0), 0)
+    has_elements = x._hides_nothing and x._is_counted and x.size > 0
+    if has_elements and degrees == 0 and options.get("where", True) is True:
+        return _reduced_without_gaps(name, function, x, options)
     options["where"] = there = ~x.mask & options.get("where", True)
     along = {"axis": options.get("axis"), "keepdims": options.get("keepdims", False)}
     is_extreme = plain in ("min", "max")
@@ -193,12 +224,10 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
     if may_lack_numbers and made.dtype.kind in "fcmM":
         missing = np.array("NaT", made.dtype) if made.dtype.kind in "mM" else np.nan
         made = internal.where(internal.any(there & ~internal.isnan(x.data), **along), made, missing)
-    degrees = max(options.get("correction") or options.get("ddof", 0), 0)
     mask = internal.sum(there, **along) <= degrees
     if plain in ("mean", "var", "std"):
         mask = with_invalid_quotients(mask, made)
-    keeps_fill = name in ("var", "std") and not policy.resets_fill_values  # as only these do
-    return x.like(made, mask) if keeps_fill else MaskedArray(made, mask)
+    return x.like(made, mask) if _keeps_fill_value(name) else MaskedArray(made, mask)
 
 
 def with_invalid_quotients(mask: Any, mean: Any) -> Any:
@@ -288,10 +317,10 @@ def _operated(name: str, operands: tuple[Any, ...]) -> Any:
     made = internal.call(name, *operands)
     if name not in OPERATORS or not isinstance(made, MaskedArray):
         return made
+    if made._was_clear == CLEAR and not OPERATORS[name]:
+        return made
     mask = made.mask
     if OPERATORS[name] and made.dtype.kind in "fc" and _has_masked_axes(operands):
         mask = mask | ~internal.isfinite(made.data)
-    if made._was_clear == CLEAR:
-        return made._view(made.data, mask)
     before = asarray(data_of(operands[0])).astype(made.dtype)
     return made._view(internal.where(mask, before, made.data), mask)

@@ -3,6 +3,7 @@
 
 The declaration gets the dtype or the mask of the chunks, so that they still stream. If their dtypes
 differ, it gets the common one, whichever chunk came first.
+Masked arrays in which nothing is masked leave the declaration as it is (clear_masks.py).
 After any other misfit, the function is measured: all its results are made and kept first.
 """
 
@@ -16,17 +17,19 @@ from typing import Any
 import numpy as np
 
 from tessera._graph.collections import arrays_of
-from tessera._graph.labels import label_of
+from tessera._graph.labels import label_of, label_of_call
 from tessera._runtime.errors import UndeclaredError, UndeclaredMaskError
+from tessera._util import policy
 from tessera.array._base.dtypes import DtypeCheck, can_replace, dtype_of
 from tessera.array._functions.apply import Result
+from tessera.array._functions.clear_masks import Chunks, Knowledge, MaskCheck
 from tessera.array._functions.execution import key_of_function
 from tessera.array._functions.layouts import Step
 from tessera.array._functions.marshal import MaskedType, plain_type
 from tessera.array._functions.origins import Function
 
 ATTEMPTS_MAX = 4  # after which all functions with the same declaration are measured together
-DTYPE_ATTEMPTS_MAX = 32  # the same for a dtype that is wrong from the first chunk on
+DTYPE_ATTEMPTS_MAX = 32  # the same for a dtype or a class that is wrong from the first chunk on
 
 
 def first_parts(results: Sequence[Result]) -> list[int]:
@@ -50,6 +53,15 @@ def _with_dtype(kind: Any, dtype: np.dtype[Any]) -> Any:
 
 def _kinds(results: Sequence[Result]) -> list[tuple[bool, Any]]:
     return [(isinstance(kind, MaskedType), plain_type(kind)) for kind, _ in results]
+
+
+def _label(function: Function) -> str:
+    """Return the name of the user's function. For a source of tasks, that of the first is taken."""
+    if function.kernel is not None:
+        return label_of(function.kernel)
+    (grid,) = function.grids()
+    call = getattr(grid.block((0,) * grid.ndim), "_call", None)
+    return label_of_call(*call[:2]) if call else ""
 
 
 def _inputs(step: Step) -> list[Step]:
@@ -108,11 +120,16 @@ class Corrections:
         self._measured: set[str] = set()
         self._replaced: set[str] = set()
         self._seen: dict[tuple[str, int], frozenset[np.dtype[Any]]] = {}  # for each result
-        self._attempts = self._dtype_attempts = 0
+        self._classes: dict[tuple[str, int], Knowledge] = {}  # for each result
+        self._attempts = self._dtype_attempts = self._wrong_assumptions = 0
         self.has_mixed_chunks = False  # some chunks of a corrected result are as declared
 
     def __contains__(self, key: str) -> bool:
         return key in self._results or key in self._measured or key in self._replaced
+
+    def changes(self, function: Function) -> bool:
+        """Whether the results of a function differ from the declared ones."""
+        return function.key in self or bool(self.clear_masks_of(function))
 
     def add(self, function: Function) -> None:
         self._functions[function.key] = function
@@ -123,10 +140,30 @@ class Corrections:
     def results_of(self, function: Function) -> Sequence[Result]:
         return self._results.get(function.key, function.results)
 
-    def checks_of(self, function: Function) -> list[DtypeCheck]:
+    def _class_of(self, function: Function, number: int) -> Knowledge:
+        if isinstance(self.results_of(function)[number][0], MaskedType):
+            return Knowledge(Chunks.MASKED)
+        return self._classes.get((function.key, number), Knowledge())
+
+    def clear_masks_of(self, function: Function) -> dict[int, Any]:
+        """Return the fill values of the results that get a mask that hides nothing, by number."""
+        return {
+            number: found.fill_value
+            for number, (kind, _) in enumerate(self.results_of(function) if self._classes else ())
+            if (found := self._classes.get((function.key, number)))
+            and found.chunks is not Chunks.PLAIN
+            and not isinstance(kind, MaskedType)
+        }
+
+    def assume_masks(self, function: Function, fill_value: Any) -> None:
+        """Take the results of a function for masked arrays, unless a chunk has shown otherwise."""
+        for number in range(0 if function.instead else len(function.results)):
+            self._classes.setdefault((function.key, number), Knowledge(Chunks.ASSUMED, fill_value))
+
+    def checks_of(self, function: Function, *, finds_masks: bool = True) -> list[DtypeCheck]:
         """Return a check for each result of a function."""
-        results = self.results_of(function)
-        return [
+        results, finds_masks = self.results_of(function), finds_masks and not function.instead
+        checks = [
             DtypeCheck(
                 part,
                 plain_type(results[number][0]),
@@ -134,6 +171,12 @@ class Corrections:
                 self._seen.get((function.key, number), ()),
             )
             for number, part in enumerate(first_parts(results))
+        ]
+        if not finds_masks:
+            return checks if policy.widens_dtypes else []
+        return [
+            MaskCheck(one, self._class_of(function, number), policy.widens_dtypes)
+            for number, one in enumerate(checks)
         ]
 
     def is_measured(self, function: Function) -> bool:
@@ -148,7 +191,8 @@ class Corrections:
             return None
         seen = [self._seen.get((step.key, number)) for number in range(len(step.results))]
         dtypes = _kinds(self.results_of(step)), seen, self.has_mixed_chunks
-        return dtypes, self.is_measured(step), self.is_replaced(step)
+        classes = [self._class_of(step, number) for number in range(len(step.results))]
+        return dtypes, repr(classes), self.is_measured(step), self.is_replaced(step)
 
     def _measure(self, functions: Iterable[Function]) -> None:
         self._measured.update(one.key for one in functions if one.in_tasks and not one.instead)
@@ -186,6 +230,24 @@ class Corrections:
             self._anticipate(function, number, dtype)
         return True
 
+    def _correct_class(
+        self, function: Function, number: int, error: UndeclaredMaskError, joined: Sequence[Function]
+    ) -> None:
+        """Note the class of a chunk. Other uses of a function are assumed to return it too."""
+        found = Chunks.PLAIN if error.is_absent else Chunks.MASKED
+        self._classes |= {(one.key, number): Knowledge(found, error.fill_value) for one in joined}
+        self._wrong_assumptions += error.is_absent
+        if error.is_absent and self._wrong_assumptions <= ATTEMPTS_MAX:
+            return
+        label = _label(function)
+        for other in self._functions.values():
+            if len(other.results) != len(function.results) or _label(other) != label:
+                continue
+            if error.is_clear:
+                self.assume_masks(other, error.fill_value)
+            elif self._class_of(other, number).chunks is Chunks.ASSUMED:
+                self._classes[other.key, number] = Knowledge(Chunks.PLAIN)
+
     def correct(
         self, error: UndeclaredError, steps: Iterable[Step], roots: Collection[Step]
     ) -> bool:
@@ -206,6 +268,8 @@ class Corrections:
             self._replaced.add(function.key)
         elif is_exhausted and function.in_tasks:
             self._measure(list(filter(is_alike, self._functions.values())))
+        elif isinstance(error, UndeclaredMaskError) and (error.is_clear or error.is_absent):
+            self._correct_class(function, number, error, joined)
         elif isinstance(error, UndeclaredMaskError):
             for one in joined:
                 self._declare(

@@ -34,6 +34,7 @@ from tessera._util.nested import leaves
 from tessera._util.warnings import warn
 from tessera.array._base.chunk_types import evaluated, is_foreign_type, is_masked
 from tessera.array._base.dtypes import fitted
+from tessera.array._base.mask_flags import undeclared_mask
 from tessera.array._functions import boxes, describe
 from tessera.array._functions.apply import Kernel, Task, apply, bound_arguments, results_of
 from tessera.array._functions.boxes import Box, Relay, numbers
@@ -165,19 +166,6 @@ def _undeclared_type(value: Any) -> Exception:
     )
 
 
-def _undeclared_mask(value: Any, dtype: Any) -> Exception:
-    error = errors.UndeclaredMaskError(
-        "a function on chunks or a source of from_array returned masked elements that were not "
-        "declared; pass meta=numpy.ma.array([]), or fill them with numpy.ma.filled"
-    )
-    has_fill = value is not np.ma.masked and value._fill_value is not None
-    if has_fill and value.dtype == dtype and value.dtype.kind in "biuf":
-        error.fill_value = value.fill_value.item()
-    elif has_fill and value.dtype.kind in "mM":
-        error.fill_value = value.fill_value.astype(value.dtype).astype(np.int64).item()
-    return error
-
-
 def check_dense(value: Any) -> None:
     """Raise UndeclaredTypeError if converting a chunk to NumPy would densify it or drop units."""
     xarray = sys.modules.get("xarray")
@@ -227,7 +215,7 @@ def checked(value: Any, shape: tuple[int, ...], dtype: Any) -> Any:
     if value is None:
         raise TypeError("a function on chunks or a source of from_array returned None")
     if is_masked(value := converted(value)):
-        raise _undeclared_mask(value, dtype)
+        raise undeclared_mask(value, dtype)
     chunk = dense(value, dtype)
     if [size for size in chunk.shape if size != 1] != [size for size in shape if size != 1]:
         raise errors.UndeclaredValueError(

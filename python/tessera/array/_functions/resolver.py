@@ -66,10 +66,16 @@ def _run_as_declared(task: Task) -> list[Any]:
     return task.blocks
 
 
+def _unless_clear(x: Any) -> Any:
+    """Return `x` without a mask that is known to hide nothing."""
+    return x.data if isinstance(x, Masked) and x._hides_nothing else x
+
+
 def _as_declared(x: Any, dtype: Any, chunks: Any) -> Any:
     """Return a corrected result as the engine held it at first, or None if it cannot."""
     if has_grid(x) or x.chunks != chunks:
         return None
+    x = _unless_clear(x)
     if not is_expression(x) or x.dtype != dtype:
         (x,) = marshal.apply(_run_as_declared, [x], [(dtype, chunks)])
     return stored(bare(x))
@@ -131,11 +137,10 @@ class Resolver:
     def _outputs_of(self, step: Any, how: Scheduling) -> list[Any] | None:
         inputs = list(map(self._latest, step.arrays))
         is_same = all(map(operator.is_, inputs, step.arrays))
-        if policy.widens_dtypes:
-            how.memo.operands |= operand_keys(step)
+        how.memo.operands |= operand_keys(step)
         if type(step) is Function:
-            self._note(step, how)
-            is_same = is_same and step.is_sized and step.key not in self._corrections
+            self._note(step, inputs, how)
+            is_same = is_same and step.is_sized and not self._corrections.changes(step)
         if any(x is None for x in inputs):
             return None
         if is_same and type(step) is not Call:
@@ -153,13 +158,27 @@ class Resolver:
             self._made[step] = [identity, inputs], made
         return self._made[step][1]
 
-    def _note(self, function: Function, how: Scheduling) -> None:
+    def _checks(self, function: Function, inputs: list[Any], how: Scheduling) -> list[Any]:
+        """Return the checks of a function's chunks.
+
+        One that gets a mask by a correction probably returns it. That is assumed at once, since it
+        may run late, and starting again would then repeat the functions before it. If its results
+        are only returned, their class changes no element and is not worth that risk.
+        """
+        pairs = zip(inputs, function.arrays, strict=True)
+        gained = [new for new, old in pairs if has_mask(new) and not has_mask(old)]
+        if gained and function.key not in how.memo.operands:
+            return self._corrections.checks_of(function, finds_masks=False)
+        if gained:
+            self._corrections.assume_masks(function, gained[0]._fill)
+        return self._corrections.checks_of(function)
+
+    def _note(self, function: Function, inputs: list[Any], how: Scheduling) -> None:
         """From now on, the compute may have to start again."""
         self._volatile.add(function)
         if function.is_sized:
             self._corrections.add(function)
-            checks = self._corrections.checks_of(function) if policy.widens_dtypes else []
-            how.memo.checks[function.key] = checks
+            how.memo.checks[function.key] = self._checks(function, inputs, how)
             how.memo.log = how.memo.log or ResultLog(how.threads)
 
     def _replayed(self, step: Operation, inputs: list[Any], how: Scheduling) -> list[Any] | None:
@@ -226,6 +245,9 @@ class Resolver:
             kernel = self._kernel_of(function, how, checks, first)
             with with_retries(function.retries):
                 made = function.build(kernel, inputs if is_in_tasks else bare(inputs), results)
+            for number, fill_value in self._corrections.clear_masks_of(function).items():
+                if is_expression(made[number]):
+                    made[number] = made[number]._with_mask()._confirmed_clear(fill_value)
         return self._in_declared_form(function, made, how) if function.is_sized else made
 
     def _in_declared_form(self, function: Function, made: list[Any], how: Scheduling) -> list[Any]:
@@ -274,6 +296,7 @@ class Resolver:
         A write may also keep `x`, so that it has the same fingerprint in all attempts. Its plan
         then reads the real array in the declared dtype.
         """
+        real = real if isinstance(x, Masked) else _unless_clear(real)
         wider = None if np.can_cast(real.dtype, x.dtype) else real
         if wider is None or real.dtype.kind == x.dtype.kind == "f":
             real = real.astype(x.dtype, copy=False)

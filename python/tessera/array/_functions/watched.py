@@ -20,7 +20,7 @@ from tessera._graph.reuse.result_log import ResultLog, check_cancelled, size_of
 from tessera._runtime.accesses import _run_observed
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.registry import registered
-from tessera.array._base.chunk_types import evaluated, is_masked
+from tessera.array._base.chunk_types import evaluated, is_masked_array
 from tessera.array._base.dtypes import DtypeCheck, cast_exactly
 from tessera.array._functions.apply import Kernel, Task
 from tessera.array._functions.boxes import bytes_of, sole_owner
@@ -118,7 +118,7 @@ def _as_declared(block: Any, dtype: Any) -> Any:
     """Whether a chunk was made before or after a correction must not change what its reader gets."""
     if dtype is None or not isinstance(block, np.ndarray):
         return block
-    block = block if is_masked(block) else np.asarray(block)
+    block = block if is_masked_array(block) else np.asarray(block)
     cast = None if dtype.kind in "fc" else cast_exactly(block, dtype)
     return block if cast is None else cast
 
@@ -148,6 +148,7 @@ def _logged(kernel: Kernel, watch: Watch, log: ResultLog, place: Hashable, task:
         try:
             _check_dtypes(made, watch)
         except UndeclaredError as error:
+            error.function = watch.key  # before the tasks of other functions raise it too
             log.note_misfit(error)  # so that even a large result is kept
             raise
         finally:

@@ -31,7 +31,7 @@ from tessera._runtime import settings
 from tessera._runtime.tickets import Promise
 from tessera._serialize.identity import unique_key
 from tessera._util import policy
-from tessera.array._base.chunk_types import is_foreign, is_masked, leading, meta_of
+from tessera.array._base.chunk_types import is_foreign, is_masked_array, leading, meta_of
 from tessera.array._base.chunks import is_unknown
 from tessera.array._base.dtypes import can_replace, cast_exactly
 from tessera.array._functions.execution import converted
@@ -102,7 +102,7 @@ def _form_of(value: Any, ndim: int, dtype: Any, may_widen: bool) -> _Form:
         return _Form(chunk.shape, object) if is_array and chunk.dtype.hasobject else _Form(None)
     is_typed = chunk.size > 0 and can_replace(getattr(value, "dtype", None), dtype)
     is_kept = may_widen and (is_typed or cast_exactly(np.asarray(chunk), dtype) is None)
-    meta = meta_of(chunk, ndim, chunk.dtype) if is_masked(chunk) else None
+    meta = meta_of(chunk, ndim, chunk.dtype) if is_masked_array(chunk) else None
     return _Form(chunk.shape, chunk.dtype if is_kept else None, meta)
 
 
