@@ -42,12 +42,15 @@ def _of_incomplete(lhs: Any, rcond: float | None, block: Any, is_complete: Any) 
 
 
 def _by_products(lhs: Any, rhs: Any, cutoff: float) -> tuple[Any, Any]:
-    inverse = np.linalg.pinv(lhs, cutoff)
-    coefficients = da.tensordot(da.asarray(inverse).rechunk((-1, rhs.chunks[0])), rhs, 1)
-    coefficients = da.where(da.isfinite(coefficients), coefficients, np.nan)  # as LAPACK's are
-    fitted = da.tensordot(da.asarray(lhs).rechunk((rhs.chunks[0], -1)), coefficients, 1)
+    """Project onto an orthonormal basis, so that the condition does not amplify the residuals."""
+    basis, values, right = np.linalg.svd(lhs, full_matrices=False)
+    is_used = values > cutoff * values[0]
+    basis, inverse = basis * is_used, right.conj().T / np.where(is_used, values, np.inf)
+    weights = da.tensordot(da.asarray(basis.conj().T).rechunk((-1, rhs.chunks[0])), rhs, 1)
+    weights = da.where(da.isfinite(weights), weights, np.nan)  # as LAPACK's coefficients are
+    coefficients = da.tensordot(da.asarray(inverse).rechunk(-1), weights, 1)
+    fitted = da.tensordot(da.asarray(basis).rechunk((rhs.chunks[0], -1)), weights, 1)
     residuals = (abs(fitted - rhs) ** 2).sum(0)
-    values = np.linalg.svd(lhs, compute_uv=False)
     is_truncated = len(lhs) > lhs.shape[1] and values[-1] <= cutoff * values[0]
     return coefficients, residuals * np.nan if is_truncated else residuals  # NumPy has none then
 

@@ -15,6 +15,14 @@ pytestmark = pytest.mark.filterwarnings("ignore::RuntimeWarning")
 needs_flox = pytest.mark.skipif(not find_spec("flox"), reason="needs flox")
 needs_bottleneck = pytest.mark.skipif(not find_spec("bottleneck"), reason="needs bottleneck")
 
+
+@pytest.fixture(autouse=True)
+def _manager():
+    """With a direct import, `chunk` would otherwise make arrays of the real Dask."""
+    with xr.set_options(chunk_manager="tessera"):
+        yield
+
+
 RNG = np.random.default_rng(7)
 TIME = pd.to_datetime(["2001-01-05", "2001-01-09", "2001-01-20", "2001-03-01", "2001-04-02"])
 FLOATS = np.where(RNG.random((5, 3)) < 0.3, np.nan, RNG.integers(1, 9, (5, 3)))
@@ -317,3 +325,9 @@ def test_ddof_applies_to_the_windows_of_booleans():
     with xr.set_options(use_bottleneck=True):
         made = chunked(a).rolling(t=3).var(ddof=1).values
     np.testing.assert_allclose(made[2:], sliding_window_view(a.values, 3).var(1, ddof=1))
+
+
+def test_the_residuals_of_a_perfect_fit_do_not_grow_with_its_condition():
+    a = xr.DataArray(np.full(4, 2.5), {"time": pd.date_range("2001-01-01", periods=4)})
+    found, expected = (one.polyfit("time", 2, full=True) for one in (a.chunk(), a))
+    assert found.polyfit_residuals < 1e-28 and expected.polyfit_residuals < 1e-28
