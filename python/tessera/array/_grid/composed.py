@@ -111,6 +111,17 @@ def _vector_norm(x: Any, reduced: Any, order: float) -> Any:
     return (sizes**order).sum(axes, keepdims=keepdims) ** (1 / order)
 
 
+def _trace(x: Any, *where: int) -> Any:
+    """The sum of no masked elements would be masked, but an empty trace is 0."""
+    diagonal = x.diagonal(*where)
+    is_empty = isinstance(diagonal, Masked) and diagonal._is_counted and diagonal.shape[-1] == 0
+    return (diagonal.data if is_empty else diagonal).sum(-1)
+
+
+def _vdot(x: Any, y: Any) -> Any:
+    return internal.dot((x.conj() if x.dtype.kind in "cO" else x).ravel(), y.ravel())
+
+
 def _dense_truths(chunk: Any) -> Any:
     truths = np.zeros(chunk.shape, bool)
     truths[chunk.nonzero()] = True
@@ -145,9 +156,9 @@ ROUTINES: dict[str, Callable[..., Any]] = {
     "select": _select,
     "stack": _stack,
     "tile": _tile,
-    "trace": lambda x, *where: x.diagonal(*where).sum(-1),
+    "trace": _trace,
     "tril": partial(_triangle, True),
     "triu": partial(_triangle, False),
-    "vdot": lambda x, y: internal.dot(x.ravel().conj(), y.ravel()),
+    "vdot": _vdot,
     "vector_norm": _vector_norm,
 }

@@ -250,3 +250,9 @@ def test_zarr_is_exchanged_with_zarr_python(tmp_path, zarr_format, anywhere):
     for unfit in (DATES, DELTAS):
         with pytest.raises(TypeError):
             lazy(unfit).to_zarr(theirs, region=slice(5))
+
+
+def test_no_date_is_among_numbers():
+    dates, numbers = np.array([0, 1], "M8[s]"), [0, 1, np.nan]
+    for invert in False, True:
+        assert da.isin(da.asarray(dates), numbers, invert=invert).compute().tolist() == [invert] * 2

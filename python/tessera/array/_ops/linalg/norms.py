@@ -84,7 +84,8 @@ def matrix_norm(x: Any, /, *, keepdims: bool = False, ord: float | str | None = 
     Dask does not have this function.
     """
     which = 0 if ord is None else number_of("matrix_norm: ord", ord, NORMS)
-    made = make.matrix_norm(asarray(x), which)
+    made = make.matrix_norm(x := asarray(x), which)
+    made = made.astype(x.dtype) if x.dtype == "float16" else made
     return made[..., None, None] if keepdims else made
 
 

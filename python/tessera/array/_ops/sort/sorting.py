@@ -364,5 +364,10 @@ def isin(
     x, tests = asarray(element), asarray(test_elements)
     if tests.dtype.kind == "O":  # such as a list with None
         return np.isin(x, tests, invert=invert)  # type: ignore[return-value]
-    found = make.isin(x, tests)
+    kinds = {x.dtype.kind, tests.dtype.kind}
+    are_unlike = ("M" in kinds and not kinds.isdisjoint("biufc")) or kinds in (
+        {"m", "f"},
+        {"m", "c"},
+    )
+    found = (x != x) & False if are_unlike else make.isin(x, tests)
     return FUNCTIONS["logical_not"](found) if invert else found
