@@ -356,6 +356,11 @@ def lasting(arrays: Sequence[Any], how: Scheduling | None) -> list[Any]:
     return attempted(attempt, arrays, how, is_lasting=True)
 
 
+def with_corrections(x: Any, run: Callable[[Any, Scheduling], None]) -> None:
+    """Call `run` with the real array for `x`, and again whenever a declaration was false."""
+    attempted(lambda own: run(real_arrays([x], own)[0], own), [x], scheduling_of({}))
+
+
 def counted_with_corrections(x: Any) -> Any:
     """Return what a selection stands for, with its sizes, although a declaration is false."""
 

@@ -103,9 +103,10 @@ def _computes_in_integers(call: Any) -> bool:
     return call["dtype"] is not None and np.dtype(call["dtype"]).kind in "biu"
 
 
-def _adds_in_short_integers(call: Any) -> bool:
-    """NumPy's sum then wraps around before it is divided."""
-    return _computes_in_integers(call) and np.dtype(call["dtype"]).itemsize < 8
+def _may_wrap_around(call: Any) -> bool:
+    """NumPy's sum does so before it is divided, in short integers or after a cast of NaN."""
+    is_short = _computes_in_integers(call) and np.dtype(call["dtype"]).itemsize < 8
+    return is_short or (_computes_in_integers(call) and _for_dtypes("efd")(call))
 
 
 # Element-wise functions
@@ -165,7 +166,7 @@ REDUCTION = Traits(
     replay=Replay.STEPS,
 )
 _add("sum prod nansum nanprod", REDUCTION, uses_declared_dtype=True)
-_add("mean nanmean", REDUCTION, uses_declared_dtype=True, leaves_to_dask=_adds_in_short_integers)
+_add("mean nanmean", REDUCTION, uses_declared_dtype=True, leaves_to_dask=_may_wrap_around)
 _add(
     "var std nanvar nanstd",
     REDUCTION,
@@ -191,17 +192,21 @@ _add(
     uses_declared_dtype=True,
     masks=Masks.PASSED,
     masks_if=lambda call: call["weights"] is None,
+    heeds_clear_masks=True,
 )
 _add(
     "moment",
     STATISTIC,
     chunks="general.reduced",
     uses_declared_dtype=True,
+    heeds_clear_masks=True,
     leaves_to_dask=_has_complex_or_no_moments,
 )
 _add("trace", STATISTIC, uses_declared_dtype=True, masks=Masks.PASSED)
 _add("groupby groupby_list groupby_quantile nanaverage", STATISTIC, uses_declared_dtype=True)
-_add("corrcoef cov", STATISTIC, chunks="joins.paired", grids=Grids.DELEGATED)
+_add(
+    "corrcoef cov", STATISTIC, chunks="joins.paired", grids=Grids.DELEGATED, heeds_clear_masks=True
+)
 _add("argtopk topk", STATISTIC, chunks="general.top")
 _add("histogram histogram2d histogram_bin_edges histogramdd", STATISTIC, chunks="general.single")
 _add("lstsq_along_axis polyfit_along_axis", STATISTIC)
@@ -231,8 +236,9 @@ _add(
 ALONG = Traits(Kind.OTHER, "general.resized")
 _add("diff", ALONG, chunks="joins.differenced", masks=Masks.PASSED, replay=Replay.STEPS)
 _add("ediff1d", ALONG, chunks="joins.flat_differenced", masks=Masks.PASSED, replay=Replay.STEPS)
-_add("gradient", ALONG, grids=Grids.DELEGATED)
-_add("argpartition argsort convolve correlate lexsort partition sort", ALONG)
+_add("gradient", ALONG, grids=Grids.DELEGATED, heeds_clear_masks=True)
+_add("argsort sort", ALONG, heeds_clear_masks=True)
+_add("argpartition convolve correlate lexsort partition", ALONG)
 _add("interp_along_axis stats.rankdata", ALONG, chunks="general.inherited")
 _add(
     "moving_max moving_mean moving_min moving_sum rolling rolling_axes",

@@ -186,6 +186,9 @@ class DtypeCheck:
             error.part, error.found, error.is_mixed = self.part, found.str, bool(self._seen)
             raise error
 
+    def check_translation(self) -> None:
+        """Raise an error if the function must not be replaced by an expression, which is plain."""
+
     def check(self, chunk: Any) -> None:
         """The same for a chunk. Python numbers and empty arrays only have to fit."""
         if getattr(chunk, "size", 0) != 0:

@@ -21,8 +21,8 @@ MISSING, HARD = 1, 2
 # Values of `_was_clear`, with which functions that know no masks take a masked array. It is CLEAR
 # if it is made only of masked arrays in which nothing was masked, as NumPy or a compute has found.
 # It is PRESUMED clear if its mask comes from a file or a function: netCDF4 returns masked arrays for
-# every variable.
-PRESUMED, CLEAR = 1, 2
+# every variable. It is DERIVED from clear ones by a function that masks what is outside its domain.
+PRESUMED, DERIVED, CLEAR = 1, 2, 3
 
 
 def parts_of(x: Any) -> list[Any]:

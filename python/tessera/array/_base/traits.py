@@ -93,6 +93,9 @@ class Traits(NamedTuple):
     masks: Masks = Masks.NONE
     # Whether the rule applies to a call, whose arguments this function finds by their names.
     masks_if: Callable[[Any], bool] | None = None
+    # Without a rule: its result may differ from that for plain arrays even if its sources hide
+    # nothing, because it divides in numpy.ma, or orders what an earlier step has masked.
+    heeds_clear_masks: bool = False
     loses_masks: Loss = Loss.NEVER
     resets_fill_value: bool = False  # as NumPy does, and Dask mode therefore too
     neutral: int = 0  # the element that does not change a scan

@@ -156,7 +156,7 @@ def _shows_masked_chunks(name: str, function: Callable[..., Any], args: Any, opt
     if not (is_open or traits.masks_if) or need_of((*args, *options.values())) != MASKS:
         return False
     has_rule = not is_open and traits.takes_masks(Call(function, args, options))
-    return not has_rule and clearness(args, options) != CLEAR
+    return not has_rule and (traits.heeds_clear_masks or clearness(args, options) != CLEAR)
 
 
 def dispatch(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:

@@ -18,7 +18,7 @@ from tessera._util.nested import leaves, mapped
 from tessera._util.warnings import warn
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.catalog import traits_of
-from tessera.array._base.mask_flags import CLEAR, clearness
+from tessera.array._base.mask_flags import DERIVED, clearness
 from tessera.array._base.traits import Loss
 from tessera.array._functions.unsized import without_undeclared_mask
 
@@ -45,7 +45,7 @@ def with_loss_of_masks(
     if not policy.drops_masks_in_where:
         made = run(args, options)
         is_surprising = isinstance(made, Masked) and not traits.moves
-        if is_surprising and clearness(args, options) != CLEAR:
+        if is_surprising and clearness(args, options) < DERIVED:
             warn(
                 f"{name}: the result keeps the masks of the arguments, whereas NumPy and Dask drop "
                 "them; pass ma.getdata(x) to drop them"

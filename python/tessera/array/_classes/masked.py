@@ -20,7 +20,7 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import tokenize
-from tessera._util import moved
+from tessera._util import moved, policy
 from tessera._util.nested import leaves
 from tessera.array._base.adapt import MASKS, Masked, MaskError, has_mask, need_of
 from tessera.array._base.dtypes import cast_exactly, constant
@@ -161,7 +161,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
     mask: Array = _part("mask", "An array that is true where an element is missing.")
     _fill: Any = _part("fill", "The fill value, or None for NumPy's default.")
     _hardness: Any = _part("hardness", "An array that is true where the mask is hard, or None.")
-    _was_clear: int = _part("was_clear", "0, PRESUMED or CLEAR.")
+    _was_clear: int = _part("was_clear", "0, PRESUMED, DERIVED or CLEAR.")
     _hides_nothing: bool = _part("hides_nothing", "Whether no element can be missing.")
 
     def __new__(cls, data: Any, mask: Any = False, fill_value: Any = None) -> Self:
@@ -194,12 +194,14 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         made = MaskedArray(self.data, nowhere(self.data))
         with contextlib.suppress(TypeError):  # the fill value may be that of another function
             made.fill_value = fill_value
-        made._was_clear, made._hides_nothing = CLEAR, True
+        # Later steps may mask elements. Dask passes those to operations that know no masks.
+        made._was_clear = CLEAR if policy.drops_masks_in_where else PRESUMED
+        made._hides_nothing = True
         return made
 
     def _unmasked(self) -> Any:
         """The elements for a function that knows no masks. Its compute fails if one is masked."""
-        if self._was_clear == CLEAR:
+        if self._was_clear == CLEAR or self._hides_nothing:
             return self.data
         return marshal.apply(_run_unmask, [self], [(self.dtype, self.chunks)])[0]
 
@@ -402,6 +404,15 @@ def _mask_of(x: Any) -> Array:
 def nowhere(x: Any) -> Any:
     """Return a mask that is false, but reads `x`. Only a function that runs can show its mask."""
     return (x != x) & False
+
+
+def presumed_clear(x: Any) -> Any:
+    """Return a masked array whose mask has to be looked at, even if its sources hide nothing."""
+    if not isinstance(x, MaskedArray) or x._was_clear != CLEAR:
+        return x
+    made = x.copy()
+    made._was_clear = PRESUMED
+    return made
 
 
 def hide_nothing(values: Any) -> bool:

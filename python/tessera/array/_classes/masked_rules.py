@@ -8,6 +8,7 @@ implementation of an operation without a rule gets only plain arrays.
 from __future__ import annotations
 
 import functools
+import numbers
 import operator
 from collections.abc import Callable
 from typing import Any
@@ -19,7 +20,7 @@ from tessera._util.nested import leaves, mapped
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.calls import make
 from tessera.array._base.catalog import traits_of
-from tessera.array._base.mask_flags import CLEAR, clearness
+from tessera.array._base.mask_flags import CLEAR, DERIVED, clearness
 from tessera.array._base.traits import Kind, Masks
 from tessera.array._chunking.calls import Call
 from tessera.array._classes import internal
@@ -27,6 +28,7 @@ from tessera.array._classes.dispatch import dispatch
 from tessera.array._classes.masked import (
     MaskedArray,
     data_of,
+    has_only_masks,
     hide_nothing,
     masked,
     may_have_mask,
@@ -143,7 +145,7 @@ def _assign(function: Function, x: Any, key: Any, value: Any) -> None:
         function(x, key, value)
         x.mask = mask
     else:
-        stays_plain = not has_mask(x) and has_mask(value) and clearness(value) == CLEAR
+        stays_plain = not has_mask(x) and has_mask(value) and clearness(value) >= DERIVED
         function(x, key, data_of(value) if stays_plain else value)
 
 
@@ -224,7 +226,10 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
     if may_lack_numbers and made.dtype.kind in "fcmM":
         missing = np.array("NaT", made.dtype) if made.dtype.kind in "mM" else np.nan
         made = internal.where(internal.any(there & ~internal.isnan(x.data), **along), made, missing)
-    mask = internal.sum(there, **along) <= degrees
+    mask = (count := internal.sum(there, **along)) <= degrees
+    if degrees > 0 and not made.ndim and made.dtype.kind == "f":  # numpy.ma masks only 0 / 0 then
+        made = internal.where(mask, np.nan, made)
+        mask = count == 0 if plain != name else (count == 0) | (count == degrees)
     if plain in ("mean", "var", "std"):
         mask = with_invalid_quotients(mask, made)
     return x.like(made, mask) if _keeps_fill_value(name) else MaskedArray(made, mask)
@@ -269,6 +274,14 @@ def _on_elements(function: Function, unmask: Function, args: Any, options: dict[
     return function(*args, **options)
 
 
+def _may_leave_domain(name: str, args: Any) -> bool:
+    """Whether numpy.ma may mask the result for finite elements that are not masked."""
+    last = args[-1] if args[1:] and isinstance(args[-1], numbers.Real) else None
+    if name == "power":
+        return last is None or last < 0 or last % 1 != 0
+    return name in DOMAINS and (last is None or last == 0)
+
+
 def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     """Call the operation `name` with arguments that have masks. `function` implements it."""
     rule = traits_of(name).masks
@@ -284,11 +297,12 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
         rest = {key: x for key, x in options.items() if key != "out"}
         where = True if rule is Masks.REDUCED else rest.pop("where", True)
         made = dispatch(name, function, args, rest)
-        is_plain = clearness(args, options) == CLEAR and not leaves(out, MaskedArray)
+        is_plain = clearness(args, options) >= DERIVED and not leaves(out, MaskedArray)
         return assigned_to_out(name, data_of(made) if is_plain else made, out, where)
     made = RULES[rule](name, function, args, options)
+    limit = DERIVED if _may_leave_domain(name, args) else CLEAR
     for part in leaves(made, MaskedArray):
-        part._was_clear = clearness(args, options)
+        part._was_clear = min(clearness(args, options), limit)
     return made
 
 
@@ -300,7 +314,9 @@ def with_wide_scalars(operands: tuple[Any, ...]) -> tuple[Any, ...]:
 
 
 def operate(name: str, *operands: Any) -> Any:
-    """The operator of the operation `name`, where an operand is masked."""
+    """The operator of the operation `name`, where an operand is masked or has been corrected."""
+    if not has_only_masks(operands):
+        return internal.call(name, *operands)
     if name not in OPERATORS or not policy.overflows_like_numpy:
         return _operated(name, operands)
     if any(type(x) is int and np.asarray(x).dtype.hasobject for x in operands):
@@ -309,7 +325,9 @@ def operate(name: str, *operands: Any) -> Any:
     dtypes = [x.dtype for x in operands if type(x) not in (int, float) and hasattr(x, "dtype")]
     if dtypes in ([np.float32], [np.complex64]) and made.dtype != dtypes[0] and made._is_counted:
         # Dask declares single precision, and files are made with it.
-        return made._view(redeclared(made.data, _operated(name, operands).dtype), made.mask)
+        shown = made._view(redeclared(made.data, _operated(name, operands).dtype), made.mask)
+        shown._hides_nothing = made._hides_nothing
+        return shown
     return made
 
 
@@ -317,7 +335,7 @@ def _operated(name: str, operands: tuple[Any, ...]) -> Any:
     made = internal.call(name, *operands)
     if name not in OPERATORS or not isinstance(made, MaskedArray):
         return made
-    if made._was_clear == CLEAR and not OPERATORS[name]:
+    if not OPERATORS[name] and (made._was_clear >= DERIVED or made._hides_nothing):
         return made
     mask = made.mask
     if OPERATORS[name] and made.dtype.kind in "fc" and _has_masked_axes(operands):

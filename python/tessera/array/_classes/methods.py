@@ -13,15 +13,17 @@ import numpy as np
 from tessera import _core
 from tessera._graph import compute as _compute
 from tessera._graph.collections import arrays_of, has_grid, tasks_of
+from tessera._graph.evaluation import with_corrections
 from tessera._graph.layout.order import ordered
 from tessera._graph.layout.parts import in_parts
 from tessera._graph.plan import computed_directly, elements, explained, persisted_directly
-from tessera._graph.scheduling import scheduling_of
+from tessera._graph.scheduling import Scheduling, scheduling_of
 from tessera._serialize.tokens import given_name, with_name
 from tessera._util import policy
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of, has_native_order
 from tessera.array._base.encoded import cast
+from tessera.array._base.mask_flags import PRESUMED
 from tessera.array._classes import display
 from tessera.array._functions.marshal import reinterpreted
 from tessera.array._functions.origins import is_recorded, replayable
@@ -380,7 +382,18 @@ def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> No
     >>> np.load("x.npy")
     array([0, 1, 2, 3])
     """
-    save_npy(in_parts(expression_of(self, "to_npy")), path, quick)
+
+    def save(real: Any, how: Scheduling | None) -> None:
+        if has_mask(real) and not has_mask(self) and real._was_clear:
+            real = real.copy()
+            real._was_clear = PRESUMED  # the file must not get what lies under a mask
+        x = expression_of(real, "to_npy")
+        save_npy(in_parts(x if x.dtype == self.dtype else cast(x, self.dtype)), path, quick, how)
+
+    if is_recorded(self) and self._is_counted:
+        with_corrections(self, save)
+    else:
+        save_npy(in_parts(expression_of(self, "to_npy")), path, quick)
 
 
 def conj(
@@ -402,6 +415,8 @@ def conj(
     Array
         The conjugates. Real numbers are unchanged.
     """
+    if x.dtype == bool and out is None and where is True and dtype is None:
+        return x.copy()  # NumPy's method keeps booleans, unlike its function
     return FUNCTIONS["conj"](x, out, where=where, dtype=dtype)
 
 

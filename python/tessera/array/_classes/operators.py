@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import functools
 import numbers
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
@@ -12,11 +13,13 @@ from tessera._graph.collections import has_grid
 from tessera._graph.task_graph import Deferred
 from tessera._util import hooks
 from tessera.array._base import shortcuts
-from tessera.array._base.adapt import MASKS, need_of
+from tessera.array._base.adapt import CORRECTABLE, MASKS, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._classes.dispatch import dispatch, dispatching
 from tessera.array._classes.protocol import has_own_way
+from tessera.array._functions.origins import bare, replayable
 from tessera.array._ops import convert
+from tessera.array._ops.elementwise.large_integers import fitted
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -45,6 +48,8 @@ COMPARISONS = {
     "gt": "greater",
     "ge": "greater_equal",
 }
+# numpy.ma has operators of its own for these, which differ from the ufuncs.
+OF_MASKED_ARRAYS = ("add", "subtract", "multiply", "divide", "floor_divide", "power")
 SIGNS = {"neg": "negative", "pos": "positive", "abs": "abs", "invert": "bitwise_invert"}
 
 
@@ -93,9 +98,32 @@ def _squares_truths(x: Array, exponent: Any) -> bool:
     return type(exponent) is int and exponent == 2 and x.dtype == bool
 
 
+def _with_masks(name: str, *operands: Any) -> Any:
+    return hooks.masked_operator(name, *operands)
+
+
+def _is_encoded_array(x: Any) -> bool:
+    return hasattr(x, "dtype") and is_encoded(x.dtype)
+
+
+def _as_operator(function: Callable[..., Array]) -> Callable[..., Array]:
+    """Return `function`, which a compute repeats as an operator if it finds an undeclared mask."""
+    replay = functools.partial(_with_masks, name := function.__name__)
+
+    @functools.wraps(function)
+    def call(*operands: Any) -> Any:
+        if need_of(operands) != CORRECTABLE or any(map(_is_encoded_array, operands)):
+            return function(*operands)
+        given = fitted(name, *operands)
+        return replayable(function(*bare(given)), replay, given)
+
+    return call
+
+
 def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
     name = function.__name__
     compares = name in ("equal", "not_equal")
+    recording = _as_operator(function) if name in OF_MASKED_ARRAYS else function
 
     def operate(self: Array, other: Any, modulus: Any = None, /) -> Any:
         if modulus is not None:  # of pow() with three arguments
@@ -112,9 +140,9 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
             self = self.astype("int8")
         operands = (other, self) if swapped else (self, other)
         try:
-            if need_of(operands) == MASKS:
-                return hooks.masked_operator(name, *operands)
-            return dispatch(name, function, operands, {})
+            if (need := need_of(operands)) == MASKS:
+                return _with_masks(name, *operands)
+            return dispatch(name, recording if need == CORRECTABLE else function, operands, {})
         except TypeError:
             if not compares or not _are_unlike(self, other):
                 raise

@@ -73,8 +73,14 @@ class MaskCheck(DtypeCheck):
             return None
         return error
 
+    def check_translation(self) -> None:
+        self._check_class(None)
+
     def check(self, chunk: Any) -> None:
         super().check(chunk)
+        self._check_class(chunk)
+
+    def _check_class(self, chunk: Any) -> None:
         if self._chunks is not Chunks.MASKED and (error := self._misfit(chunk)) is not None:
             error.part, error.is_mixed = self.part, False
             raise error

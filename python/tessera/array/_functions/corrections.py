@@ -128,8 +128,9 @@ class Corrections:
         return key in self._results or key in self._measured or key in self._replaced
 
     def changes(self, function: Function) -> bool:
-        """Whether the results of a function differ from the declared ones."""
-        return function.key in self or bool(self.clear_masks_of(function))
+        """Whether a function has to be applied again, also because an assumption was dropped."""
+        numbers = range(len(function.results) if self._classes else 0)
+        return function.key in self or any((function.key, one) in self._classes for one in numbers)
 
     def add(self, function: Function) -> None:
         self._functions[function.key] = function
@@ -145,13 +146,17 @@ class Corrections:
             return Knowledge(Chunks.MASKED)
         return self._classes.get((function.key, number), Knowledge())
 
-    def clear_masks_of(self, function: Function) -> dict[int, Any]:
-        """Return the fill values of the results that get a mask that hides nothing, by number."""
+    def clear_masks_of(self, function: Function, *, is_checked: bool) -> dict[int, Any]:
+        """Return the fill values of the results that get a mask that hides nothing, by number.
+
+        An assumption counts only if the function `is_checked`.
+        """
+        wanted = (Chunks.MASKED, Chunks.ASSUMED) if is_checked else (Chunks.MASKED,)
         return {
             number: found.fill_value
             for number, (kind, _) in enumerate(self.results_of(function) if self._classes else ())
             if (found := self._classes.get((function.key, number)))
-            and found.chunks is not Chunks.PLAIN
+            and found.chunks in wanted
             and not isinstance(kind, MaskedType)
         }
 
@@ -231,7 +236,11 @@ class Corrections:
         return True
 
     def _correct_class(
-        self, function: Function, number: int, error: UndeclaredMaskError, joined: Sequence[Function]
+        self,
+        function: Function,
+        number: int,
+        error: UndeclaredMaskError,
+        joined: Sequence[Function],
     ) -> None:
         """Note the class of a chunk. Other uses of a function are assumed to return it too."""
         found = Chunks.PLAIN if error.is_absent else Chunks.MASKED
@@ -241,7 +250,8 @@ class Corrections:
             return
         label = _label(function)
         for other in self._functions.values():
-            if len(other.results) != len(function.results) or _label(other) != label:
+            counts = {(len(one.arrays), len(one.results)) for one in (function, other)}
+            if len(counts) > 1 or _label(other) != label:
                 continue
             if error.is_clear:
                 self.assume_masks(other, error.fill_value)

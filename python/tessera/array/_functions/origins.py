@@ -26,7 +26,7 @@ from tessera._graph.collections import (
     with_arrays_changed,
 )
 from tessera._graph.expressions import handles_of, live_handles, uncorrectable
-from tessera._graph.layout.parts import in_parts, with_chunks_of
+from tessera._graph.layout.parts import build_parts, in_parts, with_chunks_of
 from tessera._graph.retries import Retries
 from tessera._graph.scheduling import Scheduling
 from tessera._graph.task_graph import Calls, Deferred
@@ -214,7 +214,8 @@ class Operation(Step):
     def replay(self, arrays: Sequence[Any], *, may_compute: bool) -> list[Any]:
         """Return the results for other arrays, or raise ComputeNeeded."""
         rest = iter(arrays)
-        call = partial(self._replay, *changed_arrays(lambda _: next(rest), self._args))
+        # Its readers were built for the chunks that the engine has chosen, and not for Dask's.
+        call = partial(build_parts, self._replay, *changed_arrays(lambda _: next(rest), self._args))
         made = call() if may_compute else dry_run(call)
         return list(made) if type(made) in (list, tuple) else [made]
 

@@ -41,13 +41,14 @@ from tessera.array._base.adapt import has_mask
 from tessera.array._base.encoded import stored
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
+from tessera.array._functions.clear_masks import MaskCheck
 from tessera.array._functions.corrections import Corrections, operand_keys, producer_keys
 from tessera.array._functions.layouts import Step
 from tessera.array._functions.marshal import MaskedType, needs_grid, plain_type
 from tessera.array._functions.origins import Function, Operation, bare
 from tessera.array._functions.recorded import Call
 from tessera.array._functions.renewals import Renewals, watch_sources
-from tessera.array._functions.watched import Watch, watched
+from tessera.array._functions.watched import Watch, watch_of, watched
 
 UNCHANGED: list[Any] = []  # in place of the outputs of a step whose declarations hold
 
@@ -245,8 +246,11 @@ class Resolver:
             kernel = self._kernel_of(function, how, checks, first)
             with with_retries(function.retries):
                 made = function.build(kernel, inputs if is_in_tasks else bare(inputs), results)
-            for number, fill_value in self._corrections.clear_masks_of(function).items():
-                if is_expression(made[number]):
+            is_watched = kernel is None or watch_of(kernel) is not None
+            is_checked = is_watched and any(type(one) is MaskCheck for one in checks)
+            clear = self._corrections.clear_masks_of(function, is_checked=is_checked)
+            for number, fill_value in clear.items():
+                if not is_in_tasks and is_expression(made[number]):
                     made[number] = made[number]._with_mask()._confirmed_clear(fill_value)
         return self._in_declared_form(function, made, how) if function.is_sized else made
 

@@ -9,7 +9,7 @@ returned, which stays valid if the declaration is corrected.
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
@@ -77,11 +77,17 @@ class Watch:
         self._sent: dict[Hashable, Any] = {}
         self._thread = threading.get_ident()
 
-    def check_dtype(self, number: int, dtype: Any) -> None:
-        """Raise the error that the first task would, if this thread plans for the watching compute."""
+    def check_trace(self, dtypes: Iterable[tuple[int, Any]], *, is_translated: bool) -> None:
+        """Raise the error that the first task would, if this thread plans for the watching compute.
+
+        `dtypes` has the numbers and the dtypes of the results that are known.
+        """
         if self._thread == threading.get_ident() and self.checks and not self.has_ended:
             try:
-                self.checks[number].check_dtype(dtype)
+                for number, dtype in dtypes:
+                    self.checks[number].check_dtype(dtype)
+                for check in self.checks if is_translated else ():
+                    check.check_translation()
             except UndeclaredError as error:
                 error.function = self.key
                 raise

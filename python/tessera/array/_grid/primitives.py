@@ -223,7 +223,8 @@ def routine(name: str, *args: Any) -> Any:
     if has_only_masks and traits_of(name).parameters:
         return masked_rules.moved(name, args)
     # Masks that hide nothing are not worth leaving the engine for.
-    is_fast = has_only_masks and clearness(args) == CLEAR and name not in composed.ROUTINES
+    is_clear = has_only_masks and (clearness(args) == CLEAR or masked.hide_nothing(args))
+    is_fast = is_clear and name not in composed.ROUTINES
     made = ROUTINES[name](*args) if name in ROUTINES and not is_fast else NotImplemented
     if made is not NotImplemented:
         return array_of(made) if isinstance(made, Grid) else made

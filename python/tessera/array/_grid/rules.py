@@ -24,7 +24,7 @@ from tessera.array._base.adapt import ChunkTypeError, MaskError
 from tessera.array._base.catalog import traits_of
 from tessera.array._base.chunk_types import foreign_meta, is_foreign, is_wrapper
 from tessera.array._base.delegation import REFUSALS, delegate, function_of_dask, is_delegated
-from tessera.array._base.mask_flags import PRESUMED, clearness
+from tessera.array._base.mask_flags import DERIVED, PRESUMED, clearness
 from tessera.array._base.traits import Grids
 from tessera.array._classes import masked, masked_rules
 from tessera.array._grid.arrays import converted
@@ -121,7 +121,7 @@ def _for_presumed_masks(name: str, function: Function, args: Any, options: dict[
     that it is not, and by then it is too late for Dask's function.
     """
     given = (args, *options.values())
-    if not masked.has_only_masks(given) or clearness(*given) != PRESUMED:
+    if not masked.has_only_masks(given) or clearness(*given) not in (PRESUMED, DERIVED):
         return NotImplemented
     are_empty = all(x._is_counted and x.size == 0 for x in leaves(given, _core.Array))
     if are_empty or masked_rules.has_rule(name, function, args, options):
@@ -136,6 +136,10 @@ def _for_presumed_masks(name: str, function: Function, args: Any, options: dict[
 
 def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     """Call the public function `name`, whose implementation for expressions is `function`."""
+    if traits_of(name).heeds_clear_masks and not masked_rules.has_rule(
+        name, function, args, options
+    ):
+        args, options = mapped(masked.presumed_clear, (args, options))
     if (made := _for_presumed_masks(name, function, args, options)) is not NotImplemented:
         return made
     if name.startswith("ma."):  # masked arrays are always in this machine's byte order

@@ -325,8 +325,8 @@ def expanded(x: Any, inspect: Inspect, ask_cluster: Callable[[], str]) -> Sequen
     _note(handle, decision.reason if isinstance(decision, Refusal) else "")
     handle.guards = None if isinstance(decision, Refusal) else guards
     if watch := watch_of(handle.running.get(x._home) or handle.running.get(None)):
-        for number, dtype in decision.returned:
-            watch.check_dtype(number, dtype)  # the compute corrects it, and plans again
+        # The compute corrects a misfit, and plans again.
+        watch.check_trace(decision.returned, is_translated=not isinstance(decision, Refusal))
     if isinstance(decision, Refusal):
         if decision.is_too_costly and site.margins:
             _thread.costly_token = handle.token

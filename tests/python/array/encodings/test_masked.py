@@ -119,3 +119,20 @@ def test_an_empty_mask_hides_nothing():
     empty = da.ma.masked_less(da.ones((2, 3)), 2)[:, :0]
     assert da.linalg.norm(empty, axis=1).compute().tolist() == [0, 0]
     assert da.vdot(empty, da.ones((2, 0))).compute() == 0
+
+
+def test_an_empty_trace_is_zero():
+    data = np.ma.masked_equal([[1, 2], [3, 4]], 2)
+    assert da.trace(da.from_array(data), 2).compute() == np.trace(data, 2) == 0
+
+
+def test_the_dot_product_of_masked_booleans_is_a_boolean():
+    data = np.ma.masked_array([True, True], [False, True])
+    assert da.vdot(da.from_array(data), data.data).dtype == np.vdot(data, data.data).dtype
+
+
+@pytest.mark.parametrize("ddof", [2, 3, 9])
+def test_a_single_variance_is_masked_only_if_its_divisor_is_zero(ddof):
+    data = np.ma.masked_equal([1.0, 2, 4, 8], 2)
+    found = da.from_array(data, 2).var(ddof=ddof).compute()
+    assert (found is np.ma.masked) == (data.var(ddof=ddof) is np.ma.masked)

@@ -195,6 +195,14 @@ def test_a_false_declaration_repeats_no_function(place, source, misfit, log):
         assert [log.count(word) for word in ("x", "false", "after")] == [3 * turn] * 3
 
 
+@pytest.mark.parametrize("source", SOURCES)
+def test_masked_arrays_without_gaps_repeat_no_function(place, source, log):
+    y = source(log).map_blocks(partial(noted, log, "false", np.ma.masked_array), meta=INTEGERS)
+    z = (y // (y % 2)).map_blocks(partial(noted, log, "after", np.negative), meta=INTEGERS)
+    assert z.compute().tolist() == (-(np.ma.masked_array(VALUES) // (VALUES % 2))).tolist()
+    assert [log.count(word) for word in ("x", "false", "after")] == [3] * 3
+
+
 @pytest.mark.parametrize("misfit", MISFITS)
 def test_false_declarations_of_many_delayed_values(place, misfit, log):
     call = tessera.delayed(partial(noted, log, "x", MISFITS[misfit]))

@@ -132,3 +132,9 @@ def test_a_function_of_masked_lines_sees_the_chunks_of_dask():
 @pytest.mark.filterwarnings("ignore::RuntimeWarning")
 def test_the_moment_of_no_elements_is_masked():
     assert da.moment(da.from_array(GAPS, -1)[:0], 3).compute() is np.ma.masked
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+def test_a_mean_in_integers_casts_nan_as_numpy_does():
+    data = np.array([np.nan, 1, np.nan, 3])
+    assert da.from_array(data).mean(dtype="i8").compute() == data.mean(dtype="i8")

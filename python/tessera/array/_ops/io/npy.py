@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import functools
 import math
 import os
 from collections.abc import Sequence
@@ -11,7 +12,9 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tessera import _core
+from tessera._graph.evaluation import evaluate_routine
 from tessera._graph.plan import run_routine
+from tessera._graph.scheduling import Scheduling
 from tessera._util import shared_files
 from tessera.array._base.calls import make
 from tessera.array._base.chunks import Chunks, normalize
@@ -104,17 +107,21 @@ def _finish(file: Any, header: bytes, elements: Any, quick: bool) -> None:
         os.fsync(file.fileno())
 
 
-def save_npy(x: Array, path: Any, quick: bool) -> None:
-    """Compute an array into an NPY file, which gets its name when it is complete."""
+def save_npy(x: Array, path: Any, quick: bool, how: Scheduling | None = None) -> None:
+    """Compute an array into an NPY file, which gets its name when it is complete.
+
+    With `how`, this is a part of a compute that may start again.
+    """
     if x._encoded is None:
-        run_routine([x], lambda: _core.routines.save_npy(x, path, quick))
+        run = run_routine if how is None else functools.partial(evaluate_routine, how=how)
+        run([x], lambda: _core.routines.save_npy(x, path, quick))
         return
     target = shared_files.fresh(shared_files.absolute(os.fsdecode(path)))
     target = os.path.realpath(target) if os.path.islink(target) else target
     folder, name = os.path.split(target)
     partial = f"{folder}/.{os.urandom(8).hex()}.{name[:64]}.partial"
     try:
-        save_npy(stored(x), partial, True)
+        save_npy(stored(x), partial, True, how)
         _relabel(partial, x, quick)
         _core.publish_file(os.fsencode(partial), os.fsencode(target), not quick)
         UnfinishedFile(target).remove([WHOLE])

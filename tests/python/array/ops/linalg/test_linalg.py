@@ -87,3 +87,14 @@ def test_workers_give_the_bits_of_this_process():
     with LocalCluster(n_workers=2, threads_per_worker=1) as cluster, Client(cluster):
         for got, wanted in zip(da.compute(*made), want, strict=True):
             assert got.tobytes() == wanted.tobytes()
+
+
+def test_the_norm_of_a_matrix_keeps_half_precision():
+    data = np.array([[1, 2], [2, 4]], "f2")
+    found, expected = da.linalg.matrix_norm(da.asarray(data)).compute(), np.linalg.norm(data)
+    assert (found, found.dtype) == (expected, expected.dtype)
+
+
+def test_the_method_conjugate_keeps_booleans():
+    data = np.array([True, False])
+    assert da.asarray(data).conjugate().compute().dtype == data.conjugate().dtype
