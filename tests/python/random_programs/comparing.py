@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds the facets in which two outcomes differ."""
 
+import functools
 import re
 
 import numpy as np
@@ -40,7 +41,9 @@ def _are_close(p, q, tolerance):
         tolerance = HALF_TOLERANCE
     p, q = p.astype(complex), q.astype(complex)
     scale = max(np.median(np.append(abs(q[np.isfinite(q)]), 1)), 1)
-    return np.allclose(p, q, tolerance, tolerance * scale, equal_nan=True)
+    close = functools.partial(np.isclose, rtol=tolerance, atol=tolerance * scale, equal_nan=True)
+    # Beside an infinite part, NumPy would allow no rounding in the other one.
+    return bool((close(p, q) | (close(p.real, q.real) & close(p.imag, q.imag))).all())
 
 
 def same(p, q, tolerance):
@@ -54,7 +57,10 @@ def same(p, q, tolerance):
     if kinds <= set("biufc") and kinds & set("fc"):
         return _are_close(p, q, tolerance) if tolerance else np.array_equal(p, q, equal_nan=True)
     if kinds in ({"m"}, {"M"}):  # NumPy's means of times are rounded floats
-        distance = abs(p - q)
+        try:
+            distance = abs(p - q)
+        except OverflowError:
+            return False
         margin = np.timedelta64(1 if tolerance else 0, "us").astype(distance.dtype)
         if tolerance:
             margin = np.maximum(margin, (abs(q.view("i8")) >> TIME_BITS).astype(distance.dtype))

@@ -79,6 +79,13 @@ REFERENCES = {
     "quantiles of large integers": _replacing(
         "iu", r"^a = .*(quantile|percentile)\(", r"a = a.astype('f8'); \g<0>"
     ),
+    # The manual promises float64 for these, where SciPy has float32 and may overflow.
+    "special functions of integers": _replacing(
+        "biu", r"^a = xp\.special\.\w+\(a\)$", r"a = a.astype('f8'); \g<0>"
+    ),
+    "regressions of single precision": _replacing(
+        "f", r"^a = xp\.stats\.linregress\(", r"a = a.astype('f8'); \g<0>"
+    ),
     "promoted insertions": _replacing("biuf", r"xp\.insert\(", "references.insert_into_nothing("),
     # NumPy's exponential overflows before the Bessel function does.
     "large Bessel functions": _replacing("f", r"xp\.i0\(", "references.large_i0("),
