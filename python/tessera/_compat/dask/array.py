@@ -168,6 +168,8 @@ def _quantile(function: Any, a: Any, *args: Any, **options: Any) -> Any:
 def _pad(function: Any, array: Any, pad_width: Any, mode: Any = "constant", **options: Any) -> Any:
     """Call Dask's `pad`, which exposes what lies under a statistic of only masked elements."""
     made = function(array, pad_width, mode, **options)
+    if mode == "linear_ramp" and np.size(array) == 0 and made.size > 0:
+        raise ValueError("pad: an empty array has no edges")  # Dask would read stale memory
     if not isinstance(array, da.ma.MaskedArray) or mode not in ("maximum", "mean", "minimum"):
         return made
     mask = da.pad(array.mask, pad_width, "minimum", **options)

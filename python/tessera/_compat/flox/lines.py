@@ -34,7 +34,7 @@ def _example(x: Any, ndim: int, given: Request, options: dict[str, Any]) -> Any:
     if not (has_fixed_size(x.dtype) or is_counting or given.dtype is not None):
         return sample.astype(object)[(0,) * (len(options["axis"]) - 1)]
     # For sorted labels, as the sample's are, flox would choose an engine that takes fewer dtypes.
-    if given.dtype is not None and str(options["func"]).endswith("mean"):
+    if given.dtype is not None and str(options["func"]).endswith(("mean", "median")):
         options = options | {"engine": options["engine"] or "numpy"}
     with warnings.catch_warnings(action="ignore"):
         return _in_memory(

@@ -58,6 +58,7 @@ DOMAINS: dict[str, tuple[Function, int]] = {
     "acosh": (lambda x: x < 1, 1),
     "asin": (_is_beyond_one, 0),
     "atanh": (lambda x: (x < -1 + 1e-15) | (x > 1 - 1e-15), 0),
+    "i0": (lambda x: ~internal.isfinite(x), 0),  # whose formula divides
     "sqrt": (lambda x: x < 0, 0),
     **dict.fromkeys(("log", "log10", "log2"), (lambda x: x <= 0, 1)),
     **dict.fromkeys(("divide", "floor_divide", "fmod", "remainder"), (_is_tiny_divisor, 1)),
@@ -163,7 +164,7 @@ def _united(name: str, function: Function, args: Any, options: dict[str, Any]) -
     mask = functools.reduce(operator.or_, (masked(x).mask for x in given if may_have_mask(x)))
     if name in DOMAINS and _has_masked_axes(args):
         is_outside, filler = DOMAINS[name]
-        numbers = [asarray(x) for x in operands[: function.nin]]  # type: ignore[attr-defined]
+        numbers = [asarray(x) for x in operands[: getattr(function, "nin", 1)]]
         outside = is_outside(*(x.astype("int64") if x.dtype.kind == "m" else x for x in numbers))
         made, mask = internal.where(outside, asarray(filler, made.dtype), made), mask | outside
     if isinstance(made, tuple):

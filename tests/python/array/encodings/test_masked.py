@@ -136,3 +136,9 @@ def test_a_single_variance_is_masked_only_if_its_divisor_is_zero(ddof):
     data = np.ma.masked_equal([1.0, 2, 4, 8], 2)
     found = da.from_array(data, 2).var(ddof=ddof).compute()
     assert (found is np.ma.masked) == (data.var(ddof=ddof) is np.ma.masked)
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+def test_the_bessel_function_masks_what_is_not_finite():
+    data = np.ma.masked_equal([1, 2, np.nan, np.inf], 2)
+    assert da.i0(da.from_array(data)).compute().mask.tolist() == np.i0(data).mask.tolist()

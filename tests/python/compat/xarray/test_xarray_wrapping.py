@@ -331,3 +331,11 @@ def test_the_residuals_of_a_perfect_fit_do_not_grow_with_its_condition():
     a = xr.DataArray(np.full(4, 2.5), {"time": pd.date_range("2001-01-01", periods=4)})
     found, expected = (one.polyfit("time", 2, full=True) for one in (a.chunk(), a))
     assert found.polyfit_residuals < 1e-28 and expected.polyfit_residuals < 1e-28
+
+
+def test_a_median_in_integers_of_groups_that_do_not_occur_is_that_of_flox():
+    reduce = pytest.importorskip("flox.xarray").xarray_reduce
+    a, by = xr.DataArray([1.0, 2, 4], dims="x"), xr.DataArray([9, 8, 9], dims="x", name="g")
+    options = {"expected_groups": np.array([3, 0]), "fill_value": 0, "dtype": "i8"}
+    made, want = (reduce(one, by, func="nanmedian", **options) for one in (a.chunk(x=2), a))
+    xr.testing.assert_identical(made.compute(), want)

@@ -152,3 +152,9 @@ def test_chunks_that_are_not_to_be_merged_are_split():
     got = da.arange(24).reshape(4, 6).rechunk((2, 4)).reshape(-1, merge_chunks=False)
     same(got, np.arange(24))
     assert got.chunks == ((4, 2) * 4,)
+
+
+def test_an_empty_array_has_no_ramp():
+    for xp in np, da:
+        with pytest.raises(ValueError):
+            xp.pad(xp.zeros((2, 0)), 2, mode="linear_ramp")
