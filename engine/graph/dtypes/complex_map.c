@@ -80,7 +80,7 @@ power_of_zero(struct tess_array *y, tess_dtype dtype)
                             "power");
 }
 
-// x^y is exp(y·log(x)), unless x is 0.
+// x^y is exp(y·log(x)), unless x or y is 0. The power 0 is 1 even for infinities and NaN.
 static struct tess_array *
 power(struct tess_array *x, struct tess_array *y)
 {
@@ -95,8 +95,9 @@ power(struct tess_array *x, struct tess_array *y)
     (void)tsi_complex_function(TSI_OP_EXP, parts_of(exponent), &value);
     struct tess_array *none = power_of_zero(y, x->dtype);
     struct tess_array *raised = tsi_complex_join(value.x, value.y, "power");
-    return tsi_complex_apply(TSI_OP_WHERE,
-                             (struct tess_array *[]){tsi_complex_cast(x, TESS_BOOL), raised, none});
+    struct tess_array *is_regular =
+        of_two(TSI_OP_LOGICAL_AND, tsi_complex_cast(x, TESS_BOOL), tsi_complex_cast(y, TESS_BOOL));
+    return tsi_complex_apply(TSI_OP_WHERE, (struct tess_array *[]){is_regular, raised, none});
 }
 
 // NULL unless `y` is a real constant for which there is a cheaper way than power().

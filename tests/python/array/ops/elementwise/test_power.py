@@ -110,3 +110,10 @@ def test_a_power_does_not_depend_on_the_exponents_beside_it(exponent):
         same = np.roll(mixed, shift) == exponent
         assert constant[same].tobytes() == varying[same].tobytes()
     np.testing.assert_allclose(constant, a**exponent, rtol=3e-16, atol=5e-324)
+
+
+@pytest.mark.parametrize("dtype", ["?", "f8", "c16"])
+def test_any_complex_number_to_the_power_zero_is_one(dtype):
+    bases, zeros = np.array([np.nan, np.inf, 0, 2 - 1j]), np.zeros(4, dtype)
+    found = da.power(da.asarray(bases), da.asarray(zeros)).compute()
+    np.testing.assert_array_equal(found, np.power(bases, zeros))
