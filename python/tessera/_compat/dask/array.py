@@ -30,6 +30,7 @@ from tessera._graph.collections import lazy_variables
 from tessera._graph.task_graph import Deferred
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import private, with_name
+from tessera._util.nested import leaves, mapped
 from tessera._util.positions import with_positions
 from tessera.array._base.catalog import traits_of
 from tessera.array._base.chunk_types import PROTOCOLS, is_scipy, is_wrapper
@@ -176,8 +177,21 @@ def _pad(function: Any, array: Any, pad_width: Any, mode: Any = "constant", **op
     return made.like(made.data, mask)
 
 
+def _in_equal_chunks(function: Any, *args: Any, **options: Any) -> Any:
+    """Call a histogram of Dask, which refuses coordinates that the engine has divided differently."""
+    first: Any = next(iter(leaves((args, options), da.Array)), None)
+
+    def alike(x: Any) -> Any:
+        are_counted = isinstance(x, da.Array) and x._is_counted and first._is_counted
+        return x.rechunk(first.chunks) if are_counted and x.shape == first.shape else x
+
+    args, options = mapped(alike, (args, options))
+    return function(*args, **options)
+
+
 # These call Dask's functions whose declarations would be false or incomplete.
 CALLERS: dict[str, Any] = {
+    **dict.fromkeys(("histogram", "histogram2d", "histogramdd"), _in_equal_chunks),
     "pad": _pad,
     **dict.fromkeys(("argtopk", "topk"), _top),
     **dict.fromkeys(("nanpercentile", "nanquantile", "percentile", "quantile"), _quantile),

@@ -221,7 +221,8 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
     if is_extreme:
         lowest = 0 if x.dtype == bool else -np.inf
         options.setdefault("initial", np.inf if plain == "min" else lowest)
-    made = function(x.data, **options)
+    is_text = plain in ("any", "all") and x.dtype.kind in "SU"
+    made = function(x.data.astype(bool) if is_text else x.data, **options)
     if plain in ("argmin", "argmax", "count_nonzero"):
         return internal.maximum(made, 0)
     if may_lack_numbers and made.dtype.kind in "fcmM":

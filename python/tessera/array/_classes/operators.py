@@ -8,6 +8,8 @@ import numbers
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
+
 from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.task_graph import Deferred
@@ -17,7 +19,7 @@ from tessera.array._base.adapt import CORRECTABLE, MASKS, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._classes.dispatch import dispatch, dispatching
 from tessera.array._classes.protocol import has_own_way
-from tessera.array._functions.origins import bare, replayable
+from tessera.array._functions.origins import arrays_in, bare, replayable
 from tessera.array._ops import convert
 from tessera.array._ops.elementwise.large_integers import fitted
 
@@ -102,8 +104,12 @@ def _with_masks(name: str, *operands: Any) -> Any:
     return hooks.masked_operator(name, *operands)
 
 
-def _is_encoded_array(x: Any) -> bool:
-    return hasattr(x, "dtype") and is_encoded(x.dtype)
+def _is_constant(name: str, operands: tuple[Any, ...]) -> bool:
+    """Whether the engine knows a comparison beforehand, since an integer is beyond the dtype."""
+    x, number = operands if isinstance(operands[0], _core.Array) else operands[::-1]
+    if name not in COMPARISONS.values() or type(number) is not int or x.dtype.kind not in "iu":
+        return False
+    return not np.iinfo(x.dtype).min <= number <= np.iinfo(x.dtype).max
 
 
 def _as_operator(function: Callable[..., Array]) -> Callable[..., Array]:
@@ -112,10 +118,14 @@ def _as_operator(function: Callable[..., Array]) -> Callable[..., Array]:
 
     @functools.wraps(function)
     def call(*operands: Any) -> Any:
-        if need_of(operands) != CORRECTABLE or any(map(_is_encoded_array, operands)):
+        if need_of(operands) != CORRECTABLE:
             return function(*operands)
-        given = fitted(name, *operands)
-        return replayable(function(*bare(given)), replay, given)
+        are_fixed = all(isinstance(x, (_core.Array, numbers.Number)) for x in operands)
+        given = operands if are_fixed else fitted(name, *operands)  # which converts NumPy's arrays
+        made = function(*bare(given))
+        if _is_constant(name, operands):  # only a function that runs can show its mask
+            made = made | _unequal("equal", *bare(arrays_in(operands)))
+        return replayable(made, replay, given)
 
     return call
 
@@ -123,7 +133,8 @@ def _as_operator(function: Callable[..., Array]) -> Callable[..., Array]:
 def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
     name = function.__name__
     compares = name in ("equal", "not_equal")
-    recording = _as_operator(function) if name in OF_MASKED_ARRAYS else function
+    is_recorded = name in OF_MASKED_ARRAYS or name in COMPARISONS.values()
+    recording = _as_operator(function) if is_recorded else function
 
     def operate(self: Array, other: Any, modulus: Any = None, /) -> Any:
         if modulus is not None:  # of pow() with three arguments

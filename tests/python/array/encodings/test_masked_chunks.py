@@ -220,3 +220,25 @@ def test_a_mean_of_masked_durations_is_masked_where_it_is_nat():
         np.array([[1, "NaT"], [3, 4], [5, 6]], "m8[s]"), [[0, 0], [0, 0], [1, 0]]
     )
     assert da.from_array(times, 2).mean(0).compute().mask.tolist() == times.mean(0).mask.tolist()
+
+
+def masked_by_function(data, chunks):
+    operands = da.from_array(data.data, chunks), da.from_array(data.mask, chunks)
+    meta = np.empty((0,) * data.ndim, data.dtype)
+    return da.map_blocks(lambda x, mask: np.ma.masked_array(x, mask), *operands, meta=meta)
+
+
+def test_a_variance_along_many_chunks_leaves_out_an_undeclared_mask():
+    data = DATA.ravel()[:, None]
+    found = da.nanvar(masked_by_function(data, 1), axis=0).compute()
+    np.testing.assert_allclose(found, data.var(0))
+
+
+def test_a_comparison_that_is_never_true_keeps_an_undeclared_mask():
+    data = DATA.astype("u1")
+    check(masked_by_function(data, 3) >= 300, data >= 300)
+
+
+def test_masked_strings_are_left_out_of_any():
+    data = np.ma.masked_array([["a", ""], ["", "b"]], [[1, 0], [0, 0]])
+    assert da.from_array(data, 1).any(1).compute().tolist() == data.astype(bool).any(1).tolist()

@@ -138,3 +138,14 @@ def test_the_moment_of_no_elements_is_masked():
 def test_a_mean_in_integers_casts_nan_as_numpy_does():
     data = np.array([np.nan, 1, np.nan, 3])
     assert da.from_array(data).mean(dtype="i8").compute() == data.mean(dtype="i8")
+
+
+def test_an_average_of_only_undeclared_gaps_is_masked():
+    assert_same(da.ma.average(undeclared(GAPS[:1]), axis=0), np.ma.average(GAPS[:1], axis=0))
+
+
+def test_a_histogram_of_an_undeclared_mask_counts_the_elements_under_it():
+    x, y = undeclared(GAPS).ravel(), da.from_array(GAPS.data[::-1], 2).ravel()
+    options = {"bins": 2, "range": [(-9, 9)] * 2}
+    expected = np.histogram2d(GAPS.data.ravel(), GAPS.data[::-1].ravel(), **options)[0]
+    assert_same(da.histogram2d(x, y, **options)[0], expected)

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -15,6 +16,7 @@ from tessera.array._base.calls import make
 from tessera.array._base.chunks import Axes, axes_of
 from tessera.array._base.dtypes import kind_of
 from tessera.array._base.encoded import cast
+from tessera.array._functions.origins import bare, is_recorded, replayable, widened
 from tessera.array._ops.convert import accumulating_dtype, asarray, optional
 from tessera.array._ops.elementwise.table import FUNCTIONS, assigned_to_out, required
 from tessera.array._ops.manipulation.axes import moveaxis
@@ -113,6 +115,14 @@ def _variance_in_one_pass(x: Array, name: str, axes: Any, keepdims: bool, ddof: 
     return moveaxis(made, -1, axis) if keepdims else made[..., 0]
 
 
+def _variance_again(
+    name: str, declared: Any, axes: Any, keepdims: bool, ddof: float, x: Any
+) -> Array:
+    """Choose the method anew for a corrected array. A single group would not take a mask."""
+    number = _core.REDUCTIONS[name][0]
+    return _reduce(number, name, widened(x, declared), axes, None, keepdims, ddof, True)
+
+
 def _reduce(
     number: int,
     name: str,
@@ -140,7 +150,10 @@ def _reduce(
         number = _core.REDUCTIONS[name][0]
     axes = axes_of(axis, x.ndim, name)
     if where is True and name in ("nanvar", "nanstd") and _is_long(x, axes):
-        made = _variance_in_one_pass(x, name, axes, keepdims, ddof)
+        made = _variance_in_one_pass(bare(x), name, axes, keepdims, ddof)
+        if is_recorded(x):
+            again = partial(_variance_again, name, x.dtype, axes, keepdims, ddof)
+            made = replayable(made, again, (x,))
     elif where is True and initial is None:
         made = _core.reduce(number, x, axes, keepdims, ddof)
     else:
