@@ -481,20 +481,6 @@ def count(a: Any, axis: Axis = None, keepdims: bool = False, split_every: Any = 
     return _masked(a).count(axis, keepdims)
 
 
-def _averaged(a: Any, weights: Any, axis: Axis, keepdims: bool) -> tuple[Any, Any]:
-    x, each = _masked(a), None if weights is None else filled(weights, 0)
-    mean, total = _internal.average(x.data, axis, each, True, keepdims, where=~x.mask)
-    is_plain = policy.keeps_averages_plain and not has_mask(a) and not has_mask(weights)
-    made = mean if is_plain else x.like(mean, _rules.with_invalid_quotients(total == 0, mean))
-    set_fill_value(made, None)
-    return made, total
-
-
-def _average_again(*args: Any) -> Any:
-    """A function may have returned a mask that it had not declared."""
-    return _averaged(*args)[0]
-
-
 def average(
     a: Any, axis: Axis = None, weights: Any = None, returned: bool = False, keepdims: bool = False
 ) -> Any:
@@ -521,10 +507,12 @@ def average(
         The total weight of the elements that are not missing. Returned only if `returned` is true.
         Without `weights`, Dask counts the missing elements too.
     """
-    made, total = _averaged(a, weights, axis, keepdims)
+    each = None if weights is None else filled(weights, 0)
+    may_be_plain = policy.keeps_averages_plain and not has_mask(weights)
+    made, total = _rules.average(a, each, axis, keepdims, may_be_plain)
     if not has_mask(made) and is_recorded(a) and a._is_counted:
-        each = None if weights is None else asarray(weights)
-        made = with_fallback(made, _average_again, (a, each, axis, keepdims))
+        given = a, None if each is None else asarray(each), axis, keepdims, may_be_plain
+        made = with_fallback(made, _rules.average_again, given)
     return (made, total) if returned else made
 
 

@@ -46,6 +46,10 @@ def _is_beyond_one(x: Any) -> Any:
     return (x < -1) | (x > 1)
 
 
+def _is_not_finite(x: Any) -> Any:
+    return ~internal.isfinite(x)
+
+
 def _is_tiny_divisor(x: Any, y: Any) -> Any:
     """Whether the divisor is zero, or so small that the quotient would overflow."""
     sizes = [abs(one if one.dtype.kind in "fc" else one.astype(float)) for one in (x, y)]
@@ -58,7 +62,7 @@ DOMAINS: dict[str, tuple[Function, int]] = {
     "acosh": (lambda x: x < 1, 1),
     "asin": (_is_beyond_one, 0),
     "atanh": (lambda x: (x < -1 + 1e-15) | (x > 1 - 1e-15), 0),
-    "i0": (lambda x: ~internal.isfinite(x), 0),  # whose formula divides
+    "i0": (_is_not_finite, 0),  # whose formula divides
     "sqrt": (lambda x: x < 0, 0),
     **dict.fromkeys(("log", "log10", "log2"), (lambda x: x <= 0, 1)),
     **dict.fromkeys(("divide", "floor_divide", "fmod", "remainder"), (_is_tiny_divisor, 1)),
@@ -240,6 +244,22 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
 def with_invalid_quotients(mask: Any, mean: Any) -> Any:
     """Add the means that are not finite to a mask. numpy.ma does so when it divides arrays."""
     return mask | ~internal.isfinite(mean) if mean.ndim and mean.dtype.kind in "fcm" else mask
+
+
+def average(a: Any, weights: Any, axis: Any, keepdims: bool, may_be_plain: bool) -> tuple[Any, Any]:
+    """Return the result of `ma.average` and the sum of its weights, which have no mask."""
+    x = masked(a)
+    mean, total = internal.average(x.data, axis, weights, True, keepdims, where=~x.mask)
+    if may_be_plain and not has_mask(a):
+        return mean, total
+    made = x.like(mean, with_invalid_quotients(total == 0, mean))
+    made.fill_value = None
+    return made, total
+
+
+def average_again(*args: Any) -> Any:
+    """Repeat an average. A function may have returned a mask that it had not declared."""
+    return average(*args)[0]
 
 
 def _scanned(name: str, function: Function, args: Any, options: dict[str, Any]) -> MaskedArray:
