@@ -507,11 +507,12 @@ def average(
         The total weight of the elements that are not missing. Returned only if `returned` is true.
         Without `weights`, Dask counts the missing elements too.
     """
-    x, each = _masked(a), None if weights is None else filled(weights, 0)
-    mean, total = _internal.average(x.data, axis, each, True, keepdims, where=~x.mask)
-    is_plain = policy.keeps_averages_plain and not has_mask(a) and not has_mask(weights)
-    made = mean if is_plain else x.like(mean, _rules.with_invalid_quotients(total == 0, mean))
-    set_fill_value(made, None)
+    each = None if weights is None else filled(weights, 0)
+    may_be_plain = policy.keeps_averages_plain and not has_mask(weights)
+    made, total = _rules.average(a, each, axis, keepdims, may_be_plain)
+    if not has_mask(made) and is_recorded(a) and a._is_counted:
+        given = a, None if each is None else asarray(each), axis, keepdims, may_be_plain
+        made = with_fallback(made, _rules.average_again, given)
     return (made, total) if returned else made
 
 

@@ -30,6 +30,7 @@ from tessera._graph.collections import lazy_variables
 from tessera._graph.task_graph import Deferred
 from tessera._runtime.limits import check_chunk_objects
 from tessera._serialize.tokens import private, with_name
+from tessera._util.nested import leaves, mapped
 from tessera._util.positions import with_positions
 from tessera.array._base.catalog import traits_of
 from tessera.array._base.chunk_types import PROTOCOLS, is_scipy, is_wrapper
@@ -168,14 +169,29 @@ def _quantile(function: Any, a: Any, *args: Any, **options: Any) -> Any:
 def _pad(function: Any, array: Any, pad_width: Any, mode: Any = "constant", **options: Any) -> Any:
     """Call Dask's `pad`, which exposes what lies under a statistic of only masked elements."""
     made = function(array, pad_width, mode, **options)
+    if mode == "linear_ramp" and np.size(array) == 0 and made.size > 0:
+        raise ValueError("pad: an empty array has no edges")  # Dask would read stale memory
     if not isinstance(array, da.ma.MaskedArray) or mode not in ("maximum", "mean", "minimum"):
         return made
     mask = da.pad(array.mask, pad_width, "minimum", **options)
     return made.like(made.data, mask)
 
 
+def _in_equal_chunks(function: Any, *args: Any, **options: Any) -> Any:
+    """Call a histogram of Dask, which refuses coordinates that the engine has divided differently."""
+    first: Any = next(iter(leaves((args, options), da.Array)), None)
+
+    def alike(x: Any) -> Any:
+        are_counted = isinstance(x, da.Array) and x._is_counted and first._is_counted
+        return x.rechunk(first.chunks) if are_counted and x.shape == first.shape else x
+
+    args, options = mapped(alike, (args, options))
+    return function(*args, **options)
+
+
 # These call Dask's functions whose declarations would be false or incomplete.
 CALLERS: dict[str, Any] = {
+    **dict.fromkeys(("histogram", "histogram2d", "histogramdd"), _in_equal_chunks),
     "pad": _pad,
     **dict.fromkeys(("argtopk", "topk"), _top),
     **dict.fromkeys(("nanpercentile", "nanquantile", "percentile", "quantile"), _quantile),

@@ -8,6 +8,7 @@ implementation of an operation without a rule gets only plain arrays.
 from __future__ import annotations
 
 import functools
+import numbers
 import operator
 from collections.abc import Callable
 from typing import Any
@@ -19,12 +20,20 @@ from tessera._util.nested import leaves, mapped
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.calls import make
 from tessera.array._base.catalog import traits_of
-from tessera.array._base.mask_flags import CLEAR, clearness
+from tessera.array._base.mask_flags import CLEAR, DERIVED, clearness
 from tessera.array._base.traits import Kind, Masks
 from tessera.array._chunking.calls import Call
 from tessera.array._classes import internal
 from tessera.array._classes.dispatch import dispatch
-from tessera.array._classes.masked import MaskedArray, data_of, masked, may_have_mask
+from tessera.array._classes.masked import (
+    MaskedArray,
+    data_of,
+    has_only_masks,
+    hide_nothing,
+    masked,
+    may_have_mask,
+    nowhere,
+)
 from tessera.array._functions.origins import redeclared
 from tessera.array._ops.convert import WEAK, asarray, without_mask
 from tessera.array._ops.elementwise.table import assigned_to_out
@@ -35,6 +44,10 @@ Function = Callable[..., Any]
 
 def _is_beyond_one(x: Any) -> Any:
     return (x < -1) | (x > 1)
+
+
+def _is_not_finite(x: Any) -> Any:
+    return ~internal.isfinite(x)
 
 
 def _is_tiny_divisor(x: Any, y: Any) -> Any:
@@ -49,6 +62,7 @@ DOMAINS: dict[str, tuple[Function, int]] = {
     "acosh": (lambda x: x < 1, 1),
     "asin": (_is_beyond_one, 0),
     "atanh": (lambda x: (x < -1 + 1e-15) | (x > 1 - 1e-15), 0),
+    "i0": (_is_not_finite, 0),  # whose formula divides
     "sqrt": (lambda x: x < 0, 0),
     **dict.fromkeys(("log", "log10", "log2"), (lambda x: x <= 0, 1)),
     **dict.fromkeys(("divide", "floor_divide", "fmod", "remainder"), (_is_tiny_divisor, 1)),
@@ -108,7 +122,7 @@ def moved(name: str, args: Any) -> Any:
 
     def joined(data: Any, mask: Any, hardness: Any = None) -> Any:
         made = found[0].like(data, mask)._hardened(hardness)
-        made._was_clear = clearness(*found)
+        made._was_clear, made._hides_nothing = clearness(*found), hide_nothing(args)
         may_reset = traits.parameters[0] == "X" and policy.resets_fill_values
         if may_reset and len({repr(x.fill_value) for x in found}) > 1:
             made.fill_value = None
@@ -136,7 +150,7 @@ def _assign(function: Function, x: Any, key: Any, value: Any) -> None:
         function(x, key, value)
         x.mask = mask
     else:
-        stays_plain = not has_mask(x) and has_mask(value) and clearness(value) == CLEAR
+        stays_plain = not has_mask(x) and has_mask(value) and clearness(value) >= DERIVED
         function(x, key, data_of(value) if stays_plain else value)
 
 
@@ -154,12 +168,13 @@ def _united(name: str, function: Function, args: Any, options: dict[str, Any]) -
     mask = functools.reduce(operator.or_, (masked(x).mask for x in given if may_have_mask(x)))
     if name in DOMAINS and _has_masked_axes(args):
         is_outside, filler = DOMAINS[name]
-        numbers = [asarray(x) for x in operands[: function.nin]]  # type: ignore[attr-defined]
+        numbers = [asarray(x) for x in operands[: getattr(function, "nin", 1)]]
         outside = is_outside(*(x.astype("int64") if x.dtype.kind == "m" else x for x in numbers))
         made, mask = internal.where(outside, asarray(filler, made.dtype), made), mask | outside
     if isinstance(made, tuple):
         return tuple(first._view(x, mask) for x in made)
     made = first._view(made, mask)
+    made._hides_nothing = name not in DOMAINS and hide_nothing(given)
     if traits_of(name).resets_fill_value and policy.resets_fill_values:
         made.fill_value = None
     return made
@@ -177,9 +192,32 @@ def _chosen(name: str, function: Function, args: Any, options: dict[str, Any]) -
     )
 
 
+def _reduced_without_gaps(
+    name: str, function: Function, x: MaskedArray, options: dict[str, Any]
+) -> MaskedArray:
+    """Reduce all elements, which is faster than testing a mask for each of them."""
+    made = function(x.data, **options)
+    if name.removeprefix("nan") in ("argmin", "argmax", "count_nonzero"):
+        return made  # type: ignore[no-any-return]
+    mask = nowhere(made)
+    if divides := name.removeprefix("nan") in ("mean", "var", "std"):
+        mask = with_invalid_quotients(mask, made)
+    result = x.like(made, mask) if _keeps_fill_value(name) else MaskedArray(made, mask)
+    result._hides_nothing = not divides
+    return result
+
+
+def _keeps_fill_value(name: str) -> bool:
+    return name in ("var", "std") and not policy.resets_fill_values  # as only these do
+
+
 def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     x, plain = masked(args[0]), name.removeprefix("nan")
     options = dict(zip(function.__code__.co_varnames[1:], args[1:], strict=False)) | options
+    degrees = max(options.get("correction") or options.get("ddof", 0), 0)
+    has_elements = x._hides_nothing and x._is_counted and x.size > 0
+    if has_elements and degrees == 0 and options.get("where", True) is True:
+        return _reduced_without_gaps(name, function, x, options)
     options["where"] = there = ~x.mask & options.get("where", True)
     along = {"axis": options.get("axis"), "keepdims": options.get("keepdims", False)}
     is_extreme = plain in ("min", "max")
@@ -187,23 +225,41 @@ def _reduced(name: str, function: Function, args: Any, options: dict[str, Any]) 
     if is_extreme:
         lowest = 0 if x.dtype == bool else -np.inf
         options.setdefault("initial", np.inf if plain == "min" else lowest)
-    made = function(x.data, **options)
+    is_text = plain in ("any", "all") and x.dtype.kind in "SU"
+    made = function(x.data.astype(bool) if is_text else x.data, **options)
     if plain in ("argmin", "argmax", "count_nonzero"):
         return internal.maximum(made, 0)
     if may_lack_numbers and made.dtype.kind in "fcmM":
         missing = np.array("NaT", made.dtype) if made.dtype.kind in "mM" else np.nan
         made = internal.where(internal.any(there & ~internal.isnan(x.data), **along), made, missing)
-    degrees = max(options.get("correction") or options.get("ddof", 0), 0)
-    mask = internal.sum(there, **along) <= degrees
+    mask = (count := internal.sum(there, **along)) <= degrees
+    if degrees > 0 and not made.ndim and made.dtype.kind == "f":  # numpy.ma masks only 0 / 0 then
+        made = internal.where(mask, np.nan, made)
+        mask = count == 0 if plain != name else (count == 0) | (count == degrees)
     if plain in ("mean", "var", "std"):
         mask = with_invalid_quotients(mask, made)
-    keeps_fill = name in ("var", "std") and not policy.resets_fill_values  # as only these do
-    return x.like(made, mask) if keeps_fill else MaskedArray(made, mask)
+    return x.like(made, mask) if _keeps_fill_value(name) else MaskedArray(made, mask)
 
 
 def with_invalid_quotients(mask: Any, mean: Any) -> Any:
     """Add the means that are not finite to a mask. numpy.ma does so when it divides arrays."""
     return mask | ~internal.isfinite(mean) if mean.ndim and mean.dtype.kind in "fcm" else mask
+
+
+def average(a: Any, weights: Any, axis: Any, keepdims: bool, may_be_plain: bool) -> tuple[Any, Any]:
+    """Return the result of `ma.average` and the sum of its weights, which have no mask."""
+    x = masked(a)
+    mean, total = internal.average(x.data, axis, weights, True, keepdims, where=~x.mask)
+    if may_be_plain and not has_mask(a):
+        return mean, total
+    made = x.like(mean, with_invalid_quotients(total == 0, mean))
+    made.fill_value = None
+    return made, total
+
+
+def average_again(*args: Any) -> Any:
+    """Repeat an average. A function may have returned a mask that it had not declared."""
+    return average(*args)[0]
 
 
 def _scanned(name: str, function: Function, args: Any, options: dict[str, Any]) -> MaskedArray:
@@ -240,6 +296,14 @@ def _on_elements(function: Function, unmask: Function, args: Any, options: dict[
     return function(*args, **options)
 
 
+def _may_leave_domain(name: str, args: Any) -> bool:
+    """Whether numpy.ma may mask the result for finite elements that are not masked."""
+    last = args[-1] if args[1:] and isinstance(args[-1], numbers.Real) else None
+    if name == "power":
+        return last is None or last < 0 or last % 1 != 0
+    return name in DOMAINS and (last is None or last == 0)
+
+
 def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> Any:
     """Call the operation `name` with arguments that have masks. `function` implements it."""
     rule = traits_of(name).masks
@@ -255,11 +319,12 @@ def apply(name: str, function: Function, args: Any, options: dict[str, Any]) -> 
         rest = {key: x for key, x in options.items() if key != "out"}
         where = True if rule is Masks.REDUCED else rest.pop("where", True)
         made = dispatch(name, function, args, rest)
-        is_plain = clearness(args, options) == CLEAR and not leaves(out, MaskedArray)
+        is_plain = clearness(args, options) >= DERIVED and not leaves(out, MaskedArray)
         return assigned_to_out(name, data_of(made) if is_plain else made, out, where)
     made = RULES[rule](name, function, args, options)
+    limit = DERIVED if _may_leave_domain(name, args) else CLEAR
     for part in leaves(made, MaskedArray):
-        part._was_clear = clearness(args, options)
+        part._was_clear = min(clearness(args, options), limit)
     return made
 
 
@@ -271,7 +336,9 @@ def with_wide_scalars(operands: tuple[Any, ...]) -> tuple[Any, ...]:
 
 
 def operate(name: str, *operands: Any) -> Any:
-    """The operator of the operation `name`, where an operand is masked."""
+    """The operator of the operation `name`, where an operand is masked or has been corrected."""
+    if not has_only_masks(operands):
+        return internal.call(name, *operands)
     if name not in OPERATORS or not policy.overflows_like_numpy:
         return _operated(name, operands)
     if any(type(x) is int and np.asarray(x).dtype.hasobject for x in operands):
@@ -280,7 +347,9 @@ def operate(name: str, *operands: Any) -> Any:
     dtypes = [x.dtype for x in operands if type(x) not in (int, float) and hasattr(x, "dtype")]
     if dtypes in ([np.float32], [np.complex64]) and made.dtype != dtypes[0] and made._is_counted:
         # Dask declares single precision, and files are made with it.
-        return made._view(redeclared(made.data, _operated(name, operands).dtype), made.mask)
+        shown = made._view(redeclared(made.data, _operated(name, operands).dtype), made.mask)
+        shown._hides_nothing = made._hides_nothing
+        return shown
     return made
 
 
@@ -288,10 +357,10 @@ def _operated(name: str, operands: tuple[Any, ...]) -> Any:
     made = internal.call(name, *operands)
     if name not in OPERATORS or not isinstance(made, MaskedArray):
         return made
+    if not OPERATORS[name] and (made._was_clear >= DERIVED or made._hides_nothing):
+        return made
     mask = made.mask
     if OPERATORS[name] and made.dtype.kind in "fc" and _has_masked_axes(operands):
         mask = mask | ~internal.isfinite(made.data)
-    if made._was_clear == CLEAR:
-        return made._view(made.data, mask)
     before = asarray(data_of(operands[0])).astype(made.dtype)
     return made._view(internal.where(mask, before, made.data), mask)

@@ -3,20 +3,25 @@
 
 from __future__ import annotations
 
+import functools
 import numbers
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
+
+import numpy as np
 
 from tessera import _core
 from tessera._graph.collections import has_grid
 from tessera._graph.task_graph import Deferred
 from tessera._util import hooks
 from tessera.array._base import shortcuts
-from tessera.array._base.adapt import MASKS, need_of
+from tessera.array._base.adapt import CORRECTABLE, MASKS, need_of
 from tessera.array._base.dtypes import is_encoded
 from tessera.array._classes.dispatch import dispatch, dispatching
 from tessera.array._classes.protocol import has_own_way
+from tessera.array._functions.origins import arrays_in, bare, replayable
 from tessera.array._ops import convert
+from tessera.array._ops.elementwise.large_integers import fitted
 
 if TYPE_CHECKING:
     from tessera.array._classes.array import Array
@@ -45,6 +50,8 @@ COMPARISONS = {
     "gt": "greater",
     "ge": "greater_equal",
 }
+# numpy.ma has operators of its own for these, which differ from the ufuncs.
+OF_MASKED_ARRAYS = ("add", "subtract", "multiply", "divide", "floor_divide", "power")
 SIGNS = {"neg": "negative", "pos": "positive", "abs": "abs", "invert": "bitwise_invert"}
 
 
@@ -93,9 +100,41 @@ def _squares_truths(x: Array, exponent: Any) -> bool:
     return type(exponent) is int and exponent == 2 and x.dtype == bool
 
 
+def _with_masks(name: str, *operands: Any) -> Any:
+    return hooks.masked_operator(name, *operands)
+
+
+def _is_constant(name: str, operands: tuple[Any, ...]) -> bool:
+    """Whether the engine knows a comparison beforehand, since an integer is beyond the dtype."""
+    x, number = operands if isinstance(operands[0], _core.Array) else operands[::-1]
+    if name not in COMPARISONS.values() or type(number) is not int or x.dtype.kind not in "iu":
+        return False
+    return not np.iinfo(x.dtype).min <= number <= np.iinfo(x.dtype).max
+
+
+def _as_operator(function: Callable[..., Array]) -> Callable[..., Array]:
+    """Return `function`, which a compute repeats as an operator if it finds an undeclared mask."""
+    replay = functools.partial(_with_masks, name := function.__name__)
+
+    @functools.wraps(function)
+    def call(*operands: Any) -> Any:
+        if need_of(operands) != CORRECTABLE:
+            return function(*operands)
+        are_fixed = all(isinstance(x, (_core.Array, numbers.Number)) for x in operands)
+        given = operands if are_fixed else fitted(name, *operands)  # which converts NumPy's arrays
+        made = function(*bare(given))
+        if _is_constant(name, operands):  # only a function that runs can show its mask
+            made = made | _unequal("equal", *bare(arrays_in(operands)))
+        return replayable(made, replay, given)
+
+    return call
+
+
 def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, Any], Array]:
     name = function.__name__
     compares = name in ("equal", "not_equal")
+    is_recorded = name in OF_MASKED_ARRAYS or name in COMPARISONS.values()
+    recording = _as_operator(function) if is_recorded else function
 
     def operate(self: Array, other: Any, modulus: Any = None, /) -> Any:
         if modulus is not None:  # of pow() with three arguments
@@ -112,9 +151,9 @@ def _binary(function: Callable[..., Array], swapped: bool) -> Callable[[Array, A
             self = self.astype("int8")
         operands = (other, self) if swapped else (self, other)
         try:
-            if need_of(operands) == MASKS:
-                return hooks.masked_operator(name, *operands)
-            return dispatch(name, function, operands, {})
+            if (need := need_of(operands)) == MASKS:
+                return _with_masks(name, *operands)
+            return dispatch(name, recording if need == CORRECTABLE else function, operands, {})
         except TypeError:
             if not compares or not _are_unlike(self, other):
                 raise

@@ -9,7 +9,7 @@ returned, which stays valid if the declaration is corrected.
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import partial
 from typing import Any, TypeVar
 
@@ -20,7 +20,7 @@ from tessera._graph.reuse.result_log import ResultLog, check_cancelled, size_of
 from tessera._runtime.accesses import _run_observed
 from tessera._runtime.errors import UndeclaredError
 from tessera._serialize.registry import registered
-from tessera.array._base.chunk_types import evaluated, is_masked
+from tessera.array._base.chunk_types import evaluated, is_masked_array
 from tessera.array._base.dtypes import DtypeCheck, cast_exactly
 from tessera.array._functions.apply import Kernel, Task
 from tessera.array._functions.boxes import bytes_of, sole_owner
@@ -77,11 +77,17 @@ class Watch:
         self._sent: dict[Hashable, Any] = {}
         self._thread = threading.get_ident()
 
-    def check_dtype(self, number: int, dtype: Any) -> None:
-        """Raise the error that the first task would, if this thread plans for the watching compute."""
+    def check_trace(self, dtypes: Iterable[tuple[int, Any]], *, is_translated: bool) -> None:
+        """Raise the error that the first task would, if this thread plans for the watching compute.
+
+        `dtypes` has the numbers and the dtypes of the results that are known.
+        """
         if self._thread == threading.get_ident() and self.checks and not self.has_ended:
             try:
-                self.checks[number].check_dtype(dtype)
+                for number, dtype in dtypes:
+                    self.checks[number].check_dtype(dtype)
+                for check in self.checks if is_translated else ():
+                    check.check_translation()
             except UndeclaredError as error:
                 error.function = self.key
                 raise
@@ -118,7 +124,7 @@ def _as_declared(block: Any, dtype: Any) -> Any:
     """Whether a chunk was made before or after a correction must not change what its reader gets."""
     if dtype is None or not isinstance(block, np.ndarray):
         return block
-    block = block if is_masked(block) else np.asarray(block)
+    block = block if is_masked_array(block) else np.asarray(block)
     cast = None if dtype.kind in "fc" else cast_exactly(block, dtype)
     return block if cast is None else cast
 
@@ -148,6 +154,7 @@ def _logged(kernel: Kernel, watch: Watch, log: ResultLog, place: Hashable, task:
         try:
             _check_dtypes(made, watch)
         except UndeclaredError as error:
+            error.function = watch.key  # before the tasks of other functions raise it too
             log.note_misfit(error)  # so that even a large result is kept
             raise
         finally:
