@@ -68,6 +68,18 @@ def undeclared_mask(value: Any, dtype: Any) -> UndeclaredMaskError:
     return error
 
 
+def with_invalid_as_nan(x: Any) -> Any:
+    """Return a plain array for a masked one whose sources hide nothing. Others stay as they are.
+
+    Only invalid results, such as 0 / 0, are masked then. A file without masks gets NaN for them.
+    """
+    if not isinstance(x, Masked) or clearness(x) < DERIVED:
+        return x
+    known: Any = x
+    is_whole = known._hides_nothing or known.dtype.kind not in "fc"
+    return known.data if is_whole else known.filled(np.nan)
+
+
 def clearness(*values: Any) -> int:
     """The lowest `_was_clear` of the masked arrays among the values."""
     found: Any = leaves(values, (Masked, np.ma.MaskedArray))

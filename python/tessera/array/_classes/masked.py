@@ -20,7 +20,7 @@ from tessera._graph.delayed import Delayed
 from tessera._graph.task_graph import Deferred
 from tessera._serialize.registry import registered
 from tessera._serialize.tokens import tokenize
-from tessera._util import moved, policy
+from tessera._util import moved
 from tessera._util.nested import leaves
 from tessera.array._base.adapt import MASKS, Masked, MaskError, has_mask, need_of
 from tessera.array._base.dtypes import cast_exactly, constant
@@ -194,9 +194,7 @@ class MaskedArray(_ARRAY, Masked):  # type: ignore[misc]
         made = MaskedArray(self.data, nowhere(self.data))
         with contextlib.suppress(TypeError):  # the fill value may be that of another function
             made.fill_value = fill_value
-        # Later steps may mask elements. Dask passes those to operations that know no masks.
-        made._was_clear = CLEAR if policy.drops_masks_in_where else PRESUMED
-        made._hides_nothing = True
+        made._was_clear, made._hides_nothing = CLEAR, True
         return made
 
     def _unmasked(self) -> Any:

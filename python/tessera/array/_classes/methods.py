@@ -23,7 +23,7 @@ from tessera._util import policy
 from tessera.array._base.adapt import become, has_mask
 from tessera.array._base.dtypes import dtype_of, has_native_order
 from tessera.array._base.encoded import cast
-from tessera.array._base.mask_flags import PRESUMED
+from tessera.array._base.mask_flags import with_invalid_as_nan
 from tessera.array._classes import display
 from tessera.array._functions.marshal import reinterpreted
 from tessera.array._functions.origins import is_recorded, replayable
@@ -384,10 +384,7 @@ def to_npy(self: Array, path: str | os.PathLike[str], quick: bool = False) -> No
     """
 
     def save(real: Any, how: Scheduling | None) -> None:
-        if has_mask(real) and not has_mask(self) and real._was_clear:
-            real = real.copy()
-            real._was_clear = PRESUMED  # the file must not get what lies under a mask
-        x = expression_of(real, "to_npy")
+        x = expression_of(real if has_mask(self) else with_invalid_as_nan(real), "to_npy")
         save_npy(in_parts(x if x.dtype == self.dtype else cast(x, self.dtype)), path, quick, how)
 
     if is_recorded(self) and self._is_counted:

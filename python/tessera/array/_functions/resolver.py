@@ -39,6 +39,7 @@ from tessera._util import policy
 from tessera.array._base import mask_flags
 from tessera.array._base.adapt import has_mask
 from tessera.array._base.encoded import stored
+from tessera.array._base.mask_flags import with_invalid_as_nan
 from tessera.array._functions import marshal
 from tessera.array._functions.apply import Task
 from tessera.array._functions.clear_masks import MaskCheck
@@ -301,6 +302,8 @@ class Resolver:
         then reads the real array in the declared dtype.
         """
         real = real if isinstance(x, Masked) else _unless_clear(real)
+        if not isinstance(x, Masked) and (plain := with_invalid_as_nan(real)) is not real:
+            self.for_store(x, plain, how)  # for a write that keeps `x`, and so takes no mask
         wider = None if np.can_cast(real.dtype, x.dtype) else real
         if wider is None or real.dtype.kind == x.dtype.kind == "f":
             real = real.astype(x.dtype, copy=False)

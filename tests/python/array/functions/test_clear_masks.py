@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 import tessera
 import tessera.array as da
+import zarr
 from tessera._graph.reuse import result_log
 from tessera._util import mode
 
@@ -128,12 +129,29 @@ def test_a_write_takes_the_elements(tmp_path):
     assert len(calls) == 8
 
 
-def test_an_npy_file_gets_an_undeclared_mask_but_nothing_from_under_it(tmp_path):
+def test_an_npy_file_gets_an_undeclared_mask(tmp_path):
     data = np.ma.masked_equal(VALUES, 6)
     da.ma.getmaskarray(in_blocks(data, [])).to_npy(tmp_path / "a.npy")
     np.testing.assert_array_equal(np.load(tmp_path / "a.npy"), data.mask)
-    with pytest.raises(NotImplementedError, match="masked"):
-        np.log(in_blocks(CLEAR, [])).to_npy(tmp_path / "b.npy")
+
+
+@pytest.mark.parametrize("step", [np.log, lambda x: np.log(x).sum(0), lambda x: x / x])
+def test_a_file_gets_the_computed_values_with_nan_for_invalid_ones(tmp_path, step):
+    with np.errstate(all="ignore"):
+        expected = step(CLEAR).filled(np.nan)
+    step(in_blocks(CLEAR, [])).to_npy(tmp_path / "a.npy")
+    step(in_blocks(CLEAR, [])).to_zarr(tmp_path / "a.zarr")
+    np.testing.assert_allclose(np.load(tmp_path / "a.npy"), expected)
+    np.testing.assert_allclose(zarr.open_array(tmp_path / "a.zarr")[...], expected)
+
+
+def test_a_target_without_a_mask_takes_invalid_results():
+    with np.errstate(all="ignore"):
+        logarithms = np.log(CLEAR)
+    da.store(np.log(in_blocks(CLEAR, [])), target := np.zeros(VALUES.shape))
+    np.testing.assert_allclose(
+        target, logarithms.data if mode.is_dask else logarithms.filled(np.nan)
+    )
 
 
 @pytest.mark.parametrize("make", [da.from_array, lambda data: in_blocks(data, [])])

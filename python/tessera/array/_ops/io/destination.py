@@ -28,7 +28,7 @@ from tessera._util.locations import is_zarr_array
 from tessera._util.thresholds import threshold
 from tessera.array._base.adapt import MaskError
 from tessera.array._base.chunk_types import ChunkType
-from tessera.array._base.mask_flags import DERIVED
+from tessera.array._base.mask_flags import DERIVED, with_invalid_as_nan
 from tessera.array._base.stored_chunks import refresh_chunks
 from tessera.array._base.stored_grids import units_of
 from tessera.array._functions.apply import Task, chunk_index
@@ -62,7 +62,9 @@ def _parts(source: Any, target: Any) -> list[Array]:
 def _plain(masked: Any) -> Any:
     if not masked._was_clear:
         raise MaskError("store: the target cannot hold a mask; store x.filled(value) instead")
-    return masked.data if masked._was_clear >= DERIVED else masked._unmasked()
+    if masked._was_clear < DERIVED:
+        return masked._unmasked()
+    return masked.data if policy.drops_masks_in_where else with_invalid_as_nan(masked)
 
 
 def _unit_at(unit: Unit, index: int) -> range:
