@@ -3,6 +3,8 @@
 // The tasks that a compute would run, found by following the index maps of its program from each
 // chunk of the targets. Nothing is sent or run.
 
+#include "engine/runtime/visit_tasks.h"
+
 #include "engine/base/memory.h"
 #include "engine/base/vec.h"
 #include "engine/program/needed.h"
@@ -99,10 +101,15 @@ walk_plan(struct walk *walk, const struct tsi_plan *plan, int count)
     for (int i = 0; status == TESS_OK && i < count; i++) {
         status = walk_target(walk, plan->target_ops[i]);
     }
+    return status;
+}
+
+static void
+finish_walk(struct walk *walk)
+{
     tsi_vec_fini(&walk->waiting);
     tsi_free(walk->costs_ns);
     tsi_free(walk->marks);
-    return status;
 }
 
 static tess_status
@@ -141,6 +148,31 @@ tess_visit_tasks(tess_array *const *arrays, int count, int64_t limit,
     if (status == TESS_OK) {
         status = walk_plan(&walk, &plan, count);
     }
+    finish_walk(&walk);
+    tsi_plan_fini(&plan);
+    return status;
+}
+
+static void
+ignore_task(void *context, const tess_planned_task *task)
+{
+    (void)context;
+    (void)task;
+}
+
+tess_status
+tsi_visit_tasks_by_op(const char *name, tess_array *const *arrays, int count, tsi_visit_op *visit,
+                      void *context)
+{
+    struct tsi_plan plan = {0};
+    struct walk walk = {.visit = ignore_task};
+    tess_status status = plan_arrays(name, arrays, count, &plan);
+    status = status == TESS_OK ? walk_plan(&walk, &plan, count) : status;
+    for (int i = 0; status == TESS_OK && i < plan.program->op_count; i++) {
+        const struct tsi_chunk_op *op = &plan.program->ops[i];
+        status = visit(context, op, walk.marks + op->task_base);
+    }
+    finish_walk(&walk);
     tsi_plan_fini(&plan);
     return status;
 }

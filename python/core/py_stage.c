@@ -307,8 +307,9 @@ add_location(void *context, const char *location)
 }
 
 static PyObject *
-list_zarr_sources(PyObject *handle, bool are_whole)
+zarr_sources(PyObject *module, PyObject *handle)
 {
+    (void)module;
     struct tsi_py_array *x = NULL;
     struct locations found = {0};
     struct tsi_py_session *home =
@@ -316,9 +317,7 @@ list_zarr_sources(PyObject *handle, bool are_whole)
     if (home == NULL) {
         return NULL;
     }
-    const tess_status status =
-        (are_whole ? tess_store_visit_whole_sources
-                   : tess_store_visit_sources)(tsi_py_joined(x), add_location, &found);
+    const tess_status status = tess_store_visit_sources(tsi_py_joined(x), add_location, &found);
     tsi_py_leave(home);
     PyObject *text = status == TESS_OK && !found.has_failed
                          ? PyBytes_FromStringAndSize(found.text.items, (Py_ssize_t)found.text.count)
@@ -327,18 +326,60 @@ list_zarr_sources(PyObject *handle, bool are_whole)
     return text;
 }
 
-static PyObject *
-zarr_sources(PyObject *module, PyObject *handle)
+struct versions {
+    TSI_VEC(tess_chunk_version) list;
+    bool has_failed;
+};
+
+static void
+add_version(void *context, const tess_chunk_version *chunk)
 {
-    (void)module;
-    return list_zarr_sources(handle, false);
+    struct versions *found = context;
+    found->has_failed = found->has_failed || !tsi_vec_push(&found->list, *chunk);
+}
+
+static tess_status
+find_versions(tess_array **arrays, int count, const char *text, size_t bytes,
+              struct versions *found)
+{
+    TSI_VEC(const char *) locations = {0};
+    for (size_t at = 0; at < bytes && !found->has_failed; at += strlen(text + at) + 1) {
+        found->has_failed = !tsi_vec_push(&locations, text + at);
+    }
+    const tess_status status = tess_store_visit_versions(arrays, count, locations.items,
+                                                         (int)locations.count, add_version, found);
+    tsi_vec_fini(&locations);
+    return found->has_failed ? TESS_ENOMEM : status;
 }
 
 static PyObject *
-whole_zarr_sources(PyObject *module, PyObject *handle)
+chunk_versions(PyObject *module, PyObject *args)
 {
+    struct tsi_py_session *home = NULL;
+    struct versions found = {0};
+    PyObject *tuple = NULL;
+    tess_array **arrays = NULL;
+    const char *text = NULL;
+    Py_ssize_t text_bytes = 0;
     (void)module;
-    return list_zarr_sources(handle, true);
+    if (!PyArg_ParseTuple(args, "O&O!y#", tsi_py_home, &home, &PyTuple_Type, &tuple, &text,
+                          &text_bytes) ||
+        (arrays = tsi_py_join_tuple(home, tuple)) == NULL) {
+        return NULL;
+    }
+    const int count = (int)PyTuple_Size(tuple);
+    PyThreadState *thread = PyEval_SaveThread();
+    const tess_status status = find_versions(arrays, count, text, (size_t)text_bytes, &found);
+    PyEval_RestoreThread(thread);
+    tsi_py_leave(home);
+    PyMem_Free(arrays);
+    const Py_ssize_t bytes = (Py_ssize_t)(found.list.count * sizeof *found.list.items);
+    PyObject *answer =
+        status == TESS_OK       ? PyBytes_FromStringAndSize((const char *)found.list.items, bytes)
+        : status == TESS_ELIMIT ? PyBytes_FromString("")
+                                : tsi_py_raise(status, "the arrays cannot be planned");
+    tsi_vec_fini(&found.list);
+    return answer;
 }
 
 PyMethodDef tsi_py_stage_methods[] = {
@@ -347,8 +388,9 @@ PyMethodDef tsi_py_stage_methods[] = {
     {"zarr_sources", zarr_sources, METH_O,
      "zarr_sources(x, /)\n--\n\nThe locations of the Zarr arrays that `x` reads, each ended by a "
      "zero."},
-    {"whole_zarr_sources", whole_zarr_sources, METH_O,
-     "whole_zarr_sources(x, /)\n--\n\nThose of `zarr_sources` that `x` reads without a selection."},
+    {"chunk_versions", chunk_versions, METH_VARARGS,
+     "chunk_versions(session, arrays, locations, /)\n--\n\n"
+     "What tess_store_visit_versions() reports, as bytes. Zeros separate the locations."},
     {"least_tasks", least_tasks, METH_VARARGS,
      "least_tasks(session, arrays, tag, /)\n--\n\n"
      "A lower bound of the number of tasks with a tag; None if the program exceeds a limit."},

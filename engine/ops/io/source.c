@@ -197,38 +197,3 @@ tess_store_visit_sources(tess_array *x, void (*visit)(void *context, const char 
     struct visitor visitor = {visit, context};
     return tsi_walk_nodes(&x, 1, visit_zarr, &visitor) ? TESS_OK : TESS_ENOMEM;
 }
-
-// Whether a node may read only some chunks of its first operand.
-static bool
-selects(const struct tess_array *node)
-{
-    if (node->kind == TSI_NODE_CALL) {
-        return strstr(tsi_call_words_function(node), "gather") != NULL;
-    }
-    for (int a = 0; node->kind == TSI_NODE_VIEW && a < node->operand[0]->grid.ndim; a++) {
-        const int axis = node->view.stride[a] != 0 ? node->view.axis[a] : -1;
-        if ((axis < 0 ? 1 : node->grid.axis[axis].size) < node->operand[0]->grid.axis[a].size) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool
-visit_unselected(void *context, const tess_array *node)
-{
-    visit_zarr(context, node);
-    return !selects(node);
-}
-
-tess_status
-tess_store_visit_whole_sources(tess_array *x, void (*visit)(void *context, const char *location),
-                               void *context)
-{
-    const tess_status status = visit != NULL ? tess_array_status(x) : TESS_EINVAL;
-    if (status != TESS_OK) {
-        return status;
-    }
-    struct visitor visitor = {visit, context};
-    return tsi_walk_pruned(&x, 1, visit_unselected, &visitor) ? TESS_OK : TESS_ENOMEM;
-}

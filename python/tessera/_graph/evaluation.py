@@ -26,7 +26,7 @@ from tessera._graph.retries import Retries, retried
 from tessera._graph.reuse.attempts import attempted, may_recover, warn_of_second_runs
 from tessera._graph.reuse.memo import holding
 from tessera._graph.reuse.sharing import Shared, shared
-from tessera._graph.reuse.stamps import local_sources
+from tessera._graph.reuse.stamps import Source, sources_of
 from tessera._graph.scheduling import NOT_QUEUED, Scheduling, run_through, scheduling_of
 from tessera._graph.staging import Ahead, Staged, staged
 from tessera._graph.task_graph import Awaited, filled
@@ -91,8 +91,9 @@ class Run:
         self._start = self._shown = time.monotonic()
         self._programs_done = self._remote_done = 0
         self._total = len(work.tasks) + len(self._programs)
-        self._sources: dict[Program, set[str]] = {}  # of the programs that compare stamps
-        self._read_twice: set[str] = set()
+        # The sources and the arrays of the programs that compare stamps, until they start.
+        self._readers: dict[Program, tuple[set[Source], list[Any]]] = {}
+        self._to_note: set[Source] = set()  # the sources that are read twice, until they are noted
 
     def _find_sources(self) -> None:
         """Find the sources that several programs read, or that Python tasks read as well.
@@ -103,21 +104,30 @@ class Run:
         in_tasks = [one.array for one in expressions if one.inlined_numbers]
         has_batches = any(program.is_batch for program in self._programs)
         in_tasks += [one.array for one in expressions if has_batches and not one.inlined_numbers]
-        graph, arrays = self._work.graph, dict[Program, list[Any]]()
+        graph, later = self._work.graph, int(self._memo.is_in_step)  # the rest may read anything
+        if len(self._programs) + bool(in_tasks) + later < 2 and not self._memo.stamps:
+            return
         for program in self._programs:
             own = (x for x in program.requests if not x.is_copy)
-            own = (x for x in own if not program.is_batch or x not in graph.chunk_requests)
-            arrays[program] = [x for request in own for x in request.arrays]
-        later = int(self._memo.is_in_step)  # the rest of the compute may read anything
-        if len(arrays) + bool(in_tasks) + later < 2 and not self._memo.stamps:
-            return
-        self._sources = {one: local_sources(some, self._how) for one, some in arrays.items()}
-        some_blocks = [x.array for x in expressions if len(x.nodes) < x.array.npartitions]
-        local_sources(some_blocks, self._how, in_part=True)
-        of_tasks = local_sources(in_tasks, self._how)
-        counts = Counter(one for some in (of_tasks, *self._sources.values()) for one in some)
-        self._read_twice = {source for source, count in counts.items() if count + later > 1}
-        self._memo.stamps.note(of_tasks & self._read_twice)
+            requests = [x for x in own if not program.is_batch or x not in graph.chunk_requests]
+            if sources := sources_of([x for one in requests for x in one.arrays], self._how):
+                arrays = [x for one in requests for x in graph.visible_arrays(one)]
+                self._readers[program] = sources, arrays
+        of_tasks = sources_of(in_tasks, self._how)
+        counts = Counter(of_tasks)
+        counts.update(one for sources, _ in self._readers.values() for one in sources)
+        self._to_note = {one for one, count in counts.items() if count > 1}
+        if later:
+            self._to_note |= {one for one in counts if one not in self._memo.stamps}
+        self._note_stamps(of_tasks, in_tasks)
+
+    def _note_stamps(self, sources: set[Source], arrays: list[Any]) -> None:
+        """Note the sources that `arrays` are the first to read, for the readers that follow."""
+        if first := sources & self._to_note:
+            self._to_note -= first
+            plans = [later for read, later in self._readers.values() if read & first]
+            plans += [arrays] if self._memo.is_in_step else []
+            self._memo.stamps.note(first, plans, self._how)
 
     def _note_unobserved_tasks(self) -> None:
         """Say in the logs of resumable writes if Python tasks run where they cannot add to them."""
@@ -182,11 +192,11 @@ class Run:
         run = partial(program.run, self._work.graph, self._executor, self._results)
         if self._memo.log is not None:
             self._boxes += [(feed, number, node.value) for feed, number, node in program.boxes]
-        stamps, sources = self._memo.stamps, self._sources.get(program, set())
+        sources, arrays = self._readers.pop(program, (set(), []))
         if self._queue and sources:  # its inputs may still change the sources
             self._queue.wait((node.value for node in program.inputs), self._tick)
-        with stamps.reading(sources, writes=bool(program.writes)):
-            stamps.note(sources & self._read_twice)
+        with self._memo.stamps.reading(sources, arrays, self._how, writes=bool(program.writes)):
+            self._note_stamps(sources, arrays)
             values = self._queue.run_program(program, run, self._tick) if self._queue else run(None)
         self._boxes = [box for box in self._boxes if box[0].is_small]
         self._memo.has_written = self._memo.has_written or bool(program.writes)
@@ -273,7 +283,7 @@ class Run:
             node.value = node.dependents = None
         for program in self._programs:
             program.requests = []
-        del self._executor, self._boxes
+        del self._executor, self._boxes, self._readers
 
 
 def _values(
@@ -324,7 +334,7 @@ def _take_step(how: Scheduling) -> None:
     common = shared([*step.tasks, *step.arrays], [*memo.wanted, *step.arrays], how)
     memo.resolver.forget_waiting()
     read = [part for x in step.arrays for part in arrays_of(x) if is_expression(part)]
-    memo.stamps.note(local_sources(read, how))
+    memo.stamps.note(sources_of(read, how), [read], how)
     memo.resolver.finish_step(step, _keep(common, step.tasks, how), how)
 
 
@@ -458,7 +468,7 @@ def _computed(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
     if not all(is_expression(x) and not tasks_of(x) for x in real):
         return list(evaluate(arrays, (), how)[0])
     bound, stamps = how.memo.bound(real, how), how.memo.stamps
-    with stamps.reading(local_sources(bound, how) if stamps else set()):
+    with stamps.reading(sources_of(bound, how) if stamps else set(), bound, how):
         return plan.elements(bound, how)
 
 

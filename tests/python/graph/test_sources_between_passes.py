@@ -15,6 +15,7 @@ import tifffile
 import zarr
 from daemons import PATIENCE
 from numpy.testing import assert_array_equal
+from object_server import Server
 from tessera.array import image
 
 SHAPE = 80, 64, 64
@@ -115,8 +116,63 @@ def test_a_change_between_two_computes_is_seen(anywhere, tmp_path, reader):
 def test_a_call_may_write_to_a_part_that_is_not_read(anywhere, tmp_path, key, reads_blocks):
     x, change = of_zarr(tmp_path)
     part = da.repeat(x[key], SHAPE[1] // x[key].shape[1], axis=1)
-    with pytest.warns(UserWarning, match="changed between two passes"):
-        assert excess(part, change, reads_blocks) == 0
+    assert excess(part, change, reads_blocks) == 0
+
+
+@pytest.mark.parametrize("reads_blocks", [False, True])
+@pytest.mark.parametrize("key", [np.s_[:40], np.s_[12], np.s_[::12], list(range(30, 9, -1))])
+def test_a_change_to_a_part_that_is_read_is_an_error(anywhere, tmp_path, key, reads_blocks):
+    x, change = of_zarr(tmp_path)
+    with pytest.raises(ValueError, match="changed between two passes"):
+        excess(x[key].reshape(-1, *SHAPE[1:]), change, reads_blocks)
+
+
+@pytest.mark.parametrize("shards", [None, (8, *SHAPE[1:])])
+@pytest.mark.parametrize("values", [(0, 7), (7, 0)], ids=["created", "removed"])
+def test_a_chunk_that_appears_or_disappears_is_a_change(tmp_path, shards, values):
+    stored = zarr.create_array(
+        tmp_path / "x", shape=SHAPE, dtype="f4", chunks=(4, *SHAPE[1:]), shards=shards
+    )
+    stored[16:24] = values[0]
+    change = partial(stored.__setitem__, np.s_[16:24], values[1])
+    with pytest.raises(ValueError, match="changed between two passes"):
+        excess(da.from_zarr(str(tmp_path / "x"))[18:], change, False)
+
+
+def test_new_permissions_of_a_chunk_are_no_change(tmp_path):
+    x, _ = of_zarr(tmp_path)
+    assert excess(x, partial(os.chmod, tmp_path / "x/c/3/0/0", 0o400), False) == 0
+
+
+def test_a_change_among_very_many_files_is_an_error(tmp_path):
+    x, change = of_zarr(tmp_path)
+    (others := tmp_path / "x/c/99").mkdir()
+    (tmp_path / "other").touch()
+    for number in range(2**15 + 1):
+        os.link(tmp_path / "other", others / str(number))
+    with pytest.raises(ValueError, match="changed between two passes"):
+        excess(x, change, False)
+
+
+@pytest.mark.parametrize("reads_blocks", [False, True])
+def test_a_change_on_a_server_is_an_error(anywhere, tmp_path, reads_blocks):
+    _, change = of_zarr(tmp_path)
+    with Server(tmp_path) as server:
+        x = da.from_zarr(f"{server.url}/x")
+        assert excess(x, lambda: None, reads_blocks) == 0
+        with pytest.raises(ValueError, match="changed between two passes"):
+            excess(x, change, reads_blocks)
+
+
+def test_a_server_is_asked_twice_for_the_version_of_each_chunk_that_is_read_twice(tmp_path):
+    _, change = of_zarr(tmp_path)
+    with Server(tmp_path) as server:
+        x = da.from_zarr(f"{server.url}/x")[40:48]
+        assert excess(x, change, False) == 0
+        probed = sorted(key for key, part in server.asked() if part == "bytes=0-0")
+        x.sum().compute()
+        assert "bytes=0-0" not in dict(server.asked()).values()
+    assert [key.split("/")[-3] for key in probed] == ["10", "10", "11", "11"]
 
 
 def test_a_call_may_set_attributes_and_append_chunks_between_passes(anywhere, tmp_path):
