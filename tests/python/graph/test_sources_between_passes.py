@@ -12,6 +12,7 @@ import pytest
 import tessera
 import tessera.array as da
 import tifffile
+import xarray as xr
 import zarr
 from daemons import PATIENCE
 from numpy.testing import assert_array_equal
@@ -228,6 +229,35 @@ assert (x - x.mean(0)).max().compute() == 99.5
 call = tessera.delayed(np.median)(x.mean(0))
 assert tessera.compute((x - da.from_delayed(call, (), "f4")).max(), call) == (99.5, 99.5)
 """
+
+
+TWO_PASSES_AFTER_SCIPY = """
+import xarray as xr
+values = np.arange(200, dtype="f4")[:, None, None] + np.zeros((256, 256), "f4")
+xr.Dataset({"v": (("t", "y", "x"), values)}).to_netcdf("x.nc", engine="scipy")
+x = xr.open_dataset("x.nc", engine="scipy", chunks={"t": 2}, chunked_array_type="tessera").v
+assert (x - x.mean("t")).max().compute() == 99.5
+"""
+
+
+def test_a_file_that_scipy_has_opened_is_read_again_instead_of_spilling(tmp_path):
+    done = run_with_little_memory(tmp_path, TWO_PASSES_AFTER_SCIPY)
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.parametrize("unlimited", [(), ("t",)])
+@pytest.mark.parametrize("dtype", ["i1", "i2", "i4", "f4", "f8"])
+def test_the_engine_reads_the_same_values_as_scipy(tmp_path, dtype, unlimited):
+    variable = ("t", "y", "x"), np.where(VALUES == 7, np.nan, VALUES / 2)[:, :63, :63]
+    packed = {"dtype": dtype, "scale_factor": 0.5, "_FillValue": -1}
+    xr.Dataset({"u": variable, "v": variable}).to_netcdf(
+        tmp_path / "x.nc", engine="scipy", encoding={"v": packed}, unlimited_dims=unlimited
+    )
+    expected = xr.load_dataset(tmp_path / "x.nc", engine="scipy").v.values
+    options = {"chunks": {"t": 7}, "chunked_array_type": "tessera"}
+    with xr.open_dataset(tmp_path / "x.nc", engine="scipy", **options) as found:
+        assert "native reader" in found.v.data.explain()
+        assert_array_equal(found.v.values, expected, strict=True)
 
 
 def test_no_library_takes_over_a_file_that_has_changed_within_a_plan(tmp_path):

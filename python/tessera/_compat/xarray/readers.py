@@ -131,13 +131,13 @@ def _read_netcdf(data: Any, chunks: Any) -> Reading:
     variable = engines.file_variable(data)
     require(variable is not None, "this release of xarray has other internals")
     assert variable is not None
-    require(variable.library != "scipy", "it was opened with the engine 'scipy'")
     require(isinstance(data.dtype, np.dtype), "its dtype is not a plain number")
     require_numbers(data)
     require(variable.mode == "r", "its file is open for writing, or is in memory")
-    require(variable.is_transparent(), "xarray's engine does not return the stored numbers")
+    require(variable.returns_stored_numbers(), "xarray's engine does not return the stored numbers")
     if (opened := opened_file(variable)) is not None:
         return _read_local(data, variable, opened, chunks)
+    require(variable.library != "scipy", "the engine 'scipy' has not opened it by a local path")
     return _read_elsewhere(data, variable, chunks)
 
 

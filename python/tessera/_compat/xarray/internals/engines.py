@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import inspect
 import io
 import os
@@ -169,6 +170,27 @@ class FileVariable:
             with self._lock:
                 file.close()
         return probes.are_identical(read, values) and probes.are_identical(written, values)
+
+    def _scipy_returns(self, dtype: np.dtype[Any]) -> bool:
+        values, buffer = probes.values_of(dtype), io.BytesIO()
+        with import_module("scipy.io").netcdf_file(buffer, "w") as file:
+            file.createDimension("x", len(values))
+            stored = file.createVariable("v", dtype, ("x",))
+            stored[:] = values
+            for name, value in PROBE_ATTRIBUTES.items():
+                setattr(stored, name, value)
+            file.flush()
+            content = buffer.getvalue()
+        with contextlib.closing(type(self.store)(io.BytesIO(content))) as store:
+            return probes.are_identical(_read_all(type(self._data)("v", store)), values)
+
+    def returns_stored_numbers(self) -> bool:
+        """Whether xarray reads the stored numbers unchanged, so that Tessera may do it."""
+        if self.library != "scipy":
+            return self.is_transparent()
+        dtype = np.dtype(self._data.dtype).newbyteorder("=")
+        probe = partial(self._scipy_returns, dtype)
+        return dtype.kind in "if" and probes.passes((type(self._data), dtype), probe)
 
     def is_transparent(self) -> bool:
         """Whether xarray reads and writes the stored numbers unchanged, so that Tessera may do it."""
