@@ -125,8 +125,8 @@ class Parcels:
         return results
 
     def clear(self, queue: Queue) -> None:
-        """Remove the files that a failed program has left."""
-        with contextlib.suppress(Exception):
+        """Remove the files that a failed program has left, unless the cluster is gone too."""
+        with contextlib.suppress(OSError, RuntimeError):
             queue.on_each_worker(CLEAR_SECONDS, _collected, self._name, False)
 
 
