@@ -4,6 +4,7 @@
 // arrays in it, and to read their chunks. All of it may happen while the session's thread waits in
 // the middle of a call, so nothing here makes or frees a node, or runs a task.
 
+#include "engine/base/buf.h"
 #include "engine/base/map.h"
 #include "engine/base/vec.h"
 #include "engine/graph/lifetime/owner.h"
@@ -11,6 +12,8 @@
 #include "engine/graph/session.h"
 #include "engine/runtime/backend.h"
 #include "tessera/expression.h"
+
+enum { SPARE_PART_LEAST = 16, SPARE_PART_MOST = 4 };
 
 void
 tess_session_on_wait(tess_session *session, void (*pause)(void *user, int is_waiting), void *user)
@@ -26,6 +29,22 @@ tess_session_has_thread(const tess_session *session)
 {
     const struct tsi_backend *backend = session != NULL ? session->backend : NULL;
     return backend != NULL && backend->has_thread != NULL && backend->has_thread(backend);
+}
+
+// The upper bound leaves room for chunks that are still to come. The lower one serves computes
+// whose memory is full of persisted chunks.
+int64_t
+tess_session_spare_bytes(const tess_session *session)
+{
+    struct tsi_backend *backend = session != NULL ? session->backend : NULL;
+    if (backend == NULL || !backend->is_local) {
+        return INT64_MAX;
+    }
+    const uint64_t limit = backend->crew(backend).memory_bytes;
+    const uint64_t used = tsi_buf_bytes_now() + tsi_buf_bytes_beside();
+    const uint64_t least = limit / SPARE_PART_LEAST;
+    const uint64_t left = used < limit - least ? limit - used : least;
+    return (int64_t)(left < limit / SPARE_PART_MOST ? left : limit / SPARE_PART_MOST);
 }
 
 // A cut that cannot be computed again counts as persisted.

@@ -221,6 +221,11 @@ tess_persisted_with(tess_array *const *arrays, tess_array **results, int count,
 // otherwise 0. Any thread may call it while the session is open.
 TESS_API int tess_session_has_thread(const tess_session *session);
 
+// Returns the bytes that the caller may hold for a compute of an embedded session, beside its
+// chunks: what they now leave of the memory limit, but at least 1/16 and at most 1/4 of that limit.
+// For other sessions it returns INT64_MAX. Any thread may call it while the session is open.
+TESS_API int64_t tess_session_spare_bytes(const tess_session *session);
+
 // Calls `visit` once for each persisted array that computing `x` would read. The caller owns
 // `persisted`, which belongs to no scope and has the stored form, as in tess_visit_results().
 // `visit` must not use the session.

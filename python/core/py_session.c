@@ -235,7 +235,21 @@ session_has_thread(PyObject *self, PyObject *unused)
     return PyBool_FromLong(has);
 }
 
+static PyObject *
+session_spare_bytes(PyObject *self, PyObject *unused)
+{
+    const struct tsi_py_session *home = (struct tsi_py_session *)self;
+    (void)unused;
+    struct tsi_py_section section;
+    tsi_py_section_begin(&section);
+    const int64_t bytes = tess_session_spare_bytes(tsi_py_is_usable(home) ? home->session : NULL);
+    tsi_py_section_end(&section);
+    return PyLong_FromLongLong(bytes);
+}
+
 static PyMethodDef methods[] = {
+    {"spare_bytes", session_spare_bytes, METH_NOARGS,
+     "spare_bytes()\n--\n\nWhat a compute may hold beside the chunks, within the memory limit."},
     {"has_thread", session_has_thread, METH_NOARGS,
      "has_thread()\n--\n\nWhether this thread is one that runs the session's tasks."},
     {"close", session_close, METH_NOARGS, "close()\n--\n\nFrees the session and all its arrays."},

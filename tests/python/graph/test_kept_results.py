@@ -6,6 +6,8 @@ import itertools
 import math
 import os
 import random
+import signal
+import subprocess
 import sys
 
 import cloudpickle
@@ -14,6 +16,7 @@ import pytest
 import tessera
 import tessera.array as da
 import zarr
+from calling import LOCAL
 from daemons import PATIENCE
 from numpy.testing import assert_allclose, assert_array_equal
 from tessera._graph import plan
@@ -261,3 +264,45 @@ def test_a_call_on_a_chunk_raises_its_own_error_and_is_retried(anywhere, job, tm
     with pytest.raises(KeyError, match="first time"):
         tessera.compute(d.max(), calls)
     assert tessera.compute(d.max(), calls, retries=1)[1] == [x.min() for x in BLOCKS]
+
+
+@pytest.mark.parametrize("length", [1, 10_000], ids=["in parcels", "in files"])
+def test_calls_on_chunks_survive_the_loss_of_a_worker(job, kept, tmp_path, length):
+    def start_of(x):
+        job.note("call")
+        if job.path.read_text().count("call") >= COUNT // 2 and not os.path.exists(killed):
+            killed.touch()
+            os.kill(os.getpid(), signal.SIGKILL)
+        return x.ravel()[:length].tolist()
+
+    killed = tmp_path / "killed"
+    with Client(n_workers=2, threads_per_worker=1, **LOCAL) as client:
+        d = job.wide()
+        calls = [tessera.delayed(start_of)(x) for x in d.to_delayed().ravel()]
+        found = tessera.compute(d.max(), calls)
+        assert client.scheduler_info()["lost_workers"]
+    assert found == (WIDE.max(), [x.ravel()[:length].tolist() for x in BLOCKS])
+    assert kept[0] < WIDE.nbytes / 10
+    assert job.path.read_text().count("call") <= 2 * COUNT
+
+
+PEAK_OF_RESULTS = """
+import os, tracemalloc, numpy as np, tessera.array as da
+def increment(block):
+    return block + 1 if os.getpid() else None
+def total(count):
+    return da.ones(count * 2**17, chunks=2**17).map_blocks(increment, dtype=float).sum().compute()
+total(1)
+tracemalloc.start()
+assert total(60) == 120 * 2**17
+print(tracemalloc.get_traced_memory()[1] // 2**20)
+"""
+
+
+@pytest.mark.parametrize(("limit_mib", "least", "most"), [(16, 0, 4 + 6), (1024, 30, 32 + 6)])
+def test_the_log_of_results_takes_at_most_a_quarter_of_the_memory_limit(limit_mib, least, most):
+    """Each result has 1 MiB, and each of two threads may hold three more arrays of that size."""
+    limits = {"TESSERA_MEMORY_LIMIT": f"{limit_mib}MiB", "TESSERA_NUM_THREADS": "2"}
+    command = [sys.executable, "-c", PEAK_OF_RESULTS]
+    peak_mib = subprocess.check_output(command, env=os.environ | limits, timeout=PATIENCE)
+    assert least <= int(peak_mib) <= most

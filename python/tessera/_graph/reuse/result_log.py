@@ -4,7 +4,7 @@
 A compute starts again when a function returns something other than was declared. By then the engine
 may have consumed earlier results, and the log saves their functions from running twice. It holds
 all results of a small compute, and the first chunks of a large one. After that it is emptied, so
-that large arrays still stream.
+that large arrays still stream. It is also emptied if it would take memory that chunks need.
 """
 
 from __future__ import annotations
@@ -57,10 +57,13 @@ def check_cancelled() -> None:
 
 
 class ResultLog:
-    """Results by their groups and keys. Any thread may use it."""
+    """Results by their groups and keys. Any thread may use it.
 
-    def __init__(self, threads: int, bytes_max: int = FIRST_BYTES_MAX) -> None:
-        self._threads, self._bytes_max, self._used = threads, bytes_max, time.monotonic()
+    `room` returns the bytes that the memory limit leaves to it at the moment.
+    """
+
+    def __init__(self, threads: int, room: Callable[[], int] = lambda: SMALL_BYTES) -> None:
+        self._threads, self._room, self._used = threads, room, time.monotonic()
         self.name = unique_key()  # of this attempt, for which each worker has a log of its own
         self.has_ended = False
         self.earlier: Groups = {}  # the results of earlier attempts
@@ -78,8 +81,9 @@ class ResultLog:
                 return
             own, self._used = self._groups[group], time.monotonic()
             self.bytes += size + ENTRY_BYTES
-            is_first = len(own) <= self._threads and self.bytes <= self._bytes_max
-            if self.bytes <= SMALL_BYTES or is_first or self._misfit is not None:
+            is_first = len(own) <= self._threads and self.bytes <= FIRST_BYTES_MAX
+            fits = (self.bytes <= SMALL_BYTES or is_first) and self.bytes <= self._room()
+            if fits or self._misfit is not None:
                 own[key] = make()
             else:
                 self._drop()

@@ -51,7 +51,7 @@ class _Logs:
                 listener.listen()
                 threading.Thread(target=self._serve, args=[listener], daemon=True).start()
                 self._is_serving = True
-            log = self._logs.pop(name, None) or ResultLog(0, SMALL_BYTES)
+            log = self._logs.pop(name, None) or ResultLog(0)
             self._make_room()
             self._logs[name] = log
         return log

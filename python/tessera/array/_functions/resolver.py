@@ -160,7 +160,7 @@ class Resolver:
             self._corrections.add(function)
             checks = self._corrections.checks_of(function) if policy.widens_dtypes else []
             how.memo.checks[function.key] = checks
-            how.memo.log = how.memo.log or ResultLog(how.threads)
+            how.memo.log = how.memo.log or ResultLog(how.threads, how.session.spare_bytes)
 
     def _replayed(self, step: Operation, inputs: list[Any], how: Scheduling) -> list[Any] | None:
         if not all(x._is_counted for x in inputs):
