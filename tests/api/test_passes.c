@@ -159,3 +159,62 @@ Test(api_passes, a_job_may_overwrite_the_store_that_it_reads_twice)
                  tess_session_error(session));
     expect_anomalies(tess_negative(x));
 }
+
+struct versions {
+    char location[256];
+    tess_chunk_version chunks[STEPS];
+    int count;
+};
+
+static void
+note_location(void *context, const char *location)
+{
+    struct versions *found = context;
+    snprintf(found->location, sizeof found->location, "%s", location);
+}
+
+static void
+note_version(void *context, const tess_chunk_version *chunk)
+{
+    struct versions *found = context;
+    cr_assert(found->count < STEPS);
+    found->chunks[found->count++] = *chunk;
+}
+
+static void
+find_versions(tess_array *x, struct versions *found)
+{
+    const char *const locations[] = {"/another/array", found->location};
+    cr_assert_eq(tess_store_visit_sources(x, note_location, found), TESS_OK);
+    cr_assert_eq(tess_store_visit_versions(&x, 1, locations, 2, note_version, found), TESS_OK);
+}
+
+Test(api_passes, only_the_chunks_that_a_slice_reads_have_versions)
+{
+    static struct versions before;
+    static struct versions after;
+    char path[256];
+    snprintf(path, sizeof path, "%s/x/c/200/0", test_root);
+    tess_array *x = tess_slice(open_input(LIMIT, false), TESS_INDEX(TESS_RANGE(50, STEPS, 2)));
+
+    find_versions(x, &before);
+    cr_assert_eq(remove(path), 0);
+    find_versions(x, &after);
+
+    cr_assert(before.count == (STEPS - 50) / 2 && after.count == before.count);
+    for (int i = 0; i < before.count; i++) {
+        const tess_chunk_version *old = &before.chunks[i];
+        cr_assert(old->source == 1 && old->version != 0 && after.chunks[i].id == old->id);
+        cr_assert_eq(after.chunks[i].version, 50 + 2 * i == 200 ? 0 : old->version);
+    }
+}
+
+Test(api_passes, spare_memory_stays_within_its_bounds)
+{
+    tess_array *x = open_input(LIMIT, true);
+    cr_assert_eq(tess_session_spare_bytes(session), LIMIT / 4);
+    cr_assert_eq(tess_persist(x), TESS_OK);
+    const int64_t spare_bytes = tess_session_spare_bytes(session);
+    cr_assert(spare_bytes >= LIMIT / 16 && spare_bytes <= LIMIT / 4);
+    cr_assert_eq(tess_session_spare_bytes(NULL), INT64_MAX);
+}
