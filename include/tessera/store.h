@@ -360,18 +360,23 @@ TESS_API bool tess_store_is_source(tess_array *const *arrays, int count, const c
 TESS_NODISCARD TESS_API tess_status tess_store_visit_sources(
     tess_array *x, void (*visit)(void *context, const char *location), void *context);
 
-// A stored chunk or shard, as tess_store_visit_versions() reports it.
+// Like tess_store_visit_sources(), but for all sources whose tasks may accept new values. These are
+// Zarr arrays, and NetCDF variables that survive an append, whose location is their first file.
+TESS_NODISCARD TESS_API tess_status tess_store_visit_changeable(
+    tess_array *x, void (*visit)(void *context, const char *location), void *context);
+
+// A stored chunk, shard or NetCDF file, as tess_store_visit_versions() reports it.
 typedef struct tess_chunk_version {
     int64_t source;   // the index of its array's location
-    uint64_t id;      // a hash of that location and of its key
+    uint64_t id;      // a hash of that location and of its key, or of a file's path and size
     uint64_t version; // changes when it is written; 0 if it is missing
 } tess_chunk_version;
 
-// Calls `visit` once for each chunk or shard that computing `arrays` would read from the Zarr
-// arrays at `locations`, which are spelled as by tess_store_visit_sources(). A version comes from
-// the inode, size and time of a file, or from the ETag or date of an object, which takes one
-// request. Zip files are left out, and so are stores that cannot be read. `visit` must not use the
-// session.
+// Calls `visit` once for each chunk, shard or NetCDF file that computing `arrays` would read from
+// the sources at `locations`, which are spelled as by tess_store_visit_changeable(). A version
+// comes from the inode, size and time of a file, or from the ETag or date of an object, which takes
+// one request. Zip files are left out, and so are stores that cannot be read. `visit` must not use
+// the session.
 //
 // Fails like tess_visit_tasks(), and with TESS_ECANCELLED.
 TESS_NODISCARD TESS_API tess_status tess_store_visit_versions(

@@ -307,9 +307,9 @@ add_location(void *context, const char *location)
 }
 
 static PyObject *
-zarr_sources(PyObject *module, PyObject *handle)
+list_sources(PyObject *handle,
+             tess_status (*visit_sources)(tess_array *, void (*)(void *, const char *), void *))
 {
-    (void)module;
     struct tsi_py_array *x = NULL;
     struct locations found = {0};
     struct tsi_py_session *home =
@@ -317,13 +317,27 @@ zarr_sources(PyObject *module, PyObject *handle)
     if (home == NULL) {
         return NULL;
     }
-    const tess_status status = tess_store_visit_sources(tsi_py_joined(x), add_location, &found);
+    const tess_status status = visit_sources(tsi_py_joined(x), add_location, &found);
     tsi_py_leave(home);
     PyObject *text = status == TESS_OK && !found.has_failed
                          ? PyBytes_FromStringAndSize(found.text.items, (Py_ssize_t)found.text.count)
                          : PyErr_NoMemory();
     tsi_vec_fini(&found.text);
     return text;
+}
+
+static PyObject *
+zarr_sources(PyObject *module, PyObject *handle)
+{
+    (void)module;
+    return list_sources(handle, tess_store_visit_sources);
+}
+
+static PyObject *
+changeable_sources(PyObject *module, PyObject *handle)
+{
+    (void)module;
+    return list_sources(handle, tess_store_visit_changeable);
 }
 
 struct versions {
@@ -388,6 +402,8 @@ PyMethodDef tsi_py_stage_methods[] = {
     {"zarr_sources", zarr_sources, METH_O,
      "zarr_sources(x, /)\n--\n\nThe locations of the Zarr arrays that `x` reads, each ended by a "
      "zero."},
+    {"changeable_sources", changeable_sources, METH_O,
+     "changeable_sources(x, /)\n--\n\nLike `zarr_sources`, for tess_store_visit_changeable()."},
     {"chunk_versions", chunk_versions, METH_VARARGS,
      "chunk_versions(session, arrays, locations, /)\n--\n\n"
      "What tess_store_visit_versions() reports, as bytes. Zeros separate the locations."},

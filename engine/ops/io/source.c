@@ -18,6 +18,8 @@
 #include "engine/graph/loops/stamp.h"
 #include "engine/graph/walk.h"
 #include "engine/storage/dataset.h"
+#include "engine/storage/entry.h"
+#include "engine/storage/netcdf/joined.h"
 #include "engine/storage/table/section.h"
 
 struct search {
@@ -196,4 +198,38 @@ tess_store_visit_sources(tess_array *x, void (*visit)(void *context, const char 
     }
     struct visitor visitor = {visit, context};
     return tsi_walk_nodes(&x, 1, visit_zarr, &visitor) ? TESS_OK : TESS_ENOMEM;
+}
+
+static void
+visit_changeable(void *context, const tess_array *node)
+{
+    const struct visitor *visitor = context;
+    if (node->kind != TSI_NODE_CALL ||
+        strcmp(tsi_call_words_function(node), TSI_EXCERPT_PREFIX "joined") != 0) {
+        visit_zarr(context, node);
+        return;
+    }
+    struct tsi_call_words words;
+    struct tsi_joined joined = {0};
+    struct tsi_joined_piece piece;
+    struct tsi_entry form;
+    tsi_call_words_take(node, &words);
+    struct tsi_recipe recipe = {.source = &words.call.arguments};
+    recipe.at = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
+    tsi_joined_pass(&recipe, &joined);
+    if (!recipe.has_failed && tsi_joined_find(&joined, recipe, 0, &piece, &form)) {
+        visitor->visit(visitor->context, piece.path);
+    }
+}
+
+tess_status
+tess_store_visit_changeable(tess_array *x, void (*visit)(void *context, const char *location),
+                            void *context)
+{
+    const tess_status status = visit != NULL ? tess_array_status(x) : TESS_EINVAL;
+    if (status != TESS_OK) {
+        return status;
+    }
+    struct visitor visitor = {visit, context};
+    return tsi_walk_nodes(&x, 1, visit_changeable, &visitor) ? TESS_OK : TESS_ENOMEM;
 }

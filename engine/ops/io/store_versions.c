@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The versions of the Zarr objects that a compute would read. They are found from the tasks of its
-// plan, so the work depends on what is read and not on the size of the stored array.
+// The versions of the Zarr objects and NetCDF files that a compute would read. They are found from
+// the tasks of its plan, so the work depends on what is read and not on the size of the source.
 
 #include <fcntl.h>
 #include <string.h>
@@ -17,6 +17,7 @@
 #include "engine/storage/backend/survey.h"
 #include "engine/storage/entry.h"
 #include "engine/storage/layout.h"
+#include "engine/storage/netcdf/joined.h"
 
 struct search {
     const char *const *locations;
@@ -37,6 +38,14 @@ struct batch {
 };
 
 // New permissions or another hard link do not count as a change.
+static uint64_t
+version_of(const struct stat *info)
+{
+    struct tsi_file_version version = tsi_file_version_of(info);
+    version.changed_ns = 0;
+    return tsi_file_version_local(version);
+}
+
 static tess_status
 examine_files(struct batch *batch, struct tsi_error *error)
 {
@@ -48,9 +57,7 @@ examine_files(struct batch *batch, struct tsi_error *error)
             return status;
         }
         if (tsi_shared_fs_stat(AT_FDCWD, path, &info, 0) == 0) {
-            struct tsi_file_version version = tsi_file_version_of(&info);
-            version.changed_ns = 0;
-            batch->chunks[i].version = tsi_file_version_local(version);
+            batch->chunks[i].version = version_of(&info);
         }
     }
     return TESS_OK;
@@ -112,19 +119,19 @@ add_object(struct batch *batch, const struct tsi_layout *layout, int source, con
 
 // Finds the elements of the stored array that a task reads. Returns false if there are none.
 static bool
-find_part(const struct tsi_chunk_op *op, const struct tsi_layout *layout, int64_t task,
+find_part(const struct tsi_chunk_op *op, const tess_shape *shape, int64_t task,
           struct tsi_part *part)
 {
     const struct tsi_excerpt_axis *excerpt =
         (const struct tsi_excerpt_axis *)(op->call.arguments.integers + 1);
     static unsigned char nowhere; // no element is copied, so all strides are 0
-    *part = (struct tsi_part){op->loop.ndim, layout->item_bytes, .data = &nowhere};
+    *part = (struct tsi_part){op->loop.ndim, 1, .data = &nowhere};
     bool is_inside = tsi_grid_box(&op->loop, task, part->start, part->size) > 0;
     for (int a = 0; a < part->ndim && is_inside; a++) {
         is_inside = excerpt[a].step > 0 && tsi_excerpt_is_valid(&excerpt[a], op->loop.axis[a].size);
         part->step[a] = is_inside ? excerpt[a].step : 1;
         part->start[a] = is_inside ? excerpt[a].start + part->start[a] * part->step[a] : 0;
-        is_inside &= part->start[a] + (part->size[a] - 1) * part->step[a] < layout->shape.size[a];
+        is_inside &= part->start[a] + (part->size[a] - 1) * part->step[a] < shape->size[a];
     }
     return is_inside;
 }
@@ -136,7 +143,7 @@ examine_tasks(struct batch *batch, const struct tsi_chunk_op *op, const struct t
     tess_status status = TESS_OK;
     for (int64_t task = 0; task < op->task_count && status == TESS_OK; task++) {
         struct tsi_part part;
-        if (is_needed[task] == 0 || !find_part(op, layout, task, &part)) {
+        if (is_needed[task] == 0 || !find_part(op, &layout->shape, task, &part)) {
             continue;
         }
         struct tsi_part_walk walk = tsi_layout_walk(layout, &part);
@@ -147,18 +154,26 @@ examine_tasks(struct batch *batch, const struct tsi_chunk_op *op, const struct t
     return status == TESS_OK ? flush(batch) : status;
 }
 
+// Finds the recipe behind the excerpt. Returns false unless `op` calls the reader `function`.
+static bool
+find_recipe(const struct tsi_chunk_op *op, const char *function, struct tsi_recipe *recipe)
+{
+    if (!tsi_chunk_op_calls(op, function)) {
+        return false;
+    }
+    *recipe = (struct tsi_recipe){.source = &op->call.arguments};
+    tsi_recipe_int(recipe, 0, op->loop.ndim, op->loop.ndim);
+    recipe->at = TSI_EXCERPT_INTEGERS(op->loop.ndim);
+    return !recipe->has_failed && recipe->at <= op->call.arguments.integer_count;
+}
+
 // Returns false unless `op` reads an array whose chunks are files or objects of their own. Tasks
-// compare all other sources with the version that was opened.
+// compare other layouts with the version that was opened.
 static bool
 find_layout(const struct tsi_chunk_op *op, struct tsi_layout *layout)
 {
-    if (!tsi_chunk_op_calls(op, TSI_EXCERPT_PREFIX "chunks")) {
-        return false;
-    }
-    struct tsi_recipe recipe = {.source = &op->call.arguments};
-    tsi_recipe_int(&recipe, 0, op->loop.ndim, op->loop.ndim);
-    recipe.at = TSI_EXCERPT_INTEGERS(op->loop.ndim);
-    if (recipe.has_failed || recipe.at > op->call.arguments.integer_count) {
+    struct tsi_recipe recipe;
+    if (!find_recipe(op, TSI_EXCERPT_PREFIX "chunks", &recipe)) {
         return false;
     }
     tsi_layout_pass(&recipe, layout);
@@ -180,10 +195,62 @@ find_source(const struct search *search, const char *location)
     return -1;
 }
 
+// Tasks accept an append, so a file of another size gets another id, and is not compared. Nor is
+// one that was removed or replaced, which tasks refuse unless a library has the old one open.
+static bool
+add_file(struct search *search, int source, const char *path)
+{
+    const uint64_t name = tsi_checksum(path, strlen(path)) >> 1;
+    struct stat info;
+    if (tsi_map_get(&search->seen, name) != NULL) {
+        return true;
+    }
+    if (tsi_shared_fs_stat(AT_FDCWD, path, &info, 0) == 0) {
+        const uint64_t words[] = {name, (uint64_t)info.st_size, info.st_ino};
+        search->visit(
+            search->context,
+            &(tess_chunk_version){source, tsi_checksum(words, sizeof words), version_of(&info)});
+    }
+    return tsi_map_put(&search->seen, name, 0);
+}
+
+static tess_status
+examine_joined(struct search *search, const struct tsi_chunk_op *op, struct tsi_recipe recipe,
+               const uint32_t *is_needed)
+{
+    struct tsi_joined joined = {0};
+    struct tsi_joined_piece piece;
+    struct tsi_entry form;
+    tsi_joined_pass(&recipe, &joined);
+    const bool is_valid = !recipe.has_failed && joined.shape.ndim == op->loop.ndim &&
+                          tsi_joined_find(&joined, recipe, 0, &piece, &form);
+    const int source = is_valid ? find_source(search, piece.path) : -1;
+    for (int64_t task = 0; source >= 0 && task < op->task_count; task++) {
+        struct tsi_part part;
+        if (is_needed[task] == 0 || !find_part(op, &joined.shape, task, &part)) {
+            continue;
+        }
+        const int64_t start = part.start[joined.axis];
+        const int64_t step = part.step[joined.axis];
+        for (int64_t i = 0; i < part.size[joined.axis] &&
+                            tsi_joined_find(&joined, recipe, start + i * step, &piece, &form);
+             i = (piece.first + piece.count - 1 - start) / step + 1) {
+            if (!add_file(search, source, piece.path)) {
+                return TESS_ENOMEM;
+            }
+        }
+    }
+    return TESS_OK;
+}
+
 static tess_status
 examine_op(void *context, const struct tsi_chunk_op *op, const uint32_t *is_needed)
 {
     struct search *search = context;
+    struct tsi_recipe recipe;
+    if (find_recipe(op, TSI_EXCERPT_PREFIX "joined", &recipe)) {
+        return examine_joined(search, op, recipe, is_needed);
+    }
     struct tsi_layout layout = {0};
     const int source = find_layout(op, &layout) ? find_source(search, layout.location.path) : -1;
     if (source < 0) {

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A compute that reads a source twice sees one version of it, or fails."""
 
+import contextlib
 import os
 import subprocess
 import sys
 from functools import partial
 
 import h5py
+import netCDF4
 import numpy as np
 import pytest
 import tessera
@@ -190,6 +192,36 @@ def test_a_call_may_set_attributes_and_append_chunks_between_passes(anywhere, tm
 def test_a_call_may_remove_a_file_that_its_library_has_open(tmp_path):
     x, _ = of_h5py(tmp_path)
     assert excess(x, (tmp_path / "x.h5").unlink, False) == 0
+
+
+def netcdf_files(folder, count):
+    """Each variable has 5 MiB, so tasks read it again after an append."""
+    dataset = xr.Dataset({"v": (("t", "y", "x"), np.tile(VALUES, (4, 1, 1)))})
+    paths = [folder / f"{number}.nc" for number in range(count)]
+    for path in paths:
+        dataset.to_netcdf(path, format="NETCDF3_64BIT", unlimited_dims="t")
+    options = {"combine": "nested", "concat_dim": "t", "chunked_array_type": "tessera"}
+    return xr.open_mfdataset(paths, chunks={"t": 64}, **options), paths
+
+
+@pytest.mark.parametrize(("key", "is_read"), [(np.s_[:], 1), (np.s_[::300], 1), (np.s_[::650], 0)])
+def test_a_write_that_looks_like_a_touch_is_an_error_between_passes(tmp_path, key, is_read):
+    dataset, paths = netcdf_files(tmp_path, 3)
+    change = partial(overwrite, paths[1], os.path.getsize(paths[1]) - 4)
+    expected = pytest.raises(ValueError, match="changed") if is_read else contextlib.nullcontext()
+    with dataset, expected:
+        assert excess(dataset.v.data[key], change, False) == 0
+
+
+def test_a_call_may_append_to_a_netcdf_file_between_passes(tmp_path):
+    dataset, paths = netcdf_files(tmp_path, 2)
+
+    def append():
+        with netCDF4.Dataset(paths[1], "a") as file:
+            file["v"][4 * len(VALUES)] = 1000
+
+    dataset.close()
+    assert excess(dataset.v.data, append, False) == 0
 
 
 def run_with_little_memory(folder, program):

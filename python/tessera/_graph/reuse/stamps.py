@@ -5,8 +5,8 @@ The engine compares the passes of one program. A compute with delayed calls or u
 several programs, and each would accept the source as it finds it. Such a compute therefore notes a
 *stamp* of the source before its first reader starts, and compares it around the later ones.
 
-The stamp of a Zarr array that the engine reads has only the chunks that later programs need, so
-others may write to the rest. The stamp of any other source has all its files.
+If the engine reads a Zarr array or NetCDF files, the stamp has only the chunks or files that later
+programs need, so others may write to the rest. The stamp of any other source has all its files.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class Source(NamedTuple):
     """A source that a later plan would read in a new version."""
 
     location: str
-    has_chunk_versions: bool  # it is a Zarr array that the engine reads
+    has_chunk_versions: bool  # the engine reads it, and accepts new values
 
 
 def _plannable(arrays: Sequence[Any]) -> list[Any]:
@@ -45,7 +45,7 @@ def _plannable(arrays: Sequence[Any]) -> list[Any]:
 def sources_of(arrays: Sequence[Any], how: Scheduling) -> set[Source]:
     own = _plannable(arrays)
     files = (path for handle in handles_of(own, how) for path in handle.files)
-    stores = (one for x in own for one in _core.zarr_sources(x).split(b"\0")[:-1])
+    stores = (one for x in own for one in _core.changeable_sources(x).split(b"\0")[:-1])
     return {
         *(Source(path, False) for path in files if os.path.isabs(path)),
         *(Source(os.fsdecode(location), True) for location in stores),
@@ -82,6 +82,8 @@ def _differs(old: Stamp, new: Stamp) -> bool:
 
 def _changed(source: Source) -> FormatError:
     name = source.location.partition("?")[0] if "://" in source.location else source.location
+    if source.has_chunk_versions and os.path.isfile(name):
+        name += ", or a file that was opened with it,"
     return FormatError(f"compute: {name} changed between two passes over it")
 
 
