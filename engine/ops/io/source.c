@@ -18,6 +18,8 @@
 #include "engine/graph/loops/stamp.h"
 #include "engine/graph/walk.h"
 #include "engine/storage/dataset.h"
+#include "engine/storage/entry.h"
+#include "engine/storage/netcdf/joined.h"
 #include "engine/storage/table/section.h"
 
 struct search {
@@ -198,37 +200,36 @@ tess_store_visit_sources(tess_array *x, void (*visit)(void *context, const char 
     return tsi_walk_nodes(&x, 1, visit_zarr, &visitor) ? TESS_OK : TESS_ENOMEM;
 }
 
-// Whether a node may read only some chunks of its first operand.
-static bool
-selects(const struct tess_array *node)
+static void
+visit_changeable(void *context, const tess_array *node)
 {
-    if (node->kind == TSI_NODE_CALL) {
-        return strstr(tsi_call_words_function(node), "gather") != NULL;
+    const struct visitor *visitor = context;
+    if (node->kind != TSI_NODE_CALL ||
+        strcmp(tsi_call_words_function(node), TSI_EXCERPT_PREFIX "joined") != 0) {
+        visit_zarr(context, node);
+        return;
     }
-    for (int a = 0; node->kind == TSI_NODE_VIEW && a < node->operand[0]->grid.ndim; a++) {
-        const int axis = node->view.stride[a] != 0 ? node->view.axis[a] : -1;
-        if ((axis < 0 ? 1 : node->grid.axis[axis].size) < node->operand[0]->grid.axis[a].size) {
-            return true;
-        }
+    struct tsi_call_words words;
+    struct tsi_joined joined = {0};
+    struct tsi_joined_piece piece;
+    struct tsi_entry form;
+    tsi_call_words_take(node, &words);
+    struct tsi_recipe recipe = {.source = &words.call.arguments};
+    recipe.at = TSI_EXCERPT_INTEGERS(tsi_recipe_int(&recipe, 0, 0, TESS_NDIM_MAX));
+    tsi_joined_pass(&recipe, &joined);
+    if (!recipe.has_failed && tsi_joined_find(&joined, recipe, 0, &piece, &form)) {
+        visitor->visit(visitor->context, piece.path);
     }
-    return false;
-}
-
-static bool
-visit_unselected(void *context, const tess_array *node)
-{
-    visit_zarr(context, node);
-    return !selects(node);
 }
 
 tess_status
-tess_store_visit_whole_sources(tess_array *x, void (*visit)(void *context, const char *location),
-                               void *context)
+tess_store_visit_changeable(tess_array *x, void (*visit)(void *context, const char *location),
+                            void *context)
 {
     const tess_status status = visit != NULL ? tess_array_status(x) : TESS_EINVAL;
     if (status != TESS_OK) {
         return status;
     }
     struct visitor visitor = {visit, context};
-    return tsi_walk_pruned(&x, 1, visit_unselected, &visitor) ? TESS_OK : TESS_ENOMEM;
+    return tsi_walk_nodes(&x, 1, visit_changeable, &visitor) ? TESS_OK : TESS_ENOMEM;
 }

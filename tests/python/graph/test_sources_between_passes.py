@@ -1,20 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """A compute that reads a source twice sees one version of it, or fails."""
 
+import contextlib
 import os
 import subprocess
 import sys
 from functools import partial
 
 import h5py
+import netCDF4
 import numpy as np
 import pytest
 import tessera
 import tessera.array as da
 import tifffile
+import xarray as xr
 import zarr
 from daemons import PATIENCE
 from numpy.testing import assert_array_equal
+from object_server import Server
 from tessera.array import image
 
 SHAPE = 80, 64, 64
@@ -115,8 +119,63 @@ def test_a_change_between_two_computes_is_seen(anywhere, tmp_path, reader):
 def test_a_call_may_write_to_a_part_that_is_not_read(anywhere, tmp_path, key, reads_blocks):
     x, change = of_zarr(tmp_path)
     part = da.repeat(x[key], SHAPE[1] // x[key].shape[1], axis=1)
-    with pytest.warns(UserWarning, match="changed between two passes"):
-        assert excess(part, change, reads_blocks) == 0
+    assert excess(part, change, reads_blocks) == 0
+
+
+@pytest.mark.parametrize("reads_blocks", [False, True])
+@pytest.mark.parametrize("key", [np.s_[:40], np.s_[12], np.s_[::12], list(range(30, 9, -1))])
+def test_a_change_to_a_part_that_is_read_is_an_error(anywhere, tmp_path, key, reads_blocks):
+    x, change = of_zarr(tmp_path)
+    with pytest.raises(ValueError, match="changed between two passes"):
+        excess(x[key].reshape(-1, *SHAPE[1:]), change, reads_blocks)
+
+
+@pytest.mark.parametrize("shards", [None, (8, *SHAPE[1:])])
+@pytest.mark.parametrize("values", [(0, 7), (7, 0)], ids=["created", "removed"])
+def test_a_chunk_that_appears_or_disappears_is_a_change(tmp_path, shards, values):
+    stored = zarr.create_array(
+        tmp_path / "x", shape=SHAPE, dtype="f4", chunks=(4, *SHAPE[1:]), shards=shards
+    )
+    stored[16:24] = values[0]
+    change = partial(stored.__setitem__, np.s_[16:24], values[1])
+    with pytest.raises(ValueError, match="changed between two passes"):
+        excess(da.from_zarr(str(tmp_path / "x"))[18:], change, False)
+
+
+def test_new_permissions_of_a_chunk_are_no_change(tmp_path):
+    x, _ = of_zarr(tmp_path)
+    assert excess(x, partial(os.chmod, tmp_path / "x/c/3/0/0", 0o400), False) == 0
+
+
+def test_a_change_among_very_many_files_is_an_error(tmp_path):
+    x, change = of_zarr(tmp_path)
+    (others := tmp_path / "x/c/99").mkdir()
+    (tmp_path / "other").touch()
+    for number in range(2**15 + 1):
+        os.link(tmp_path / "other", others / str(number))
+    with pytest.raises(ValueError, match="changed between two passes"):
+        excess(x, change, False)
+
+
+@pytest.mark.parametrize("reads_blocks", [False, True])
+def test_a_change_on_a_server_is_an_error(anywhere, tmp_path, reads_blocks):
+    _, change = of_zarr(tmp_path)
+    with Server(tmp_path) as server:
+        x = da.from_zarr(f"{server.url}/x")
+        assert excess(x, lambda: None, reads_blocks) == 0
+        with pytest.raises(ValueError, match="changed between two passes"):
+            excess(x, change, reads_blocks)
+
+
+def test_a_server_is_asked_twice_for_the_version_of_each_chunk_that_is_read_twice(tmp_path):
+    _, change = of_zarr(tmp_path)
+    with Server(tmp_path) as server:
+        x = da.from_zarr(f"{server.url}/x")[40:48]
+        assert excess(x, change, False) == 0
+        probed = sorted(key for key, part in server.asked() if part == "bytes=0-0")
+        x.sum().compute()
+        assert "bytes=0-0" not in dict(server.asked()).values()
+    assert [key.split("/")[-3] for key in probed] == ["10", "10", "11", "11"]
 
 
 def test_a_call_may_set_attributes_and_append_chunks_between_passes(anywhere, tmp_path):
@@ -133,6 +192,36 @@ def test_a_call_may_set_attributes_and_append_chunks_between_passes(anywhere, tm
 def test_a_call_may_remove_a_file_that_its_library_has_open(tmp_path):
     x, _ = of_h5py(tmp_path)
     assert excess(x, (tmp_path / "x.h5").unlink, False) == 0
+
+
+def netcdf_files(folder, count):
+    """Each variable has 5 MiB, so tasks read it again after an append."""
+    dataset = xr.Dataset({"v": (("t", "y", "x"), np.tile(VALUES, (4, 1, 1)))})
+    paths = [folder / f"{number}.nc" for number in range(count)]
+    for path in paths:
+        dataset.to_netcdf(path, format="NETCDF3_64BIT", unlimited_dims="t")
+    options = {"combine": "nested", "concat_dim": "t", "chunked_array_type": "tessera"}
+    return xr.open_mfdataset(paths, chunks={"t": 64}, **options), paths
+
+
+@pytest.mark.parametrize(("key", "is_read"), [(np.s_[:], 1), (np.s_[::300], 1), (np.s_[::650], 0)])
+def test_a_write_that_looks_like_a_touch_is_an_error_between_passes(tmp_path, key, is_read):
+    dataset, paths = netcdf_files(tmp_path, 3)
+    change = partial(overwrite, paths[1], os.path.getsize(paths[1]) - 4)
+    expected = pytest.raises(ValueError, match="changed") if is_read else contextlib.nullcontext()
+    with dataset, expected:
+        assert excess(dataset.v.data[key], change, False) == 0
+
+
+def test_a_call_may_append_to_a_netcdf_file_between_passes(tmp_path):
+    dataset, paths = netcdf_files(tmp_path, 2)
+
+    def append():
+        with netCDF4.Dataset(paths[1], "a") as file:
+            file["v"][4 * len(VALUES)] = 1000
+
+    dataset.close()
+    assert excess(dataset.v.data, append, False) == 0
 
 
 def run_with_little_memory(folder, program):
@@ -172,6 +261,35 @@ assert (x - x.mean(0)).max().compute() == 99.5
 call = tessera.delayed(np.median)(x.mean(0))
 assert tessera.compute((x - da.from_delayed(call, (), "f4")).max(), call) == (99.5, 99.5)
 """
+
+
+TWO_PASSES_AFTER_SCIPY = """
+import xarray as xr
+values = np.arange(200, dtype="f4")[:, None, None] + np.zeros((256, 256), "f4")
+xr.Dataset({"v": (("t", "y", "x"), values)}).to_netcdf("x.nc", engine="scipy")
+x = xr.open_dataset("x.nc", engine="scipy", chunks={"t": 2}, chunked_array_type="tessera").v
+assert (x - x.mean("t")).max().compute() == 99.5
+"""
+
+
+def test_a_file_that_scipy_has_opened_is_read_again_instead_of_spilling(tmp_path):
+    done = run_with_little_memory(tmp_path, TWO_PASSES_AFTER_SCIPY)
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.parametrize("unlimited", [(), ("t",)])
+@pytest.mark.parametrize("dtype", ["i1", "i2", "i4", "f4", "f8"])
+def test_the_engine_reads_the_same_values_as_scipy(tmp_path, dtype, unlimited):
+    variable = ("t", "y", "x"), np.where(VALUES == 7, np.nan, VALUES / 2)[:, :63, :63]
+    packed = {"dtype": dtype, "scale_factor": 0.5, "_FillValue": -1}
+    xr.Dataset({"u": variable, "v": variable}).to_netcdf(
+        tmp_path / "x.nc", engine="scipy", encoding={"v": packed}, unlimited_dims=unlimited
+    )
+    expected = xr.load_dataset(tmp_path / "x.nc", engine="scipy").v.values
+    options = {"chunks": {"t": 7}, "chunked_array_type": "tessera"}
+    with xr.open_dataset(tmp_path / "x.nc", engine="scipy", **options) as found:
+        assert "native reader" in found.v.data.explain()
+        assert_array_equal(found.v.values, expected, strict=True)
 
 
 def test_no_library_takes_over_a_file_that_has_changed_within_a_plan(tmp_path):

@@ -181,7 +181,7 @@ class Resolver:
         if function.is_sized:
             self._corrections.add(function)
             how.memo.checks[function.key] = self._checks(function, inputs, how)
-            how.memo.log = how.memo.log or ResultLog(how.threads)
+            how.memo.log = how.memo.log or ResultLog(how.threads, how.session.spare_bytes)
 
     def _replayed(self, step: Operation, inputs: list[Any], how: Scheduling) -> list[Any] | None:
         if not all(x._is_counted for x in inputs):
