@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A take that repeats the rows of a small table, as in `x - means[month]`, can make its result in
-// any chunks at the same cost. If that result would be divided into the chunks of its reader, it is
-// made in those at once. Each chunk can then be made where it is needed.
+// any chunks at the same cost. If that result would be rechunked for its reader, it is made in the
+// reader's chunks at once. Each chunk can then be made where it is needed.
 
 #include "engine/base/number.h"
 #include "engine/base/threshold.h"
@@ -80,7 +80,7 @@ look_up_in_chunks(struct tsi_rewrite *rewrite, struct tess_array *x)
         return NULL;
     }
     const int axis = find_lookup_axis(rewrite, take);
-    if (axis < 0 || x->grid.axis[axis].count <= take->grid.axis[axis].count) {
+    if (axis < 0 || tsi_axis_equal(&x->grid.axis[axis], &take->grid.axis[axis])) {
         return NULL;
     }
     struct tess_array *table = tsi_rewrite_result(rewrite, take->operand[0]);
