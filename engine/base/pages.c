@@ -66,13 +66,15 @@ static _Atomic(int64_t) elsewhere; // may be changed without the mutex
 static int64_t adopted_gap;        // from the adopted bytes to their peak in this compute
 static _Atomic(uint64_t) expected; // 0: no bound
 
-static bool has_taken;         // a block, since tsi_pages_look()
-static uint64_t busy_until_ns; // 0: the process is not busy
-static bool runs_functions;    // tsi_pages_expire() was called since it became busy
-static int holders;            // tsi_pages_hold()
-static int threads;            // tsi_pages_add_threads()
-static bool is_sweeping;       // a thread runs sweep()
-static bool has_tried;         // to have a file
+static bool has_taken;            // a block, since tsi_pages_look()
+static uint64_t busy_until_ns;    // 0: the process is not busy
+static bool runs_functions;       // tsi_pages_expire() was called since it became busy
+static int holders;               // tsi_pages_hold()
+static uint64_t held_limit_bytes; // the sum of their limits
+static uint64_t held_base_bytes;  // that were needed before the first of them
+static int threads;               // tsi_pages_add_threads()
+static bool is_sweeping;          // a thread runs sweep()
+static bool has_tried;            // to have a file
 
 static pthread_cond_t returned; // exists while a thread is waiting
 static int watch_fd = -1;
@@ -100,6 +102,14 @@ static bool
 is_beyond(uint64_t more)
 {
     return expected > 0 && all_bytes() + more > expected;
+}
+
+// Whether kept memory must make way for `more` bytes. The mutex is held.
+static bool
+is_crowded(uint64_t more)
+{
+    return is_beyond(more) ||
+           (holders > 0 && all_bytes() + more > held_base_bytes + held_limit_bytes);
 }
 
 static void
@@ -228,7 +238,7 @@ drop_held(size_t fresh_bytes)
 static void
 drop_surplus(void)
 {
-    while (is_beyond(0) && drop_something()) {
+    while (is_crowded(0) && drop_something()) {
     }
     while (kept.bytes > kept_bytes_allowed() && drop_oldest()) {
     }
@@ -314,7 +324,7 @@ tsi_pages_take(size_t bytes)
     pages = pages != NULL ? pages : take_larger(block, node);
     if (pages == NULL) {
         drop_held(block);
-        while (is_beyond(whole) && drop_something()) {
+        while (is_crowded(whole) && drop_something()) {
         }
         wait_for_room(whole);
     }
@@ -470,9 +480,11 @@ tsi_pages_look(uint64_t now_ns)
 }
 
 void
-tsi_pages_hold(int change)
+tsi_pages_hold(int change, uint64_t limit_bytes)
 {
     pthread_mutex_lock(&mutex);
+    held_base_bytes = holders == 0 ? needed_bytes() : held_base_bytes;
+    held_limit_bytes += (uint64_t)change * limit_bytes;
     holders += change;
     adopted_gap = change > 0 ? 0 : adopted_gap;
     drop_surplus();
@@ -588,6 +600,7 @@ tsi_pages_fork(enum tsi_fork side)
         kept_bytes_max = PRIVATE_KEPT_BYTES_MAX;
         waiting = 0;
         holders = 0;
+        held_limit_bytes = 0;
         threads = 0;
         is_sweeping = false;
         watch_fd = -1;

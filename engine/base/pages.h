@@ -77,7 +77,10 @@ uint64_t tsi_pages_kept_bytes(void);
 
 // 1 when a compute begins, −1 when it ends. In between more is kept, since one that works in rounds
 // takes again what it has freed. That goes as fresh pages come, so it raises no peak.
-void tsi_pages_hold(int change);
+//
+// Both calls give the memory limit of the compute's session. Kept blocks stay within the limits of
+// the running computes, however much is expected for idle sessions or those of a parent process.
+void tsi_pages_hold(int change, uint64_t limit_bytes);
 
 // Gives all back that is kept.
 void tsi_pages_trim(void);

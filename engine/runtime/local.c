@@ -76,19 +76,21 @@ static void
 submit_to_cores(struct tsi_local *local, struct tess_future *future)
 {
     struct tsi_local_job *job = tsi_calloc(1, sizeof *job);
-    tsi_cache_fit((uint64_t)expected_bytes(local)); // not to the sum of all open sessions
-    tsi_pages_hold(1);
+    const uint64_t limit_bytes = (uint64_t)expected_bytes(local);
+    tsi_cache_fit(limit_bytes); // not to the sum of all open sessions
+    tsi_pages_hold(1, limit_bytes);
     pthread_mutex_lock(&local->lock);
     if (job == NULL ||
         !tsi_map_put(&local->jobs_by_token, local->next_token, (uint64_t)(uintptr_t)job)) {
         pthread_mutex_unlock(&local->lock);
-        tsi_pages_hold(-1);
+        tsi_pages_hold(-1, limit_bytes);
         tsi_free(job);
         tsi_future_end(future, TESS_ENOMEM, "compute: out of memory");
         tsi_future_unref(future);
         return;
     }
     job->token = local->next_token++;
+    job->limit_bytes = limit_bytes;
     job->future = future;
     job->refs = 1;
     job->plan = future->plan;
@@ -225,7 +227,7 @@ free_jobs(struct tsi_local *local)
     while (tsi_map_next(&local->jobs_by_token, &cursor, &key, &value)) {
         struct tsi_local_job *job = (struct tsi_local_job *)(uintptr_t)value;
         if (job->future != NULL) {
-            tsi_pages_hold(-1);
+            tsi_pages_hold(-1, job->limit_bytes);
             tsi_future_end(job->future, TESS_ECLOSED, "compute: the session was closed");
             tsi_future_unref(job->future);
         }

@@ -23,6 +23,7 @@
 // One submitted program. It lives until both cores have given the program back.
 struct tsi_local_job {
     uint64_t token;
+    uint64_t limit_bytes;       // that was given to tsi_pages_hold()
     uint32_t number;            // once accepted
     struct tess_future *future; // NULL once it has ended
     struct tsi_plan plan;       // taken over from the future, which may go first

@@ -54,7 +54,7 @@ finish_jobs(struct tsi_local_job *ended, struct tsi_local_job *dropped)
 {
     for (struct tsi_local_job *job = ended; job != NULL; job = ended) {
         ended = job->next_ended;
-        tsi_pages_hold(-1);
+        tsi_pages_hold(-1, job->limit_bytes);
         tsi_future_end(job->ended_future, job->ending.status, job->ending.text);
         tsi_future_unref(job->ended_future);
         tsi_local_unref_job(job);

@@ -26,12 +26,12 @@ Test(pages, kept_blocks_expire_by_their_age_and_only_during_a_compute)
     tsi_pages_give(tsi_pages_take(MIB), MIB);
     tsi_pages_expire(0);
     cr_assert_eq(tsi_pages_kept_bytes(), MIB);
-    tsi_pages_hold(1);
+    tsi_pages_hold(1, 4096 * MIB);
     tsi_pages_expire(UINT64_MAX);
     cr_assert_eq(tsi_pages_kept_bytes(), MIB);
     tsi_pages_expire(0);
     cr_assert_eq(tsi_pages_kept_bytes(), 0);
-    tsi_pages_hold(-1);
+    tsi_pages_hold(-1, 4096 * MIB);
 }
 
 Test(pages, kept_blocks_do_not_raise_the_peak_of_a_worker_that_runs_functions)
@@ -46,6 +46,24 @@ Test(pages, kept_blocks_do_not_raise_the_peak_of_a_worker_that_runs_functions)
     tsi_pages_look(UINT64_MAX);
     tsi_pages_give(tsi_pages_take(4 * MIB), 4 * MIB);
     cr_assert_eq(tsi_pages_kept_bytes(), 6 * MIB);
+}
+
+Test(pages, kept_blocks_stay_within_the_limit_of_a_compute_beside_an_idle_session)
+{
+    enum { LIMIT_MIB = 40 };
+    tsi_pages_expect((int64_t)((4096 + LIMIT_MIB) * MIB));
+    void *persisted = tsi_pages_take(100 * MIB);
+    tsi_pages_hold(1, LIMIT_MIB * MIB);
+
+    for (size_t bytes = MIB; bytes <= 32 * MIB; bytes *= 2) {
+        void *block = tsi_pages_take(bytes);
+        cr_assert_leq(tsi_pages_bytes(), (100 + LIMIT_MIB) * MIB);
+        tsi_pages_give(block, bytes);
+        cr_assert(tsi_pages_are_kept(bytes));
+    }
+
+    tsi_pages_hold(-1, LIMIT_MIB * MIB);
+    tsi_pages_give(persisted, 100 * MIB);
 }
 
 Test(pages, what_is_kept_and_what_is_taken_stay_below_what_is_expected)
@@ -103,7 +121,7 @@ Test(pages, more_is_kept_during_a_compute_but_raises_no_peak)
 {
     void *blocks[4];
     tsi_pages_trim();
-    tsi_pages_hold(1);
+    tsi_pages_hold(1, 4096 * MIB);
     for (int i = 0; i < 4; i++) {
         blocks[i] = tsi_pages_take(100 * MIB);
         cr_assert(blocks[i] != NULL);
@@ -114,7 +132,7 @@ Test(pages, more_is_kept_during_a_compute_but_raises_no_peak)
     cr_assert_eq(tsi_pages_kept_bytes(), 400 * MIB);
     tsi_pages_give(tsi_pages_take(50 * MIB), 50 * MIB);
     cr_assert_eq(tsi_pages_kept_bytes(), 350 * MIB);
-    tsi_pages_hold(-1);
+    tsi_pages_hold(-1, 4096 * MIB);
     cr_assert_eq(tsi_pages_kept_bytes(), 250 * MIB);
     tsi_pages_trim();
 }
@@ -138,10 +156,10 @@ Test(pages, more_threads_keep_more_within_a_part_of_the_limit)
     void *block = tsi_pages_take(1536 * MIB);
     tsi_pages_expect((int64_t)(4096 * MIB));
     tsi_pages_add_threads(64);
-    tsi_pages_hold(1);
+    tsi_pages_hold(1, 4096 * MIB);
     tsi_pages_give(block, 1536 * MIB);
     cr_assert_eq(tsi_pages_kept_bytes(), 1536 * MIB);
-    tsi_pages_hold(-1);
+    tsi_pages_hold(-1, 4096 * MIB);
     free_many();
     cr_assert_leq(tsi_pages_kept_bytes(), 512 * MIB);
     tsi_pages_add_threads(-62);
@@ -163,7 +181,7 @@ Test(pages, blocks_make_way_in_a_compute_until_their_size_recurs)
 {
     void *blocks[4];
     tsi_pages_trim();
-    tsi_pages_hold(1);
+    tsi_pages_hold(1, 4096 * MIB);
     for (int i = 0; i < 4; i++) {
         blocks[i] = tsi_pages_take(31 * MIB);
         cr_assert(blocks[i] != NULL);
@@ -179,7 +197,7 @@ Test(pages, blocks_make_way_in_a_compute_until_their_size_recurs)
     tsi_pages_give(tsi_pages_take(99 * MIB), 99 * MIB);
     tsi_pages_give(tsi_pages_take(31 * MIB), 31 * MIB);
     cr_assert_eq(tsi_pages_kept_bytes(), (99 + 31) * MIB);
-    tsi_pages_hold(-1);
+    tsi_pages_hold(-1, 4096 * MIB);
     tsi_pages_trim();
 }
 
