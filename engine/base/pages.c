@@ -17,8 +17,6 @@
 #include "engine/base/pages.h"
 
 #include <pthread.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -66,15 +64,14 @@ static _Atomic(int64_t) elsewhere; // may be changed without the mutex
 static int64_t adopted_gap;        // from the adopted bytes to their peak in this compute
 static _Atomic(uint64_t) expected; // 0: no bound
 
-static bool has_taken;            // a block, since tsi_pages_look()
-static uint64_t busy_until_ns;    // 0: the process is not busy
-static bool runs_functions;       // tsi_pages_expire() was called since it became busy
-static int holders;               // tsi_pages_hold()
-static uint64_t held_limit_bytes; // the sum of their limits
-static uint64_t held_base_bytes;  // that were needed before the first of them
-static int threads;               // tsi_pages_add_threads()
-static bool is_sweeping;          // a thread runs sweep()
-static bool has_tried;            // to have a file
+static bool has_taken;          // a block, since tsi_pages_look()
+static uint64_t busy_until_ns;  // 0: the process is not busy
+static bool runs_functions;     // tsi_pages_expire() was called since it became busy
+static int holders;             // tsi_pages_hold()
+static uint64_t held_bytes_max; // their limits, and what was needed before the first
+static int threads;             // tsi_pages_add_threads()
+static bool is_sweeping;        // a thread runs sweep()
+static bool has_tried;          // to have a file
 
 static pthread_cond_t returned; // exists while a thread is waiting
 static int watch_fd = -1;
@@ -108,8 +105,7 @@ is_beyond(uint64_t more)
 static bool
 is_crowded(uint64_t more)
 {
-    return is_beyond(more) ||
-           (holders > 0 && all_bytes() + more > held_base_bytes + held_limit_bytes);
+    return is_beyond(more) || (holders > 0 && all_bytes() + more > held_bytes_max);
 }
 
 static void
@@ -483,8 +479,8 @@ void
 tsi_pages_hold(int change, uint64_t limit_bytes)
 {
     pthread_mutex_lock(&mutex);
-    held_base_bytes = holders == 0 ? needed_bytes() : held_base_bytes;
-    held_limit_bytes += (uint64_t)change * limit_bytes;
+    held_bytes_max = holders == 0 ? needed_bytes() : held_bytes_max;
+    held_bytes_max += (uint64_t)change * limit_bytes;
     holders += change;
     adopted_gap = change > 0 ? 0 : adopted_gap;
     drop_surplus();
@@ -557,13 +553,6 @@ tsi_pages_has_room(size_t bytes)
 }
 
 bool
-tsi_pages_may_share(void)
-{
-    const char *wish = getenv("TESSERA_SHARE_MEMORY");
-    return wish == NULL || strcmp(wish, "0") != 0;
-}
-
-bool
 tsi_pages_share(uint64_t wanted)
 {
     pthread_mutex_lock(&mutex);
@@ -600,7 +589,6 @@ tsi_pages_fork(enum tsi_fork side)
         kept_bytes_max = PRIVATE_KEPT_BYTES_MAX;
         waiting = 0;
         holders = 0;
-        held_limit_bytes = 0;
         threads = 0;
         is_sweeping = false;
         watch_fd = -1;

@@ -255,3 +255,10 @@ tsi_pages_words(size_t *count)
     *count = start != NULL ? TSI_PAGES_STEP / sizeof(uint64_t) : 0;
     return (_Atomic(uint64_t) *)(void *)start;
 }
+
+bool
+tsi_pages_may_share(void)
+{
+    const char *wish = getenv("TESSERA_SHARE_MEMORY");
+    return wish == NULL || strcmp(wish, "0") != 0;
+}
