@@ -58,7 +58,8 @@ struct tsi_sched_op {
     uint64_t needed_at; // the last look at which one of those was at work
     uint64_t bytes_max;
     uint64_t workspace;
-    uint64_t streams; // of streams.h, like the next two
+    uint64_t working_bytes; // the input, result and workspace of a task that is no source
+    uint64_t streams;       // of streams.h, like the next two
     uint64_t carried;
     uint64_t group_bytes;
     uint64_t led_bytes; // if it is a root that only another root reads: of those, for each task
@@ -144,6 +145,8 @@ struct tsi_sched_job {
     bool is_traversing;              // it has tasks left for the targets that are open
     uint64_t ahead_bytes; // that queued sources will make, or that have come for waiting tasks
     struct tsi_streams_window window; // the limit of that
+    uint64_t working_bytes;           // the sum for the tasks that are queued or assigned
+    uint64_t working_bytes_max;       // of one task
     struct tsi_map read_checksums;    // by source and chunk
 
     TSI_VEC(struct tsi_sched_visit) stack;
@@ -290,6 +293,12 @@ tsi_sched_job_move(struct tsi_sched_job *job, uint32_t op, uint32_t task, enum t
     if (job->ops[op].is_source) {
         job->ahead_bytes += to == TSI_TASK_QUEUED ? job->ops[op].bytes_max : 0;
         job->ahead_bytes -= from == TSI_TASK_QUEUED ? job->ops[op].bytes_max : 0;
+    }
+    if (to == TSI_TASK_QUEUED || to == TSI_TASK_ASSIGNED) {
+        job->working_bytes += job->ops[op].working_bytes;
+    }
+    if (from == TSI_TASK_QUEUED || from == TSI_TASK_ASSIGNED) {
+        job->working_bytes -= job->ops[op].working_bytes;
     }
     if (from == TSI_TASK_RELEASED) {
         job->active[task / TSI_SCHED_BLOCK]++;

@@ -7,12 +7,15 @@
 #include "scheduler/core/sched_order.h"
 
 #include "engine/base/number.h"
+#include "engine/base/saturate.h"
 #include "scheduler/core/sched_state.h"
 
 enum {
     DELIVER_COUNT_MAX = 16384,
     // The parts of a chunk wait for it, and a shuffle cuts a chunk into up to so many.
     WAITING_OF_THREAD_MAX = 4096,
+    // This part of the memory is for partial results and for reads that have been assigned.
+    RESERVED_PART = 4,
 };
 
 // Chunks on their way to a client may take a quarter of the memory. If that is too little for one
@@ -49,6 +52,14 @@ is_tree(const struct tsi_program *program, const struct tsi_streams_op *streams)
     return true;
 }
 
+static uint64_t
+count_working_bytes(const struct tsi_program *program, int op, const struct tsi_streams_op *inputs)
+{
+    const struct tsi_chunk_op *maker = &program->ops[op];
+    return tsi_saturate_add(tsi_saturate_add(inputs->input_bytes, tsi_chunk_op_bytes_max(maker)),
+                            tsi_chunk_op_workspace_max(program, maker));
+}
+
 bool
 tsi_sched_order_init(struct tsi_sched_job *job)
 {
@@ -67,6 +78,11 @@ tsi_sched_order_init(struct tsi_sched_job *job)
     for (int i = 0; i < program->op_count; i++) {
         job->ops[i].is_source = streams[i].streams == 0;
         tsi_streams_widen(&job->window, program, i, &streams[i]);
+        if (!job->ops[i].is_source) {
+            job->ops[i].working_bytes = count_working_bytes(program, i, &streams[i]);
+            job->working_bytes_max =
+                tsi_number_larger_u64(job->working_bytes_max, job->ops[i].working_bytes);
+        }
     }
     return true;
 }
@@ -107,6 +123,17 @@ tsi_sched_order_may_deliver(const struct tsi_sched *sched, const struct tsi_sche
            (bytes <= sched->memory_bytes / 4 || is_for_thread);
 }
 
+// A task is activated after its inputs, so the window does not limit what one task reads. If the
+// tasks that can run are so large that as much again would not fit, the next inputs must wait.
+static bool
+is_busy_with_large_tasks(const struct tsi_sched *sched, const struct tsi_sched_job *job)
+{
+    const uint64_t working_bytes = tsi_number_smaller_u64(
+        job->working_bytes, tsi_saturate_multiply(job->working_bytes_max, sched->worker_count));
+    const uint64_t room_bytes = sched->memory_bytes - sched->memory_bytes / RESERVED_PART;
+    return sched->memory_bytes > 0 && working_bytes > room_bytes / 2;
+}
+
 // Only sources wait for bytes, since the tasks between two of them free memory.
 static bool
 is_window_full(const struct tsi_sched *sched, const struct tsi_sched_job *job, uint32_t op)
@@ -117,7 +144,8 @@ is_window_full(const struct tsi_sched *sched, const struct tsi_sched_job *job, u
     const uint64_t bytes = tsi_streams_window_bytes(&job->window, sched->worker_count,
                                                     sched->threads, sched->memory_bytes);
     const uint64_t tasks = TSI_SCHED_WAITING_MAX + (uint64_t)WAITING_OF_THREAD_MAX * sched->threads;
-    return (job->ops[op].is_source && job->ahead_bytes > bytes) ||
+    return (job->ops[op].is_source &&
+            (job->ahead_bytes > bytes || is_busy_with_large_tasks(sched, job))) ||
            job->counts[TSI_TASK_WAITING] > tasks;
 }
 

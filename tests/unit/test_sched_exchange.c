@@ -23,7 +23,7 @@ struct seen {
 };
 
 static void
-begin(uint64_t memory_bytes)
+begin_without_workers(void)
 {
     cr_assert(tsi_session_init(&session, NULL));
     session.whole_bytes = 16 << 20;
@@ -31,6 +31,12 @@ begin(uint64_t memory_bytes)
     c.shallow = true;
     c.duration_us = 3000;
     sched_case_client(&c);
+}
+
+static void
+begin(uint64_t memory_bytes)
+{
+    begin_without_workers();
     sched_case_worker(&c, 1, memory_bytes);
     sched_case_worker(&c, 1, memory_bytes);
 }
@@ -115,6 +121,53 @@ Test(sched_exchange, a_tall_factor_does_not_wait_for_the_later_blocks_of_its_pro
         play(tess_sum(tess_matmul(tess_transpose(x, TESS_REVERSED), x), TESS_AXES_ALL),
              TSI_TARGET_DELIVER);
     cr_assert_leq(seen.held, 256, "%zu chunks at once, where x has 2,048", seen.held);
+    sched_case_fini(&c, 0);
+    tsi_session_fini(&session);
+}
+
+// Finishes all tasks of the operations before `end` that the first worker gets, and counts those
+// of the last one.
+static int
+finish_before(const struct tsi_program *program, int end)
+{
+    struct sched_case_worker *worker = &c.workers[0];
+    int count = 0;
+    for (int poll = 0; poll < 1000; poll++) {
+        sched_case_hear(&c);
+        for (size_t k = worker->tasks.count; k-- > 0;) {
+            const int op = tsi_program_op_of(program, worker->tasks.items[k].task);
+            if (op < end) {
+                count += op == end - 1;
+                sched_case_finish(&c, worker, k);
+            }
+        }
+    }
+    return count;
+}
+
+Test(sched_exchange, reads_wait_for_a_task_that_leaves_no_room_for_another_like_it)
+{
+    // A block of the product takes 4 chunks of 7 MiB, and makes 18 MiB.
+    enum { ROWS = 1600, COLUMNS = 115680, PRODUCT = 2, CHUNKS_OF_BLOCK = 4 };
+    begin_without_workers();
+    sched_case_worker(&c, 2, 110 << 20);
+    tess_array *x =
+        tess_random_normal(&session, TESS_SHAPE(ROWS, COLUMNS), TESS_CHUNKS(8, COLUMNS), 0, 1);
+    tess_array *thin = tess_random_normal(&session, TESS_SHAPE(20, ROWS), TESS_CHUNKS(20, 8), 0, 1);
+    const struct tsi_plan_target target = {.array = tess_matmul(thin, x),
+                                           .mode = TSI_TARGET_DELIVER};
+    struct tsi_plan plan;
+    cr_assert_eq(tsi_plan_make(&target, 1, &plan, NULL), TESS_OK);
+    cr_assert_eq(plan.program->ops[PRODUCT].work, TSI_WORK_MATMUL);
+    sched_case_submit(&c, c.client, plan.program);
+
+    const int made = finish_before(plan.program, PRODUCT);
+
+    cr_assert(made >= CHUNKS_OF_BLOCK && made <= 2 * CHUNKS_OF_BLOCK, "%d chunks were made", made);
+    sched_case_play(&c);
+    cr_assert_eq(c.ended, TESS_OK);
+    plan.program = NULL;
+    tsi_plan_fini(&plan);
     sched_case_fini(&c, 0);
     tsi_session_fini(&session);
 }
