@@ -16,6 +16,8 @@
 
 enum {
     SEGMENTS_MAX = 1024,     // each is an operation of the plan, and is held as a whole
+    SEGMENTS_USUAL = 128,    // so many are no burden to the plan
+    SEGMENTS_A_ROOT = 5,     // of a long scan, for the square root of its chunks
     CHAINED_MAX = 64,        // chunks along the axis that become a segment each
     SIDE_BY_SIDE_LEAST = 8,  // chunks, for a chain to keep workers busy
     ROWS_TOTALLED_LEAST = 8, // of a chunk, for totals to be much less than the array
@@ -66,23 +68,31 @@ chain(struct scan *scan, tess_array *x, int64_t segments)
     return tsi_array_rechunk(tess_concatenate(parts, count, axis), &x->grid);
 }
 
+// A segment has as many chunks along the axis as fit into `room` elements. But each segment adds
+// operations to the plan, and a job may scan each of many years separately. So in a long scan the
+// number of segments grows only as fast as their length, with the square root of the chunks.
+static int64_t
+count_segments(const tess_array *x, int axis, int64_t room)
+{
+    const int64_t each = tsi_number_larger(room / tsi_grid_chunk_elements_max(&x->grid), 1);
+    const int64_t wanted = (x->grid.axis[axis].count - 1) / each + 1;
+    const int64_t balanced = (int64_t)(SEGMENTS_A_ROOT * sqrt((double)wanted));
+    return tsi_number_smaller(tsi_number_smaller(wanted, SEGMENTS_MAX),
+                              tsi_number_larger(balanced, SEGMENTS_USUAL));
+}
+
 // No chunk of `x` is empty along the axis.
 static tess_array *
 scan_dense(struct scan *scan, tess_array *x)
 {
     const struct tsi_axis *line = &x->grid.axis[scan->axis];
     const int64_t beside = tsi_grid_chunk_count(&x->grid) / line->count;
-    // In a large array, a segment has as many chunks along the axis as fit into one of the usual
-    // size.
-    const int64_t parts = tsi_node_count(x) / tsi_chunking_room(x) + 1;
-    const int64_t each =
-        tsi_number_larger(tsi_chunking_room(x) / tsi_grid_chunk_elements_max(&x->grid), 1);
+    const int64_t room = tsi_chunking_room(x);
+    const int64_t parts = tsi_node_count(x) / room + 1;
     const int64_t segments =
         parts <= tsi_threshold(CHAINED_MAX)
             ? parts
-            : tsi_number_smaller(
-                  tsi_number_larger((line->count - 1) / each + 1, tsi_threshold(CHAINED_MAX)),
-                  SEGMENTS_MAX);
+            : tsi_number_larger(count_segments(x, scan->axis, room), tsi_threshold(CHAINED_MAX));
     if (line->count <= (beside >= SIDE_BY_SIDE_LEAST ? tsi_threshold(CHAINED_MAX) : 2)) {
         return chain(scan, x, line->count);
     }
