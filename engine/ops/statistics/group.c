@@ -118,8 +118,13 @@ sweep(tess_array *x, const struct grouping *by, int planes,
 static tess_array *
 by_states(tess_array *x, const struct grouping *by, tess_statistic statistic)
 {
-    const tsi_group_sweep_parameters parameters = {(int)statistic, tsi_dtype_wide(x->dtype),
-                                                   by->axis, by->skips_nan, by->ddof};
+    const tsi_group_sweep_parameters last = {(int)statistic, tsi_dtype_wide(x->dtype), by->axis,
+                                             by->skips_nan, by->ddof};
+    // The states name only what affects them. They are then the same nodes for all variances and
+    // deviations of one grouping.
+    tsi_group_sweep_parameters parameters = last;
+    parameters.statistic = statistic == TESS_STATISTIC_STD ? TESS_STATISTIC_VAR : (int)statistic;
+    parameters.ddof = 0;
     const struct tsi_step merge = {&tsi_group_merge_descriptor, .parameters = &parameters};
     const int planes = tsi_group_planes(statistic, tsi_dtype_wide(x->dtype));
     tess_array *states = by->list != NULL ? tsi_group_listed(by->builder, x, by->axis, by->list,
@@ -131,7 +136,7 @@ by_states(tess_array *x, const struct grouping *by, tess_statistic statistic)
                      ? tsi_step_chained_tree(merge, states, by->axis, TSI_STEP_FANIN)
                      : tsi_step_tree(merge, states, by->axis, 1);
     }
-    struct tsi_step finish = {&tsi_group_finish_descriptor, &parameters,
+    struct tsi_step finish = {&tsi_group_finish_descriptor, &last,
                               .dtype = result_dtype(x, statistic), .loop = &states->grid};
     tess_array *made = tsi_step_map(finish, states);
     tess_array *streamed =
