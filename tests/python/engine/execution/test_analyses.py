@@ -44,7 +44,7 @@ def stored(request, tmp_path_factory):
 
 @pytest.mark.parametrize(
     ("analysis", "passes"),
-    [(lagged_composites, 1), (selection_beside_the_whole, 1), (subsamples_in_any_order, 3)],
+    [(lagged_composites, 1), (selection_beside_the_whole, 1), (subsamples_in_any_order, 1)],
 )
 def test_selections_need_no_scratch_space(stored, analysis, passes):
     path, values = stored
@@ -162,3 +162,35 @@ def test_a_source_that_fits_is_read_again_only_if_that_is_cheap(tmp_path, compre
         spread = abs(x - x.mean(axis=0)).max(axis=0)
         assert len(re.findall(r"^pass \d+ of \d+ reads", spread.explain(), re.MULTILINE)) == reads
         assert (predicted_bytes(spread) < x.nbytes / 8) == (reads == 2)
+
+
+def count_tasks(x):
+    return int(re.search(r"^(\d+) tasks", x.explain(), re.MULTILINE)[1])
+
+
+@pytest.mark.parametrize("dtype", ["f4", "i2"])
+def test_variances_and_deviations_of_one_grouping_share_their_states(dtype):
+    values = np.random.default_rng(0).integers(1000, size=(STEPS, 6, 40)).astype(dtype)
+    time = {"time": xr.date_range("2001", periods=STEPS)}
+    eager = xr.DataArray(values, time, ("time", "y", "x"))
+    lazy = eager.copy(data=da.from_array(values, chunks=(10, -1, -1)))
+
+    def spreads(x):
+        months = x.groupby("time.month")
+        return [months.std().data, months.var().data, months.std(ddof=1).data]
+
+    assert count_tasks(da.stack(spreads(lazy))) < 1.25 * count_tasks(spreads(lazy)[0])
+    with xr.set_options(use_flox=False):
+        expected = spreads(eager)
+    together = tessera.compute(*spreads(lazy))
+    for one, alone, right in zip(together, spreads(lazy), expected, strict=True):
+        assert_array_equal(one, alone.compute())
+        assert_allclose(one, right, rtol=1e-5)
+
+
+def test_two_scans_of_each_of_forty_hourly_years_fit_into_one_plan():
+    x = da.zeros((40 * 8760, 721, 1440), dtype="f4", chunks=(8, -1, -1))
+    x = x.map_blocks(memoryview, meta=x._meta)
+    years = [x[start : start + 8760] for start in range(0, len(x), 8760)]
+    plan = da.stack([year.cumsum(0).cumsum(0).max(0) for year in years]).explain()
+    assert plan.count("\n%") < 65535 / 2

@@ -15,7 +15,8 @@ from tessera.distributed import Client
 PASSES = {"views", "constants", "assignments", "appends", "takes", "slices", "windows"}
 PASSES |= {"transposes", "reads", "calls", "joins", "stacks", "gathers", "reshapes", "products"}
 PASSES |= {"pairs", "chains", "bands", "segments", "functions"}
-RARE_PASSES = {"recurrences", "scatters", "cuts", "lookups"}  # which have tests of their own
+# These have tests of their own.
+RARE_PASSES = {"recurrences", "scatters", "cuts", "lookups", "samples"}
 SEEDS = int(os.environ.get("TESSERA_TEST_SEEDS", "300"))
 
 
