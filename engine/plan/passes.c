@@ -14,6 +14,7 @@
 #include "engine/base/threshold.h"
 #include "engine/plan/leaders.h"
 #include "engine/plan/round.h"
+#include "engine/plan/turns.h"
 
 enum {
     ROUNDS_MAX = 256,
@@ -132,7 +133,8 @@ measure_memory(const struct tsi_round *round)
 // Keeps the best program of all rounds. Its time may exceed that of the first by the share
 // `delay_max` if it holds nothing, and otherwise in proportion to what it saves.
 static bool
-run_rounds(struct tsi_program *program, struct tsi_round round, double delay_max,
+run_rounds(struct tsi_program *program, struct tsi_round round,
+           bool (*add_copies)(struct tsi_round *, struct tsi_program *), double delay_max,
            struct tsi_passes_memory *memory)
 {
     struct tsi_program draft = {0};
@@ -170,7 +172,7 @@ run_rounds(struct tsi_program *program, struct tsi_round round, double delay_max
         if (delay <= delay_max && burden_bytes > 0 &&
             least_bytes > round.room_bytes / TSI_ROUND_GAIN_PART && i < ROUNDS_MAX &&
             steps < STEPS_MAX) {
-            has_memory = tsi_round_add_copies(&round, &next);
+            has_memory = add_copies(&round, &next);
         }
         tsi_free(draft.ops);
         draft = next;
@@ -223,11 +225,18 @@ tsi_passes_divide(struct tsi_program *program, const struct tsi_passes_options *
     if (is_small(program, first_round(program, options).room_bytes)) {
         return true;
     }
-    if (!run_rounds(program, first_round(program, options), INFINITY, memory)) {
+    if (!run_rounds(program, first_round(program, options), tsi_round_add_copies, INFINITY,
+                    memory)) {
+        return false;
+    }
+    if (memory->held_bytes > options->memory_bytes && program->target_count > 1 &&
+        !run_rounds(program, first_round(program, options), tsi_turns_add_copies, INFINITY,
+                    memory)) {
         return false;
     }
     const bool may_save = memory->held_bytes > 2 * modest.memory_bytes &&
                           memory->held_bytes <= options->memory_bytes && !options->is_apart &&
                           reads_local_store(program);
-    return !may_save || run_rounds(program, first_round(program, &modest), modest_delay, memory);
+    return !may_save || run_rounds(program, first_round(program, &modest), tsi_round_add_copies,
+                                   modest_delay, memory);
 }

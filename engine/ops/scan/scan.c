@@ -96,8 +96,14 @@ scan_dense(struct scan *scan, tess_array *x)
     if (line->count <= (beside >= SIDE_BY_SIDE_LEAST ? tsi_threshold(CHAINED_MAX) : 2)) {
         return chain(scan, x, line->count);
     }
-    if (line->size / line->count < ROWS_TOTALLED_LEAST || segments == 1) {
-        return chain(scan, x, segments);
+    if (segments == 1) {
+        return chain(scan, x, 1);
+    }
+    if (line->size / line->count < ROWS_TOTALLED_LEAST) {
+        // A segment is held in the old chunks and the new, both before and after it is scanned.
+        const int64_t shorter =
+            tsi_number_smaller(count_segments(x, scan->axis, room / 4), SEGMENTS_USUAL);
+        return chain(scan, x, tsi_number_larger(segments, shorter));
     }
     struct tsi_call_input inputs[2] = {tsi_call_chunks(x)};
     struct tsi_grid grid = x->grid;

@@ -202,3 +202,30 @@ def test_two_scans_of_each_of_forty_hourly_years_fit_into_one_plan():
     years = [x[start : start + 8760] for start in range(0, len(x), 8760)]
     plan = da.stack([year.cumsum(0).cumsum(0).max(0) for year in years]).explain()
     assert plan.count("\n%") < 65535 / 2
+
+
+def longest_spell(is_dry):
+    backwards = is_dry[::-1]
+    total = backwards.cumsum(0)
+    resets = xr.DataArray(da.where(backwards == 0, total, np.nan)).ffill("dim_0").data
+    return da.where(is_dry > 0, (total - resets)[::-1], 0).max(0)
+
+
+def test_a_scan_from_the_end_of_each_year_gets_its_own_pass(tmp_path):
+    shape = (6 * 365, 241, 480)
+    zarr.create_array(tmp_path / "x.zarr", shape=shape, dtype="f4", chunks=(1, *shape[1:]))
+    session = _core.Session("embedded", 2, 200 * 10**6)
+    with contextlib.closing(session), sessions.using(session):
+        time = {"time": xr.date_range("2001", periods=shape[0])}
+        x = da.from_zarr(tmp_path / "x.zarr").rechunk({0: 8}) / 50
+        rain = xr.DataArray(x, time, ("time", "y", "x"))
+        dry = (x < 1).astype("f4")
+        spells = da.stack([longest_spell(dry[at : at + 365]) for at in range(0, len(x), 365)])
+        sums = [one.resample(time="YS").sum().data for one in (rain, rain >= 1)]
+        sums.append(rain.rolling(time=5).sum().resample(time="YS").max().data)
+        results = [spells, *sums]
+        targets = [str(tmp_path / f"{i}.zarr") for i in range(len(results))]
+        writes = [one.to_zarr(to, compute=False) for one, to in zip(results, targets, strict=True)]
+        plan = tessera.delayed(list)(writes).explain()
+    assert "on disk" not in plan
+    assert len(re.findall(r"^pass \d+ of \d+ reads", plan, re.MULTILINE)) <= 2
