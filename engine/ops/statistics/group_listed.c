@@ -61,7 +61,8 @@ straddles(const struct tsi_grid *grid, const struct tsi_grid *chunks)
 }
 
 // How many of the `chunks` of a batch one task takes. Each step of a chain copies the states of the
-// batch, so it takes about as many rows.
+// batch, so it takes about as many rows. The last level has the largest states and the least work,
+// so it takes half as many, and fewer rows wait for it.
 static int64_t
 choose_width(const struct level *level, int64_t chunks, const struct tsi_axis *states)
 {
@@ -75,7 +76,7 @@ choose_width(const struct level *level, int64_t chunks, const struct tsi_axis *s
                               ? tsi_number_smaller(LISTED_MAX / cut->count + 1, TSI_STEP_CHAIN)
                               : TSI_STEP_CHAIN;
     const int64_t taken = tsi_number_smaller(chunks, cut->count);
-    const int64_t width = states->size * taken / cut->size;
+    const int64_t width = states->size * taken / cut->size / (states->count == 1 ? 2 : 1);
     return tsi_number_smaller(tsi_number_larger(width, (taken - 1) / steps + 1), chunks);
 }
 
