@@ -32,7 +32,8 @@ is_layer(const struct tsi_round *round, int op)
 static bool
 may_divide(const struct tsi_chunk_op *op)
 {
-    bool may = tsi_chunk_op_has_output(op) && op->loop.ndim == op->array.ndim;
+    bool may = tsi_chunk_op_has_output(op) && !tsi_chunk_op_calls(op, TSI_FUNCTION_WRITE) &&
+               op->loop.ndim == op->array.ndim;
     for (int a = 0; a < op->loop.ndim && may; a++) {
         may = op->loop.axis[a].count == op->array.axis[a].count &&
               tsi_axis_chunk_size_min(&op->array.axis[a]) > 0;
@@ -242,6 +243,19 @@ choose_cuts(struct tsi_columns *columns)
     }
 }
 
+// Each copy numbers all tasks of its original, although it runs only some.
+static bool
+is_within_limits(const struct tsi_columns *columns)
+{
+    const struct tsi_program *program = columns->round->program;
+    uint64_t tasks = program->task_count;
+    for (int i = 0; i < program->op_count; i++) {
+        const uint64_t copies = columns->roles[i].is_copied ? (uint64_t)columns->count + 1 : 0;
+        tasks += copies * program->ops[i].task_count;
+    }
+    return tasks <= TSI_PROGRAM_TASKS_MAX && tsi_columns_count_ops(columns) <= TSI_PROGRAM_OPS_MAX;
+}
+
 // Returns whether there are columns that fit, and end at the exits that `find_exits` marks.
 static bool
 plan_columns(struct tsi_columns *columns, bool (*find_exits)(struct tsi_columns *))
@@ -253,7 +267,7 @@ plan_columns(struct tsi_columns *columns, bool (*find_exits)(struct tsi_columns 
         return false;
     }
     assign_roles(columns);
-    return choose_cuts(columns) && tsi_columns_count_ops(columns) <= TSI_PROGRAM_OPS_MAX;
+    return choose_cuts(columns) && is_within_limits(columns);
 }
 
 static bool

@@ -118,7 +118,7 @@ def test_a_job_that_cannot_fit_is_refused_even_if_its_input_is_generated():
     session = _core.Session("embedded", 2, 256 << 20, spill_limit=256 << 20)
     with contextlib.closing(session), sessions.using(session):
         total = HOLDING["qr"][0](40_000)
-        with pytest.raises(MemoryError, match="needs about .* of scratch space"):
+        with pytest.raises(MemoryError, match=r"needs about .* of scratch space"):
             total.compute()
 
 
