@@ -5,24 +5,26 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from typing import Any
 
 import numpy as np
 
 from tessera import _core
 from tessera._graph.layout.parts import build_parts
-from tessera._runtime.chunk_sizes import total
-from tessera.array._base.auto_chunks import Axis, regular
+from tessera._runtime.chunk_sizes import largest, total
+from tessera.array._base.auto_chunks import Axis, regular, tolerance
 from tessera.array._base.chunks import axes_in, has_automatic, normalize_chunks
 from tessera.array._base.stored_grids import grid_of
 from tessera.array._chunking.axes import (
     chunks_of,
     common,
+    refined,
     replaced,
     whole,
 )
 from tessera.array._chunking.calls import LISTED_MAX, Call
+from tessera.array._chunking.windows import narrowed
 
 
 def single(call: Call, made: Any) -> Sequence[Axis] | None:
@@ -219,18 +221,45 @@ def tensordot(call: Call, made: Any) -> Sequence[Axis] | None:
     ]
 
 
+def _labels(term: str, ndim: int) -> list[Hashable]:
+    """Return a label for each axis. Those of an ellipsis are numbered from its end."""
+    before, ellipsis, after = term.partition(".")
+    return [*before, *range(len(before + after) - ndim if ellipsis else 0, 0), *after]
+
+
+def _for_product(
+    operands: list[tuple[list[Hashable], Sequence[Axis]]], kept: list[Hashable]
+) -> list[Sequence[Axis]]:
+    """Divide the axes `kept`, so that a chunk of the result is about as large as an operand's."""
+    sizes = [math.prod(map(largest, chunks)) for _, chunks in operands]
+    longest = dict.fromkeys(kept, 1)
+    for labels, chunks in operands:
+        for label, own in zip(labels, chunks, strict=True):
+            if label in longest:
+                longest[label] = max(longest[label], largest(own))
+    growth = math.prod(longest.values()) / (max(1, *sizes) * tolerance())
+    found: list[Sequence[Axis]] = []
+    for (labels, chunks), size in zip(operands, sizes, strict=True):
+        free = [axis for axis, label in enumerate(labels) if label in kept]
+        share = max(growth ** (len(free) / len(kept)), 1)
+        found.append(narrowed(chunks, free, max(size / share, 1)))
+    return found
+
+
 def einsum(call: Call, made: Any) -> Sequence[Axis] | None:
-    """An axis has the chunk borders of all axes with its letter."""
+    """An axis has the chunk borders of all axes with its letter, once those have made room."""
     if not isinstance(call[0], str):
         return inherited(call, made)
     terms, arrow, result = call[0].replace(" ", "").replace("...", ".").partition("->")
-    found: dict[str, list[Axis]] = {".": []}
-    for term, operand in zip(terms.split(","), call.args[1:], strict=True):
-        chunks = chunks_of(operand)
-        rest = iter(chunks)
-        for letter in term:
-            own = list(itertools.islice(rest, len(chunks) - len(term) + 1 if letter == "." else 1))
-            found[letter] = common([found.get(letter, []), own])
     if not arrow:
-        result = "".join(sorted(one for one in found if one == "." or terms.count(one) == 1))
-    return [sizes for letter in result for sizes in found[letter]]
+        result = "." + "".join(sorted(x for x in terms if x.isalpha() and terms.count(x) == 1))
+    kept, given = _labels(result, made.ndim), list(map(chunks_of, call.args[1:]))
+    labels = [_labels(term, len(own)) for term, own in zip(terms.split(","), given, strict=True)]
+    operands: list[Any] = list(zip(labels, given, strict=True))
+    found: dict[Hashable, Axis] = {}
+    for own, chunks in zip(
+        labels, _for_product(operands, kept) if given[1:] else given, strict=True
+    ):
+        for label, sizes in zip(own, chunks, strict=True):
+            found[label] = refined(found.get(label, (1,)), sizes)
+    return [found[label] for label in kept]

@@ -217,3 +217,10 @@ def test_extract_has_the_chunks_of_the_flattened_array():
     made, flat = da.extract(x > -1, x), x.ravel()
     assert made.compute_chunk_sizes().chunks == flat.chunks
     assert_array_equal(made.compute(), a.ravel())
+
+
+def test_einsum_divides_its_operands_if_the_chunks_of_the_result_would_grow():
+    a = np.arange(18.0).reshape(2, 9)
+    made = da.einsum("...i,...j", da.from_array(a, (1, 9)), da.from_array(a, 2))
+    assert made.chunks == ((1, 1), (3, 3, 3), (1, 1, 1, 1, 1, 1, 1, 1, 1))
+    assert_array_equal(made, np.einsum("...i,...j", a, a))
