@@ -148,6 +148,14 @@ DIFFERENCES = (
         _is_complex_variance,
     ),
     KnownDifference(
+        "flox-cancellation",
+        ("flox.groupby_scan", "groupby().cumsum"),
+        "flox takes the cumulative sum of all groups and subtracts that of the earlier ones, so "
+        "small numbers are lost after large ones. Tessera adds each group separately.",
+        ("flox", "groupby_scan"),
+        lambda variables: _kind(variables) == "f" and "cumsum" in str(variables.get("func")),
+    ),
+    KnownDifference(
         "masked-median",
         ("dask.array.median",),
         "Dask's median of a masked array counts the masked elements. Tessera leaves them out.",
@@ -168,6 +176,22 @@ DIFFERENCES = (
         "If a statistic has only masked elements, Dask pads with the value under its mask. "
         "Tessera's padding is masked there.",
         ("dask", "pad_stats"),
+        lambda variables: _is_masked(variables.get("array")),
+    ),
+    KnownDifference(
+        "masked-matmul",
+        ("dask.array.matmul", "@"),
+        "NumPy's `matmul` multiplies the values under the masks, and joins the masks as if it worked "
+        "element by element. Tessera leaves masked factors out, as `numpy.ma.dot` does.",
+        ("dask", "matmul"),
+        lambda variables: _is_masked(variables.get("a")) or _is_masked(variables.get("b")),
+    ),
+    KnownDifference(
+        "masked-push",
+        ("dask.array.push",),
+        "Without a limit, Dask carries forward the values under a mask, and drops the mask of all "
+        "chunks but the first. Tessera keeps the mask, and carries only what is not masked.",
+        ("dask", "push"),
         lambda variables: _is_masked(variables.get("array")),
     ),
     KnownDifference(

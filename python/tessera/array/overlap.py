@@ -19,10 +19,9 @@ from tessera._graph.collections import arrays_of, has_grid, tasks_of
 from tessera._serialize.registry import registered
 from tessera._util import policy
 from tessera.array._base.adapt import has_mask
-from tessera.array._base.chunks import axes_in, is_unknown
+from tessera.array._base.chunks import at_least, axes_in, is_unknown
 from tessera.array._base.dtypes import constant
 from tessera.array._base.encoded import time_scalar
-from tessera.array._chunking.axes import at_least
 from tessera.array._functions.apply import Halo, Task, chunk_index
 from tessera.array._functions.marshal import apply, pass_on, type_of
 from tessera.array._functions.origins import derived_by_shape, is_recorded

@@ -47,9 +47,21 @@ EXCUSES = {
     "flox-infinity": Excuse(GROUPS + r".*(std|var|median|min|max|cumsum)['(]", "f", AROUND_FLOX),
     "flox-index": Excuse(GROUPS + r".*arg(min|max)'", "fmM", AROUND_FLOX),
     "flox-complex-variance": Excuse(GROUPS + r".*(std|var)['(]", "c", AROUND_FLOX),
+    "flox-cancellation": Excuse(r"\.groupby_scan\(.*cumsum'", "f", AROUND_FLOX[1:]),
     "masked-median": Excuse(r"xp\.median\(", ANY_KIND, [(r"xp\.median\(", "xp.ma.median(")]),
     "masked-unique": Excuse(UNIQUE, ANY_KIND, [(UNIQUE, "references.unique_of_masked(a)")]),
     "masked-padding": Excuse(r"xp\.pad\(.*'(maximum|mean|minimum)'", ANY_KIND, MASKED_PADDING),
+    "masked-matmul": Excuse(
+        r" @ |\.matmul\(",
+        "biufc",
+        [
+            (r"^a = (.+) @ (.+)$", r"a = references.matmul_of_masked(\1, \2)"),
+            (r"xp\.(linalg\.)?matmul\(", "references.matmul_of_masked("),
+        ],
+    ),
+    "masked-push": Excuse(
+        r"da\.push\(", "f", [(r"da\.push\(lazy\(a\)", "references.push_of_masked(a")]
+    ),
     "histogram-weights": Excuse(
         r"xp\.histogram\(", "biu", [(r"weights=like\(a\)", "weights=like(a).astype(a.sum().dtype)")]
     ),

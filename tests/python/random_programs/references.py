@@ -101,6 +101,25 @@ def tensordot_of_masked(a, b, axes):
     return np.ma.masked_array(np.tensordot(np.ma.filled(a, 0), np.ma.filled(b, 0), axes), ~pairs)
 
 
+def matmul_of_masked(a, b):
+    """This is `numpy.ma.dot` for stacks of matrices."""
+    if not (np.ma.is_masked(a) or np.ma.is_masked(b)):
+        return a @ b
+    pairs = ~np.ma.getmaskarray(a) @ ~np.ma.getmaskarray(b)
+    return np.ma.masked_array(np.ma.filled(a, 0) @ np.ma.filled(b, 0), ~pairs)
+
+
+def push_of_masked(a, n, axis):
+    """Fill NaN from the last element that is neither NaN nor masked, one step after another."""
+    if not np.ma.isMaskedArray(a) or (n is not None and n < a.shape[axis] - 1):
+        raise ValueError("this is the reference only for masked arrays without a limit")
+    made = a.copy()
+    steps, last = np.moveaxis(made.data, axis, 0), np.nan
+    for i, is_hidden in enumerate(np.moveaxis(np.ma.getmaskarray(a), axis, 0)):
+        steps[i] = last = np.where(is_hidden | np.isnan(steps[i]), last, steps[i])
+    return made
+
+
 def extreme_of_masked_times(name, a, **options):
     """NumPy does not skip NaT in a masked array."""
     made = getattr(np, name)(np.ma.filled(a, np.array("NaT", a.dtype)), **options)

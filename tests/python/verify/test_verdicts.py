@@ -131,9 +131,12 @@ KNOWN = {
     "flox-infinity": 'grouped(da.where(y[:4] > 4, np.inf, y[:4]), "nanvar")',
     "flox-index": 'grouped(gaps.data[:4], "argmax", "numpy")',
     "flox-complex-variance": 'grouped(y[:4] * 1j, "var", "numpy")',
+    "flox-cancellation": 'flox.groupby_scan(1e30 ** (1 - y[:4]), np.array([0, 1, 1, 1]), func="nancumsum")',
     "masked-median": "da.median(masked, axis=0)",
     "masked-unique": "da.unique(masked)",
     "masked-padding": 'da.pad(masked, 2, "maximum", stat_length=2)',
+    "masked-matmul": "(masked[28:32].reshape(2, 2) @ da.ones((2, 2)))",
+    "masked-push": "da.push(masked, None, 0)",
     "histogram-weights": 'da.histogram(y, 1, (0, 2000), weights=(y * 0 + 99).astype("i1"))[0]',
     "interpolated-strings": 'xr.DataArray(da.from_array(np.array(["ab", "cd"]))).interpolate_na("dim_0")',
 }

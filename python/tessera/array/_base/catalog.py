@@ -8,6 +8,7 @@ with the traits that its members share.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from typing import Any
 
@@ -16,6 +17,7 @@ import numpy as np
 from tessera import _core
 from tessera._graph.collections import Masked
 from tessera._util.nested import leaves
+from tessera.array._base.chunks import axes_in
 from tessera.array._base.traits import Grids, Kind, Loss, Masks, Replay, Traits
 
 CATALOG: dict[str, Traits] = {}
@@ -77,6 +79,22 @@ def _pads_masked_edges(call: Any) -> bool:
 def _pushes_to_floats(call: Any) -> bool:
     """bottleneck converts most integers to floats, and Dask's limit converts the others."""
     return _for_dtypes(SMALL_INTEGERS + "IL" + "il" * (call["n"] is not None))(call)
+
+
+def _pushes_without_limit(call: Any) -> bool:
+    """Dask applies a limit with `where`, which drops the mask."""
+    return call["n"] is None or call["n"] >= np.shape(call[0])[call["axis"]] - 1
+
+
+def _no_empty_chunks(x: Any, /, *args: Any, **options: Any) -> dict[int, int]:
+    return dict.fromkeys(range(x.ndim), 1)
+
+
+def _whole_stencils(
+    x: Any, /, *spacings: Any, axis: Any = None, edge_order: int = 1
+) -> dict[int, int]:
+    axes = range(x.ndim) if axis is None else axes_in(axis, x.ndim, "gradient")
+    return dict.fromkeys(axes, math.ceil(edge_order) + 1)
 
 
 def _deletes_few(call: Any) -> bool:
@@ -173,6 +191,7 @@ _add(
     uses_declared_dtype=True,
     leaves_to_dask=_computes_in_integers,
 )
+_add("max min nanmax nanmin", REDUCTION, least_chunks=_no_empty_chunks)
 _add_others(_core.REDUCTIONS, REDUCTION)
 _add("reduce_where", REDUCTION, chunks=None, keeps_chunk_count=False, replay=Replay.ANY_SHAPE)
 
@@ -205,7 +224,11 @@ _add(
 _add("trace", STATISTIC, uses_declared_dtype=True, masks=Masks.PASSED)
 _add("groupby groupby_list groupby_quantile nanaverage", STATISTIC, uses_declared_dtype=True)
 _add(
-    "corrcoef cov", STATISTIC, chunks="joins.paired", grids=Grids.DELEGATED, heeds_clear_masks=True
+    "corrcoef cov",
+    STATISTIC,
+    chunks="joins.paired",
+    grids=Grids.DELEGATED,
+    heeds_clear_masks=True,
 )
 _add("argtopk topk", STATISTIC, chunks="general.top")
 _add("histogram histogram2d histogram_bin_edges histogramdd", STATISTIC, chunks="general.single")
@@ -230,13 +253,17 @@ _add(
     SCAN,
     chunks="general.resized",
     uses_declared_dtype=False,
+    masks=Masks.CARRIED,
+    masks_if=_pushes_without_limit,
+    dask_names=("array",),
     leaves_to_dask=_pushes_to_floats,
+    least_chunks=_no_empty_chunks,
 )
 
 ALONG = Traits(Kind.OTHER, "general.resized")
 _add("diff", ALONG, chunks="joins.differenced", masks=Masks.PASSED, replay=Replay.STEPS)
 _add("ediff1d", ALONG, chunks="joins.flat_differenced", masks=Masks.PASSED, replay=Replay.STEPS)
-_add("gradient", ALONG, grids=Grids.DELEGATED, heeds_clear_masks=True)
+_add("gradient", ALONG, grids=Grids.DELEGATED, heeds_clear_masks=True, least_chunks=_whole_stencils)
 _add("argsort sort", ALONG, heeds_clear_masks=True)
 _add("argpartition convolve correlate lexsort partition", ALONG)
 _add("interp_along_axis stats.rankdata", ALONG, chunks="general.inherited")

@@ -97,6 +97,25 @@ class UnknownSizes(tuple[Any, ...]):
         return made
 
 
+def at_least(sizes: Sequence[int], least: int) -> tuple[int, ...]:
+    """Return the chunks that Dask makes for a depth of `least`.
+
+    A short chunk takes what it lacks from the one before, or joins it if that has too little to spare.
+    """
+    if min(sizes) >= least or is_unknown(sizes):
+        return tuple(sizes)
+    found, is_open = [0], True  # a short chunk closes the one that it has joined, once that is long
+    for size in sizes:
+        if not is_open or size >= least <= found[-1]:
+            found.append(size)
+        elif size < least < (rest := found[-1] + size - least):
+            found[-1:] = rest, least
+        else:
+            found[-1] += size
+        is_open = size >= least or found[-1] < least
+    return tuple(found if found[-1] >= least else [*found[:-2], sum(found[-2:])])
+
+
 def grid_sizes(sizes: Iterable[Any]) -> tuple[Any, ...]:
     """Return the sizes of the chunks along an axis as integers and NaN."""
     if type(sizes) is UnknownSizes or (type(sizes) is tuple and closed_form(sizes)):

@@ -15,6 +15,7 @@ from tessera._runtime.errors import SizeError, UndeclaredError
 from tessera._util import hooks, policy, scoped
 from tessera._util.nested import leaves
 from tessera.array._base.catalog import traits_of
+from tessera.array._base.chunks import at_least
 
 REFUSALS = (TypeError, ValueError, IndexError, NotImplementedError)
 
@@ -32,10 +33,23 @@ def function_of_dask(name: str, args: Any, options: dict[str, Any]) -> Any:
     return hooks.function_of_dask(name, args, options) if may_delegate else None
 
 
+def _without_short_chunks(name: str, args: Any, options: dict[str, Any]) -> Any:
+    """Return the arguments, with chunks that Dask's function can take."""
+    least_chunks = traits_of(name).least_chunks
+    if least_chunks is None or not args or not isinstance(args[0], _core.Array):
+        return args
+    x: Any = args[0]
+    if not x._is_counted or x.size == 0:
+        return args
+    wanted = least_chunks(*args, **options).items()
+    merged = {a: at_least(x.chunks[a], n) for a, n in wanted if min(x.chunks[a]) < n <= x.shape[a]}
+    return (x.rechunk(merged), *args[1:]) if merged else args
+
+
 def delegate(name: str, function: Callable[..., Any], args: Any, options: dict[str, Any]) -> Any:
     """Call Dask's `function` in place of ours."""
     with scoped.variable(_delegated, (*_delegated.get(), name)):
-        return function(*args, **options)
+        return function(*_without_short_chunks(name, args, options), **options)
 
 
 def _has_empty_array(value: Any) -> bool:

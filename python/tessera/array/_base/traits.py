@@ -43,6 +43,7 @@ class Masks(enum.Enum):
     CHOSEN = enum.auto()  # a result has the mask of the operand that a condition selects
     REDUCED = enum.auto()  # masked elements are left out
     SCANNED = enum.auto()  # they count as the neutral element, and stay masked
+    CARRIED = enum.auto()  # they stay masked, and are passed over by what fills the gaps of others
     MULTIPLIED = enum.auto()  # products with a masked factor are left out of the sums
 
 
@@ -117,6 +118,9 @@ class Traits(NamedTuple):
     falls_back: bool = True
     # It also gets the calls for which this is true, because NumPy or Dask have a way of their own.
     leaves_to_dask: Callable[[Any], bool] | None = None
+    # Dask's function fails on shorter chunks of the first argument, so it gets them merged. This
+    # takes the arguments of the call, and returns the least size for some axes.
+    least_chunks: Callable[..., dict[int, int]] | None = None
     # Like NumPy's ufuncs, it returns a data frame for a data frame in Dask mode.
     takes_frames: bool = False
 

@@ -13,7 +13,7 @@ import numpy as np
 from tessera import _core
 from tessera._runtime.chunk_sizes import SHARED_MIN, closed_form, packed_sizes, total
 from tessera.array._base.auto_chunks import Axis
-from tessera.array._base.chunks import Sizes, is_unknown, normalize_chunks
+from tessera.array._base.chunks import Sizes, normalize_chunks
 
 
 def whole(shape: Sequence[int]) -> Sizes:
@@ -89,25 +89,6 @@ def each_divided(sizes: Axis, divide: Callable[[int], Iterable[int]]) -> Axis:
     if all(own == (size,) for size, own in pieces.items()):
         return sizes
     return tuple(itertools.chain.from_iterable(map(pieces.__getitem__, sizes)))
-
-
-def at_least(sizes: Sequence[int], least: int) -> Axis:
-    """Return the chunks that Dask makes for a depth of `least`.
-
-    A short chunk takes what it lacks from the one before, or joins it if that has too little to spare.
-    """
-    if min(sizes) >= least or is_unknown(sizes):
-        return tuple(sizes)
-    found, is_open = [0], True  # a short chunk closes the one that it has joined, once that is long
-    for size in sizes:
-        if not is_open or size >= least <= found[-1]:
-            found.append(size)
-        elif size < least < (rest := found[-1] + size - least):
-            found[-1:] = rest, least
-        else:
-            found[-1] += size
-        is_open = size >= least or found[-1] < least
-    return tuple(found if found[-1] >= least else [*found[:-2], sum(found[-2:])])
 
 
 def replaced(chunks: Sequence[Axis], axis: int, sizes: Axis) -> list[Axis]:

@@ -9,9 +9,8 @@ from typing import Any
 
 from tessera._runtime.chunk_sizes import largest, total
 from tessera.array._base.auto_chunks import Axis, tolerance
-from tessera.array._base.chunks import shape_of
+from tessera.array._base.chunks import at_least, shape_of
 from tessera.array._chunking.axes import (
-    at_least,
     chunks_of,
     each_divided,
     whole,

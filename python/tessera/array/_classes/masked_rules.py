@@ -268,6 +268,14 @@ def _scanned(name: str, function: Function, args: Any, options: dict[str, Any]) 
     return MaskedArray(made, x.mask.reshape(made.shape))
 
 
+def _carried(name: str, function: Function, args: Any, options: dict[str, Any]) -> MaskedArray:
+    x = masked(args[0])
+    if x.dtype.kind != "f":
+        return x._view(function(x.data, *args[1:], **options), x.mask)
+    made = function(x.filled(np.nan), *args[1:], **options)
+    return x._view(internal.where(x.mask, x.data, made), x.mask)
+
+
 def _multiplied(name: str, function: Function, args: Any, options: dict[str, Any]) -> MaskedArray:
     """Sum the products whose factors are both there. A sum is missing if all of them are."""
     x, y = masked(args[0]), masked(args[1])
@@ -282,6 +290,7 @@ RULES: dict[Masks, Callable[[str, Function, Any, dict[str, Any]], Any]] = {
     Masks.CHOSEN: _chosen,
     Masks.REDUCED: _reduced,
     Masks.SCANNED: _scanned,
+    Masks.CARRIED: _carried,
     Masks.MULTIPLIED: _multiplied,
 }
 

@@ -84,3 +84,11 @@ def test_a_loop_of_rolls_ends_with_a_chunk_for_each_row():
     assert x.chunks == ((1,) * 12, (3, 2))
     assert da.roll(x, 1, 1)[2:].chunks == ((1,) * 10, (1, 3, 1))
     np.testing.assert_array_equal(x.compute(), expected)
+
+
+@pytest.mark.parametrize("name", ["max", "min", "nanmax", "nanmin"])
+@pytest.mark.parametrize("axis", [None, 0, 1])
+def test_the_extremes_of_complex_numbers_skip_empty_chunks(name, axis):
+    a = np.arange(8).reshape(2, 2, 2) % 3 + 1j * np.arange(8).reshape(2, 2, 2)
+    x = da.from_array(a, (2, (1, 0, 1), 2))
+    assert_array_equal(getattr(da, name)(x, axis).compute(), getattr(np, name)(a, axis))

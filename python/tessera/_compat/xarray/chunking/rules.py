@@ -13,8 +13,8 @@ from tessera._compat.releases import internal
 from tessera._graph.layout.parts import build_parts, follows_dask, in_parts, with_chunks
 from tessera._runtime.chunk_sizes import total
 from tessera.array._base.auto_chunks import Axis
+from tessera.array._base.chunks import at_least
 from tessera.array._chunking.axes import (
-    at_least,
     chunks_of,
     common,
     replaced,
