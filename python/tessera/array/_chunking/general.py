@@ -117,13 +117,13 @@ def created_like(call: Call, made: Any) -> Sequence[Axis] | None:
 
 
 def elementwise(call: Call, made: Any) -> Sequence[Axis] | None:
-    """The result has the chunk borders of all operands."""
+    """The result has the chunk borders of all lazy operands. One in memory is a single chunk."""
     given = (*call.args, *call.options.values())
-    loaded = [x for x in given if isinstance(x, np.ndarray) and x.ndim]
+    has_loaded = any(isinstance(x, np.ndarray) and x.ndim for x in given)
     pairs = itertools.combinations(call.arrays, 2)
-    if not call.has_parts and not loaded and all(itertools.starmap(_core.are_aligned, pairs)):
+    if not call.has_parts and not has_loaded and all(itertools.starmap(_core.are_aligned, pairs)):
         return None
-    return common([whole(made.shape), *map(chunks_of, call.arrays + loaded)])
+    return common([whole(made.shape), *map(chunks_of, call.arrays)])
 
 
 def viewed(call: Call, made: Any) -> Sequence[Axis] | None:

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import warnings
 
+import dask
 import dask.array as da
 import numpy as np
 import pandas as pd
@@ -224,3 +225,10 @@ def test_einsum_divides_its_operands_if_the_chunks_of_the_result_would_grow():
     made = da.einsum("...i,...j", da.from_array(a, (1, 9)), da.from_array(a, 2))
     assert made.chunks == ((1, 1), (3, 3, 3), (1, 1, 1, 1, 1, 1, 1, 1, 1))
     assert_array_equal(made, np.einsum("...i,...j", a, a))
+
+
+def test_a_large_operand_in_memory_does_not_divide_the_chunks():
+    x, a = da.ones(9, chunks=-1), np.arange(9.0)
+    with dask.config.set({"array.chunk-size": "64B"}):
+        results = x + a, x[0] * a, da.where(a > 1, x, a), da.clip(x, a, 5)
+    assert [made.chunks for made in results] == [((9,),)] * 4
