@@ -33,13 +33,17 @@ AROUND_BOTTLENECK = [
         lambda found: "bottleneck=False" if found[1] else f".astype(float){found[0]}",
     ),
 ]
+KEEPING_NAN = (
+    rf"^a = (.*{WINDOWS}.*\))\.(std|var|median)\((.*skipna=False.*)\)$",
+    r"a = references.windows_keeping_nan(\1, '\3', \4)",
+)
 MASKED_PADDING = [(r"xp\.pad\(", "references.pad_of_masked(")]
 AROUND_FLOX = [(r"^setup\((?!.*flox)", "setup(flox=False, "), (r"^setup\(", "setup(mended=True, ")]
 
 EXCUSES = {
     "rolling-ddof": Excuse(WINDOWS + r".*\.(std|var)\(ddof=", ANY_KIND, AROUND_BOTTLENECK),
     "rolling-skipna": Excuse(
-        WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, AROUND_BOTTLENECK
+        WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, [KEEPING_NAN]
     ),
     "rolling-infinity": Excuse(WINDOWS + r".*\.(sum|mean)\(", "f", WITHOUT_BOTTLENECK),
     "flox-nat": Excuse(GROUPS, "mM", AROUND_FLOX),

@@ -10,6 +10,7 @@ import itertools
 
 import numpy as np
 import pandas as pd
+import xarray as xr
 from numpy.lib.stride_tricks import sliding_window_view
 
 
@@ -118,6 +119,25 @@ def push_of_masked(a, n, axis):
     for i, is_hidden in enumerate(np.moveaxis(np.ma.getmaskarray(a), axis, 0)):
         steps[i] = last = np.where(is_hidden | np.isnan(steps[i]), last, steps[i])
     return made
+
+
+def windows_keeping_nan(windows, name, **options):
+    """Obey `skipna=False` and `ddof` where xarray passes its windows to bottleneck."""
+    if hasattr(windows, "rollings"):
+        made = getattr(windows, name)(**options)
+        for key, own in windows.rollings.items():
+            made[key] = made[key].copy(data=windows_keeping_nan(own, name, **options).data)
+        return made
+    made, a = getattr(windows, name)(**options), windows.obj
+    is_short = windows.ndim == 1 and windows.window[0] <= a.sizes[windows.dim[0]]
+    if not (xr.get_options()["use_bottleneck"] and is_short and a.dtype.kind in "biuf"):
+        return made
+    size = {windows.dim[0]: windows.window[0]}
+    floats = a.astype(float).rolling(size, windows.min_periods, windows.center[0])
+    with xr.set_options(use_bottleneck=False):
+        skipping = getattr(floats, name)(**options | {"skipna": True})
+    gaps = a.isnull().rolling(size, center=windows.center[0]).construct("_", fill_value=False)
+    return made.copy(data=skipping.where(~gaps.any("_")).data.astype(made.dtype))
 
 
 def extreme_of_masked_times(name, a, **options):

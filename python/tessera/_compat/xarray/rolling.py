@@ -159,6 +159,17 @@ def _by_lines(windows: Any, func: Function, example: Any) -> Any:
     return _like(example, obj, lines.map_blocks(moved, dtype=example.dtype).rechunk(obj.chunks))
 
 
+def _with_nan_kept(windows: Any, made: Any) -> Any:
+    """Put NaN where a window contains one. A window that passes an end is only shorter."""
+    if windows.obj.dtype.kind != "f":
+        return made
+    gaps = copy.copy(windows)
+    gaps.obj = windows.obj.copy(deep=False, data=da.isnan(windows.obj.data).astype(np.float32))
+    gaps.min_periods = 1
+    data = da.where(gaps.sum().data > 0, np.nan, made.data).rechunk(made.data.chunks)
+    return made.copy(deep=False, data=data)
+
+
 def reduce(usual: Function, windows: Any, arguments: Options, options: Options) -> Any:
     """Return the result of `usual`, which is `DataArrayRolling._array_reduce`.
 
@@ -175,6 +186,11 @@ def reduce(usual: Function, windows: Any, arguments: Options, options: Options) 
     example = usual(_sample(windows), **given)  # which raises if bottleneck refuses the dtype
     if windows.obj.dtype.kind in "mM":
         return _by_lines(windows, given["bottleneck_move_func"], example)
+    is_real = windows.obj.dtype.kind in "biuf"
+    if is_real and name in (*SPREADS, "median") and options.get("skipna") is False:
+        # xarray's other code would take its own padding for NaN, whatever `min_periods` is.
+        skipping = reduce(usual, windows, arguments, {**options, "skipna": True})
+        return _with_nan_kept(windows, skipping)
     if windows.obj.dtype.kind in "biufc" and _changes_statistic(name, options):
         # xarray would drop these options. Its other code obeys them.
         floats = _as_floats(windows) if windows.obj.dtype.kind in "biu" else windows

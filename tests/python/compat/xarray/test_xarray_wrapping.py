@@ -339,3 +339,18 @@ def test_a_median_in_integers_of_groups_that_do_not_occur_is_that_of_flox():
     options = {"expected_groups": np.array([3, 0]), "fill_value": 0, "dtype": "i8"}
     made, want = (reduce(one, by, func="nanmedian", **options) for one in (a.chunk(x=2), a))
     xr.testing.assert_identical(made.compute(), want)
+
+
+@needs_bottleneck
+@pytest.mark.parametrize("center", [False, True])
+@pytest.mark.parametrize("dtype", ["f4", "f8", "i8"])
+@pytest.mark.parametrize(("name", "options"), [("std", {}), ("var", {"ddof": 1}), ("median", {})])
+def test_only_nan_of_the_input_spoils_a_window_without_skipna(name, options, dtype, center):
+    a = np.array([3, 1, 4, 1, 5, 9, 2, 6, 5, 3, 5, 8], dtype)
+    a[6] = np.nan if a.dtype.kind == "f" else 2
+    x = xr.DataArray(a, dims="t").chunk(t=6)
+    with xr.set_options(use_bottleneck=True):
+        found = getattr(x.rolling(t=3, min_periods=2, center=center), name)(skipna=False, **options)
+    windows = (a[max(0, i - 2 + center) : i + 1 + center] for i in range(len(a)))
+    expected = [getattr(np, name)(w, **options) if len(w) > 1 else np.nan for w in windows]
+    np.testing.assert_allclose(found, expected, rtol=1e-5)
