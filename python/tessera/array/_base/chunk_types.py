@@ -209,6 +209,18 @@ def _in_order_of(parts: Sequence[Any], made: Any) -> Any:
     return made.astype(dtype, copy=False) if is_lost else made
 
 
+def _with_whole_times(parts: Sequence[Any]) -> Sequence[Any]:
+    """Keep times as scalars if they are joined with objects. NumPy makes integers of nanoseconds."""
+    if not any(type(x) is np.ndarray and x.dtype.kind == "O" for x in parts):
+        return parts
+    return [
+        np.fromiter(x.flat, object).reshape(x.shape)
+        if type(x) is np.ndarray and x.dtype.kind in "mM"
+        else x
+        for x in parts
+    ]
+
+
 def concatenated(parts: Sequence[Any], axis: int) -> Any:
     """Join chunks of any type. If only some are NumPy arrays, the result is like the others."""
     if len(parts) == 1:
@@ -222,7 +234,7 @@ def concatenated(parts: Sequence[Any], axis: int) -> Any:
         return np.concatenate(parts, axis=axis)
     masked: Any = [x for x in parts if isinstance(x, np.ma.MaskedArray)]
     if not masked:
-        return _in_order_of(parts, np.concatenate(parts, axis))
+        return _in_order_of(parts, np.concatenate(_with_whole_times(parts), axis))
     concatenate: Any = np.ma.concatenate  # which has no annotations before NumPy 2.5
     made = concatenate(parts, axis)
     if made.dtype == masked[0].dtype and len({repr(x.fill_value) for x in masked}) == 1:
@@ -240,7 +252,8 @@ def nested(parts: Sequence[Any], counts: Sequence[int]) -> Any:
 def joined(counts: Sequence[int], *parts: Any) -> Any:
     """Join chunks that are listed in C order, with `counts` of them along the axes."""
     if sum(count > 1 for count in counts) > 1 and all(type(x) is np.ndarray for x in parts):
-        return _in_order_of(parts, np.block(nested(parts, counts)))  # which copies only once
+        made = np.block(nested(_with_whole_times(parts), counts))  # which copies only once
+        return _in_order_of(parts, made)
     rows: Sequence[Any] = parts
     for axis, count in reversed(list(enumerate(counts))):
         rows = [concatenated(rows[at : at + count], axis) for at in range(0, len(rows), count)]

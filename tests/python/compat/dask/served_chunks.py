@@ -7,6 +7,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import scipy.sparse
+import xarray as xr
 from dask.base import tokenize
 from dask.highlevelgraph import HighLevelGraph
 from numpy.testing import assert_allclose, assert_array_equal
@@ -92,3 +93,13 @@ def test_the_extremes_of_complex_numbers_skip_empty_chunks(name, axis):
     a = np.arange(8).reshape(2, 2, 2) % 3 + 1j * np.arange(8).reshape(2, 2, 2)
     x = da.from_array(a, (2, (1, 0, 1), 2))
     assert_array_equal(getattr(da, name)(x, axis).compute(), getattr(np, name)(a, axis))
+
+
+@pytest.mark.filterwarnings("ignore:Unable to decode time axis", "ignore:compute")
+@pytest.mark.parametrize("chunks", [-1, 1])
+def test_dates_beyond_the_range_of_nanoseconds_are_decoded(chunks):
+    pytest.importorskip("cftime")
+    days = xr.DataArray([[45, 247860], [864, 1]], attrs={"units": "days since 2000-01-01"})
+    found = xr.decode_cf(xr.Dataset({"when": days.chunk(chunks)})).when.values
+    expected = np.datetime64("2000-01-01") + days.values
+    assert [str(x)[:10] for x in found.flat] == list(map(str, expected.flat))
