@@ -169,6 +169,15 @@ def _of_numbers(x: Any, codes: Any, size: int, func: str, options: dict[str, Any
     return (made * (da.sqrt(factor) if name == "std" else factor)).astype(made.dtype)
 
 
+def _any_members(codes: Any, size: int) -> Any:
+    """Return the index of a member of each group, or None if a group may be empty."""
+    if not isinstance(codes, np.ndarray):
+        return None
+    found, indices = np.full(size, -1), np.flatnonzero(codes >= 0)
+    found[codes.ravel()[indices]] = indices
+    return found if (found >= 0).all() else None
+
+
 def _end(x: Any, codes: Any, size: int, func: str) -> Any:
     """The first or last element of each group, found by its index."""
     line = x.reshape(*x.shape[: x.ndim - codes.ndim], codes.size)
@@ -176,6 +185,10 @@ def _end(x: Any, codes: Any, size: int, func: str) -> Any:
     if func.startswith("nan"):
         indices = da.where(is_missing(line), np.nan, indices)
     found = _of_numbers(indices, codes.ravel(), size, func, {})
+    if (members := _any_members(codes, size)) is not None:
+        # A group without a value has only NaT. A constant NaT would make the fields of `dt` floats.
+        chosen = da.where(da.isnan(found), members, found)
+        return da.take_along_axis(line, chosen.astype(np.int64), -1)
     taken = da.take_along_axis(line, da.nan_to_num(found).astype(np.int64), -1)
     nothing = np.array("NaT" if x.dtype.kind in "mM" else "", x.dtype)
     return da.where(da.isnan(found), nothing, taken)

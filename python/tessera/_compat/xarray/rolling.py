@@ -182,6 +182,8 @@ def reduce(usual: Function, windows: Any, arguments: Options, options: Options) 
     ) is not None:
         return made
     if not _takes_bottleneck(usual, windows, given):
+        if name in SPREADS and windows.obj.dtype.kind == "b":  # whose padding would make objects
+            windows = _as_floats(windows)
         return usual(windows, **{**given, "bottleneck_move_func": None}, **options)
     example = usual(_sample(windows), **given)  # which raises if bottleneck refuses the dtype
     if windows.obj.dtype.kind in "mM":

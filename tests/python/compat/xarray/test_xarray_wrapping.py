@@ -354,3 +354,27 @@ def test_only_nan_of_the_input_spoils_a_window_without_skipna(name, options, dty
     windows = (a[max(0, i - 2 + center) : i + 1 + center] for i in range(len(a)))
     expected = [getattr(np, name)(w, **options) if len(w) > 1 else np.nan for w in windows]
     np.testing.assert_allclose(found, expected, rtol=1e-5)
+
+
+@pytest.mark.parametrize("use_flox", [False, pytest.param(True, marks=needs_flox)])
+@pytest.mark.parametrize("func", ["first", "last"])
+def test_the_fields_of_the_ends_of_complete_groups_are_integers(func, use_flox):
+    when = xr.DataArray(TIME, {"g": ("t", [0, 1, 0, 1, 1])}, "t")
+    gaps = when.where(when.g == 1)
+    with xr.set_options(use_flox=use_flox):
+        found, lacking = (getattr(chunked(x).groupby("g"), func)() for x in (when, gaps))
+    with xr.set_options(use_flox=False):
+        assert_same(found.dt.day, getattr(when.groupby("g"), func)().dt.day)
+        xr.testing.assert_equal(lacking, getattr(gaps.groupby("g"), func)())
+
+
+@pytest.mark.parametrize("sizes", [{"time": 2}, {"time": 3, "x": 2}])
+@pytest.mark.parametrize("name", ["std", "var"])
+def test_the_spread_of_windows_of_booleans_is_a_float(name, sizes):
+    is_hot = DS.heat > 4
+    with xr.set_options(use_bottleneck=False):
+        found, expected = (
+            getattr(x.rolling(sizes), name)(skipna=False)
+            for x in (chunked(is_hot), is_hot.astype(float))
+        )
+    assert_same(found, expected)
