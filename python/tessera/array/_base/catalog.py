@@ -184,7 +184,13 @@ REDUCTION = Traits(
     replay=Replay.STEPS,
 )
 _add("sum prod nansum nanprod", REDUCTION, uses_declared_dtype=True)
-_add("mean nanmean", REDUCTION, uses_declared_dtype=True, leaves_to_dask=_may_wrap_around)
+_add(
+    "mean nanmean",
+    REDUCTION,
+    uses_declared_dtype=True,
+    leaves_to_dask=_may_wrap_around,
+    least_chunks=_no_empty_chunks,
+)
 _add(
     "var std nanvar nanstd",
     REDUCTION,
@@ -220,6 +226,7 @@ _add(
     uses_declared_dtype=True,
     heeds_clear_masks=True,
     leaves_to_dask=_has_complex_or_no_moments,
+    least_chunks=_no_empty_chunks,
 )
 _add("trace", STATISTIC, uses_declared_dtype=True, masks=Masks.PASSED)
 _add("groupby groupby_list groupby_quantile nanaverage", STATISTIC, uses_declared_dtype=True)

@@ -103,3 +103,12 @@ def test_dates_beyond_the_range_of_nanoseconds_are_decoded(chunks):
     found = xr.decode_cf(xr.Dataset({"when": days.chunk(chunks)})).when.values
     expected = np.datetime64("2000-01-01") + days.values
     assert [str(x)[:10] for x in found.flat] == list(map(str, expected.flat))
+
+
+@pytest.mark.filterwarnings("ignore::numpy.exceptions.ComplexWarning")
+@pytest.mark.parametrize("axis", [0, 1])
+def test_the_statistics_that_dask_computes_skip_empty_chunks(axis):
+    a = np.array([[2, 4], [6, 12]])
+    x = da.from_array(a, (2, (1, 0, 1)))
+    assert_allclose(da.moment(x * 1j, 2, axis=axis).compute(), np.var(a * 1j, axis))
+    assert_array_equal(x.mean(axis, "i2").compute(), a.mean(axis, "i2"))
