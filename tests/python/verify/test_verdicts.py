@@ -135,7 +135,7 @@ KNOWN = {
     "masked-median": "da.median(masked, axis=0)",
     "masked-unique": "da.unique(masked)",
     "masked-padding": 'da.pad(masked, 2, "maximum", stat_length=2)',
-    "masked-matmul": "(masked[28:32].reshape(2, 2) @ da.ones((2, 2)))",
+    "masked-matmul": "(masked[28:32].rechunk(4).reshape(2, 2) @ da.ones((2, 2)))",
     "masked-push": "da.push(masked, None, 0)",
     "histogram-weights": 'da.histogram(y, 1, (0, 2000), weights=(y * 0 + 99).astype("i1"))[0]',
     "interpolated-strings": 'xr.DataArray(da.from_array(np.array(["ab", "cd"]))).interpolate_na("dim_0")',
