@@ -131,7 +131,7 @@ KNOWN = {
     "flox-infinity": 'grouped(da.where(y[:4] > 4, np.inf, y[:4]), "nanvar")',
     "flox-index": 'grouped(gaps.data[:4], "argmax", "numpy")',
     "flox-complex-variance": 'grouped(y[:4] * 1j, "var", "numpy")',
-    "flox-cancellation": 'flox.groupby_scan(1e30 ** (1 - y[:4]), np.array([0, 1, 1, 1]), func="nancumsum")',
+    "flox-cancellation": 'flox.groupby_scan(da.where(y, y, 1e30), np.sign(range(40)), func="nancumsum")',
     "masked-median": "da.median(masked, axis=0)",
     "masked-unique": "da.unique(masked)",
     "masked-padding": 'da.pad(masked, 2, "maximum", stat_length=2)',

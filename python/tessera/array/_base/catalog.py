@@ -93,6 +93,8 @@ def _no_empty_chunks(x: Any, /, *args: Any, **options: Any) -> dict[int, int]:
 def _whole_stencils(
     x: Any, /, *spacings: Any, axis: Any = None, edge_order: int = 1
 ) -> dict[int, int]:
+    if x.dtype.kind in "mM":  # Dask would take NaT for a number, so its refusal stands
+        return {}
     axes = range(x.ndim) if axis is None else axes_in(axis, x.ndim, "gradient")
     return dict.fromkeys(axes, math.ceil(edge_order) + 1)
 

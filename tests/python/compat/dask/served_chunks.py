@@ -112,3 +112,9 @@ def test_the_statistics_that_dask_computes_skip_empty_chunks(axis):
     x = da.from_array(a, (2, (1, 0, 1)))
     assert_allclose(da.moment(x * 1j, 2, axis=axis).compute(), np.var(a * 1j, axis))
     assert_array_equal(x.mean(axis, "i2").compute(), a.mean(axis, "i2"))
+
+
+def test_the_gradient_of_durations_in_short_chunks_is_refused():
+    x = da.from_array(np.array([1, "NaT", 4], "m8[s]"), 1)
+    with pytest.raises((TypeError, ValueError)):
+        da.gradient(x, axis=0)
