@@ -33,13 +33,17 @@ AROUND_BOTTLENECK = [
         lambda found: "bottleneck=False" if found[1] else f".astype(float){found[0]}",
     ),
 ]
+KEEPING_NAN = (
+    rf"^a = (.*{WINDOWS}.*\))\.(std|var|median)\((.*skipna=False.*)\)$",
+    r"a = references.windows_keeping_nan(\1, '\3', \4)",
+)
 MASKED_PADDING = [(r"xp\.pad\(", "references.pad_of_masked(")]
 AROUND_FLOX = [(r"^setup\((?!.*flox)", "setup(flox=False, "), (r"^setup\(", "setup(mended=True, ")]
 
 EXCUSES = {
     "rolling-ddof": Excuse(WINDOWS + r".*\.(std|var)\(ddof=", ANY_KIND, AROUND_BOTTLENECK),
     "rolling-skipna": Excuse(
-        WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, AROUND_BOTTLENECK
+        WINDOWS + r".*\.(std|var|median)\(.*skipna=False", ANY_KIND, [KEEPING_NAN]
     ),
     "rolling-infinity": Excuse(WINDOWS + r".*\.(sum|mean)\(", "f", WITHOUT_BOTTLENECK),
     "flox-nat": Excuse(GROUPS, "mM", AROUND_FLOX),
@@ -47,9 +51,21 @@ EXCUSES = {
     "flox-infinity": Excuse(GROUPS + r".*(std|var|median|min|max|cumsum)['(]", "f", AROUND_FLOX),
     "flox-index": Excuse(GROUPS + r".*arg(min|max)'", "fmM", AROUND_FLOX),
     "flox-complex-variance": Excuse(GROUPS + r".*(std|var)['(]", "c", AROUND_FLOX),
+    "flox-cancellation": Excuse(r"\.groupby_scan\(.*cumsum'", "f", AROUND_FLOX[1:]),
     "masked-median": Excuse(r"xp\.median\(", ANY_KIND, [(r"xp\.median\(", "xp.ma.median(")]),
     "masked-unique": Excuse(UNIQUE, ANY_KIND, [(UNIQUE, "references.unique_of_masked(a)")]),
     "masked-padding": Excuse(r"xp\.pad\(.*'(maximum|mean|minimum)'", ANY_KIND, MASKED_PADDING),
+    "masked-matmul": Excuse(
+        r" @ |\.matmul\(",
+        "biufc",
+        [
+            (r"^a = (.+) @ (.+)$", r"a = references.matmul_of_masked(\1, \2)"),
+            (r"xp\.(linalg\.)?matmul\(", "references.matmul_of_masked("),
+        ],
+    ),
+    "masked-push": Excuse(
+        r"da\.push\(", "f", [(r"da\.push\(lazy\(a\)", "references.push_of_masked(a")]
+    ),
     "histogram-weights": Excuse(
         r"xp\.histogram\(", "biu", [(r"weights=like\(a\)", "weights=like(a).astype(a.sum().dtype)")]
     ),

@@ -7,6 +7,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import scipy.sparse
+import xarray as xr
 from dask.base import tokenize
 from dask.highlevelgraph import HighLevelGraph
 from numpy.testing import assert_allclose, assert_array_equal
@@ -84,3 +85,36 @@ def test_a_loop_of_rolls_ends_with_a_chunk_for_each_row():
     assert x.chunks == ((1,) * 12, (3, 2))
     assert da.roll(x, 1, 1)[2:].chunks == ((1,) * 10, (1, 3, 1))
     np.testing.assert_array_equal(x.compute(), expected)
+
+
+@pytest.mark.parametrize("name", ["max", "min", "nanmax", "nanmin"])
+@pytest.mark.parametrize("axis", [None, 0, 1])
+def test_the_extremes_of_complex_numbers_skip_empty_chunks(name, axis):
+    a = np.arange(8).reshape(2, 2, 2) % 3 + 1j * np.arange(8).reshape(2, 2, 2)
+    x = da.from_array(a, (2, (1, 0, 1), 2))
+    assert_array_equal(getattr(da, name)(x, axis).compute(), getattr(np, name)(a, axis))
+
+
+@pytest.mark.filterwarnings("ignore:Unable to decode time axis", "ignore:compute")
+@pytest.mark.parametrize("chunks", [-1, 1])
+def test_dates_beyond_the_range_of_nanoseconds_are_decoded(chunks):
+    pytest.importorskip("cftime")
+    days = xr.DataArray([[45, 247860], [864, 1]], attrs={"units": "days since 2000-01-01"})
+    found = xr.decode_cf(xr.Dataset({"when": days.chunk(chunks)})).when.values
+    expected = np.datetime64("2000-01-01") + days.values
+    assert [str(x)[:10] for x in found.flat] == list(map(str, expected.flat))
+
+
+@pytest.mark.filterwarnings("ignore::numpy.exceptions.ComplexWarning")
+@pytest.mark.parametrize("axis", [0, 1])
+def test_the_statistics_that_dask_computes_skip_empty_chunks(axis):
+    a = np.array([[2, 4], [6, 12]])
+    x = da.from_array(a, (2, (1, 0, 1)))
+    assert_allclose(da.moment(x * 1j, 2, axis=axis).compute(), np.var(a * 1j, axis))
+    assert_array_equal(x.mean(axis, "i2").compute(), a.mean(axis, "i2"))
+
+
+def test_the_gradient_of_durations_in_short_chunks_is_refused():
+    x = da.from_array(np.array([1, "NaT", 4], "m8[s]"), 1)
+    with pytest.raises((TypeError, ValueError)):
+        da.gradient(x, axis=0)

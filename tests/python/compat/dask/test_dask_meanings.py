@@ -11,6 +11,7 @@ import subprocess
 import sys
 import warnings
 
+import dask
 import dask.array as da
 import numpy as np
 import pandas as pd
@@ -217,3 +218,17 @@ def test_extract_has_the_chunks_of_the_flattened_array():
     made, flat = da.extract(x > -1, x), x.ravel()
     assert made.compute_chunk_sizes().chunks == flat.chunks
     assert_array_equal(made.compute(), a.ravel())
+
+
+def test_einsum_divides_its_operands_if_the_chunks_of_the_result_would_grow():
+    a = np.arange(18.0).reshape(2, 9)
+    made = da.einsum("...i,...j", da.from_array(a, (1, 9)), da.from_array(a, 2))
+    assert made.chunks == ((1, 1), (3, 3, 3), (1, 1, 1, 1, 1, 1, 1, 1, 1))
+    assert_array_equal(made, np.einsum("...i,...j", a, a))
+
+
+def test_a_large_operand_in_memory_does_not_divide_the_chunks():
+    x, a = da.ones(9, chunks=-1), np.arange(9.0)
+    with dask.config.set({"array.chunk-size": "64B"}):
+        results = x + a, x[0] * a, da.where(a > 1, x, a), da.clip(x, a, 5)
+    assert [made.chunks for made in results] == [((9,),)] * 4
