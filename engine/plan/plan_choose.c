@@ -10,9 +10,10 @@
 // - what is shuffled is computed first, if its operands would take more space;
 // - a node whose elements would be computed several times is computed once if that costs more than
 //   writing it to memory and reading it back. What costs less is computed again: in x − mean(x)
-//   with x random, x is made twice and never stored.
+//   with x random, x is made twice and never stored. So is a huge chunk that is read in pieces.
 
 #include "engine/base/threshold.h"
+#include "engine/graph/session.h"
 #include "engine/optimize/shuffles.h"
 #include "engine/plan/plan_build.h"
 
@@ -208,6 +209,24 @@ is_normalized(const struct tsi_plan_builder *builder, const struct instances *se
     return folds_rows(builder->nodes.items[first].array);
 }
 
+// Whether a node has huge chunks that are read only in small ones. An outer product has such
+// chunks, as the trend that is made from a time axis and a map of slopes does.
+static bool
+is_read_in_pieces(const struct tsi_plan_builder *builder, const struct tess_array *x,
+                  const struct instances *set)
+{
+    enum { HUGE_CHUNKS = 4, PIECES_MIN = 4 };
+    const int64_t elements = tsi_grid_chunk_elements_max(&x->grid);
+    bool is =
+        (uint64_t)elements / HUGE_CHUNKS > x->session->chunk_bytes / tess_dtype_bytes(x->dtype);
+    for (int i = 0; i < set->count && is; i++) {
+        const int32_t view = set->items[i].view;
+        is = view >= 0 && tsi_grid_chunk_elements_max(&builder->nodes.items[view].array->grid) <=
+                              elements / PIECES_MIN;
+    }
+    return is;
+}
+
 static bool
 is_cheaper_kept(const struct tsi_plan_builder *builder, const struct tsi_plan_node *node,
                 const struct instances *set)
@@ -215,7 +234,7 @@ is_cheaper_kept(const struct tsi_plan_builder *builder, const struct tsi_plan_no
     const double own = (double)tsi_node_count(node->array);
     double computed = 0;
     bool is_in_one = true;
-    if (node->array->kind != TSI_NODE_MAP) {
+    if (node->array->kind != TSI_NODE_MAP || is_read_in_pieces(builder, node->array, set)) {
         return false;
     }
     for (int i = 0; i < set->count; i++) {

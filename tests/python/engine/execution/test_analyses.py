@@ -229,3 +229,20 @@ def test_a_scan_from_the_end_of_each_year_gets_its_own_pass(tmp_path):
         plan = tessera.delayed(list)(writes).explain()
     assert "on disk" not in plan
     assert len(re.findall(r"^pass \d+ of \d+ reads", plan, re.MULTILINE)) <= 2
+
+
+@pytest.mark.parametrize("dtype", ["f4", "f8"])
+def test_a_trend_is_made_in_the_chunks_of_the_series(tmp_path, dtype):
+    def correlation(x):
+        trend = xr.polyval(x.time, x.polyfit("time", 1).polyfit_coefficients)
+        anomaly = x - trend
+        return xr.corr(anomaly, anomaly[:, :20, :30].mean(("y", "x")), "time")
+
+    values = np.random.default_rng(0).random((600, 120, 160), dtype)
+    values += np.linspace(0, 5, len(values), dtype=dtype)[:, None, None]
+    zarr.create_array(tmp_path, data=values, chunks=(6, 120, 160), compressors=None)
+    x = xr.DataArray(values, {"time": np.arange(600.0)}, ("time", "y", "x"))
+    session = _core.Session("embedded", 2, 40 << 20)  # the whole trend has 88 MiB
+    with contextlib.closing(session), sessions.using(session):
+        found = correlation(x.copy(data=da.from_zarr(tmp_path))).values
+    assert_allclose(found[:20, :40], correlation(x[:, :20, :40]), atol=1e-6)
