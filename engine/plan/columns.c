@@ -45,7 +45,7 @@ static void
 take_own_axes(struct tsi_columns_role *role, const struct tsi_chunk_op *op)
 {
     for (int a = 0; a < TESS_NDIM_MAX; a++) {
-        role->axes[a] = (int8_t)(a < op->array.ndim ? a : -1);
+        role->axes[a] = a < op->array.ndim ? a : -1;
     }
 }
 
@@ -54,12 +54,11 @@ static void
 inherit_axes(struct tsi_columns_role *role, const struct tsi_columns_role *source,
              const struct tsi_index_map *map)
 {
-    int8_t axes[TESS_NDIM_MAX];
+    int axes[TESS_NDIM_MAX];
     int gain = 0;
     for (int a = 0; a < TESS_NDIM_MAX; a++) {
         const struct tsi_map_axis *rule = source->axes[a] >= 0 ? &map->axis[source->axes[a]] : NULL;
-        axes[a] =
-            (int8_t)(rule != NULL && rule->stride > 0 && rule->list == NULL ? rule->axis : -1);
+        axes[a] = rule != NULL && rule->stride > 0 && rule->list == NULL ? rule->axis : -1;
         gain += (axes[a] >= 0) - (role->axes[a] >= 0);
     }
     if (!role->is_exit || gain > 0) {
@@ -216,6 +215,9 @@ choose_cuts(struct tsi_columns *columns)
 {
     const struct tsi_round *round = columns->round;
     const int ndim = round->program->ops[columns->pile].array.ndim;
+    if (ndim < 2) {
+        return false;
+    }
     const double reach = estimate_reach(columns);
     double chunks[TESS_NDIM_MAX];
     for (int a = 0; a < ndim; a++) {

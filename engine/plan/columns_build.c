@@ -136,17 +136,14 @@ append_version(const struct tsi_columns *columns, int i, int column, struct tsi_
     *op = *original;
     op->inputs = tsi_arena_copy(round->arena, original->inputs,
                                 (size_t)op->input_count * sizeof *op->inputs);
-    if (op->inputs == NULL && op->input_count > 0) {
-        return false;
-    }
-    for (int k = 0; k < op->input_count; k++) {
+    for (int k = 0; k < op->input_count && op->inputs != NULL; k++) {
         const uint16_t *places = round->choices[original->inputs[k].op].place;
         op->inputs[k].op =
             (uint16_t)(column >= 0 && tsi_columns_copies_input(columns, i, k) ? places[1] + column
                                                                               : places[0]);
     }
     op->leads = op->leads || (column >= 0 && i == columns->leader);
-    return true;
+    return op->inputs != NULL || op->input_count == 0;
 }
 
 static bool

@@ -15,7 +15,7 @@ struct tsi_columns_role {
     bool is_exit;   // its tasks are shared out among the columns
     bool is_whole;  // it is read as one array
     bool is_copied;
-    int8_t axes[TESS_NDIM_MAX]; // for each axis of the pile: that of its own loop, or −1
+    int axes[TESS_NDIM_MAX]; // for each axis of the pile: that of its own loop, or −1
 };
 
 struct tsi_columns {
