@@ -242,7 +242,6 @@ def test_a_trend_is_made_in_the_chunks_of_the_series(tmp_path, dtype):
     values += np.linspace(0, 5, len(values), dtype=dtype)[:, None, None]
     zarr.create_array(tmp_path, data=values, chunks=(6, 120, 160), compressors=None)
     x = xr.DataArray(values, {"time": np.arange(600.0)}, ("time", "y", "x"))
-    session = _core.Session("embedded", 2, 40 << 20)  # the whole trend has 88 MiB
-    with contextlib.closing(session), sessions.using(session):
-        found = correlation(x.copy(data=da.from_zarr(tmp_path))).values
-    assert_allclose(found[:20, :40], correlation(x[:, :20, :40]), atol=1e-6)
+    lazy = correlation(x.copy(data=da.from_zarr(tmp_path)))
+    assert f"chunks of {values.shape}" not in lazy.data.explain()
+    assert_allclose(lazy.values[:20, :40], correlation(x[:, :20, :40]), atol=1e-6)
