@@ -50,7 +50,6 @@ struct stage {
     int *scored; // the workers that have a score
     int scored_count;
     uint32_t stripe_count;
-    uint32_t *opened; // by target: its chunks that the traversal has been given
     uint64_t steps;
     uint64_t *fetched_bytes;
 };
@@ -291,29 +290,6 @@ play_task(struct stage *stage, uint32_t op, uint32_t task)
     return true;
 }
 
-// Opens a chunk of the target that is furthest behind. Returns false if all are open.
-static bool
-open_target(struct stage *stage)
-{
-    const struct tsi_program *program = stage->program;
-    const bool are_in_step = program->target_count <= TSI_TRAVERSAL_TARGETS_IN_STEP_MAX;
-    int best = 0;
-    double least = 1;
-    for (int i = 0; i < program->target_count && (are_in_step || least == 1); i++) {
-        const uint32_t count = program->ops[program->targets[i].op].task_count;
-        if (stage->opened[i] < least * count) {
-            best = i;
-            least = (double)stage->opened[i] / count;
-        }
-    }
-    if (least < 1) {
-        const uint32_t op = program->targets[best].op;
-        tsi_traversal_open(stage->traversal, op,
-                           program->ops[op].task_base + stage->opened[best]++);
-    }
-    return least < 1;
-}
-
 static bool
 play(struct stage *stage)
 {
@@ -322,7 +298,7 @@ play(struct stage *stage)
         uint32_t task = 0;
         const enum tsi_traversal_step step = tsi_traversal_peek(stage->traversal, &op, &task);
         if (step != TSI_TRAVERSAL_TASK) {
-            if (step == TSI_TRAVERSAL_NO_MEMORY || !open_target(stage)) {
+            if (step == TSI_TRAVERSAL_NO_MEMORY || !tsi_traversal_open_next(stage->traversal)) {
                 return step == TSI_TRAVERSAL_END;
             }
         } else if (!tsi_chunk_op_is_computed(&stage->program->ops[op]) ||
@@ -347,9 +323,8 @@ set_stage(struct stage *stage, const struct tsi_estimate_crew *crew)
     stage->tasks = tsi_calloc((size_t)program->task_count + 1, sizeof *stage->tasks);
     stage->workers = tsi_calloc((size_t)crew->workers, sizeof *stage->workers);
     stage->scored = tsi_calloc((size_t)crew->workers, sizeof *stage->scored);
-    stage->opened = tsi_calloc((size_t)program->target_count + 1, sizeof *stage->opened);
     if (stage->traversal == NULL || stage->tasks == NULL || stage->workers == NULL ||
-        stage->scored == NULL || stage->opened == NULL) {
+        stage->scored == NULL) {
         return false;
     }
     stage->streams = tsi_traversal_streams(stage->traversal);
@@ -361,10 +336,8 @@ bool
 tsi_placement_rehearse(const struct tsi_program *program, const struct tsi_estimate_crew *crew,
                        uint64_t *fetched_bytes)
 {
-    struct stage stage = {.program = program,
-                          .worker_count = crew->workers,
-
-                          .fetched_bytes = fetched_bytes};
+    struct stage stage = {
+        .program = program, .worker_count = crew->workers, .fetched_bytes = fetched_bytes};
     const bool is_done =
         program->task_count <= TASKS_MAX && set_stage(&stage, crew) && play(&stage);
     tsi_traversal_free(stage.traversal);
@@ -374,6 +347,5 @@ tsi_placement_rehearse(const struct tsi_program *program, const struct tsi_estim
     tsi_free(stage.tasks);
     tsi_free(stage.workers);
     tsi_free(stage.scored);
-    tsi_free(stage.opened);
     return is_done;
 }

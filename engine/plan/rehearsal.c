@@ -50,7 +50,7 @@ struct op_state {
     double owed_bytes;   // that would be held if it were really finished, here or further on
     uint32_t made;
     uint32_t first_chunk; // that was made
-    uint32_t opened;      // chunks of a target
+    uint32_t opened;      // chunks, since it was left out
     bool is_kept;
     bool is_skipped;
 };
@@ -70,7 +70,6 @@ struct stage {
     double peak_bytes_max;
     double now;
     float overflowed_at;
-    int first_target;  // all before it are open
     uint32_t left_out; // where the search for operations that a sample has left out goes on
     uint64_t sample_steps;
     uint64_t sample_began;
@@ -366,35 +365,6 @@ is_sample_over(const struct stage *stage, uint32_t next_op)
     return stage->result->steps >= stage->sample_ends + (is_source ? 0 : stage->sample_steps);
 }
 
-// Returns false if all targets are open.
-static bool
-open_target(struct stage *stage)
-{
-    const struct tsi_program *program = stage->program;
-    uint32_t best = 0;
-    double least = 1;
-    for (int i = stage->first_target; i < program->target_count; i++) {
-        const uint32_t op = program->targets[i].op;
-        const double part = stage->ops[op].is_skipped
-                                ? 1
-                                : (double)stage->ops[op].opened / program->ops[op].task_count;
-        if (part < least) {
-            best = op;
-            least = part;
-        }
-        if (least == 1) {
-            stage->first_target++;
-        } else if (program->target_count > TSI_TRAVERSAL_TARGETS_IN_STEP_MAX) {
-            break;
-        }
-    }
-    if (least < 1) {
-        tsi_traversal_open(stage->traversal, best,
-                           program->ops[best].task_base + stage->ops[best].opened++);
-    }
-    return least < 1;
-}
-
 // Whether an operation has tasks that a reader would have asked for, had its sample gone on.
 static bool
 is_left_out(const struct stage *stage, uint32_t op)
@@ -442,7 +412,8 @@ play(struct stage *stage)
         uint32_t task = 0;
         const enum tsi_traversal_step step = tsi_traversal_peek(stage->traversal, &op, &task);
         if (step != TSI_TRAVERSAL_TASK) {
-            if (step == TSI_TRAVERSAL_NO_MEMORY || !(open_target(stage) || open_left_out(stage))) {
+            if (step == TSI_TRAVERSAL_NO_MEMORY ||
+                !(tsi_traversal_open_next(stage->traversal) || open_left_out(stage))) {
                 return step == TSI_TRAVERSAL_END;
             }
         } else if (is_sample_over(stage, op)) {

@@ -35,7 +35,8 @@ struct op_state {
     size_t head;
     int depth; // the longest chain of operations below it
     int deepest_input;
-    size_t backlog; // the length of the queue when it was last offered
+    size_t backlog;  // the length of the queue when it was last offered
+    uint32_t opened; // chunks of a target, by tsi_traversal_open_next()
     bool is_skipped;
     bool has_led;
 };
@@ -52,6 +53,7 @@ struct tsi_traversal {
     size_t passed_bytes;
     TSI_VEC(struct frame) stack;
     TSI_VEC(uint16_t) waiting; // operations whose queues have tasks
+    int first_target;          // all before it are open
     bool has_failed;
 };
 
@@ -142,6 +144,33 @@ void
 tsi_traversal_open(struct tsi_traversal *traversal, uint32_t op, uint32_t task)
 {
     push(traversal, ENTER, op, task);
+}
+
+bool
+tsi_traversal_open_next(struct tsi_traversal *traversal)
+{
+    const struct tsi_program *program = traversal->program;
+    uint32_t best = 0;
+    double least = 1;
+    for (int i = traversal->first_target; i < program->target_count; i++) {
+        const uint32_t op = program->targets[i].op;
+        const struct op_state *state = &traversal->ops[op];
+        const double part =
+            state->is_skipped ? 1 : (double)state->opened / program->ops[op].task_count;
+        if (part < least) {
+            best = op;
+            least = part;
+        }
+        if (least == 1) {
+            traversal->first_target++;
+        } else if (program->target_count > TSI_TRAVERSAL_TARGETS_IN_STEP_MAX) {
+            break;
+        }
+    }
+    if (least < 1) {
+        push(traversal, ENTER, best, program->ops[best].task_base + traversal->ops[best].opened++);
+    }
+    return least < 1;
 }
 
 // Chunks that exist before the job are left out, unless they make readers due.

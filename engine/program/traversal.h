@@ -41,6 +41,10 @@ const struct tsi_streams_op *tsi_traversal_streams(const struct tsi_traversal *t
 // Adds a target to a traversal that is at its end.
 void tsi_traversal_open(struct tsi_traversal *traversal, uint32_t op, uint32_t task);
 
+// Adds the next chunk of the program's targets, in the order in which the scheduler opens them.
+// Returns false if all are open or skipped.
+bool tsi_traversal_open_next(struct tsi_traversal *traversal);
+
 // Finds the next task. It stays the next one until tsi_traversal_advance() is called.
 enum tsi_traversal_step tsi_traversal_peek(struct tsi_traversal *traversal, uint32_t *op,
                                            uint32_t *task);
