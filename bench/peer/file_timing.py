@@ -5,8 +5,8 @@ usage: python [-m tessera] file_timing.py NAME WORKERS WARM_UP_FOLDER FOLDER OUT
 
 The job runs on threads if WORKERS is 0, and otherwise with a client of that many workers. It first
 runs on a tiny input, which imports the libraries and compiles their Numba functions. The last line
-of the output has the seconds of the second run, the peak memory and processor time of all
-processes, and the size of the files in OUT.
+of the output has the seconds of the second run, the peak memory of all processes after each run,
+their processor time, and the size of the files in OUT.
 """
 
 import contextlib
@@ -21,7 +21,8 @@ import code_paths
 import file_programs
 import psutil
 import traffic
-from peer import WORKER_THREADS, total_peak_bytes
+from peer import WORKER_THREADS
+from process_memory import total_peak_bytes
 
 
 def cluster(workers: int) -> contextlib.AbstractContextManager[object]:
@@ -55,11 +56,13 @@ def main(name: str, workers: int, warm_up_folder: Path, folder: Path, out: Path)
     with tempfile.TemporaryDirectory(dir=out.parent) as scratch, cluster(workers) as client:
         job.run(warm_up_folder, Path(scratch))
         code_paths.watch_functions_and_sources()
+        warm = total_peak_bytes(os.getpid())
         moved = traffic.Count(client)
         cpu, wall = cpu_seconds(), time.perf_counter()
         opened = job.run(folder, out)
         wall, cpu = time.perf_counter() - wall, cpu_seconds() - cpu
-        notes = f"peak={total_peak_bytes(os.getpid())}B cpu={cpu}s{code_paths.notes()}"
+        notes = f"peak={total_peak_bytes(os.getpid())}B warm-up={warm}B cpu={cpu}s"
+        notes += code_paths.notes()
         notes += moved.note()
         if opened is None:
             notes += f" written={size_bytes(out)}B"

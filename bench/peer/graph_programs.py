@@ -22,8 +22,8 @@ from peer import (
     assert_same,
     assert_tasks_run_as_named,
     local_cluster,
-    total_peak_bytes,
 )
+from process_memory import total_peak_bytes
 
 PARTS = 64
 COLUMNS, ROW_ENTRIES = 2000, 100  # of the sparse matrix, so that a row has 1,200 bytes

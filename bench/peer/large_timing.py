@@ -27,7 +27,8 @@ import traffic
 import xarray as xr
 from file_timing import size_bytes
 from large_inputs import Inputs
-from peer import WORKER_THREADS, total_peak_bytes
+from peer import WORKER_THREADS
+from process_memory import total_peak_bytes
 
 MEMORY_PART, MEMORY_BYTES_MIN = 20, 200_000_000
 CHUNKS_IN_MEMORY = 50

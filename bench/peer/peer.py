@@ -85,14 +85,6 @@ def peak_bytes():
     return int(re.search(r"VmHWM:\s*(\d+)", Path("/proc/self/status").read_text())[1]) * 1024
 
 
-def total_peak_bytes(pid):
-    """Return the sum of the peaks of resident memory of a process and its descendants."""
-    found = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())
-    lists = Path(f"/proc/{pid}/task").glob("*/children")
-    children = [child for path in lists for child in path.read_text().split()]
-    return (int(found[1]) * 1024 if found else 0) + sum(map(total_peak_bytes, children))
-
-
 def _add_entry_points(room, project_file):
     """xarray finds the package by the entry points that an installation would record."""
     with open(project_file, "rb") as file:

@@ -5,7 +5,8 @@ usage: python [-m tessera] workflow_programs.py NAME WARM_UP_FOLDER FOLDER RESUL
 
 A workflow takes a folder that workflow_inputs.py has written, and returns a few small arrays. It
 first runs on a tiny input, which imports the libraries and compiles their Numba functions. The last
-line of the output has the seconds, the peak memory and the processor time of the second run.
+line of the output has the seconds and the processor time of the second run, and the peak memory
+after each run.
 """
 
 import sys
@@ -313,10 +314,11 @@ def main(name, warm_up_folder, folder, output):
     workflow = globals()[name]
     workflow(Path(warm_up_folder))
     code_paths.watch_functions_and_sources()
+    warm = peak_bytes()
     wall, cpu = time.perf_counter(), time.process_time()
     results = [np.asarray(x, float) for x in workflow(Path(folder))]
     wall, cpu = time.perf_counter() - wall, time.process_time() - cpu
-    print(f"{wall} peak={peak_bytes()}B cpu={cpu}s{code_paths.notes()}")
+    print(f"{wall} peak={peak_bytes()}B warm-up={warm}B cpu={cpu}s{code_paths.notes()}")
     np.savez(output, *results)
 
 
