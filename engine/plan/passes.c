@@ -4,7 +4,7 @@
 // leaves the fewest bytes to the disk is kept.
 //
 // A job that fits but holds much goes through the rounds again with little memory. It keeps only
-// those passes that take hardly longer than holding their arrays.
+// those passes that save much, and take hardly longer than holding their arrays.
 
 #include "engine/plan/passes.h"
 
@@ -23,8 +23,16 @@ enum {
     // A job that surely fits is rehearsed only if that takes no noticeable part of its time.
     JOB_BYTES_MIN = 256 << 20,
     TASK_BYTES_MIN = 256 << 10,
-    // A job that fits is planned again for this much memory, if it would hold twice as much.
+    // A job that fits is planned again for this much memory, if that can save twice as much.
     MODEST_BYTES = 128 << 20,
+    MODEST_STEPS_MAX = STEPS_MAX / 8, // of the earlier rehearsals, since it takes as many again
+};
+
+// One series of rounds.
+struct search {
+    bool (*add_copies)(struct tsi_round *, struct tsi_program *);
+    bool is_optional; // the job fits already
+    uint64_t steps;
 };
 
 // The rest of the memory is for the threads, which run ahead of the rehearsed order.
@@ -130,28 +138,34 @@ measure_memory(const struct tsi_round *round)
                                       (uint64_t)fmin(fmax(bytes, 0), 0x1p63)};
 }
 
-// Keeps the best program of all rounds. Its time may exceed that of the first by the share
-// `delay_max` if it holds nothing, and otherwise in proportion to what it saves.
+// Whether a job that fits should take longer by the share `delay`, to hold `bytes` instead of
+// `first_bytes`. The delay that is allowed grows with the share that is saved.
 static bool
-run_rounds(struct tsi_program *program, struct tsi_round round,
-           bool (*add_copies)(struct tsi_round *, struct tsi_program *), double delay_max,
+is_worth_saving(double first_bytes, double bytes, double delay)
+{
+    return first_bytes - bytes > 2 * (double)tsi_threshold(MODEST_BYTES) &&
+           delay <= modest_delay * (1 - bytes / first_bytes);
+}
+
+// Keeps the best program of all rounds.
+static bool
+run_rounds(struct tsi_program *program, struct tsi_round round, struct search *search,
            struct tsi_passes_memory *memory)
 {
     struct tsi_program draft = {0};
     double least_bytes = INFINITY;
     double first_ns = 0;
     double first_bytes = 0;
-    uint64_t steps = 0;
     bool has_memory = true;
     bool goes_on = true;
-    for (int i = 0; goes_on && (has_memory = begin_round(&round, &steps)); i++) {
+    for (int i = 0; goes_on && (has_memory = begin_round(&round, &search->steps)); i++) {
         const double burden_bytes = sum_burdens(&round);
         const double ns = estimate_ns(round.program, &round.rehearsal);
         first_ns = i == 0 ? ns : first_ns;
         first_bytes = i == 0 ? round.rehearsal.peak_bytes : first_bytes;
         const double delay = ns / (first_ns + 1) - 1;
-        const double saved = 1 - round.rehearsal.peak_bytes / (first_bytes + 1);
-        if ((isinf(delay_max) || delay <= delay_max * saved) &&
+        if ((i == 0 || !search->is_optional ||
+             is_worth_saving(first_bytes, round.rehearsal.peak_bytes, delay)) &&
             burden_bytes + round.room_bytes / TSI_ROUND_GAIN_PART < least_bytes) {
             least_bytes = burden_bytes;
             round.separations = 0;
@@ -169,10 +183,10 @@ run_rounds(struct tsi_program *program, struct tsi_round round,
             continue;
         }
         struct tsi_program next = {0};
-        if (delay <= delay_max && burden_bytes > 0 &&
+        if ((!search->is_optional || delay <= modest_delay) && burden_bytes > 0 &&
             least_bytes > round.room_bytes / TSI_ROUND_GAIN_PART && i < ROUNDS_MAX &&
-            steps < STEPS_MAX) {
-            has_memory = add_copies(&round, &next);
+            search->steps < STEPS_MAX) {
+            has_memory = search->add_copies(&round, &next);
         }
         tsi_free(draft.ops);
         draft = next;
@@ -225,18 +239,18 @@ tsi_passes_divide(struct tsi_program *program, const struct tsi_passes_options *
     if (is_small(program, first_round(program, options).room_bytes)) {
         return true;
     }
-    if (!run_rounds(program, first_round(program, options), tsi_round_add_copies, INFINITY,
-                    memory)) {
+    struct search passes = {.add_copies = tsi_round_add_copies};
+    struct search turns = {.add_copies = tsi_turns_add_copies};
+    struct search savings = {.add_copies = tsi_round_add_copies, .is_optional = true};
+    if (!run_rounds(program, first_round(program, options), &passes, memory)) {
         return false;
     }
     if (memory->held_bytes > options->memory_bytes && program->target_count > 1 &&
-        !run_rounds(program, first_round(program, options), tsi_turns_add_copies, INFINITY,
-                    memory)) {
+        !run_rounds(program, first_round(program, options), &turns, memory)) {
         return false;
     }
     const bool may_save = memory->held_bytes > 2 * modest.memory_bytes &&
                           memory->held_bytes <= options->memory_bytes && !options->is_apart &&
-                          reads_local_store(program);
-    return !may_save || run_rounds(program, first_round(program, &modest), tsi_round_add_copies,
-                                   modest_delay, memory);
+                          passes.steps <= MODEST_STEPS_MAX && reads_local_store(program);
+    return !may_save || run_rounds(program, first_round(program, &modest), &savings, memory);
 }
