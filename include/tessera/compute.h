@@ -213,7 +213,8 @@ TESS_API tess_array *tess_attach(tess_session *session, const char *id);
 
 // Returns a description of the plan for computing `x`: the operations after fusion, with their
 // chunks, tasks, bytes moved and expected peak memory. For a failed array, returns the error
-// message. The text is valid until the session is closed.
+// message. The text is valid until the session is closed. A selection is counted first, which is a
+// compute (see tess_settle()).
 TESS_API const char *tess_explain(tess_array *x);
 
 typedef enum tess_explain_format {

@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Any
 
 from tessera import _core
+from tessera._graph import unknown_sizes
 from tessera._graph.annotations import with_retries
 from tessera._graph.collections import is_expression, tasks_of
 from tessera._graph.expressions import (
@@ -46,6 +47,8 @@ from tessera._runtime import accesses, background, memory, read_logs, sessions, 
 from tessera._runtime import progress as _progress
 from tessera._serialize import pickling
 from tessera._util.warnings import warn
+
+EXPLAIN_TEXT, EXPLAIN_DOT = 0, 1  # of tess_explain_format
 
 
 def function_handles(arrays: Sequence[Any], how: Scheduling) -> list[Any]:
@@ -196,12 +199,17 @@ def _run(
 def explained(x: Any, optimize_graph: bool) -> str:
     """Return the plan of an array as text."""
     disabled = disabled_passes(optimize_graph)
-    with _with_chosen_readers([x] if is_expression(x) else [], Scheduling(x.session)):
-        text = str(without_passes(disabled, sessions.current(), _core.routines.explain, x))
+    is_partial = unknown_sizes.is_unknown(x)
+    arrays = unknown_sizes.known_inputs(x) if is_partial else [x]
+    how = Scheduling(arrays[0].session)
+    with _with_chosen_readers(list(filter(is_expression, arrays)), how):
+        explain = _core.routines.explain_many
+        text = str(without_passes(disabled, sessions.current(), explain, arrays, EXPLAIN_TEXT))
     *operations, summary = text.splitlines(keepends=True)
-    handles = [] if disabled == ("*",) else handles_of([x], Scheduling(x.session))
-    remarks = dict.fromkeys(f"function {one.remark}\n" for one in handles if one.remark)
-    return "".join([*operations, *reader_lines(x), *remarks, summary])
+    handles = [] if disabled == ("*",) else handles_of(arrays, how)
+    remarks = [*dict.fromkeys(f"function {one.remark}\n" for one in handles if one.remark)]
+    remarks += [unknown_sizes.REMARK] if is_partial else []
+    return "".join([*operations, *reader_lines(arrays), *remarks, summary])
 
 
 def run_routine(arrays: Sequence[Any], routine: Callable[[], Any]) -> Any:

@@ -168,7 +168,7 @@ def _reader(source: Any) -> str | None:
     return "zarr-python" if through in ("zarr", "tessera") else f"zarr-python with {through}"
 
 
-def reader_lines(x: Any) -> list[str]:
-    """Return a line for each other reader that a compute of `x` calls."""
-    found = {_reader(source) for source in Sources([x]).objects} - {None}
+def reader_lines(arrays: list[Any]) -> list[str]:
+    """Return a line for each other reader that a compute of the arrays calls."""
+    found = {_reader(source) for source in Sources(arrays).objects} - {None}
     return [f"reader: {name}, called from Python tasks\n" for name in sorted(map(str, found))]

@@ -13,16 +13,17 @@ from typing import TYPE_CHECKING, Any
 from tessera import _core
 from tessera._graph.collections import as_deferred, is_expression
 from tessera._graph.layout.parts import in_parts
+from tessera._graph.plan import EXPLAIN_DOT, EXPLAIN_TEXT
 from tessera._graph.snapshots import Captured
 from tessera._graph.sources import Sources
 from tessera._graph.task_graph import ArrayReference, Call, TaskGraph
+from tessera._graph.unknown_sizes import REMARK, is_unknown, known_inputs
 from tessera._graph.writes import perform
 from tessera._util import hooks, policy
 from tessera._util.nested import leaves, mapped, parts_of
 from tessera._util.warnings import warn, warn_unknown
 from tessera.utils import funcname
 
-TEXT, DOT = 0, 1  # of tess_explain_format
 FORMATS = ("png", "pdf", "dot", "svg", "jpeg", "jpg")
 CALLS_MAX = 300  # beyond which the calls of one function share a node
 DEFAULT_NAME = "mydask"
@@ -65,12 +66,20 @@ class Plan:
         return graph
 
     def _explained(self, form: int) -> str:
-        computed = map(in_parts, self._task_graph.arrays)
+        planned = [
+            known_inputs(x) if is_unknown(x) else [in_parts(x)] for x in self._task_graph.arrays
+        ]
+        # The drawing of the calls refers to the first arrays by their numbers.
+        computed = [*(some[0] for some in planned), *(x for some in planned for x in some[1:])]
         arrays = [x if x._encoded is None else _core.annotated(x) for x in computed]
         text = str(_core.routines.explain_many(arrays, form)) if arrays else ""
         if text.startswith("explain: "):
             raise ValueError(text)
-        return text
+        if not any(map(is_unknown, self._task_graph.arrays)):
+            return text
+        if form == EXPLAIN_TEXT:
+            return REMARK + text
+        return text.removesuffix("}\n") + f"  label={_quoted(REMARK.strip())};\n}}\n"
 
     def _shown_calls(self) -> dict[int, str]:
         """The names of the calls, without those that only load an object around its arrays."""
@@ -102,7 +111,7 @@ class Plan:
         str
             The source of a directed graph.
         """
-        body = self._explained(DOT).partition("\n")[2].removesuffix("}\n")
+        body = self._explained(EXPLAIN_DOT).partition("\n")[2].removesuffix("}\n")
         return f"digraph plan {{\n{STYLE}{self._style}{body}{self._calls_as_dot()}}}\n"
 
     def render(self, format: str) -> bytes | None:
@@ -142,7 +151,7 @@ class Plan:
     def __repr__(self) -> str:
         counts = Counter(self._shown_calls().values())
         calls = "".join(f"{count} × {name}\n" for name, count in counts.items())
-        return (self._explained(TEXT) + calls).rstrip("\n")
+        return (self._explained(EXPLAIN_TEXT) + calls).rstrip("\n")
 
 
 def _calls_of(value: Any) -> list[Call]:
@@ -175,14 +184,14 @@ def explain_writes(value: Any) -> str:
     written = [_core.alias(x) for x in parts if is_expression(x)]
     for x in written:
         x._in_parts = None  # a store receives the chunks
-    return Plan(written)._explained(TEXT) + "".join(lines)
+    return Plan(written)._explained(EXPLAIN_TEXT) + "".join(lines)
 
 
 class Graph(Plan):
     """What `x.dask` returns. It has a size and a drawing, but there are no tasks to look at."""
 
     def __len__(self) -> int:
-        tasks = re.search(r"^(\d+) tasks; ", self._explained(TEXT), re.MULTILINE)
+        tasks = re.search(r"^(\d+) tasks; ", self._explained(EXPLAIN_TEXT), re.MULTILINE)
         return (int(tasks[1]) if tasks else 0) + len(self._task_graph.calls)
 
     def visualize(self, filename: Any = "dask-hlg.svg", format: str | None = None) -> Plan:

@@ -107,3 +107,47 @@ def test_what_is_not_supported():
         x.visualize(None, color="order")
     with pytest.raises(NotImplementedError, match="no keys"):
         x.dask[x.name, 0]
+
+
+UNKNOWN_SIZES = {
+    "mask": lambda x: x[x > 3],
+    "rows": lambda x: x[x[:, 0] > 3] * 2,
+    "later steps": lambda x: x[x > 3].cumsum(axis=0).max(),
+    "unique": da.unique,
+    "function": lambda x: x.map_blocks(
+        lambda block: block[1:], chunks=((np.nan,) * 3, (2, 2)), meta=x._meta
+    ),
+    "delayed": lambda x: da.from_delayed(tessera.delayed(np.ravel)(x), (np.nan,), x.dtype),
+}
+
+
+@pytest.mark.parametrize("build", UNKNOWN_SIZES.values(), ids=UNKNOWN_SIZES)
+def test_describing_an_array_of_unknown_size_runs_no_function(build):
+    calls = []
+
+    def counted(block):
+        calls.append(block)
+        return block
+
+    values = np.arange(24, dtype="i2").reshape(6, 4)
+    source = da.from_array(values, chunks=2).map_blocks(counted, meta=values[:0, :0])
+    x = build(source)
+
+    plan = tessera.visualize(x, source.sum(), filename=None)
+    texts = [x.explain(), repr(plan), graph_of(plan)[0]]
+    task_count = len(x.dask)
+
+    assert all("a size is unknown" in text for text in texts)
+    assert task_count > 0
+    assert calls == []
+    x.compute()
+    assert len(calls) == 6
+
+
+def test_a_selection_whose_sizes_were_computed_has_a_whole_plan():
+    x = da.arange(10, chunks=3)
+
+    text = x[x > 3].compute_chunk_sizes().explain()
+
+    assert "compress" in text
+    assert "a size is unknown" not in text
