@@ -64,7 +64,7 @@ class Choices:
         if not sessions.is_local(graph.how.session) or not all(x._is_counted for x in routines):
             return False
         before = len(self.given)
-        for calls in (x.calls for one in graph.requests for x in one.handles):
+        for calls in {x.token: x.calls for one in graph.requests for x in one.handles}.values():
             if unread_inputs(calls, graph.nodes.__contains__):
                 self.given.update(filter(graph.nodes.__contains__, calls.keys))
         return len(self.given) > before

@@ -44,9 +44,11 @@ class Unread:
     def __init__(self, is_given: Callable[[Hashable], bool]) -> None:
         self._is_given = is_given
         self._made: dict[Hashable, list[Any]] = {}  # so that a function stays one operation
+        self._unread: dict[int, frozenset[int]] = {}  # by the tokens of functions
 
     def _substitute(self, handle: Any, number: int, result: Any) -> Any:
-        unread = unread_inputs(handle.calls, self._is_given)
+        if (unread := self._unread.get(handle.token)) is None:
+            unread = self._unread[handle.token] = unread_inputs(handle.calls, self._is_given)
         inputs = _core.call_inputs(result) if unread else None
         if inputs is None or len(inputs) != handle.calls.input_count:  # masks are further inputs
             return None
