@@ -10,6 +10,16 @@
 
 static const struct tsi_map_axis only_chunk = {.axis = -1, .extent = 1};
 
+// Whether a task computes only some of the `size` positions that a stage has along a tied axis.
+// That is also so for the only task of a loop that is a slice of the stage.
+static bool
+is_partial(const struct tsi_stages *stages, int stage, int tie, int64_t size)
+{
+    const struct tsi_band_stage *halo = &stages->halos[stage];
+    const struct tsi_axis *loop = &stages->loop.axis[tie];
+    return loop->count > 1 || loop->size + halo->high[tie] - halo->low[tie] < size;
+}
+
 static bool
 reach_axis(const struct tsi_stages *stages, int stage, const struct tsi_map_axis *rule,
            const struct tsi_axis *source, struct tsi_map_axis *reach)
@@ -18,7 +28,7 @@ reach_axis(const struct tsi_stages *stages, int stage, const struct tsi_map_axis
     const int tie = tsi_bands_tie(&stages->bands, stage, rule->axis);
     const int64_t size = rule->axis < 0 ? 1 : stages->ops[stage].loop.axis[rule->axis].size;
     const int64_t chunk = tsi_axis_chunk_size_max(source);
-    if (tie >= 0 && stages->loop.axis[tie].count > 1) {
+    if (tie >= 0 && is_partial(stages, stage, tie, size)) {
         // This map goes along the whole loop, even where the stage has ended.
         const int64_t beyond = tsi_number_smaller(source->size, stages->loop.axis[tie].size) - size;
         if (rule->stride == 1 && (beyond <= chunk || size == 1)) {

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 import tessera
 import tessera.array as da
+import zarr
 from places import worker_limit
 from tessera.distributed import Client
 
@@ -291,3 +292,26 @@ def test_a_worker_with_little_memory_gives_the_same_bits():
     limit = worker_limit(48_000_000)
     with Client(n_workers=1, threads_per_worker=1, memory_limit=limit, dashboard_address=None):
         assert total().compute() == wanted
+
+
+def masked_sums(block):
+    sums = np.zeros(block.shape)
+    for side in range(2):
+        values = block[:, :, side]
+        for group in range(2):
+            sums[:, :, group][values % 2 == group] += values[values % 2 == group]
+    return sums
+
+
+@pytest.mark.parametrize("number", [0, 3, 7])
+def test_one_chunk_of_fused_stages_reads_only_its_own_source(number, tmp_path):
+    a = np.tile((GRID * 100).astype("i1"), (2, 2)).reshape(1600, 400, 2)
+    stored = zarr.create_array(tmp_path / "a.zarr", data=a, chunks=(200, 400, 2))
+    for other in set(range(8)) - {number}:
+        (tmp_path / f"a.zarr/c/{other}/0/0").write_bytes(b"a read of this chunk fails")
+    rows = np.s_[200 * number : 200 * (number + 1)]
+
+    with Client(n_workers=1), tessera.config.set({"optimization.translate": "always"}):
+        x = da.from_zarr(stored).map_blocks(masked_sums, dtype=float)[rows]
+        assert "fused" in kinds(x)
+        np.testing.assert_array_equal(x.compute(), masked_sums(a)[rows], strict=True)
