@@ -35,6 +35,12 @@
 // Chunks that an axis is cut into for that, at most.
 #define NARROW_CHUNKS_MAX 65536
 
+static bool
+is_variance(enum tsi_reduction reduction)
+{
+    return reduction == TSI_REDUCE_VAR || reduction == TSI_REDUCE_STD;
+}
+
 static double
 folded_count(const struct tsi_grid *grid, uint32_t axes)
 {
@@ -93,11 +99,11 @@ static int
 first_axis_to_narrow(const struct tsi_plan_builder *builder, const struct tsi_chunk_op *op)
 {
     const struct tsi_tile_reduce *reduce = &op->tile.reduce;
-    const bool is_variance =
-        reduce->reduction == TSI_REDUCE_VAR || reduce->reduction == TSI_REDUCE_STD;
     for (int a = op->loop.ndim - 1; a >= 0; a--) {
         if ((reduce->axes >> a & 1) != 0 && tsi_axis_chunk_size_max(&op->loop.axis[a]) > 1) {
-            return is_variance || !tsi_plan_is_in_order(builder, op) ? op->loop.ndim : a + 1;
+            return is_variance(reduce->reduction) || !tsi_plan_is_in_order(builder, op)
+                       ? op->loop.ndim
+                       : a + 1;
         }
     }
     return 0;
@@ -108,8 +114,10 @@ first_axis_to_narrow(const struct tsi_plan_builder *builder, const struct tsi_ch
 static int64_t
 choose_width(const struct tess_array *array, int64_t rows)
 {
-    enum { LARGE_ELEMENTS = 1 << 16, HUGE_ELEMENTS = 1 << 19, THIN_ROWS = 4 };
-    const int64_t elements = tsi_grid_chunk_elements_max(&array->grid);
+    enum { LARGE_ELEMENTS = 1 << 16, HUGE_ELEMENTS = 1 << 19, THIN_ROWS = 4, MOMENTS = 3 };
+    const bool has_moments = array->kind == TSI_NODE_REDUCE && is_variance(array->reduce.reduction);
+    const int64_t elements = tsi_saturate_multiply_i64(tsi_grid_chunk_elements_max(&array->grid),
+                                                       has_moments ? MOMENTS : 1);
     const struct tsi_grid *left = &array->operand[0]->grid;
     if (elements < tsi_threshold(LARGE_ELEMENTS) || rows == 0 ||
         (array->kind == TSI_NODE_MATMUL &&
@@ -186,8 +194,7 @@ take_thin_chunks_together(struct tsi_plan_builder *builder, const struct tess_ar
     const struct tsi_plan_node *operand = tsi_plan_node(builder, array->operand[0]);
     const bool has_many_tasks = tsi_grid_chunk_count(&op->loop) / TSI_FOLD_FANIN / TASKS_OF_THREAD >
                                 array->session->threads;
-    if (__builtin_popcount(reduce->axes) != 1 || reduce->reduction == TSI_REDUCE_VAR ||
-        reduce->reduction == TSI_REDUCE_STD ||
+    if (__builtin_popcount(reduce->axes) != 1 || is_variance(reduce->reduction) ||
         (!operand->chosen && operand->flops > FLOPS_MAX && !has_many_tasks)) {
         return;
     }
@@ -218,8 +225,8 @@ is_exact(const struct tess_array *array)
 {
     const enum tsi_reduction reduction = array->reduce.reduction;
     const tess_dtype dtype = array->operand[0]->dtype;
-    return tsi_dtype_kind(dtype) != TSI_KIND_FLOAT && reduction != TSI_REDUCE_VAR &&
-           reduction != TSI_REDUCE_STD && reduction != TSI_REDUCE_MEAN;
+    return tsi_dtype_kind(dtype) != TSI_KIND_FLOAT && !is_variance(reduction) &&
+           reduction != TSI_REDUCE_MEAN;
 }
 
 // Short rows of the caller's memory are read slowly, so an exact reduction takes them whole if
