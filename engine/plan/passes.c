@@ -28,18 +28,29 @@ enum {
     MODEST_STEPS_MAX = STEPS_MAX / 8, // of the earlier rehearsals, since it takes as many again
 };
 
+struct cost {
+    double work_ns;
+    double peak_bytes;
+};
+
 // One series of rounds.
 struct search {
     bool (*add_copies)(struct tsi_round *, struct tsi_program *);
     bool is_optional; // the job fits already
     uint64_t steps;
+    struct cost first; // of the program before the rounds
+    struct cost kept;  // of the best one so far
 };
 
 // The rest of the memory is for the threads, which run ahead of the rehearsed order.
 static const double held_share = 0.8;
 
-// Memory that is used for the first time has to be mapped and cleared.
-static const double fresh_ns_per_byte = 0.4;
+// Memory that is used for the first time has to be mapped and cleared. That takes longest in a
+// virtual machine.
+static const double fresh_ns_per_byte = 0.7;
+
+// The costs of tasks assume scalar arithmetic. Tile programs run about so many times as fast.
+static const double vector_speedup = 3;
 
 // The share of its time that a job may spend on saving memory that it could have.
 static const double modest_delay = 0.1;
@@ -111,17 +122,25 @@ adopt(struct tsi_program *program, struct tsi_program *draft)
     draft->ops = NULL;
 }
 
-static double
-estimate_ns(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal)
+static struct cost
+estimate_cost(const struct tsi_program *program, const struct tsi_rehearsal *rehearsal)
 {
     double ns = 0;
     for (int i = 0; i < program->op_count; i++) {
         const struct tsi_chunk_op *op = &program->ops[i];
         const double bytes = (double)tsi_chunk_op_bytes_max(op);
         const double tasks = bytes > 0 ? rehearsal->ops[i].made_bytes / bytes : op->task_count;
-        ns += tsi_chunk_op_is_computed(op) ? tasks * (double)tsi_chunk_op_cost_ns(program, op) : 0;
+        const double task_ns = (double)tsi_chunk_op_cost_ns(program, op) /
+                               (op->work == TSI_WORK_TILE ? vector_speedup : 1);
+        ns += tsi_chunk_op_is_computed(op) ? tasks * task_ns : 0;
     }
-    return ns + fresh_ns_per_byte * rehearsal->peak_bytes;
+    return (struct cost){ns, rehearsal->peak_bytes};
+}
+
+static double
+total_ns(struct cost cost)
+{
+    return cost.work_ns + fresh_ns_per_byte * cost.peak_bytes;
 }
 
 static struct tsi_passes_memory
@@ -138,13 +157,21 @@ measure_memory(const struct tsi_round *round)
                                       (uint64_t)fmin(fmax(bytes, 0), 0x1p63)};
 }
 
-// Whether a job that fits should take longer by the share `delay`, to hold `bytes` instead of
-// `first_bytes`. The delay that is allowed grows with the share that is saved.
+// Whether a job that fits should run with `cost`, instead of the program that is kept so far. The
+// delay that is allowed grows with the share of the memory that is saved.
 static bool
-is_worth_saving(double first_bytes, double bytes, double delay)
+is_worth_saving(const struct search *search, struct cost cost)
 {
-    return first_bytes - bytes > 2 * (double)tsi_threshold(MODEST_BYTES) &&
-           delay <= modest_delay * (1 - bytes / first_bytes);
+    const double saved = 1 - cost.peak_bytes / search->first.peak_bytes;
+    return search->kept.peak_bytes - cost.peak_bytes > 2 * (double)tsi_threshold(MODEST_BYTES) &&
+           total_ns(cost) <= (1 + modest_delay * saved) * total_ns(search->first);
+}
+
+// Later rounds only add work, and at best they hold nothing.
+static bool
+may_gain(const struct search *search, struct cost cost)
+{
+    return !search->is_optional || is_worth_saving(search, (struct cost){cost.work_ns, 0});
 }
 
 // Keeps the best program of all rounds.
@@ -154,20 +181,16 @@ run_rounds(struct tsi_program *program, struct tsi_round round, struct search *s
 {
     struct tsi_program draft = {0};
     double least_bytes = INFINITY;
-    double first_ns = 0;
-    double first_bytes = 0;
     bool has_memory = true;
     bool goes_on = true;
     for (int i = 0; goes_on && (has_memory = begin_round(&round, &search->steps)); i++) {
         const double burden_bytes = sum_burdens(&round);
-        const double ns = estimate_ns(round.program, &round.rehearsal);
-        first_ns = i == 0 ? ns : first_ns;
-        first_bytes = i == 0 ? round.rehearsal.peak_bytes : first_bytes;
-        const double delay = ns / (first_ns + 1) - 1;
-        if ((i == 0 || !search->is_optional ||
-             is_worth_saving(first_bytes, round.rehearsal.peak_bytes, delay)) &&
+        const struct cost cost = estimate_cost(round.program, &round.rehearsal);
+        search->first = i == 0 ? cost : search->first;
+        if ((i == 0 || !search->is_optional || is_worth_saving(search, cost)) &&
             burden_bytes + round.room_bytes / TSI_ROUND_GAIN_PART < least_bytes) {
             least_bytes = burden_bytes;
+            search->kept = cost;
             round.separations = 0;
             round.has_new_columns = false;
             *memory = measure_memory(&round);
@@ -183,7 +206,7 @@ run_rounds(struct tsi_program *program, struct tsi_round round, struct search *s
             continue;
         }
         struct tsi_program next = {0};
-        if ((!search->is_optional || delay <= modest_delay) && burden_bytes > 0 &&
+        if (may_gain(search, cost) && burden_bytes > 0 &&
             least_bytes > round.room_bytes / TSI_ROUND_GAIN_PART && i < ROUNDS_MAX &&
             search->steps < STEPS_MAX) {
             has_memory = search->add_copies(&round, &next);

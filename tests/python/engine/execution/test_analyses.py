@@ -245,3 +245,24 @@ def test_a_trend_is_made_in_the_chunks_of_the_series(tmp_path, dtype):
     lazy = correlation(x.copy(data=da.from_zarr(tmp_path)))
     assert f"chunks of {values.shape}" not in lazy.data.explain()
     assert_allclose(lazy.values[:20, :40], correlation(x[:, :20, :40]), atol=1e-6)
+
+
+def test_several_correlations_read_again_instead_of_holding_their_anomalies(tmp_path):
+    session = _core.Session("embedded", 2, 20 << 30)
+    with contextlib.closing(session), sessions.using(session):
+        maps = daily_maps(tmp_path / "x.zarr", compressors=None).chunk(time=10)
+        anomalies = maps.groupby("time.month") - maps.groupby("time.month").mean()
+        index = anomalies[:, :10, :50].mean(("y", "x"))
+        index = index / index.std()
+        lagged = [xr.corr(anomalies, index.shift(time=lag), "time").data for lag in (0, 30, 90)]
+        assert predicted_bytes(da.stack(lagged)) < maps.nbytes
+
+
+@pytest.mark.parametrize("reduction", [da.std, da.var])
+def test_the_variance_of_thin_maps_holds_few_partial_results(reduction):
+    x = da.zeros((800, 512, 512), dtype="f4", chunks=(1, -1, -1))
+    maps = x.map_blocks(memoryview, meta=x._meta)
+    session = _core.Session("embedded", 2, 100 << 20)
+    with contextlib.closing(session), sessions.using(session):
+        both = da.stack([reduction(maps, axis=0), maps.max(axis=0)])
+        assert predicted_bytes(both) < 80 << 20
