@@ -26,8 +26,8 @@ def known_inputs(x: Any) -> list[Any]:
     stack = [x]
     while stack:
         for part in arrays_of(stack.pop()):
-            if not part._is_pending and not part._is_counted:
-                stack += reversed(_core.selection_operands(part)[:2])
+            if not part._is_counted and (selection := _core.selection_operands(part)):
+                stack += reversed(selection[:2])
             elif part._is_pending and (step := part._origin.step) not in steps:
                 steps.add(step)
                 stack += reversed(step.made or step.arrays)
