@@ -17,18 +17,10 @@ struct visits {
     size_t capacity;
 };
 
-// A node that is not in this order has any index, at which there is another node or none.
-static bool
-is_listed(const struct tsi_order *order, const struct tess_array *array)
-{
-    return array->order_index < order->entries.count &&
-           order->entries.items[array->order_index].array == array;
-}
-
 size_t
 tsi_order_index(const struct tsi_order *order, const struct tess_array *array)
 {
-    TSI_CHECK(is_listed(order, array));
+    TSI_CHECK(tsi_order_has(order, array));
     return array->order_index;
 }
 
@@ -57,7 +49,7 @@ append(struct tsi_order *order, struct tess_array *array)
 static bool
 push_unlisted(const struct tsi_order *order, struct visits *stack, struct tess_array *array)
 {
-    if (is_listed(order, array)) {
+    if (tsi_order_has(order, array)) {
         return true;
     }
     for (int i = 0; i < array->operand_count; i++) {

@@ -45,6 +45,14 @@ tsi_order_at(const struct tsi_order *order, size_t index)
     return order->entries.items[index].array;
 }
 
+// Whether a node is in the order. Any other has an index at which there is another node, or none.
+static inline bool
+tsi_order_has(const struct tsi_order *order, const struct tess_array *array)
+{
+    return array->order_index < order->entries.count &&
+           order->entries.items[array->order_index].array == array;
+}
+
 // The index of a node that is in the order.
 size_t tsi_order_index(const struct tsi_order *order, const struct tess_array *array);
 

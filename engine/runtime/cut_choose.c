@@ -17,6 +17,7 @@
 #include "engine/graph/dtypes/half.h"
 #include "engine/graph/loops/stamp.h"
 #include "engine/graph/session.h"
+#include "engine/runtime/cut_probes.h"
 
 enum {
     NEEDED_FACTOR = 4,
@@ -29,6 +30,7 @@ enum {
 
 struct finding {
     bool is_needed;  // the results depend on most of its elements
+    bool is_passed;  // it is needed, or a cut is made from it
     bool is_risky;   // computing it could fail or have effects that the results do not have
     bool calls_user; // it is made by a function of the user, or from the result of one
     bool is_summary; // it is small, and so is every array between it and a result
@@ -93,6 +95,12 @@ has_one_result(const struct tess_array *x)
 }
 
 static bool
+has_plain_elements(const struct tess_array *x)
+{
+    return !x->weak && tsi_dtype_is_real((int)x->dtype) && has_one_result(x);
+}
+
+static bool
 is_cuttable(const struct tess_array *x)
 {
     const bool is_drawn =
@@ -101,8 +109,7 @@ is_cuttable(const struct tess_array *x)
          x->source.source == TSI_SOURCE_INTEGERS);
     const bool is_computed =
         tsi_node_input_count(x) > 0 && x->kind != TSI_NODE_VIEW && x->kind != TSI_NODE_SELECTION;
-    return (is_drawn || is_computed) && !x->weak && tsi_dtype_is_real((int)x->dtype) &&
-           has_one_result(x);
+    return (is_drawn || is_computed) && has_plain_elements(x);
 }
 
 static struct finding *
@@ -168,8 +175,7 @@ find_user_calls(struct survey *survey)
 static bool
 add(struct survey *survey, struct tess_array *x)
 {
-    return survey->choice->arrays.count >=
-               (size_t)survey->target_count + TSI_ITERATION_LISTED_MAX ||
+    return survey->choice->arrays.count >= (size_t)survey->target_count + TSI_ITERATION_CUTS_MAX ||
            tsi_vec_push(&survey->choice->arrays, x);
 }
 
@@ -234,6 +240,44 @@ add_summaries(struct survey *survey)
             has_memory = add(survey, x);
         }
     }
+    return has_memory;
+}
+
+static void
+find_passed(struct survey *survey)
+{
+    const tsi_node_list *arrays = &survey->choice->arrays;
+    for (size_t i = (size_t)survey->target_count; i < arrays->count; i++) {
+        finding_of(survey, arrays->items[i])->is_passed = true;
+    }
+    for (size_t i = survey->order.entries.count; i-- > 0;) {
+        const struct tess_array *x = survey->order.entries.items[i].array;
+        struct finding *finding = &survey->findings.items[i];
+        for (int k = 0; k < tsi_node_input_count(x) && finding->is_passed; k++) {
+            finding_of(survey, x->operand[k])->is_passed = true;
+        }
+        finding->is_passed = finding->is_passed || finding->is_needed;
+    }
+}
+
+static bool
+is_passed(const void *context, const struct tess_array *x)
+{
+    const struct survey *survey = context;
+    return tsi_order_has(&survey->order, x) && finding_of(survey, x)->is_passed;
+}
+
+static bool
+add_probes(struct survey *survey, struct tess_session *session)
+{
+    tsi_node_list probes = {0};
+    find_passed(survey);
+    bool has_memory = tsi_cut_probes_find(session, is_passed, survey, &probes);
+    for (size_t i = 0; i < probes.count && has_memory; i++) {
+        has_memory = !has_plain_elements(probes.items[i]) || add(survey, probes.items[i]);
+    }
+    has_memory = has_memory && (probes.count == 0 || list_nodes(survey));
+    tsi_vec_fini(&probes);
     return has_memory;
 }
 
@@ -334,7 +378,8 @@ tsi_cut_choose(struct tess_session *session, const struct tsi_plan_target *targe
         find_user_calls(&survey);
     }
     has_memory = has_memory && add_listed(&survey, &session->iterations) &&
-                 add_invariants(&survey) && add_summaries(&survey) && list_nodes(&survey);
+                 add_invariants(&survey) && add_summaries(&survey) && list_nodes(&survey) &&
+                 add_probes(&survey, session);
     if (has_memory && choice->arrays.count > (size_t)count) {
         find_risks(&survey);
         drop_risky(&survey);

@@ -284,6 +284,7 @@ tsi_iteration_end_round(struct tess_session *session)
     size_t dropped_count = 0;
     size_t count = 0;
     iterations->round++;
+    iterations->first_ids[iterations->round % TSI_ITERATION_RECENT_ROUNDS] = session->next_id;
     for (size_t i = 0; i < iterations->listed.count; i++) {
         const struct tsi_iteration_entry entry = iterations->listed.items[i];
         if (entry.array->marks.is_listed && iterations->round - entry.round < LISTED_ROUNDS &&

@@ -23,8 +23,11 @@
 #include "engine/base/map.h"
 #include "engine/graph/node.h"
 
-// How many arrays one compute can cut.
-enum { TSI_ITERATION_LISTED_MAX = 256 };
+enum {
+    TSI_ITERATION_LISTED_MAX = 256,
+    TSI_ITERATION_CUTS_MAX = 1024,   // of one compute, with the small arrays that are collected
+    TSI_ITERATION_RECENT_ROUNDS = 8, // in which such arrays are looked for
+};
 
 struct tsi_iteration_entry {
     struct tess_array *array;
@@ -43,6 +46,7 @@ struct tsi_iterations {
         steps; // for each line and operation, the round and generation of its first carry
     struct tsi_map roles; // for each role, the last round in which it was carried
     TSI_VEC(struct tsi_iteration_entry) listed;
+    uint64_t first_ids[TSI_ITERATION_RECENT_ROUNDS]; // of the nodes of each round, as a ring
 };
 
 // The listed arrays are not freed, since they go with the session.
@@ -70,6 +74,13 @@ void tsi_iteration_note_compute(struct tsi_iterations *iterations, bool has_cut,
 
 // Begins the next round, and drops the arrays that are cut or have been listed for too long.
 void tsi_iteration_end_round(struct tess_session *session);
+
+// The id of the first node that was made in the recent rounds.
+static inline uint64_t
+tsi_iteration_first_recent_id(const struct tsi_iterations *iterations)
+{
+    return iterations->first_ids[(iterations->round + 1) % TSI_ITERATION_RECENT_ROUNDS];
+}
 
 // The array that `x` is a view of, or `x` itself.
 struct tess_array *tsi_iteration_base(struct tess_array *x);

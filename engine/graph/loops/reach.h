@@ -8,7 +8,7 @@
 #include "engine/graph/loops/iteration.h"
 #include "engine/graph/order.h"
 
-enum { TSI_CUT_SET_WORDS = TSI_ITERATION_LISTED_MAX / 64 };
+enum { TSI_CUT_SET_WORDS = TSI_ITERATION_CUTS_MAX / 64 };
 
 // A set of the new cuts, by their numbers.
 struct tsi_cut_set {
