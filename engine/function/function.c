@@ -16,22 +16,23 @@
 struct entry {
     struct entry *next;
     tess_function function;
+    tess_function_guard *guard; // may be NULL
     char name[TESS_FUNCTION_NAME_MAX];
 };
 
 static _Atomic(struct entry *) entries;
 
-static const tess_function *
+static const struct entry *
 find_registered(const struct entry *entry, const char *name)
 {
     while (entry != NULL && strcmp(entry->name, name) != 0) {
         entry = entry->next;
     }
-    return entry != NULL ? &entry->function : NULL;
+    return entry;
 }
 
 tess_status
-tess_function_register(const tess_function *function)
+tess_function_register_guarded(const tess_function *function, tess_function_guard *guard)
 {
     if (function == NULL || function->run == NULL || function->name == NULL ||
         function->name[0] == '\0' || strlen(function->name) >= TESS_FUNCTION_NAME_MAX ||
@@ -42,17 +43,24 @@ tess_function_register(const tess_function *function)
     if (entry == NULL) {
         return TESS_ENOMEM;
     }
-    *entry = (struct entry){.next = atomic_load(&entries), .function = *function};
+    *entry = (struct entry){.next = atomic_load(&entries), .function = *function, .guard = guard};
     entry->function.name = memcpy(entry->name, function->name, strlen(function->name) + 1);
     do {
-        const tess_function *known = find_registered(entry->next, entry->name);
+        const struct entry *known = find_registered(entry->next, entry->name);
         if (known != NULL) {
             tsi_free(entry);
-            return known->run == function->run && known->user == function->user ? TESS_OK
-                                                                                : TESS_EINVAL;
+            return known->function.run == function->run && known->function.user == function->user
+                       ? TESS_OK
+                       : TESS_EINVAL;
         }
     } while (!atomic_compare_exchange_weak(&entries, &entry->next, entry));
     return TESS_OK;
+}
+
+tess_status
+tess_function_register(const tess_function *function)
+{
+    return tess_function_register_guarded(function, NULL);
 }
 
 bool
@@ -128,12 +136,13 @@ tsi_function_run(const char *name, struct tsi_function_task *task)
     if (descriptor != NULL) {
         return run_primitive(descriptor, task);
     }
-    const tess_function *function = find_registered(atomic_load(&entries), name);
-    if (function == NULL) {
+    const struct entry *entry = find_registered(atomic_load(&entries), name);
+    if (entry == NULL) {
         return tsi_function_fail_missing(name, task->error);
     }
-    task->task.user = function->user;
-    const int status = (int)function->run(&task->task);
+    task->task.user = entry->function.user;
+    const int status = (int)(entry->guard != NULL ? entry->guard(entry->function.run, &task->task)
+                                                  : entry->function.run(&task->task));
     if (status == TESS_OK || tsi_status_is_error(status)) {
         return (tess_status)status;
     }

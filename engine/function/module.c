@@ -40,8 +40,11 @@ load(const char *path, struct tsi_error *error)
         return tsi_error_set(error, TESS_EFORMAT,
                              "%s is not a module: it has no TESS_MODULE() or TESS_TASKS()", path);
     }
+    // Modules of earlier releases have no guard.
+    tess_function_guard *const *guard = dlsym(library, "tessera_module_guard");
     for (; function != NULL && function->name != NULL; function++) {
-        const tess_status status = tess_function_register(function);
+        const tess_status status =
+            tess_function_register_guarded(function, guard != NULL ? *guard : NULL);
         if (status != TESS_OK) {
             return tsi_error_set(error, status, "%s: the function \"%s\" cannot be registered: %s",
                                  path, function->name,

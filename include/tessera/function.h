@@ -77,6 +77,9 @@ typedef struct tess_task {
 // or an error. It is retried after TESS_EIO, and after other errors as the session option `retries`
 // allows. It should check the number, dtypes and sizes of its blocks, because they are whatever the
 // caller declared.
+//
+// In C++, an exception that leaves `run` fails the task with the text of its what(). The status is
+// TESS_ENOMEM for std::bad_alloc, and otherwise TESS_EINVAL.
 typedef struct tess_function {
     const char *name;
     tess_status (*run)(tess_task *task);
@@ -88,12 +91,44 @@ typedef struct tess_function {
 // begins with `tessera.`.
 TESS_API tess_status tess_function_register(const tess_function *function);
 
+// Calls `run` on behalf of the library, and returns its status.
+typedef tess_status tess_function_guard(tess_status (*run)(tess_task *task), tess_task *task);
+
+// Implements the tess_function_register() macro of C++, whose `guard` catches exceptions.
+TESS_API tess_status tess_function_register_guarded(const tess_function *function,
+                                                    tess_function_guard *guard);
+
 // Loads a module and registers its functions, as `tessera-worker --module` does. Fails with
 // TESS_EIO if the file cannot be loaded, with TESS_EFORMAT if it is not a module, and as
 // tess_function_register() does. On failure, writes the reason to `message` unless that is NULL.
 TESS_API tess_status tess_module_load(const char *path, char *message, size_t message_bytes);
 
 TESS_END
+
+#if defined(__cplusplus) && defined(__cpp_exceptions)
+extern "C++" {
+#include <exception>
+#include <new>
+
+inline tess_status
+tess_function_catch(tess_status (*run)(tess_task *task), tess_task *task) noexcept
+{
+    try {
+        return run(task);
+    } catch (const std::bad_alloc &error) {
+        return task->fail(task, TESS_ENOMEM, "it threw an exception: %s", error.what());
+    } catch (const std::exception &error) {
+        return task->fail(task, TESS_EINVAL, "it threw an exception: %s", error.what());
+    } catch (...) {
+        return task->fail(task, TESS_EINVAL, "it threw an exception that is no std::exception");
+    }
+}
+}
+#define TESS_FUNCTION_GUARD tess_function_catch
+#define tess_function_register(...) tess_function_register_guarded(__VA_ARGS__, TESS_FUNCTION_GUARD)
+#else
+#define TESS_FUNCTION_GUARD NULL
+#endif
 
 // Exports the given functions from a shared library, which makes it a module. The library does not
 // need to link against Tessera:
@@ -103,6 +138,8 @@ TESS_END
     TESS_BEGIN                                                                                     \
     extern __attribute__((visibility("default"))) const tess_function tessera_module[];            \
     const tess_function tessera_module[] = {__VA_ARGS__, {NULL, NULL, NULL}};                      \
+    extern __attribute__((visibility("default"))) tess_function_guard *const tessera_module_guard; \
+    tess_function_guard *const tessera_module_guard = TESS_FUNCTION_GUARD;                         \
     TESS_END
 
 #endif

@@ -21,6 +21,9 @@ else
     "$@" -c "$build/tessera.f90"
     set -- "$@" tessera.o
 fi
+if [ "$language" = cpp ]; then
+    "$@" -shared -fPIC "$source/tests/build/throwing_module.cpp" -o throwing_module.so
+fi
 for file in "$source"/examples/*."$language" "$source/tests/build/bindings.$language"; do
     "$@" "$file" -o program -L"$build/lib" -Wl,-rpath,"$build/lib" -ltessera
     ./program
